@@ -10,15 +10,15 @@ import (
 	"quorumlab/node"
 )
 
-// arguments are those of one command, such as server=1, only=(1,2) or prevote. The
-// methods that read them record the first error, which end returns.
+// arguments holds the parsed arguments of one command, such as server=1, only=(1,2) or prevote. The
+// accessor methods record the first error that they encounter, and end returns it.
 type arguments struct {
 	world *World
-	usage string // the whole command
+	usage string // usage string for the command
 	all   []argument
 	err   error
 
-	command  string // as it was typed, with single spaces
+	command  string // the command line, with whitespace normalised
 	warnings []string
 }
 
@@ -28,7 +28,8 @@ type argument struct {
 	read   bool
 }
 
-// parseCommand splits a command. Letter case and additional spaces don't matter.
+// parseCommand splits a command line into the command name and its arguments. Names are
+// case-insensitive, and extra whitespace is ignored.
 func parseCommand(text string) (name string, a *arguments, err error) {
 	a = &arguments{command: strings.Join(strings.Fields(text), " ")}
 	name, rest, _ := strings.Cut(strings.TrimSpace(strings.Map(toSpace, text)), " ")
@@ -75,14 +76,15 @@ func toSpace(r rune) rune {
 	return r
 }
 
-// fail records an error.
+// fail records an error, unless an earlier error has already been recorded.
 func (a *arguments) fail(format string, arguments ...any) {
 	if a.err == nil {
 		a.err = fmt.Errorf(format, arguments...)
 	}
 }
 
-// end returns the first error. An argument that the command has not read is one.
+// end returns the first recorded error. Any argument that the command has not read is reported as
+// unknown.
 func (a *arguments) end() error {
 	for _, arg := range a.all {
 		if !arg.read {
@@ -104,10 +106,11 @@ func (a *arguments) find(name string) *argument {
 
 func (a *arguments) has(name string) bool { return a.find(name) != nil }
 
-// isBare reports whether an argument is there, without a value.
+// isBare reports whether the named argument is present and has no value.
 func (a *arguments) isBare(name string) bool { return a.has(name) && len(a.find(name).values) == 0 }
 
-// oneOf returns which of some arguments is there, or nothing.
+// oneOf returns the name of whichever of the mutually exclusive arguments is present, or "" if none
+// is.
 func (a *arguments) oneOf(names ...string) (found string) {
 	for _, name := range names {
 		if !a.has(name) {
@@ -121,14 +124,14 @@ func (a *arguments) oneOf(names ...string) (found string) {
 	return found
 }
 
-// warnIgnored warns of an argument if it is there.
+// warnIgnored records a warning that the named argument has no effect, if that argument is present.
 func (a *arguments) warnIgnored(name, why string) {
 	if a.has(name) {
 		a.warnings = append(a.warnings, name+" has no effect: "+why)
 	}
 }
 
-// list returns all values of an argument.
+// list returns all values of a required argument.
 func (a *arguments) list(name string) []string {
 	arg := a.find(name)
 	if arg == nil {
@@ -138,7 +141,7 @@ func (a *arguments) list(name string) []string {
 	return arg.values
 }
 
-// text returns the only value of an argument.
+// text returns the value of a required argument that takes exactly one value.
 func (a *arguments) text(name string) string {
 	values := a.list(name)
 	if len(values) != 1 {
@@ -148,8 +151,8 @@ func (a *arguments) text(name string) string {
 	return values[0]
 }
 
-// number returns a number, or another one if the argument is missing. A negative one means
-// that it must not be.
+// number returns the value of an integer argument, or fallback if the argument is absent. A
+// negative fallback makes the argument required.
 func (a *arguments) number(name string, fallback, minValue, limit int) int {
 	if fallback >= 0 && !a.has(name) {
 		return fallback
@@ -162,10 +165,10 @@ func (a *arguments) number(name string, fallback, minValue, limit int) int {
 	return n
 }
 
-// serverNumber returns the 1 of S1.
+// serverNumber strips the optional "S" prefix from a server name, so that "S1" becomes "1".
 func serverNumber(text string) string { return strings.TrimLeft(text, "Ss") }
 
-// machine returns a server.
+// machine returns the server that the named argument refers to, or nil after an error.
 func (a *arguments) machine(name string) *machine {
 	n := a.number(name, -1, 1, len(a.world.machines))
 	if a.err != nil {
@@ -174,7 +177,7 @@ func (a *arguments) machine(name string) *machine {
 	return a.world.machines[n-1]
 }
 
-// running returns a server that is not down.
+// running is like machine, but records an error if the server is down.
 func (a *arguments) running(name string) *machine {
 	m := a.machine(name)
 	if m != nil && m.Handler == nil {
@@ -183,7 +186,7 @@ func (a *arguments) running(name string) *machine {
 	return m
 }
 
-// servers returns a list of servers.
+// servers parses the named argument as a non-empty list of server IDs.
 func (a *arguments) servers(name string) []node.ID {
 	var ids []node.ID
 	for _, text := range a.list(name) {
@@ -199,7 +202,7 @@ func (a *arguments) servers(name string) []node.ID {
 	return ids
 }
 
-// machines is like servers, and warns of those that don't exist.
+// machines is like servers, but also warns about IDs that do not exist in the cluster.
 func (a *arguments) machines(name string) []node.ID {
 	ids := a.servers(name)
 	for _, id := range ids {
@@ -210,8 +213,8 @@ func (a *arguments) machines(name string) []node.ID {
 	return ids
 }
 
-// message returns the place of a message under way, given its sender, its receiver, and its
-// number among the messages between them.
+// message returns the index in World.messages of the in-flight message that the from, to and nth
+// arguments select, or -1 after an error.
 func (a *arguments) message() int {
 	from, to := a.machine("from"), a.machine("to")
 	nth := a.number("nth", 1, 1, maxNumber)
@@ -234,7 +237,8 @@ func (a *arguments) message() int {
 	return -1
 }
 
-// settings reads the settings of a protocol, given as in Protocol.Settings.
+// settings parses the protocol-specific arguments of the cluster command, as described by
+// Protocol.Settings.
 func (a *arguments) settings(known []Setting) map[string]string {
 	settings := make(map[string]string)
 	for _, setting := range known {
@@ -260,12 +264,13 @@ func (a *arguments) settings(known []Setting) map[string]string {
 	return settings
 }
 
-// isNone reports whether a value stands for no vote or no promise.
+// isNone reports whether text denotes the absence of a vote or promise.
 func isNone(text string) bool {
 	return slices.Contains([]string{"none", "-", "0", "0.0"}, strings.ToLower(text))
 }
 
-// parseValue reads a value of a command, which is a letter.
+// parseValue parses a client command value, which must be a single letter, and converts it to upper
+// case.
 func parseValue(text string) (value string, ok bool) {
 	value = strings.ToUpper(text)
 	return value, len(value) == 1 && value[0] >= 'A' && value[0] <= 'Z'

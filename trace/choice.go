@@ -7,14 +7,15 @@ import (
 	"quorumlab/trace/internal/draft"
 )
 
-// Choice is a value that [Synod] has chosen. It is chosen before any machine knows that.
+// Choice describes a value that has been chosen in a [Synod] cluster. A value is chosen before any
+// machine learns of it, so KnownTo may be empty.
 type Choice struct {
 	Value      string   `json:"value"`
-	AcceptedBy []string `json:"acceptedBy"` // the majority that has chosen it
-	KnownTo    []string `json:"knownTo"`    // the running machines that have learned it
+	AcceptedBy []string `json:"acceptedBy"` // the majority of acceptors that chose the value
+	KnownTo    []string `json:"knownTo"`    // the running machines that have learned the value
 }
 
-// choices returns the chosen values, or nil if the protocol is not for a single value.
+// choices returns the chosen values, or nil if the protocol is not Synod.
 func (w *World) choices() []Choice {
 	if w.cluster.tally == nil {
 		return nil

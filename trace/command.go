@@ -14,27 +14,27 @@ import (
 	"quorumlab/rsm"
 )
 
-// Limits of a trace, far above what a person can follow.
+// Size limits for a trace. They are far above anything that a person could follow by hand.
 const (
 	maxServers  = 50
-	maxEntries  = 1000 // of a log that a command writes
-	maxMessages = 1000 // that one command delivers
+	maxEntries  = 1000 // entries that a log command may write
+	maxMessages = 1000 // messages that one command may deliver
 	maxNumber   = 1_000_000
-	maxSent     = 50_000 // messages in the whole trace
+	maxSent     = 50_000 // messages sent in the whole trace
 )
 
-// command is a command of the language.
+// command defines one command of the trace language.
 type command struct {
 	name  string
 	run   func(w *World, a *arguments) error
 	forms []form
 }
 
-// form is a way to use a command.
+// form is one way to invoke a command, with its description for the usage text.
 type form struct{ arguments, about string }
 
-// commands returns the commands of a protocol. A command reads its arguments first, so that
-// a wrong one changes nothing.
+// commands returns the commands that a protocol supports. Every command validates all its arguments
+// before it acts, so that an invalid command leaves the world unchanged.
 func (p Protocol) commands() []command {
 	all := []command{{"cluster", (*World).runCluster, []form{
 		{"n=3 [machines=4]", "starts servers 1 to n; other machines can be added later"},
@@ -94,7 +94,8 @@ func (p Protocol) commands() []command {
 
 func (p Protocol) shortensMessages() bool { return p.dialect != nil && p.dialect.shorten != nil }
 
-// Usage lists the commands of a protocol, one on each line.
+// Usage returns the help text for the protocol's commands, with one line for each form of a
+// command.
 func (p Protocol) Usage() string {
 	var b strings.Builder
 	for _, c := range p.commands() {
@@ -105,7 +106,7 @@ func (p Protocol) Usage() string {
 	return b.String()
 }
 
-// usage says what to type.
+// usage returns all forms of the command on one line, for use in error messages.
 func (c command) usage() string {
 	var forms []string
 	for _, f := range c.forms {
@@ -114,8 +115,8 @@ func (c command) usage() string {
 	return strings.Join(forms, ", or ")
 }
 
-// Do executes a command and returns its results, at least one line. After an error, which
-// says what to type, the world is as before.
+// Do executes a command and returns its output, which is always at least one line long. If the
+// command is invalid, Do leaves the world unchanged and returns an error that suggests a fix.
 func (w *World) Do(text string) (results string, err error) {
 	name, a, err := parseCommand(text)
 	if err != nil {
@@ -211,7 +212,8 @@ func (w *World) runFire(a *arguments) error {
 	}, "timer "+name)
 }
 
-// fire lets the timer fire that matches.
+// fire fires the first pending timer for which matches returns true, on the server named by the
+// server argument.
 func (w *World) fire(a *arguments, matches func(m *machine, t node.Timer) bool, name string) error {
 	m := a.running("server")
 	if err := a.end(); err != nil {

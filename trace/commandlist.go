@@ -2,8 +2,8 @@ package trace
 
 import "strings"
 
-// commandList is the state machine of the servers. It answers each command with the
-// command, and its state is a list of them.
+// commandList is the state machine that the servers in a trace run. It stores the list of applied
+// commands, and echoes each command as its result.
 type commandList struct{ commands []string }
 
 func (l *commandList) Apply(command []byte) []byte {

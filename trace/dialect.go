@@ -5,32 +5,38 @@ import (
 	"quorumlab/trace/internal/exam"
 )
 
-// dialect is what the commands log and find know of Raft or Paxos.
+// dialect holds the Raft-specific or Paxos-specific behaviour of the log and find commands.
 type dialect struct {
 	term         string // "term" or "ballot"
-	termArgument string // of the command log
-	electionHint string // what keeps a term from having a second leader, and how to type it
+	termArgument string // name of the log command's argument for the term or ballot
+	electionHint string // names the log arguments that prevent a term from having a second leader
 	indexName    string // "index" or "slot"
 	decided      string // "committed" or "chosen"
 	questions    []form
 
 	termText func(term uint64) string
-	// nextTerm returns the term in which a server runs for election.
+	// nextTerm returns the term or ballot that a server in the given term uses for its next
+	// election.
 	nextTerm func(term uint64, server int) uint64
-	// readDisk reads the arguments of the command log. The function that it returns writes them to a disk.
+	// readDisk parses the arguments of the log command. It returns the disk contents that they
+	// describe, and a function that writes those contents to a disk.
 	readDisk func(a *arguments, entries []string) (exam.Server, func(node.Env) error)
-	// diskText returns those arguments for a disk.
+	// diskText is the inverse of readDisk: it formats disk contents as arguments of the log
+	// command.
 	diskText func(exam.Server) string
 	check    func(exam.State) error
 	complete func(exam.State) exam.State
-	// reminder returns a message that keeps a server from using its typed terms again, or nil. It is nil in Raft.
+	// reminder returns a message that stops a server from reusing a ballot that appears in the
+	// initial state, or nil if no such message is needed. The field is nil for Raft.
 	reminder func(s exam.State, server int) (m node.Message, term uint64)
-	// readLate reads a late message of a former leader, which lateForm shows.
+	// readLate parses a late message from a former leader. lateForm is an example of its arguments.
 	readLate func(a *arguments, to *machine) node.Message
 	lateForm string
-	// beforeLate does what has to happen before such a message can be sent. It may be nil.
+	// beforeLate, if non-nil, performs any steps that must happen before a late message can be
+	// sent.
 	beforeLate func(w *World, late Message)
-	// shorten removes the entries after an index from a message. It is nil in Paxos, whose slots are independent.
+	// shorten removes the entries after index from a message. The field is nil for Paxos, whose
+	// slots are independent of each other.
 	shorten func(m node.Message, index int) (shorter node.Message, ok bool)
 	solver  func(q *question) solver
 }

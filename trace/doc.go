@@ -1,9 +1,11 @@
-// Package trace runs a protocol step by step: nothing happens by itself, and each command
-// makes one thing happen. A command is a line of text, such as "timeout server=1" or
-// "deliver from=1 to=2". The page docs/teaching/traces.md lists them, and so does [Protocol.Usage].
+// Package trace runs a protocol step by step under the user's control. Nothing happens
+// spontaneously: each event is triggered by a command, which is a line of text such as "timeout
+// server=1" or "deliver from=1 to=2". The commands are listed in docs/teaching/traces.md and by
+// [Protocol.Usage].
 //
-// A [Script] is a file with commands, comments and results. The tests of raft and paxos run
-// those in their folders testdata/traces, and the player opens and saves them:
+// A [Script] is a file that contains commands, comments and expected results. The tests of packages
+// raft and paxos run the scripts in their testdata/traces directories, and the player can open and
+// save scripts:
 //
 //	# A normal election (Raft §5.2). S1 times out first.
 //	cluster n=3
@@ -14,13 +16,13 @@
 //	----
 //	  S1 became candidate of term 1
 //
-// A [World] runs the commands for any node.Handler, given as a [Protocol]. It also lists
-// everything that can happen next ([World.View]).
+// A [World] executes commands against any node.Handler, which is described by a [Protocol].
+// [World.View] lists all events that can happen next.
 //
 // # Questions
 //
-// With [Raft] and [Paxos], the command log types the disk of a server, and find asks what can
-// happen next:
+// With [Raft] and [Paxos], the log command sets the initial contents of a server's disk, and the
+// find command asks what can happen from that state:
 //
 //	cluster n=3
 //	log server=1 term=2 vote=1 entries=(1,2)
@@ -28,15 +30,16 @@
 //	find leader
 //	find index=2 lost=2
 //
-// The answer begins with yes, no or unknown. A yes comes with a [Run], and a no with what was
-// searched. A server without the command log gets the least that makes the state legal, and late
-// messages of former leaders are searched too. A state that breaks a rule of the protocol gets a
-// warning, and find refuses it.
+// The answer starts with yes, no or unknown. A yes includes a [Run] that demonstrates it, and a no
+// describes the space that was searched. A server without a log command is assumed to have the
+// minimal disk contents that make the state legal. The search also considers late messages, which
+// former leaders sent before the initial state and which are still in flight. An initial state that
+// violates a rule of the protocol produces a warning, and find rejects it.
 //
 // # Time
 //
-// A message arrives, and a timer fires, only when a command says so, in any order. A server's
-// clock stands still, except that it shows at least the deadline of a timer that has fired.
-// All syncs end in the event that started them. So do timers without a delay, apart from
-// those in Protocol.Held.
+// Messages are delivered and timers fire only on command, and may do so in any order. A server's
+// clock does not advance on its own, but firing a timer moves it forward to that timer's deadline
+// if necessary. All disk syncs complete within the event that started them. Zero-delay timers also
+// fire within that event, except for those listed in Protocol.Held.
 package trace

@@ -10,15 +10,15 @@ import (
 	"quorumlab/raft"
 )
 
-// Example is a trace from the tests of a protocol.
+// Example is a built-in trace, taken from a protocol's tests.
 type Example struct {
 	Protocol string `json:"protocol"`
 	Name     string `json:"name"`
-	About    string `json:"about"` // its first sentence
-	Text     string `json:"text"`  // the file
+	About    string `json:"about"` // first sentence of the trace's opening comment
+	Text     string `json:"text"`  // contents of the trace file
 }
 
-// Examples returns the traces of the protocols.
+// Examples returns the built-in traces for Raft, Paxos and Synod.
 func Examples() []Example {
 	var all []Example
 	for _, p := range []struct {
@@ -26,7 +26,7 @@ func Examples() []Example {
 		traces embed.FS
 	}{{Raft.Name, raft.Traces}, {Paxos.Name, paxos.Traces}, {Synod.Name, synod.Traces}} {
 		const dir = "testdata/traces"
-		files, _ := p.traces.ReadDir(dir) // it is embedded
+		files, _ := p.traces.ReadDir(dir) // reading an embedded directory cannot fail
 		for _, file := range files {
 			text, _ := p.traces.ReadFile(path.Join(dir, file.Name()))
 			all = append(all, Example{p.name, file.Name(), firstSentence(string(text)), string(text)})

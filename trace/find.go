@@ -8,48 +8,53 @@ import (
 	"quorumlab/trace/internal/exam"
 )
 
-// Limits of the command find, far above those of a question on paper.
+// Limits for the find command. They are far above the size of any exam question.
 const (
 	maxFindServers = 11
 	maxFindEntries = 100
 	maxElections   = 9
-	maxQuestions   = 200 // in the whole trace
+	maxQuestions   = 200 // find commands per trace
 	defaultStates  = 200_000
-	maxStates      = 5_000_000 // in the whole trace
+	maxStates      = 5_000_000 // states searched per trace
 )
 
-// question is a command find that is being answered. It leaves the world as it is.
+// question holds the state of a find command while it is being answered. Answering a question does
+// not modify the cluster.
 type question struct {
 	*dialect
 	world *World
 	state exam.State
-	busy  bool // the world has more than these disks: a leader, a candidate or messages
-	// atInitialState means that nothing has happened since the state was typed. Then late messages are searched too.
+	busy  bool // whether there is a leader, a candidate or an in-flight message in addition to the disks
+	// atInitialState is set if no step has run since the log commands defined the initial state.
+	// Only then does the search consider late messages.
 	atInitialState bool
 
-	elections int // zero means the default of the question
+	elections int // maximum number of elections to search; zero selects the question's default
 	search    exam.Search
 }
 
-// solver answers questions for one protocol.
+// solver answers find questions for one protocol.
 type solver interface {
-	// leader says whether a server that is present can be elected.
+	// leader determines whether a running, connected server can be elected.
 	leader(server int) finding
-	// rejection says why a server refuses a candidate, or nothing.
+	// rejection explains why voter would reject candidate, or returns "" if it would not.
 	rejection(voter, candidate int) string
-	// valueAt returns what a server has at an index: the term of an entry, a value, or nothing.
+	// valueAt returns the value that a server holds at an index, or "" if there is none. In Raft,
+	// the value is the entry's term.
 	valueAt(s exam.Server, index int) string
-	// readValue reads such a value, and valueName puts it into words. Both also know newValue.
+	// readValue parses a value, and valueName formats a value for use in a sentence. Both also
+	// accept newValue.
 	readValue(text string, held []string) (value string, ok bool)
 	valueName(value string) string
-	// isDecided reports whether a value is known to be decided at an index.
+	// isDecided reports whether value is already known to be committed or chosen at index.
 	isDecided(index int, value string) bool
-	// decide says whether a value can be decided at an index, and lose whether any other one can.
+	// decide determines whether value can be committed or chosen at index, and lose determines
+	// whether a different value can.
 	decide(index int, value string) finding
 	lose(index int, value string) finding
 }
 
-// newValue stands for anything that no log has at an index yet.
+// newValue stands for any value that no log contains at the index in question.
 const newValue = "new"
 
 func (w *World) runFind(a *arguments) error {
@@ -71,7 +76,7 @@ func (w *World) runFind(a *arguments) error {
 	return nil
 }
 
-// read reads the arguments, and returns the function that prints the answer.
+// read parses the arguments of find, and returns a function that computes and prints the answer.
 func (q *question) read(a *arguments) (ask func()) {
 	s := q.solver(q)
 	raft, isRaft := s.(raftSolver)
@@ -94,7 +99,8 @@ func (q *question) read(a *arguments) (ask func()) {
 	return nil
 }
 
-// readIndexQuery reads a question about one index. Each protocol also understands the words of the other.
+// readIndexQuery parses a question about a single index or slot. The Raft and Paxos argument names
+// are interchangeable.
 func (q *question) readIndexQuery(a *arguments, s solver) (ask func()) {
 	index := a.number(a.oneOf("index", "slot"), -1, 1, maxFindEntries)
 	held := q.valuesAt(s, index)
@@ -121,7 +127,7 @@ func (q *question) entryName(s solver, index int, value string) string {
 	return fmt.Sprintf("at %s %d, %s", q.indexName, index, s.valueName(value))
 }
 
-// valuesAt returns the different values at an index.
+// valuesAt returns the distinct values that the servers hold at an index.
 func (q *question) valuesAt(s solver, index int) (values []string) {
 	for _, server := range q.state {
 		if value := s.valueAt(server, index); value != "" && !slices.Contains(values, value) {
@@ -139,7 +145,8 @@ func (q *question) askValues(s solver, index int, held []string) {
 	q.reportAll(all, "nothing", fmt.Sprintf("be %s at %s %d", q.decided, q.indexName, index))
 }
 
-// askValue also counts a decision of the past, which needs no majority now.
+// askValue determines whether value can be committed or chosen at index. A value that has already
+// been decided counts as yes, even if no majority is available now.
 func (q *question) askValue(s solver, index int, value string) finding {
 	f := s.decide(index, value)
 	holders := q.state.Where(func(v exam.Server) bool { return s.valueAt(v, index) == value })
@@ -178,7 +185,8 @@ func (q *question) askLeader(s solver, candidate int) finding {
 	return f.about(name, "be elected")
 }
 
-// nextTermOf returns the term in which a server runs for election after a given one.
+// nextTermOf returns the term or ballot that a server in the given term uses for its next election,
+// skipping any of its own ballots that appear in the initial state.
 func (q *question) nextTermOf(server int, term uint64) uint64 {
 	if t := q.world.initial; q.reminder != nil && t.start != nil && !t.literal {
 		_, used := q.reminder(t.start, server)
@@ -187,7 +195,8 @@ func (q *question) nextTermOf(server int, term uint64) uint64 {
 	return q.nextTerm(term, server)
 }
 
-// isAssumed reports whether the term of a server is no part of the question.
+// isAssumed reports whether a server's term was filled in automatically rather than specified by
+// the user.
 func (q *question) isAssumed(server int) bool {
 	return q.atInitialState && q.world.initial.disks[server].Term == exam.AnyTerm && q.state[server].Term > exam.State{q.state[server]}.NewestEntry()
 }

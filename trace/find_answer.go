@@ -9,11 +9,11 @@ import (
 	"quorumlab/trace/internal/exam"
 )
 
-// Run is a run that the command find has found.
+// Run is an example execution that the find command has found to support a yes answer.
 type Run struct {
-	Shows    string   `json:"shows"`    // such as "S2 can be elected"
-	Commands []string `json:"commands"` // they continue the trace
-	Link     string   `json:"link"`     // opens the run in the player
+	Shows    string   `json:"shows"`    // the claim that the run demonstrates, such as "S2 can be elected"
+	Commands []string `json:"commands"` // commands to append to the trace in order to reproduce the run
+	Link     string   `json:"link"`     // link that opens the run in the player
 }
 
 type verdict string
@@ -24,19 +24,20 @@ const (
 	unknown verdict = "unknown"
 )
 
-// finding is the answer to a question about one server or one value.
+// finding is the answer to a question about a single server or value.
 type finding struct {
 	verdict            verdict
-	subject, predicate string // "S2" and "be elected"
+	subject, predicate string // for example, "S2" and "be elected"
 	reasons            []string
-	run                Run    // with yes
-	searched           string // with no
-	omitted            string // runs that could change the no
-	// late is the better answer that late messages allow, or nil. The other fields hold without them.
+	run                Run    // for a yes, the example run
+	searched           string // for a no, a description of the runs that were searched
+	omitted            string // for a no, any unsearched runs that could change the answer
+	// late, if non-nil, is the more positive answer that applies if late messages are allowed. The
+	// other fields describe the answer without late messages.
 	late *finding
 }
 
-// outcome returns the verdict for all runs, with late messages.
+// outcome returns the overall verdict, taking late messages into account.
 func (f finding) outcome() verdict {
 	if f.late != nil {
 		return f.late.verdict
@@ -44,7 +45,7 @@ func (f finding) outcome() verdict {
 	return f.verdict
 }
 
-// orLate adds what late messages make possible.
+// orLate returns a copy of f with late as the answer for runs that include late messages.
 func (f finding) orLate(late finding) finding {
 	f.late = &late
 	return f
@@ -78,7 +79,8 @@ func (q *question) report(f finding) {
 	q.printScope([]finding{f})
 }
 
-// reportAll prints which of several subjects can do something, and then the finding for each.
+// reportAll prints a summary of which servers or values satisfy predicate, followed by the
+// individual findings.
 func (q *question) reportAll(all []finding, none, predicate string) {
 	w := q.world
 	var certain, late, open []string
@@ -142,7 +144,8 @@ func (q *question) printReasons(f finding, claim, indent string) {
 	}
 }
 
-// condition returns the end of a no that rests on assumed disks, or nothing.
+// condition returns the qualifier to append to a no that depends on assumed disk contents, or "" if
+// nothing was assumed.
 func (q *question) condition() string {
 	var assumed []int
 	for i := range q.state {
@@ -156,7 +159,7 @@ func (q *question) condition() string {
 	return ", with the assumed contents of " + exam.Names(assumed...)
 }
 
-// printScope prints what the answers rest on.
+// printScope prints the assumptions behind the answers, and which runs were and were not searched.
 func (q *question) printScope(all []finding) {
 	w := q.world
 	if q.atInitialState {
@@ -205,7 +208,8 @@ func appendNew(texts []string, text string) []string {
 	return append(texts, text)
 }
 
-// isBusy reports whether the cluster can change without a new election.
+// isBusy reports whether the cluster's state can change without a new election, because there is a
+// leader, a candidate or an in-flight message.
 func (w *World) isBusy() bool {
 	return len(w.messages) > 0 || slices.ContainsFunc(w.machines, func(m *machine) bool {
 		role := m.status().Role

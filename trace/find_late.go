@@ -9,10 +9,11 @@ import (
 	"quorumlab/trace/internal/exam"
 )
 
-// This file asks a question again with the messages that may be under way in a typed state.
+// This file extends the search to late messages, which may still be in flight in the initial state.
 
-// withLateAccept looks for a late Accept that gets one of some values chosen. If it is under way already, one
-// message is enough, because a new leader hears only of the highest ballot.
+// withLateAccept searches for a late Accept that leads to one of the values being chosen. Among the
+// Accepts that are already in flight, delivering one is enough, because a new leader adopts only
+// the value with the highest ballot.
 func (s paxosSolver) withLateAccept(f finding, slot int, values []string) finding {
 	if f.verdict == yes || !s.atInitialState {
 		return f
@@ -28,7 +29,8 @@ func (s paxosSolver) withLateAccept(f finding, slot int, values []string) findin
 	return s.withCandidate(f, slot, values, quorums)
 }
 
-// withCandidate looks for a candidate of an old ballot that still wins, and then sends such an Accept.
+// withCandidate searches for a proposer that can still complete phase 1 of an old ballot, and then
+// send an Accept that leads to one of the values being chosen.
 func (s paxosSolver) withCandidate(f finding, slot int, values []string, quorums []exam.Quorum) finding {
 	for _, value := range values {
 		for _, c := range s.state.Candidacies(slot, value) {
@@ -53,7 +55,8 @@ func (s paxosSolver) withCandidate(f finding, slot int, values []string, quorums
 	return f
 }
 
-// wayToChoose returns a function that delivers a late Accept and gets its value chosen, or nil if it can't be.
+// wayToChoose returns a function that delivers a late Accept and gets its value chosen, or nil if
+// that is impossible.
 func (s paxosSolver) wayToChoose(accept exam.Accept, quorums []exam.Quorum) func(*rehearsal) finding {
 	receivers := s.state.Receivers(accept)
 	for _, q := range quorums {
@@ -77,7 +80,8 @@ func (s paxosSolver) chooseInNewBallot(r *rehearsal, accept exam.Accept, receive
 	return f
 }
 
-// chooseInOldBallot needs no leader, so it works when most servers are down.
+// chooseInOldBallot gets a value chosen by delivering a late Accept to enough servers to complete a
+// majority. This needs no new leader, so it works even if most servers are down.
 func (s paxosSolver) chooseInOldBallot(r *rehearsal, accept exam.Accept, holders, receivers []int) finding {
 	narrative := s.deliverAccept(r, accept, receivers...)
 	refused := slices.ContainsFunc(receivers, func(i int) bool { return r.disk(i).Log.At(accept.Slot) != accept.Ballot })
@@ -85,7 +89,8 @@ func (s paxosSolver) chooseInOldBallot(r *rehearsal, accept exam.Accept, holders
 	return r.finish(!refused).because("%s", narrative).because("then %s have accepted that ballot, and they are a majority", exam.Names(majority...))
 }
 
-// deliverAccept delivers a late Accept, and tells that. The sender is the server of its ballot, if there is one.
+// deliverAccept delivers a late Accept to the receivers, and returns a sentence that describes the
+// delivery. The message is sent from the ballot's owner if possible.
 func (s paxosSolver) deliverAccept(r *rehearsal, accept exam.Accept, receivers ...int) string {
 	ballot := paxos.Ballot(accept.Ballot)
 	entries := fmt.Sprintf("(%s%v:%s)", strings.Repeat("-,", accept.Slot-1), ballot, accept.Value)
@@ -109,7 +114,7 @@ func (s paxosSolver) deliverAccept(r *rehearsal, accept exam.Accept, receivers .
 	return fmt.Sprintf("the leader of ballot %v %s an Accept for %s, which now reaches %s", ballot, sent, accept.Value, exam.Names(receivers...))
 }
 
-// unusedValue returns a letter that no disk holds, if there is one.
+// unusedValue returns a letter that appears on no disk, or "A" if all letters are in use.
 func (s paxosSolver) unusedValue() string {
 	letter := 'Z'
 	for letter > 'A' && slices.ContainsFunc(s.state, func(v exam.Server) bool { return slices.Contains(v.Values, string(letter)) }) {
@@ -118,10 +123,12 @@ func (s paxosSolver) unusedValue() string {
 	return string(letter)
 }
 
-// lateBudgetDivisor is the part of the remaining states that late messages before several elections may use.
+// lateBudgetDivisor limits a search that combines late messages with multiple elections to
+// 1/lateBudgetDivisor of the remaining state budget.
 const lateBudgetDivisor = 10
 
-// withLateEntries looks for late messages after which a wanted server is elected.
+// withLateEntries searches for late AppendEntries messages that allow a server satisfying wanted to
+// be elected.
 func (s raftSolver) withLateEntries(f finding, elections int, wanted func(int, exam.Log) bool, follow func(exam.Plan) finding) finding {
 	if !s.atInitialState {
 		f.omitted = ""
@@ -145,7 +152,7 @@ func (s raftSolver) withLateEntries(f finding, elections int, wanted func(int, e
 		s.search.States -= before - search.States
 		guess := slices.IndexFunc(plan, func(r exam.Round) bool { return r.Former != nil && r.Former.Guessed })
 		switch {
-		case guess >= 0 && s.hasOpenTerms(): // the guess would rest on terms that are no part of the question
+		case guess >= 0 && s.hasOpenTerms(): // the guess would depend on terms that the user did not specify
 			f.omitted = "late messages of a leader that has left no entry; for those, type the term of each server"
 			return f
 		case guess >= 0:
@@ -166,7 +173,8 @@ func (s raftSolver) hasOpenTerms() bool {
 	return slices.ContainsFunc(s.world.initial.disks, func(v exam.Server) bool { return v.Term == exam.AnyTerm })
 }
 
-// lateLimit names the runs that a search with late messages leaves out.
+// lateLimit describes the runs that a search with late messages omits if it is limited to the given
+// number of elections.
 func lateLimit(elections int) string {
 	if elections == 1 {
 		return "late messages that are followed by more than one election"
@@ -180,8 +188,9 @@ func (s raftSolver) guessed(plan exam.Plan, f exam.Former) finding {
 		because("if it has, %s", s.leaders(plan))
 }
 
-// withLateResponses is for a cluster that can't elect a leader. A current one may still commit, with the answers of
-// servers that have stopped since.
+// withLateResponses handles a cluster that has too few available servers to elect a leader. An
+// existing leader may still be able to commit, using responses from servers that have since become
+// unavailable.
 func (s raftSolver) withLateResponses(f finding, index int, wanted func(term uint64) bool) finding {
 	if !s.atInitialState {
 		return f
@@ -198,7 +207,8 @@ func (s raftSolver) withLateResponses(f finding, index int, wanted func(term uin
 	return f
 }
 
-// withLateLogs looks for a way to some logs in which current leaders go on, and late messages arrive.
+// withLateLogs searches for a run that produces the logs in goal, allowing existing leaders to
+// append more entries and late messages to arrive.
 func (s raftSolver) withLateLogs(f finding, goal exam.State) finding {
 	if !s.atInitialState || f.verdict != no {
 		return f
@@ -227,8 +237,9 @@ func (s raftSolver) withLateLogs(f finding, goal exam.State) finding {
 	return f
 }
 
-// extendLeaderLogs types the state in which current leaders have appended entries, and tells that. A typed server is no
-// leader, so it can't take requests.
+// extendLeaderLogs rewrites the initial state to include the entries that existing leaders append,
+// and returns sentences that describe these changes. The entries cannot be sent as requests,
+// because every server starts as a follower.
 func (s raftSolver) extendLeaderLogs(r *rehearsal, after exam.State) (narrative []string) {
 	for i, disk := range after {
 		if len(disk.Log) > len(s.state[i].Log) {
@@ -251,7 +262,7 @@ func (s raftSolver) extendLeaderLogs(r *rehearsal, after exam.State) (narrative 
 	return narrative
 }
 
-// lateMessages tells what a former leader does in a round.
+// lateMessages describes the late messages that a former leader delivers in a round.
 func lateMessages(round exam.Round) (all []string) {
 	for server, length := range round.Copies {
 		if length > 0 {

@@ -7,8 +7,9 @@ import (
 	"quorumlab/trace/internal/exam"
 )
 
-// readLogs reads the question whether Raft can produce some logs. Without logs, it is about the current ones, and
-// the run begins with a new cluster.
+// readLogs parses a "find logs" question, which asks whether Raft can produce the given logs from
+// the current state. If no logs are given, it asks whether a new cluster can produce the current
+// logs.
 func (s raftSolver) readLogs(a *arguments) (ask func()) {
 	a.warnIgnored("elections", "the terms of the logs limit the elections")
 	fromScratch := a.isBare("logs")
@@ -55,7 +56,7 @@ func (s raftSolver) reach(goal exam.State, fromScratch bool) finding {
 	return s.produce(r, plan, goal)
 }
 
-// produce carries out a plan that leads to some logs.
+// produce executes a plan on real servers, and verifies that it results in the logs in goal.
 func (s raftSolver) produce(r *rehearsal, plan exam.Plan, goal exam.State) finding {
 	r.follow(plan)
 	differs := slices.ContainsFunc(s.state.Present(), func(i int) bool {
@@ -84,7 +85,8 @@ func (s raftSolver) notReached(goal exam.State) finding {
 	return s.noAmong("every order of leaders, with any requests. %s", s.moves())
 }
 
-// withAdvice says if a no is due to the no-op of a new leader, which many exams leave out.
+// withAdvice adds a hint to a no that may be caused only by the new leader's no-op entry, which
+// many exam questions omit.
 func (s raftSolver) withAdvice(f finding, goal exam.State) finding {
 	if f.outcome() != no || !s.search.NoOp {
 		return f

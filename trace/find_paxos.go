@@ -9,7 +9,7 @@ import (
 	"quorumlab/trace/internal/exam"
 )
 
-// paxosSolver answers questions about Paxos.
+// paxosSolver answers find questions for Paxos.
 type paxosSolver struct{ *question }
 
 const noOp = "no-op"
@@ -104,7 +104,8 @@ func (s paxosSolver) loseInNewBallots(slot int, value string) finding {
 	return f
 }
 
-// choose lets a quorum choose a value. The empty value stands for a no-op or a new command.
+// choose elects a leader with quorum q, and has it get value chosen in slot. An empty value stands
+// for a no-op or any new command.
 func (s paxosSolver) choose(r *rehearsal, q exam.Quorum, slot int, value string, others []int) finding {
 	leader := slices.MaxFunc(q.Servers, func(a, b int) int { return cmp.Compare(r.status(a).Term, r.status(b).Term) })
 	disk, chosen := r.decide(exam.Plan{{Leader: leader, Voters: q.Servers}}, slot, value, others)

@@ -10,11 +10,12 @@ import (
 	"quorumlab/trace/internal/exam"
 )
 
-// raftSolver answers questions about Raft. A value is the term of an entry.
+// raftSolver answers find questions for Raft. It identifies the value at an index by the entry's
+// term.
 type raftSolver struct{ *question }
 
-// entryElections is the default for questions about an entry. The first leader can shorten the logs that stand in
-// the way of the second.
+// entryElections is the default number of elections searched for a question about an entry. Two are
+// needed because the first leader can truncate logs that would otherwise block the second leader.
 const entryElections = 2
 
 func (s raftSolver) leader(candidate int) finding {
@@ -56,7 +57,7 @@ func (s raftSolver) rejection(voter, candidate int) string {
 		return fmt.Sprintf("refuses: its last entry has a higher term (%d > %d)", v.Log.LastTerm(), c.Log.LastTerm())
 	case v.Log.Beats(c.Log):
 		return fmt.Sprintf("refuses: its log ends in the same term, and is longer (%d > %d)", len(v.Log), len(c.Log))
-	case s.isAssumed(voter): // its term is no part of the question
+	case s.isAssumed(voter): // do not cite a term that the user did not specify
 	case v.Term > c.Term+1:
 		return fmt.Sprintf("refuses at first, in term %d: it is already in term %d", c.Term+1, v.Term)
 	case v.Term == c.Term+1 && v.Vote > 0:
@@ -84,7 +85,7 @@ func (raftSolver) valueName(value string) string {
 	return "the entry of term " + value
 }
 
-// isDecided asks the running servers, because a disk doesn't say what is committed.
+// isDecided consults the running servers, because commitIndex is not stored on disk.
 func (s raftSolver) isDecided(index int, value string) bool {
 	for i, m := range s.world.machines {
 		if int(m.status().Committed) >= index {
@@ -100,17 +101,18 @@ func (s raftSolver) decide(index int, value string) finding {
 		newest := s.state.NewestEntry()
 		return s.commit(index, func(term uint64) bool { return term > newest || !slices.Contains(held, fmt.Sprint(term)) }, nil)
 	}
-	wanted, _ := strconv.ParseUint(value, 10, 64) // it comes from valueAt
+	wanted, _ := strconv.ParseUint(value, 10, 64) // value comes from valueAt, so it is a valid number
 	return s.commit(index, func(term uint64) bool { return term == wanted }, nil)
 }
 
 func (s raftSolver) lose(index int, value string) finding {
-	lost, _ := strconv.ParseUint(value, 10, 64) // it comes from valueAt
+	lost, _ := strconv.ParseUint(value, 10, 64) // value comes from valueAt, so it is a valid number
 	holders := s.state.Where(func(v exam.Server) bool { return v.Absent == "" && v.Log.At(index) == lost })
 	return s.commit(index, func(term uint64) bool { return term != lost }, holders)
 }
 
-// commit looks for a leader with a wanted term at an index, or zero for no entry, and lets it commit that index.
+// commit searches for a leader whose entry at index has a term that satisfies wanted, and has that
+// leader commit the index. wanted is called with zero for a log that has no entry at index.
 func (s raftSolver) commit(index int, wanted func(term uint64) bool, others []int) finding {
 	if len(s.state.Present()) < s.state.Majority() {
 		return s.withLateResponses(s.withoutMajority(), index, wanted)
@@ -142,7 +144,7 @@ func (s raftSolver) commit(index int, wanted func(term uint64) bool, others []in
 	return s.withLateEntries(f, elections, hasEntry, follow)
 }
 
-// commitAfter carries out a plan, and lets its last leader commit an index.
+// commitAfter executes a plan, and then has the plan's last leader commit index.
 func (s raftSolver) commitAfter(plan exam.Plan, index int, wanted func(term uint64) bool, others []int) finding {
 	r := s.rehearse()
 	disk, committed := r.decide(plan, index, "", others)
@@ -154,7 +156,7 @@ func (s raftSolver) commitAfter(plan exam.Plan, index int, wanted func(term uint
 	return f.because("%s, and commits an entry of term %d there", s.leaders(plan), term)
 }
 
-// leaders tells the late messages and the elections of a plan.
+// leaders describes the late messages and elections in a plan.
 func (raftSolver) leaders(plan exam.Plan) string {
 	var all []string
 	for _, round := range plan {
@@ -175,7 +177,7 @@ func (s raftSolver) notFound(elections int) finding {
 	return s.noAmong("every run with up to %d new leaders (elections=%[1]d). %s", elections, s.moves())
 }
 
-// noAmong returns a no that holds for some runs of new leaders.
+// noAmong returns a no verdict, with a formatted description of the runs that were searched.
 func (s raftSolver) noAmong(format string, arguments ...any) finding {
 	return finding{verdict: no, searched: fmt.Sprintf(format, arguments...)}
 }

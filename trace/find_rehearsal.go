@@ -11,17 +11,18 @@ import (
 	"quorumlab/trace/internal/exam"
 )
 
-// rehearsal carries out a plan in a copy of the world, and writes down its commands. Like package exam, it counts
-// the servers from 0.
+// rehearsal executes a plan on a copy of the world, and records the commands that it used. As in
+// package exam, servers are numbered from 0.
 type rehearsal struct {
 	question    *question
 	world       *World
-	playerSteps int // of the player, before the first command
+	playerSteps int // number of player steps that precede the first recorded command
 	commands    []string
-	err         error // the first; later commands do nothing
+	err         error // first error; once it is set, further commands are ignored
 }
 
-// rehearse copies the world. Handlers can't be copied, so it repeats the commands.
+// rehearse returns a rehearsal on a copy of the world. Handlers cannot be cloned, so it creates the
+// copy by replaying the command history.
 func (q *question) rehearse() *rehearsal {
 	r := &rehearsal{question: q, world: New(q.world.protocol)}
 	for _, command := range q.world.history {
@@ -37,7 +38,8 @@ func (q *question) rehearse() *rehearsal {
 	return r
 }
 
-// completeDisks does now what the first step would do, so that a plan can look at the servers.
+// completeDisks fills in the unspecified parts of the initial state, which normally happens at the
+// first step, so that a plan can inspect the servers.
 func (r *rehearsal) completeDisks() {
 	if !r.world.initial.begun {
 		r.world.checkInitialState()
@@ -54,7 +56,8 @@ func (r *rehearsal) do(format string, arguments ...any) {
 	_, r.err = r.world.Do(command)
 }
 
-// finish returns yes if the real servers have reached the goal, and have kept every invariant.
+// finish returns a yes finding if the real servers reached the goal without violating an invariant,
+// and an unknown finding otherwise.
 func (r *rehearsal) finish(reached bool) finding {
 	err := cmp.Or(r.err, r.world.broken, r.world.impossibleStateError())
 	if err == nil && !reached {
@@ -77,7 +80,8 @@ func (r *rehearsal) leads(server int) bool { return r.status(server).Role == nod
 
 func (r *rehearsal) disk(server int) exam.Server { return r.world.machines[server].disk() }
 
-// follow carries out a plan. Its last leader must also be able to reach some other servers.
+// follow executes a plan. It also ensures that the last leader's term is high enough to be accepted
+// by the servers in others.
 func (r *rehearsal) follow(plan exam.Plan, others ...int) {
 	for i, round := range plan {
 		if round.Former != nil {
@@ -110,7 +114,8 @@ func (r *rehearsal) deliverLate(round exam.Round) {
 	}
 }
 
-// quiesce ends what is left of earlier rounds.
+// quiesce drops all in-flight messages and restarts any of the given servers that is not a
+// follower, so that earlier rounds cannot interfere.
 func (r *rehearsal) quiesce(servers []int) {
 	r.dropAll()
 	for _, server := range servers {
@@ -119,7 +124,7 @@ func (r *rehearsal) quiesce(servers []int) {
 		}
 	}
 	if r.world.initial.begun && r.world.hasSetting("prevote", "checkquorum", "keepleader", "askfirst") {
-		r.do("wait ms=1000") // these servers protect a leader that they have just heard
+		r.do("wait ms=1000") // wait until the servers stop protecting the previous leader
 	}
 }
 
@@ -129,7 +134,7 @@ func (r *rehearsal) dropAll() {
 	}
 }
 
-// raiseTerm lets a candidate fail, so that the term of its next attempt is high enough.
+// raiseTerm makes the candidate lose elections until its next attempt will have a high enough term.
 func (r *rehearsal) raiseTerm(round exam.Round, involved []int) {
 	defer r.dropAll()
 	c := round.Leader
@@ -139,7 +144,8 @@ func (r *rehearsal) raiseTerm(round exam.Round, involved []int) {
 		}
 		return
 	}
-	// Of the servers in the highest term, one that has voted is sure to refuse.
+	// Among the servers with the highest term, prefer one that has voted, because it is certain to
+	// reject the candidate.
 	top := slices.MaxFunc(involved, func(a, b int) int {
 		return cmp.Or(cmp.Compare(r.status(a).Term, r.status(b).Term), cmp.Compare(r.disk(a).Vote, r.disk(b).Vote))
 	})
@@ -148,17 +154,19 @@ func (r *rehearsal) raiseTerm(round exam.Round, involved []int) {
 	switch {
 	case next > highest.Term:
 	case next < highest.Term || highest.Vote != 0 || r.world.hasSetting("prevote"):
-		if r.question.world.initial.begun { // it may remember a higher ballot, and win with the wrong majority
+		// restart the candidate, which might remember a higher ballot and win with the wrong
+		// majority
+		if r.question.world.initial.begun {
 			r.do("crash server=%d", c+1)
 		}
 		r.do("timeout server=%d", c+1)
 		r.deliverAmong(c, top)
-	case next <= r.world.initial.newest: // the term has had a leader, but its votes were not typed
+	case next <= r.world.initial.newest: // this term already had a leader, although its votes were not specified
 		r.do("timeout server=%d", c+1)
 	}
 }
 
-// collectVotes delivers the messages among the voters, until the candidate has won.
+// collectVotes delivers the messages among the round's voters until the candidate has won.
 func (r *rehearsal) collectVotes(round exam.Round) {
 	if r.err != nil || r.leads(round.Leader) {
 		return
@@ -180,7 +188,7 @@ func serverIDs(servers []int) (ids []node.ID) {
 	return slices.Compact(ids)
 }
 
-// maxTries ends a loop in which the servers don't do what the plan expects.
+// maxTries bounds the loops in a rehearsal, in case the servers do not behave as the plan expects.
 const maxTries = 4 * maxFindEntries
 
 func (r *rehearsal) fillLog(leader, length int) {
@@ -205,7 +213,8 @@ func (r *rehearsal) copyLog(round exam.Round) {
 	}
 }
 
-// copyPart delivers the messages between a leader and a follower, until that has the entry at an index.
+// copyPart delivers messages between a leader and a follower until the follower has the leader's
+// entries up to index, but no later entries.
 func (r *rehearsal) copyPart(leader, follower, index int) {
 	pair := serverIDs([]int{leader, follower})
 	term := r.disk(leader).Log.At(index)
@@ -223,8 +232,9 @@ func (r *rehearsal) copyPart(leader, follower, index int) {
 	}
 }
 
-// decide carries out a plan, and lets its last leader commit an index. Some other servers get the result too.
-// If the leader needs commands, a client sends the given value, or any. It returns the leader's disk.
+// decide executes a plan, and then has the last leader commit index and replicate the result to the
+// servers in others too. If the leader needs more commands, a client sends them, using value for
+// index unless value is empty. decide returns the leader's disk and whether index was committed.
 func (r *rehearsal) decide(plan exam.Plan, index int, value string, others []int) (disk exam.Server, ok bool) {
 	r.follow(plan, others...)
 	last := plan[len(plan)-1]

@@ -9,7 +9,8 @@ import (
 	"quorumlab/trace/internal/exam"
 )
 
-// readState reads the disks, or says why find can't work with them.
+// readState reads the servers' disks into q.state. It returns an error if find does not support the
+// cluster's current state.
 func (q *question) readState() error {
 	w := q.world
 	switch {
@@ -41,7 +42,7 @@ func (q *question) readState() error {
 			return fmt.Errorf("the log of S%d has %d entries; for find, type at most %d", m.ID(), len(disk.Log), maxFindEntries)
 		}
 		if q.atInitialState {
-			disk.Vote = w.initial.start[i].Vote // a disk doesn't tell "none" from "not known"
+			disk.Vote = w.initial.start[i].Vote // the disk does not distinguish vote=none from an unspecified vote
 		}
 		disk.Absent = w.absence(m)
 		q.state = append(q.state, disk)
@@ -49,7 +50,7 @@ func (q *question) readState() error {
 	return r.err
 }
 
-// absence says why a server can't take part in an election, or nothing.
+// absence returns the reason why a server cannot take part in an election, or "" if it can.
 func (w *World) absence(m *machine) string {
 	side := 0
 	for _, other := range w.machines {

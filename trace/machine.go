@@ -10,15 +10,15 @@ import (
 	"quorumlab/node"
 )
 
-// machine is a machine of a World, and the environment of its handler.
+// machine is one machine in a World. It implements node.Env for its handler.
 type machine struct {
 	fakemachine.Machine
 	world   *World
 	create  node.Factory
-	stored  uint64  // the end of its log when everything was last synced
-	stopped *Server // its state before the command stop
+	stored  uint64  // last log index at the most recent point when all writes were synced
+	stopped *Server // state just before the stop command; nil while the machine is running
 
-	// What the handler has done in the current event.
+	// Notes and messages that the handler has emitted during the current event.
 	notes []any
 	sent  []Message
 }
@@ -46,11 +46,11 @@ func (m *machine) Send(to node.ID, message node.Message) {
 	m.sent = append(m.sent, Message{From: m.ID(), To: to, Message: message})
 }
 
-// downtime is how long a server is down before it restarts, and again until the next event.
-// By then it no longer protects a leader that it heard before the crash.
+// downtime is the amount by which a server's clock advances both before and after it boots. This
+// ensures that the server no longer protects a leader that it heard from before the crash.
 const downtime = time.Hour
 
-// boot starts the handler with what the disk holds.
+// boot creates a new handler and starts it from the contents of the machine's disk.
 func (m *machine) boot() {
 	*m.Clock += downtime
 	m.Handler, m.stopped = m.create(m), nil
@@ -65,13 +65,13 @@ func (m *machine) boot() {
 	*m.Clock += downtime
 }
 
-// maxCalls limits the calls of one event. A handler that needs more would never return
-// to its inbox.
+// maxCalls limits the number of handler calls in one event. A handler that exceeds the limit is
+// assumed to be stuck in a loop.
 const maxCalls = 10_000
 
-// event calls a method of the handler. It also completes all syncs, and lets the timers
-// without a delay fire, also held ones if the event is a client's message. Then it reports
-// what the handler has done.
+// event calls a handler method, and then completes all syncs and fires all zero-delay timers.
+// Timers listed in Protocol.Held fire only if fromClient is set. Finally, it reports the handler's
+// notes and messages.
 func (m *machine) event(fromClient bool, method func()) {
 	m.call(method)
 	for calls := 0; m.Handler != nil; calls++ {
@@ -95,7 +95,7 @@ func (m *machine) event(fromClient bool, method func()) {
 	m.report()
 }
 
-// noteStored notes how much of the log is on the disk.
+// noteStored records the last log index if all of the handler's writes are durable.
 func (m *machine) noteStored() {
 	if s, ok := m.Handler.(interface {
 		node.StatusReporter
@@ -105,7 +105,8 @@ func (m *machine) noteStored() {
 	}
 }
 
-// call makes one call and checks the result. A handler that panics can't continue.
+// call invokes a handler method and then checks the invariants. If the handler panics or exits, the
+// machine is stopped.
 func (m *machine) call(method func()) {
 	err := fakemachine.Recover(func() {
 		method()
@@ -121,7 +122,8 @@ func (m *machine) call(method func()) {
 	}
 }
 
-// report prints the notes and the messages to clients, and puts the others under way.
+// report prints the handler's notes and its messages to clients, and queues its other messages for
+// delivery.
 func (m *machine) report() {
 	w := m.world
 	for _, note := range m.notes {
@@ -138,7 +140,8 @@ func (m *machine) report() {
 	m.Exited = nil
 }
 
-// status returns the status of the handler, or the zero value if it has none or is down.
+// status returns the handler's status, or the zero value if the machine is down or the handler does
+// not report a status.
 func (m *machine) status() node.Status {
 	if reporter, ok := m.Handler.(node.StatusReporter); ok {
 		return reporter.Status()

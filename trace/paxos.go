@@ -10,7 +10,8 @@ import (
 	"quorumlab/trace/internal/draft"
 )
 
-// Paxos is package paxos as in the papers. Settings add what makes it practical.
+// Paxos runs package paxos in a configuration close to the papers. Its settings enable the
+// practical extensions.
 var Paxos = Protocol{
 	Name:  "paxos",
 	Title: "Multi-Paxos",
@@ -26,7 +27,8 @@ var Paxos = Protocol{
 	},
 	Cluster: func(members []node.ID, settings map[string]string) (Cluster, error) {
 		config := paxos.DefaultConfig(members)
-		// Saved traces deliver messages one by one, so each step must send the same ones in every release.
+		// Saved traces deliver messages one by one, so these options are pinned to make each step
+		// send the same messages in every release.
 		config.PromiseFirst = false
 		config.FastRetransmit = false
 		_, config.KeepLeader = settings["keepleader"]

@@ -47,7 +47,7 @@ func readPaxosDisk(a *arguments, entries []string) (exam.Server, func(node.Env) 
 		disk.Log[p.Slot-1] = uint64(p.Ballot)
 		disk.Values[p.Slot-1] = string(p.Request.Command)
 	}
-	if !a.has("promised") || err != nil { // writing reports the error
+	if !a.has("promised") || err != nil { // the write function reports any parse error
 		return disk, func(env node.Env) error { return a.world.protocol.WriteLog(env, uint64(term), entries) }
 	}
 	text := a.text("promised")
@@ -73,9 +73,10 @@ func paxosDiskText(disk exam.Server) string {
 	return fmt.Sprintf("promised=%s entries=(%s)", promised, strings.Join(entries, ","))
 }
 
-// ballotReminder tells a server of its highest ballot, if only other disks show that one. A proposer remembers
-// it in stable storage (Paxos Made Simple §2.5), but an exam shows only the acceptors. The message is a refusal of
-// a ballot that no server uses, so it has no other effect.
+// ballotReminder returns a message that informs a server of its own highest ballot, if that ballot
+// appears only on other servers' disks. A proposer would remember the ballot in stable storage
+// (Paxos Made Simple §2.5), but exam questions show only the acceptors' state. The message is a
+// Nack for a ballot that no server uses, so it has no other effect.
 func ballotReminder(s exam.State, server int) (node.Message, uint64) {
 	for _, ballot := range slices.Backward(s.Terms()) {
 		if int(paxos.Ballot(ballot).Server()) == server+1 && ballot > s[server].Term {
@@ -106,8 +107,9 @@ func lateAccept(m paxos.Accept) exam.Accept {
 	return exam.Accept{Slot: int(m.First), Ballot: uint64(m.Ballot), Value: string(m.Requests[0].Command)}
 }
 
-// finishCandidacy gives the ballot of a late Accept its missing promises, if it can't have had enough before.
-// The servers get a heartbeat for that, because with keepleader they might refuse a Prepare.
+// finishCandidacy makes the available servers promise the ballot of a late Accept, if that ballot
+// cannot already have had a quorum. It does so with a Heartbeat, because servers with the
+// keepleader setting might reject a Prepare.
 func finishCandidacy(w *World, late Message) {
 	accept := late.Message.(paxos.Accept)
 	if w.initial.start.MayHaveSent(lateAccept(accept)) {
@@ -130,7 +132,8 @@ func finishCandidacy(w *World, late Message) {
 	w.messages = inFlight
 }
 
-// parseBallot reads a round and a server, such as 3.2, or a plain number, which belongs to no server.
+// parseBallot parses either a round and a server, such as "3.2", or a plain number, which denotes a
+// ballot that belongs to no server.
 func parseBallot(text string) (paxos.Ballot, bool) {
 	first, second, hasServer := strings.Cut(text, ".")
 	round, _ := strconv.ParseUint(first, 10, 64)
@@ -141,14 +144,15 @@ func parseBallot(text string) (paxos.Ballot, bool) {
 	return paxos.Ballot(exam.BallotOf(round, server)), true
 }
 
-// parseProposals reads accepted values, slot by slot: 1.2:A is the value A in the ballot 1.2,
-// and - is a slot without one.
+// parseProposals parses a list of accepted values, one per slot. For example, "1.2:A" is the value
+// A in ballot 1.2, and "-" is an empty slot.
 func parseProposals(texts []string) (accepted []paxos.Proposal, err error) {
 	for i, text := range texts {
 		if text == "-" {
 			continue
 		}
-		before, after, _ := strings.Cut(strings.Replace(text, "=", ":", 1), ":") // the lessons write 1.2=A
+		// also accept 1.2=A, the notation used in the course
+		before, after, _ := strings.Cut(strings.Replace(text, "=", ":", 1), ":")
 		ballot, isBallot := parseBallot(before)
 		value, isValue := parseValue(after)
 		if !isBallot || !isValue {

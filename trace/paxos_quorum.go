@@ -7,12 +7,13 @@ import (
 	"quorumlab/paxos"
 )
 
-// checkedAtHeartbeats is a server of Paxos whose quorum timer needs no command. Traces from before
-// release 0.6 have none, and expect a leader without a quorum to step down at a certain heartbeat.
-// This type lets the timer fire there.
+// checkedAtHeartbeats wraps a Paxos server so that its quorum timer fires without an explicit
+// command. Traces saved before release 0.6 have no such command, and expect a leader that has lost
+// its quorum to step down at a particular heartbeat, so the wrapper fires the timer at that
+// heartbeat.
 type checkedAtHeartbeats struct {
 	*paxos.Server
-	limit    time.Duration // of the time since the last heartbeat that a quorum has answered
+	limit    time.Duration // maximum age of the latest heartbeat that a quorum has acknowledged
 	maxLimit time.Duration
 }
 
@@ -38,14 +39,14 @@ func (c *checkedAtHeartbeats) Timeout(t node.Timer) {
 		c.Server.Timeout(t)
 		return
 	}
-	for c.Status().Role == node.LeaderRole { // the first check may still count older answers
+	for c.Status().Role == node.LeaderRole { // repeat, because the first check may still count older responses
 		c.Server.Timeout(paxos.QuorumTimer)
 	}
 	c.doubleLimit()
 }
 
-// Receive implements node.Handler. The limit also doubles if the server hears from the leader that
-// it was about to replace.
+// Receive implements node.Handler. It doubles the limit if the server hears from the leader that it
+// was trying to replace.
 func (c *checkedAtHeartbeats) Receive(from node.ID, m node.Message) {
 	before := c.Status()
 	c.Server.Receive(from, m)

@@ -9,52 +9,57 @@ import (
 	"quorumlab/trace/internal/draft"
 )
 
-// Protocol tells a World how to run a protocol. Only Cluster is necessary.
+// Protocol describes how a [World] runs a protocol. Only the Cluster field is required.
 type Protocol struct {
 	Name    string
-	Title   string // for people to choose it
-	Servers int    // the number of servers if the trace doesn't say; zero means 3
-	// Cluster returns a new cluster, given the initial members and the settings of the
-	// cluster command. Its error says what to type.
+	Title   string // human-readable name, shown when choosing a protocol
+	Servers int    // default cluster size; if zero, it defaults to 3
+	// Cluster creates a cluster from the initial members and the settings passed to the cluster
+	// command. If the settings are invalid, it returns an error that suggests a fix.
 	Cluster   func(members []node.ID, settings map[string]string) (Cluster, error)
 	Settings  []Setting
-	NoClients bool // the servers ignore requests
-	// Timers have commands of their own. The others fire with the command "fire".
+	NoClients bool // whether the servers ignore client requests
+	// Timers lists the timers that have a dedicated command. All other timers are fired with the
+	// fire command.
 	Timers []TimerCommand
-	// TimerNames names them in the list of commands. A nil pointer to the type of the servers will do.
+	// TimerNames supplies the timer names for the usage text. A nil pointer of the server's type is
+	// sufficient.
 	TimerNames node.TimerNamer
-	// A timer without a delay fires in the event that sets it. Those in Held fire there only
-	// if the event is a client's message. Otherwise they can be picked, like other timers.
+	// Held lists the zero-delay timers that fire automatically only if they were set while handling
+	// a client message. In other events, they stay pending until a command fires them. Zero-delay
+	// timers that are not listed always fire within the event that sets them.
 	Held []node.Timer
-	// State returns what the command "state" prints of a server. Nil means its String
-	// method, or its status.
+	// State returns the text that the state command prints for a server. If State is nil, the
+	// server's String method is used, or else its status.
 	State func(h node.Handler) string
-	// WriteLog writes what the command "log" says to an empty disk. Log is an example of its
-	// arguments: term, if the protocol needs one, and entries.
+	// WriteLog, if non-nil, implements the log command by writing the given term and entries to an
+	// empty disk. Log is an example of the command's arguments for the usage text: entries, and
+	// term if the protocol needs it.
 	Log      string
 	WriteLog func(env node.Env, term uint64, entries []string) error
-	// Force changes the members without checking whether this is allowed.
+	// Force, if non-nil, implements the force command, which changes the membership without the
+	// usual safety checks.
 	Force func(h node.Handler, from node.ID, m rsm.ChangeMembership)
 
-	dialect *dialect // only in Raft and Paxos
+	dialect *dialect // set only for Raft and Paxos
 }
 
-// Cluster is what a World needs to run one cluster.
+// Cluster contains the server factory and the invariant checks for one cluster.
 type Cluster struct {
 	Server node.Factory
-	// Called and Sent return a violation of an invariant. Called looks at a server after each
-	// call, and Sent at each message. They may be nil.
+	// Called and Sent check the invariants, and return an error for a violation. Called runs after
+	// every handler call, and Sent runs for every message. Either may be nil.
 	Called func(id node.ID, h node.Handler) error
 	Sent   func(from node.ID, m node.Message) error
-	// Invariants are those that they check, the most important first.
+	// Invariants lists the invariants that Called and Sent check, most important first.
 	Invariants []node.Invariant
 
-	tally *draft.Tally // only in Synod
+	tally *draft.Tally // set only for Synod
 }
 
-// Setting is an argument of the cluster command.
+// Setting describes a protocol-specific argument of the cluster command.
 type Setting struct {
-	Form  string // "prevote", "snapshot=NUMBER", or "reads=index|lease" for one of these values
+	Form  string // syntax, such as "prevote", "snapshot=NUMBER" or "reads=index|lease"
 	About string
 }
 
@@ -64,7 +69,7 @@ type TimerCommand struct {
 	Timer   node.Timer
 }
 
-// text describes the machine's state on one line.
+// text returns a one-line summary of the machine's state.
 func (m *machine) text() string {
 	if m.Handler == nil {
 		return "down"
@@ -82,12 +87,13 @@ func (m *machine) text() string {
 	return "up"
 }
 
-// timerArgument turns the name of a timer into a value: "catch-up" for "catch-up timer".
+// timerArgument converts a timer's name to the form used in the fire command, such as "catch-up"
+// for "catch-up timer".
 func timerArgument(name string) string {
 	return strings.ReplaceAll(strings.TrimSuffix(strings.ToLower(name), " timer"), " ", "-")
 }
 
-// timerList lists the pending timers.
+// timerList returns the names of the pending timers, for use in error messages.
 func (m *machine) timerList() string {
 	if len(m.Timers) == 0 {
 		return "no timers"

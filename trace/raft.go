@@ -10,7 +10,8 @@ import (
 	"quorumlab/rsm"
 )
 
-// Raft is package raft as in the paper. Settings add what came later.
+// Raft runs package raft in a configuration close to the paper. Its settings enable the later
+// extensions.
 var Raft = Protocol{
 	Name:  "raft",
 	Title: "Raft",
@@ -23,7 +24,8 @@ var Raft = Protocol{
 	},
 	Cluster: func(members []node.ID, settings map[string]string) (Cluster, error) {
 		config := raft.DefaultConfig(members)
-		// Saved traces deliver messages one by one, so each step must send the same ones in every release.
+		// Saved traces deliver messages one by one, so these options are pinned to make each step
+		// send the same messages in every release.
 		config.SkipProbes = false
 		config.NoHandOver = true
 		_, config.SkipNoOp = settings["skipnoop"]

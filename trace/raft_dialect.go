@@ -37,7 +37,7 @@ var raftDialect = &dialect{
 }
 
 func readRaftDisk(a *arguments, entries []string) (exam.Server, func(node.Env) error) {
-	log, _ := parseTerms(entries) // writing reports the error
+	log, _ := parseTerms(entries) // the write function reports any parse error
 	disk := exam.Server{Term: exam.AnyTerm, Log: log}
 	term := log.LastTerm()
 	if a.has("term") || a.has("vote") {
@@ -66,12 +66,13 @@ func raftDiskText(disk exam.Server) string {
 	return fmt.Sprintf("term=%d%s entries=%s", disk.Term, vote, termList(disk.Log))
 }
 
-// termList returns a log as the value of an argument.
+// termList formats a log as an argument value, such as "(1,1,3)".
 func termList(log exam.Log) string {
 	return "(" + strings.ReplaceAll(strings.Trim(fmt.Sprint(log), "[]"), " ", ",") + ")"
 }
 
-// readLateEntries reads the beginning of a former leader's log. The message has the part that its receiver lacks.
+// readLateEntries parses a prefix of a former leader's log, and returns an AppendEntries message
+// with the entries from that prefix that the receiver is missing.
 func readLateEntries(a *arguments, to *machine) node.Message {
 	log, err := parseTerms(a.list("entries"))
 	if err != nil {
@@ -105,7 +106,8 @@ func writeRaftLog(env node.Env, term uint64, terms []string) error {
 	return writeRaftDisk(env, term, 0, terms)
 }
 
-// entriesOf returns entries with the given terms. There is only one entry with the same index and term.
+// entriesOf returns log entries with the given terms. Each entry's contents depend only on its
+// index and term, as Log Matching requires.
 func entriesOf(log exam.Log) (entries []raft.Entry) {
 	for i, t := range log {
 		entries = append(entries, raft.Entry{Term: raft.Term(t), Request: rsm.Request{

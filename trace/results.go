@@ -7,12 +7,12 @@ import (
 	"strings"
 )
 
-// noResults is what a command without any results prints.
+// noResults is the output of a command that prints nothing else.
 const noResults = "ok\n"
 
 func (w *World) results() string { return cmp.Or(w.output.String(), noResults) }
 
-// The beginnings of lines in results.
+// Prefixes of special lines in a command's output. The player and saved traces depend on them.
 const (
 	assumedLine   = "  assumed: "
 	warningLine   = "  WARNING "
@@ -23,7 +23,7 @@ func (w *World) warn(format string, arguments ...any) {
 	w.printLine(warningLine+format, arguments...)
 }
 
-// Warnings returns the warnings in the results of the last command.
+// Warnings returns the warnings that the last command printed, without their prefix.
 func (w *World) Warnings() (all []string) {
 	for line := range strings.Lines(w.output.String()) {
 		if text, ok := strings.CutPrefix(line, warningLine); ok {
@@ -72,7 +72,8 @@ func (w *World) sameResults(saved string) bool {
 	return saved == withoutLines(results, warningLine)
 }
 
-// repeatLiterally runs the commands of a cluster again, and assumes nothing about its typed state.
+// repeatLiterally replays the commands in history without filling in the unspecified parts of the
+// initial state.
 func (w *World) repeatLiterally(history []string) error {
 	defer w.Watch(w.watch)
 	w.Watch(nil)
@@ -85,13 +86,15 @@ func (w *World) repeatLiterally(history []string) error {
 	return nil
 }
 
-// verdictLine finds the verdict of an answer, and those of its parts. Late messages follow the claim.
+// verdictLine matches the overall verdict of an answer and the verdict for each server or value.
+// The second group matches if a yes depends on a late message. Saved traces contain that phrase, so
+// it must not be reworded.
 var verdictLine = regexp.MustCompile(`(?m)^(?:  )?(yes|no|unknown):.*?(with a late message, but not without)?$`)
 
-// savedVerdict is a verdict in the text of an answer.
+// savedVerdict is a verdict parsed from the output of find.
 type savedVerdict struct {
 	verdict   verdict
-	noWithout bool // it is no without a late message
+	noWithout bool // whether the verdict would be no without late messages
 }
 
 func verdictsOf(answer string) (all []savedVerdict) {
@@ -101,8 +104,9 @@ func verdictsOf(answer string) (all []savedVerdict) {
 	return all
 }
 
-// sameVerdicts compares a saved answer with the current one. If that has parts, a saved no still holds for a
-// part that only a late message makes possible.
+// sameVerdicts reports whether the verdicts of a saved answer match those of the current answer.
+// For an individual server or value, a saved no also matches a yes that depends on a late message,
+// because older releases did not search late messages.
 func sameVerdicts(saved, now []savedVerdict) bool {
 	if len(saved) == 0 || saved[0].verdict != now[0].verdict {
 		return false

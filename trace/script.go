@@ -5,31 +5,32 @@ import (
 	"strings"
 )
 
-// Script is a trace file: commands with comments and results. The zero value is empty.
+// Script is a parsed trace file, which consists of commands, comments and results. The zero value
+// is an empty script.
 type Script struct {
 	Steps []Step
 	After string // comments after the last command
 }
 
-// Step is a command of a Script.
+// Step is one command in a [Script], together with its comments and results.
 type Step struct {
-	Before  string // the lines before the command: comments, which begin with #, and blank lines
-	Command string // as in the file
-	Results string // empty if the file has none
-	Line    int    // of the command, from 1
+	Before  string // blank lines and # comments that precede the command
+	Command string // the command exactly as it appears in the file
+	Results string // expected output; empty if the file has none
+	Line    int    // line number of the command, starting at 1
 }
 
-// Limits of a file, far above what a person can follow.
+// Size limits for a trace file. They are far above anything that a person could follow by hand.
 const (
 	maxBytes = 1 << 20
 	maxSteps = 10_000
 )
 
-// separator comes between a command and its results.
+// separator is the line between a command and its results.
 const separator = "----"
 
-// Parse reads a trace file in the format of github.com/cockroachdb/datadriven. The results
-// may be missing. It doesn't check the commands.
+// Parse parses a trace file in the format of github.com/cockroachdb/datadriven, except that results
+// are optional. It does not validate the commands.
 func Parse(text string) (Script, error) {
 	if len(text) > maxBytes {
 		return Script{}, fmt.Errorf("the trace has %d bytes; the most is %d", len(text), maxBytes)
@@ -56,7 +57,7 @@ func Parse(text string) (Script, error) {
 		}
 		step := Step{Before: before.String(), Command: line, Line: r.at}
 		before.Reset()
-		for strings.HasSuffix(line, `\`) && r.more() { // continues on the next line
+		for strings.HasSuffix(line, `\`) && r.more() { // the command continues on the next line
 			line = r.next()
 			step.Command += "\n" + line
 		}
@@ -65,7 +66,7 @@ func Parse(text string) (Script, error) {
 			r.next()
 			step.Results = r.results()
 		case r.more() && r.peek() == "":
-			r.next() // the blank line that follows results
+			r.next() // skip the blank line that would have followed the results
 		}
 		s.Steps = append(s.Steps, step)
 	}
@@ -73,12 +74,13 @@ func Parse(text string) (Script, error) {
 	return s, nil
 }
 
-// Text returns the command on one line.
+// Text returns the command with any continuation lines joined.
 func (s Step) Text() string {
 	return strings.TrimSpace(strings.ReplaceAll(s.Command, "\\\n", " "))
 }
 
-// String returns the file. It can be put into a folder with traces, whose test it passes.
+// String formats the script as a trace file. After [Script.Run], the file can be used as a test
+// case with package tracetest.
 func (s Script) String() string {
 	var b strings.Builder
 	for _, step := range s.Steps {
@@ -93,17 +95,18 @@ func (s Script) String() string {
 	return text
 }
 
-// reader reads lines.
+// reader iterates over the lines of a trace file.
 type reader struct {
 	lines []string
-	at    int // lines read
+	at    int // number of lines consumed
 }
 
 func (r *reader) more() bool   { return r.at < len(r.lines) }
 func (r *reader) peek() string { return r.lines[r.at] }
 func (r *reader) next() string { r.at++; return r.lines[r.at-1] }
 
-// results reads up to a blank line, or, after a second separator, up to two of them.
+// results reads a command's results, which end at the next blank line. Results that start with a
+// double separator may contain blank lines, and end at the next double separator.
 func (r *reader) results() string {
 	var b strings.Builder
 	if r.more() && r.peek() == separator {
@@ -131,7 +134,9 @@ func (r *reader) results() string {
 	return b.String()
 }
 
-// Run executes the commands and records their results, unless the saved ones match. The error names the line.
+// Run executes the script's commands in w and updates each step's results, except where the saved
+// results still match (see [World.Matches]). If a command is invalid, Run returns an error that
+// includes its line number.
 func (s *Script) Run(w *World) error {
 	for i := range s.Steps {
 		step := &s.Steps[i]

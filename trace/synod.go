@@ -11,8 +11,9 @@ import (
 	"quorumlab/trace/internal/draft"
 )
 
-// Synod is package paxos/synod, which chooses a single value. The first servers are
-// proposers of the values A, B, and so on. Learners may follow. The others are acceptors.
+// Synod runs package paxos/synod, which chooses a single value. The lowest-numbered servers are
+// proposers for the values A, B, and so on. They are followed by any learners, and the remaining
+// servers are acceptors.
 var Synod = Protocol{
 	Name:      "synod",
 	Title:     "Paxos for one value",

@@ -9,31 +9,34 @@ import (
 	"quorumlab/trace/internal/exam"
 )
 
-// initialState is what a World knows of the state that the command log has written. The protocol is not to blame
-// for what follows from a state that it never reaches.
+// initialState tracks the initial state that the user has specified with log commands. If the
+// protocol could never reach that state, any resulting invariant violations are not reported as
+// protocol bugs.
 type initialState struct {
-	disks  exam.State // as typed, of the members
-	start  exam.State // the same with the least that makes them legal; nil if nothing does, or nothing is typed
-	newest uint64     // the highest term of their entries
+	disks  exam.State // each member's disk, exactly as specified
+	start  exam.State // disks plus the minimal assumptions that make them legal; nil if impossible or unspecified
+	newest uint64     // highest term of any entry in disks
 
-	completed bool // the servers have the disks of start
-	literal   bool // they never get them, because a saved trace expects that; see Matches
-	stepped   bool // a step other than a late message has happened
+	completed bool // whether the servers' disks have been replaced with those in start
+	literal   bool // whether to skip the assumptions, as an old saved trace expects; see Matches
+	stepped   bool // whether any step other than a late message has run
 
-	begun       bool  // the servers have done something since they started
-	replaced    bool  // a disk was typed after that
-	respecified bool  // a disk was typed twice before that
-	unchecked   bool  // a disk was typed since the last check
+	begun       bool  // whether any step has run
+	replaced    bool  // whether a log command replaced a disk after the first step
+	respecified bool  // whether the state was corrected before the first step
+	unchecked   bool  // whether disks has changed since it was last validated
 	flaw        error // why the state is impossible, or nil
 }
 
-// initialStateCommands may come while a state is only half typed.
+// initialStateCommands lists the commands that may run while the initial state is incomplete,
+// without triggering its validation.
 var initialStateCommands = []string{"cluster", "log", "stop"}
 
-// setupCommands leave the servers with nothing but their disks.
+// setupCommands lists the commands that do not count as steps, because they give the servers no
+// state beyond their disks.
 var setupCommands = []string{"cluster", "log", "find", "state", "stop", "start", "crash", "cut", "heal", "wait", "drop"}
 
-// newInitialState returns the state of a new cluster.
+// newInitialState returns an initial state in which no server's disk has been specified.
 func newInitialState(servers int) initialState {
 	return initialState{disks: slices.Repeat(exam.State{{Term: exam.AnyTerm, LeftOut: true}}, servers)}
 }
@@ -49,13 +52,14 @@ func (w *World) runLog(a *arguments) error {
 	}
 	fresh.boot()
 	isWhole := !slices.ContainsFunc(w.initial.disks, func(s exam.Server) bool { return s.LeftOut })
-	if isWhole && !w.initial.respecified { // otherwise more may follow
+	if isWhole && !w.initial.respecified { // otherwise more log commands may follow
 		w.checkInitialState()
 	}
 	return nil
 }
 
-// writeDisk returns a new machine with the disk that the command log describes.
+// writeDisk parses the arguments of a log command, and returns a new machine with the specified
+// disk contents.
 func (w *World) writeDisk(a *arguments) (*machine, exam.Server, error) {
 	m := a.machine("server")
 	var entries []string
@@ -83,7 +87,7 @@ func (w *World) writeDisk(a *arguments) (*machine, exam.Server, error) {
 	return fresh, disk, nil
 }
 
-// readCustomDisk reads the command log for a user's protocol.
+// readCustomDisk parses the arguments of a log command for a user-defined protocol.
 func readCustomDisk(a *arguments, entries []string) (exam.Server, func(node.Env) error) {
 	term := a.number("term", 0, 0, maxNumber)
 	return exam.Server{}, func(env node.Env) error { return a.world.protocol.WriteLog(env, uint64(term), entries) }
@@ -105,11 +109,12 @@ func (w *World) recordDisk(server int, disk exam.Server) {
 	}
 }
 
-// resetInvariants makes the invariants forget the disks that were typed before.
+// resetInvariants restarts invariant checking from the current disks, discarding the history of any
+// disks that have been replaced.
 func (w *World) resetInvariants() {
 	cluster, err := w.protocol.Cluster(w.members, w.settings)
 	if err != nil {
-		return // it has worked before
+		return // cannot happen, because the same arguments succeeded before
 	}
 	w.cluster = cluster
 	w.suppressed = nil
@@ -117,7 +122,7 @@ func (w *World) resetInvariants() {
 		switch {
 		case m.Handler != nil:
 			w.check(m)
-		case m.stopped != nil: // the invariants count its promises too
+		case m.stopped != nil: // briefly boot a stopped server, so that the checker sees its promises too
 			stopped := m.stopped
 			m.boot()
 			m.Crash()
@@ -126,7 +131,8 @@ func (w *World) resetInvariants() {
 	}
 }
 
-// checkInitialState warns if the typed state has become impossible.
+// checkInitialState validates the initial state if it has changed, and prints a warning if it has
+// become impossible.
 func (w *World) checkInitialState() {
 	t := &w.initial
 	if !t.unchecked {
@@ -148,8 +154,9 @@ func (s *initialState) impossible() error {
 	return fmt.Errorf("the typed state is impossible: %w", s.flaw)
 }
 
-// checkTermIsNew notices an election that only votes or promises which were not typed would have prevented. It
-// happens if the disks are taken literally.
+// checkTermIsNew warns if a server wins a term that, according to the initial logs, must already
+// have had a leader. This can happen if the user omitted the votes or promises for that term and no
+// assumptions were made.
 func (w *World) checkTermIsNew(m *machine) {
 	t := &w.initial
 	if t.newest == 0 || t.flaw != nil {
@@ -163,7 +170,8 @@ func (w *World) checkTermIsNew(m *machine) {
 	}
 }
 
-// impossibleStateError returns why a violation is not the protocol's fault, or nil.
+// impossibleStateError returns an error that explains why the user-specified state, rather than the
+// protocol, is responsible for a violation. It returns nil if the state is legal.
 func (w *World) impossibleStateError() error {
 	w.checkInitialState()
 	switch {

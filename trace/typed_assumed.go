@@ -10,8 +10,8 @@ import (
 	"quorumlab/trace/internal/exam"
 )
 
-// begin prepares the first step: the servers get what the typed state leaves open. It returns a function that
-// takes this back, for a step with an error.
+// begin prepares for the first step by filling in the unspecified parts of the initial state. It
+// returns a function that undoes this, in case the step turns out to be invalid.
 func (w *World) begin() (undo func()) {
 	machines := slices.Clone(w.machines)
 	cluster := w.cluster
@@ -28,7 +28,8 @@ func (w *World) begin() (undo func()) {
 	}
 }
 
-// isAssumed reports whether a server starts with more than the command log has written.
+// isAssumed reports whether any part of a server's initial disk was assumed rather than specified
+// with a log command.
 func (s *initialState) isAssumed(server int) bool {
 	typed, start := s.disks[server], s.start[server]
 	if typed.Term == exam.AnyTerm {
@@ -37,7 +38,7 @@ func (s *initialState) isAssumed(server int) bool {
 	return typed.LeftOut || typed.Term != start.Term || typed.Vote != start.Vote
 }
 
-// logCommand returns the command that types a disk.
+// logCommand returns the log command that gives a server the specified disk contents.
 func (d *dialect) logCommand(server int, disk exam.Server) string {
 	return fmt.Sprintf("log server=%d %s", server+1, d.diskText(disk))
 }
@@ -55,7 +56,8 @@ func (w *World) printAssumptions() {
 	}
 }
 
-// completeDisks replaces the machines whose disks need more than was typed. It leaves the old ones as they are.
+// completeDisks replaces each machine whose disk needs assumed contents with a new machine. It does
+// not modify the old machines, so the change can be undone.
 func (w *World) completeDisks() {
 	t := &w.initial
 	if t.start == nil {
@@ -70,7 +72,7 @@ func (w *World) completeDisks() {
 		_, a, _ := parseCommand(d.logCommand(i, disk))
 		a.world = w
 		m, _, err := w.writeDisk(a)
-		if err != nil { // the term after the highest one that can be typed
+		if err != nil { // the assumed term exceeds the maximum that the log command accepts
 			t.flaw = err
 			return
 		}
@@ -80,7 +82,7 @@ func (w *World) completeDisks() {
 		return
 	}
 	t.completed = true
-	w.cluster.Called = nil // a disk that changes by itself would break an invariant
+	w.cluster.Called = nil // suspend the checks, because replacing a disk would violate an invariant
 	for _, m := range fresh {
 		wasDown := w.machines[m.ID()-1].Handler == nil
 		w.machines[m.ID()-1] = m
@@ -92,7 +94,8 @@ func (w *World) completeDisks() {
 	w.resetInvariants()
 }
 
-// remind keeps a server that has just started from using a typed term again.
+// remind prevents a server that has just started from reusing a ballot that appears in the initial
+// state.
 func (w *World) remind(m *machine) {
 	if !w.initial.completed || m.Handler == nil {
 		return
@@ -111,12 +114,14 @@ func (w *World) reminderFor(server int) node.Message {
 	return reminder
 }
 
-// isLateMessage reports whether the command deliver spells out its message.
+// isLateMessage reports whether a deliver command specifies the contents of a late message, instead
+// of selecting an in-flight message.
 func (w *World) isLateMessage(a *arguments) bool {
 	return w.protocol.dialect != nil && a.has("entries")
 }
 
-// runDeliverLate delivers a message that was under way in the typed state. It has passed any cut already.
+// runDeliverLate delivers a message that was already in flight in the initial state. Network
+// partitions do not block it, because it was sent before they began.
 func (w *World) runDeliverLate(a *arguments) error {
 	if w.initial.start == nil || w.initial.stepped || w.initial.replaced {
 		return errors.New("a late message needs a legal typed state; type it after the commands log, and before all other steps")
@@ -132,7 +137,7 @@ func (w *World) runDeliverLate(a *arguments) error {
 	if err := a.end(); err != nil {
 		return err
 	}
-	w.cluster.Called = nil // the invariants have not seen its leader, so they begin after it
+	w.cluster.Called = nil // the checker never saw this leader, so restart the checks after the delivery
 	if before := w.protocol.dialect.beforeLate; before != nil {
 		before(w, m)
 	}
@@ -142,7 +147,8 @@ func (w *World) runDeliverLate(a *arguments) error {
 	return nil
 }
 
-// lateDisks returns the typed state after the late messages so far.
+// lateDisks returns the initial state, updated with the effects of the late messages delivered so
+// far.
 func (w *World) lateDisks() exam.State {
 	disks := slices.Clone(w.initial.start)
 	for i := range disks {

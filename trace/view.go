@@ -13,34 +13,38 @@ import (
 	"quorumlab/node"
 )
 
-// View is a World as a page shows it. Each Do is the command that does what it describes.
+// View is a snapshot of a [World] for display in a user interface. Each Do field within it contains
+// the command that performs the corresponding action.
 type View struct {
 	Servers    []Server         `json:"servers"`
-	Messages   []UnderWay       `json:"messages"` // oldest first
+	Messages   []UnderWay       `json:"messages"` // in-flight messages, oldest first
 	Timers     []Action         `json:"timers"`
 	Actions    []Action         `json:"actions"`
 	Invariants []node.Invariant `json:"invariants"`
-	Broken     string           `json:"broken"` // the first violation; empty if all invariants hold
-	// Violation is the same in parts, if the protocol has returned it as this type.
+	Broken     string           `json:"broken"` // text of the first violation; empty if all invariants hold
+	// Violation is the structured form of Broken. It is nil unless the protocol reported the
+	// violation as a *node.Violation.
 	Violation *node.Violation `json:"violation,omitempty"`
-	// Types are the protocol's message types, see node.MessageLister.
+	// Types lists the protocol's message types; see node.MessageLister.
 	Types  []string    `json:"types"`
 	Legend node.Legend `json:"legend"`
-	// Chosen is nil unless the protocol is Synod. Only its drafts can choose more than one value.
+	// Chosen lists the chosen values, and is nil unless the protocol is Synod. It can have more
+	// than one element only for the deliberately flawed drafts.
 	Chosen []Choice `json:"chosen,omitzero"`
-	// Impossible says why no run leads to the state that was typed. The invariants mean nothing then.
+	// Impossible, if not empty, explains why no run can reach the user-specified initial state.
+	// Invariant checks are meaningless in that case.
 	Impossible string `json:"impossible,omitempty"`
-	// Runs are those that the last command has found, if it was find.
+	// Runs contains the example runs from the last command, if that command was find.
 	Runs []Run `json:"runs,omitempty"`
 }
 
-// Server is a server in its current state.
+// Server describes the current state of one server in a [View].
 type Server struct {
 	Name      string  `json:"name"`
 	Up        bool    `json:"up"`
-	Cut       bool    `json:"cut"`  // it is cut off from the others
-	Text      string  `json:"text"` // as the command "state" prints it
-	Role      string  `json:"role"` // follower, candidate or leader, whatever the protocol calls it; may be empty
+	Cut       bool    `json:"cut"`  // whether the server is listed in the current cut command
+	Text      string  `json:"text"` // the server's line in the output of the state command
+	Role      string  `json:"role"` // protocol-independent role: "follower", "candidate", "leader" or empty
 	RoleName  string  `json:"roleName"`
 	Term      uint64  `json:"term"`
 	TermName  string  `json:"termName"`
@@ -50,48 +54,49 @@ type Server struct {
 	Entries   []Entry `json:"entries"`
 
 	Insight node.Insight `json:"insight"`
-	Waits   bool         `json:"waits"` // the timer of Insight is set
-	// Accepted is the value of an acceptor without a log.
+	Waits   bool         `json:"waits"` // whether Insight.Timer is pending
+	// Accepted is the value that a single-decree acceptor has accepted.
 	Accepted string `json:"accepted,omitempty"`
-	// Disk is the state in which a server that is down has crashed. Of its entries, those up to Stored were synced.
+	// Disk is the state that a stopped server had when it crashed, and is nil for a running server.
+	// Its entries up to index Stored had been synced.
 	Disk   *Server `json:"disk,omitempty"`
 	Stored uint64  `json:"stored"`
 }
 
-// Entry is an entry of a log. Its term is empty if there is none.
+// Entry describes a log entry in a [View]. Term is empty for a hole in the log.
 type Entry struct {
-	Term string `json:"term"` // or ballot, as people write it
-	Text string `json:"text"` // the command, if it can be read
+	Term string `json:"term"` // term or ballot, formatted for display
+	Text string `json:"text"` // the command, if it is printable
 }
 
-// UnderWay is a message under way.
+// UnderWay describes an in-flight message in a [View].
 type UnderWay struct {
 	Number    int    `json:"id"`
-	From      int    `json:"from"` // servers, from 0
+	From      int    `json:"from"` // zero-based server index, like To
 	To        int    `json:"to"`
 	Type      string `json:"type"`
 	Text      string `json:"text"`
-	Plain     string `json:"plain"`   // see node.Explainer
-	Blocked   string `json:"blocked"` // why it can't arrive now: "cut" or "down"
+	Plain     string `json:"plain"`   // plain-English description; see node.Explainer
+	Blocked   string `json:"blocked"` // why the message cannot be delivered now: "cut", "down" or empty
 	Do        string `json:"do"`
 	Drop      string `json:"drop"`
 	Duplicate string `json:"duplicate"`
 
-	Label  string `json:"label"`  // beside the message in pictures; may be empty
-	Fields string `json:"fields"` // a line "name: value" for each
+	Label  string `json:"label"`  // short label for diagrams; may be empty
+	Fields string `json:"fields"` // one "name: value" line per field of the message
 
-	Refusal bool `json:"refusal,omitempty"` // see node.Refuser
+	Refusal bool `json:"refusal,omitempty"` // whether the message is a rejection; see node.Refuser
 }
 
-// Action is something that may happen.
+// Action is an event that the user can trigger next, such as firing a timer or crashing a server.
 type Action struct {
-	Server int    `json:"server"` // from 0, or -1 if it concerns the whole cluster
+	Server int    `json:"server"` // zero-based server index, or -1 for a cluster-wide action
 	Kind   string `json:"kind"`   // the command's name
 	Label  string `json:"label"`
 	Do     string `json:"do"`
 }
 
-// View returns everything that may happen next, and the state of the servers.
+// View returns the current state of the servers and all events that can happen next.
 func (w *World) View() View {
 	v := View{Servers: []Server{}, Messages: []UnderWay{}, Timers: []Action{}, Actions: []Action{}, Invariants: append([]node.Invariant{}, w.cluster.Invariants...)}
 	v.Types, v.Legend = append([]string{}, w.types...), w.legend
@@ -125,7 +130,7 @@ func (w *World) View() View {
 	return v
 }
 
-// maxShownEntries limits the entries of a log that a page shows.
+// maxShownEntries is the maximum number of log entries per server in a View.
 const maxShownEntries = 100
 
 func (w *World) server(m *machine) Server {
@@ -164,7 +169,7 @@ func (w *World) server(m *machine) Server {
 	return s
 }
 
-// describeEntry describes an entry of a log.
+// describeEntry converts a log entry to its display form.
 func describeEntry(e node.LogEntry) Entry {
 	if e.Term == 0 && e.Text == "" {
 		return Entry{}
@@ -185,7 +190,7 @@ func isPrintable(text string) bool {
 	return !strings.ContainsFunc(text, func(r rune) bool { return !unicode.IsPrint(r) })
 }
 
-// commandText returns a command as it was typed, or else its size.
+// commandText returns a command's text if it is printable, and its size otherwise.
 func commandText(command []byte) string {
 	if isPrintable(string(command)) {
 		return string(command)
@@ -193,7 +198,8 @@ func commandText(command []byte) string {
 	return fmt.Sprintf("%d bytes", len(command))
 }
 
-// describeMessage describes a message, which is the nth from its sender to its receiver.
+// describeMessage converts a message to its display form. nth is the message's one-based position
+// among the in-flight messages with the same sender and receiver.
 func (w *World) describeMessage(m Message, nth int) UnderWay {
 	u := UnderWay{
 		Number: m.Number, From: int(m.From) - 1, To: int(m.To) - 1,
@@ -220,7 +226,7 @@ func (w *World) describeMessage(m Message, nth int) UnderWay {
 	return u
 }
 
-// fireCommand returns the command that lets a timer fire.
+// fireCommand returns the command that fires timer t on machine m.
 func (w *World) fireCommand(m *machine, t node.Timer) string {
 	for _, c := range w.protocol.Timers {
 		if c.Timer == t {
@@ -230,7 +236,7 @@ func (w *World) fireCommand(m *machine, t node.Timer) string {
 	return fmt.Sprintf("fire server=%d timer=%s", m.ID(), timerArgument(m.TimerName(t)))
 }
 
-// actions lists what a user can do with a server.
+// actions returns the actions that the user can perform on a server.
 func (w *World) actions(m *machine) []Action {
 	action := func(name, label string) Action {
 		return Action{int(m.ID()) - 1, name, label, fmt.Sprintf("%s server=%d", name, m.ID())}
@@ -249,7 +255,8 @@ func (w *World) actions(m *machine) []Action {
 	return append(all, action("stop", "Crash"), action("crash", "Crash and restart"), cut)
 }
 
-// cutCommand returns the command that cuts off exactly these servers.
+// cutCommand returns the command that partitions exactly the given servers from the rest of the
+// cluster.
 func cutCommand(servers []node.ID) string {
 	if len(servers) == 0 {
 		return "heal"
@@ -258,7 +265,7 @@ func cutCommand(servers []node.ID) string {
 	return "cut servers=" + serverList(servers)
 }
 
-// clusterActions lists what a user can do with the cluster.
+// clusterActions returns the actions that apply to the whole cluster.
 func (w *World) clusterActions() []Action {
 	var all []Action
 	add := func(name, label, do string) { all = append(all, Action{-1, name, label, do}) }

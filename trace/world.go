@@ -10,42 +10,42 @@ import (
 	"quorumlab/rsm"
 )
 
-// World is a cluster in which nothing happens by itself: each command makes one thing
-// happen.
+// World is a cluster that is driven entirely by commands. No message is delivered and no timer
+// fires until a command passed to [World.Do] triggers it.
 type World struct {
 	protocol   Protocol
 	commands   []command
 	machines   []*machine
-	messages   []Message // under way, oldest first
-	lastNumber int       // messages so far
-	earlier    int       // messages of the clusters before this one
-	cut        []node.ID // servers that are cut off from the others
-	cluster    Cluster   // without Called and Sent after the first violation
+	messages   []Message // in-flight messages, oldest first
+	lastNumber int       // number of messages sent in the current cluster
+	earlier    int       // number of messages sent in earlier clusters of the same trace
+	cut        []node.ID // servers that are partitioned from the rest
+	cluster    Cluster   // Called and Sent are cleared after the first violation
 	broken     error     // the first violation
-	sequence   uint64    // of the client's last request
-	types      []string  // see View
+	sequence   uint64    // sequence number of the client's last request
+	types      []string  // see View.Types
 	legend     node.Legend
 
-	members      []node.ID // of the command cluster
+	members      []node.ID // initial members, from the cluster command
 	settings     map[string]string
-	reconfigured bool     // a command has tried to change the members
-	history      []string // the commands since the cluster began, without find
+	reconfigured bool     // whether any command has attempted a membership change
+	history      []string // commands since the last cluster command, excluding find
 	initial      initialState
-	suppressed   error                           // why the first violation doesn't count
-	spent        struct{ questions, states int } // by find, also in the clusters before this one
-	asked        bool                            // the last command was find
-	runs         []Run                           // that the last command has found
+	suppressed   error                           // why the first violation was reported only as a warning
+	spent        struct{ questions, states int } // budget used by find in the whole trace
+	asked        bool                            // whether the last command was find
+	runs         []Run                           // example runs found by the last command
 
-	output strings.Builder // by the current command
+	output strings.Builder // output of the current command
 	watch  func(Part)      // see Watch
 
 	delivered int // see LastStep
 	responded bool
 }
 
-// Message is a message under way.
+// Message is a message that is in flight between two servers.
 type Message struct {
-	Number   int // 1, 2, 3, and so on, in the order in which they were sent
+	Number   int // sequence number in sending order, starting at 1
 	From, To node.ID
 	Message  node.Message
 }
@@ -58,39 +58,43 @@ func (m Message) isAmong(servers []node.ID) bool {
 	return slices.Contains(servers, m.From) && slices.Contains(servers, m.To)
 }
 
-// client is the ID of the machine from which all requests come.
+// client is the machine ID from which all client requests are sent.
 const client node.ID = 1001
 
-// New returns an empty world. Its first command has to be "cluster".
+// New returns an empty world for protocol p. The first command must be "cluster".
 func New(p Protocol) *World { return &World{protocol: p, commands: p.commands()} }
 
-// Broken returns the first violation of an invariant, or nil. Afterwards, the invariants
-// are not checked any more. What follows from an impossible typed state is only a warning.
+// Broken returns the first invariant violation, or nil if there has been none. Invariants are no
+// longer checked after a violation. A violation caused by an impossible initial state is reported
+// only as a warning, and is not returned.
 func (w *World) Broken() error { return w.broken }
 
-// Part is a part of a command that delivers messages: one of them.
+// Part describes the delivery of one message by a command that may deliver many.
 type Part struct {
-	Do      string // the command that would end after this part
-	Results string // of this part
+	Do      string // equivalent command that stops after this message
+	Results string // output produced by this message
 }
 
-// Watch makes the world call a function after each part of a command.
+// Watch registers f to be called after each message that a bulk deliver command delivers. A nil f
+// removes the callback.
 func (w *World) Watch(f func(Part)) { w.watch = f }
 
-// LastStep describes the last command, or its last part. It returns the number of the message that it
-// tried to deliver, or 0, and whether a server answered the client.
+// LastStep describes the last command or, within a [World.Watch] callback, the last delivery. It
+// returns the number of the last message that was delivered or blocked, or 0 if there was none, and
+// whether a server then responded to the client.
 func (w *World) LastStep() (delivered int, responded bool) { return w.delivered, w.responded }
 
 func (w *World) printLine(format string, arguments ...any) {
 	w.output.WriteString(strings.TrimRight(oneLine(fmt.Sprintf(format, arguments...)), " \t") + "\n")
 }
 
-// oneLine puts a text on one line. A result with blank lines would need another syntax.
+// oneLine joins the lines of text with spaces. Results must not contain blank lines, because a
+// blank line ends them in a trace file.
 func oneLine(text string) string { return strings.Join(strings.FieldsFunc(text, isBreak), " ") }
 
 func isBreak(r rune) bool { return r == '\n' || r == '\r' }
 
-// noteText describes what a handler has noted.
+// noteText formats a note that a handler has emitted.
 func noteText(note any) string {
 	switch note.(type) {
 	case error, node.Mark:
@@ -99,7 +103,7 @@ func noteText(note any) string {
 	return describe.Value(note)
 }
 
-// check checks the invariants after a call of a handler.
+// check checks the invariants after a handler call.
 func (w *World) check(m *machine) {
 	w.checkTermIsNew(m)
 	if w.cluster.Called == nil {
@@ -128,7 +132,7 @@ func (w *World) fail(err error) {
 	w.warn("the invariants are no longer checked, because the typed state breaks one: %v", err)
 }
 
-// hasSetting reports whether the cluster has one of some settings.
+// hasSetting reports whether the cluster was created with any of the named settings.
 func (w *World) hasSetting(names ...string) bool {
 	return slices.ContainsFunc(names, func(name string) bool {
 		_, has := w.settings[name]
@@ -136,7 +140,7 @@ func (w *World) hasSetting(names ...string) bool {
 	})
 }
 
-// send puts a message under way. The trace shows messages to others than servers at once.
+// send queues a message for delivery. A message to a client is printed immediately instead.
 func (w *World) send(m Message) {
 	if m.To < 1 || int(m.To) > len(w.machines) {
 		w.responded = true
@@ -148,7 +152,7 @@ func (w *World) send(m Message) {
 	w.messages = append(w.messages, m)
 }
 
-// sendFromClient sends a server a message from the client.
+// sendFromClient delivers a message from the client to a server.
 func (w *World) sendFromClient(m *machine, message node.Message) {
 	m.event(true, func() { m.Handler.Receive(client, message) })
 }
@@ -159,12 +163,13 @@ func (w *World) request(readOnly bool) rsm.Request {
 	return rsm.Request{Client: 7, Sequence: w.sequence, Command: fmt.Appendf(nil, "c%d", w.sequence), ReadOnly: readOnly}
 }
 
-// separated reports whether two servers are on different sides of the cut.
+// separated reports whether two servers are on different sides of the network partition.
 func (w *World) separated(a, b node.ID) bool {
 	return slices.Contains(w.cut, a) != slices.Contains(w.cut, b)
 }
 
-// arrive delivers a message that is no longer in the list.
+// arrive attempts to deliver a message and prints the outcome. It does not remove the message from
+// w.messages.
 func (w *World) arrive(m Message) {
 	w.delivered, w.responded = m.Number, false
 	to := w.machines[m.To-1]
@@ -179,14 +184,15 @@ func (w *World) arrive(m Message) {
 	}
 }
 
-// deliverUntil delivers messages and their answers, oldest first. Messages to or from other
-// servers than those in only stay under way, but count as well. It returns the count.
+// deliverUntil delivers in-flight messages, oldest first and including any responses, until it
+// reaches limit or done returns true. If only is non-nil, messages to or from other servers stay in
+// flight, but still count towards the limit. It returns the number of messages counted.
 func (w *World) deliverUntil(limit int, only []node.ID, done func() bool) (count int) {
 	command := "deliver"
 	if only != nil {
 		command += " only=" + serverList(only)
 	}
-	next := 0 // those before it stay under way
+	next := 0 // the messages before this index stay in flight
 	for count < limit && next < len(w.messages) && !done() {
 		count++
 		m := w.messages[next]
@@ -204,10 +210,10 @@ func (w *World) deliverUntil(limit int, only []node.ID, done func() bool) (count
 	return count
 }
 
-// Messages returns the messages under way, oldest first.
+// Messages returns the in-flight messages, oldest first.
 func (w *World) Messages() []Message { return slices.Clone(w.messages) }
 
-// serverList returns servers as the value of an argument.
+// serverList formats server IDs as an argument value, such as "(1,2)".
 func serverList(servers []node.ID) string {
 	return "(" + strings.ReplaceAll(strings.Trim(fmt.Sprint(servers), "[]"), " ", ",") + ")"
 }

@@ -8,58 +8,63 @@ import (
 	"quorumlab/node"
 )
 
-// Config says what a Checker checks.
+// Config specifies which rules a Checker checks and what information is available to it.
 type Config struct {
 	Rules Rules
-	// Members is the number of voting servers, from S1 on. Only Majorities and SeesMessages need it.
+	// Members is the number of voting servers, whose IDs start at 1. It is required only for the
+	// Majorities rules and with SeesMessages.
 	Members int
-	// SeesMessages promises a call of Sent for each message. OneVote needs that, and so does
-	// TermsNeverGoBack in a restart.
+	// SeesMessages indicates that the caller calls Sent for every message. This is required to
+	// check OneVote, and to check TermsNeverGoBack across a restart.
 	SeesMessages bool
-	// Complete promises that Status and LogEntry set all their fields. A zero is then never taken for a gap.
+	// Complete indicates that the servers' Status and LogEntry methods set all fields, so that a
+	// zero value is never reported as missing information.
 	Complete bool
-	// Describe returns the command of an entry in a few words, or nothing.
+	// Describe returns a short description of an entry's command, or "" if there is none.
 	Describe func(node.LogEntry) string
 }
 
-// Checker checks one run.
+// Checker checks a single run of a Raft implementation.
 type Checker struct {
 	config  Config
-	servers []*server // from S1 on
+	servers []*server // indexed by server ID minus 1
 	leaders map[uint64]node.ID
 	votes   map[voteKey]node.ID
 
-	entries   []*entry // by index, from 1 on: the entries that any log has had there
-	committed []commit // by index, from 1 on
-	announced uint64   // the highest commit index of a server that has sent a message since
+	entries   []*entry // entries[i] lists every entry that any log has had at index i+1
+	committed []commit // committed[i] is the committed entry at index i+1
+	announced uint64   // highest index that a server committed before it sent a message
 
 	messageTypes []messageType
 	reported     reported
-	violations   []Violation // of the current step
+	violations   []Violation // violations found in the current step
 }
 
-// server is what a server has shown last. That stays while it is down.
+// server holds the state that a server most recently reported. The state is kept while the server
+// is down.
 type server struct {
 	id     node.ID
-	status node.Status      // First is at least 1, and Last at least First-1
-	reader node.LogReporter // nil from a start until the first Check
-	log    []*entry         // by index, from 1 on; nil where a snapshot has always hidden the entry
-	// committed is the highest index that it has committed, applied or put into a snapshot since its start.
-	// Status.Committed may fall: Figure 2 allows that if a message is old.
+	status node.Status      // normalised so that First >= 1 and Last >= First-1
+	reader node.LogReporter // nil between a restart and the next Check
+	log    []*entry         // log[i] is the entry at index i+1, or nil if it was only ever seen in a snapshot
+	// committed is the highest index that the server has committed, applied or included in a
+	// snapshot since it last started. Status.Committed may decrease, which Figure 2 allows when an
+	// old message arrives.
 	committed uint64
-	sentTerm  uint64 // the highest term that it has sent
-	outbox    []sent // in the current step
+	sentTerm  uint64 // highest term in any message that the server has sent
+	outbox    []sent // messages sent in the current step
 	starting  bool
 }
 
-// step is a call of a server's handler.
+// step describes a single call to a server's handler.
 type step struct {
 	*server
-	before    node.Status // zero after a start
+	before    node.Status // status before the call; zero after a restart
 	restarted bool
 }
 
-// keepsLeading reports whether the server has led the same term before and after the step.
+// keepsLeading reports whether the server was leader of the same term both before and after the
+// step.
 func (s *step) keepsLeading() bool {
 	return s.before.Role == node.LeaderRole && s.status.Role == node.LeaderRole && s.before.Term == s.status.Term
 }
@@ -80,15 +85,16 @@ func (c *Checker) server(id node.ID) *server {
 	return c.servers[id-1]
 }
 
-// Starting is called before a server starts or restarts.
+// Starting must be called before a server starts or restarts.
 func (c *Checker) Starting(id node.ID) {
 	s := c.server(id)
 	s.reader = nil
 	s.starting = true
 }
 
-// Exited is called instead of Check after a call in which the server's process has ended. Its state may be
-// half changed then, but the messages that it has sent before still leave.
+// Exited must be called instead of Check if the server's process exited during a handler call. The
+// server's state may then be only partly updated, so Exited checks only the messages that were sent
+// before the exit, which are still delivered.
 func (c *Checker) Exited(id node.ID) []Violation {
 	s := c.server(id)
 	s.reader = nil
@@ -97,8 +103,8 @@ func (c *Checker) Exited(id node.ID) []Violation {
 	return c.violations
 }
 
-// Check is called after each call of a server's handler. It returns what the call has broken, the
-// most telling violation first.
+// Check must be called after every call to a server's handler. It returns the violations that the
+// call caused, with the most informative first.
 func (c *Checker) Check(id node.ID, h node.Handler) []Violation {
 	reporter, ok := h.(node.StatusReporter)
 	if !ok {
@@ -108,7 +114,7 @@ func (c *Checker) Check(id node.ID, h node.Handler) []Violation {
 	return c.CheckStatus(id, h, reporter.Status())
 }
 
-// CheckStatus is Check for a caller that already has the server's status.
+// CheckStatus is like Check, but takes the server's status as an argument.
 func (c *Checker) CheckStatus(id node.ID, h node.Handler, status node.Status) []Violation {
 	s := &step{server: c.server(id)}
 	if !c.canRead(s.server, h, status) {
@@ -140,8 +146,8 @@ func (c *Checker) CheckStatus(id node.ID, h node.Handler, status node.Status) []
 	return c.violations
 }
 
-// CheckAll is called at the end of a run. It reads all logs once more, because a step reads only the
-// entries that a Raft is likely to change.
+// CheckAll must be called at the end of a run. It rereads all logs in full, because Check reads
+// only the entries that a Raft implementation is likely to change.
 func (c *Checker) CheckAll() []Violation {
 	c.violations = nil
 	for _, s := range c.servers {
@@ -156,7 +162,7 @@ func (c *Checker) CheckAll() []Violation {
 // isAlone reports whether a server is a majority by itself.
 func (c *Checker) isAlone(s *server) bool { return c.config.Members == 1 || len(s.status.Members) == 1 }
 
-// violate records a violation, if the rule is checked.
+// violate records a violation of rule, unless that rule is disabled.
 func (c *Checker) violate(rule Rules, a advice, format string, details ...any) {
 	if c.config.Rules&rule == 0 {
 		return
@@ -168,7 +174,8 @@ func (c *Checker) violate(rule Rules, a advice, format string, details ...any) {
 	c.violations = append(c.violations, Violation{Rule: rule, Fact: fmt.Sprintf(format, words...), advice: a})
 }
 
-// formatDetail returns the names of servers and entries, and other details as they are.
+// formatDetail formats a server ID, a list of IDs or a log entry for a violation message. It
+// returns any other value unchanged.
 func (c *Checker) formatDetail(detail any) any {
 	switch d := detail.(type) {
 	case node.ID:

@@ -7,11 +7,11 @@ import (
 	"quorumlab/node"
 )
 
-// commit is a committed entry, with the server that has shown it as committed first.
+// commit records a committed entry and the first server that reported it as committed.
 type commit struct {
-	entry *entry // nil if snapshots have hidden it so far
+	entry *entry // nil if the entry has so far only been seen in snapshots
 	by    node.ID
-	in    uint64 // the term of that server
+	in    uint64 // that server's term at the time
 }
 
 func (c *Checker) committedAt(index uint64) *entry {
@@ -21,11 +21,12 @@ func (c *Checker) committedAt(index uint64) *entry {
 	return c.committed[index-1].entry
 }
 
-// forgetUnannounced is called when a server restarts. A leader may commit an entry while its own write is still
-// under way, if all its messages wait for that write. If it crashes then, no other machine has heard of the commit.
+// forgetUnannounced is called when a server restarts, and forgets any commits that no other machine
+// could have observed. A leader may commit an entry before its own write is durable, provided that
+// it holds back all messages until then. If it crashes first, the commit was never visible.
 func (c *Checker) forgetUnannounced(s *server, kept uint64) {
 	s.committed = 0
-	if c.isAlone(s) { // its messages may be about earlier writes, and it may even use a term again
+	if c.isAlone(s) { // a lone server's messages may refer to earlier writes, and it may even reuse a term
 		c.announced = min(c.announced, kept)
 		c.entries = c.entries[:min(kept, uint64(len(c.entries)))]
 	}
@@ -36,8 +37,8 @@ func (c *Checker) forgetUnannounced(s *server, kept uint64) {
 	c.committed = c.committed[:min(keep, uint64(len(c.committed)))]
 }
 
-// readCommitted records the entries that a step has committed. An entry that the server applies or puts into a
-// snapshot counts as committed too.
+// readCommitted records the entries that were committed in a step. An entry that the server has
+// applied or included in a snapshot is also treated as committed.
 func (c *Checker) readCommitted(s *step) {
 	status := &s.status
 	upTo := max(status.Committed, status.Applied, status.First-1)
@@ -50,7 +51,7 @@ func (c *Checker) readCommitted(s *step) {
 			c.committed = append(c.committed, commit{})
 		}
 		if index < status.First && !s.keepsLeading() {
-			continue // the snapshot may have replaced other entries
+			continue // the snapshot may have replaced different entries from those in s.log
 		}
 		switch e, known := s.log[index-1], &c.committed[index-1]; {
 		case e == nil:
@@ -63,7 +64,8 @@ func (c *Checker) readCommitted(s *step) {
 	s.committed = min(max(s.committed, upTo), status.Last)
 }
 
-// commitAdvice returns advice for a follower that has committed too much, and none for a leader.
+// commitAdvice returns forFollower if the server that wrongly committed an entry is not a leader,
+// and no advice otherwise.
 func (s *step) commitAdvice(forFollower advice) advice {
 	if s.status.Role == node.LeaderRole {
 		return advice{}
@@ -71,12 +73,13 @@ func (s *step) commitAdvice(forFollower advice) advice {
 	return forFollower
 }
 
-// holds reports whether a server has a committed entry, in its log or in its snapshot.
+// holds reports whether a server has the committed entry e, either in its log or in its snapshot.
 func (s *server) holds(index uint64, e *entry) bool {
 	return index < s.status.First || index <= uint64(len(s.log)) && s.log[index-1].equals(e.LogEntry)
 }
 
-// checkComplete checks that a leader has the entries, from an index on, that were committed in earlier terms.
+// checkComplete checks Leader Completeness: a leader must have every entry that was committed in an
+// earlier term. Entries before index from are skipped.
 func (c *Checker) checkComplete(leader *server, from uint64) {
 	term := leader.status.Term
 	for index := max(from, leader.status.First); index <= uint64(len(c.committed)); index++ {
@@ -88,8 +91,8 @@ func (c *Checker) checkComplete(leader *server, from uint64) {
 	}
 }
 
-// checkCommit checks a step that is the first to commit the entries from an index on. If the newest of them
-// is safe, so are the others, by Log Matching.
+// checkCommit checks a step that committed new entries, starting at index from. It is enough to
+// check that the last entry is safe, because Log Matching then covers the others.
 func (c *Checker) checkCommit(s *step, from uint64) {
 	index := uint64(len(c.committed))
 	if e := c.committedAt(index); e != nil && c.config.Rules&Majorities != 0 {
@@ -117,7 +120,8 @@ func (c *Checker) checkSafe(s *step, index uint64, e *entry) {
 	}
 }
 
-// checkLoss checks that the committed entries are still safe after a server has lost some of its entries.
+// checkLoss checks that the committed entries are still safe after a server has removed or lost
+// entries.
 func (c *Checker) checkLoss(s *step) {
 	index := uint64(len(c.committed))
 	e := c.committedAt(index)
@@ -145,8 +149,9 @@ func (c *Checker) appendHolders(holders []node.ID, index uint64, e *entry) []nod
 	return holders
 }
 
-// possibleWinner returns a server that lacks a committed entry, although its log is up-to-date enough for the
-// votes of a majority (§5.4.1). It returns zero if there is none.
+// possibleWinner returns a server that is missing the committed entry e, but whose log is up to
+// date enough to win a majority of the votes (§5.4.1). It also returns the servers that would vote
+// for it. winner is zero if there is no such server.
 func (c *Checker) possibleWinner(index uint64, e *entry) (winner node.ID, voters []node.ID) {
 	for _, candidate := range c.members() {
 		own, known := c.end(candidate)
@@ -166,15 +171,17 @@ func (c *Checker) possibleWinner(index uint64, e *entry) (winner node.ID, voters
 	return 0, nil
 }
 
-// position is the place of an entry.
+// position identifies a log entry by its term and index.
 type position struct{ term, index uint64 }
 
-// compare says which of two logs with these last entries is more up-to-date.
+// compare returns a positive number if a log that ends at p is more up to date than a log that ends
+// at other, a negative number if it is less up to date, and zero otherwise.
 func (p position) compare(other position) int {
 	return cmp.Or(cmp.Compare(p.term, other.term), cmp.Compare(p.index, other.index))
 }
 
-// end returns the position of a server's last entry. It is unknown if snapshots have always hidden that entry.
+// end returns the position of a server's last entry. known is false if that entry has only ever
+// been seen in snapshots.
 func (c *Checker) end(s *server) (p position, known bool) {
 	last := uint64(len(s.log))
 	if last == 0 {

@@ -6,13 +6,14 @@ import (
 	"quorumlab/node"
 )
 
-// voteKey is the vote that a server has in a term.
+// voteKey identifies the single vote that a server may cast in a term.
 type voteKey struct {
 	voter node.ID
 	term  uint64
 }
 
-// checkTerm checks that a server's term has not gone back. A restart may lose a term that it has never sent.
+// checkTerm checks that a server's term has not decreased. A restart may lose a term only if the
+// server never sent a message with that term.
 func (c *Checker) checkTerm(s *step, h node.Handler) {
 	term := s.status.Term
 	if term < s.before.Term {
@@ -36,7 +37,7 @@ func (c *Checker) checkElection(s *step) {
 	if !c.config.SeesMessages || c.isAlone(s.server) {
 		return
 	}
-	// A cluster may be set up with a leader in its first term.
+	// A cluster may be bootstrapped with a leader for term 1, which needs no election.
 	c.reported.election = c.reported.election || s.before.Role == node.CandidateRole || term > 1
 	if c.config.Rules&Majorities == 0 || !c.seesAll(messageType.grantsVotes) {
 		return
@@ -52,7 +53,8 @@ func (c *Checker) checkElection(s *step) {
 	}
 }
 
-// vote records a vote that a server has sent, or the vote of a candidate for itself.
+// vote records and checks a vote that a server has granted, including a candidate's vote for
+// itself.
 func (c *Checker) vote(voter node.ID, term uint64, candidate node.ID) {
 	b := voteKey{voter, term}
 	if other := cmp.Or(c.votes[b], candidate); other != candidate {

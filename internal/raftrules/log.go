@@ -6,20 +6,22 @@ import (
 	"quorumlab/node"
 )
 
-// entry is an entry as a server has shown it first. All logs that have it share it.
+// entry is a log entry as it was first reported by any server. All recorded logs that contain the
+// entry share the same instance.
 type entry struct {
 	node.LogEntry
 	by       node.ID
-	previous uint64 // the term of the entry before it; zero if that is unknown
-	other    *entry // at the same index
+	previous uint64 // term of the preceding entry, or zero if unknown
+	other    *entry // next entry in the list of entries seen at the same index
 }
 
-// equals reports whether a server shows this entry. Text is only for people, unless there is no Command.
+// equals reports whether current has the same term and command as e. Text is meant for display, so
+// it is compared only if Command is empty.
 func (e *entry) equals(current node.LogEntry) bool {
 	return e != nil && e.Term == current.Term && cmp.Or(e.Command, e.Text) == cmp.Or(current.Command, current.Text)
 }
 
-// checkLog checks what a step has done to the server's log and commit index.
+// checkLog checks the changes that a step made to the server's log and commit index.
 func (c *Checker) checkLog(s *step, elected bool) {
 	kept := s.unchanged()
 	lost := kept < uint64(len(s.log))
@@ -45,11 +47,13 @@ func (c *Checker) checkLog(s *step, elected bool) {
 	}
 }
 
-// maxRechecks limits the entries that each step reads again, so that a long backlog doesn't make a run slow.
+// maxRechecks limits the number of uncommitted entries that are reread after each step, so that a
+// long backlog does not slow the run down.
 const maxRechecks = 16
 
-// unchanged returns the number of entries at the start of the log that are as they were. To read the whole log after each
-// step would take too long. It reads the end, the entries that are being committed, and those that a leader may replace.
+// unchanged returns the length of the log prefix that the step left unchanged. Rereading the whole
+// log after every step would be too slow, so it checks only the end of the log, the entries that
+// are being committed, and the entries that a leader may overwrite.
 func (s *step) unchanged() uint64 {
 	first := s.status.First
 	kept := min(uint64(len(s.log)), s.status.Last)
@@ -57,7 +61,7 @@ func (s *step) unchanged() uint64 {
 		return s.firstDifference(first, kept) - 1
 	}
 	if s.keepsLeading() && s.status.Last == s.before.Last && s.status.Committed == s.before.Committed && s.status.Applied == s.before.Applied {
-		return kept // most steps of a run; the next change reads the log
+		return kept // fast path for most steps; the log is read again at the next change
 	}
 	for kept >= first && !s.log[kept-1].equals(s.reader.LogEntry(kept)) {
 		kept--
@@ -76,12 +80,13 @@ func (s *step) unchanged() uint64 {
 	return kept
 }
 
-// mayReplace reports whether an uncommitted entry can conflict with those of the server's leader.
+// mayReplace reports whether the uncommitted entry e could conflict with the current leader's log.
 func (s *step) mayReplace(e *entry) bool {
 	return s.status.Role != node.LeaderRole && s.status.Role != node.CandidateRole && e != nil && e.Term < s.status.Term
 }
 
-// firstDifference returns the first index in a range at which the log has changed, or the index after the range.
+// firstDifference returns the first index between from and to at which the log has changed, or to+1
+// if there is no such index.
 func (s *server) firstDifference(from, to uint64) uint64 {
 	for index := from; index <= to; index++ {
 		if !s.log[index-1].equals(s.reader.LogEntry(index)) {
@@ -91,7 +96,8 @@ func (s *server) firstDifference(from, to uint64) uint64 {
 	return to + 1
 }
 
-// checkChanges checks that the server may change or remove the entries after those that it has kept.
+// checkChanges checks that the server was allowed to overwrite or remove the entries after index
+// kept.
 func (c *Checker) checkChanges(s *step, kept uint64) {
 	if kept >= uint64(len(s.log)) || s.log[kept] == nil {
 		return
@@ -104,7 +110,7 @@ func (c *Checker) checkChanges(s *step, kept uint64) {
 	}
 }
 
-// readEntries copies the entries after those that the server has kept.
+// readEntries replaces the recorded entries after index kept with the server's current entries.
 func (c *Checker) readEntries(s *step, kept uint64) {
 	s.log = s.log[:kept]
 	for index := kept + 1; index <= s.status.Last; index++ {
@@ -122,8 +128,9 @@ func (c *Checker) readEntries(s *step, kept uint64) {
 	}
 }
 
-// match compares a new entry of a server with the one that other logs have at this index and term.
-// By induction, it is enough to compare the entry itself and the term before it (§5.3).
+// match checks Log Matching for a server's new entry, and returns the shared record for that entry.
+// By induction, it is enough to compare the entry and the term of its predecessor with any earlier
+// entry of the same index and term (§5.3).
 func (c *Checker) match(id node.ID, index uint64, current node.LogEntry, previous uint64) *entry {
 	known := c.find(index, current.Term)
 	if known != nil && known.equals(current) {
@@ -144,7 +151,7 @@ func (c *Checker) match(id node.ID, index uint64, current node.LogEntry, previou
 	return added
 }
 
-// find returns the entry with an index and a term, or nil if no log has had it.
+// find returns the entry with the given index and term, or nil if no log has ever contained it.
 func (c *Checker) find(index, term uint64) *entry {
 	if index > uint64(len(c.entries)) {
 		return nil
@@ -156,7 +163,8 @@ func (c *Checker) find(index, term uint64) *entry {
 	return e
 }
 
-// TermBefore returns the term of the entry before a given one, or zero if no log has shown it.
+// TermBefore returns the term of the entry that precedes the entry with the given index and term,
+// or zero if it is unknown.
 func (c *Checker) TermBefore(index, term uint64) uint64 {
 	if e := c.find(index, term); e != nil {
 		return e.previous
@@ -164,7 +172,8 @@ func (c *Checker) TermBefore(index, term uint64) uint64 {
 	return 0
 }
 
-// checkSnapshot checks that the entry after a new snapshot belongs behind it.
+// checkSnapshot checks that the first entry after a new snapshot is a valid successor of the
+// snapshot's last entry.
 func (c *Checker) checkSnapshot(s *step) {
 	first := s.status.First
 	if first == 1 || first <= s.before.First || first > s.status.Last {

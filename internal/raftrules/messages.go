@@ -10,22 +10,23 @@ import (
 
 // sent is a message that a server has sent in the current step.
 type sent struct {
-	to      node.ID // zero for a client
+	to      node.ID // zero if the recipient is a client
 	message node.Message
 }
 
-// messageType is what the messages of one Go type have told so far.
+// messageType records what the checker has learned about one Go message type.
 type messageType struct {
 	reflect.Type
-	termField []int // nil if it has none
-	votes     bool  // it can grant a vote
-	asks      bool  // it has asked for a vote
-	// ahead means that it has had a term above that of its sender. It is then a pre-vote or the answer to one,
-	// although it doesn't say so, and its terms prove nothing.
+	termField []int // index of the Term field, or nil if there is none
+	votes     bool  // whether the type can grant a vote
+	asks      bool  // whether the type has been used to request a vote
+	// ahead is set once a message of this type has carried a higher term than its sender's. The
+	// type is then assumed to be an undeclared pre-vote request or response, and its terms are
+	// ignored.
 	ahead bool
 }
 
-// Sent is called when a server sends a message to another server, or with receiver zero to a client.
+// Sent must be called whenever a server sends a message. to is zero if the recipient is a client.
 func (c *Checker) Sent(from, to node.ID, m node.Message) {
 	if from != to {
 		s := c.server(from)
@@ -33,7 +34,8 @@ func (c *Checker) Sent(from, to node.ID, m node.Message) {
 	}
 }
 
-// readOutbox records the terms and votes that a server has sent. Its status may be that of the step before.
+// readOutbox records the terms and votes in the messages that a server has sent. statusIsNew is
+// false if the server's recorded status predates the current step.
 func (c *Checker) readOutbox(s *server, statusIsNew bool) {
 	for _, m := range s.outbox {
 		if m.to != 0 && m.message != nil {
@@ -80,7 +82,8 @@ func (c *Checker) typeOf(m node.Message) *messageType {
 	return &c.messageTypes[len(c.messageTypes)-1]
 }
 
-// termField finds the whole number with the name Term or term in a struct.
+// termField returns the index of the integer field named Term or term in struct type t, or nil if
+// there is none.
 func termField(t reflect.Type) []int {
 	if t.Kind() == reflect.Pointer {
 		t = t.Elem()
@@ -98,7 +101,7 @@ func termField(t reflect.Type) []int {
 	return field.Index
 }
 
-// termOf returns the term of a message, or zero.
+// termOf returns the term in a message, or zero if it has no term.
 func (t *messageType) termOf(m node.Message) uint64 {
 	v := reflect.Indirect(reflect.ValueOf(m))
 	if t.termField == nil || !v.IsValid() {
@@ -117,7 +120,8 @@ func (t *messageType) termOf(m node.Message) uint64 {
 func (t messageType) grantsVotes() bool  { return t.votes }
 func (t messageType) asksForVotes() bool { return t.asks }
 
-// seesAll reports whether some messages say that they have a purpose, and the terms of all these are known.
+// seesAll reports whether at least one message type satisfies hasPurpose, and all such types carry
+// a reliable term.
 func (c *Checker) seesAll(hasPurpose func(messageType) bool) bool {
 	unclear := func(t messageType) bool { return hasPurpose(t) && (t.termField == nil || t.ahead) }
 	return slices.ContainsFunc(c.messageTypes, hasPurpose) && !slices.ContainsFunc(c.messageTypes, unclear)

@@ -8,14 +8,15 @@ import (
 	"quorumlab/node"
 )
 
-// reported says what the servers have told in a run. A rule that sees nothing can't fail, so it must not pass either.
+// reported tracks which information the servers have reported during a run. A rule cannot fail if
+// the information that it needs is missing, so the run must not pass in that case either.
 type reported struct {
-	missing error // ends the checks
+	missing error // describes the missing information; stops further checks
 
-	// Some server has had a value other than zero for each of these.
+	// Each flag is set once any server has reported a nonzero value for the corresponding field.
 	term, leader, last, committed, entryTerm, command bool
 
-	election bool // a server has needed the votes of others
+	election bool // whether any leader has needed votes from other servers
 }
 
 func (r *reported) setMissing(format string, details ...any) {
@@ -24,8 +25,9 @@ func (r *reported) setMissing(format string, details ...any) {
 	}
 }
 
-// canRead reports whether the servers tell enough to go on with the checks. A field that has always been zero
-// is not reported. If it has had another value before, a zero is the server's mistake.
+// canRead reports whether the servers provide enough information for the checks to continue. A
+// field that has always been zero is assumed to be unimplemented. Once a field has had a nonzero
+// value, a zero is taken at face value and checked as usual.
 func (c *Checker) canRead(s *server, h node.Handler, status node.Status) bool {
 	reported := &c.reported
 	reported.term = reported.term || status.Term > 0
@@ -50,7 +52,7 @@ func (c *Checker) canRead(s *server, h node.Handler, status node.Status) bool {
 	return reported.missing == nil
 }
 
-// noteEntry is called with each new entry of a log.
+// noteEntry records which fields are set in a new log entry.
 func (c *Checker) noteEntry(h node.LogReporter, e node.LogEntry) {
 	reported := &c.reported
 	reported.entryTerm = reported.entryTerm || e.Term > 0
@@ -60,8 +62,9 @@ func (c *Checker) noteEntry(h node.LogReporter, e node.LogEntry) {
 	}
 }
 
-// Missing is called at the end of a run. It returns an error if the servers have told too little for some rule.
-// If clients have seen a write succeed, then a leader must have committed a command.
+// Missing must be called at the end of a run. It returns an error if the servers did not report
+// enough information to check all rules. hasWritten indicates that a client write succeeded, in
+// which case some leader must have committed a command.
 func (c *Checker) Missing(hasWritten bool) error {
 	switch reported := &c.reported; {
 	case reported.missing != nil:
@@ -81,12 +84,14 @@ func (c *Checker) Missing(hasWritten bool) error {
 	return c.missingMessage(messageType.asksForVotes, "asks for a vote. Add Content() node.Content to RequestVote, and return Candidacy: true")
 }
 
-// hasSeenAllEntries reports whether no snapshot has hidden an entry from the start.
+// hasSeenAllEntries reports whether the checker has seen every committed entry in a log, rather
+// than only as part of a snapshot.
 func (c *Checker) hasSeenAllEntries() bool {
 	return !slices.ContainsFunc(c.committed, func(known commit) bool { return known.entry == nil })
 }
 
-// missingMessage returns an error unless some type of message has a purpose, and tells its term.
+// missingMessage returns an error unless some message type satisfies hasPurpose and carries a
+// reliable term.
 func (c *Checker) missingMessage(hasPurpose func(messageType) bool, purpose string) error {
 	err := errors.New("no message says that it " + purpose)
 	for _, t := range c.messageTypes {

@@ -1,11 +1,14 @@
-// Package raftrules checks any Raft against the rules of the paper (Ongaro and Ousterhout, "In Search of an
-// Understandable Consensus Algorithm", extended version, 2014). It sees only what a server tells about
-// itself: its node.Status, its node.LogEntry, and the terms and votes in the messages that it sends.
+// Package raftrules checks any Raft implementation against the rules in the paper (Ongaro and
+// Ousterhout, "In Search of an Understandable Consensus Algorithm", extended version, 2014). It
+// relies only on what each server exposes: its node.Status, its node.LogEntry values, and the terms
+// and votes in the messages that it sends.
 //
-// It doesn't see disks. A server counts as holding whatever it has in memory, or had there when it crashed.
-// So a write that is missing from a disk is found when the server restarts without it.
+// The checker does not inspect disks. It assumes that a server stores whatever it has in memory, or
+// had in memory when it crashed. A missing disk write is therefore detected only when the server
+// restarts without the data.
 //
-// Users get the rules as lab.RaftRules. The grader of the Raft exercise uses them too.
+// The rules are available to users as lab.RaftRules, and are also used by the grader for the Raft
+// exercise.
 package raftrules
 
 import (
@@ -16,10 +19,10 @@ import (
 	"quorumlab/node"
 )
 
-// Rules is a set of rules.
+// Rules is a bit set of rules.
 type Rules uint16
 
-// The rules. The first five are the properties of Figure 3.
+// The individual rules. The first five are the properties from Figure 3 of the paper.
 const (
 	ElectionSafety Rules = 1 << iota
 	LeaderAppendOnly
@@ -33,17 +36,20 @@ const (
 	OneVote
 
 	All = OneVote<<1 - 1
-	// Figure3 has the properties of that figure.
+	// Figure3 is the set of properties from Figure 3 of the paper.
 	Figure3 = ElectionSafety | LeaderAppendOnly | LogMatching | LeaderCompleteness | StateMachineSafety
-	// Majorities has the rules that count servers. They need fixed members, and disks that keep their data.
+	// Majorities is the set of rules that count replicas or votes. These rules require a fixed
+	// membership and disks that never lose synced data.
 	Majorities = CommittedOnMajority | NoWinnerLacksCommitted
-	// Promises has the rules that need a server to remember its term and vote in a restart.
+	// Promises is the set of rules that require a server to preserve its term and vote across
+	// restarts.
 	Promises = TermsNeverGoBack | OneVote
 
 	logRules = All &^ ElectionSafety &^ Promises
 )
 
-// description says what a rule demands, and where the paper does.
+// description holds a rule's name, a statement of the rule, and the section of the paper that
+// defines it.
 type description struct {
 	rule                Rules
 	name, section, text string
@@ -62,7 +68,7 @@ var descriptions = []description{
 	{OneVote, "One Vote in Each Term", "§5.2 and Figure 2", "a server votes for at most one candidate in a term, even if it restarts"},
 }
 
-// List describes the rules of the set.
+// List returns the name and description of each rule in the set.
 func (r Rules) List() (all []node.Invariant) {
 	for _, d := range descriptions {
 		if r&d.rule != 0 {
@@ -81,15 +87,16 @@ func describe(rule Rules) description {
 	panic(fmt.Sprintf("raftrules: %b is not a single rule", rule))
 }
 
-// Violation is a step that breaks a rule.
+// Violation describes a step that violated a rule.
 type Violation struct {
 	Rule Rules
-	Fact string // what the servers have done: a sentence without its full stop
+	Fact string // what the servers did, as a sentence without a final full stop
 
 	advice advice
 }
 
-// advice replaces the text of a rule if the step shows which part of the paper the server has ignored.
+// advice is a more specific explanation that replaces a rule's general description when the
+// violation shows which part of the paper the server ignored.
 type advice struct{ section, text string }
 
 var (
@@ -103,10 +110,11 @@ var (
 	followerCommit = advice{"§5.3", "a follower commits only what a leader has committed"}
 )
 
-// Name returns the name of the rule.
+// Name returns the name of the violated rule.
 func (v Violation) Name() string { return describe(v.Rule).name }
 
-// Explained returns the fact, followed by what the paper demands.
+// Explained converts v to a node.Violation whose detail states what happened, followed by what the
+// paper requires.
 func (v Violation) Explained() *node.Violation {
 	d := describe(v.Rule)
 	requirement := cmp.Or(v.advice, advice{d.section, d.text})

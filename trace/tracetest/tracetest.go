@@ -1,4 +1,4 @@
-// Package tracetest runs the traces in a folder as a test.
+// Package tracetest runs a directory of trace files as a Go test.
 package tracetest
 
 import (
@@ -11,8 +11,9 @@ import (
 	"quorumlab/trace"
 )
 
-// Run runs the traces in a folder and compares their results. With the flag -rewrite, it
-// writes the results into the files. It logs warnings, and a link to each run that find has found.
+// Run runs each trace file in dir as a subtest, and compares the output with the saved results
+// using [trace.World.Matches]. With the -rewrite flag, it updates the saved results instead. It
+// logs any warnings, and a command that opens each run found by find in the player.
 func Run(t *testing.T, p trace.Protocol, dir string) {
 	datadriven.Walk(t, dir, func(t *testing.T, path string) {
 		world := trace.New(p)
@@ -20,7 +21,7 @@ func Run(t *testing.T, p trace.Protocol, dir string) {
 			command := []string{d.Cmd}
 			for _, a := range d.CmdArgs {
 				text := a.String()
-				if strings.HasSuffix(text, "=") { // otherwise the next argument would become its value
+				if strings.HasSuffix(text, "=") { // otherwise the next argument would be parsed as this argument's value
 					text += "()"
 				}
 				command = append(command, text)

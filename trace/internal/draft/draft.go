@@ -1,5 +1,6 @@
-// Package draft has protocols that lead up to Paxos. Each lacks a rule of package synod or package paxos,
-// so that the course can show the run that needs this rule. They are for step mode only.
+// Package draft implements the deliberately flawed protocols with which the course builds up to
+// Paxos. Each draft omits a rule of package synod or package paxos, so that the course can show a
+// run in which that rule is needed. The drafts work only in step mode.
 package draft
 
 import (
@@ -9,24 +10,25 @@ import (
 	"quorumlab/paxos/synod"
 )
 
-// Draft names a protocol. The empty one is Paxos with all its rules.
+// Draft is the name of a draft protocol. The empty name selects correct Paxos.
 type Draft string
 
-// The drafts, in the order of the course. The first three have neither numbers nor promises.
+// The single-decree drafts, in the order in which the course presents them. The first three use
+// neither proposal numbers nor promises.
 const (
-	keepFirst   Draft = "keep-first"   // an acceptor accepts only the first value
-	keepLast    Draft = "keep-last"    // it accepts every value
-	askFirst    Draft = "ask-first"    // the same, but a proposer first asks a majority for their values
-	firstReport Draft = "first-report" // a proposer takes the first reported value, whatever its number
-	noDisk      Draft = "no-disk"      // an acceptor forgets everything in a crash
+	keepFirst   Draft = "keep-first"   // an acceptor accepts only the first value that it receives
+	keepLast    Draft = "keep-last"    // an acceptor accepts every value that it receives
+	askFirst    Draft = "ask-first"    // like keepLast, but a proposer first queries a majority for their values
+	firstReport Draft = "first-report" // a proposer adopts the first reported value, regardless of its number
+	noDisk      Draft = "no-disk"      // an acceptor loses all its state in a crash
 )
 
-// Names lists the drafts, as the values of a setting.
+// Names lists the single-decree drafts, in the syntax of trace.Setting.Form.
 const Names = string(keepFirst + "|" + keepLast + "|" + askFirst + "|" + firstReport + "|" + noDisk)
 
 func (d Draft) hasNumbers() bool { return d != keepFirst && d != keepLast && d != askFirst }
 
-// Proposer returns a proposer of a value.
+// Proposer returns the draft's proposer for the given value.
 func (d Draft) Proposer(env node.Env, config synod.Config, value synod.Value) node.Handler {
 	switch {
 	case !d.hasNumbers():
@@ -37,7 +39,7 @@ func (d Draft) Proposer(env node.Env, config synod.Config, value synod.Value) no
 	return synod.NewProposer(env, config, value)
 }
 
-// Acceptor returns an acceptor.
+// Acceptor returns the draft's acceptor.
 func (d Draft) Acceptor(env node.Env, config synod.Config) node.Handler {
 	switch {
 	case !d.hasNumbers():
@@ -48,7 +50,7 @@ func (d Draft) Acceptor(env node.Env, config synod.Config) node.Handler {
 	return synod.NewAcceptor(env, config)
 }
 
-// Learner returns a learner.
+// Learner returns the draft's learner.
 func (d Draft) Learner(env node.Env, config synod.Config) node.Handler {
 	if !d.hasNumbers() {
 		return newLearner(config)
@@ -56,7 +58,7 @@ func (d Draft) Learner(env node.Env, config synod.Config) node.Handler {
 	return synod.NewLearner(env, config)
 }
 
-// add returns a sorted set of machines with one more.
+// add inserts id into a sorted set of machines, and returns the updated set.
 func add(set []node.ID, id node.ID) []node.ID {
 	i, found := slices.BinarySearch(set, id)
 	if found {

@@ -6,15 +6,15 @@ import (
 	"quorumlab/paxos/synod"
 )
 
-// The messages of the drafts without numbers. Pictures show the names of these types.
+// Messages for the drafts that have no proposal numbers. The type names appear in diagrams.
 type (
 	// Query asks an acceptor which value it has accepted.
 	Query struct{}
-	// Report answers a Query.
+	// Report is the response to a Query.
 	Report struct{ Value synod.Value }
 	// Accept asks an acceptor to accept a value.
 	Accept struct{ Value synod.Value }
-	// Accepted tells the proposer and the learners that the acceptor has done so.
+	// Accepted tells the proposer and the learners that the acceptor has accepted a value.
 	Accepted struct{ Value synod.Value }
 )
 
@@ -25,13 +25,13 @@ func (m Report) String() string   { return "Report(" + valueText(m.Value) + ")" 
 func (m Accept) String() string   { return "Accept(" + valueText(m.Value) + ")" }
 func (m Accepted) String() string { return "Accepted(" + valueText(m.Value) + ")" }
 
-// Label returns the value, for pictures.
+// Label returns the value, for display in diagrams.
 func (m Report) Label(func([]byte) string) string { return valueText(m.Value) }
 
-// Label returns the value, for pictures.
+// Label returns the value, for display in diagrams.
 func (m Accept) Label(func([]byte) string) string { return valueText(m.Value) }
 
-// Label returns the value, for pictures.
+// Label returns the value, for display in diagrams.
 func (m Accepted) Label(func([]byte) string) string { return valueText(m.Value) }
 
 // Explain implements node.Explainer.

@@ -7,16 +7,17 @@ import (
 	"quorumlab/paxos"
 )
 
-// The drafts of Multi-Paxos. Each lacks one of the two rules for chosen values in lesson 7.
+// The Multi-Paxos drafts. Each omits one of the two rules for chosen values from lesson 7.
 const (
-	ballotsOnly  Draft = "ballots-only"  // a candidate overlooks values that are reported as chosen
-	leaderLearns Draft = "leader-learns" // a leader takes chosen values from another server, and goes on leading
+	ballotsOnly  Draft = "ballots-only"  // a proposer ignores values that are reported as already chosen
+	leaderLearns Draft = "leader-learns" // a leader learns chosen values from another server without stepping down
 )
 
-// MultiNames lists them, as the values of a setting.
+// MultiNames lists the Multi-Paxos drafts, in the syntax of trace.Setting.Form.
 const MultiNames = string(ballotsOnly + "|" + leaderLearns)
 
-// Server returns a server of a draft of Multi-Paxos, given a function that makes a correct one.
+// Server returns a server for a Multi-Paxos draft. It wraps the server that the correct function
+// creates.
 func (d Draft) Server(env node.Env, correct func(node.Env) *paxos.Server) node.Handler {
 	if d == ballotsOnly {
 		return ballotsOnlyServer{correct(env)}
@@ -26,7 +27,8 @@ func (d Draft) Server(env node.Env, correct func(node.Env) *paxos.Server) node.H
 	return s
 }
 
-// ballotsOnlyServer takes its values from the ballots in the promises. A chosen value travels without one.
+// ballotsOnlyServer adopts only the values that promises report with a ballot. It therefore misses
+// chosen values, which are sent separately and without a ballot.
 type ballotsOnlyServer struct{ *paxos.Server }
 
 func (s ballotsOnlyServer) Receive(from node.ID, message node.Message) {
@@ -42,11 +44,12 @@ func (s ballotsOnlyServer) Receive(from node.ID, message node.Message) {
 	s.Server.Receive(from, message)
 }
 
-// learningLeader keeps the chosen values that a correct leader ignores, and shows them in its log.
+// learningLeader stores the chosen values that a correct leader would ignore, and reports them as
+// part of its log.
 type learningLeader struct {
 	*paxos.Server
-	learned map[uint64]node.LogEntry // by slot
-	chosen  uint64                   // the last of these slots
+	learned map[uint64]node.LogEntry // keyed by slot
+	chosen  uint64                   // the last slot added to learned
 }
 
 func (l *learningLeader) Receive(from node.ID, message node.Message) {
@@ -79,7 +82,8 @@ func (l *learningLeader) LogEntry(slot uint64) node.LogEntry {
 	return l.Server.LogEntry(slot)
 }
 
-// announcingEnv adds what a learningLeader has learned to its heartbeats.
+// announcingEnv modifies a learningLeader's heartbeats to announce the slots that it has learned as
+// chosen.
 type announcingEnv struct {
 	node.Env
 	leader *learningLeader
@@ -93,7 +97,8 @@ func (e announcingEnv) Send(to node.ID, message node.Message) {
 	e.Env.Send(to, message)
 }
 
-// Slots has the first value that any server has taken for chosen in each slot. It checks OneValue.
+// Slots checks the OneValue invariant for Multi-Paxos. It maps each slot to the first value that
+// any server considered chosen in that slot.
 type Slots map[uint64]learning
 
 type learning struct {
@@ -101,7 +106,8 @@ type learning struct {
 	command string
 }
 
-// Check must be called after each call of a server.
+// Check must be called after every handler call. It returns a *node.Violation if the server
+// disagrees with an earlier server about a chosen value.
 func (slots Slots) Check(id node.ID, h node.Handler) error {
 	status := h.(node.StatusReporter).Status()
 	for slot := status.First; slot <= status.Committed; slot++ {

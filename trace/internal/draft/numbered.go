@@ -7,10 +7,11 @@ import (
 	"quorumlab/paxos/synod"
 )
 
-// firstReportProposer ignores all reported proposals of an attempt but the first.
+// firstReportProposer adopts the first proposal that is reported in each attempt, instead of the
+// proposal with the highest number.
 type firstReportProposer struct {
 	*synod.Proposer
-	first synod.Promise // that reported a proposal in the latest attempt
+	first synod.Promise // first promise that reported a proposal in the latest attempt
 }
 
 func (p *firstReportProposer) Receive(from node.ID, m node.Message) {
@@ -24,7 +25,7 @@ func (p *firstReportProposer) Receive(from node.ID, m node.Message) {
 	p.Proposer.Receive(from, m)
 }
 
-// disklessAcceptor always starts with an empty disk.
+// disklessAcceptor wipes its disk every time it starts.
 type disklessAcceptor struct {
 	*synod.Acceptor
 	env node.Env

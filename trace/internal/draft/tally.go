@@ -8,25 +8,27 @@ import (
 	"quorumlab/paxos/synod"
 )
 
-// OneValue is the goal of all drafts. They break the invariants of package synod sooner, before a
-// student can see any harm.
+// OneValue is the only invariant that is checked for the drafts. The stricter invariants of package
+// synod would fail earlier, before a student could see any actual harm.
 var OneValue = node.Invariant{Name: "Only One Value", Text: "At most one value is ever chosen."}
 
-// Tally sees all acceptors at once, which no machine can. So it knows when a value is chosen.
+// Tally observes all acceptors globally, which no real machine can do, and so detects exactly when
+// a value is chosen.
 type Tally struct {
-	Chosen []Choice // one for each value, the oldest first
+	Chosen []Choice // one element per chosen value, oldest first
 
 	config   synod.Config
 	accepted map[synod.Proposal][]node.ID
 }
 
-// Choice is a value, and the first majority that has accepted it with the same number.
+// Choice is a chosen value, together with the first majority that accepted it under the same
+// proposal number.
 type Choice struct {
 	Value synod.Value
 	By    []node.ID
 }
 
-// NewTally returns the tally for one run of a draft, or of Paxos.
+// NewTally returns a Tally for a single run of a draft or of correct Paxos.
 func NewTally(config synod.Config) *Tally {
 	return &Tally{config: config, accepted: make(map[synod.Proposal][]node.ID)}
 }
@@ -49,7 +51,7 @@ func (t *Tally) count(acceptor node.ID, p synod.Proposal) {
 	}
 }
 
-// Check returns a violation of OneValue, or nil.
+// Check returns a violation of OneValue if more than one value has been chosen, and nil otherwise.
 func (t *Tally) Check() error {
 	if len(t.Chosen) < 2 {
 		return nil
@@ -58,7 +60,7 @@ func (t *Tally) Check() error {
 	return &node.Violation{Invariant: OneValue.Name, Detail: detail}
 }
 
-// Learned returns the value that a machine knows to be chosen, or "".
+// Learned returns the value that a machine knows to be chosen, or "" if it has not learned a value.
 func Learned(h node.Handler) synod.Value {
 	switch h := h.(type) {
 	case interface{ Learned() synod.Value }:

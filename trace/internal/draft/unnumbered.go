@@ -10,15 +10,17 @@ import (
 	"quorumlab/paxos/synod"
 )
 
-// role has what all roles without numbers share. They set no timers, and wait for no sync: in step
-// mode, a sync ends before a message leaves.
+// role provides the methods shared by all roles in the drafts without proposal numbers. These roles
+// set no timers, and do not wait for syncs, because in step mode a sync always completes before any
+// message is delivered.
 type role struct{}
 
 func (role) Start()                  {}
 func (role) Timeout(node.Timer)      {}
 func (role) Synced(node.Sync, error) {}
 
-// MessageTypes gives each message the colour of its counterpart in package synod.
+// MessageTypes orders the message types so that each has the same colour as its counterpart in
+// package synod.
 func (role) MessageTypes() []string { return []string{"Accept", "Query", "Accepted", "Report"} }
 
 func (role) Legend() node.Legend { return node.Legend{Replies: []string{"Report", "Accepted"}} }
@@ -109,7 +111,8 @@ func (l *learner) Insight() node.Insight {
 
 func (l *learner) String() string { return "learner: has learned " + valueText(l.learned) }
 
-// proposer makes a single attempt. It learns the result as a learner does.
+// proposer makes a single attempt to get a value chosen, and learns the outcome in the same way as
+// a learner.
 type proposer struct {
 	*learner
 	env  node.Env

@@ -7,7 +7,8 @@ import (
 
 func (s State) unspecified() []int { return s.Where(func(v Server) bool { return v.LeftOut }) }
 
-// Terms returns the terms or ballots that the disks show, in order, and zero.
+// Terms returns the distinct terms or ballots that appear on the disks, in ascending order. The
+// result always starts with zero.
 func (s State) Terms() []uint64 {
 	terms := []uint64{0}
 	for _, server := range s {
@@ -17,18 +18,20 @@ func (s State) Terms() []uint64 {
 	return slices.DeleteFunc(slices.Compact(terms), func(term uint64) bool { return term == AnyTerm })
 }
 
-// with returns a copy of a state in which one server is changed.
+// with returns a copy of s in which change has been applied to one server.
 func (s State) with(server int, change func(*Server)) State {
 	s = slices.Clone(s)
 	change(&s[server])
 	return s
 }
 
-// lowerTerms replaces each AnyTerm of a legal state by the lowest term that keeps it legal. The terms to choose
-// from are sorted, and the last one is as good as AnyTerm.
+// lowerTerms replaces each AnyTerm in a legal state with the lowest term that keeps the state
+// legal. It chooses from terms, which must be sorted and whose last element must be legal wherever
+// AnyTerm is.
 func (s State) lowerTerms(terms []uint64, check func(State) error) State {
 	open := s.Where(func(v Server) bool { return v.Term == AnyTerm })
-	// The first server ends up lowest. So the servers that were left out are raised before those of the question.
+	// Servers earlier in this order end up with lower terms. Put the unspecified servers last, so
+	// that their terms are raised in preference to those of the servers in the question.
 	slices.Reverse(open)
 	sort.SliceStable(open, func(a, b int) bool { return !s[open[a]].LeftOut && s[open[b]].LeftOut })
 	lowest := slices.Clone(s)
@@ -38,7 +41,8 @@ func (s State) lowerTerms(terms []uint64, check func(State) error) State {
 	if check(lowest) == nil {
 		return lowest
 	}
-	// Without the first pass, lowering one server could force another one above every term of the question.
+	// The first pass lowers terms only as far as the highest term in the question. Without it,
+	// lowering one server could force another server above all of those terms.
 	for _, floor := range []uint64{slices.Max(s.Terms()), 0} {
 		for _, i := range open {
 			first, _ := slices.BinarySearch(terms, max(floor, lowest[i].Term))

@@ -1,10 +1,11 @@
-// Package exam reasons about the disks of a cluster, as a student does on paper. It says which rule a state
-// breaks, and plans runs that answer a question. It knows only the rules of the papers. Package trace
-// carries each plan out with the real servers before it answers yes.
+// Package exam reasons about the disk contents of a cluster, as a student would in an exam. It
+// reports which rule a state violates, and plans runs that answer questions about a state. It uses
+// only the rules from the papers, so package trace verifies each plan on real servers before it
+// answers yes.
 //
-// A plan has one leader at a time: first the late messages of former leaders, and then new elections. That
-// loses no run. A server ignores terms and ballots below its own, so sorting the events of any run by their
-// term leaves every disk as it was.
+// A plan has one leader at a time: late messages from former leaders come first, followed by new
+// elections. This loses no generality. A server ignores terms and ballots below its own, so sorting
+// the events of any run by term produces the same disk contents.
 package exam
 
 import (
@@ -13,33 +14,35 @@ import (
 	"strings"
 )
 
-// Server is what the disk of a server holds.
+// Server describes the contents of one server's disk.
 type Server struct {
-	Term   uint64   // in Paxos, the promised ballot
-	Vote   int      // the ID of a server, NoVote, or zero if it is not known
-	Log    Log      // in Paxos, the ballot of each slot, or zero for none
-	Values []string // in Paxos, the value of each slot
-	Absent string   // why it can't take part in a run, such as "down"; empty if it can
-	// LeftOut means that the question says nothing about the server, so its disk may hold anything.
+	Term   uint64   // currentTerm in Raft; the promised ballot in Paxos
+	Vote   int      // votedFor: a one-based server ID, NoVote, or zero if unspecified
+	Log    Log      // term of each entry in Raft; ballot of each slot in Paxos, or zero if it is empty
+	Values []string // Paxos only: the value in each slot
+	Absent string   // why the server is unavailable, such as "down"; empty if it is available
+	// LeftOut indicates that the question does not specify this server, so its disk may contain
+	// anything.
 	LeftOut bool
 }
 
 const (
-	// AnyTerm is the term of a server if the question doesn't give it.
+	// AnyTerm is the value of Server.Term if the question does not specify the term.
 	AnyTerm = math.MaxUint64
-	// Learned is the ballot of a value that is known to be chosen. It beats all others.
+	// Learned is the pseudo-ballot of a value that is known to be chosen. It is higher than all
+	// real ballots.
 	Learned = math.MaxUint64
-	// NoVote means that a server has not voted in its term.
+	// NoVote is the value of Server.Vote for a server that has not voted in its current term.
 	NoVote = -1
 )
 
-// State has the servers of a cluster. This package counts them from 0.
+// State describes the disks of all servers in a cluster. This package numbers servers from 0.
 type State []Server
 
 // Majority returns the size of the smallest majority.
 func (s State) Majority() int { return len(s)/2 + 1 }
 
-// Where returns the servers that meet a condition.
+// Where returns the indexes of the servers that satisfy a predicate.
 func (s State) Where(meets func(Server) bool) (servers []int) {
 	for i, server := range s {
 		if meets(server) {
@@ -49,7 +52,7 @@ func (s State) Where(meets func(Server) bool) (servers []int) {
 	return servers
 }
 
-// Present returns the servers that can take part in a run.
+// Present returns the indexes of the servers that are available to take part in a run.
 func (s State) Present() []int {
 	return s.Where(func(server Server) bool { return server.Absent == "" })
 }
@@ -66,20 +69,21 @@ func (s State) NewestEntry() (newest uint64) {
 	return newest
 }
 
-// Plan is a run, leader by leader.
+// Plan describes a run as a sequence of rounds, each with one leader.
 type Plan []Round
 
-// Round is an election, and what its winner does. For a former leader, it has only Former and Copies.
+// Round describes an election and the winner's subsequent actions. If Former is set, the round
+// instead describes late messages from a former leader, and Leader and Voters are unused.
 type Round struct {
 	Former *Former
 	Leader int
-	Voters []int  // a bare majority, with the leader
-	Term   uint64 // zero means any new one
-	Length int    // the leader takes requests until its log is this long
-	Copies []int  // for each server, the index up to which it gets the leader's log, or zero
+	Voters []int  // a minimal majority, including the leader
+	Term   uint64 // term of the election; zero means any new term
+	Length int    // length to which the leader's log grows through client requests
+	Copies []int  // for each server, the index up to which it receives the leader's log, or zero
 }
 
-// Impossible is a rule that a state breaks.
+// Impossible is the error for a state that violates a rule of the protocol.
 type Impossible struct{ Rule, Detail string }
 
 func (e *Impossible) Error() string { return e.Detail + ". The rule: " + e.Rule }
@@ -88,7 +92,7 @@ func impossible(rule, format string, arguments ...any) error {
 	return &Impossible{rule, fmt.Sprintf(format, arguments...)}
 }
 
-// Names lists servers, as in "S1, S2 and S4".
+// Names formats zero-based server indexes as an English list, such as "S1, S2 and S4".
 func Names(servers ...int) string {
 	if len(servers) == 0 {
 		return "no server"
@@ -100,7 +104,8 @@ func Names(servers ...int) string {
 	return Join(names, "and")
 }
 
-// Join lists at least one word, with a conjunction before the last.
+// Join formats words as an English list, with the conjunction before the last word. words must not
+// be empty.
 func Join(words []string, conjunction string) string {
 	last := len(words) - 1
 	if last == 0 {

@@ -2,31 +2,35 @@ package exam
 
 import "slices"
 
-// Candidacy is a way to get a value accepted in an old ballot whose candidate has not won yet. The candidate
-// holds promises of servers that have moved on since, and its Prepare still reaches the others.
+// Candidacy describes a way to get a value accepted in an old ballot whose proposer has not
+// completed phase 1 yet. The proposer holds promises from servers that have since promised higher
+// ballots, and its Prepare can still reach the remaining servers.
 type Candidacy struct {
-	// Accepts ends with that of the candidate. The earlier ones have lower ballots, and reach every server that
-	// takes them. They let the candidate hear of the value.
+	// Accepts lists the messages to deliver, ending with the proposer's own Accept. The earlier
+	// messages have lower ballots and are delivered to every server that will accept them, so that
+	// the proposer learns of the value in phase 1.
 	Accepts []Accept
-	// Unsure means that the search has neither found a past that allows this, nor ruled it out.
+	// Unsure indicates that the search could neither find nor rule out a history that allows this
+	// candidacy.
 	Unsure bool
 
-	needed []proposal // in a history, besides those on the disks
+	needed []proposal // proposals that the history must contain in addition to those on the disks
 }
 
-// Last returns the Accept of the candidate.
+// Last returns the proposer's own Accept.
 func (c Candidacy) Last() Accept { return c.Accepts[len(c.Accepts)-1] }
 
-// Candidacies returns the old ballots in which a candidate may yet propose a value for a slot, the lowest first.
-// A late Accept for another value never helps, so none is tried.
+// Candidacies returns the ways in which the proposer of an old ballot could still propose value in
+// slot, lowest ballot first. It does not try late Accepts for other values, because they can never
+// help.
 func (s State) Candidacies(slot int, value string) (all []Candidacy) {
 	if chosen := s.Chosen(slot); chosen != "" && chosen != value {
 		return nil
 	}
 	h := s.lateHistory(slot, 4*historyWork)
 	shown := s.Terms()
-	var earlier []Candidacy // also the Accepts that are under way already
-	triedGap := -1          // the ballots of one gap are all alike
+	var earlier []Candidacy // includes the Accepts that are already in flight
+	triedGap := -1          // all ballots between two consecutive known ballots are equivalent
 	for _, ballot := range s.oldBallots() {
 		a := Accept{slot, ballot, value}
 		if len(s.Receivers(a)) == 0 {
@@ -49,7 +53,8 @@ func (s State) Candidacies(slot int, value string) (all []Candidacy) {
 	return all
 }
 
-// MayYetSend reports whether a candidate may still win its ballot, and then send a message.
+// MayYetSend reports whether a proposer could still complete phase 1 of an old ballot and then send
+// a.
 func (s State) MayYetSend(a Accept) bool {
 	isOld := a.Ballot <= slices.Max(s.Terms())
 	if !isOld || !s.mayStillSend(a) {
@@ -60,8 +65,8 @@ func (s State) MayYetSend(a Accept) bool {
 	return ok && !c.Unsure
 }
 
-// mayStillSend reports whether the ballot of a message may still have a candidate or leader that is free to send it. A
-// server gives its ballot up when it promises a higher one.
+// mayStillSend reports whether the ballot of a could still have an active proposer that is free to
+// send a. A proposer abandons its ballot when it promises a higher one.
 func (s State) mayStillSend(a Accept) bool {
 	owner := ownerOf(a.Ballot)
 	able := s.Where(func(v Server) bool { return v.Absent == "" && v.Term <= a.Ballot })
@@ -69,7 +74,8 @@ func (s State) mayStillSend(a Accept) bool {
 	return !taken && (owner < 0 && len(able) > 0 || slices.Contains(able, owner))
 }
 
-// candidacy looks for a past in which a candidate may send a message, if necessary after an earlier one.
+// candidacy searches for a history that allows a proposer to send a, if necessary after one of the
+// earlier candidacies.
 func (h *history) candidacy(a Accept, earlier []Candidacy) (c Candidacy, ok bool) {
 	held := h.goal.proposalsIn(a.Slot)
 	own := []proposal{a.at(unfinished)}
@@ -77,7 +83,8 @@ func (h *history) candidacy(a Accept, earlier []Candidacy) (c Candidacy, ok bool
 	if len(earlier) > 0 {
 		best = append(best, earlier[len(earlier)-1].Last().at(arriving))
 	}
-	// No earlier Accept helps more than the highest one does, if it needs no past of its own.
+	// Prune the search with the best case, which is the highest earlier Accept with no
+	// preconditions of its own.
 	if !h.exists(slices.Concat(held, best, own)) {
 		return Candidacy{}, false
 	}

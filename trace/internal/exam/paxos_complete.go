@@ -2,10 +2,11 @@ package exam
 
 import "slices"
 
-// fillTries limits the disks that CompletePaxos tries for one slot.
+// fillTries limits the number of disk combinations that CompletePaxos tries for each slot.
 const fillTries = 5000
 
-// CompletePaxos fills in what a state leaves open, with the least that makes it legal. It must pass CheckPaxos.
+// CompletePaxos fills in the unspecified parts of s with the minimal contents that make the state
+// legal. s must pass CheckPaxos.
 func CompletePaxos(s State) State {
 	slots := 0
 	for _, server := range s {
@@ -15,13 +16,14 @@ func CompletePaxos(s State) State {
 		s = s.fillSlot(slot)
 	}
 	check := func(s State) error { return CheckPaxos(s.closed()) }
-	if check(s) != nil { // fillSlot has given up
+	if check(s) != nil { // fillSlot gave up, so keep treating the unspecified servers as unknown
 		check = CheckPaxos
 	}
 	return s.lowerTerms(s.Terms(), check)
 }
 
-// closed returns a state in which the servers that were left out hold nothing more than it says.
+// closed returns a copy of s in which no server is marked LeftOut, so that each disk contains
+// exactly what s lists.
 func (s State) closed() State {
 	s = slices.Clone(s)
 	for i := range s {
@@ -30,8 +32,8 @@ func (s State) closed() State {
 	return s
 }
 
-// fillSlot lets the fewest servers that were left out accept a value. One is needed if only it can have told a
-// later proposer of that value.
+// fillSlot makes as few unspecified servers as possible accept a value in slot. This is necessary
+// if a later proposer could have learned of that value only from an unspecified server.
 func (s State) fillSlot(slot int) State {
 	typed := s.proposalsIn(slot)
 	tries := fillTries
@@ -70,7 +72,7 @@ func (s State) fillSlot(slot int) State {
 	return s
 }
 
-// accept puts a value into a slot. It copies the log, which other states share.
+// accept stores a value in a slot. It copies the log first, because other states share it.
 func (s *Server) accept(slot int, ballot uint64, value string) {
 	missing := max(slot-len(s.Log), 0)
 	s.Log = slices.Concat(s.Log, make(Log, missing))

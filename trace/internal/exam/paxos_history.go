@@ -6,11 +6,13 @@ import (
 	"slices"
 )
 
-// historyWork limits the search of checkHistories. Each step costs the number of servers.
+// historyWork is the work budget for the search in checkHistories. Each step costs one unit per
+// server.
 const historyWork = 500_000
 
-// checkHistories checks that the values of each slot are possible together. Each may be possible by itself,
-// but only with the help of a server that another one needs. If the search gives up, it has no objection.
+// checkHistories checks that all values in each slot can arise in a single run. Two values may each
+// be possible on their own, yet depend on the same server in incompatible ways. If the search
+// exhausts its budget, the state is assumed to be legal.
 func (s State) checkHistories(all []proposal) error {
 	var slots [][]proposal
 	for _, p := range all {
@@ -25,7 +27,8 @@ func (s State) checkHistories(all []proposal) error {
 		if len(values) < 2 {
 			continue
 		}
-		// When the last value was first proposed, a majority had none, and each other value was on some disk.
+		// When the last value was first proposed, a majority must have had no value, and each of
+		// the other values must have been on some other disk.
 		tooMany := s.Majority()+len(values)-1 > len(s)
 		if tooMany || !h.exists(proposals) {
 			return impossible(adoptsHighest, "slot %d has %s, but the proposer of one of them must have heard of another", i+1, Join(values, "and"))
@@ -42,24 +45,27 @@ func valuesOf(proposals []proposal) (values []string) {
 	return slices.Compact(values)
 }
 
-// history is a search for the past of a slot, from the lowest ballot to the highest. Before each proposal that
-// a disk still holds, it allows any number of ballots that are overwritten by now.
+// history searches for a sequence of past proposals that explains the contents of a slot, from the
+// lowest ballot to the highest. Before each proposal that is still on a disk, it allows any number
+// of proposals that have since been overwritten.
 type history struct {
 	goal State
-	work int // that is left
+	work int // remaining work budget
 	seen map[string]bool
-	// plain means that no ballot lies between two consecutive numbers.
+	// plain indicates that ballots are plain numbers, so that there is no ballot between two
+	// consecutive numbers.
 	plain bool
 }
 
-// These stand for the server of a proposal that no disk holds.
+// Special values of proposal.server, for proposals that are not on any disk.
 const (
-	network    = -1 // it is still under way
-	arriving   = -2 // it is taken for granted, and reaches every server that still accepts it
-	unfinished = -3 // its candidate has yet to get some promises; then it arrives in the same way
+	network    = -1 // the proposal is still in flight
+	arriving   = -2 // the proposal is assumed to be valid, and reaches every server that would accept it
+	unfinished = -3 // like arriving, but the proposer must first collect its remaining promises
 )
 
-// acceptance is the value that a server holds at some time. A list of them is sorted by ballot.
+// acceptance is the value that a server holds at some point in a history. Lists of acceptances are
+// sorted by ballot.
 type acceptance struct {
 	server int
 	value  string
@@ -71,7 +77,8 @@ func (h *history) exists(proposals []proposal) bool {
 	return h.continues(nil, proposal{}, proposals)
 }
 
-// continues reports whether the remaining proposals can follow the last one.
+// continues reports whether the remaining proposals can follow last, given the values that the
+// servers currently hold.
 func (h *history) continues(held []acceptance, last proposal, remaining []proposal) bool {
 	h.work -= len(h.goal)
 	if len(remaining) == 0 || h.work < 0 {
@@ -104,7 +111,8 @@ func (h *history) continues(held []acceptance, last proposal, remaining []propos
 	return false
 }
 
-// carriers returns the servers that can accept a value without contradicting their disks.
+// carriers returns the servers that could temporarily hold another value without contradicting
+// their final disk contents.
 func (h *history) carriers(remaining []proposal) (servers []int) {
 	for _, p := range remaining {
 		if p.server >= 0 {
@@ -114,7 +122,8 @@ func (h *history) carriers(remaining []proposal) (servers []int) {
 	return append(servers, h.goal.unspecified()...)
 }
 
-// allows reports whether a majority can promise a ballot, and report either nothing, or a value as the highest.
+// allows reports whether some majority could promise p's ballot and report either no value, or p's
+// value as the one with the highest ballot.
 func (h *history) allows(held []acceptance, p proposal) bool {
 	if p.server == arriving {
 		return true
@@ -133,7 +142,7 @@ func (h *history) allows(held []acceptance, p proposal) bool {
 	return promises >= h.goal.Majority()
 }
 
-// after returns what the servers hold after a proposal.
+// after returns the values that the servers hold once p has been accepted.
 func (h *history) after(held []acceptance, p proposal) []acceptance {
 	switch p.server {
 	case network:

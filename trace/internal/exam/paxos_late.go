@@ -6,14 +6,16 @@ import (
 	"quorumlab/paxos"
 )
 
-// Accept is a late message: a former leader has sent it, and it has not arrived yet.
+// Accept is a late Accept message, which a former leader has sent but which has not been delivered
+// yet.
 type Accept struct {
 	Slot   int
 	Ballot uint64
 	Value  string
 }
 
-// LateAccepts returns the ballots in which a value may have been proposed for a slot, the highest first.
+// LateAccepts returns the Accepts for value in slot that could still be in flight and would change
+// some disk, highest ballot first.
 func (s State) LateAccepts(slot int, value string) (all []Accept) {
 	for _, ballot := range slices.Backward(s.oldBallots()) {
 		if a := (Accept{slot, ballot, value}); len(s.Receivers(a)) > 0 && s.MayHaveSent(a) {
@@ -23,8 +25,9 @@ func (s State) LateAccepts(slot int, value string) (all []Accept) {
 	return all
 }
 
-// oldBallots returns the ballots that the disks show, and one of each server in each gap between those, in
-// order. If the disks show only plain numbers, so does the result.
+// oldBallots returns, in ascending order, the ballots that appear on the disks, plus one
+// representative ballot per server in each gap between them. If the disks contain only plain
+// numbers, so does the result.
 func (s State) oldBallots() []uint64 {
 	shown := s.Terms()
 	ballots := slices.Clone(shown[1:])
@@ -42,13 +45,15 @@ func (s State) oldBallots() []uint64 {
 	return slices.DeleteFunc(slices.Compact(ballots), func(b uint64) bool { return b > shown[len(shown)-1] })
 }
 
-// ownerOf returns the server of a ballot, or -1 for a plain number.
+// ownerOf returns the zero-based index of the server that owns a ballot, or -1 if the ballot is a
+// plain number.
 func ownerOf(ballot uint64) int { return int(paxos.Ballot(ballot).Server()) - 1 }
 
-// BallotOf returns the ballot of a server in a round. Here servers count from 1, and 0 stands for none.
+// BallotOf returns a server's ballot in the given round. Unlike elsewhere in this package, server
+// is a one-based ID, and 0 produces a plain number.
 func BallotOf(round uint64, server int) uint64 { return 1000*round + uint64(server) }
 
-// ballotAbove returns the lowest ballot of a server above another ballot.
+// ballotAbove returns the server's lowest ballot that is higher than ballot.
 func ballotAbove(ballot uint64, server int) uint64 {
 	round := paxos.Ballot(ballot).Round()
 	if ownerOf(ballot) >= server || ballot == 0 {
@@ -62,14 +67,16 @@ func (s State) Receivers(a Accept) []int {
 	return s.Where(func(v Server) bool { return v.Absent == "" && v.Term <= a.Ballot && v.Log.At(a.Slot) != a.Ballot })
 }
 
-// MayHaveSent reports whether some run that leads to the disks has a proposal. If no disk shows its ballot, its
-// leader must have accepted it, and a higher ballot since.
+// MayHaveSent reports whether a could have been sent in some run that leads to s. If a's ballot
+// appears on no disk, its leader must have accepted the value itself and later overwritten it in a
+// higher ballot.
 func (s State) MayHaveSent(a Accept) bool {
 	_, ok := s.pastOf(a)
 	return ok
 }
 
-// pastOf returns what a history needs besides the disks, so that a message has been sent.
+// pastOf reports whether a could have been sent, and returns the proposals that the history must
+// then contain in addition to those on the disks.
 func (s State) pastOf(a Accept) (needed []proposal, ok bool) {
 	held := s.proposalsIn(a.Slot)
 	if i := slices.IndexFunc(held, func(p proposal) bool { return p.ballot == a.Ballot }); i >= 0 {
@@ -92,7 +99,8 @@ func (s State) pastOf(a Accept) (needed []proposal, ok bool) {
 	return nil, false
 }
 
-// lateHistory returns a search for the past of a late message. It keeps to plain numbers if the disks do.
+// lateHistory returns a history search for explaining a late message. If the disks contain only
+// plain ballot numbers, the search is restricted to plain numbers where possible.
 func (s State) lateHistory(slot, work int) history {
 	h := history{goal: s.closed(), work: work}
 	h.plain = !slices.ContainsFunc(s.Terms(), func(b uint64) bool { return ownerOf(b) >= 0 })

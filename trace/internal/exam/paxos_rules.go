@@ -6,7 +6,7 @@ import (
 	"quorumlab/paxos"
 )
 
-// The rules that every state of Paxos keeps, as long as the members don't change.
+// Rules that every reachable Paxos state satisfies, assuming a fixed membership.
 const (
 	acceptingPromises = "accepting a ballot also promises it"
 	oneValue          = "a ballot has one value in each slot (Paxos Made Simple §2.2)"
@@ -22,7 +22,8 @@ type proposal struct {
 	value        string
 }
 
-// CheckPaxos returns a rule that a state breaks. A state that breaks none may still be out of reach.
+// CheckPaxos returns an *Impossible error if s violates a rule of Paxos. A state that passes the
+// check may still be unreachable.
 func CheckPaxos(s State) error {
 	return s.checkProposals(s.proposals())
 }
@@ -81,9 +82,10 @@ func (s State) checkPromises(p proposal) error {
 	return nil
 }
 
-// checkAdopted looks for a majority whose reports allow a proposal. A server that still holds a lower ballot
-// has reported that one. The others may have reported the proposal's own value, from a ballot that is
-// overwritten by now. Such a ballot needs a majority too, so this goes through the ballots from below.
+// checkAdopted checks P2c by searching for a majority whose promises would have allowed proposal p.
+// A server that still holds a value with a lower ballot must have reported that value. The other
+// servers may have reported p's own value, from a ballot that has since been overwritten. Such a
+// ballot needs a majority too, so the ballots are examined in ascending order.
 func (s State) checkAdopted(p proposal) error {
 	var earlier []uint64
 	for _, v := range s {
@@ -92,12 +94,12 @@ func (s State) checkAdopted(p proposal) error {
 			continue
 		}
 		if v.Values[p.slot-1] != p.value {
-			ballot++ // of all ballots up to the next known one, the lowest needs the fewest promises
+			ballot++ // use the lowest possible ballot in the gap, which the most servers have promised
 		}
 		earlier = append(earlier, ballot)
 	}
 	slices.Sort(earlier)
-	var highest uint64 // that can have had the value
+	var highest uint64 // highest ballot so far that could have proposed p's value
 	for _, ballot := range append(earlier, p.ballot) {
 		allowing := s.Where(func(v Server) bool {
 			held := v.Log.At(p.slot)

@@ -2,17 +2,17 @@ package exam
 
 import "math/bits"
 
-// Quorum is a bare majority, and what its promises report of a slot.
+// Quorum is a minimal majority, together with what its promises report for one slot.
 type Quorum struct {
 	Servers []int
-	Value   string // with the highest ballot; empty if the leader is free
-	Ballot  uint64 // of that value
-	Gap     bool   // a later slot has a value
+	Value   string // reported value with the highest ballot; empty if the leader may propose any value
+	Ballot  uint64 // ballot of Value
+	Gap     bool   // whether a later slot has a value
 }
 
-// Quorums returns every bare majority of the present servers. No new ballot can choose another value than theirs.
-// A larger majority reports what one of its parts does. A later leader hears either of a new proposal, which
-// has one of these values, or of nothing new.
+// Quorums returns every minimal majority of the available servers. These cover all outcomes of any
+// number of new ballots: a larger majority reports the same value as one of its subsets, and a
+// later leader learns either of a proposal based on one of these quorums, or of nothing new.
 func (s State) Quorums(slot int) (all []Quorum) {
 	present := s.Present()
 	for set := range uint(1) << len(present) {
@@ -36,7 +36,7 @@ func (s State) Quorums(slot int) (all []Quorum) {
 	return all
 }
 
-// Chosen returns the value of a slot if the disks prove that it is chosen, or nothing.
+// Chosen returns the value that the disks prove to be chosen in slot, or "" if there is none.
 func (s State) Chosen(slot int) string {
 	for _, server := range s {
 		ballot := server.Log.At(slot)

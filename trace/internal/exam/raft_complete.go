@@ -2,7 +2,8 @@ package exam
 
 import "slices"
 
-// CompleteRaft fills in what a state leaves open, with the least that makes it legal. It must pass CheckRaft.
+// CompleteRaft fills in the unspecified parts of s with the minimal contents that make the state
+// legal. s must pass CheckRaft.
 func CompleteRaft(s State) State {
 	var terms []uint64
 	for _, term := range s.Terms() {
@@ -12,7 +13,8 @@ func CompleteRaft(s State) State {
 	return s.lowerTerms(slices.Compact(terms), CheckRaft).withVotes()
 }
 
-// tryRaft changes a server, unless that breaks a rule.
+// tryRaft returns a copy of s with change applied to one server, or s itself if the change would
+// violate a rule.
 func (s State) tryRaft(server int, change func(*Server)) State {
 	if changed := s.with(server, change); CheckRaft(changed) == nil {
 		return changed
@@ -20,7 +22,8 @@ func (s State) tryRaft(server int, change func(*Server)) State {
 	return s
 }
 
-// withLogsOfLeaders gives a server that was left out the entries that no other server can have written.
+// withLogsOfLeaders assigns a leader's log to an unspecified server if none of the specified
+// servers could have been that leader.
 func (s State) withLogsOfLeaders() State {
 	for _, log := range slices.Backward(s.leaderLogs()) {
 		leaders := s.leadersOf(log)
@@ -33,7 +36,7 @@ func (s State) withLogsOfLeaders() State {
 	return s
 }
 
-// leadersOf returns the servers that can have written the last entry of a log, the likeliest first.
+// leadersOf returns the servers that could have created the last entry of log, most likely first.
 func (s State) leadersOf(log Log) []int {
 	term := log.LastTerm()
 	evidence := func(i int) int {
@@ -48,7 +51,8 @@ func (s State) leadersOf(log Log) []int {
 	return leaders
 }
 
-// withLogsOfCandidates gives a server that was left out a log that is good enough for the votes that it got.
+// withLogsOfCandidates gives each unspecified server a log that is up to date enough to justify the
+// votes that it received.
 func (s State) withLogsOfCandidates() State {
 	for _, voter := range s {
 		c := voter.Vote - 1
@@ -60,8 +64,8 @@ func (s State) withLogsOfCandidates() State {
 	return s
 }
 
-// withVotes adds votes until the term of the newest entry can't get a second leader. An older term can't anyway,
-// because a majority has left it.
+// withVotes adds votes until the term of the newest entry cannot elect a second leader. Older terms
+// need no votes, because a majority has already moved past them.
 func (s State) withVotes() State {
 	logs := s.leaderLogs()
 	if len(logs) == 0 {

@@ -5,16 +5,18 @@ import (
 	"slices"
 )
 
-// Former is a former leader of Raft. Any beginning of its log may still be under way to any server.
+// Former describes a former Raft leader. A message with any prefix of its log may still be in
+// flight to any server.
 type Former struct {
 	Term    uint64
 	Log     Log
-	Servers []int // which server it can have been, the likeliest first
-	// Guessed means that the disks neither show this leader nor rule it out.
+	Servers []int // servers that could have been this leader, most likely first
+	// Guessed indicates that the disks neither prove nor rule out that this leader existed.
 	Guessed bool
 }
 
-// Sender returns the server from which a message to a receiver comes, or -1 if there is none.
+// Sender returns the server to use as the sender of a late message to receiver, or -1 if the
+// receiver itself is the only possible leader.
 func (f Former) Sender(receiver int) int {
 	for _, server := range f.Servers {
 		if server != receiver {
@@ -24,8 +26,9 @@ func (f Former) Sender(receiver int) int {
 	return -1
 }
 
-// Formers returns the leaders whose messages some server would still accept, sorted by term. They are those of
-// the entries and, without no-ops, the servers that can have won a term and appended nothing.
+// Formers returns the former leaders whose messages some server would still accept, sorted by term.
+// These are the leaders that created the surviving entries and, if leaders append no no-op, any
+// server that could have won a later term without appending anything.
 func (sr *Search) Formers(s State) (all []Former) {
 	for _, log := range s.leaderLogs() {
 		all = append(all, Former{Term: log.LastTerm(), Log: log, Servers: s.leadersOf(log)})
@@ -41,8 +44,9 @@ func (sr *Search) Formers(s State) (all []Former) {
 	return s.notIgnored(all)
 }
 
-// WithGuesses adds the leaders that may have left nothing on any disk. Such a leader has lost its entries since,
-// or still waits for votes from servers that have got better logs since.
+// WithGuesses returns formers plus the hypothetical leaders that have left no trace on any disk.
+// Such a leader has either had its entries overwritten, or is still waiting for votes from servers
+// whose logs have since become more up to date.
 func (sr *Search) WithGuesses(s State, formers []Former) []Former {
 	all := slices.Clone(formers)
 	for i, server := range s {
@@ -51,7 +55,7 @@ func (sr *Search) WithGuesses(s State, formers []Former) []Former {
 		}
 	}
 	for _, term := range s.termsWithoutEntries() {
-		if sr.NoOp && term > s.NewestEntry() { // no later leader has changed any log
+		if sr.NoOp && term > s.NewestEntry() { // no later leader can have overwritten any log
 			break
 		}
 		for _, elected := range s.prefixesBefore(term) {
@@ -72,7 +76,8 @@ func (sr *Search) WithGuesses(s State, formers []Former) []Former {
 	return s.notIgnored(all)
 }
 
-// askedIn returns the state in which a late RequestVote has brought the present servers up to a term.
+// askedIn returns a copy of s in which a late RequestVote has raised every available server to at
+// least the given term.
 func (s State) askedIn(term uint64) State {
 	s = slices.Clone(s)
 	for _, i := range s.Present() {
@@ -84,8 +89,8 @@ func (s State) askedIn(term uint64) State {
 	return s
 }
 
-// AwaitsAbsentVotes reports whether a candidate can win its term, but only with votes that servers have sent
-// before they stopped or were cut off.
+// AwaitsAbsentVotes reports whether a candidate could win its current term, but only with votes
+// that were sent by servers before they stopped or were partitioned.
 func (s State) AwaitsAbsentVotes(candidate int) bool {
 	c := s[candidate]
 	if c.Absent != "" || c.Vote != candidate+1 || c.Term <= s.NewestEntry() {
@@ -99,8 +104,8 @@ func (s State) AwaitsAbsentVotes(candidate int) bool {
 	return len(present) < s.Majority() && len(voters) >= s.Majority()
 }
 
-// electsWithout reports whether the first leader after a term can have won without a server that led that term.
-// Its log was more up-to-date.
+// electsWithout reports whether the first leader after term could have been elected without the
+// vote of server. That server led term, so its log was too up to date for it to grant the vote.
 func (s State) electsWithout(server int, term uint64) bool {
 	logs := s.leaderLogs()
 	next := slices.IndexFunc(logs, func(log Log) bool { return log.LastTerm() > term })
@@ -108,7 +113,8 @@ func (s State) electsWithout(server int, term uint64) bool {
 	return len(slices.DeleteFunc(voters, func(i int) bool { return i == server })) >= s.Majority()
 }
 
-// notIgnored sorts leaders by term, and leaves out those that every server would ignore.
+// notIgnored sorts formers by term, and removes the leaders whose messages every available server
+// would reject as stale.
 func (s State) notIgnored(formers []Former) []Former {
 	slices.SortStableFunc(formers, func(a, b Former) int { return cmp.Compare(a.Term, b.Term) })
 	return slices.DeleteFunc(formers, func(f Former) bool {
@@ -116,7 +122,8 @@ func (s State) notIgnored(formers []Former) []Former {
 	})
 }
 
-// termsWithoutEntries returns the terms of servers, and the first of each gap, unless they have an entry.
+// termsWithoutEntries returns the terms that could have had a leader although no entry belongs to
+// them. It considers each term that appears on a disk, and the term after it.
 func (s State) termsWithoutEntries() (terms []uint64) {
 	for _, term := range s.Terms() {
 		terms = append(terms, term, term+1)
@@ -126,7 +133,8 @@ func (s State) termsWithoutEntries() (terms []uint64) {
 	})
 }
 
-// prefixesBefore returns each beginning of a log that ends before a term.
+// prefixesBefore returns every prefix of a leader's log whose entries all have terms below term,
+// including the empty log.
 func (s State) prefixesBefore(term uint64) []Log {
 	all := []Log{nil}
 	for _, log := range s.leaderLogs() {
@@ -137,16 +145,17 @@ func (s State) prefixesBefore(term uint64) []Log {
 	return all
 }
 
-// outcome is a log that late messages can give to a server.
+// outcome is a log that a server can end up with, together with the late messages that produce it.
 type outcome struct {
 	log      Log
-	messages Plan // each has one receiver
+	messages Plan // one round per message, each with a single receiver
 }
 
-// outcomes returns the logs that a server can have after late messages, beginning with its own.
+// outcomes returns all logs that a server can have after receiving late messages, starting with its
+// current log.
 func (s State) outcomes(server int, formers []Former) []outcome {
 	all := []outcome{{log: s[server].Log}}
-	// Log Matching holds, so the last entry identifies a log.
+	// By Log Matching, a log is uniquely identified by the index and term of its last entry.
 	type end struct {
 		index int
 		term  uint64
@@ -158,7 +167,7 @@ func (s State) outcomes(server int, formers []Former) []outcome {
 		}
 		for _, before := range all {
 			if last := len(before.messages) - 1; last >= 0 && before.messages[last].Term == f.Term {
-				continue // a term has one leader
+				continue // each term has at most one leader
 			}
 			for _, n := range everyLength(before.log, f.Log)[1:] {
 				if seen[end{n, f.Log.At(n)}] {
@@ -174,8 +183,9 @@ func (s State) outcomes(server int, formers []Former) []outcome {
 	return all
 }
 
-// ElectLate is like Elect, but late messages come first. Each server that is elected may get any of them. The
-// others get the least up-to-date log that they can, which makes the best voter.
+// ElectLate is like Elect, but delivers late messages before the elections. It tries every outcome
+// for as many servers as there are elections. All other servers are given the least up-to-date log
+// that they can reach, which makes them most likely to grant a vote.
 func (sr *Search) ElectLate(s State, formers []Former, elections int, wanted func(server int, log Log) bool) Plan {
 	all := make([][]outcome, len(s))
 	weakest := make([]outcome, len(s))
@@ -214,7 +224,7 @@ func (sr *Search) ElectLate(s State, formers []Former, elections int, wanted fun
 		return nil
 	}
 	plan := try(chosen)
-	for i := range s { // leave out the messages that the plan doesn't need
+	for i := range s { // omit the messages that the plan does not need
 		fewer := replace(chosen, i, all[i][0])
 		if shorter := try(fewer); shorter != nil {
 			chosen = fewer
@@ -230,7 +240,8 @@ func replace(outcomes []outcome, server int, o outcome) []outcome {
 	return outcomes
 }
 
-// electAfter returns the messages of some outcomes and then the elections, or nil.
+// electAfter returns a plan that delivers the late messages for the chosen outcomes and then elects
+// a wanted server, or nil if there is no such plan.
 func (sr *Search) electAfter(s State, chosen []outcome, elections int, wanted func(int, Log) bool) Plan {
 	sr.States--
 	s = slices.Clone(s)
@@ -243,7 +254,7 @@ func (sr *Search) electAfter(s State, chosen []outcome, elections int, wanted fu
 	for i := 1; i < len(messages); i++ {
 		a, b := messages[i-1].Former, messages[i].Former
 		if a.Term == b.Term && !a.Log.HasPrefix(b.Log) && !b.Log.HasPrefix(a.Log) {
-			return nil // a term has one leader
+			return nil // each term has at most one leader
 		}
 	}
 	plan := sr.Elect(s, elections, wanted)
@@ -253,8 +264,8 @@ func (sr *Search) electAfter(s State, chosen []outcome, elections int, wanted fu
 	return append(messages, plan...)
 }
 
-// GoingOn returns the states in which current leaders have appended the entries that a goal has of their terms.
-// The first is the state itself.
+// GoingOn returns the states that result if existing leaders append the entries that goal contains
+// for their terms. The first element is s itself.
 func (s State) GoingOn(goal State) []State {
 	all := []State{s}
 	for _, log := range goal.leaderLogs() {
@@ -282,7 +293,9 @@ func (s State) GoingOn(goal State) []State {
 	return all
 }
 
-// MayBeUnderWay reports whether a goal has an entry that no disk holds, of a term that has already begun.
+// MayBeUnderWay reports whether goal contains an entry that is on no disk but could still be
+// delivered, because its term has already started and some available server has not moved past that
+// term.
 func (s State) MayBeUnderWay(goal State) bool {
 	return slices.ContainsFunc(goal.leaderLogs(), func(log Log) bool {
 		held := slices.ContainsFunc(s, func(v Server) bool { return v.Log.HasPrefix(log) })

@@ -2,12 +2,14 @@ package exam
 
 import "slices"
 
-// LateLeaders is the number of leaders that Reach tries after the newest term of the logs. They can only copy
-// entries. So if each leader appends a no-op, they are among the servers that the goal leaves out.
+// LateLeaders is the number of additional leaders that Reach tries after the highest term in the
+// logs. These leaders can only replicate existing entries. If every leader appends a no-op, they
+// must therefore be servers that the goal leaves unspecified.
 const LateLeaders = 2
 
-// Reach returns a plan after which the servers have the logs of a goal, apart from those that it leaves out. The
-// goal must pass CheckRaft. The plan may begin with late messages of the given leaders.
+// Reach searches for a plan that takes the servers from s to the logs in goal, ignoring servers
+// that goal leaves unspecified. goal must pass CheckRaft. The plan may start with late messages
+// from the given former leaders.
 func (sr *Search) Reach(s, goal State, formers ...Former) (plan Plan, found bool) {
 	r := reach{Search: sr, goal: goal, leaders: goal.leaderLogs(), last: goal.NewestEntry(), firstFree: s.NewestEntry() + 1}
 	for _, f := range formers {
@@ -29,25 +31,28 @@ func (sr *Search) Reach(s, goal State, formers ...Former) (plan Plan, found bool
 	return nil, false
 }
 
-// reach is a search for given logs, term by term.
+// reach holds the state of a Reach search, which proceeds one term at a time.
 type reach struct {
 	*Search
 	goal    State
-	leaders []Log  // of the goal
-	last    uint64 // term
+	leaders []Log  // the logs of the leaders that created the goal's entries
+	last    uint64 // highest term to search
 	// firstFree is the first term that a new leader can win.
 	firstFree uint64
-	// thorough adds the leaders that leave no entry, and the copies without an obvious use. Few goals need them.
+	// thorough extends the search to leaders that leave no entries, and to replication steps with
+	// no obvious benefit. Few goals require this.
 	thorough bool
 }
 
-// afterFormers lets each former leader in turn reach some servers, and then elects new ones.
+// afterFormers tries delivering late messages from each former leader in turn, and then continues
+// the search with new elections.
 func (r *reach) afterFormers(s State, formers []Former) (Plan, bool) {
 	if len(formers) == 0 {
 		return r.from(s, r.firstFree)
 	}
 	f := formers[0]
-	// Another leader of the same term may still follow, because the disks don't show which one it had.
+	// Another candidate for leader of the same term may be tried next, because the disks do not
+	// show which server won that term.
 	lengths := func(i int) []int { return r.lengths(i, s[i].Log, f.Log, f.Term-1) }
 	for done, after := range r.copies(s, Round{Former: &f, Term: f.Term}, f.Log, lengths) {
 		next := *r
@@ -87,7 +92,8 @@ func (r *reach) from(s State, term uint64) (Plan, bool) {
 	return nil, false
 }
 
-// hasOldEntries reports whether the goal's entries from before a term exist. No later leader can create them.
+// hasOldEntries reports whether all of the goal's entries from before term still exist on some
+// disk. A later leader cannot recreate them.
 func (r *reach) hasOldEntries(s State, term uint64) bool {
 	for _, wanted := range r.goal {
 		old := wanted.Log.before(term)
@@ -98,7 +104,8 @@ func (r *reach) hasOldEntries(s State, term uint64) bool {
 	return true
 }
 
-// withLeader elects a server that can write a log. It first tries those that keep most of it.
+// withLeader continues the search by electing a server that can create log. It first tries the
+// servers that retain the most of that log in the goal.
 func (r *reach) withLeader(s State, log Log) (Plan, bool) {
 	rounds := s.elections(log.LastTerm())
 	kept := func(round Round) int { return r.goal[round.Leader].Log.common(log) }
@@ -127,7 +134,8 @@ func (r *reach) complete(s State, round Round, log Log) (Plan, bool) {
 	return nil, false
 }
 
-// lengths returns how much of a leader's log a follower may get. What it has in the goal comes first.
+// lengths returns the prefix lengths of the leader's log that are worth replicating to a follower,
+// starting with the length that the follower has in the goal.
 func (r *reach) lengths(server int, follower, leader Log, term uint64) (lengths []int) {
 	for _, n := range everyLength(follower, leader) {
 		after := follower
@@ -145,12 +153,14 @@ func (r *reach) lengths(server int, follower, leader Log, term uint64) (lengths 
 	return lengths
 }
 
-// leadsLater reports whether a server with a log is elected after a term.
+// leadsLater reports whether the goal requires a server with exactly this log to be elected after
+// term.
 func (r *reach) leadsLater(log Log, term uint64) bool {
 	return slices.ContainsFunc(r.leaders, func(l Log) bool { return l.LastTerm() > term && slices.Equal(l.before(l.LastTerm()), log) })
 }
 
-// mayHave reports whether a server can still get its log of the goal, if it has some log at the end of a term.
+// mayHave reports whether a server that has log at the end of term could still end up with its log
+// in the goal.
 func (r *reach) mayHave(server int, log Log, term uint64) bool {
 	wanted := r.goal[server].Log
 	if r.goal[server].LeftOut || slices.Equal(log, wanted) {

@@ -2,7 +2,7 @@ package exam
 
 import "slices"
 
-// The rules that every state of Raft keeps, as long as the members don't change.
+// Rules that every reachable Raft state satisfies, assuming a fixed membership.
 const (
 	TermsInOrder     = "the terms in a log never decrease, and none is above the server's own term (Raft §5.3)"
 	logMatching      = "two logs with an entry of the same index and term are the same up to there (Log Matching, Raft §5.3)"
@@ -12,7 +12,8 @@ const (
 	votesForUpToDate = "a server votes only for a log that is at least as up-to-date as its own (Leader Completeness, Raft §5.4.1)"
 )
 
-// CheckRaft returns a rule that a state breaks. A state that breaks none may still be out of reach.
+// CheckRaft returns an *Impossible error if s violates a rule of Raft. A state that passes the
+// check may still be unreachable.
 func CheckRaft(s State) error {
 	for _, check := range []func() error{s.checkOrder, s.checkMatching, s.checkElections, s.checkVotes} {
 		if err := check(); err != nil {
@@ -52,7 +53,7 @@ func (s State) checkMatching() error {
 	return nil
 }
 
-// checkElections checks that each term with an entry can have had a leader.
+// checkElections checks that a leader could have been elected in every term that has an entry.
 func (s State) checkElections() error {
 	for _, log := range slices.Backward(s.leaderLogs()) {
 		term := log.LastTerm()
@@ -65,7 +66,7 @@ func (s State) checkElections() error {
 		}
 		elected := log.before(term)
 		willing := func(v Server) bool { return !v.Log.before(term).Beats(elected) }
-		// A server may have got its entries from a later leader, as in Figure 8 (c).
+		// A server may have received its entries from a later leader, as in Figure 8 (c).
 		willingThen := func(v Server) bool { return v.Term > term || willing(v) }
 		withLater := s.mayHaveLeaderAfter(term) && len(s.winners(term, willingThen, s.hiddenRejections(term, elected))) > 0
 		if !withLater && len(s.winners(term, willing, 0)) == 0 {
@@ -76,12 +77,14 @@ func (s State) checkElections() error {
 	return nil
 }
 
-// mayHaveLeaderAfter reports whether a majority has left a term. A single server gets further by its timer alone.
+// mayHaveLeaderAfter reports whether a majority has moved past term, which a later leader requires.
+// A single server with a higher term proves nothing, because it may simply have timed out.
 func (s State) mayHaveLeaderAfter(term uint64) bool {
 	return len(s.Where(func(v Server) bool { return v.Term > term })) >= s.Majority()
 }
 
-// winners returns the servers that can have won a term. A number of the willing voters is known to have refused.
+// winners returns the servers that could have won term with the votes of servers that satisfy
+// willing. rejections is the number of those servers that are known to have withheld their votes.
 func (s State) winners(term uint64, willing func(Server) bool, rejections int) (servers []int) {
 	for i, candidate := range s {
 		votes := func(v Server) bool { return v.mayHaveVoted(term, i) && willing(v) }
@@ -96,9 +99,10 @@ func (s Server) mayHaveVoted(term uint64, candidate int) bool {
 	return s.Term > term || s.Term == term && (s.Vote == 0 || s.Vote == candidate+1)
 }
 
-// hiddenRejections returns how many of the servers that are now beyond a term can't have voted for its leader.
-// If one of them has a better log, it had that during the election, or a later leader did. Conflicting logs were
-// on different disks.
+// hiddenRejections returns a lower bound on the number of servers that have moved past term but
+// cannot have voted for its leader, whose log was elected. If such a server has a more up-to-date
+// log, then either it or a later leader already had that log during the election. Conflicting logs
+// must have been on different servers, so each counts separately.
 func (s State) hiddenRejections(term uint64, elected Log) (rejections int) {
 	var held, needed []Log
 	for _, v := range s {
@@ -126,9 +130,9 @@ func (s State) checkVotes() error {
 			return impossible(votesForItself, "%s has voted for %s in term %d, but %[2]s was no candidate in that term", Names(i), Names(c), voter.Term)
 		}
 		if s[c].LeftOut && s[c].Term == AnyTerm && len(s[c].Log) == 0 {
-			continue // nothing is assumed of its log yet
+			continue // the candidate's log is still unspecified
 		}
-		// Only another leader can have changed one of the two logs since the vote.
+		// The two logs can have changed since the vote only if there has been another leader.
 		winners := s.winners(voter.Term, func(Server) bool { return true }, 0)
 		changed := s[c].Term > voter.Term && s.mayHaveLeaderAfter(voter.Term) || slices.ContainsFunc(winners, func(w int) bool { return w != c })
 		if !changed && voter.Log.before(voter.Term).Beats(s[c].Log.before(voter.Term)) {

@@ -6,19 +6,21 @@ import (
 	"slices"
 )
 
-// Search looks for runs of Raft. In each round, a server wins an election, appends entries, and copies some
-// beginning of its log to each of the others.
+// Search searches the possible runs of Raft. In each round, a server wins an election, appends
+// entries, and replicates some prefix of its log to each of the other servers.
 type Search struct {
-	NoOp   bool // a new leader appends an entry at once
-	States int  // the number of states that it may still visit
+	NoOp   bool // whether a new leader immediately appends a no-op entry
+	States int  // remaining budget of states to visit
 
 	seen map[string]bool
 }
 
-// GaveUp reports whether the search has run out of states. Otherwise there is no plan if it has found none.
+// GaveUp reports whether the search has exhausted its state budget. If it has not, a failed search
+// proves that no plan exists within the given limits.
 func (sr *Search) GaveUp() bool { return sr.States < 0 }
 
-// visit reports whether a state is new at some stage of the search.
+// visit marks s as visited at the given stage of the search, and reports whether it is the first
+// such visit.
 func (sr *Search) visit(s State, stage uint64) bool {
 	key := binary.AppendUvarint(nil, stage)
 	for _, server := range s {
@@ -32,7 +34,8 @@ func (sr *Search) visit(s State, stage uint64) bool {
 	return !known
 }
 
-// Elect returns a plan with the fewest elections whose last winner is a wanted server, or nil.
+// Elect returns a plan with as few elections as possible, up to the given limit, whose last winner
+// satisfies wanted. It returns nil if it finds no such plan.
 func (sr *Search) Elect(s State, elections int, wanted func(server int, log Log) bool) Plan {
 	for n := 1; n <= elections; n++ {
 		sr.seen = make(map[string]bool)
@@ -43,7 +46,8 @@ func (sr *Search) Elect(s State, elections int, wanted func(server int, log Log)
 	return nil
 }
 
-// elect plans a number of elections. Only the order of their terms matters.
+// elect searches for a plan with at most the given number of elections. Only the order of their
+// terms matters, not the actual numbers.
 func (sr *Search) elect(s State, term uint64, elections int, wanted func(int, Log) bool) Plan {
 	if elections > 1 && !sr.visit(s, term) {
 		return nil
@@ -70,7 +74,8 @@ func (sr *Search) elect(s State, term uint64, elections int, wanted func(int, Lo
 	return nil
 }
 
-// elections returns a round for each server that can win a term. The term zero is higher than all others.
+// elections returns a round for each server that can win term. A term of zero stands for a new term
+// that is higher than all existing terms.
 func (s State) elections(term uint64) (rounds []Round) {
 	for c, candidate := range s {
 		if candidate.Absent != "" || term != 0 && candidate.Term >= term {
@@ -90,8 +95,9 @@ func (s State) elections(term uint64) (rounds []Round) {
 	return rounds
 }
 
-// appends returns the logs that a new leader can have. A second new entry would replace nothing that the first
-// doesn't, and would only make more servers refuse their votes.
+// appends returns the logs that a new leader can have after appending entries. At most one new
+// entry is considered, because a second entry would overwrite nothing that the first does not, and
+// would only make more servers withhold their votes.
 func (sr *Search) appends(log Log, term uint64) []Log {
 	if sr.NoOp {
 		return []Log{log.with(term)}
@@ -99,7 +105,8 @@ func (sr *Search) appends(log Log, term uint64) []Log {
 	return []Log{log, log.with(term)}
 }
 
-// everyLength returns zero, and each index up to which a leader's log would change that of a follower.
+// everyLength returns zero, followed by each length at which replicating a prefix of the leader's
+// log would change the follower's log.
 func everyLength(follower, leader Log) []int {
 	lengths := []int{0}
 	for n := follower.common(leader) + 1; n <= len(leader); n++ {
@@ -108,8 +115,9 @@ func everyLength(follower, leader Log) []int {
 	return lengths
 }
 
-// extremeLengths is enough before the last election. The shortest log makes the best voter, and the longest
-// one the best candidate.
+// extremeLengths is like everyLength, but returns only zero and the shortest and longest prefixes.
+// These suffice before the last election, because the shortest log makes the most willing voter,
+// and the longest log makes the strongest candidate.
 func extremeLengths(follower, leader Log) []int {
 	lengths := everyLength(follower, leader)
 	if len(lengths) > 3 {
@@ -118,8 +126,8 @@ func extremeLengths(follower, leader Log) []int {
 	return lengths
 }
 
-// copies yields every way to complete a round, with the state after it. The leader has the given log, and each
-// follower gets it up to one of its lengths.
+// copies yields every way to complete a round, together with the resulting state. The leader has
+// the given log, and each follower receives a prefix with one of the lengths returned by lengths.
 func (sr *Search) copies(s State, round Round, log Log, lengths func(server int) []int) iter.Seq2[Round, State] {
 	round.Length = len(log)
 	choices := make([][]int, len(s))
@@ -155,7 +163,8 @@ func (r Round) reaches(server int) bool {
 	return server != r.Leader
 }
 
-// combine calls a function with each combination of choices, until it returns false.
+// combine calls do with each combination of one element from every list in choices. It stops and
+// returns false as soon as do returns false.
 func combine(choices [][]int, chosen []int, do func([]int) bool) bool {
 	if len(choices) == 0 {
 		return do(chosen)
@@ -168,10 +177,11 @@ func combine(choices [][]int, chosen []int, do func([]int) bool) bool {
 	return true
 }
 
-// Safe reports whether every future leader has an entry, after any number of elections. That is so if each
-// majority has a server with the entry, and the entry alone beats every log without it. Leaders with the entry
-// keep both true. It has to hold after any late messages of the given leaders too. An entry can be safe although
-// this returns false.
+// Safe reports whether every future leader must have the entry with the given index and term, after
+// any number of elections. This is the case if every majority includes a server with the entry, and
+// the log up to that entry is more up to date than every log without it. Leaders that have the
+// entry preserve both conditions. The conditions must also hold after any late messages from
+// formers. The test is conservative: an entry may be safe even if Safe returns false.
 func (s State) Safe(index int, term uint64, formers ...Former) bool {
 	holder := slices.IndexFunc(s, func(v Server) bool { return v.Log.At(index) == term })
 	if holder < 0 {
