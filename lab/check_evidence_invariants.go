@@ -52,8 +52,8 @@ func (r *Result) addInvariants(e *evidence.Evidence) {
 		all = append(all, i.Name)
 	}
 	for _, name := range all {
-		disablesFault := s.only != "" && !strings.EqualFold(name, s.only) && slices.Contains(inside, name)
-		if !disablesFault && !slices.Contains([]string{"Linearizability", "Liveness", undrained}, name) {
+		disabled := s.only != "" && !strings.EqualFold(name, s.only) && slices.Contains(inside, name)
+		if !disabled && !slices.Contains([]string{"Linearizability", "Liveness", undrained}, name) {
 			e.AddInvariant(name)
 		}
 	}

@@ -115,13 +115,14 @@ func (r *Result) badEnd(message string) expect.Outcome {
 // brokenBy adds the story of a message to a text. The subject is its label in a plot.
 func (r *Result) brokenBy(message string, at time.Duration, text, subject string) expect.Outcome {
 	lifecycle := r.Messages.Journal.Of(message)
-	return expect.Outcome{Status: expect.Broken, At: at, Text: text + ":\n" + r.timelineOf(lifecycle), Subject: subject, Since: lifecycle.Start()}
+	text += ":\n" + r.timelineOf(lifecycle)
+	return expect.Outcome{Status: expect.Broken, At: at, Text: text, Subject: subject, Since: lifecycle.Start()}
 }
 
 // timelineOf adds the faults during the life of a message. A pause, for example, explains why a lease has ended. A crash
 // in an earlier job may explain what the database has.
 func (r *Result) timelineOf(lifecycle *effects.Life) string {
-	const mostFaults = 3
+	const maxFaults = 3
 	var faults []string
 	for _, h := range r.hits {
 		start, end := h.Fault.Window()
@@ -136,8 +137,8 @@ func (r *Result) timelineOf(lifecycle *effects.Life) string {
 	if len(faults) == 0 {
 		return lifecycle.Story()
 	}
-	if len(faults) > mostFaults {
-		faults = append(faults[:mostFaults], fmt.Sprintf("and %d more", len(faults)-mostFaults))
+	if len(faults) > maxFaults {
+		faults = append(faults[:maxFaults], fmt.Sprintf("and %d more", len(faults)-maxFaults))
 	}
 	return lifecycle.Story() + "\n   Faults in that time: " + strings.Join(faults, "; ") + "."
 }

@@ -111,7 +111,10 @@ func (r *Result) BrokenSpans() (bands []data.Band) {
 func (r *Result) awaitedRequests() (all []expect.Request) {
 	indexes := make(map[linearizability.Input]int) // of messages
 	for _, o := range r.Operations {
-		q := expect.Request{Client: workload.ClientID(o.Machine), Key: o.Key, Input: o.Input, Called: o.Called, Ended: o.Ended, Outcome: o.Outcome}
+		q := expect.Request{
+			Client: workload.ClientID(o.Machine), Key: o.Key, Input: o.Input,
+			Called: o.Called, Ended: o.Ended, Outcome: o.Outcome,
+		}
 		q.ReadOnly = r.commands.accessOf(o.Input) == readAccess
 		if r.Messages == nil || !r.plan.mustRespond {
 			all = append(all, q)

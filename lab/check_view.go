@@ -39,9 +39,9 @@ func viewOf(h node.Handler) View {
 }
 
 // logEntryOf returns the entry at a place between First and Last of a server's view.
-func logEntryOf(h node.Handler, place uint64) node.LogEntry {
+func logEntryOf(h node.Handler, index uint64) node.LogEntry {
 	if s, ok := h.(node.LogReporter); ok {
-		return s.LogEntry(place)
+		return s.LogEntry(index)
 	}
 	return node.LogEntry{}
 }

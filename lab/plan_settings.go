@@ -48,7 +48,10 @@ const (
 func AllSettings() []Setting { return slices.Clone(settingsTable) }
 
 // settingsTable is in the order in which settings are applied.
-var settingsTable = slices.Concat(clusterSettings, []Setting{faultsSetting, regionsSetting, leaderSetting}, loadSettings, protocolSettings, queueSettings, backlogSettings, logSettings)
+var settingsTable = slices.Concat(
+	clusterSettings, []Setting{faultsSetting, regionsSetting, leaderSetting},
+	loadSettings, protocolSettings, queueSettings, backlogSettings, logSettings,
+)
 
 // Parse checks a value. It returns the value as links have it, and as a number in the setting's Unit.
 // The number is NaN for a value such as "on".

@@ -53,19 +53,19 @@ func (d *draft) filterOperations() {
 }
 
 func (f operationFilter) apply(next Operations) Operations {
-	const mostDraws = 100
+	const maxDraws = 100
 	return func(r *rand.Rand, number int) Invocation {
 		wanted := f.choose(r)
 		drawn := next(r, number)
-		for draws := 1; draws < mostDraws && !wanted(drawn); draws++ {
+		for draws := 1; draws < maxDraws && !wanted(drawn); draws++ {
 			drawn = next(r, number)
 		}
 		return drawn
 	}
 }
 
-// largestValue keeps a run in memory: each server has each value in its log and on its disk.
-const largestValue = 65_536
+// maxValueSize keeps a run in memory: each server has each value in its log and on its disk.
+const maxValueSize = 65_536
 
 // setValueSize makes each value that a client writes at least so many bytes long.
 func (d *draft) setValueSize(size int) {

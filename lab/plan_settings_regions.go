@@ -170,15 +170,15 @@ func (d *draft) setRegions(regions sim.Regions) {
 // because faults may name them, and each region gets equally many.
 func (d *draft) clientMachines() int {
 	regions := d.World.Network.Regions
-	indexes := len(regions.Clients)
-	if indexes == 0 {
-		indexes = len(regions.Servers)
+	count := len(regions.Clients)
+	if count == 0 {
+		count = len(regions.Servers)
 	}
 	machines := max(1, len(d.Clients))
-	if indexes == 0 || d.legacy.settingsInOrder && !d.isSet("regions") {
+	if count == 0 || d.legacy.settingsInOrder && !d.isSet("regions") {
 		return machines
 	}
-	return (machines + indexes - 1) / indexes * indexes
+	return (machines + count - 1) / count * count
 }
 
 // locateFaults replaces the regions in targets with their machines, so that no check has to know regions.

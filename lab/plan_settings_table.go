@@ -87,7 +87,7 @@ var loadSettings = []Setting{
 	{
 		Name: "value-size", About: "the bytes of each value that a client writes; they take time only if the bandwidth is limited",
 		Label: "size of a value (bytes)", Examples: []string{"16", "128", "1024", "8192"},
-		kind: wholeNumber(8, largestValue), needs: needsCommands,
+		kind: wholeNumber(8, maxValueSize), needs: needsCommands,
 		apply: func(d *draft, v settingValue) { d.setValueSize(int(v.number)) },
 	},
 	{
@@ -244,7 +244,8 @@ func (d *draft) hasLoad(sessions int, rate float64) bool {
 
 func (d *draft) spreadSessions(n int) {
 	think := defaultThinkTime
-	if i := slices.IndexFunc(d.Clients, func(l Load) bool { return l.Sessions > 0 || d.legacy.thinkOnAllLoads && d.isSet("think") }); i >= 0 {
+	hasThinkTime := func(l Load) bool { return l.Sessions > 0 || d.legacy.thinkOnAllLoads && d.isSet("think") }
+	if i := slices.IndexFunc(d.Clients, hasThinkTime); i >= 0 {
 		think = d.Clients[i].Think
 	}
 	d.Clients = make([]Load, d.clientMachines())

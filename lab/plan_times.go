@@ -49,7 +49,8 @@ func timeForServers(origin builtInValues, servers int) time.Duration {
 	if servers <= origin.servers || origin.faults == nil {
 		return 0
 	}
-	later := schedules.LastChange(origin.faults(faultStream(0), servers)) - schedules.LastChange(origin.faults(faultStream(0), origin.servers))
+	lastChange := func(servers int) time.Duration { return schedules.LastChange(origin.faults(faultStream(0), servers)) }
+	later := lastChange(servers) - lastChange(origin.servers)
 	if later <= time.Second {
 		return 0
 	}
@@ -137,7 +138,10 @@ func (p *plan) electionTime() time.Duration {
 
 // limits returns the times that the service has.
 func (p *plan) limits() liveness.Limits {
-	return liveness.Limits{Duration: p.Duration, Settle: p.Settle, Due: p.Due, Timeout: p.timeout(), Try: p.times.try, MayBeSlow: p.mayBeSlow}
+	return liveness.Limits{
+		Duration: p.Duration, Settle: p.Settle, Due: p.Due,
+		Timeout: p.timeout(), Try: p.times.try, MayBeSlow: p.mayBeSlow,
+	}
 }
 
 // recoveryFrom returns when service is due. If a fault never ends, the other servers may still have to serve.

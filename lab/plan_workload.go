@@ -143,7 +143,7 @@ func CounterWorkload() Workload {
 				if r.IntN(2) == 0 {
 					return readCounter("")
 				}
-				return Invocation{Key: "", Input: linearizability.Add{Delta: 1}, Command: rsm.Add(1), ReadOnly: false, Output: decodeCounter}
+				return Invocation{Input: linearizability.Add{Delta: 1}, Command: rsm.Add(1), Output: decodeCounter}
 			}
 		},
 	})

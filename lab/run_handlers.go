@@ -22,11 +22,11 @@ func (h handledRun) equals(b handledRun) bool {
 // simulateHandlers makes a run with handlers, without checks.
 func (p plan) simulateHandlers(faults sim.Schedule) handledRun {
 	p.schedule = faults
-	e := p.withoutChecks().setUp()
-	_ = e.run() // a checked run reports the failure
-	fingerprint := e.world.Fingerprint()
-	e.pluggedIn().Check(workload.End{Faults: faults, Failed: true})
-	return handledRun{fingerprint, e.pluggedIn().(messageRecorder).Messages().Journal}
+	s := p.withoutChecks().setUp()
+	_ = s.run() // a checked run reports the failure
+	fingerprint := s.world.Fingerprint()
+	s.pluggedIn().Check(workload.End{Faults: faults, Failed: true})
+	return handledRun{fingerprint, s.pluggedIn().(messageRecorder).Messages().Journal}
 }
 
 // checkHandlers completes the journal of the handlers, before the expectations read it.

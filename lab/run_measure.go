@@ -11,7 +11,9 @@ import (
 // from them stays the same, such as the length of the run and the timeouts of clients.
 //
 // Unlike that of Measure, the result has the Messages of a queue.
-func MeasureChanged(s Scenario, p Protocol, seed uint64, change func(*sim.Config, *sim.Schedule), prepare func(*sim.World)) (*Result, error) {
+func MeasureChanged(
+	s Scenario, p Protocol, seed uint64, change func(*sim.Config, *sim.Schedule), prepare func(*sim.World),
+) (*Result, error) {
 	planned, err := resolve(s, p, seed)
 	if err != nil {
 		return nil, err

@@ -41,15 +41,15 @@ func (r *Result) simulateProbes() *Result {
 	quick := probing.withoutChecks()
 	quick.checker = linearizability.CheckerFast
 	quick.giveUpAt = r.plan.endOfProbes()
-	e := quick.setUp()
-	failure := e.run()
-	suspect := failure != nil && !errors.Is(failure, errGivenUp) || e.world.Panicked() != nil
-	e.recorder.close()
-	probed := e.result()
+	s := quick.setUp()
+	failure := s.run()
+	suspect := failure != nil && !errors.Is(failure, errGivenUp) || s.world.Panicked() != nil
+	s.recorder.close()
+	probed := s.result()
 	if len(quick.probedFaults) > 0 && !suspect {
 		suspect = probed.checkLinearizability() == linearizability.VerdictViolation
 	}
-	seen := e.seenIn(probed, probing.Duration)
+	seen := s.seenIn(probed, probing.Duration)
 	for i, x := range r.expectations {
 		if !x.asksServers {
 			continue
@@ -63,8 +63,8 @@ func (r *Result) simulateProbes() *Result {
 	if !suspect {
 		return r
 	}
-	e = probing.setUp()
-	if checked := e.judgeAsDescribed(e.run()); checked.Verdict != linearizability.VerdictOK {
+	s = probing.setUp()
+	if checked := s.judgeAsDescribed(s.run()); checked.Verdict != linearizability.VerdictOK {
 		return checked
 	}
 	return r

@@ -63,9 +63,9 @@ func (r *Result) needsRelief() bool {
 
 // simulateLonger makes the run of a variant. The user has not described it, so it has no expectations.
 func (p *plan) simulateLonger() *Result {
-	e := p.setUp()
-	failure := e.run()
-	return e.simulatePostRunChecks(e.judge(failure))
+	s := p.setUp()
+	failure := s.run()
+	return s.simulatePostRunChecks(s.judge(failure))
 }
 
 // needsRecovery reports whether a run has passed without enough calls after service was due.

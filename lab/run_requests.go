@@ -38,9 +38,9 @@ func (r *Result) simulateAlone(h sim.Hit) (succeeds bool) {
 		request := schedules.WithField(h.Fault, "Target", sim.Machine(successor))
 		alone := r.plan.variant(append(slices.Clip(earlier), request), r.plan.Duration).withoutChecks()
 		alone.giveUpAt = start + requestTime + alone.electionTime()
-		e := alone.setUp()
-		_ = e.run() // only the answer to the request matters
-		control := e.result()
+		s := alone.setUp()
+		_ = s.run() // only the answer to the request matters
+		control := s.result()
 		if len(control.hits) <= len(earlier) {
 			return noChange
 		}
