@@ -15,35 +15,35 @@ import (
 type channels struct {
 	channel.Offer
 	wanted        bool   // by the clients
-	served        bool   // the servers have them; not if they bring their own state machine
+	supported     bool   // the servers have them; not if they bring their own state machine
 	used, decided bool   // whether the clients use them; that never changes in a run
 	opened        uint64 // the number of channels so far
 }
 
 // OfferChannels reports whether the clients use channels if the servers have them.
-func (c *driver) OfferChannels(o channel.Offer) bool {
-	c.channels.Offer = o
-	c.channels.wanted = len(c.Roles) > 0 && o.Push
-	return c.channels.wanted
+func (d *driver) OfferChannels(o channel.Offer) bool {
+	d.channels.Offer = o
+	d.channels.wanted = len(d.Roles) > 0 && o.Push
+	return d.channels.wanted
 }
 
 // AddChannels wraps the state machine of a replica.
-func (c *driver) AddChannels(checked rsm.StateMachine, queue channel.Queue, r channel.Replica) rsm.StateMachine {
-	c.channels.served = true
-	r.Leased = c.leased
-	r.Blocked = c.blocked
-	return channel.NewMachine(checked, queue, c.channels.Heartbeat, r)
+func (d *driver) AddChannels(checked rsm.StateMachine, queue channel.Queue, r channel.Replica) rsm.StateMachine {
+	d.channels.supported = true
+	r.Leased = d.leased
+	r.Blocked = d.blocked
+	return channel.NewMachine(checked, queue, d.channels.Heartbeat, r)
 }
 
 // decideOnChannels is called before a client boots, and after the servers have.
-func (c *driver) decideOnChannels() {
-	if c.channels.decided {
+func (d *driver) decideOnChannels() {
+	if d.channels.decided {
 		return
 	}
-	c.channels.decided = true
-	c.channels.used = c.channels.served
-	if c.channels.used && c.channels.BuiltIn {
-		c.Roles = fitForChannels(c.Roles)
+	d.channels.decided = true
+	d.channels.used = d.channels.supported
+	if d.channels.used && d.channels.BuiltIn {
+		d.Roles = adaptForChannels(d.Roles)
 	}
 }
 
@@ -68,8 +68,8 @@ func (l *lateClient) Timeout(t node.Timer) {
 	l.Handler.Start()
 }
 
-// fitForChannels returns roles without the options that rule out a channel.
-func fitForChannels(roles []Role) []Role {
+// adaptForChannels returns roles without the options that rule out a channel.
+func adaptForChannels(roles []Role) []Role {
 	roles = slices.Clone(roles)
 	for i, role := range roles {
 		switch role := role.(type) {
@@ -86,69 +86,69 @@ func fitForChannels(roles []Role) []Role {
 	return roles
 }
 
-func (c *driver) leased(queue string, r mq.Received) {
-	if c.record.Leased[queue] == nil {
-		c.record.Leased[queue] = make(map[uint64]time.Duration)
+func (d *driver) leased(queue string, r mq.Received) {
+	if d.record.Leased[queue] == nil {
+		d.record.Leased[queue] = make(map[uint64]time.Duration)
 	}
-	for _, d := range r.Deliveries {
-		if d.Attempt == 1 {
-			c.record.Leased[queue][d.Message] = r.Now
+	for _, delivery := range r.Deliveries {
+		if delivery.Attempt == 1 {
+			d.record.Leased[queue][delivery.Message] = r.Now
 		}
 	}
 }
 
-func (c *driver) blocked(command mq.Command, waited time.Duration) {
+func (d *driver) blocked(command mq.Command, waited time.Duration) {
 	_, bodies := destination(command)
 	for _, body := range bodies {
-		making := c.record.Made[string(body)]
+		making := d.record.Made[string(body)]
 		making.Blocked = waited
-		c.record.Made[string(body)] = making
+		d.record.Made[string(body)] = making
 	}
 }
 
 // lastHeartbeat is how long a run goes on after the queues are empty. Then each consumer that is left knows
 // that it has missed no delivery.
-func (c *driver) lastHeartbeat() time.Duration {
-	if !c.channels.used && c.handlers == nil {
+func (d *driver) lastHeartbeat() time.Duration {
+	if !d.channels.used && d.handlers == nil {
 		return 0
 	}
-	return c.channels.Heartbeat + c.TryTimeout
+	return d.channels.Heartbeat + d.TryTimeout
 }
 
-func (c *driver) pushesTo(r Receiver) bool {
-	return c.channels.used && r.Poll == 0
+func (d *driver) pushesTo(r Receiver) bool {
+	return d.channels.used && r.Poll == 0
 }
 
 // pipelines reports whether a publisher sends without waiting. One that numbers its messages and expects
 // refusals can't, because the next message takes the number of a refused one.
-func (c *driver) pipelines(p Publisher) bool {
-	return c.channels.used && (p.Producer == 0 || p.FullPause >= 0 && !p.Mandatory)
+func (d *driver) pipelines(p Publisher) bool {
+	return d.channels.used && (p.Producer == 0 || p.FullPause >= 0 && !p.Mandatory)
 }
 
 // bootWithChannel returns a client that uses a channel, or nil if its role doesn't. The channel keeps its own
 // record, so it uses the network directly.
-func (c *driver) bootWithChannel(env, network node.Env, number int, load workload.Load) node.Handler {
+func (d *driver) bootWithChannel(env, network node.Env, number int, load workload.Load) node.Handler {
 	open := func(config mq.ClientConfig, events channel.Events) *channel.Client {
 		return channel.NewClient(network, channel.Config{
-			ClientConfig: config, Heartbeat: c.channels.Heartbeat, Timer: askTimer,
+			ClientConfig: config, Heartbeat: d.channels.Heartbeat, Timer: requestTimer,
 			Open: func() (uint64, channel.Recorder) {
-				c.channels.opened++
-				return c.channels.opened, c.record.Channel(number)
+				d.channels.opened++
+				return d.channels.opened, d.record.Channel(number)
 			},
 		}, events)
 	}
-	switch role := c.Roles[number-1].(type) {
+	switch role := d.Roles[number-1].(type) {
 	case Publisher:
-		if c.pipelines(role) {
-			return newPipelinedPublisher(role.newPublisher(env, c, number, load), open)
+		if d.pipelines(role) {
+			return newPipelinedPublisher(role.newPublisher(env, d, number, load), open)
 		}
 	case Receiver:
-		if c.pushesTo(role) {
-			return newPushReceiver(role.newReceiver(env, c, number, load), open)
+		if d.pushesTo(role) {
+			return newPushReceiver(role.newReceiver(env, d, number, load), open)
 		}
 	case Follower:
-		if c.channels.used {
-			return role.newPushFollower(env, c, number, load, open)
+		if d.channels.used {
+			return role.newPushFollower(env, d, number, load, open)
 		}
 	}
 	return nil

@@ -25,9 +25,9 @@ type downtime struct {
 }
 
 // WatchCrashes lets the operations of a client end when it crashes, and records when consumers are away.
-func (c *driver) WatchCrashes(w *sim.World) {
-	c.crashes = &crashLog{world: w, down: make(map[node.ID][]downtime)}
-	w.Observe(c.crashes, sim.Crashed, sim.Exited, sim.Started)
+func (d *driver) WatchCrashes(w *sim.World) {
+	d.crashes = &crashLog{world: w, down: make(map[node.ID][]downtime)}
+	w.Observe(d.crashes, sim.Crashed, sim.Exited, sim.Started)
 }
 
 // Observe implements sim.Observer.
@@ -42,8 +42,8 @@ func (l *crashLog) Observe(e *sim.Event) {
 	}
 }
 
-// shortened ends the wait for an answer at the crash of the client. Its downtime is no outage of the queue.
-func (l *crashLog) shortened(o workload.Operation) workload.Operation {
+// truncateAtCrash ends the wait for an answer at the crash of the client. Its downtime is no outage of the queue.
+func (l *crashLog) truncateAtCrash(o workload.Operation) workload.Operation {
 	if l == nil || o.Outcome != linearizability.OutcomeUnknown {
 		return o
 	}
@@ -55,19 +55,19 @@ func (l *crashLog) shortened(o workload.Operation) workload.Operation {
 }
 
 // consumers returns the receivers with their absences, if those were recorded.
-func (c *driver) consumers() (all []mqjudge.Consumer) {
-	for i, role := range c.Roles {
+func (d *driver) consumers() (all []mqjudge.Consumer) {
+	for i, role := range d.Roles {
 		r, receives := role.(Receiver)
-		if !receives || c.crashes == nil || i >= len(c.Loads) || c.Loads[i].Silent() {
+		if !receives || d.crashes == nil || i >= len(d.Loads) || d.Loads[i].Silent() {
 			continue
 		}
 		id := workload.ClientID(i + 1)
 		consumer := mqjudge.Consumer{Machine: i + 1, Queue: r.Queue}
-		for _, d := range c.crashes.down[id] {
-			consumer.Down = append(consumer.Down, c.period(d.start, d.end))
+		for _, down := range d.crashes.down[id] {
+			consumer.Down = append(consumer.Down, d.period(down.start, down.end))
 		}
-		for _, pause := range c.crashes.world.Pauses(id) {
-			consumer.Paused = append(consumer.Paused, c.period(pause.Window()))
+		for _, pause := range d.crashes.world.Pauses(id) {
+			consumer.Paused = append(consumer.Paused, d.period(pause.Window()))
 		}
 		all = append(all, consumer)
 	}
@@ -75,27 +75,27 @@ func (c *driver) consumers() (all []mqjudge.Consumer) {
 }
 
 // period ends with the run if it has no end.
-func (c *driver) period(start, end time.Duration) mqjudge.Period {
+func (d *driver) period(start, end time.Duration) mqjudge.Period {
 	if end == 0 {
-		end = c.Now()
+		end = d.Now()
 	}
 	return mqjudge.Period{Start: start, End: end}
 }
 
 // Downtimes returns the absences of consumers whose times no schedule has: those by crash points, and by poison.
-func (c *driver) Downtimes() (bands []data.Band) {
-	if c.handlers != nil {
-		for _, s := range c.handlers.strikes {
+func (d *driver) Downtimes() (bands []data.Band) {
+	if d.handlers != nil {
+		for _, s := range d.handlers.strikes {
 			struck := s.fault
 			struck.Target = sim.Machine(workload.ClientID(s.task.number))
 			bands = append(bands, data.Band{Start: s.start, End: s.end, Label: struck.Label()})
 		}
 	}
-	for _, consumer := range c.consumers() {
-		for i, d := range c.crashes.down[workload.ClientID(consumer.Machine)] {
-			if d.exited {
+	for _, consumer := range d.consumers() {
+		for i, down := range d.crashes.down[workload.ClientID(consumer.Machine)] {
+			if down.exited {
 				label := fmt.Sprintf("C%d crashes by itself", consumer.Machine)
-				bands = append(bands, data.Band{Start: d.start, End: consumer.Down[i].End, Label: label})
+				bands = append(bands, data.Band{Start: down.start, End: consumer.Down[i].End, Label: label})
 			}
 		}
 	}

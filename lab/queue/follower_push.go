@@ -56,17 +56,17 @@ const (
 	joinTimer
 )
 
-// usualTry is the timeout of clients in a fast network.
-const usualTry = 100 * time.Millisecond
+// defaultTryTimeout is the timeout of clients in a fast network.
+const defaultTryTimeout = 100 * time.Millisecond
 
-func (f Follower) newPushFollower(env node.Env, c *driver, number int, load workload.Load, open openChannel) node.Handler {
-	p := &pushFollower{Follower: f, env: env, driver: c, number: number, load: load}
-	if c.channels.BuiltIn && !c.channels.FixedClients { // the sessions of a named scenario follow the settings
-		p.SessionTimeout = min(mq.MaxSessionTimeout, time.Duration(float64(f.SessionTimeout)*max(1, float64(c.TryTimeout)/float64(usualTry))))
+func (f Follower) newPushFollower(env node.Env, d *driver, number int, load workload.Load, open openChannel) node.Handler {
+	p := &pushFollower{Follower: f, env: env, driver: d, number: number, load: load}
+	if d.channels.BuiltIn && !d.channels.FixedClients { // the sessions of a named scenario follow the settings
+		p.SessionTimeout = min(mq.MaxSessionTimeout, time.Duration(float64(f.SessionTimeout)*max(1, float64(d.TryTimeout)/float64(defaultTryTimeout))))
 	}
 	p.Max = max(f.Max, 1)
-	p.setup = newSetup(env, c, number, p.begin)
-	p.channel = open(c.clientConfig(f.Reconnect), channel.Events{Answered: p.answered, Fetched: p.fetched})
+	p.setup = newSetup(env, d, number, p.begin)
+	p.channel = open(d.clientConfig(f.Reconnect), channel.Events{Answered: p.answered, Fetched: p.fetched})
 	return flushing{p, p.channel}
 }
 
@@ -90,7 +90,7 @@ func (f *pushFollower) Timeout(t node.Timer) {
 	switch t {
 	case setupTimer:
 		f.setup.session.Timeout()
-	case askTimer:
+	case requestTimer:
 		f.channel.Timeout()
 	case workTimer:
 		f.worked()
@@ -141,18 +141,18 @@ func (f *pushFollower) answered(command mq.Command, answer []byte) {
 		f.seek(c.Result(answer))
 	case mq.Heartbeat:
 		f.beating = false
-		f.rejoinIf(refused(answer), c.Generation)
+		f.rejoinIf(isRejected(answer), c.Generation)
 	case mq.Commit:
-		if !refused(answer) {
+		if !isRejected(answer) {
 			f.confirm(c)
 		}
-		f.rejoinIf(refused(answer), c.Generation)
+		f.rejoinIf(isRejected(answer), c.Generation)
 	}
 }
 
 // rejoinIf handles the first sign that a generation is over.
-func (f *pushFollower) rejoinIf(refused bool, generation uint64) {
-	if !refused || !f.reading || generation != f.generation {
+func (f *pushFollower) rejoinIf(rejected bool, generation uint64) {
+	if !rejected || !f.reading || generation != f.generation {
 		return
 	}
 	if f.driver.hurrying() {
@@ -227,14 +227,14 @@ func (f *pushFollower) read() {
 	}
 }
 
-// room returns how many more records of a partition the follower may ask for.
-func (f *pushFollower) room(p *followed) int {
+// capacity returns how many more records of a partition the follower may ask for.
+func (f *pushFollower) capacity(p *followed) int {
 	return f.Max - p.held - len(p.unconfirmed) - int(p.allowed-p.received)
 }
 
 func (f *pushFollower) follow(p *followed) {
-	if room := f.room(p); room > 0 && f.reading {
-		p.allowed += uint64(room)
+	if capacity := f.capacity(p); capacity > 0 && f.reading {
+		p.allowed += uint64(capacity)
 		f.channel.Follow(mq.Fetch{Log: f.Log, Partition: p.partition, Offset: p.received, Max: int(p.allowed - p.received)})
 	}
 }

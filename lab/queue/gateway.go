@@ -23,16 +23,16 @@ type gatewayWalk struct {
 	driver  *driver
 	number  int
 	id      mq.GatewayID
-	refused bool       // the service has said that the gateway has ended
+	expired bool       // the service has said that the gateway has ended
 	leases  []mq.Lease // oldest first
 }
 
-func (g Gateway) boot(env node.Env, c *driver, number int, load workload.Load) node.Handler {
-	return newWalker(env, c, number, load, &gatewayWalk{Gateway: g, rand: env.Rand(), driver: c, number: number})
+func (g Gateway) boot(env node.Env, d *driver, number int, load workload.Load) node.Handler {
+	return newWalker(env, d, number, load, &gatewayWalk{Gateway: g, rand: env.Rand(), driver: d, number: number})
 }
 
 func (g *gatewayWalk) next() mq.Command {
-	if g.id == 0 || g.refused && g.rand.IntN(3) == 0 { // until then, it sends what must be refused
+	if g.id == 0 || g.expired && g.rand.IntN(3) == 0 { // until then, it sends what must be refused
 		return mq.KeepAlive{Timeout: g.timeout()}
 	}
 	return batched(g.rand, g.id, g.single)
@@ -71,12 +71,12 @@ func (g *gatewayWalk) single() mq.Command {
 }
 
 func (g *gatewayWalk) learn(c mq.Command, answer []byte) {
-	g.refused = g.refused || len(answer) > 0 && mq.Code(answer[0]) == mq.ErrUnknownGateway
+	g.expired = g.expired || len(answer) > 0 && mq.Code(answer[0]) == mq.ErrUnknownGateway
 	switch c := c.(type) {
 	case mq.KeepAlive:
 		if kept, err := c.Result(answer); err == nil && c.Gateway == 0 {
 			g.id = kept.Gateway
-			g.refused = false
+			g.expired = false
 			g.leases = nil
 		}
 	case mq.Receive:

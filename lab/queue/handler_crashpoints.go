@@ -139,7 +139,7 @@ func (t *task) strike(trap *sim.Trap, line string, call int) {
 			world.Strike(trap, line, call)
 		}
 	})
-	t.wait(atOnce)
+	t.wait(immediately)
 }
 
 func (t *task) recordStrike(f sim.CrashPoint) {
@@ -158,15 +158,15 @@ func (t *task) recordStrike(f sim.CrashPoint) {
 // PauseWasTooShort reports whether the last pause at a place has ended before another consumer could finish the
 // message. The queue may have sent it to the paused one again, or the other may have waited for a lock to expire.
 // If the handlers read the time, any pause may be too short: the mark that the other has left may expire later.
-func (c *driver) PauseWasTooShort() bool {
-	for _, s := range slices.Backward(c.handlers.strikes) {
+func (d *driver) PauseWasTooShort() bool {
+	for _, s := range slices.Backward(d.handlers.strikes) {
 		if !s.pauses() {
 			continue
 		}
 		t := s.task
-		hasRival := slices.ContainsFunc(c.handlers.workers, func(w *worker) bool { return w.Queue == t.Queue && w.number != t.number })
+		hasOtherConsumer := slices.ContainsFunc(d.handlers.workers, func(w *worker) bool { return w.Queue == t.Queue && w.number != t.number })
 		endedAt := t.message.copyOf(t.Queue, t.delivery).endedAt
-		return hasRival && (endedAt == 0 || endedAt >= s.end || t.message.life.ReadTime)
+		return hasOtherConsumer && (endedAt == 0 || endedAt >= s.end || t.message.life.ReadTime)
 	}
 	return false
 }
@@ -206,15 +206,15 @@ func countVisits(visits []visit, line string) (n int) {
 
 // CrashPoints returns a crash and a pause for each place that a handler has passed in the run, at a random one of its
 // visits. A place has the same name in all runs of a scenario.
-func (c *driver) CrashPoints(r *rand.Rand, downtime time.Duration) (crashes, pauses map[string]sim.CrashPoint) {
+func (d *driver) CrashPoints(r *rand.Rand, downtime time.Duration) (crashes, pauses map[string]sim.CrashPoint) {
 	names := make(map[*place]string)
 	seen := make(map[string]int)
 	chosen := make(map[string][]visit) // the last one is meant
 	targets := make(map[string]sim.Target)
-	for _, w := range c.handlers.workers {
+	for _, w := range d.handlers.workers {
 		for i, v := range w.visits {
 			if names[v.place] == "" {
-				names[v.place] = c.nameOf(v.place, names[v.before])
+				names[v.place] = d.nameOf(v.place, names[v.before])
 			}
 			if v.lastChance { // a queue that is out of attempts loses the message, whatever the handler does
 				continue
@@ -239,12 +239,12 @@ func (c *driver) CrashPoints(r *rand.Rand, downtime time.Duration) (crashes, pau
 }
 
 // CrashesAtStart returns a crash for each consumer with a handler, at the start of its first job.
-func (c *driver) CrashesAtStart(downtime time.Duration) (crashes sim.Schedule) {
-	for _, number := range c.HandlerClients() {
+func (d *driver) CrashesAtStart(downtime time.Duration) (crashes sim.Schedule) {
+	for _, number := range d.HandlerClients() {
 		crashes = append(crashes, sim.CrashPoint{
-			Span:   sim.Between(0, c.Until),
+			Span:   sim.Between(0, d.Until),
 			Target: sim.Machine(workload.ClientID(number)),
-			After:  handlerOf(c.Roles[number-1]).start.line(),
+			After:  handlerOf(d.Roles[number-1]).start.line(),
 			Length: sim.Duration(downtime),
 		})
 	}
@@ -252,9 +252,9 @@ func (c *driver) CrashesAtStart(downtime time.Duration) (crashes sim.Schedule) {
 }
 
 // nameOf returns a short name that doesn't depend on where the source is stored.
-func (c *driver) nameOf(p *place, before string) string {
+func (d *driver) nameOf(p *place, before string) string {
 	if p.site.isStart {
-		return fmt.Sprint(slices.IndexFunc(c.Roles, func(role Role) bool { return handlerOf(role) != nil && handlerOf(role).start == p.site }))
+		return fmt.Sprint(slices.IndexFunc(d.Roles, func(role Role) bool { return handlerOf(role) != nil && handlerOf(role).start == p.site }))
 	}
 	hash := fnv.New64a()
 	fmt.Fprintln(hash, before)
@@ -285,8 +285,8 @@ func crashAtLast(visits []visit, target sim.Target, downtime time.Duration) sim.
 }
 
 // HandlersReached reports whether a handler has passed a place in a line, such as "orders.go:96".
-func (c *driver) HandlersReached(line string) bool {
-	for p := range c.handlers.places {
+func (d *driver) HandlersReached(line string) bool {
+	for p := range d.handlers.places {
 		if p.site.has(line) {
 			return true
 		}

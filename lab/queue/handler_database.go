@@ -20,9 +20,9 @@ func (t *task) read(key string) (r row, found bool) {
 func (t *task) get(key string) string {
 	r, found := t.read(key)
 	if found {
-		t.tell("read %s as %s%s", quoted(key), quoted(r.value), t.otherWriter(r.writer))
+		t.logStep("read %s as %s%s", quoted(key), quoted(r.value), t.otherWriter(r.writer))
 	} else {
-		t.tell("found no %s in the database", quoted(key))
+		t.logStep("found no %s in the database", quoted(key))
 	}
 	return r.value
 }
@@ -30,20 +30,20 @@ func (t *task) get(key string) string {
 func (t *task) set(key, value string) {
 	t.write(key, value)
 	if value == "" {
-		t.tell("deleted %s", quoted(key))
+		t.logStep("deleted %s", quoted(key))
 	} else {
-		t.tell("set %s to %s", quoted(key), quoted(value))
+		t.logStep("set %s to %s", quoted(key), quoted(value))
 	}
 }
 
 func (t *task) compareAndSet(key, old, value string) bool {
 	r, _ := t.read(key)
 	if r.value != old {
-		t.tell("could not change %s from %s, because it was %s%s", quoted(key), quoted(old), quoted(r.value), t.otherWriter(r.writer))
+		t.logStep("could not change %s from %s, because it was %s%s", quoted(key), quoted(old), quoted(r.value), t.otherWriter(r.writer))
 		return false
 	}
 	t.write(key, value)
-	t.tell("changed %s from %s to %s", quoted(key), quoted(old), quoted(value))
+	t.logStep("changed %s from %s to %s", quoted(key), quoted(old), quoted(value))
 	return true
 }
 
@@ -67,9 +67,9 @@ func (t *task) otherWriter(writer *origin) string {
 
 // quoted shortens a user's text for a story.
 func quoted(text string) string {
-	const longest = 60
-	if len([]rune(text)) > longest {
-		return fmt.Sprintf("%.*q…", longest, text)
+	const maxRunes = 60
+	if len([]rune(text)) > maxRunes {
+		return fmt.Sprintf("%.*q…", maxRunes, text)
 	}
 	return fmt.Sprintf("%q", text)
 }

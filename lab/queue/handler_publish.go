@@ -13,9 +13,9 @@ import (
 )
 
 const (
-	longestText = 1000
-	// mostDescendants ends handlers that publish to each other for ever.
-	mostDescendants = 1000
+	maxTextBytes = 1000
+	// maxDescendants ends handlers that publish to each other for ever.
+	maxDescendants = 1000
 	// fullPause is the time until a publish to a full queue is repeated.
 	fullPause = 100 * time.Millisecond
 	// firstWorkerProducer is above the IDs of all publishers.
@@ -40,7 +40,7 @@ func newPublishes(r *receiver, boot int) publishes {
 
 // receive reports whether a message was the answer to a publish.
 func (p *publishes) receive(from node.ID, m node.Message) bool {
-	answer, ok := answerOf(p.session, from, m)
+	answer, ok := responseFor(p.session, from, m)
 	if ok {
 		p.answer = answer
 		p.waiting[0].wakeUp()
@@ -49,35 +49,35 @@ func (p *publishes) receive(from node.ID, m node.Message) bool {
 }
 
 func (t *task) validatePublish(queue, text string) error {
-	c := t.driver
-	options, declared := c.topology.Queues[queue]
+	d := t.driver
+	options, declared := d.topology.Queues[queue]
 	consumes := func(role Role) bool {
 		r, ok := role.(Receiver)
 		return ok && r.Queue == queue
 	}
 	switch {
 	case !declared:
-		return fmt.Errorf("the queue %.80q is not declared; %s", queue, names.Suggest(queue, sortedKeys(c.topology.Queues)))
-	case options.TTL == 0 && !slices.ContainsFunc(c.Roles, consumes):
+		return fmt.Errorf("the queue %.80q is not declared; %s", queue, names.Suggest(queue, sortedKeys(d.topology.Queues)))
+	case options.TTL == 0 && !slices.ContainsFunc(d.Roles, consumes):
 		return fmt.Errorf("the queue %q has no consumer; add one", queue)
-	case len(text) > longestText:
-		return fmt.Errorf("the text has %d bytes; want at most %d", len(text), longestText)
+	case len(text) > maxTextBytes:
+		return fmt.Errorf("the text has %d bytes; want at most %d", len(text), maxTextBytes)
 	}
 	return nil
 }
 
 // publish returns when a new message is confirmed.
 func (t *task) publish(queue, text string) {
-	if t.message.descendants >= mostDescendants {
-		t.halt(fmt.Sprintf("%q never came to an end. It has led to %d other messages, which is the limit", t.message.body, mostDescendants))
+	if t.message.descendants >= maxDescendants {
+		t.halt(fmt.Sprintf("%q never came to an end. It has led to %d other messages, which is the limit", t.message.body, maxDescendants))
 	}
 	p := &t.publishes
 	p.waiting = append(p.waiting, t)
 	if len(p.waiting) > 1 {
-		t.wait(untilAnswered)
+		t.wait(untilResponse)
 	}
-	command := mq.Publish{Key: queue, Number: p.next, Messages: [][]byte{[]byte(t.makeMessage(text))}}
-	t.tell("published %q to %s", text, queue)
+	command := mq.Publish{Key: queue, Number: p.next, Messages: [][]byte{[]byte(t.createMessage(text))}}
+	t.logStep("published %q to %s", text, queue)
 	for errors.Is(t.send(command), mq.ErrQueueFull) {
 		t.sleep(fullPause)
 	}
@@ -88,14 +88,14 @@ func (t *task) publish(queue, text string) {
 	}
 }
 
-// makeMessage returns the body for a text. The checkers need bodies that differ, so it adds a number.
-func (t *task) makeMessage(text string) (body string) {
-	c := t.driver
-	made := &c.outboxes[t.number-1].made
+// createMessage returns the body for a text. The checkers need bodies that differ, so it adds a number.
+func (t *task) createMessage(text string) (body string) {
+	d := t.driver
+	made := &d.outboxes[t.number-1].made
 	*made++
 	body = fmt.Sprintf("%s/C%d-%d", text, t.number, *made)
-	c.record.Made[body] = mqjudge.Making{At: c.Now(), Machine: t.number, Poison: t.message.poison, ByHandler: true}
-	c.handlers.messages[body] = &handledMessage{text: text, origin: t.message.origin, ancestors: t.message.ancestors + 1, isRepetition: t.isRepetition}
+	d.record.Made[body] = mqjudge.Making{At: d.Now(), Machine: t.number, Poison: t.message.poison, ByHandler: true}
+	d.handlers.messages[body] = &handledMessage{text: text, origin: t.message.origin, ancestors: t.message.ancestors + 1, isRepetition: t.isRepetition}
 	t.message.descendants++
 	return body
 }
@@ -103,11 +103,11 @@ func (t *task) makeMessage(text string) (body string) {
 // send makes one attempt. Its only error is a full queue.
 func (t *task) send(c mq.Publish) error {
 	t.publishes.session.Ask(c)
-	t.wait(untilAnswered)
+	t.wait(untilResponse)
 	_, err := c.Result(t.publishes.answer)
 	if err != nil && !errors.Is(err, mq.ErrQueueFull) {
 		t.env.Exit(err) // the service has lost the declarations, or the numbers in use
-		t.wait(untilAnswered)
+		t.wait(untilResponse)
 	}
 	return err
 }

@@ -42,12 +42,12 @@ type task struct {
 
 // The due times of a task that waits for the queue, and of one that has its answer.
 const (
-	untilAnswered = time.Duration(math.MaxInt64)
-	atOnce        = time.Duration(math.MinInt64)
+	untilResponse = time.Duration(math.MaxInt64)
+	immediately   = time.Duration(math.MinInt64)
 )
 
-// mostCalls ends an endless loop in a handler.
-const mostCalls = 10_000
+// maxCalls ends an endless loop in a handler.
+const maxCalls = 10_000
 
 // errOutsideHandler also unwinds the handler of a machine that has crashed. The user sees that only in another goroutine.
 var errOutsideHandler = errors.New("a Job was used in another goroutine, or after its handler had ended; call its methods in the handler itself, without go")
@@ -63,7 +63,7 @@ func (t *task) run(yield func(struct{}) bool) {
 		t.active = false
 		if p := recover(); p != nil && !t.stopped {
 			line := t.driver.handlers.callingSite().line()
-			t.tell("panicked at %s", line)
+			t.logStep("panicked at %s", line)
 			t.message.life.Panicked = true
 			panic(handlerPanic{value: p, line: line, stack: debug.Stack()})
 		}
@@ -72,7 +72,7 @@ func (t *task) run(yield func(struct{}) bool) {
 	t.sleep(t.timeBeforeHandler())
 	if t.message.poison && t.CrashOnPoison {
 		t.env.Exit(fmt.Errorf("cannot process %s", t.delivery.Body))
-		t.wait(untilAnswered)
+		t.wait(untilResponse)
 	}
 	t.pass(t.handler.start)
 	t.active = true
@@ -111,8 +111,8 @@ func (t *task) call(do func()) {
 	}
 	t.active = false
 	t.calls++
-	if t.calls > mostCalls {
-		t.halt(fmt.Sprintf("%q never came to an end. Its handler has made %d calls for one job, which is the limit", t.message.body, mostCalls))
+	if t.calls > maxCalls {
+		t.halt(fmt.Sprintf("%q never came to an end. Its handler has made %d calls for one job, which is the limit", t.message.body, maxCalls))
 	}
 	do()
 	t.pass(t.driver.handlers.callingSite())
@@ -133,8 +133,8 @@ func (t *task) sleep(d time.Duration) {
 	}
 }
 
-// tell adds a sentence about this consumer to the story of the message.
-func (t *task) tell(format string, arguments ...any) {
+// logStep adds a sentence about this consumer to the story of the message.
+func (t *task) logStep(format string, arguments ...any) {
 	subject := fmt.Sprintf("C%d", t.number)
 	if t.delivery.Attempt < t.message.copyOf(t.Queue, t.delivery).latest {
 		subject += fmt.Sprintf(", still in attempt %d,", t.delivery.Attempt)
@@ -142,8 +142,8 @@ func (t *task) tell(format string, arguments ...any) {
 	t.message.life.Add(t.driver.Now(), fmt.Sprintf("%s %s.", subject, fmt.Sprintf(format, arguments...)))
 }
 
-// haveEffect ends its sentence with some words about the key, if there is one.
-func (t *task) haveEffect(name, withKey string) {
+// applyEffect ends its sentence with some words about the key, if there is one.
+func (t *task) applyEffect(name, withKey string) {
 	life := t.message.life
 	again := ""
 	if len(life.Effects[name]) > 0 && withKey == "" {
@@ -151,12 +151,12 @@ func (t *task) haveEffect(name, withKey string) {
 	}
 	life.Effects[name] = append(life.Effects[name], t.driver.Now())
 	t.acted = true
-	t.tell("had the effect %q%s%s", name, withKey, again)
+	t.logStep("had the effect %q%s%s", name, withKey, again)
 	life.MarkLast(effects.Effect)
 	t.env.Note(fmt.Sprintf("effect %q for %q%s", name, t.message.text, again))
 }
 
-func (t *task) haveEffectOnce(name, key string) (first bool) {
+func (t *task) applyEffectOnce(name, key string) (first bool) {
 	named := effectKey{name, key}
 	if !slices.Contains(t.keys, named) {
 		t.keys = append(t.keys, named)
@@ -171,11 +171,11 @@ func (t *task) haveEffectOnce(name, key string) (first bool) {
 	t.message.life.AddKey(use)
 	if user != nil {
 		t.message.life.SawOthers = t.message.life.SawOthers || user != t.message.origin
-		t.tell("skipped the effect %q, because the key %s was already used%s", name, quoted(key), t.otherWriter(user))
+		t.logStep("skipped the effect %q, because the key %s was already used%s", name, quoted(key), t.otherWriter(user))
 		return false
 	}
 	t.driver.handlers.usedKeys[named] = t.message.origin
-	t.haveEffect(name, " with the key "+quoted(key))
+	t.applyEffect(name, " with the key "+quoted(key))
 	return true
 }
 
@@ -191,25 +191,25 @@ func (t *task) settle(how mq.Settlement, timeout time.Duration) error {
 	}
 	t.released = how != mq.Extending
 	t.settling = true
-	t.due = untilAnswered
-	t.sayFor(t.delivery.Lease, how, timeout)
+	t.due = untilResponse
+	t.sendSettlementWithTimeout(t.delivery.Lease, how, timeout)
 	t.wait(t.due) // a consumer that knows the lease to be over has answered already
 	switch {
 	case t.answer != nil && !errors.Is(t.answer, mq.ErrLeaseExpired) && !errors.Is(t.answer, mq.ErrSettled):
-		t.tell("got an error from the queue: %v", t.answer)
+		t.logStep("got an error from the queue: %v", t.answer)
 	case t.answer != nil && how == mq.Extending:
-		t.tell("was too late to ask for more time, because %s", whyTooLate(t.answer))
+		t.logStep("was too late to ask for more time, because %s", whyTooLate(t.answer))
 	case t.answer != nil && how == mq.Rejecting:
-		t.tell("was too late to reject it, because %s", whyTooLate(t.answer))
+		t.logStep("was too late to reject it, because %s", whyTooLate(t.answer))
 	case t.answer != nil:
-		t.tell("was too late to acknowledge it, because %s", whyTooLate(t.answer))
+		t.logStep("was too late to acknowledge it, because %s", whyTooLate(t.answer))
 	case how == mq.Extending:
 		t.leaseEnds = t.driver.Now() + timeout
-		t.tell("set the lease to end in %v", timeout)
+		t.logStep("set the lease to end in %v", timeout)
 	case how == mq.Rejecting:
-		t.tell("rejected it")
+		t.logStep("rejected it")
 	default:
-		t.tell("acknowledged it")
+		t.logStep("acknowledged it")
 	}
 	return t.answer
 }
@@ -228,7 +228,7 @@ func (t *task) finish() {
 		return
 	}
 	if t.leases {
-		t.tell("returned from its handler without an acknowledgement")
+		t.logStep("returned from its handler without an acknowledgement")
 	}
 	t.consumer.Forget(t.delivery.Lease)
 }
@@ -241,21 +241,21 @@ func (t *task) recordCrash() {
 	where := t.where()
 	switch {
 	case !t.leases:
-		t.tell("crashed %s. The queue delivers at most once", where)
+		t.logStep("crashed %s. The queue delivers at most once", where)
 		t.driver.handlers.lost = append(t.driver.handlers.lost, mqjudge.Work{Queue: t.Queue, Value: string(t.delivery.Body)})
 	case !t.released:
-		t.tell("crashed %s, and had not acknowledged", where)
+		t.logStep("crashed %s, and had not acknowledged", where)
 	case t.settling:
-		t.tell("crashed %s, while its acknowledgement or rejection was under way", where)
+		t.logStep("crashed %s, while its acknowledgement or rejection was under way", where)
 	default:
-		t.tell("crashed %s", where)
+		t.logStep("crashed %s", where)
 	}
 	t.markStruck()
 }
 
 // recordPause records that the machine stands still while it has the task.
 func (t *task) recordPause(length time.Duration) {
-	t.tell("paused for %v %s", length.Round(time.Millisecond), t.where())
+	t.logStep("paused for %v %s", length.Round(time.Millisecond), t.where())
 	t.markStruck()
 }
 

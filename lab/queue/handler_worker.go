@@ -56,13 +56,13 @@ func (w *worker) answered(l mq.Lease, err error) {
 
 // wakeUp lets a task go on, even if the clock jumps back.
 func (t *task) wakeUp() {
-	t.due = atOnce
+	t.due = immediately
 	t.env.SetTimer(workTimer, 0)
 }
 
 // proceed runs the tasks that are due, and sets the timer for the next one.
 func (w *worker) proceed() {
-	next := untilAnswered
+	next := untilResponse
 	for i := 0; i < len(w.tasks) && !w.frozen && !w.driver.handlers.halted && (i == 0 || !w.Serial); {
 		t := w.tasks[i]
 		if t.resume == nil {
@@ -84,9 +84,9 @@ func (w *worker) proceed() {
 	case w.stopped, w.driver.handlers.halted:
 	case w.frozen:
 		w.env.SetTimer(workTimer, 1) // in case the fault ends before it strikes
-	case slices.ContainsFunc(w.tasks, func(t *task) bool { return t.due == atOnce }):
+	case slices.ContainsFunc(w.tasks, func(t *task) bool { return t.due == immediately }):
 		w.env.SetTimer(workTimer, 0)
-	case next != untilAnswered:
+	case next != untilResponse:
 		w.env.SetTimer(workTimer, next-w.env.Now())
 	}
 }

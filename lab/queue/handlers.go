@@ -101,8 +101,8 @@ func handlerOf(role Role) *handler {
 }
 
 // HandlerClients returns the numbers of the clients that have a handler.
-func (c *driver) HandlerClients() (numbers []int) {
-	for i, role := range c.Roles {
+func (d *driver) HandlerClients() (numbers []int) {
+	for i, role := range d.Roles {
 		if handlerOf(role) != nil {
 			numbers = append(numbers, i+1)
 		}
@@ -111,8 +111,8 @@ func (c *driver) HandlerClients() (numbers []int) {
 }
 
 // StartHandlers must be called before a client with a handler boots.
-func (c *driver) StartHandlers(w *sim.World) {
-	c.handlers = &handlers{
+func (d *driver) StartHandlers(w *sim.World) {
+	d.handlers = &handlers{
 		world:    w,
 		usedKeys: make(map[effectKey]*origin),
 		database: make(map[string]row),
@@ -124,12 +124,12 @@ func (c *driver) StartHandlers(w *sim.World) {
 		places:   make(map[place]*place),
 	}
 	w.AllowTraps()
-	w.Observe(sim.ObserverFunc(c.handlers.crashed), sim.Crashed, sim.Exited)
+	w.Observe(sim.ObserverFunc(d.handlers.crashed), sim.Crashed, sim.Exited)
 }
 
 // StopHandlers ends the coroutines of the handlers that have not returned.
-func (c *driver) StopHandlers() {
-	for _, w := range c.handlers.workers {
+func (d *driver) StopHandlers() {
+	for _, w := range d.handlers.workers {
 		w.stopTasks()
 	}
 }
@@ -144,9 +144,9 @@ func (h *handlers) crashed(e *sim.Event) {
 
 // noteHandlerActivity takes back an audit that has found the queues empty. A message without a lease may have
 // been on its way, and its handler may publish.
-func (c *driver) noteHandlerActivity() {
-	c.handlers.activeAt = c.Now()
-	c.drained = false
+func (d *driver) noteHandlerActivity() {
+	d.handlers.activeAt = d.Now()
+	d.drained = false
 }
 
 // idleSince reports whether no handler has had a message since a moment. That is true if there are none.
@@ -160,20 +160,20 @@ func (h *handlers) hasTask(matches func(*task) bool) bool {
 
 // HandlersAreBusy reports whether the handlers keep the queues from draining, and not the servers: one of them
 // works, or has run within the longest lease.
-func (c *driver) HandlersAreBusy() bool {
-	h := c.handlers
-	lease := longestLease(c.Messaging) + time.Second
-	for _, said := range c.record.Said {
+func (d *driver) HandlersAreBusy() bool {
+	h := d.handlers
+	lease := maxLease(d.Messaging) + time.Second
+	for _, said := range d.record.Said {
 		lease = max(lease, said.Timeout)
 	}
-	works := func(t *task) bool { return t.resume != nil && t.due != untilAnswered }
-	return h.activeAt > 0 && c.Now() < h.activeAt+lease || h.hasTask(works)
+	works := func(t *task) bool { return t.resume != nil && t.due != untilResponse }
+	return h.activeAt > 0 && d.Now() < h.activeAt+lease || h.hasTask(works)
 }
 
-func (c *driver) messageOf(body string) *handledMessage {
-	h := c.handlers
+func (d *driver) messageOf(body string) *handledMessage {
+	h := d.handlers
 	if h.messages[body] == nil {
-		making := c.record.Made[body]
+		making := d.record.Made[body]
 		life := h.journal.Of(body)
 		life.Add(making.At, fmt.Sprintf("C%d published %q.", making.Machine, body))
 		h.journal[body] = life
@@ -183,8 +183,8 @@ func (c *driver) messageOf(body string) *handledMessage {
 	return h.messages[body]
 }
 
-// tellDelivery adds a delivery to the story of its message.
-func (r *receiver) tellDelivery(d mq.Delivery) {
+// logDelivery adds a delivery to the story of its message.
+func (r *receiver) logDelivery(d mq.Delivery) {
 	m := r.driver.messageOf(string(d.Body))
 	m.life.Disturbed = m.life.Disturbed || len(m.copies) > 0 || d.Attempt > 1
 	stored := m.copyOf(r.Queue, d)
@@ -234,20 +234,20 @@ func (r *receiver) whyRedelivered(d mq.Delivery) string {
 }
 
 // completeJournal adds the messages that were delivered at most once and never arrived, and those that never end.
-func (c *driver) completeJournal() effects.Journal {
-	if !c.drained && !c.handlers.halted && c.HandlersAreBusy() {
-		c.markLoops()
+func (d *driver) completeJournal() effects.Journal {
+	if !d.drained && !d.handlers.halted && d.HandlersAreBusy() {
+		d.markLoops()
 	}
-	for _, t := range c.messages.Messages {
-		if c.drained && t.Confirmed > 0 && t.Deliveries == 0 && t.Removed == 0 {
-			m := c.messageOf(t.Value)
+	for _, t := range d.messages.Messages {
+		if d.drained && t.Confirmed > 0 && t.Deliveries == 0 && t.Removed == 0 {
+			m := d.messageOf(t.Value)
 			sentence := fmt.Sprintf("The queue %s was empty, and no consumer had received %q.", t.Queue, m.text)
-			if c.topology.Queues[t.Queue].Contract == mq.AtMostOnce {
+			if d.topology.Queues[t.Queue].Contract == mq.AtMostOnce {
 				sentence += " The queue delivers at most once."
 			}
-			m.life.Add(c.drainedAt, sentence)
+			m.life.Add(d.drainedAt, sentence)
 			m.life.Disturbed = true
 		}
 	}
-	return c.handlers.journal
+	return d.handlers.journal
 }

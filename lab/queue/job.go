@@ -27,7 +27,7 @@ type Job struct {
 // Work lets virtual time pass.
 func (j *Job) Work(d time.Duration) {
 	if d != 0 {
-		requireTime("Work", d)
+		checkDuration("Work", d)
 	}
 	j.task.call(func() { j.task.sleep(d) })
 }
@@ -35,7 +35,7 @@ func (j *Job) Work(d time.Duration) {
 // Effect does something outside the machine, such as charging a card. It takes no time, and no crash undoes it.
 // It counts for the producer's message that the job follows from, also through several queues.
 func (j *Job) Effect(name string) {
-	j.task.call(func() { j.task.haveEffect(name, "") })
+	j.task.call(func() { j.task.applyEffect(name, "") })
 }
 
 // EffectOnce is Effect with an idempotency key. It does nothing if any consumer has already called it with this
@@ -43,7 +43,7 @@ func (j *Job) Effect(name string) {
 //
 // A message may have several keys, such as one for each item of an order. Each of them is an effect of its own.
 func (j *Job) EffectOnce(name, key string) (first bool) {
-	j.task.call(func() { first = j.task.haveEffectOnce(name, key) })
+	j.task.call(func() { first = j.task.applyEffectOnce(name, key) })
 	return first
 }
 
@@ -91,7 +91,7 @@ func (j *Job) Publish(queue, text string) {
 
 // Extend lets the lease end a time from now, and waits for the queue's answer. Its errors are those of Acknowledge.
 func (j *Job) Extend(d time.Duration) error {
-	requireTime("Extend", d)
+	checkDuration("Extend", d)
 	return j.settle(mq.Extending, d)
 }
 
@@ -108,8 +108,8 @@ func (j *Job) settle(how mq.Settlement, timeout time.Duration) (err error) {
 	return err
 }
 
-// requireTime also refuses a number that lacks its unit.
-func requireTime(method string, d time.Duration) {
+// checkDuration also refuses a number that lacks its unit.
+func checkDuration(method string, d time.Duration) {
 	if d < time.Microsecond || d > time.Hour {
 		panic(fmt.Errorf("job.%s: the time is %v; want 1µs to 1h, such as 50*time.Millisecond", method, d))
 	}

@@ -13,29 +13,29 @@ import (
 // as any others. Then they hurry, because only an empty queue shows the checkers what is lost.
 
 // KeepPace lets the consumers go on as usual for a time after the publishers have stopped, and for the longest lease.
-func (c *driver) KeepPace(d time.Duration) (until time.Duration) {
-	c.overtime = d + min(longestLease(c.Messaging), longestAwaitedLease)
-	return c.Until + c.overtime
+func (d *driver) KeepPace(extra time.Duration) (until time.Duration) {
+	d.overtime = extra + min(maxLease(d.Messaging), maxAwaitedLease)
+	return d.Until + d.overtime
 }
 
-// longestAwaitedLease limits the cost of a run.
-const longestAwaitedLease = 5 * time.Minute
+// maxAwaitedLease limits the cost of a run.
+const maxAwaitedLease = 5 * time.Minute
 
-func longestLease(m Messaging) (longest time.Duration) {
+func maxLease(m Messaging) (lease time.Duration) {
 	queues := mqjudge.NewTopology(m.Declarations).Queues
 	for _, role := range m.Roles {
 		if r, ok := role.(Receiver); ok && queues[r.Queue].Contract != mq.AtMostOnce {
-			longest = max(longest, cmp.Or(r.Lease, queues[r.Queue].Lease, mq.DefaultLease))
+			lease = max(lease, cmp.Or(r.Lease, queues[r.Queue].Lease, mq.DefaultLease))
 		}
 	}
-	return longest
+	return lease
 }
 
 // draining reports whether the time to make messages is over.
-func (c *driver) draining() bool { return c.Now() >= c.Until }
+func (d *driver) draining() bool { return d.Now() >= d.Until }
 
 // hurrying reports whether consumers acknowledge every message, and hardly work on it.
-func (c *driver) hurrying() bool { return c.Now() >= c.Until+c.overtime }
+func (d *driver) hurrying() bool { return d.Now() >= d.Until+d.overtime }
 
 // wouldKeep reports whether a message would stay in its queue for ever. The receiver acknowledges such a message as
 // soon as the publishers have stopped.
@@ -45,16 +45,16 @@ func (r *receiver) wouldKeep(poison bool) bool {
 }
 
 // usualUntil returns when the first consumer hurried. Handlers never do.
-func (c *driver) usualUntil() time.Duration {
+func (d *driver) usualUntil() time.Duration {
 	hurries := func(role Role) bool {
 		_, publishes := role.(Publisher)
 		return !publishes && handlerOf(role) == nil
 	}
 	switch {
-	case c.cutShort:
-		return c.Until
-	case slices.ContainsFunc(c.Roles, hurries):
-		return c.Until + c.overtime
+	case d.cutShort:
+		return d.Until
+	case slices.ContainsFunc(d.Roles, hurries):
+		return d.Until + d.overtime
 	}
-	return c.Now()
+	return d.Now()
 }

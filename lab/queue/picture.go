@@ -51,30 +51,30 @@ type narrator struct {
 }
 
 // Narrate implements picture.Narrated.
-func (c *driver) Narrate(b *picture.Board) picture.Narrator {
-	n := newNarrator(c, b)
-	for i, role := range c.Roles[:min(len(c.Roles), len(c.Loads))] {
+func (d *driver) Narrate(b *picture.Board) picture.Narrator {
+	n := newNarrator(d, b)
+	for i, role := range d.Roles[:min(len(d.Roles), len(d.Loads))] {
 		switch role := role.(type) {
 		case Publisher:
-			n.meet(i+1, role.plan())
+			n.addClient(i+1, role.plan())
 		case Receiver:
-			n.meet(i+1, mq.Receive{Queue: role.Queue})
+			n.addClient(i+1, mq.Receive{Queue: role.Queue})
 		case Follower:
-			n.meet(i+1, mq.Join{Group: role.Group})
+			n.addClient(i+1, mq.Join{Group: role.Group})
 		}
 	}
 	b.Say(picture.Step{Text: "The servers start, and the clients wait for a leader."})
 	return n
 }
 
-func newNarrator(c *driver, b *picture.Board) *narrator {
+func newNarrator(d *driver, b *picture.Board) *narrator {
 	n := &narrator{
-		driver: c, board: b, links: make(map[picture.Link]bool), items: make(map[int][]picture.Item), groups: make(map[int]string),
+		driver: d, board: b, links: make(map[picture.Link]bool), items: make(map[int][]picture.Item), groups: make(map[int]string),
 		applied: make(map[string]bool), leases: make(map[string]picture.Item), inMemory: mq.New(),
 	}
 	declared := mq.New()
-	for _, d := range c.Declarations {
-		n.lastDeclaration = mq.Encode(d)
+	for _, declaration := range d.Declarations {
+		n.lastDeclaration = mq.Encode(declaration)
 		declared.Apply(n.lastDeclaration)
 	}
 	n.state = declared.View()
@@ -113,8 +113,8 @@ func destination(c mq.Command) (box string, bodies [][]byte) {
 	return "", nil
 }
 
-// meet shows a client in the role that a command reveals.
-func (n *narrator) meet(number int, c mq.Command) {
+// addClient shows a client in the role that a command reveals.
+func (n *narrator) addClient(number int, c mq.Command) {
 	name := clientBox(number)
 	box := picture.Box{Title: "Consumer " + name, Shape: picture.Process, Column: consumerColumn, Empty: "waits"}
 	var link picture.Link
@@ -227,7 +227,7 @@ func (n *narrator) Look(id node.ID, h node.Handler) {
 		switch a := &n.record.Asked[n.asked]; {
 		case n.isRandom(a.Machine):
 		case a.End != 0: // a pushed delivery
-			n.meet(a.Machine, a.Command)
+			n.addClient(a.Machine, a.Command)
 			n.answered(a)
 		default:
 			n.open = append(n.open, n.asked)
@@ -264,7 +264,7 @@ func (n *narrator) showServers() {
 
 // sent tells what a client asks.
 func (n *narrator) sent(a *mqjudge.Asked) {
-	n.meet(a.Machine, a.Command)
+	n.addClient(a.Machine, a.Command)
 	name := clientBox(a.Machine)
 	to, bodies := destination(a.Command)
 	for _, body := range bodies {
@@ -283,7 +283,7 @@ func (n *narrator) sent(a *mqjudge.Asked) {
 	if queue, _, leases := settlementOf(a.Command); leases != nil {
 		if _, extends := a.Command.(mq.Extend); !extends {
 			n.showItems(a.Machine, slices.DeleteFunc(n.items[a.Machine], func(i picture.Item) bool {
-				return slices.ContainsFunc(leases, func(l mq.Lease) bool { return n.leases[placeOf(queue, l.Message)].Message == i.Message })
+				return slices.ContainsFunc(leases, func(l mq.Lease) bool { return n.leases[itemID(queue, l.Message)].Message == i.Message })
 			}))
 		}
 	}
@@ -291,7 +291,7 @@ func (n *narrator) sent(a *mqjudge.Asked) {
 
 // answered tells what a client is answered.
 func (n *narrator) answered(a *mqjudge.Asked) {
-	name, failed := clientBox(a.Machine), a.Refused || refused(a.Answer)
+	name, failed := clientBox(a.Machine), a.Refused || isRejected(a.Answer)
 	from, bodies := destination(a.Command)
 	for _, body := range bodies {
 		message := label(body)
@@ -307,7 +307,7 @@ func (n *narrator) answered(a *mqjudge.Asked) {
 		received, _ := c.Result(a.Answer)
 		for _, d := range received.Deliveries {
 			item := picture.Item{Message: label(d.Body), Place: int64(d.Message), Count: int(d.Attempt), Note: "working"}
-			if lease := n.leases[placeOf(c.Queue, d.Message)]; lease.Count == item.Count && lease.Until > 0 {
+			if lease := n.leases[itemID(c.Queue, d.Message)]; lease.Count == item.Count && lease.Until > 0 {
 				item.Note = "lease"
 				item.Since = lease.Since
 				item.Until = lease.Until

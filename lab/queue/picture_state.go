@@ -140,7 +140,7 @@ func acceptedOf(c mq.Command, answer []byte) (all []mq.Command) {
 			}
 		}
 	default:
-		if !refused(answer) {
+		if !isRejected(answer) {
 			all = append(all, c)
 		}
 	}
@@ -155,7 +155,7 @@ func (n *narrator) holderName(id uint64) string {
 	return clientBox(int(id))
 }
 
-func placeOf(queue string, place uint64) string { return fmt.Sprint(queue, " at ", place) }
+func itemID(queue string, place uint64) string { return fmt.Sprint(queue, " at ", place) }
 
 func bodyOf(m mqview.Message) string { return label(m.Body.Slice(0, min(m.Body.Len(), 12)).Bytes()) }
 
@@ -208,13 +208,13 @@ func (n *narrator) changed(c mq.Command, answer []byte, now mqview.State) {
 		}
 		n.logChanged(old, l)
 	}
-	n.tell(c, answer)
+	n.narrateCommand(c, answer)
 }
 
-// tell tells the effects of a command that no message in a queue shows.
-func (n *narrator) tell(c mq.Command, answer []byte) {
-	if queue, consumer, leases := settlementOf(c); refused(answer) && len(leases) > 0 {
-		name, message := n.holderName(uint64(consumer)), n.leases[placeOf(queue, leases[0].Message)].Message
+// logStep tells the effects of a command that no message in a queue shows.
+func (n *narrator) narrateCommand(c mq.Command, answer []byte) {
+	if queue, consumer, leases := settlementOf(c); isRejected(answer) && len(leases) > 0 {
+		name, message := n.holderName(uint64(consumer)), n.leases[itemID(queue, leases[0].Message)].Message
 		switch step := picture.Via(picture.Dropped, message, name, queueBox(queue)).As("too late"); {
 		case message == "":
 		case len(leases) == 1:
@@ -241,7 +241,7 @@ func (n *narrator) tell(c mq.Command, answer []byte) {
 			n.board.Say(picture.Via("", "", exchangeBox(c.Exchange), queueBox(c.Queue)).Says("A new binding leads from the exchange “%s” to “%s”.", c.Exchange, c.Queue))
 		}
 	case mq.Unbind:
-		if !refused(answer) && n.order(c.Exchange) >= 0 {
+		if !isRejected(answer) && n.order(c.Exchange) >= 0 {
 			n.board.Say(picture.Via("", "", exchangeBox(c.Exchange)).Says("A binding from the exchange “%s” to “%s” is removed.", c.Exchange, c.Queue))
 		}
 	}
@@ -250,8 +250,8 @@ func (n *narrator) tell(c mq.Command, answer []byte) {
 // showMessage shows a message in its queue, and remembers it for the steps of clients.
 func (n *narrator) showMessage(queue string, m mqview.Message, since, until time.Duration) {
 	item := picture.Item{Box: queueBox(queue), Message: bodyOf(m), Place: int64(m.Place), Count: int(m.Deliveries), Since: since, Until: until}
-	n.leases[placeOf(queue, m.Place)] = item
-	n.board.Show(placeOf(queue, m.Place), item)
+	n.leases[itemID(queue, m.Place)] = item
+	n.board.Show(itemID(queue, m.Place), item)
 }
 
 // ended tells why a message has lost its lease, or has left its queue.
@@ -269,7 +269,7 @@ func (n *narrator) ended(accepted []mq.Command, queue string, m mqview.Message, 
 	n.showMessage(queue, m, 0, 0)
 	switch step := picture.Via("", message, holder, box); settled.(type) {
 	case mq.Acknowledge:
-		n.board.Show(placeOf(queue, m.Place))
+		n.board.Show(itemID(queue, m.Place))
 		step.Kind = picture.Acknowledged
 		n.board.Say(step.As("ack").Says("%s acknowledges %s, and “%s” deletes it.", holder, message, queue))
 		return
@@ -287,7 +287,7 @@ func (n *narrator) ended(accepted []mq.Command, queue string, m mqview.Message, 
 	if stays || slices.ContainsFunc(n.state.Queues, hasItsDeadLetter) {
 		return
 	}
-	n.board.Show(placeOf(queue, m.Place))
+	n.board.Show(itemID(queue, m.Place))
 	if taken && !m.Leased {
 		n.board.Say(picture.Via("", message, box).Says("Queue “%s” deletes %s, and waits for no acknowledgement.", queue, message))
 	} else {
@@ -301,7 +301,7 @@ func (n *narrator) stored(c mq.Command, queue string, m mqview.Message) {
 	n.showMessage(queue, m, 0, 0)
 	switch p, _ := c.(mq.Publish); {
 	case m.DiedIn != "":
-		n.board.Show(placeOf(m.DiedIn, m.DiedAt))
+		n.board.Show(itemID(m.DiedIn, m.DiedAt))
 		n.board.Say(picture.Via(picture.DeadLettered, message, queueBox(m.DiedIn), box).Says("Queue “%s” gives up %s (%s), and moves it to “%s” as a dead letter.", m.DiedIn, message, m.Reason, queue))
 	case p.Exchange != "":
 		n.board.Say(picture.Via(picture.Stored, message, exchangeBox(p.Exchange), box).Says("A binding matches “%s”, so “%s” stores %s.", p.Key, queue, message))
@@ -320,7 +320,7 @@ func seconds(d time.Duration) string { return fmt.Sprint(d.Round(time.Millisecon
 func (n *narrator) leased(queue string, m, old mqview.Message) {
 	shift := n.board.Now() - n.state.Now
 	same := old.Leased && old.Deliveries == m.Deliveries
-	if same && old.Deadline == m.Deadline && (n.leases[placeOf(queue, m.Place)].Until-m.Deadline-shift).Abs() < leaseDrift {
+	if same && old.Deadline == m.Deadline && (n.leases[itemID(queue, m.Place)].Until-m.Deadline-shift).Abs() < leaseDrift {
 		return
 	}
 	n.showMessage(queue, m, m.Since+shift, m.Deadline+shift)

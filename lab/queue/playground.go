@@ -128,7 +128,7 @@ func (p *playground) Client(number int, _ workload.Load) node.Factory {
 	return func(env node.Env) node.Handler {
 		return actor{p.record.Listen(env, number, func(env node.Env) node.Handler {
 			if number == 1 {
-				c := &playgroundProducer{playground: p, env: env, session: mq.NewSession(env, p.clientConfig(0), askTimer)}
+				c := &playgroundProducer{playground: p, env: env, session: mq.NewSession(env, p.clientConfig(0), requestTimer)}
 				c.setup = newSetup(env, p.driver, number, c.proceed)
 				return c
 			}
@@ -156,14 +156,14 @@ func (p *playground) Narrate(b *picture.Board) picture.Narrator {
 	b.Until = p.Until
 	n := newNarrator(p.driver, b)
 	for _, publish := range p.plan.destinations {
-		n.meet(1, publish)
+		n.addClient(1, publish)
 	}
 	n.offer = func() {
 		offers := offersOf(workload.ClientID(1), p.plan.producerVerbs)
 		spare := true
 		for number := 2; number <= lastConsumer; number++ {
 			if id := workload.ClientID(number); p.queues[number] != "" {
-				n.meet(number, mq.Receive{Queue: p.queues[number]})
+				n.addClient(number, mq.Receive{Queue: p.queues[number]})
 				offers = append(offers, offersOf(id, p.plan.consumerVerbs)...)
 			} else if spare {
 				offers, spare = append(offers, picture.Offer(id, p.plan.addConsumer)), false
@@ -193,56 +193,56 @@ type playgroundProducer struct {
 	ticking bool // the current command only makes time pass
 }
 
-func (c *playgroundProducer) Start() { c.setup.begin() }
+func (p *playgroundProducer) Start() { p.setup.begin() }
 
-func (c *playgroundProducer) Receive(from node.ID, m node.Message) {
-	switch verb, values := c.verbs.Read(c.env.ID(), m); verb {
+func (p *playgroundProducer) Receive(from node.ID, m node.Message) {
+	switch verb, values := p.verbs.Read(p.env.ID(), m); verb {
 	case publishVerb:
-		c.publish(values[0], values[1])
+		p.publish(values[0], values[1])
 	case publishOrderVerb:
-		c.publish("", "orders")
+		p.publish("", "orders")
 	case bindVerb:
 		bind := mq.Bind{Exchange: values[0], Queue: values[1], Pattern: values[2]}
-		c.commands, c.bindings = append(c.commands, bind), append(c.bindings, bind)
+		p.commands, p.bindings = append(p.commands, bind), append(p.bindings, bind)
 	default:
-		if c.setup.receive(from, m) {
+		if p.setup.receive(from, m) {
 			return
 		}
-		if _, ok := answerOf(c.session, from, m); ok && !c.ticking {
-			c.commands = c.commands[1:]
+		if _, ok := responseFor(p.session, from, m); ok && !p.ticking {
+			p.commands = p.commands[1:]
 		}
 	}
-	c.proceed()
+	p.proceed()
 }
 
-func (c *playgroundProducer) publish(exchange, key string) {
-	c.published++
-	value := fmt.Sprintf("m%d", c.published)
-	c.record.Made[value] = mqjudge.Making{At: c.Now(), Machine: 1, Number: c.published}
-	c.commands = append(c.commands, mq.Publish{Exchange: exchange, Key: key, Messages: [][]byte{[]byte(value)}})
+func (p *playgroundProducer) publish(exchange, key string) {
+	p.published++
+	value := fmt.Sprintf("m%d", p.published)
+	p.record.Made[value] = mqjudge.Making{At: p.Now(), Machine: 1, Number: p.published}
+	p.commands = append(p.commands, mq.Publish{Exchange: exchange, Key: key, Messages: [][]byte{[]byte(value)}})
 }
 
-func (c *playgroundProducer) proceed() {
+func (p *playgroundProducer) proceed() {
 	switch {
-	case c.session.Busy() || c.setup.session.Busy():
-	case len(c.commands) > 0:
-		c.ticking = false
-		c.session.Ask(c.commands[0])
+	case p.session.Busy() || p.setup.session.Busy():
+	case len(p.commands) > 0:
+		p.ticking = false
+		p.session.Ask(p.commands[0])
 	default:
-		c.env.SetTimer(workTimer, playgroundPoll)
+		p.env.SetTimer(workTimer, playgroundPoll)
 	}
 }
 
-func (c *playgroundProducer) Timeout(t node.Timer) {
+func (p *playgroundProducer) Timeout(t node.Timer) {
 	switch {
 	case t == setupTimer:
-		c.setup.session.Timeout()
-	case t == askTimer:
-		c.session.Timeout()
-	case !c.session.Busy() && !c.draining():
+		p.setup.session.Timeout()
+	case t == requestTimer:
+		p.session.Timeout()
+	case !p.session.Busy() && !p.draining():
 		// A lease ends with the first command after its time, and no consumer may be left to send one.
-		c.ticking = true
-		c.session.Ask(c.Declarations[0])
+		p.ticking = true
+		p.session.Ask(p.Declarations[0])
 	}
 }
 
@@ -270,7 +270,7 @@ func (c *playgroundConsumer) consume() {
 	}
 	c.consumer = mq.NewConsumer(c.env, mq.ConsumerConfig{
 		ClientConfig: c.clientConfig(0), Queue: c.queues[c.number], Consumer: mq.ConsumerID(c.number),
-		Poll: playgroundPoll, PollMax: playgroundPoll, Timers: [2]node.Timer{askTimer, settleTimer},
+		Poll: playgroundPoll, PollMax: playgroundPoll, Timers: [2]node.Timer{requestTimer, settleTimer},
 	}, mq.ConsumerEvents{Delivered: func(d mq.Delivery) {
 		c.job, c.began = d, c.Now()
 		c.env.SetTimer(workTimer, min(playgroundWork, max(c.Until-c.Now(), 0)))

@@ -47,9 +47,9 @@ func (p *pipelinedPublisher) Receive(from node.ID, m node.Message) {
 // Timeout implements node.Handler.
 func (p *pipelinedPublisher) Timeout(t node.Timer) {
 	switch {
-	case t == askTimer:
+	case t == requestTimer:
 		p.channel.Timeout()
-	case t == madeTimer && p.awaitsStart():
+	case t == arrivalTimer && p.awaitsStart():
 		p.awaitMessage(p.driver.Now())
 	default:
 		p.publisher.Timeout(t)
@@ -62,25 +62,25 @@ func (p *pipelinedPublisher) Timeout(t node.Timer) {
 // count as throughput and latency.
 func (p *pipelinedPublisher) awaitsStart() bool {
 	const formingTries = 6 // the consumers have had enough time then, so a fault is in their way
-	c := p.driver
-	if p.outbox.made > 0 || p.load.Calls != nil || !p.Spread && c.channels.FixedClients {
+	d := p.driver
+	if p.outbox.made > 0 || p.load.Calls != nil || !p.Spread && d.channels.FixedClients {
 		return false
 	}
-	return !p.ready || c.Now() < p.readyAt+formingTries*c.TryTimeout && p.lacksConsumer()
+	return !p.ready || d.Now() < p.readyAt+formingTries*d.TryTimeout && p.hasUnreadyConsumer()
 }
 
-// lacksConsumer reports whether a consumer of the publisher's messages has never been ready for them.
-func (p *pipelinedPublisher) lacksConsumer() bool {
-	c := p.driver
-	for i, load := range c.Loads[:min(len(c.Loads), len(c.Roles))] {
+// hasUnreadyConsumer reports whether a consumer of the publisher's messages has never been ready for them.
+func (p *pipelinedPublisher) hasUnreadyConsumer() bool {
+	d := p.driver
+	for i, load := range d.Loads[:min(len(d.Loads), len(d.Roles))] {
 		consumes := false
-		switch role := c.Roles[i].(type) {
+		switch role := d.Roles[i].(type) {
 		case Receiver:
 			consumes = p.Log == "" && (role.Queue == p.Key || p.Exchange != "")
 		case Follower:
 			consumes = role.Log == p.Log && role.Group != ""
 		}
-		if consumes && !load.Silent() && !c.wasReady[i+1] {
+		if consumes && !load.Silent() && !d.wasReady[i+1] {
 			return true
 		}
 	}
@@ -88,14 +88,14 @@ func (p *pipelinedPublisher) lacksConsumer() bool {
 }
 
 func (p *pipelinedPublisher) sendNew() {
-	for ; p.ready && p.given < len(p.outbox.messages); p.given++ {
-		if c := p.command(p.given); p.FullPause < 0 {
+	for ; p.ready && p.submitted < len(p.outbox.messages); p.submitted++ {
+		if c := p.command(p.submitted); p.FullPause < 0 {
 			p.channel.Send(c)
 		} else {
 			p.channel.SendWithRoom(c)
 		}
 	}
-	p.outbox.sent = max(p.outbox.sent, p.given)
+	p.outbox.sent = max(p.outbox.sent, p.submitted)
 }
 
 // command returns the command for a message of the outbox.
@@ -158,5 +158,5 @@ func (p *pipelinedPublisher) finish(c mq.Confirmation, err error) {
 	p.outbox.messages = p.outbox.messages[1:]
 	p.outbox.number.Sequence++
 	p.outbox.sent--
-	p.given--
+	p.submitted--
 }

@@ -99,7 +99,7 @@ func (c *pushConsumer) answered(settlement mq.Command, answer []byte) {
 	how := c.asked[0]
 	c.asked = c.asked[1:]
 	var err error
-	if refused(answer) {
+	if isRejected(answer) {
 		err = mq.Acknowledge{}.Result(answer) // all commands encode errors in the same way
 	}
 	_, _, leases := settlementOf(settlement)

@@ -11,9 +11,9 @@ import (
 // walk draws random commands that refer to earlier ones. Their results depend only on the commands,
 // not on time: leases are long, and messages don't expire.
 type walk struct {
-	rand   *rand.Rand
-	prefix string // of all names
-	texts  int    // messages so far
+	rand      *rand.Rand
+	prefix    string // of all names
+	bodyCount int    // messages so far
 
 	begun    int          // number of initial declarations that were sent
 	producer mq.Number    // the last number that was used
@@ -30,8 +30,8 @@ type walkedLease struct {
 }
 
 func newWalk(r *rand.Rand, number int) *walk {
-	life := r.Uint64() | 1<<63 // other roles use smaller producer IDs
-	return &walk{rand: r, prefix: fmt.Sprintf("walk.%d.%x.", number, life), producer: mq.Number{Producer: mq.ProducerID(life)}}
+	incarnation := r.Uint64() | 1<<63 // other roles use smaller producer IDs
+	return &walk{rand: r, prefix: fmt.Sprintf("walk.%d.%x.", number, incarnation), producer: mq.Number{Producer: mq.ProducerID(incarnation)}}
 }
 
 func (w *walk) one(names ...string) string { return w.prefix + pick(w.rand, names...) }
@@ -78,10 +78,10 @@ func (w *walk) chained() mq.QueueOptions {
 
 func (w *walk) bodies() (all [][]byte) {
 	for range 1 + w.rand.IntN(3) {
-		w.texts++
-		body := fmt.Appendf(nil, "%d", w.texts)
+		w.bodyCount++
+		body := fmt.Appendf(nil, "%d", w.bodyCount)
 		if w.chance(20) { // a length that needs two bytes
-			body = fmt.Appendf(nil, "%0200d", w.texts)
+			body = fmt.Appendf(nil, "%0200d", w.bodyCount)
 		}
 		all = append(all, body)
 	}

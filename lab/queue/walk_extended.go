@@ -74,12 +74,12 @@ func (w *extendedWalk) ofBoundedMemory() mq.Command {
 	queue := w.one("q", "s", "t")
 	name := w.one("v/a", "v/b")
 	head := []byte(pick(w.rand, "new\x00", "new\x00", "old\x00"))
-	room := pick(w.rand, 0, mq.MaxAnswerBytes) // the reference knows nothing in between
+	maxBytes := pick(w.rand, 0, mq.MaxAnswerBytes) // the reference knows nothing in between
 	return pick[mq.Command](w.rand,
 		mq.SetValue{Name: name, Value: slices.Concat(head, w.messages()[0])},
-		mq.FindHeads{FindValues: mq.FindValues{Filter: w.one("v/#", "v/+")}, Bytes: room},
+		mq.FindHeads{FindValues: mq.FindValues{Filter: w.one("v/#", "v/+")}, Bytes: maxBytes},
 		mq.PublishValue{Queue: queue, Name: name, Head: head, Properties: w.properties()},
-		mq.ReceiveWithin{Receive: mq.Receive{Queue: queue, Consumer: w.consumer(), Max: 2}, Bytes: room},
+		mq.ReceiveWithin{Receive: mq.Receive{Queue: queue, Consumer: w.consumer(), Max: 2}, Bytes: maxBytes},
 	)
 }
 
@@ -97,7 +97,7 @@ func (w *extendedWalk) servedOptions(owner mq.ConsumerID) mq.QueueOptions {
 func (w *extendedWalk) messages() [][]byte {
 	all := w.bodies()
 	if length := pick(w.rand, 0, 0, 300, 32<<10); length < 1<<10 || w.long {
-		all[0] = append(all[0], bytes.Repeat([]byte{byte('a' + w.texts%26)}, length)...)
+		all[0] = append(all[0], bytes.Repeat([]byte{byte('a' + w.bodyCount%26)}, length)...)
 	}
 	return all
 }

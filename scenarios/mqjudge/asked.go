@@ -12,27 +12,27 @@ import (
 
 // intendedCommands checks that clients ask for what they intended, and for what they were configured for.
 // The other rules only see what is sent.
-func (j checker) intendedCommands() {
-	for _, a := range j.Transcript.Asked {
+func (ck checker) intendedCommands() {
+	for _, a := range ck.Transcript.Asked {
 		if a.Meant != "" && a.Meant != reference.Text(a.Command) {
-			j.blame(otherCommand, "C%d was asked for %s at %v, but sent %s", a.Machine, a.Meant, a.Called, reference.Text(a.Command))
+			ck.reportViolation(otherCommand, "C%d was asked for %s at %v, but sent %s", a.Machine, a.Meant, a.Called, reference.Text(a.Command))
 			return
 		}
-		plan, made := j.Plans[a.Machine]
-		if !made || j.isByHandler(a) {
+		plan, made := ck.Plans[a.Machine]
+		if !made || ck.isByHandler(a) {
 			continue
 		}
 		if got := planOf(a.Command, plan); !reflect.DeepEqual(got, plan) {
-			j.blame(otherCommand, "C%d is configured for %s, but sent %s at %v", a.Machine, reference.Text(plan), reference.Text(a.Command), a.Called)
+			ck.reportViolation(otherCommand, "C%d is configured for %s, but sent %s at %v", a.Machine, reference.Text(plan), reference.Text(a.Command), a.Called)
 			return
 		}
 	}
 }
 
 // isByHandler reports whether a command publishes a message of a consumer's handler, which uses no producer.
-func (j checker) isByHandler(a Asked) bool {
+func (ck checker) isByHandler(a Asked) bool {
 	c, publishes := a.Command.(mq.Publish)
-	return publishes && len(c.Messages) == 1 && j.Transcript.Made[string(c.Messages[0])].ByHandler
+	return publishes && len(c.Messages) == 1 && ck.Transcript.Made[string(c.Messages[0])].ByHandler
 }
 
 // planOf returns the constant part of a producer's or consumer's command. For other commands it
@@ -80,26 +80,26 @@ func settledFor(queue string, consumer mq.ConsumerID, plan mq.Command) mq.Comman
 
 // sentAsGiven checks that producers send their messages in order, and stop once they know that a
 // message is stored.
-func (j checker) sentAsGiven() {
+func (ck checker) sentAsGiven() {
 	stored := make(map[string]int64) // since when the producer knew
 	last := make(map[int]Making)     // the last message that each client sent for the first time
-	for _, a := range j.Transcript.Asked {
-		if _, made := j.Plans[a.Machine]; !made {
+	for _, a := range ck.Transcript.Asked {
+		if _, made := ck.Plans[a.Machine]; !made {
 			continue
 		}
 		_, values, err := sending(a)
 		for _, value := range values {
-			making, given := j.Transcript.Made[value]
+			making, given := ck.Transcript.Made[value]
 			end, sent := stored[value]
 			switch before := last[a.Machine]; {
 			case !given || making.Machine != a.Machine:
-				j.blame(sentContentRule, "C%d sent %q at %v, but its owner had not published that", a.Machine, value, a.Called)
+				ck.reportViolation(sentContentRule, "C%d sent %q at %v, but its owner had not published that", a.Machine, value, a.Called)
 				return
 			case sent && end != 0 && end < a.Call:
-				j.blame(sentContentRule, "C%d sent %s again at %v, although it knew that the message was stored", a.Machine, value, a.Called)
+				ck.reportViolation(sentContentRule, "C%d sent %s again at %v, although it knew that the message was stored", a.Machine, value, a.Called)
 				return
 			case !sent && making.At < before.At:
-				j.blame(sentContentRule, "C%d sent its message %d before the older %s, at %v", a.Machine, before.Number, value, a.Called)
+				ck.reportViolation(sentContentRule, "C%d sent its message %d before the older %s, at %v", a.Machine, before.Number, value, a.Called)
 				return
 			}
 			if !sent {
@@ -116,16 +116,16 @@ func (j checker) sentAsGiven() {
 
 // polling checks that consumers ask an empty queue again in time. They use their own clocks, so
 // the limit is twice that time.
-func (j checker) polling() {
+func (ck checker) polling() {
 	empty := make(map[int]time.Duration) // by session: when the queue was reported empty
-	for _, a := range j.Transcript.Asked {
+	for _, a := range ck.Transcript.Asked {
 		c, receives := a.Command.(mq.Receive)
-		most := j.PollMax[a.Machine]
-		if !receives || most == 0 {
+		maxPoll := ck.PollMax[a.Machine]
+		if !receives || maxPoll == 0 {
 			continue
 		}
-		if since, any := empty[a.Session]; any && a.Called > since+2*most {
-			j.blame(lateQuestion, "C%d was told at %v that queue %s is empty, and asked again at %v; it should ask within %v", a.Machine, since, c.Queue, a.Called, most)
+		if since, any := empty[a.Session]; any && a.Called > since+2*maxPoll {
+			ck.reportViolation(latePoll, "C%d was told at %v that queue %s is empty, and asked again at %v; it should ask within %v", a.Machine, since, c.Queue, a.Called, maxPoll)
 			return
 		}
 		delete(empty, a.Session)

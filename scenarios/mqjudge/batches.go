@@ -37,37 +37,37 @@ func (a Asked) parts() []Asked {
 
 // unbatch lets the rules see each command of a batch as if its client had sent it alone, right after
 // the one before it and without waiting for an answer. Walkers are checked with whole batches.
-func (m *Evidence) unbatch() {
-	parts, room := make([][]Asked, len(m.Transcript.Asked)), 1
-	for i, a := range m.Transcript.Asked {
-		if !m.alone(a.Machine) {
+func (ev *Evidence) unbatch() {
+	parts, stride := make([][]Asked, len(ev.Transcript.Asked)), 1
+	for i, a := range ev.Transcript.Asked {
+		if !ev.isWalker(a.Machine) {
 			parts[i] = a.parts()
 		} else {
-			parts[i] = m.Transcript.Asked[i : i+1]
+			parts[i] = ev.Transcript.Asked[i : i+1]
 		}
-		room = max(room, len(parts[i]))
+		stride = max(stride, len(parts[i]))
 	}
-	if room == 1 {
+	if stride == 1 {
 		return
 	}
-	t, moved := *m.Transcript, map[int]int{-1: -1}
+	t, moved := *ev.Transcript, map[int]int{-1: -1}
 	t.Asked, t.Told = nil, slices.Clone(t.Told)
 	for i := range parts {
 		moved[i] = len(t.Asked)
 		for k, a := range parts[i] {
-			a.Call, a.End = a.Call*int64(room)+int64(k), a.End*int64(room)
+			a.Call, a.End = a.Call*int64(stride)+int64(k), a.End*int64(stride)
 			t.Asked = append(t.Asked, a)
 		}
 	}
 	for i := range t.Told {
 		t.Told[i].Answer = moved[t.Told[i].Answer]
 	}
-	m.Transcript = &t
+	ev.Transcript = &t
 }
 
 // batches checks that all commands of a batch are answered, and fenced ones up to the first refusal.
-func (j checker) batches() {
-	for a := range j.shared() {
+func (ck checker) batches() {
+	for a := range ck.shared() {
 		batch, ok := batchIn(a.Command)
 		if !ok || !a.accepted() {
 			continue
@@ -79,7 +79,7 @@ func (j checker) batches() {
 			want = i + 1
 		}
 		if err != nil || len(answers) != want && (fenced || len(a.Answer) < mq.MaxBatchAnswer) {
-			j.blame(batchRule, "C%d sent a batch at %v and got %d answers instead of %d", a.Machine, a.Called, len(answers), want)
+			ck.reportViolation(batchRule, "C%d sent a batch at %v and got %d answers instead of %d", a.Machine, a.Called, len(answers), want)
 		}
 	}
 }

@@ -95,19 +95,19 @@ func (c *Channel) Fetched(fetch mq.Fetch, answer []byte, at time.Duration) {
 }
 
 // receive records a receive with its answer, and returns it with the number of its messages.
-func (c *Channel) receive(most int, answer []byte) (Asked, int) {
+func (c *Channel) receive(maxMessages int, answer []byte) (Asked, int) {
 	place := len(c.transcript.Asked)
-	c.transcript.Asked = append(c.transcript.Asked, c.question(most))
+	c.transcript.Asked = append(c.transcript.Asked, c.pendingReceive(maxMessages))
 	c.end(place, answer)
 	received, _ := c.credit.Result(answer)
 	c.credit.Max = max(0, c.credit.Max-len(received.Deliveries))
 	return c.transcript.Asked[place], len(received.Deliveries)
 }
 
-// question returns the receive that the next delivery answers.
-func (c *Channel) question(most int) Asked {
+// pendingReceive returns the receive that the next delivery answers.
+func (c *Channel) pendingReceive(maxMessages int) Asked {
 	a, receive := c.answered, c.credit
-	receive.Max = most
+	receive.Max = maxMessages
 	a.Command = receive
 	return a
 }
@@ -123,18 +123,18 @@ func (c *Channel) end(place int, answer []byte) {
 
 // closeChannels adds a receive without an answer for the credit that is left in each channel. The service may
 // have used it, and the consumer never heard of that.
-func (m *Evidence) closeChannels() {
-	if len(m.Transcript.channels) == 0 {
+func (ev *Evidence) closeChannels() {
+	if len(ev.Transcript.channels) == 0 {
 		return
 	}
-	t := *m.Transcript
+	t := *ev.Transcript
 	t.Asked = slices.Clip(t.Asked)
 	for _, c := range t.channels {
-		if m.Drained && m.DrainedAt > 0 && c.answered.Called >= m.DrainedAt {
+		if ev.Drained && ev.DrainedAt > 0 && c.answered.Called >= ev.DrainedAt {
 			continue // the consumer has heard everything up to a moment when no message was left
 		}
 		if c.credit.Max > 0 {
-			t.Asked = append(t.Asked, c.question(c.credit.Max))
+			t.Asked = append(t.Asked, c.pendingReceive(c.credit.Max))
 		}
 		for _, call := range c.open {
 			if call.credit.Max > 0 {
@@ -143,14 +143,14 @@ func (m *Evidence) closeChannels() {
 			}
 		}
 	}
-	m.Transcript = &t
+	ev.Transcript = &t
 }
 
 // pushing checks that a consumer with credit gets a ready message without asking for it.
-func (j checker) pushing() {
-	for _, c := range j.Transcript.channels {
+func (ck checker) pushing() {
+	for _, c := range ck.Transcript.channels {
 		if a := c.withheld; a != nil {
-			j.blame(withheldMessage, "C%d had room for a message of queue %s, but got it only with its heartbeat of %v",
+			ck.reportViolation(withheldMessage, "C%d had room for a message of queue %s, but got it only with its heartbeat of %v",
 				a.Machine, a.Command.(mq.Receive).Queue, a.Called)
 			return
 		}

@@ -11,10 +11,10 @@ import (
 
 // orderedSettlements checks that consumers settle leases exactly as their owners say. If an acknowledged
 // message is delivered again, the consumer may acknowledge it again.
-func (j checker) orderedSettlements() {
+func (ck checker) orderedSettlements() {
 	said := make(map[Said]bool)
 	done := make(map[Said]bool) // acknowledged messages, whatever the delivery
-	for _, s := range j.Transcript.Said {
+	for _, s := range ck.Transcript.Said {
 		if s.How == mq.Postponing {
 			s.How = mq.Extending
 		}
@@ -24,15 +24,15 @@ func (j checker) orderedSettlements() {
 			done[s] = true
 		}
 	}
-	for _, s := range j.settled {
-		if _, receives := j.Holds[s.machine]; !receives || s.implied {
+	for _, s := range ck.settled {
+		if _, receives := ck.Holds[s.machine]; !receives || s.implied {
 			continue
 		}
 		told := Said{s.machine, s.queue, s.lease, s.how, s.timeout}
 		again := told
 		again.Lease.Attempt = 0
 		if !said[told] && !done[again] {
-			j.blame(settlementRule, "C%d told queue %s at %v that it is %s message %d, attempt %d, but its owner had not said that",
+			ck.reportViolation(settlementRule, "C%d told queue %s at %v that it is %s message %d, attempt %d, but its owner had not said that",
 				s.machine, s.queue, s.called, settlementWord(s.how), s.lease.Message, s.lease.Attempt)
 			return
 		}
@@ -54,15 +54,15 @@ func settlementWord(how mq.Settlement) string {
 
 // prefetch checks that consumers don't give their owners more messages than requested. An owner
 // that processes several at a time has that many.
-func (j checker) prefetch() {
+func (ck checker) prefetch() {
 	type change struct {
 		at time.Duration
 		by int
 		Work
 	}
 	changes := make(map[int][]change)
-	for _, w := range j.Transcript.Work {
-		if j.Holds[w.Machine] > 0 && w.Began < w.Ended {
+	for _, w := range ck.Transcript.Work {
+		if ck.Holds[w.Machine] > 0 && w.Began < w.Ended {
 			changes[w.Machine] = append(changes[w.Machine], change{w.Began, 1, w}, change{w.Ended, -1, w})
 		}
 	}
@@ -72,8 +72,8 @@ func (j checker) prefetch() {
 		held := 0
 		for _, c := range list {
 			held += c.by
-			if held > j.Holds[machine] {
-				j.blame(prefetch, "C%d received %s from queue %s at %v while it had %d others, but may only have %d in all", machine, c.Value, c.Queue, c.at, held-1, j.Holds[machine])
+			if held > ck.Holds[machine] {
+				ck.reportViolation(prefetch, "C%d received %s from queue %s at %v while it had %d others, but may only have %d in all", machine, c.Value, c.Queue, c.at, held-1, ck.Holds[machine])
 				break
 			}
 		}
@@ -90,13 +90,13 @@ type logReader struct {
 // readers checks that clients skip no records of a log. They start where their group says, or at
 // the beginning, and continue after the last record read. They may only skip what the log no
 // longer has.
-func (j checker) readers() {
-	if j.Seeks {
+func (ck checker) readers() {
+	if ck.Seeks {
 		return
 	}
 	next := make(map[logReader]uint64)
-	for _, a := range j.Transcript.Asked {
-		if slices.Contains(j.Walkers, a.Machine) || a.End == 0 || a.Refused {
+	for _, a := range ck.Transcript.Asked {
+		if slices.Contains(ck.Walkers, a.Machine) || a.End == 0 || a.Refused {
 			continue
 		}
 		switch c := a.Command.(type) {
@@ -114,7 +114,7 @@ func (j checker) readers() {
 				continue
 			}
 			if c.Offset > next[r] && c.Offset > f.Start {
-				j.blame("poll-skip", "C%d should read %s from offset %d on, but asked for %d at %v and skipped records", a.Machine, partitionKey(c.Log, c.Partition), next[r], c.Offset, a.Called)
+				ck.reportViolation("poll-skip", "C%d should read %s from offset %d on, but asked for %d at %v and skipped records", a.Machine, partitionKey(c.Log, c.Partition), next[r], c.Offset, a.Called)
 				return
 			}
 			next[r] = c.Offset + uint64(len(f.Records))

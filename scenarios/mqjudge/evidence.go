@@ -25,8 +25,8 @@ type Evidence struct {
 
 	followsExchanges bool // see FollowDeadLetterExchanges
 
-	published map[queueValue]manner // see manners
-	numbers   []queueMessage        // see byMessage
+	published map[queueValue]publishOptions // see manners
+	numbers   []queueMessage                // see byMessage
 	byNumber  map[queueMessage][]delivery
 	byLease   map[queueLease][]settlement // see settlementsByLease
 }
@@ -153,7 +153,7 @@ func Read(c Case) *Evidence {
 	m.contents = make(map[mq.Number]string)
 	for i := range m.Transcript.Asked {
 		a := &m.Transcript.Asked[i]
-		if m.alone(a.Machine) {
+		if m.isWalker(a.Machine) {
 			continue // they have their own check
 		}
 		switch command := a.Command.(type) {
@@ -204,16 +204,16 @@ type queueMessage struct {
 }
 
 // byMessage returns the deliveries of each message, sorted by attempt. All rules share the result.
-func (m *Evidence) byMessage() (names []queueMessage, all map[queueMessage][]delivery) {
-	if m.byNumber == nil {
-		m.numbers, m.byNumber = m.groupByMessage()
+func (ev *Evidence) byMessage() (names []queueMessage, all map[queueMessage][]delivery) {
+	if ev.byNumber == nil {
+		ev.numbers, ev.byNumber = ev.groupByMessage()
 	}
-	return m.numbers, m.byNumber
+	return ev.numbers, ev.byNumber
 }
 
-func (m *Evidence) groupByMessage() (names []queueMessage, all map[queueMessage][]delivery) {
+func (ev *Evidence) groupByMessage() (names []queueMessage, all map[queueMessage][]delivery) {
 	all = make(map[queueMessage][]delivery)
-	for _, d := range m.deliveries {
+	for _, d := range ev.deliveries {
 		name := queueMessage{d.queue, d.lease.Message}
 		if all[name] == nil {
 			names = append(names, name)
@@ -230,9 +230,9 @@ func (m *Evidence) groupByMessage() (names []queueMessage, all map[queueMessage]
 }
 
 // settlements returns the settlements of each message.
-func (m *Evidence) settlements() map[queueMessage][]settlement {
+func (ev *Evidence) settlements() map[queueMessage][]settlement {
 	all := make(map[queueMessage][]settlement)
-	for _, s := range m.settled {
+	for _, s := range ev.settled {
 		name := queueMessage{s.queue, s.lease.Message}
 		all[name] = append(all[name], s)
 	}
@@ -240,20 +240,20 @@ func (m *Evidence) settlements() map[queueMessage][]settlement {
 }
 
 // settlementsByLease returns the settlements of each lease. A poisoned message may have thousands of leases.
-func (m *Evidence) settlementsByLease() map[queueLease][]settlement {
-	if m.byLease == nil {
-		m.byLease = make(map[queueLease][]settlement, len(m.settled))
-		for _, s := range m.settled {
+func (ev *Evidence) settlementsByLease() map[queueLease][]settlement {
+	if ev.byLease == nil {
+		ev.byLease = make(map[queueLease][]settlement, len(ev.settled))
+		for _, s := range ev.settled {
 			name := queueLease{s.queue, s.lease}
-			m.byLease[name] = append(m.byLease[name], s)
+			ev.byLease[name] = append(ev.byLease[name], s)
 		}
 	}
-	return m.byLease
+	return ev.byLease
 }
 
-// saidOf returns the settlements of a delivery's lease.
-func (m *Evidence) saidOf(d delivery) []settlement {
-	return m.settlementsByLease()[queueLease{d.queue, d.lease}]
+// settlementsOf returns the settlements of a delivery's lease.
+func (ev *Evidence) settlementsOf(d delivery) []settlement {
+	return ev.settlementsByLease()[queueLease{d.queue, d.lease}]
 }
 
 // queueValue identifies a message by queue and value.

@@ -16,8 +16,8 @@ type gateway struct {
 
 func gatewayOf(c mq.ConsumerID) mq.GatewayID { return mq.GatewayID(c >> 32) }
 
-// needs returns the gateway that must be alive for a command to be accepted, or zero.
-func needs(c mq.Command) mq.GatewayID {
+// requiredGateway returns the gateway that must be alive for a command to be accepted, or zero.
+func requiredGateway(c mq.Command) mq.GatewayID {
 	switch c := c.(type) {
 	case mq.KeepAlive:
 		return c.Gateway
@@ -50,13 +50,13 @@ func (a Asked) opened() (id mq.GatewayID, ok bool) {
 }
 
 // readGateways follows the gateways whose IDs clients were told.
-func (m *Evidence) readGateways() {
-	m.gateways = make(map[mq.GatewayID]*gateway)
-	for a := range m.shared() {
-		if id, ok := a.opened(); ok && id != 0 && m.gateways[id] == nil {
-			m.gateways[id] = &gateway{renewals: []Asked{a}, alive: a}
+func (ev *Evidence) readGateways() {
+	ev.gateways = make(map[mq.GatewayID]*gateway)
+	for a := range ev.shared() {
+		if id, ok := a.opened(); ok && id != 0 && ev.gateways[id] == nil {
+			ev.gateways[id] = &gateway{renewals: []Asked{a}, alive: a}
 		}
-		g := m.gateways[needs(a.Command)]
+		g := ev.gateways[requiredGateway(a.Command)]
 		if g == nil || a.Call < g.renewals[0].End {
 			continue
 		}
@@ -76,13 +76,13 @@ func (m *Evidence) readGateways() {
 
 // endLeases tells the other rules that a lease ends with its gateway. This is like a Return without
 // an answer, after the gateway's last sign of life.
-func (m *Evidence) endLeases() {
-	settled := m.settlements()
-	for _, d := range m.deliveries {
+func (ev *Evidence) endLeases() {
+	settled := ev.settlements()
+	for _, d := range ev.deliveries {
 		ends := func(s settlement) bool { return s.lease == d.lease && s.known && s.err == nil && s.how != mq.Extending }
-		g := m.gateways[gatewayOf(d.consumer)]
+		g := ev.gateways[gatewayOf(d.consumer)]
 		if g != nil && d.told > 0 && !slices.ContainsFunc(settled[queueMessage{d.queue, d.lease.Message}], ends) {
-			m.settled = append(m.settled, settlement{
+			ev.settled = append(ev.settled, settlement{
 				interval: interval{call: g.alive.Call, called: g.alive.Called},
 				machine:  d.machine, queue: d.queue, lease: d.lease, how: mq.Returning, implied: true,
 			})
@@ -90,24 +90,24 @@ func (m *Evidence) endLeases() {
 	}
 }
 
-// gatewayLives checks that each gateway is new, lives as long as it was promised, and never returns.
-func (j checker) gatewayLives() {
-	if len(j.gateways) == 0 {
+// gatewayLifetimes checks that each gateway is new, lives as long as it was promised, and never returns.
+func (ck checker) gatewayLifetimes() {
+	if len(ck.gateways) == 0 {
 		return
 	}
-	for a := range j.shared() {
-		if id, ok := a.opened(); ok && (id == 0 || j.gateways[id].renewals[0].Call != a.Call) {
-			j.blame(gatewayRule, "C%d began a gateway at %v and got the ID %d, which is not new", a.Machine, a.Called, id)
+	for a := range ck.shared() {
+		if id, ok := a.opened(); ok && (id == 0 || ck.gateways[id].renewals[0].Call != a.Call) {
+			ck.reportViolation(gatewayRule, "C%d began a gateway at %v and got the ID %d, which is not new", a.Machine, a.Called, id)
 		}
 	}
-	for _, id := range slices.Sorted(maps.Keys(j.gateways)) {
-		switch g := j.gateways[id]; {
+	for _, id := range slices.Sorted(maps.Keys(ck.gateways)) {
+		switch g := ck.gateways[id]; {
 		case g.ended.End == 0:
 		case g.ended.End < g.alive.Call:
-			j.blame(gatewayRule, "gateway %d had ended at %v, but the %T that C%d sent for it at %v was accepted",
+			ck.reportViolation(gatewayRule, "gateway %d had ended at %v, but the %T that C%d sent for it at %v was accepted",
 				id, g.ended.Ended, g.alive.Command, g.alive.Machine, g.alive.Called)
-		case !j.ClocksFail && !slices.ContainsFunc(g.renewals, g.mayHaveLapsed):
-			j.blame(gatewayRule, "gateway %d had ended at %v, although its timeout had not passed", id, g.ended.Ended)
+		case !ck.ClocksFail && !slices.ContainsFunc(g.renewals, g.mayHaveLapsed):
+			ck.reportViolation(gatewayRule, "gateway %d had ended at %v, although its timeout had not passed", id, g.ended.Ended)
 		}
 	}
 }

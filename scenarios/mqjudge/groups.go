@@ -11,28 +11,28 @@ import (
 
 // groups checks that every record is processed, that a partition has one owner per generation,
 // and that offsets never go back.
-func (j checker) groups() {
-	j.owners()
-	names := slices.SortedFunc(maps.Keys(j.CommitsFirst), func(a, b Group) int {
+func (ck checker) groups() {
+	ck.owners()
+	names := slices.SortedFunc(maps.Keys(ck.CommitsFirst), func(a, b Group) int {
 		return cmp.Or(cmp.Compare(a.Log, b.Log), cmp.Compare(a.Name, b.Name))
 	})
-	attempts := j.sendAttempts()
+	attempts := ck.sendAttempts()
 	for _, name := range names {
 		worked := make(map[string]int)
-		for _, w := range j.Transcript.Work {
+		for _, w := range ck.Transcript.Work {
 			if w.Queue == name.Log && w.Group == name.Name {
 				worked[w.Value]++
 			}
 		}
-		for _, s := range j.sends {
+		for _, s := range ck.sends {
 			n := worked[s.value]
-			first := j.CommitsFirst[name]
+			first := ck.CommitsFirst[name]
 			switch {
 			case s.queue != name.Log || s.outcome == linearizability.OutcomeFailed:
 			case first && n > attempts[linearizability.Message{Key: partitionKey(s.queue, s.partition), Value: s.value}]:
-				j.blame(duplicateRecord, "group %s commits offsets first, but processed %s %d times", name.Name, s.value, n)
-			case !first && n == 0 && s.outcome == linearizability.OutcomeOK && j.Drained && !j.retains(s.queue):
-				j.blame(lostRecord, "group %s has committed offsets up to the end of log %s, but never processed %s, at offset %d",
+				ck.reportViolation(duplicateRecord, "group %s commits offsets first, but processed %s %d times", name.Name, s.value, n)
+			case !first && n == 0 && s.outcome == linearizability.OutcomeOK && ck.Drained && !ck.retains(s.queue):
+				ck.reportViolation(lostRecord, "group %s has committed offsets up to the end of log %s, but never processed %s, at offset %d",
 					name.Name, name.Log, s.value, s.offset)
 			}
 		}
@@ -47,7 +47,7 @@ type owner struct {
 }
 
 // owners checks the answers to group members.
-func (j checker) owners() {
+func (ck checker) owners() {
 	member := make(map[owner]mq.ConsumerID)
 	type progress struct {
 		offset uint64
@@ -55,8 +55,8 @@ func (j checker) owners() {
 	}
 	committed := make(map[owner][]progress) // generation zero stands for all generations
 	newest := make(map[Group][]progress)
-	for _, a := range j.Transcript.Asked {
-		if a.End == 0 || a.Refused || j.alone(a.Machine) {
+	for _, a := range ck.Transcript.Asked {
+		if a.End == 0 || a.Refused || ck.isWalker(a.Machine) {
 			continue
 		}
 		switch c := a.Command.(type) {
@@ -70,13 +70,13 @@ func (j checker) owners() {
 			for _, p := range joined.Partitions {
 				o := owner{group, joined.Generation, p.Partition}
 				if other, any := member[o]; any && other != c.Member {
-					j.blame(groupExclusion, "partition %d of log %s belongs to members %d and %d of group %s in generation %d",
+					ck.reportViolation(groupExclusion, "partition %d of log %s belongs to members %d and %d of group %s in generation %d",
 						p.Partition, c.Log, other, c.Member, c.Group, joined.Generation)
 				}
 				member[o] = c.Member
 				for _, before := range committed[owner{group, 0, p.Partition}] {
 					if before.end < a.Call && (!p.Committed || p.Offset < before.offset) {
-						j.blame(committedOffset, "group %s had committed offset %d of %s, but member %d was told %d",
+						ck.reportViolation(committedOffset, "group %s had committed offset %d of %s, but member %d was told %d",
 							c.Group, before.offset, partitionKey(c.Log, p.Partition), c.Member, p.Offset)
 					}
 				}
@@ -90,7 +90,7 @@ func (j checker) owners() {
 			committed[o] = append(committed[o], progress{c.Offset, a.End})
 			for _, join := range newest[group] {
 				if join.end < a.Call && join.offset > c.Generation {
-					j.blame(groupExclusion, "group %s accepted a commit of generation %d after it had reached generation %d", c.Group, c.Generation, join.offset)
+					ck.reportViolation(groupExclusion, "group %s accepted a commit of generation %d after it had reached generation %d", c.Group, c.Generation, join.offset)
 				}
 			}
 		}

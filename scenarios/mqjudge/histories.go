@@ -28,10 +28,10 @@ func (i interval) operation(key string, input linearizability.Input, outcome lin
 // accounts returns the history for CheckTotalQueue, which compares what went in with what came
 // out. A message that is delivered again, or as a dead letter, counts once. For queues that
 // deliver at most once, every delivery counts.
-func (m *Evidence) accounts() linearizability.History {
+func (ev *Evidence) accounts() linearizability.History {
 	var h linearizability.History
 	open := make(map[queueValue]int) // how many may have gone in, and have not come out
-	for _, e := range m.enqueues {
+	for _, e := range ev.enqueues {
 		h = append(h, e.operation(e.queue, linearizability.Enqueue{Value: e.value}, e.outcome, nil))
 		if e.outcome != linearizability.OutcomeFailed {
 			open[queueValue{e.queue, e.value}]++
@@ -42,15 +42,15 @@ func (m *Evidence) accounts() linearizability.History {
 		open[queueValue{queue, d.value}]--
 	}
 	var forwarded []delivery
-	leased := func(queue string) bool { return m.Topology.Queues[queue].Contract != mq.AtMostOnce }
+	leased := func(queue string) bool { return ev.Topology.Queues[queue].Contract != mq.AtMostOnce }
 	seen, here := make(map[queueMessage]bool), make(map[queueMessage]bool)
-	for _, d := range m.deliveries {
+	for _, d := range ev.deliveries {
 		origin, name := queueMessage{d.origin, d.number}, queueMessage{d.queue, d.lease.Message}
 		again := seen[origin] && leased(d.origin) || here[name] && leased(d.queue)
 		seen[origin], here[name] = true, true
 		switch {
 		case again:
-		case m.mayHaveDiedTwice(d):
+		case ev.mayHaveDiedTwice(d):
 			forwarded = append(forwarded, d)
 		default:
 			takeOut(d, d.origin)
@@ -59,7 +59,7 @@ func (m *Evidence) accounts() linearizability.History {
 	// A dead letter names only its last queue. So it counts for each queue from which it may have come.
 	for _, d := range forwarded {
 		published := false
-		for _, source := range m.Topology.sourcesOf(d.origin) {
+		for _, source := range ev.Topology.sourcesOf(d.origin) {
 			left, known := open[queueValue{source, d.value}]
 			published = published || known
 			if left > 0 {
@@ -74,19 +74,19 @@ func (m *Evidence) accounts() linearizability.History {
 }
 
 // mayHaveDiedTwice reports whether a delivery is a dead letter of a queue that gets dead letters itself.
-func (m *Evidence) mayHaveDiedTwice(d delivery) bool {
-	return d.reason != 0 && m.Topology.namesAsDeadLetters(d.origin)
+func (ev *Evidence) mayHaveDiedTwice(d delivery) bool {
+	return d.reason != 0 && ev.Topology.namesAsDeadLetters(d.origin)
 }
 
 // fifo returns the history of a queue that delivers at most once, which is a plain queue.
-func (m *Evidence) fifo(queue string) linearizability.History {
+func (ev *Evidence) fifo(queue string) linearizability.History {
 	var h linearizability.History
-	for _, e := range m.enqueues {
+	for _, e := range ev.enqueues {
 		if e.queue == queue && e.outcome != linearizability.OutcomeFailed {
 			h = append(h, e.operation(queue, linearizability.Enqueue{Value: e.value}, e.outcome, nil))
 		}
 	}
-	for _, r := range m.receives {
+	for _, r := range ev.receives {
 		switch {
 		case r.queue != queue:
 		case !r.known:
@@ -97,7 +97,7 @@ func (m *Evidence) fifo(queue string) linearizability.History {
 			h = append(h, r.operation(queue, linearizability.Dequeue{}, linearizability.OutcomeOK, nil))
 		}
 	}
-	for _, d := range m.deliveries {
+	for _, d := range ev.deliveries {
 		if d.queue == queue {
 			h = append(h, d.operation(queue, linearizability.Dequeue{}, linearizability.OutcomeOK, d.value))
 		}
@@ -108,27 +108,27 @@ func (m *Evidence) fifo(queue string) linearizability.History {
 // leased returns the history for CheckDeliveries: a queue with leases, and the dead letters that
 // reached its delivery limit. Times are virtual, in nanoseconds. Messages are identified by
 // number too, because one may be stored twice.
-func (m *Evidence) leased(queue, deadLetters string, shortest int64) linearizability.History {
+func (ev *Evidence) leased(queue, deadLetters string, minLease int64) linearizability.History {
 	var h linearizability.History
 	add := func(i interval, key string, input linearizability.Input, outcome linearizability.Outcome, output any) {
 		i.call, i.end = int64(i.called), int64(i.ended)
 		h = append(h, i.operation(key, input, outcome, output))
 	}
-	for _, d := range m.deliveries {
+	for _, d := range ev.deliveries {
 		dead := d.queue == deadLetters && d.origin == queue && d.reason == mq.ReasonDeliveryLimit && d.lease.Attempt == 1
 		if d.queue == queue && d.origin == queue || dead {
 			add(d.interval, d.queue, linearizability.Receive{}, linearizability.OutcomeOK, numbered(d.value, d.number))
 		}
 	}
-	for _, r := range m.receives {
+	for _, r := range ev.receives {
 		if r.queue == queue && !r.known {
 			for range r.max {
 				add(r.interval, queue, linearizability.Receive{}, linearizability.OutcomeUnknown, nil)
 			}
 		}
 	}
-	values := m.values()
-	for _, s := range m.settled {
+	values := ev.values()
+	for _, s := range ev.settled {
 		value, known := values[queueMessage{s.queue, s.lease.Message}]
 		if s.queue != queue || !known {
 			continue
@@ -140,7 +140,7 @@ func (m *Evidence) leased(queue, deadLetters string, shortest int64) linearizabi
 		}
 		if s.how == mq.Acknowledging || s.how == mq.Rejecting {
 			add(s.interval, queue, linearizability.Acknowledge{Value: value}, outcome, s.err == nil)
-		} else if s.how == mq.Returning || int64(s.timeout) < shortest {
+		} else if s.how == mq.Returning || int64(s.timeout) < minLease {
 			add(s.interval, queue, linearizability.Expire{Value: value}, outcome, s.err == nil)
 		}
 	}
@@ -152,9 +152,9 @@ func numbered(value string, number uint64) string {
 }
 
 // values returns the value of each delivered message.
-func (m *Evidence) values() map[queueMessage]string {
+func (ev *Evidence) values() map[queueMessage]string {
 	values := make(map[queueMessage]string)
-	for _, d := range m.deliveries {
+	for _, d := range ev.deliveries {
 		values[queueMessage{d.queue, d.lease.Message}] = d.value
 	}
 	return values
@@ -174,17 +174,17 @@ func inBatch(e *enqueue) (call, end int64) {
 // order returns the history for CheckProducerOrder, for queues that promise an order. It leaves
 // out messages that may legitimately arrive late: those without a number whose outcome is
 // unknown, and those sent twice.
-func (m *Evidence) order() linearizability.History {
+func (ev *Evidence) order() linearizability.History {
 	var h linearizability.History
 	attempts := make(map[linearizability.Message]int)
 	producers := make(map[queueMessage]int)
-	for _, e := range m.enqueues {
+	for _, e := range ev.enqueues {
 		attempts[linearizability.Message{Key: e.queue, Value: e.value}]++
 	}
-	for _, e := range m.enqueues {
+	for _, e := range ev.enqueues {
 		sure := e.numbered() || e.outcome == linearizability.OutcomeOK
 		if sure && e.outcome != linearizability.OutcomeFailed && attempts[linearizability.Message{Key: e.queue, Value: e.value}] == 1 {
-			op := e.operation(m.lane(e.queue, e.value), linearizability.Enqueue{Value: e.value}, linearizability.OutcomeOK, nil)
+			op := e.operation(ev.lane(e.queue, e.value), linearizability.Enqueue{Value: e.value}, linearizability.OutcomeOK, nil)
 			who := queueMessage{e.queue, uint64(e.machine)} // one publish may go to several queues
 			if producers[who] == 0 {
 				producers[who] = len(producers) + 1
@@ -202,16 +202,16 @@ func (m *Evidence) order() linearizability.History {
 		op.Client = client
 		h = append(h, op)
 	}
-	for _, r := range m.receives {
+	for _, r := range ev.receives {
 		if !r.known {
-			for _, lane := range m.lanes(r.queue) {
+			for _, lane := range ev.lanes(r.queue) {
 				add(r.interval, lane, linearizability.OutcomeUnknown, nil)
 			}
 		}
 	}
-	for _, d := range m.deliveries {
+	for _, d := range ev.deliveries {
 		if d.origin == d.queue {
-			add(d.interval, m.lane(d.queue, d.value), linearizability.OutcomeOK, d.value)
+			add(d.interval, ev.lane(d.queue, d.value), linearizability.OutcomeOK, d.value)
 		}
 	}
 	// A producer sends one batch after the other, whatever the numbers of its attempts.

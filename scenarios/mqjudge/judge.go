@@ -40,7 +40,7 @@ const (
 	ownerReportRule   = "Owner Is Told"
 	otherCommand      = "Command as Meant"
 	sentContentRule   = "Sent as Given"
-	lateQuestion      = "Poll"
+	latePoll          = "Poll"
 	serviceTime       = "Time Goes On"
 	batchRule         = "Batch"
 	gatewayRule       = "Gateway"
@@ -120,18 +120,18 @@ type Finding struct {
 }
 
 // Judge checks what clients saw.
-func (m *Evidence) Judge() Findings {
-	j := checker{m, new(Findings)}
+func (ev *Evidence) Judge() Findings {
+	j := checker{ev, new(Findings)}
 	rules := checks
-	if unfamiliar := m.unfamiliarOptions(); len(unfamiliar) > 0 {
+	if unsupported := ev.unsupportedOptions(); len(unsupported) > 0 {
 		j.found.Undecided = true
-		if onlyDeadLettersDiffer(unfamiliar) {
+		if onlyDeadLettersDiffer(unsupported) {
 			rules = checksWithoutDeadLetters
 			j.note("Only leases, counts and order were checked, because the rules don't know where the DeadLetterExchange sends a message. " +
 				"A lost dead letter would go unnoticed. For all rules, use the option DeadLetters.")
 		} else {
 			rules = nil
-			j.note("Only the servers were checked, because the rules for queues don't know the option %s.", strings.Join(unfamiliar, " or "))
+			j.note("Only the servers were checked, because the rules for queues don't know the option %s.", strings.Join(unsupported, " or "))
 		}
 	}
 	for _, check := range rules {
@@ -153,11 +153,11 @@ var checks = []func(checker){
 	checker.routing, checker.statistics, checker.counts, checker.logs, checker.retention,
 	checker.groups, checker.sessions, checker.unprocessed, checker.unsent, checker.renumbered, checker.walks,
 	checker.orderedSettlements, checker.prefetch, checker.readers, checker.reportsToOwners, checker.intendedCommands, checker.sentAsGiven, checker.polling, checker.pushing, checker.time,
-	checker.batches, checker.gatewayLives, checker.subscriptions, checker.storedValues, checker.exchanges,
+	checker.batches, checker.gatewayLifetimes, checker.subscriptions, checker.storedValues, checker.exchanges,
 	checker.leasedQueues,
 }
 
-// blame records a violation, with the operations that show it.
-func (j checker) blame(invariant, format string, arguments ...any) {
-	j.found.Broken = append(j.found.Broken, Finding{invariant, invariant + ": " + fmt.Sprintf(format, arguments...)})
+// reportViolation records a violation, with the operations that show it.
+func (ck checker) reportViolation(invariant, format string, arguments ...any) {
+	ck.found.Broken = append(ck.found.Broken, Finding{invariant, invariant + ": " + fmt.Sprintf(format, arguments...)})
 }

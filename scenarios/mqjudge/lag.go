@@ -11,12 +11,12 @@ import (
 )
 
 // lag returns how far each group is behind, from acknowledged sends and commits.
-func (m *Evidence) lag() map[string][]step {
+func (ev *Evidence) lag() map[string][]step {
 	steps := make(map[string][]step)
 	committed := make(map[owner]uint64)
-	for _, a := range m.Transcript.Asked {
+	for _, a := range ev.Transcript.Asked {
 		commit, ok := a.Command.(mq.Commit)
-		if !ok || a.End == 0 || a.Refused || m.alone(a.Machine) || commit.Result(a.Answer) != nil {
+		if !ok || a.End == 0 || a.Refused || ev.isWalker(a.Machine) || commit.Result(a.Answer) != nil {
 			continue
 		}
 		o := owner{Group{commit.Log, commit.Group}, 0, commit.Partition}
@@ -26,9 +26,9 @@ func (m *Evidence) lag() map[string][]step {
 			committed[o] = commit.Offset
 		}
 	}
-	for g := range m.CommitsFirst {
+	for g := range ev.CommitsFirst {
 		name := g.Log + " of " + g.Name
-		for _, s := range m.sends {
+		for _, s := range ev.sends {
 			if s.queue == g.Log && s.outcome == linearizability.OutcomeOK {
 				steps[name] = append(steps[name], step{s.ended, 1})
 			}

@@ -12,14 +12,14 @@ import (
 
 // History returns what clients saw, for the models of package linearizability. Unlike Operations, it has
 // the receives without a message or without an answer, and the ends of leases.
-func (m *Evidence) History() linearizability.History {
-	h := checker{Evidence: m}.logAnswers()
-	unfamiliar := m.unfamiliarOptions()
-	for _, queue := range slices.Sorted(maps.Keys(m.Topology.Queues)) {
-		if len(unfamiliar) == 0 && (checker{Evidence: m}).isPlain(queue) {
-			h = append(h, m.fifo(queue)...)
+func (ev *Evidence) History() linearizability.History {
+	h := checker{Evidence: ev}.logAnswers()
+	unsupported := ev.unsupportedOptions()
+	for _, queue := range slices.Sorted(maps.Keys(ev.Topology.Queues)) {
+		if len(unsupported) == 0 && (checker{Evidence: ev}).isPlain(queue) {
+			h = append(h, ev.fifo(queue)...)
 		} else {
-			h = append(h, m.queueHistory(queue, unfamiliar)...)
+			h = append(h, ev.queueHistory(queue, unsupported)...)
 		}
 	}
 	return anonymous(h)
@@ -31,21 +31,21 @@ func (m *Evidence) History() linearizability.History {
 // It lists the messages by number, and the operations on each by attempt. The checker takes this order as
 // a hint, and verifies it. Wherever the model lacks a feature, the history says less than clients know:
 // leaving out a message, or the answer to an enqueue, can hide a violation but never makes one.
-func (m *Evidence) queueHistory(queue string, unfamiliar []string) (h linearizability.History) {
-	l := leasedListing{Evidence: m, queue: queue, key: queue, drops: checker{Evidence: m}.drops(queue), receive: linearizability.Receive{}}
-	if m.Topology.Queues[queue].Contract == mq.AtMostOnce {
+func (ev *Evidence) queueHistory(queue string, unsupported []string) (h linearizability.History) {
+	l := leasedListing{Evidence: ev, queue: queue, key: queue, drops: checker{Evidence: ev}.drops(queue), receive: linearizability.Receive{}}
+	if ev.Topology.Queues[queue].Contract == mq.AtMostOnce {
 		l.receive = linearizability.Dequeue{}
 	}
-	if !onlyDeadLettersDiffer(unfamiliar) {
+	if !onlyDeadLettersDiffer(unsupported) {
 		l.drops = true
 		l.strays = true
 	}
-	highest := m.Topology.Queues[queue].MaxPriority
+	highest := ev.Topology.Queues[queue].MaxPriority
 	if highest == 0 {
 		return anonymous(l.list(func(string) bool { return true }))
 	}
 	// The models have no priorities, so each priority gets its own key.
-	priorities := m.priorities(highest)
+	priorities := ev.priorities(highest)
 	for _, priority := range slices.Compact(slices.Sorted(maps.Values(priorities))) {
 		l.key = fmt.Sprintf("%s, priority %d", queue, priority)
 		h = append(h, l.list(func(value string) bool {
@@ -57,12 +57,12 @@ func (m *Evidence) queueHistory(queue string, unfamiliar []string) (h linearizab
 }
 
 // priorities returns the priority of each value, up to a highest one. It leaves out the values that have several.
-func (m *Evidence) priorities(highest uint8) map[string]uint8 {
+func (ev *Evidence) priorities(highest uint8) map[string]uint8 {
 	all := make(map[string]uint8)
-	for _, e := range m.enqueues {
+	for _, e := range ev.enqueues {
 		all[e.value] = min(e.priority, highest)
 	}
-	for _, e := range m.enqueues {
+	for _, e := range ev.enqueues {
 		if all[e.value] != min(e.priority, highest) {
 			delete(all, e.value)
 		}
@@ -130,7 +130,7 @@ func (l leasedListing) message(deliveries []delivery) linearizability.History {
 		since, ended = d.interval, int(d.lease.Attempt)-1
 		h = append(h, d.operation(l.key, l.receive, ok, value))
 		leaves := i == len(deliveries)-1 && (l.drops || d.lease.Attempt == limitOf(l.Topology.Queues[l.queue]))
-		for _, s := range l.saidOf(d) {
+		for _, s := range l.settlementsOf(d) {
 			switch acknowledge := (linearizability.Acknowledge{Value: value}); {
 			case s.implied || s.how == mq.Extending:
 			case s.how == mq.Returning && !leaves:

@@ -10,34 +10,34 @@ import (
 )
 
 // deliveriesDiffer looks for messages whose contents change between deliveries.
-func (j checker) deliveriesDiffer() {
+func (ck checker) deliveriesDiffer() {
 	keys := make(map[queueValue][]string) // a script may publish one text with several keys
-	for _, e := range j.enqueues {
+	for _, e := range ck.enqueues {
 		name := queueValue{e.queue, e.value}
 		keys[name] = append(keys[name], e.key)
 	}
-	names, all := j.byMessage()
+	names, all := ck.byMessage()
 	for _, name := range names {
 		for _, d := range all[name] {
 			leased := d.length
-			if j.Topology.Queues[name.queue].Contract == mq.AtMostOnce {
+			if ck.Topology.Queues[name.queue].Contract == mq.AtMostOnce {
 				leased = 0
 			}
 			if d.told != leased {
-				j.blame(leaseExclusion, "message %d of queue %s (%s) was leased to C%d for %v instead of %v",
+				ck.reportViolation(leaseExclusion, "message %d of queue %s (%s) was leased to C%d for %v instead of %v",
 					name.number, name.queue, d.value, d.machine, d.told, leased)
 			}
 			first := all[name][0]
 			if d.value != first.value || d.key != first.key || d.publish != first.publish {
-				j.blame(unexpectedMessage, "message %d of queue %s is %s with key %s, stored at %v, and was %s with key %s, stored at %v",
+				ck.reportViolation(unexpectedMessage, "message %d of queue %s is %s with key %s, stored at %v, and was %s with key %s, stored at %v",
 					name.number, name.queue, d.value, d.key, d.publish, first.value, first.key, first.publish)
 			}
 			want, known := keys[queueValue{d.origin, d.value}]
-			if replaced := j.Topology.Queues[d.origin].DeadLetterKey; d.reason != 0 && replaced != "" {
+			if replaced := ck.Topology.Queues[d.origin].DeadLetterKey; d.reason != 0 && replaced != "" {
 				want = []string{replaced}
 			}
-			if known && !j.mayHaveDiedTwice(d) && !slices.Contains(want, d.key) {
-				j.blame(unexpectedMessage, "message %d of queue %s (%s) has key %s, but was published with %s", name.number, name.queue, d.value, d.key, want[0])
+			if known && !ck.mayHaveDiedTwice(d) && !slices.Contains(want, d.key) {
+				ck.reportViolation(unexpectedMessage, "message %d of queue %s (%s) has key %s, but was published with %s", name.number, name.queue, d.value, d.key, want[0])
 			}
 		}
 	}
@@ -45,27 +45,27 @@ func (j checker) deliveriesDiffer() {
 
 // leases checks that no message is delivered to two consumers during one lease. It uses the
 // service's time from the answers, so faulty clocks don't matter.
-func (j checker) leases() {
-	names, all := j.byMessage()
+func (ck checker) leases() {
+	names, all := ck.byMessage()
 	for _, name := range names {
 		list := all[name]
 		for i, d := range list[1:] {
 			before := list[i]
-			said := j.saidOf(before)
+			said := ck.settlementsOf(before)
 			switch {
 			case d.lease == before.lease:
-				j.blame(leaseExclusion, "message %d of queue %s (%s) was delivered twice as attempt %d, to C%d and C%d",
+				ck.reportViolation(leaseExclusion, "message %d of queue %s (%s) was delivered twice as attempt %d, to C%d and C%d",
 					name.number, name.queue, d.value, d.lease.Attempt, before.machine, d.machine)
-			case d.now < termOf(before, said).earliest && !given(said, before, d):
-				j.blame(leaseExclusion, "message %d of queue %s (%s) was leased to C%d from %v to %v, but at %v it was delivered to C%d",
-					name.number, name.queue, d.value, before.machine, before.now, termOf(before, said).earliest, d.now, d.machine)
+			case d.now < expiryOf(before, said).earliest && !mayBeReleased(said, before, d):
+				ck.reportViolation(leaseExclusion, "message %d of queue %s (%s) was leased to C%d from %v to %v, but at %v it was delivered to C%d",
+					name.number, name.queue, d.value, before.machine, before.now, expiryOf(before, said).earliest, d.now, d.machine)
 			}
 		}
 	}
 }
 
-// given reports whether a lease may have been returned before the next delivery.
-func given(said []settlement, d, next delivery) bool {
+// mayBeReleased reports whether a lease may have been returned before the next delivery.
+func mayBeReleased(said []settlement, d, next delivery) bool {
 	for _, s := range said {
 		if s.lease == d.lease && (s.how == mq.Returning || s.how == mq.Rejecting) && s.call < next.end {
 			return true
@@ -75,15 +75,15 @@ func given(said []settlement, d, next delivery) bool {
 }
 
 // settling checks the answers to settlements.
-func (j checker) settling() {
-	_, all := j.byMessage()
-	said := j.settlements()
+func (ck checker) settling() {
+	_, all := ck.byMessage()
+	said := ck.settlements()
 	firsts := make(map[queueMessage]firstArrivals, len(all))
 	for name, list := range all {
 		firsts[name] = firstArrivalsOf(list)
 	}
 	granted := make(map[queueMessage]settlement)
-	for _, s := range j.settled {
+	for _, s := range ck.settled {
 		if !s.known {
 			continue
 		}
@@ -94,23 +94,23 @@ func (j checker) settling() {
 		switch {
 		case s.err == nil:
 			if d, found := firsts[name].after(s.lease.Attempt); found && d.end < s.call {
-				j.blame(settledTwice, "%s was accepted, although C%d had received attempt %d before", what(), d.machine, d.lease.Attempt)
+				ck.reportViolation(settledTwice, "%s was accepted, although C%d had received attempt %d before", what(), d.machine, d.lease.Attempt)
 			}
 			if s.how == mq.Returning || s.how == mq.Extending {
 				continue
 			}
 			if earlier, any := granted[name]; any {
-				j.blame(settledTwice, "%s was accepted after C%d had settled the message as attempt %d", what(), earlier.machine, earlier.lease.Attempt)
+				ck.reportViolation(settledTwice, "%s was accepted after C%d had settled the message as attempt %d", what(), earlier.machine, earlier.lease.Attempt)
 			}
 			granted[name] = s
-		case errors.Is(s.err, mq.ErrUnknownQueue) && j.removes(s.queue, true, s.end):
+		case errors.Is(s.err, mq.ErrUnknownQueue) && ck.removes(s.queue, true, s.end):
 		case errors.Is(s.err, mq.ErrUnknownLease) || errors.Is(s.err, mq.ErrNotHolder) || errors.Is(s.err, mq.ErrUnknownQueue) ||
 			errors.Is(s.err, mq.ErrBadOption):
-			j.blame(settledTwice, "%s was rejected as unknown: %v", what(), s.err)
-		case errors.Is(s.err, mq.ErrSettled) && !j.mayBeSettled(s, all[name], said[name]):
-			j.blame(settledTwice, "%s was rejected as already settled, but no client had settled it", what())
-		case errors.Is(s.err, mq.ErrLeaseExpired) && j.overTooSoon(s, all[name], j.settlementsByLease()[queueLease{s.queue, s.lease}]):
-			j.blame(settledTwice, "%s was rejected as over at %v, but it had not ended", what(), s.ended)
+			ck.reportViolation(settledTwice, "%s was rejected as unknown: %v", what(), s.err)
+		case errors.Is(s.err, mq.ErrSettled) && !ck.mayBeSettled(s, all[name], said[name]):
+			ck.reportViolation(settledTwice, "%s was rejected as already settled, but no client had settled it", what())
+		case errors.Is(s.err, mq.ErrLeaseExpired) && ck.expiredEarly(s, all[name], ck.settlementsByLease()[queueLease{s.queue, s.lease}]):
+			ck.reportViolation(settledTwice, "%s was rejected as over at %v, but it had not ended", what(), s.ended)
 		}
 	}
 }
@@ -138,13 +138,13 @@ func (f firstArrivals) after(attempt uint32) (d *delivery, found bool) {
 	return f[i], true
 }
 
-// overTooSoon reports whether a lease was ended too early. Servers measure that with their
+// expiredEarly reports whether a lease was ended too early. Servers measure that with their
 // clocks, so it is only certain if those were correct.
-func (j checker) overTooSoon(s settlement, of []delivery, said []settlement) bool {
+func (ck checker) expiredEarly(s settlement, of []delivery, said []settlement) bool {
 	ends := func(other settlement) bool {
 		return other.lease == s.lease && other.call != s.call && other.call < s.end && (other.how == mq.Returning || other.how == mq.Extending)
 	}
-	if j.ClocksFail || slices.ContainsFunc(said, ends) {
+	if ck.ClocksFail || slices.ContainsFunc(said, ends) {
 		return false
 	}
 	return slices.ContainsFunc(of, func(d delivery) bool { return d.lease == s.lease && s.ended < d.called+d.length })
@@ -152,9 +152,9 @@ func (j checker) overTooSoon(s settlement, of []delivery, said []settlement) boo
 
 // mayBeSettled reports whether the message of a settlement may be gone, because another client
 // settled it or the queue dropped it.
-func (j checker) mayBeSettled(s settlement, of []delivery, said []settlement) bool {
-	o := j.Topology.Queues[s.queue]
-	if limitsLength(o) || limitOf(o) > 0 && s.lease.Attempt >= limitOf(o) || j.removes(s.queue, false, s.end) {
+func (ck checker) mayBeSettled(s settlement, of []delivery, said []settlement) bool {
+	o := ck.Topology.Queues[s.queue]
+	if limitsLength(o) || limitOf(o) > 0 && s.lease.Attempt >= limitOf(o) || ck.removes(s.queue, false, s.end) {
 		return true
 	}
 	mayEnd := func(other settlement) bool { return other.call < s.end && other.how != mq.Extending }
@@ -168,13 +168,13 @@ func (j checker) mayBeSettled(s settlement, of []delivery, said []settlement) bo
 		others--
 	}
 	reachesLimit := func(d delivery) bool { return d.lease.Attempt > s.lease.Attempt }
-	return others > 0 || limitOf(o) > 0 && (slices.ContainsFunc(of, reachesLimit) || j.unknownReceives(s.queue)) || j.expires(s.queue)
+	return others > 0 || limitOf(o) > 0 && (slices.ContainsFunc(of, reachesLimit) || ck.unknownReceives(s.queue)) || ck.expires(s.queue)
 }
 
 // unknownReceives reports whether a request for messages had no answer. Some messages may then be
 // leased without any client knowing.
-func (j checker) unknownReceives(queue string) bool {
-	for _, r := range j.receives {
+func (ck checker) unknownReceives(queue string) bool {
+	for _, r := range ck.receives {
 		if r.queue == queue && !r.known {
 			return true
 		}
@@ -183,14 +183,14 @@ func (j checker) unknownReceives(queue string) bool {
 }
 
 // limits checks that no message is delivered more often than allowed, or after it has expired.
-func (j checker) limits() {
-	for _, d := range j.deliveries {
-		if ttl := j.life(d.queue, d.value); ttl > 0 && d.now >= d.publish+ttl {
-			j.blame(timeToLive, "message %d of queue %s (%s) was stored at %v and delivered at %v, but expires after %v",
+func (ck checker) limits() {
+	for _, d := range ck.deliveries {
+		if ttl := ck.effectiveTTL(d.queue, d.value); ttl > 0 && d.now >= d.publish+ttl {
+			ck.reportViolation(timeToLive, "message %d of queue %s (%s) was stored at %v and delivered at %v, but expires after %v",
 				d.lease.Message, d.queue, d.value, d.publish, d.now, ttl)
 		}
-		if limit := limitOf(j.Topology.Queues[d.queue]); limit > 0 && d.lease.Attempt > limit {
-			j.blame(deliveryLimit, "message %d of queue %s (%s) was delivered as attempt %d, and the limit is %d",
+		if limit := limitOf(ck.Topology.Queues[d.queue]); limit > 0 && d.lease.Attempt > limit {
+			ck.reportViolation(deliveryLimit, "message %d of queue %s (%s) was delivered as attempt %d, and the limit is %d",
 				d.lease.Message, d.queue, d.value, d.lease.Attempt, limit)
 		}
 	}

@@ -10,36 +10,36 @@ import (
 	"quorumlab/mq"
 )
 
-// manner is how a message was published to a queue.
-type manner struct {
+// publishOptions is how a message was published to a queue.
+type publishOptions struct {
 	ttl      time.Duration // the message's own time to live; zero means no limit
 	priority uint8
 	mixed    bool // it was sent several times, with different priorities
 }
 
-// manners returns how messages were published. If a message was sent several times, it may have the
+// publishOptionsByMessage returns how messages were published. If a message was sent several times, it may have the
 // longest of its times to live.
-func (m *Evidence) manners() map[queueValue]manner {
-	if m.published == nil {
-		m.published = make(map[queueValue]manner)
-		for _, e := range m.enqueues {
+func (ev *Evidence) publishOptionsByMessage() map[queueValue]publishOptions {
+	if ev.published == nil {
+		ev.published = make(map[queueValue]publishOptions)
+		for _, e := range ev.enqueues {
 			name := queueValue{e.queue, e.value}
-			as := manner{ttl: e.ttl, priority: e.priority}
-			if before, again := m.published[name]; again {
+			as := publishOptions{ttl: e.ttl, priority: e.priority}
+			if before, again := ev.published[name]; again {
 				as.mixed = before.mixed || before.priority != as.priority
 				if before.ttl == 0 || as.ttl > 0 && before.ttl > as.ttl {
 					as.ttl = before.ttl
 				}
 			}
-			m.published[name] = as
+			ev.published[name] = as
 		}
 	}
-	return m.published
+	return ev.published
 }
 
-// life returns how long a message may wait in a queue. Zero means for ever.
-func (m *Evidence) life(queue, value string) time.Duration {
-	own, all := m.manners()[queueValue{queue, value}].ttl, m.Topology.Queues[queue].TTL
+// effectiveTTL returns how long a message may wait in a queue. Zero means for ever.
+func (ev *Evidence) effectiveTTL(queue, value string) time.Duration {
+	own, all := ev.publishOptionsByMessage()[queueValue{queue, value}].ttl, ev.Topology.Queues[queue].TTL
 	if own == 0 || all == 0 {
 		return max(own, all)
 	}
@@ -47,9 +47,9 @@ func (m *Evidence) life(queue, value string) time.Duration {
 }
 
 // expires reports whether messages of a queue may become too old.
-func (m *Evidence) expires(queue string) bool {
-	return m.Topology.Queues[queue].TTL > 0 ||
-		slices.ContainsFunc(m.enqueues, func(e *enqueue) bool { return e.queue == queue && e.ttl > 0 })
+func (ev *Evidence) expires(queue string) bool {
+	return ev.Topology.Queues[queue].TTL > 0 ||
+		slices.ContainsFunc(ev.enqueues, func(e *enqueue) bool { return e.queue == queue && e.ttl > 0 })
 }
 
 // limitsLength reports whether a queue has a limit for its length.
@@ -57,13 +57,13 @@ func limitsLength(o mq.QueueOptions) bool { return o.MaxLength > 0 || o.MaxBytes
 
 // priority returns the priority of a message that was published to one queue and is in another, or
 // in the same.
-func (m *Evidence) priority(origin, value, queue string) uint8 {
-	return min(m.manners()[queueValue{origin, value}].priority, m.Topology.Queues[queue].MaxPriority)
+func (ev *Evidence) priority(origin, value, queue string) uint8 {
+	return min(ev.publishOptionsByMessage()[queueValue{origin, value}].priority, ev.Topology.Queues[queue].MaxPriority)
 }
 
 // lane names the messages of a queue that have the same priority. Only they keep their order.
-func (m *Evidence) lane(queue, value string) string {
-	return laneOf(queue, m.priority(queue, value, queue))
+func (ev *Evidence) lane(queue, value string) string {
+	return laneOf(queue, ev.priority(queue, value, queue))
 }
 
 func laneOf(queue string, priority uint8) string {
@@ -74,8 +74,8 @@ func laneOf(queue string, priority uint8) string {
 }
 
 // lanes returns the names for all priorities of a queue.
-func (m *Evidence) lanes(queue string) (names []string) {
-	for priority := range int(m.Topology.Queues[queue].MaxPriority) + 1 {
+func (ev *Evidence) lanes(queue string) (names []string) {
+	for priority := range int(ev.Topology.Queues[queue].MaxPriority) + 1 {
 		names = append(names, laneOf(queue, uint8(priority)))
 	}
 	return names
@@ -84,27 +84,27 @@ func (m *Evidence) lanes(queue string) (names []string) {
 // lengths checks that no queue has more messages than it may. A message is certainly ready from its
 // confirmation until a client sends the request with which it is first delivered. Returned messages
 // and dead letters don't count, because some queues accept them beyond the limit.
-func (j checker) lengths() {
+func (ck checker) lengths() {
 	type change struct {
 		at              int64
 		messages, bytes int
 	}
-	stored := j.storedAt()
+	stored := ck.storedAt()
 	changes := make(map[string][]change)
-	for _, d := range j.deliveries {
+	for _, d := range ck.deliveries {
 		at, known := stored[queueValue{d.queue, d.value}]
-		if known && d.origin == d.queue && d.lease.Attempt == 1 && at < d.call && limitsLength(j.Topology.Queues[d.queue]) {
+		if known && d.origin == d.queue && d.lease.Attempt == 1 && at < d.call && limitsLength(ck.Topology.Queues[d.queue]) {
 			changes[d.queue] = append(changes[d.queue], change{at, 1, len(d.value)}, change{d.call, -1, -len(d.value)})
 		}
 	}
 	for _, queue := range slices.Sorted(maps.Keys(changes)) {
-		o, list := j.Topology.Queues[queue], changes[queue]
+		o, list := ck.Topology.Queues[queue], changes[queue]
 		slices.SortStableFunc(list, func(a, b change) int { return cmp.Compare(a.at, b.at) })
 		messages, bytes := 0, 0
 		for _, c := range list {
 			messages, bytes = messages+c.messages, bytes+c.bytes
 			if o.MaxLength > 0 && uint64(messages) > o.MaxLength || o.MaxBytes > 0 && uint64(bytes) > o.MaxBytes {
-				j.blame(lengthLimit, "queue %s had %d messages with %d bytes; it may have %s", queue, messages, bytes, lengthText(o))
+				ck.reportViolation(lengthLimit, "queue %s had %d messages with %d bytes; it may have %s", queue, messages, bytes, lengthText(o))
 				break
 			}
 		}

@@ -17,46 +17,46 @@ const (
 	// leasedTimeout is for a queue with leases that the fast checker can't decide. A longer search rarely
 	// succeeds, and the rules have checked the queue too.
 	leasedTimeout = time.Second
-	// mostCrossChecked is the most messages for which Porcupine gets the whole history. With more it would
+	// maxCrossChecked is the most messages for which Porcupine gets the whole history. With more it would
 	// nearly always run out of steps, so it gets windows.
-	mostCrossChecked = 100
-	// mostConcurrent does the same for publishes that are under way at once.
-	mostConcurrent = 4
+	maxCrossChecked = 100
+	// maxConcurrent does the same for publishes that are under way at once.
+	maxConcurrent = 4
 )
 
 // leasedQueues checks that the queues other than plain ones are linearizable. It comes last, because a broken rule says more.
-func (j checker) leasedQueues() {
-	if !j.OrdersLeases || len(j.found.Broken) > 0 {
+func (ck checker) leasedQueues() {
+	if !ck.OrdersLeases || len(ck.found.Broken) > 0 {
 		return
 	}
-	unfamiliar := j.unfamiliarOptions()
-	for _, queue := range slices.Sorted(maps.Keys(j.Topology.Queues)) {
-		if len(unfamiliar) == 0 && j.isPlain(queue) {
+	unsupported := ck.unsupportedOptions()
+	for _, queue := range slices.Sorted(maps.Keys(ck.Topology.Queues)) {
+		if len(unsupported) == 0 && ck.isPlain(queue) {
 			continue
 		}
 		model := linearizability.LeasedQueue()
-		if j.Topology.Queues[queue].Contract == mq.AtMostOnce {
+		if ck.Topology.Queues[queue].Contract == mq.AtMostOnce {
 			model = linearizability.Queue()
 		}
 		timeout := leasedTimeout
-		if j.Checker == linearizability.CheckerPorcupine {
+		if ck.Checker == linearizability.CheckerPorcupine {
 			timeout = searchTimeout
 		}
-		if decided := j.decide(model, j.queueHistory(queue, unfamiliar), timeout); !decided {
-			j.note("Queue %q was checked only by rules, because the search for an order of its operations took too long.", queue)
-			j.found.Undecided = j.found.Undecided || j.Checker == linearizability.CheckerPorcupine
+		if decided := ck.decide(model, ck.queueHistory(queue, unsupported), timeout); !decided {
+			ck.note("Queue %q was checked only by rules, because the search for an order of its operations took too long.", queue)
+			ck.found.Undecided = ck.found.Undecided || ck.Checker == linearizability.CheckerPorcupine
 		}
 	}
 }
 
-func (j checker) linearizable(model linearizability.Model, h linearizability.History) {
-	if decided := j.decide(model, h, searchTimeout); !decided {
-		j.found.Undecided = true
+func (ck checker) linearizable(model linearizability.Model, h linearizability.History) {
+	if decided := ck.decide(model, h, searchTimeout); !decided {
+		ck.found.Undecided = true
 	}
 }
 
 // decide checks a history, and reports whether there is a verdict.
-func (j checker) decide(model linearizability.Model, h linearizability.History, timeout time.Duration) bool {
+func (ck checker) decide(model linearizability.Model, h linearizability.History, timeout time.Duration) bool {
 	answered := 0
 	var enqueues linearizability.History
 	for _, op := range h {
@@ -67,30 +67,30 @@ func (j checker) decide(model linearizability.Model, h linearizability.History, 
 			enqueues = append(enqueues, op)
 		}
 	}
-	chosen := j.Checker
+	chosen := ck.Checker
 	if chosen == linearizability.CheckerBoth && !fitsPorcupine(enqueues) {
 		chosen = linearizability.CheckerFast
 	}
 	report, err := chosen.Check(model, h, timeout)
 	inWindows := false
-	needsWindows := chosen != j.Checker || report.OverBudget && len(enqueues) > 0
+	needsWindows := chosen != ck.Checker || report.OverBudget && len(enqueues) > 0
 	if needsWindows && report.Verdict == linearizability.VerdictOK && report.Judge == linearizability.JudgeMonitor {
 		inWindows, err = crossCheckWindows(model, h)
 		report.OverBudget = !inWindows
 	}
 	switch {
 	case errors.Is(err, linearizability.ErrCertificate) || chosen.Validate() != nil:
-		j.found.Err = err
-		j.found.Undecided = true
+		ck.found.Err = err
+		ck.found.Undecided = true
 	case err != nil:
-		j.blame("History", "%v", err)
+		ck.reportViolation("History", "%v", err)
 	case report.Verdict == linearizability.VerdictViolation:
-		if len(j.found.Broken) == 0 {
-			j.found.Report = report
+		if len(ck.found.Broken) == 0 {
+			ck.found.Report = report
 		}
-		j.blame("Linearizability", "%d operations on key %q that no order explains", len(report.Core), report.Key)
+		ck.reportViolation("Linearizability", "%d operations on key %q that no order explains", len(report.Core), report.Key)
 	case report.Verdict == linearizability.VerdictOK:
-		j.found.Accepted = append(j.found.Accepted, Accepted{report, answered, inWindows})
+		ck.found.Accepted = append(ck.found.Accepted, Accepted{report, answered, inWindows})
 	default:
 		return false
 	}
@@ -106,9 +106,9 @@ func fitsPorcupine(enqueues linearizability.History) bool {
 				open++
 			}
 		}
-		return open > mostConcurrent
+		return open > maxConcurrent
 	}
-	return len(enqueues) <= mostCrossChecked && !slices.ContainsFunc(enqueues, isCrowded)
+	return len(enqueues) <= maxCrossChecked && !slices.ContainsFunc(enqueues, isCrowded)
 }
 
 // crossCheckWindows gives Porcupine the windows of a history that the fast checker has accepted. It reports
@@ -130,8 +130,8 @@ func crossCheckWindows(model linearizability.Model, h linearizability.History) (
 }
 
 // note records what was not checked.
-func (j checker) note(format string, arguments ...any) {
-	if note := fmt.Sprintf(format, arguments...); !slices.Contains(j.found.Notes, note) {
-		j.found.Notes = append(j.found.Notes, note)
+func (ck checker) note(format string, arguments ...any) {
+	if note := fmt.Sprintf(format, arguments...); !slices.Contains(ck.found.Notes, note) {
+		ck.found.Notes = append(ck.found.Notes, note)
 	}
 }

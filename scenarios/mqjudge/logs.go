@@ -8,25 +8,25 @@ import (
 )
 
 // logs checks logs for known errors and for linearizability.
-func (j checker) logs() {
-	if len(j.Topology.Logs) == 0 {
+func (ck checker) logs() {
+	if len(ck.Topology.Logs) == 0 {
 		return
 	}
-	for _, f := range j.fetches {
+	for _, f := range ck.fetches {
 		for i, r := range f.Records {
 			if r.Offset != f.offset+uint64(i) {
-				j.blame("poll-skip", "C%d asked %s for records from offset %d on, and got offset %d instead of %d",
+				ck.reportViolation("poll-skip", "C%d asked %s for records from offset %d on, and got offset %d instead of %d",
 					f.machine, partitionKey(f.log, f.partition), f.offset, r.Offset, f.offset+uint64(i))
 				return
 			}
 		}
 	}
-	check, err := linearizability.CheckLog(j.logHistory())
+	check, err := linearizability.CheckLog(ck.logHistory())
 	if err != nil {
-		j.blame("History", "%v", err)
+		ck.reportViolation("History", "%v", err)
 		return
 	}
-	attempts := j.sendAttempts()
+	attempts := ck.sendAttempts()
 	for _, e := range check.Errors() {
 		if e.Name == "duplicate" { // a record that is sent twice without a number may be stored twice
 			e.Operations = slices.DeleteFunc(e.Operations, func(op linearizability.Operation) bool {
@@ -34,18 +34,18 @@ func (j checker) logs() {
 			})
 		}
 		if len(e.Operations) > 0 {
-			j.blame(e.Name, "%d operations, such as %v on %s", len(e.Operations), e.Operations[0], e.Operations[0].Key)
+			ck.reportViolation(e.Name, "%d operations, such as %v on %s", len(e.Operations), e.Operations[0], e.Operations[0].Key)
 		}
 	}
-	if j.Drained && check.Unseen > 0 {
-		j.blame("lost-write", "%d acknowledged sends are missing from the log, or lie behind its end", check.Unseen)
+	if ck.Drained && check.Unseen > 0 {
+		ck.reportViolation("lost-write", "%d acknowledged sends are missing from the log, or lie behind its end", check.Unseen)
 	}
 	for _, n := range attempts {
 		if n > 1 {
 			return
 		}
 	}
-	j.linearizable(linearizability.Log(), j.logAnswers())
+	ck.linearizable(linearizability.Log(), ck.logAnswers())
 }
 
 // valueOf returns the record of an operation on a log.
@@ -58,9 +58,9 @@ func valueOf(op linearizability.Operation) string {
 	return value
 }
 
-func (j checker) sendAttempts() map[linearizability.Message]int {
+func (ck checker) sendAttempts() map[linearizability.Message]int {
 	attempts := make(map[linearizability.Message]int)
-	for _, s := range j.sends {
+	for _, s := range ck.sends {
 		if s.outcome != linearizability.OutcomeFailed {
 			attempts[linearizability.Message{Key: partitionKey(s.queue, s.partition), Value: s.value}]++
 		}
@@ -70,20 +70,20 @@ func (j checker) sendAttempts() map[linearizability.Message]int {
 
 // logHistory returns the history for CheckLog. It leaves out unread records that retention may
 // have removed. A follower that jumps to another offset continues as another client.
-func (j checker) logHistory() linearizability.History {
+func (ck checker) logHistory() linearizability.History {
 	polled := make(map[linearizability.Message]bool)
-	for _, f := range j.fetches {
+	for _, f := range ck.fetches {
 		for _, r := range f.Records {
 			polled[linearizability.Message{Key: partitionKey(f.log, f.partition), Value: string(r.Body)}] = true
 		}
 	}
-	attempts := j.sendAttempts()
+	attempts := ck.sendAttempts()
 	var h linearizability.History
 	client := 1 << 20
-	for _, s := range j.sends {
+	for _, s := range ck.sends {
 		key := partitionKey(s.queue, s.partition)
 		m := linearizability.Message{Key: key, Value: s.value}
-		if !polled[m] && s.offset >= 0 && s.offset < j.startOf(s.queue, s.partition) || !polled[m] && s.offset < 0 && j.retains(s.queue) {
+		if !polled[m] && s.offset >= 0 && s.offset < ck.startOf(s.queue, s.partition) || !polled[m] && s.offset < 0 && ck.retains(s.queue) {
 			continue
 		}
 		op := s.operation(key, linearizability.Send{Value: s.value}, s.outcome, nil)
@@ -100,7 +100,7 @@ func (j checker) logHistory() linearizability.History {
 	}
 	next := make(map[string]uint64)
 	who := make(map[string]int)
-	for _, f := range j.fetches {
+	for _, f := range ck.fetches {
 		key := partitionKey(f.log, f.partition)
 		reader := fmt.Sprintf("%d %s", f.machine, key)
 		if expected, any := next[reader]; !any || expected != f.offset {
@@ -124,25 +124,25 @@ func (j checker) logHistory() linearizability.History {
 }
 
 // startOf returns the first offset of a partition at the end.
-func (j checker) startOf(log string, partition uint32) int64 {
-	if l := j.Audit.Logs[log]; int(partition) < len(l.Partitions) {
+func (ck checker) startOf(log string, partition uint32) int64 {
+	if l := ck.Audit.Logs[log]; int(partition) < len(l.Partitions) {
 		return int64(l.Partitions[partition].Start)
 	}
 	return 0
 }
 
-func (j checker) retains(log string) bool {
-	o := j.Topology.Logs[log]
+func (ck checker) retains(log string) bool {
+	o := ck.Topology.Logs[log]
 	return o.RetainAge > 0 || o.RetainCount > 0
 }
 
 // logAnswers returns the history of a log for the linearizability check.
-func (j checker) logAnswers() linearizability.History {
+func (ck checker) logAnswers() linearizability.History {
 	var h linearizability.History
-	for _, s := range j.sends {
+	for _, s := range ck.sends {
 		h = append(h, s.operation(partitionKey(s.queue, s.partition), linearizability.Send{Value: s.value}, s.outcome, s.answer()))
 	}
-	for _, f := range j.fetches {
+	for _, f := range ck.fetches {
 		key := partitionKey(f.log, f.partition)
 		for _, r := range f.Records {
 			h = append(h, f.operation(key, linearizability.Poll{Offset: int64(r.Offset)}, linearizability.OutcomeOK, string(r.Body)))

@@ -20,25 +20,25 @@ type Operation struct {
 }
 
 // Operations returns everything that clients did, in the order of their calls.
-func (m *Evidence) Operations() []Operation {
-	l := listing{Evidence: m, made: make(map[string]bool)}
-	for _, e := range m.enqueues {
+func (ev *Evidence) Operations() []Operation {
+	l := listing{Evidence: ev, made: make(map[string]bool)}
+	for _, e := range ev.enqueues {
 		l.add(e.interval, e.machine, e.queue, linearizability.Enqueue{Value: e.value}, e.outcome, nil)
 		l.name(e.value)
 	}
-	for _, s := range m.sends {
+	for _, s := range ev.sends {
 		l.add(s.interval, s.machine, partitionKey(s.queue, s.partition), linearizability.Send{Value: s.value}, s.outcome, s.answer())
 		l.name(s.value)
 	}
-	for _, d := range m.deliveries {
+	for _, d := range ev.deliveries {
 		var input linearizability.Input = linearizability.Receive{}
-		if m.Topology.Queues[d.queue].Contract == mq.AtMostOnce {
+		if ev.Topology.Queues[d.queue].Contract == mq.AtMostOnce {
 			input = linearizability.Dequeue{}
 		}
 		l.add(d.interval, d.machine, d.queue, input, linearizability.OutcomeOK, d.value)
 	}
 	l.settlements()
-	for _, f := range m.fetches {
+	for _, f := range ev.fetches {
 		for _, r := range f.Records {
 			l.add(f.interval, f.machine, partitionKey(f.log, f.partition), linearizability.Poll{Offset: int64(r.Offset)}, linearizability.OutcomeOK, string(r.Body))
 		}

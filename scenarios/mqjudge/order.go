@@ -30,14 +30,14 @@ func (p placing) before(other placing) bool {
 func (p placing) rank() rank { return rankOf(p.priority, uint64(p.call)) }
 
 // placings returns the places of the messages that were sent once.
-func (j checker) placings() map[queueValue]placing {
+func (ck checker) placings() map[queueValue]placing {
 	all := make(map[queueValue]placing)
 	twice := make(map[queueValue]bool)
-	for _, e := range j.enqueues {
+	for _, e := range ck.enqueues {
 		name := queueValue{e.queue, e.value}
 		_, any := all[name]
 		twice[name] = twice[name] || any
-		all[name] = placing{e.call, e.end, e.position, j.priority(e.queue, e.value, e.queue)}
+		all[name] = placing{e.call, e.end, e.position, ck.priority(e.queue, e.value, e.queue)}
 	}
 	for name, again := range twice {
 		if again {
@@ -56,12 +56,12 @@ type placed struct {
 // inOrder checks that messages are delivered in the order of publishing, whatever numbers the
 // queue gives them. This includes messages that are delivered again. While a message is certainly
 // ready, no message may be delivered that was certainly published after it.
-func (j checker) inOrder() {
-	places := j.placings()
+func (ck checker) inOrder() {
+	places := ck.placings()
 	lists := make(map[queueValue][]delivery)
 	all := make(map[string][]placed) // by queue
 	var names []queueValue
-	for _, d := range j.deliveries {
+	for _, d := range ck.deliveries {
 		name := queueValue{d.queue, d.value}
 		place, known := places[name]
 		if !known || d.origin != d.queue {
@@ -82,31 +82,31 @@ func (j checker) inOrder() {
 		list := lists[name]
 		slices.SortStableFunc(list, func(a, b delivery) int { return cmp.Compare(a.call, b.call) })
 		for i, d := range list {
-			var since int64      // since when it was certainly ready, in the order of events at clients
-			leaseEnd := unending // the same in the service's time
+			var since int64   // since when it was certainly ready, in the order of events at clients
+			leaseEnd := never // the same in the service's time
 			switch {
 			case i == 0 && d.lease.Attempt == 1:
 				since = places[name].end
 			case i > 0 && d.lease.Attempt == list[i-1].lease.Attempt+1:
-				said := j.saidOf(list[i-1])
-				since, leaseEnd = returnedAt(said, list[i-1]), termOf(list[i-1], said).latest
+				said := ck.settlementsOf(list[i-1])
+				since, leaseEnd = returnedAt(said, list[i-1]), expiryOf(list[i-1], said).latest
 			}
 			place := places[name]
 			if since > 0 {
 				meanwhile := byCall[name.queue].between(since+1, d.call, place.rank())
-				j.outOfTurn(d, place, meanwhile, func(x placed) bool { return x.delivery.end < d.call })
+				ck.checkNotOvertaken(d, place, meanwhile, func(x placed) bool { return x.delivery.end < d.call })
 			}
 			meanwhile := byNow[name.queue].between(int64(leaseEnd), int64(d.now), place.rank())
-			j.outOfTurn(d, place, meanwhile, func(placed) bool { return true })
+			ck.checkNotOvertaken(d, place, meanwhile, func(placed) bool { return true })
 		}
 	}
 }
 
-// outOfTurn looks for a younger message that was delivered while this one was certainly ready.
-func (j checker) outOfTurn(d delivery, place placing, among iter.Seq[placed], certain func(x placed) bool) {
+// checkNotOvertaken looks for a younger message that was delivered while this one was certainly ready.
+func (ck checker) checkNotOvertaken(d delivery, place placing, among iter.Seq[placed], certain func(x placed) bool) {
 	for x := range among {
 		if certain(x) && place.before(x.placing) {
-			j.blame(messageOrder, "queue %s: %s was delivered while %s was ready, which was published before it and came later, as attempt %d at %v",
+			ck.reportViolation(messageOrder, "queue %s: %s was delivered while %s was ready, which was published before it and came later, as attempt %d at %v",
 				d.queue, x.value, d.value, d.lease.Attempt, d.called.Round(time.Microsecond))
 			return
 		}
@@ -114,12 +114,12 @@ func (j checker) outOfTurn(d delivery, place placing, among iter.Seq[placed], ce
 }
 
 // producers checks the order of each producer's messages.
-func (j checker) producers() {
-	wrong, err := linearizability.CheckProducerOrder(j.order())
+func (ck checker) producers() {
+	wrong, err := linearizability.CheckProducerOrder(ck.order())
 	switch {
 	case err != nil:
-		j.blame("History", "%v", err)
+		ck.reportViolation("History", "%v", err)
 	case len(wrong) > 0:
-		j.blame(producerOrder, "%v was delivered before %v, which its producer had sent first", wrong[0][0].Output, wrong[0][1].Output)
+		ck.reportViolation(producerOrder, "%v was delivered before %v, which its producer had sent first", wrong[0][0].Output, wrong[0][1].Output)
 	}
 }

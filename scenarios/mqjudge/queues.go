@@ -12,19 +12,19 @@ import (
 )
 
 // totalQueue accounts for every message.
-func (j checker) totalQueue() {
-	total, err := linearizability.CheckTotalQueue(j.accounts())
+func (ck checker) totalQueue() {
+	total, err := linearizability.CheckTotalQueue(ck.accounts())
 	if err != nil {
-		j.blame("History", "%v", err)
+		ck.reportViolation("History", "%v", err)
 		return
 	}
 	if len(total.Unexpected) > 0 {
-		j.blame(unexpectedMessage, "never published: %v", some(total.Unexpected))
+		ck.reportViolation(unexpectedMessage, "never published: %v", firstFew(total.Unexpected))
 	}
 	if len(total.Duplicated) > 0 {
-		j.blame(duplicateMessage, "delivered more often than published: %v", some(total.Duplicated))
+		ck.reportViolation(duplicateMessage, "delivered more often than published: %v", firstFew(total.Duplicated))
 	}
-	if !j.Drained {
+	if !ck.Drained {
 		return
 	}
 	lost := make(map[string][]linearizability.Message)
@@ -32,9 +32,9 @@ func (j checker) totalQueue() {
 		lost[m.Key] = append(lost[m.Key], m)
 	}
 	for _, queue := range slices.Sorted(maps.Keys(lost)) {
-		if gone := j.mayBeGone(queue, lost[queue]); uint64(len(lost[queue])) > gone {
-			j.blame(lostMessage, "queue %s has confirmed and never delivered %s: %v%s",
-				queue, names.Count(len(lost[queue]), "message"), some(lost[queue]), describeAllowed(gone))
+		if gone := ck.mayBeGone(queue, lost[queue]); uint64(len(lost[queue])) > gone {
+			ck.reportViolation(lostMessage, "queue %s has confirmed and never delivered %s: %v%s",
+				queue, names.Count(len(lost[queue]), "message"), firstFew(lost[queue]), describeAllowed(gone))
 		}
 	}
 }
@@ -47,8 +47,8 @@ func describeAllowed(gone uint64) string {
 	return fmt.Sprintf("; its own rules explain only %d", gone)
 }
 
-// some names the first few of many.
-func some[T fmt.Stringer](all []T) string {
+// firstFew names the first few of many.
+func firstFew[T fmt.Stringer](all []T) string {
 	var texts []string
 	for _, one := range all[:min(len(all), 5)] {
 		texts = append(texts, one.String())
@@ -60,22 +60,22 @@ func some[T fmt.Stringer](all []T) string {
 }
 
 // queues checks that plain queues are linearizable, and that other queues keep their leases.
-func (j checker) queues() {
-	for _, queue := range slices.Sorted(maps.Keys(j.Topology.Queues)) {
-		o := j.Topology.Queues[queue]
+func (ck checker) queues() {
+	for _, queue := range slices.Sorted(maps.Keys(ck.Topology.Queues)) {
+		o := ck.Topology.Queues[queue]
 		if o.Contract != mq.AtMostOnce {
-			j.rules(queue, o)
-		} else if j.isPlain(queue) {
-			j.linearizable(linearizability.Queue(), j.fifo(queue))
+			ck.rules(queue, o)
+		} else if ck.isPlain(queue) {
+			ck.linearizable(linearizability.Queue(), ck.fifo(queue))
 		}
 	}
 }
 
 // publishedTwice reports whether a message without a number was sent to a queue again. Checking
 // such a history needs a search, which may take forever.
-func (j checker) publishedTwice(queue string) bool {
+func (ck checker) publishedTwice(queue string) bool {
 	seen := make(map[string]bool)
-	for _, e := range j.enqueues {
+	for _, e := range ck.enqueues {
 		if e.queue != queue || e.outcome == linearizability.OutcomeFailed {
 			continue
 		}
@@ -88,38 +88,38 @@ func (j checker) publishedTwice(queue string) bool {
 }
 
 // isPlain reports whether a queue is one of the model linearizability.Queue, with all that clients saw of it.
-func (j checker) isPlain(queue string) bool {
-	o := j.Topology.Queues[queue]
-	return o.Contract == mq.AtMostOnce && o.MaxPriority == 0 && !j.drops(queue) && !j.Topology.namesAsDeadLetters(queue) && !j.publishedTwice(queue)
+func (ck checker) isPlain(queue string) bool {
+	o := ck.Topology.Queues[queue]
+	return o.Contract == mq.AtMostOnce && o.MaxPriority == 0 && !ck.drops(queue) && !ck.Topology.namesAsDeadLetters(queue) && !ck.publishedTwice(queue)
 }
 
 // drops reports whether messages may vanish from a queue while they are ready.
-func (j checker) drops(queue string) bool {
-	return j.expires(queue) || limitsLength(j.Topology.Queues[queue]) || j.removes(queue, false, always)
+func (ck checker) drops(queue string) bool {
+	return ck.expires(queue) || limitsLength(ck.Topology.Queues[queue]) || ck.removes(queue, false, endOfTime)
 }
 
 // rules runs CheckDeliveries. Servers measure leases with their clocks, so it is only certain if
 // those were correct.
-func (j checker) rules(queue string, o mq.QueueOptions) {
+func (ck checker) rules(queue string, o mq.QueueOptions) {
 	rules := linearizability.DeliveryRules{Limit: int(limitOf(o)), DeadLetters: o.DeadLetters}
-	if !j.ClocksFail {
-		rules.Lease = j.shortestLease(queue)
+	if !ck.ClocksFail {
+		rules.Lease = ck.minLease(queue)
 	}
-	deliveries, err := linearizability.CheckDeliveries(j.leased(queue, o.DeadLetters, j.shortestLease(queue)), rules)
+	deliveries, err := linearizability.CheckDeliveries(ck.leased(queue, o.DeadLetters, ck.minLease(queue)), rules)
 	if err != nil {
-		j.blame("History", "%v", err)
+		ck.reportViolation("History", "%v", err)
 		return
 	}
 	text := "queue " + queue + ": " + deliveries.String()
 	switch {
 	case len(deliveries.HeldByTwo) > 0:
-		j.blame(leaseExclusion, "%s", text)
+		ck.reportViolation(leaseExclusion, "%s", text)
 	case len(deliveries.Revived) > 0:
-		j.blame(settledTwice, "%s", text)
+		ck.reportViolation(settledTwice, "%s", text)
 	case len(deliveries.TooOften) > 0:
-		j.blame(deliveryLimit, "%s", text)
+		ck.reportViolation(deliveryLimit, "%s", text)
 	case len(deliveries.DeadTooEarly) > 0:
-		j.blame(deadLetters, "%s", text)
+		ck.reportViolation(deadLetters, "%s", text)
 	}
 }
 
@@ -134,12 +134,12 @@ func limitOf(o mq.QueueOptions) uint32 {
 	return o.DeliveryLimit
 }
 
-func (j checker) shortestLease(queue string) int64 {
-	shortest := int64(mq.MaxLease)
-	for _, d := range j.deliveries {
+func (ck checker) minLease(queue string) int64 {
+	minLease := int64(mq.MaxLease)
+	for _, d := range ck.deliveries {
 		if d.queue == queue {
-			shortest = min(shortest, int64(d.length))
+			minLease = min(minLease, int64(d.length))
 		}
 	}
-	return shortest
+	return minLease
 }

@@ -37,12 +37,12 @@ func newRankTree[T any](list []T, rankOf func(T) rank) rankTree {
 }
 
 // atLeast yields the indexes from one up to another, excluding that, whose ranks are not below a rank.
-func (t rankTree) atLeast(least rank, from, to int) iter.Seq[int] {
+func (t rankTree) atLeast(minRank rank, from, to int) iter.Seq[int] {
 	return func(yield func(int) bool) {
 		var visit func(node, first, end int) bool
 		visit = func(node, first, end int) bool {
 			switch middle := (first + end) / 2; {
-			case t[node] < least || end <= from || first >= to:
+			case t[node] < minRank || end <= from || first >= to:
 				return true
 			case end-first == 1:
 				return yield(first)
@@ -70,12 +70,12 @@ func newRanked[T any](list []T, key func(T) int64, rankOf func(T) rank) ranked[T
 }
 
 // between yields the elements with keys from one up to another, excluding that, and with at least a rank.
-func (r ranked[T]) between(from, to int64, least rank) iter.Seq[T] {
+func (r ranked[T]) between(from, to int64, minRank rank) iter.Seq[T] {
 	index := func(key int64) int {
 		return sort.Search(len(r.list), func(i int) bool { return r.key(r.list[i]) >= key })
 	}
 	return func(yield func(T) bool) {
-		for i := range r.tree.atLeast(least, index(from), index(to)) {
+		for i := range r.tree.atLeast(minRank, index(from), index(to)) {
 			if !yield(r.list[i]) {
 				return
 			}

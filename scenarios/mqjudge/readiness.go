@@ -11,17 +11,17 @@ import (
 // when its publisher knows that it is stored, when it was returned, or when its lease has ended
 // in the service's time. Until its next delivery, no request may be answered with a younger
 // message, or with fewer messages than requested.
-func (j checker) readiness() {
-	names, all := j.byMessage()
-	stored := j.storedAt()
+func (ck checker) readiness() {
+	names, all := ck.byMessage()
+	stored := ck.storedAt()
 	priorities := make(knownPriorities)
-	for _, d := range j.deliveries {
-		if !j.manners()[queueValue{d.origin, d.value}].mixed {
-			priorities[queueMessage{d.queue, d.lease.Message}] = j.priority(d.origin, d.value, d.queue)
+	for _, d := range ck.deliveries {
+		if !ck.publishOptionsByMessage()[queueValue{d.origin, d.value}].mixed {
+			priorities[queueMessage{d.queue, d.lease.Message}] = ck.priority(d.origin, d.value, d.queue)
 		}
 	}
 	asked := make(map[string][]receive)
-	for _, r := range j.receives {
+	for _, r := range ck.receives {
 		if r.known {
 			asked[r.queue] = append(asked[r.queue], r)
 		}
@@ -32,37 +32,37 @@ func (j checker) readiness() {
 		byNow[queue] = newRanked(list, func(r receive) int64 { return int64(r.now) }, priorities.lastOf)
 	}
 	purges := make(map[string][]removal)
-	for _, r := range j.removals {
+	for _, r := range ck.removals {
 		if r.known {
 			purges[r.queue] = append(purges[r.queue], r)
 		}
 	}
 	for _, name := range names {
 		list := all[name]
-		if j.Topology.Queues[name.queue].Contract == mq.AtMostOnce {
+		if ck.Topology.Queues[name.queue].Contract == mq.AtMostOnce {
 			continue
 		}
 		behind := priorities.behind(name)
 		readySince := func(since int64, d delivery) bool {
-			return j.inTurn(name, d, priorities, byCall[name.queue].between(since+1, d.call, behind), func(r receive) bool { return r.end < d.call })
+			return ck.inTurn(name, d, priorities, byCall[name.queue].between(since+1, d.call, behind), func(r receive) bool { return r.end < d.call })
 		}
 		for i, d := range list {
 			switch {
 			case i == 0 && d.lease.Attempt == 1:
 				if at, known := stored[queueValue{name.queue, d.value}]; known && d.origin == d.queue {
-					j.notPurged(name, d, at, purges[name.queue])
+					ck.notPurged(name, d, at, purges[name.queue])
 					readySince(at, d)
 				}
 			case i > 0 && d.lease.Attempt == list[i-1].lease.Attempt+1:
 				before := list[i-1]
-				returned := returnedAt(j.saidOf(before), before)
-				leaseEnd := termOf(before, j.saidOf(before)).latest
+				returned := returnedAt(ck.settlementsOf(before), before)
+				leaseEnd := expiryOf(before, ck.settlementsOf(before)).latest
 				if returned > 0 {
-					j.notPurged(name, d, returned, purges[name.queue])
+					ck.notPurged(name, d, returned, purges[name.queue])
 				}
 				if returned == 0 || readySince(returned, d) {
 					expired := byNow[name.queue].between(int64(leaseEnd), int64(d.now), behind)
-					j.inTurn(name, d, priorities, expired, func(r receive) bool { return r.call > before.end })
+					ck.inTurn(name, d, priorities, expired, func(r receive) bool { return r.call > before.end })
 				}
 			}
 		}
@@ -94,10 +94,10 @@ func (p knownPriorities) behind(name queueMessage) rank {
 }
 
 // notPurged looks for purges that left a ready message in the queue.
-func (j checker) notPurged(name queueMessage, d delivery, since int64, purges []removal) {
+func (ck checker) notPurged(name queueMessage, d delivery, since int64, purges []removal) {
 	for _, p := range purges {
 		if p.call > since && p.end < d.call {
-			j.blame(purgedMessage, "queue %s: message %d (%s) was ready when the queue was purged at %v, but was delivered as attempt %d at %v",
+			ck.reportViolation(purgedMessage, "queue %s: message %d (%s) was ready when the queue was purged at %v, but was delivered as attempt %d at %v",
 				name.queue, name.number, d.value, p.called.Round(time.Microsecond), d.lease.Attempt, d.called.Round(time.Microsecond))
 			return
 		}
@@ -105,10 +105,10 @@ func (j checker) notPurged(name queueMessage, d delivery, since int64, purges []
 }
 
 // storedAt returns when publishers knew that a message is stored, if it was sent once.
-func (j checker) storedAt() map[queueValue]int64 {
+func (ck checker) storedAt() map[queueValue]int64 {
 	at := make(map[queueValue]int64)
 	twice := make(map[queueValue]bool)
-	for _, e := range j.enqueues {
+	for _, e := range ck.enqueues {
 		name := queueValue{e.queue, e.value}
 		if _, any := at[name]; any {
 			twice[name] = true
@@ -136,7 +136,7 @@ func returnedAt(said []settlement, d delivery) int64 {
 
 // inTurn looks for requests that were answered as if a ready message did not exist. It reports whether
 // there are none.
-func (j checker) inTurn(name queueMessage, d delivery, priorities knownPriorities, asked iter.Seq[receive], ready func(r receive) bool) bool {
+func (ck checker) inTurn(name queueMessage, d delivery, priorities knownPriorities, asked iter.Seq[receive], ready func(r receive) bool) bool {
 	for r := range asked {
 		if !ready(r) {
 			continue
@@ -145,13 +145,13 @@ func (j checker) inTurn(name queueMessage, d delivery, priorities knownPrioritie
 			own, known := priorities[name]
 			other, alsoKnown := priorities[queueMessage{name.queue, number}]
 			if known && alsoKnown && (other < own || other == own && number > name.number) {
-				j.blame(queueOrder, "queue %s: message %d was delivered while message %d (%s) was ready, which came later, as attempt %d at %v",
+				ck.reportViolation(queueOrder, "queue %s: message %d was delivered while message %d (%s) was ready, which came later, as attempt %d at %v",
 					name.queue, number, name.number, d.value, d.lease.Attempt, d.called.Round(time.Microsecond))
 				return false
 			}
 		}
 		if n := len(r.numbers); n < r.max {
-			j.blame(withheldMessage, "queue %s delivered %d of %d messages requested at %v while message %d (%s) was ready, which was delivered as attempt %d at %v",
+			ck.reportViolation(withheldMessage, "queue %s delivered %d of %d messages requested at %v while message %d (%s) was ready, which was delivered as attempt %d at %v",
 				name.queue, n, r.max, r.called.Round(time.Microsecond), name.number, d.value, d.lease.Attempt, d.called.Round(time.Microsecond))
 			return false
 		}

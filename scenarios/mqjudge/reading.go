@@ -10,9 +10,9 @@ import (
 	"quorumlab/mq"
 )
 
-// errOfOthers is the error for each of several leases when one of them was invalid. None of them
+// errBatchRejected is the error for each of several leases when one of them was invalid. None of them
 // was settled.
-var errOfOthers = errors.New("one of several leases is not good")
+var errBatchRejected = errors.New("one of several leases is not good")
 
 // attemptKey identifies the attempts for one message. A producer with numbers sends each value
 // only for one message, whatever the number, unless it RepeatsValues.
@@ -23,9 +23,9 @@ type attemptKey struct {
 	command  string // with RepeatsValues, only equal commands are attempts for one message
 }
 
-func (m *Evidence) attemptKey(c mq.Command, n mq.Number, place, value string) attemptKey {
+func (ev *Evidence) attemptKey(c mq.Command, n mq.Number, place, value string) attemptKey {
 	key := attemptKey{producer: n.Producer, place: place, value: value}
-	if m.RepeatsValues {
+	if ev.RepeatsValues {
 		key.command = string(mq.Encode(c))
 	}
 	return key
@@ -53,42 +53,42 @@ func (a *Asked) refusedWith(code mq.Code) bool {
 func (a *Asked) mayApply() bool { return a.End == 0 || a.accepted() }
 
 // shared returns the commands of all clients except walkers.
-func (m *Evidence) shared() iter.Seq[Asked] {
+func (ev *Evidence) shared() iter.Seq[Asked] {
 	return func(yield func(Asked) bool) {
-		for _, a := range m.Transcript.Asked {
-			if !m.alone(a.Machine) && !yield(a) {
+		for _, a := range ev.Transcript.Asked {
+			if !ev.isWalker(a.Machine) && !yield(a) {
 				return
 			}
 		}
 	}
 }
 
-func (m *Evidence) publish(a *Asked, c mq.Publish, stored map[attemptKey]*enqueue, kept map[attemptKey]*send) {
+func (ev *Evidence) publish(a *Asked, c mq.Publish, stored map[attemptKey]*enqueue, kept map[attemptKey]*send) {
 	published, err := c.Result(a.Answer)
 	copies := int(published.Copies)
 	if published.Forgotten || a.outcomeOf(err) != linearizability.OutcomeOK {
 		copies = -1
 	}
-	for _, target := range m.Topology.targets(c.Exchange, c.Key) {
-		_, isLog := m.Topology.Logs[target]
+	for _, target := range ev.Topology.targets(c.Exchange, c.Key) {
+		_, isLog := ev.Topology.Logs[target]
 		for i, body := range c.Messages {
 			e := enqueue{
 				interval: a.interval(), machine: a.Machine, queue: target, value: string(body), position: i,
 				number: c.Number, outcome: a.outcomeOf(err),
 				exchange: c.Exchange, key: c.Key, copies: copies, ttl: c.TTL, priority: c.Priority,
 			}
-			key := m.attemptKey(c, c.Number, target, e.value)
+			key := ev.attemptKey(c, c.Number, target, e.value)
 			if !isLog {
-				m.enqueue(e, key, stored)
+				ev.enqueue(e, key, stored)
 			} else {
-				partition := mq.Partition(c.Key, max(1, m.Topology.Logs[target].Partitions))
-				m.send(send{e, partition, -1}, key, kept)
+				partition := mq.Partition(c.Key, max(1, ev.Topology.Logs[target].Partitions))
+				ev.send(send{e, partition, -1}, key, kept)
 			}
 		}
 	}
 }
 
-func (m *Evidence) append(a *Asked, c mq.Append, kept map[attemptKey]*send) {
+func (ev *Evidence) append(a *Asked, c mq.Append, kept map[attemptKey]*send) {
 	appended, err := c.Result(a.Answer)
 	for i, r := range c.Records {
 		s := send{enqueue{
@@ -98,21 +98,21 @@ func (m *Evidence) append(a *Asked, c mq.Append, kept map[attemptKey]*send) {
 		if s.outcome == linearizability.OutcomeOK && !appended.Forgotten {
 			s.offset = int64(appended.First) + int64(i)
 		}
-		m.send(s, m.attemptKey(c, c.Number, c.Log, s.value), kept)
+		ev.send(s, ev.attemptKey(c, c.Number, c.Log, s.value), kept)
 	}
 }
 
-func (m *Evidence) enqueue(e enqueue, key attemptKey, stored map[attemptKey]*enqueue) {
+func (ev *Evidence) enqueue(e enqueue, key attemptKey, stored map[attemptKey]*enqueue) {
 	if earlier := stored[key]; earlier != nil && e.numbered() {
 		earlier.number = e.number
 		earlier.merge(e)
 		return
 	}
 	stored[key] = &e
-	m.enqueues = append(m.enqueues, &e)
+	ev.enqueues = append(ev.enqueues, &e)
 }
 
-func (m *Evidence) send(s send, key attemptKey, kept map[attemptKey]*send) {
+func (ev *Evidence) send(s send, key attemptKey, kept map[attemptKey]*send) {
 	if earlier := kept[key]; earlier != nil && s.numbered() {
 		earlier.number = s.number
 		earlier.merge(s.enqueue)
@@ -122,7 +122,7 @@ func (m *Evidence) send(s send, key attemptKey, kept map[attemptKey]*send) {
 		return
 	}
 	kept[key] = &s
-	m.sends = append(m.sends, &s)
+	ev.sends = append(ev.sends, &s)
 }
 
 // numbered reports whether the producer numbers its messages.
@@ -143,24 +143,24 @@ func (e *enqueue) merge(again enqueue) {
 }
 
 // content records what was sent with a number.
-func (m *Evidence) content(n mq.Number, c mq.Command) {
+func (ev *Evidence) content(n mq.Number, c mq.Command) {
 	content := string(mq.Encode(c))
-	if before, any := m.contents[n]; any && before != content {
+	if before, any := ev.contents[n]; any && before != content {
 		content = ""
 	}
-	m.contents[n] = content
+	ev.contents[n] = content
 }
 
 // describe takes the service's report on a producer's last number. If different messages were
 // sent with that number, it doesn't say which one is stored.
-func (m *Evidence) describe(a *Asked, c mq.DescribeProducer, stored map[attemptKey]*enqueue, kept map[attemptKey]*send) {
+func (ev *Evidence) describe(a *Asked, c mq.DescribeProducer, stored map[attemptKey]*enqueue, kept map[attemptKey]*send) {
 	state, err := c.Result(a.Answer)
 	if a.outcomeOf(err) != linearizability.OutcomeOK {
 		return
 	}
 	told := enqueue{interval: a.interval(), outcome: linearizability.OutcomeOK, copies: -1}
 	used := func(e *enqueue) bool {
-		return e.number.Producer == c.Producer && e.number.Sequence <= state.Highest && m.contents[e.number] != "" && e.outcome == linearizability.OutcomeUnknown
+		return e.number.Producer == c.Producer && e.number.Sequence <= state.Highest && ev.contents[e.number] != "" && e.outcome == linearizability.OutcomeUnknown
 	}
 	for _, e := range stored {
 		if used(e) {
@@ -174,7 +174,7 @@ func (m *Evidence) describe(a *Asked, c mq.DescribeProducer, stored map[attemptK
 	}
 }
 
-func (m *Evidence) receive(a *Asked, c mq.Receive) {
+func (ev *Evidence) receive(a *Asked, c mq.Receive) {
 	r := receive{interval: a.interval(), queue: c.Queue, max: c.Max}
 	received, err := c.Result(a.Answer)
 	if a.End != 0 && (a.Refused || err != nil) {
@@ -184,7 +184,7 @@ func (m *Evidence) receive(a *Asked, c mq.Receive) {
 	for _, d := range received.Deliveries {
 		delivered := delivery{
 			interval: r.interval, machine: a.Machine, consumer: c.Consumer, queue: c.Queue, lease: d.Lease, now: received.Now,
-			length: cmp.Or(c.Lease, m.Topology.Queues[c.Queue].Lease, mq.DefaultLease), value: string(d.Body),
+			length: cmp.Or(c.Lease, ev.Topology.Queues[c.Queue].Lease, mq.DefaultLease), value: string(d.Body),
 			origin: c.Queue, number: d.Message, publish: d.Published, key: d.Key, told: received.Lease,
 		}
 		if d.Death != nil {
@@ -193,55 +193,55 @@ func (m *Evidence) receive(a *Asked, c mq.Receive) {
 			delivered.reason = d.Death.Reason
 			delivered.died = d.Death.Deliveries
 		}
-		m.deliveries = append(m.deliveries, delivered)
+		ev.deliveries = append(ev.deliveries, delivered)
 		r.numbers = append(r.numbers, d.Message)
 	}
-	m.receives = append(m.receives, r)
+	ev.receives = append(ev.receives, r)
 }
 
-func (m *Evidence) settle(a *Asked, queue string, leases []mq.Lease, how mq.Settlement, result func([]byte) error) {
+func (ev *Evidence) settle(a *Asked, queue string, leases []mq.Lease, how mq.Settlement, result func([]byte) error) {
 	for _, l := range leases {
 		s := settlement{interval: a.interval(), machine: a.Machine, queue: queue, lease: l, how: how, known: a.End != 0}
 		if s.known {
 			s.err = result(a.Answer)
 		}
 		if s.err != nil && len(leases) > 1 {
-			s.err = errOfOthers
+			s.err = errBatchRejected
 		}
-		m.settled = append(m.settled, s)
+		ev.settled = append(ev.settled, s)
 	}
 }
 
-func (m *Evidence) extend(a *Asked, c mq.Extend) {
-	before := len(m.settled)
+func (ev *Evidence) extend(a *Asked, c mq.Extend) {
+	before := len(ev.settled)
 	var now time.Duration
-	m.settle(a, c.Queue, c.Leases, mq.Extending, func(answer []byte) error {
+	ev.settle(a, c.Queue, c.Leases, mq.Extending, func(answer []byte) error {
 		extended, err := c.Result(answer)
 		now = extended.Now
 		return err
 	})
-	for i := range m.settled[before:] {
-		m.settled[before+i].timeout, m.settled[before+i].now = c.Timeout, now
+	for i := range ev.settled[before:] {
+		ev.settled[before+i].timeout, ev.settled[before+i].now = c.Timeout, now
 	}
 }
 
-func (m *Evidence) remove(a *Asked, r removal, err error) {
+func (ev *Evidence) remove(a *Asked, r removal, err error) {
 	if a.outcomeOf(err) != linearizability.OutcomeFailed {
 		r.interval, r.known = a.interval(), a.End != 0
-		m.removals = append(m.removals, r)
+		ev.removals = append(ev.removals, r)
 	}
 }
 
-func (m *Evidence) rebind(a *Asked, b mq.Bind, bound bool, err error) {
+func (ev *Evidence) rebind(a *Asked, b mq.Bind, bound bool, err error) {
 	if a.outcomeOf(err) != linearizability.OutcomeFailed {
-		m.bindings = append(m.bindings, rebinding{a.interval(), b, bound})
+		ev.bindings = append(ev.bindings, rebinding{a.interval(), b, bound})
 	}
 }
 
-func (m *Evidence) fetch(a *Asked, c mq.Fetch) {
+func (ev *Evidence) fetch(a *Asked, c mq.Fetch) {
 	f, err := c.Result(a.Answer)
 	if a.End == 0 || a.Refused || err != nil {
 		return
 	}
-	m.fetches = append(m.fetches, fetched{a.interval(), a.Machine, c.Log, c.Partition, c.Offset, f, a.push})
+	ev.fetches = append(ev.fetches, fetched{a.interval(), a.Machine, c.Log, c.Partition, c.Offset, f, a.push})
 }

@@ -113,15 +113,15 @@ type Series struct {
 }
 
 // Record works out what became of the messages.
-func (m *Evidence) Record() *Record {
+func (ev *Evidence) Record() *Record {
 	t := tracer{
-		Evidence: m, record: &Record{Worked: m.Transcript.Work, Drained: m.Drained}, traces: make(map[queueValue]*Trace),
+		Evidence: ev, record: &Record{Worked: ev.Transcript.Work, Drained: ev.Drained}, traces: make(map[queueValue]*Trace),
 		depth: make(map[string][]step), again: make(map[string][]step), dead: make(map[string][]step),
 	}
-	for _, e := range m.enqueues {
+	for _, e := range ev.enqueues {
 		t.stored(e)
 	}
-	for _, s := range m.sends {
+	for _, s := range ev.sends {
 		t.stored(&s.enqueue)
 	}
 	t.deliver()
@@ -133,19 +133,19 @@ func (m *Evidence) Record() *Record {
 	r := t.record
 	r.Messages = slices.Grow(r.Messages, len(t.names))
 	for _, name := range t.names {
-		t.deepen(t.traces[name])
+		t.addDepth(t.traces[name])
 		r.Messages = append(r.Messages, *t.traces[name])
-		r.count(t.traces[name], m.Drained)
+		r.count(t.traces[name], ev.Drained)
 		if t.overflowed(t.traces[name]) {
 			r.Overflowed++
 		}
 	}
 	r.Stalls = t.stalls()
-	r.IdleMembers = m.idleMembers()
+	r.IdleMembers = ev.idleMembers()
 	r.Reordered = reordered(r.Messages)
 	r.Depth = series(t.depth)
 	r.Redeliveries = series(t.again)
-	r.Lag = series(m.lag())
+	r.Lag = series(ev.lag())
 	r.DeadLetters = series(t.dead)
 	return r
 }

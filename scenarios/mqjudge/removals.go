@@ -7,19 +7,19 @@ import (
 
 // mayBeGone returns how many confirmed messages of a queue may legitimately never have been
 // delivered, neither there nor as dead letters.
-func (j checker) mayBeGone(queue string, lost []linearizability.Message) (gone uint64) {
-	for _, next := range j.Topology.deadLetterPath(queue) {
-		gone += j.mayVanishIn(next, lost)
+func (ck checker) mayBeGone(queue string, lost []linearizability.Message) (gone uint64) {
+	for _, next := range ck.Topology.deadLetterPath(queue) {
+		gone += ck.mayVanishIn(next, lost)
 	}
 	return gone
 }
 
 // mayVanishIn adds up three numbers: messages that a queue says it dropped, messages
 // requested by clients that got no answer, and removed messages, as clients were told.
-func (j checker) mayVanishIn(queue string, lost []linearizability.Message) (gone uint64) {
-	o := j.Topology.Queues[queue]
+func (ck checker) mayVanishIn(queue string, lost []linearizability.Message) (gone uint64) {
+	o := ck.Topology.Queues[queue]
 	unheard := uint64(0)
-	for _, r := range j.receives {
+	for _, r := range ck.receives {
 		if r.queue == queue && !r.known {
 			unheard += uint64(r.max)
 		}
@@ -28,21 +28,21 @@ func (j checker) mayVanishIn(queue string, lost []linearizability.Message) (gone
 		gone += unheard
 	}
 	limit := limitOf(o)
-	if j.expires(queue) || limitsLength(o) && o.Overflow == mq.DropHead || limit > 0 && unheard > 0 {
-		gone += j.Audit.Queues[queue].Discarded
-		if j.removes(queue, true, always) { // it has lost the number of dropped messages
+	if ck.expires(queue) || limitsLength(o) && o.Overflow == mq.DropHead || limit > 0 && unheard > 0 {
+		gone += ck.Audit.Queues[queue].Discarded
+		if ck.removes(queue, true, endOfTime) { // it has lost the number of dropped messages
 			gone = uint64(len(lost))
 		}
 	}
-	return gone + j.removed(queue, lost)
+	return gone + ck.removed(queue, lost)
 }
 
 // removed returns how many of the lost messages a purge or the deletion of a queue may have
 // removed.
-func (j checker) removed(queue string, lost []linearizability.Message) uint64 {
+func (ck checker) removed(queue string, lost []linearizability.Message) uint64 {
 	told, possible := uint64(0), uint64(0)
 	var since int64 // when the last removal ended
-	for _, r := range j.removals {
+	for _, r := range ck.removals {
 		switch {
 		case r.queue != queue:
 		case !r.known:
@@ -51,7 +51,7 @@ func (j checker) removed(queue string, lost []linearizability.Message) uint64 {
 			told, since = told+r.messages, max(since, r.end)
 		}
 	}
-	sentAt := j.sentAt()
+	sentAt := ck.sentAt()
 	for _, m := range lost {
 		if call, known := sentAt[queueValue{m.Key, m.Value}]; !known || call < since {
 			possible++
@@ -61,9 +61,9 @@ func (j checker) removed(queue string, lost []linearizability.Message) uint64 {
 }
 
 // sentAt returns when each message was first sent.
-func (j checker) sentAt() map[queueValue]int64 {
+func (ck checker) sentAt() map[queueValue]int64 {
 	calls := make(map[queueValue]int64)
-	for _, e := range j.enqueues {
+	for _, e := range ck.enqueues {
 		name := queueValue{e.queue, e.value}
 		if call, known := calls[name]; !known || e.call < call {
 			calls[name] = e.call
@@ -74,8 +74,8 @@ func (j checker) sentAt() map[queueValue]int64 {
 
 // removes reports whether a client may have removed messages of a queue, or the queue itself,
 // before a time.
-func (j checker) removes(queue string, wholeOnly bool, before int64) bool {
-	for _, r := range j.removals {
+func (ck checker) removes(queue string, wholeOnly bool, before int64) bool {
+	for _, r := range ck.removals {
 		if r.queue == queue && (r.whole || !wholeOnly) && r.call < before {
 			return true
 		}
@@ -83,5 +83,5 @@ func (j checker) removes(queue string, wholeOnly bool, before int64) bool {
 	return false
 }
 
-// always is later than every event.
-const always = int64(1) << 62
+// endOfTime is later than every event.
+const endOfTime = int64(1) << 62

@@ -12,15 +12,15 @@ import (
 
 // reportsToOwners checks that clients report every answer to their owners, at once and unchanged. A consumer
 // may also report a lease that has ended by its own clock.
-func (j checker) reportsToOwners() {
-	leaseEnd := j.leaseEnds()
+func (ck checker) reportsToOwners() {
+	leaseEnd := ck.leaseEnds()
 	observations := make(map[int][]response) // by answer
-	for _, t := range j.Transcript.Told {
+	for _, t := range ck.Transcript.Told {
 		late := false
 		switch what := t.What.(type) {
 		case Delivered:
 			if what.Repeated != what.Done {
-				j.blame(ownerReportRule, "C%d received message %d, attempt %d, at %v. Its owner had acknowledged it: %v, but the client assumed %v",
+				ck.reportViolation(ownerReportRule, "C%d received message %d, attempt %d, at %v. Its owner had acknowledged it: %v, but the client assumed %v",
 					t.Machine, what.Message, what.Attempt, t.At, what.Done, what.Repeated)
 				return
 			}
@@ -36,8 +36,8 @@ func (j checker) reportsToOwners() {
 		}
 		observations[t.Answer] = append(observations[t.Answer], response{t.What, late})
 	}
-	for place, a := range j.Transcript.Asked {
-		if !slices.Contains(j.Tell, a.Machine) || a.End == 0 || j.isByHandler(a) {
+	for place, a := range ck.Transcript.Asked {
+		if !slices.Contains(ck.Tell, a.Machine) || a.End == 0 || ck.isByHandler(a) {
 			continue
 		}
 		if want := a.expectedReports(); !matchesReports(want, observations[place]) {
@@ -45,7 +45,7 @@ func (j checker) reportsToOwners() {
 			for _, w := range observations[place] {
 				got = append(got, w.what)
 			}
-			j.blame(ownerReportRule, "C%d got an answer at %v and should have reported %s to its owner, but reported %s",
+			ck.reportViolation(ownerReportRule, "C%d got an answer at %v and should have reported %s to its owner, but reported %s",
 				a.Machine, a.Ended, reference.Text(want), reference.Text(got))
 			return
 		}
@@ -67,10 +67,10 @@ type holding struct {
 
 // leaseEnds returns when consumers may consider their leases ended. They count from their first
 // request.
-func (j checker) leaseEnds() map[holding]time.Duration {
+func (ck checker) leaseEnds() map[holding]time.Duration {
 	all := make(map[holding]time.Duration)
 	asked := make(map[int]time.Duration)
-	for _, a := range j.Transcript.Asked {
+	for _, a := range ck.Transcript.Asked {
 		c, receives := a.Command.(mq.Receive)
 		if !receives {
 			continue
@@ -84,7 +84,7 @@ func (j checker) leaseEnds() map[holding]time.Duration {
 		received, _ := c.Result(a.Answer)
 		for _, d := range received.Deliveries {
 			all[holding{a.Machine, d.Lease}] = asked[a.Machine] + received.Lease
-			if j.ClocksFail {
+			if ck.ClocksFail {
 				all[holding{a.Machine, d.Lease}] = 0
 			}
 		}

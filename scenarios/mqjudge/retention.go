@@ -12,39 +12,39 @@ type recordPlace struct {
 // retention checks that logs keep the right records, by the offsets that they report. Clients
 // only know the service's time from fetched records, which say when they were appended. So a
 // partition was asked after one record was appended, and before another one was.
-func (j checker) retention() {
+func (ck checker) retention() {
 	published := make(map[recordPlace]time.Duration)
-	for _, f := range j.fetches {
+	for _, f := range ck.fetches {
 		for i, r := range f.Records {
 			at := recordPlace{f.log, f.partition, r.Offset}
 			if before, known := published[at]; known && before != r.Published {
-				j.blame(retention, "the record at offset %d of %s was appended at %v, and at %v", r.Offset, partitionKey(f.log, f.partition), before, r.Published)
+				ck.reportViolation(retention, "the record at offset %d of %s was appended at %v, and at %v", r.Offset, partitionKey(f.log, f.partition), before, r.Published)
 			}
 			if i > 0 && r.Published < f.Records[i-1].Published {
-				j.blame(retention, "the record at offset %d of %s was appended at %v, before the one before it", r.Offset, partitionKey(f.log, f.partition), r.Published)
+				ck.reportViolation(retention, "the record at offset %d of %s was appended at %v, before the one before it", r.Offset, partitionKey(f.log, f.partition), r.Published)
 			}
 			published[at] = r.Published
 		}
 	}
-	for _, f := range j.fetches {
-		o := j.Topology.Logs[f.log]
+	for _, f := range ck.fetches {
+		o := ck.Topology.Logs[f.log]
 		key := partitionKey(f.log, f.partition)
 		length := f.End - f.Start
 		switch {
 		case f.Start > f.End:
-			j.blame(retention, "%s begins at offset %d and ends at %d", key, f.Start, f.End)
+			ck.reportViolation(retention, "%s begins at offset %d and ends at %d", key, f.Start, f.End)
 		case o.RetainCount > 0 && length > o.RetainCount:
-			j.blame(retention, "%s has %d records, but should keep %d", key, length, o.RetainCount)
+			ck.reportViolation(retention, "%s has %d records, but should keep %d", key, length, o.RetainCount)
 		case o.RetainAge == 0 && f.Start > 0 && (o.RetainCount == 0 || length < o.RetainCount):
-			j.blame(retention, "%s has %d records, offset %d to %d, but should not remove old ones", key, length, f.Start, f.End)
+			ck.reportViolation(retention, "%s has %d records, offset %d to %d, but should not remove old ones", key, length, f.Start, f.End)
 		case o.RetainAge > 0:
-			j.ages(f, o.RetainAge, o.RetainCount, published)
+			ck.ages(f, o.RetainAge, o.RetainCount, published)
 		}
 	}
 }
 
 // ages checks the answer of a log that removes old records.
-func (j checker) ages(f fetched, age time.Duration, keep uint64, published map[recordPlace]time.Duration) {
+func (ck checker) ages(f fetched, age time.Duration, keep uint64, published map[recordPlace]time.Duration) {
 	first, firstKnown := published[recordPlace{f.log, f.partition, f.Start}]
 	firstKnown = firstKnown && f.Start < f.End
 	gone, goneKnown := published[recordPlace{f.log, f.partition, f.Start - 1}]
@@ -52,7 +52,7 @@ func (j checker) ages(f fetched, age time.Duration, keep uint64, published map[r
 	if !firstKnown && !goneKnown {
 		return
 	}
-	for _, s := range j.sends {
+	for _, s := range ck.sends {
 		if s.offset < 0 || s.end == 0 {
 			continue
 		}
@@ -60,11 +60,11 @@ func (j checker) ages(f fetched, age time.Duration, keep uint64, published map[r
 		switch {
 		case !known:
 		case firstKnown && s.end < f.call && at >= first+age:
-			j.blame(retention, "%s has the record at offset %d of %v, when another was appended at %v before, and the age is %v",
+			ck.reportViolation(retention, "%s has the record at offset %d of %v, when another was appended at %v before, and the age is %v",
 				partitionKey(f.log, f.partition), f.Start, first, at, age)
 			return
 		case goneKnown && s.call > f.end && at < gone+age:
-			j.blame(retention, "%s lacks the record at offset %d of %v, when another was appended at %v afterwards, and the age is %v",
+			ck.reportViolation(retention, "%s lacks the record at offset %d of %v, when another was appended at %v afterwards, and the age is %v",
 				partitionKey(f.log, f.partition), f.Start-1, gone, at, age)
 			return
 		}

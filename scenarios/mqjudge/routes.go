@@ -8,28 +8,28 @@ import (
 
 // route works out where publishes to an exchange went, if bindings changed in between. Queues
 // that were certainly not bound don't store the message. If that is uncertain, so is the outcome.
-func (m *Evidence) route() {
+func (ev *Evidence) route() {
 	stable, made := true, make(map[mq.Bind]bool)
-	for _, b := range m.bindings {
-		late := !made[b.Bind] && len(m.enqueues) > 0 && m.enqueues[0].call < b.call
+	for _, b := range ev.bindings {
+		late := !made[b.Bind] && len(ev.enqueues) > 0 && ev.enqueues[0].call < b.call
 		stable, made[b.Bind] = stable && b.bound && !late, true
 	}
 	if stable {
 		return
 	}
-	for _, e := range m.enqueues {
-		m.reconsider(e)
+	for _, e := range ev.enqueues {
+		ev.reconsider(e)
 	}
-	for _, s := range m.sends {
-		m.reconsider(&s.enqueue)
+	for _, s := range ev.sends {
+		ev.reconsider(&s.enqueue)
 	}
 }
 
-func (m *Evidence) reconsider(e *enqueue) {
+func (ev *Evidence) reconsider(e *enqueue) {
 	if e.exchange == "" || e.outcome == linearizability.OutcomeFailed {
 		return
 	}
-	switch is, isNot := m.bound(e); {
+	switch is, isNot := ev.bound(e); {
 	case isNot:
 		e.outcome = linearizability.OutcomeFailed
 	case !is:
@@ -39,28 +39,28 @@ func (m *Evidence) reconsider(e *enqueue) {
 
 // bound reports whether the target of a publish was certainly bound, or certainly not, during the
 // whole interval.
-func (m *Evidence) bound(e *enqueue) (is, isNot bool) {
+func (ev *Evidence) bound(e *enqueue) (is, isNot bool) {
 	isNot = true
-	for _, b := range m.Topology.bindings {
-		if b.Exchange != e.exchange || b.Queue != e.queue || !matches(m.Topology.exchanges[b.Exchange], b.Pattern, e.key) {
+	for _, b := range ev.Topology.bindings {
+		if b.Exchange != e.exchange || b.Queue != e.queue || !matches(ev.Topology.exchanges[b.Exchange], b.Pattern, e.key) {
 			continue
 		}
-		is = is || m.certain(e.interval, b, true)
-		isNot = isNot && m.certain(e.interval, b, false)
+		is = is || ev.certain(e.interval, b, true)
+		isNot = isNot && ev.certain(e.interval, b, false)
 	}
 	return is, isNot
 }
 
 // certain reports whether a binding certainly existed, or certainly did not, during an interval.
 // The last change came before, and none may have happened since. There are no bindings at first.
-func (m *Evidence) certain(of interval, b mq.Bind, bound bool) bool {
+func (ev *Evidence) certain(of interval, b mq.Bind, bound bool) bool {
 	since, known := int64(0), !bound
-	for _, x := range m.bindings {
+	for _, x := range ev.bindings {
 		if x.about(b) && x.bound == bound && x.end != 0 && x.end < of.call {
 			since, known = max(since, x.call), true
 		}
 	}
-	for _, x := range m.bindings {
+	for _, x := range ev.bindings {
 		before := x.end != 0 && x.end < since
 		after := of.end != 0 && x.call > of.end
 		if x.about(b) && x.bound != bound && !before && !after {
@@ -76,39 +76,39 @@ func (r rebinding) about(b mq.Bind) bool {
 }
 
 // routing checks the number of queues and logs to which a publish went.
-func (j checker) routing() {
+func (ck checker) routing() {
 	told := make(map[attempt]bool)
-	judge := func(e *enqueue) {
+	check := func(e *enqueue) {
 		a := attempt{e.machine, e.call, e.exchange, e.key}
 		if e.copies < 0 || told[a] {
 			return
 		}
 		told[a] = true
-		least, most := 0, 0
-		for _, target := range j.Topology.targets(e.exchange, e.key) {
+		minCopies, maxCopies := 0, 0
+		for _, target := range ck.Topology.targets(e.exchange, e.key) {
 			to := *e
 			to.queue = target
 			is, isNot := e.exchange == "", false
 			if !is {
-				is, isNot = j.bound(&to)
+				is, isNot = ck.bound(&to)
 			}
 			if is {
-				least++
+				minCopies++
 			}
 			if !isNot {
-				most++
+				maxCopies++
 			}
 		}
-		if e.copies < least || e.copies > most {
-			j.blame(routing, "C%d published to exchange %q with key %s (%s, for example) and was told that this went to %d queues and logs, but %d to %d are bound",
-				e.machine, e.exchange, e.key, e.value, e.copies, least, most)
+		if e.copies < minCopies || e.copies > maxCopies {
+			ck.reportViolation(routing, "C%d published to exchange %q with key %s (%s, for example) and was told that this went to %d queues and logs, but %d to %d are bound",
+				e.machine, e.exchange, e.key, e.value, e.copies, minCopies, maxCopies)
 		}
 	}
-	for _, e := range j.enqueues {
-		judge(e)
+	for _, e := range ck.enqueues {
+		check(e)
 	}
-	for _, s := range j.sends {
-		judge(&s.enqueue)
+	for _, s := range ck.sends {
+		check(&s.enqueue)
 	}
 }
 
@@ -121,15 +121,15 @@ type attempt struct {
 
 // exchanges checks that an exchange is described as it was declared, and is missing only before that
 // or after a deletion.
-func (j checker) exchanges() {
-	for a := range j.shared() {
+func (ck checker) exchanges() {
+	for a := range ck.shared() {
 		c, ok := a.Command.(mq.DescribeExchange)
 		if !ok {
 			continue
 		}
 		state, _ := c.Result(a.Answer)
 		var declared, confirmed, deleted bool
-		for b := range j.shared() {
+		for b := range ck.shared() {
 			switch other := b.Command.(type) {
 			case mq.DeclareExchange:
 				if other.Exchange == c.Exchange && b.mayApply() && b.Call < a.End {
@@ -141,7 +141,7 @@ func (j checker) exchanges() {
 			}
 		}
 		if a.accepted() && !declared || a.refusedWith(mq.ErrUnknownExchange) && confirmed && !deleted {
-			j.blame(routing, "C%d asked for exchange %q at %v and got %s, which is not what was declared",
+			ck.reportViolation(routing, "C%d asked for exchange %q at %v and got %s, which is not what was declared",
 				a.Machine, c.Exchange, a.Called, reference.Text(reference.Result(c, a.Answer)))
 		}
 	}

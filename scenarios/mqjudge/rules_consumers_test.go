@@ -184,8 +184,8 @@ func TestCommandsAsMeant(t *testing.T) {
 		{"for another time", rule(otherCommand), says(consumer, receive(3, 0)), says(consumer, receive(3, ms))},
 		{"settles for another", rule(otherCommand), says(consumer, ask(mq.Return{Queue: workQueue, Consumer: 2})), says(consumer, ask(mq.Return{Queue: workQueue, Consumer: 1}))},
 		{"not what it says", rule(otherCommand), says(meant(publish(true), publish(false))), says(meant(publish(true), publish(true)))},
-		{"asks again too late", rule(lateQuestion), says(polls, poll(1), later(0)), says(polls, poll(1), poll(12))},
-		{"asks again in its next life", rule(lateQuestion), says(polls, poll(1), later(0)), says(polls, poll(1), later(1))},
+		{"asks again too late", rule(latePoll), says(polls, poll(1), later(0)), says(polls, poll(1), poll(12))},
+		{"asks again in its next life", rule(latePoll), says(polls, poll(1), later(0)), says(polls, poll(1), later(1))},
 	})
 }
 

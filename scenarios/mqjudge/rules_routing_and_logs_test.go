@@ -276,7 +276,7 @@ func TestOneMessage(t *testing.T) {
 
 // TestWalkRules: an answer that does not follow from a walker's commands.
 func TestWalkRules(t *testing.T) {
-	alone := func(c *Case) { c.Walkers = []int{1} }
+	isWalker := func(c *Case) { c.Walkers = []int{1} }
 	one, other := mq.New(), mq.New()
 	declare := mq.DeclareQueue{Queue: "walk"}
 	publish := mq.Publish{Key: "walk", Messages: [][]byte{{1}}}
@@ -294,11 +294,11 @@ func TestWalkRules(t *testing.T) {
 	late.Answer = slices.Clone(late.Answer)
 	late.Answer[len(late.Answer)-1] = 2 // later, by the service's time
 	runRuleTests(t, []ruleTest{
-		{"a message is not there", rule(walked), tell(nil, alone, first, published, answeredBy(other, 5, receive)),
-			tell(nil, alone, first, lost, answeredBy(other, 5, receive))},
-		{"a queue is not new", rule(walked), tell(nil, alone, answeredBy(one, 1, declare)), tell(nil, alone, first)},
-		{"a lease is extended past what leases last", rule(walked), tell(nil, alone, first, published, given, late),
-			tell(nil, alone, first, published, given, extended)},
+		{"a message is not there", rule(walked), tell(nil, isWalker, first, published, answeredBy(other, 5, receive)),
+			tell(nil, isWalker, first, lost, answeredBy(other, 5, receive))},
+		{"a queue is not new", rule(walked), tell(nil, isWalker, answeredBy(one, 1, declare)), tell(nil, isWalker, first)},
+		{"a lease is extended past what leases last", rule(walked), tell(nil, isWalker, first, published, given, late),
+			tell(nil, isWalker, first, published, given, extended)},
 	})
-	assert.Empty(t, tell(nil, alone, first, published, given).judged())
+	assert.Empty(t, tell(nil, isWalker, first, published, given).judged())
 }

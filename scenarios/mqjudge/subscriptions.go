@@ -27,15 +27,15 @@ func (s subscription) endedBy(c mq.Command) bool {
 	return false
 }
 
-func (m *Evidence) subscription(a Asked, c mq.Subscribe) subscription {
-	s := subscription{Asked: a, Subscribe: c, gone: always}
-	if g := m.gateways[gatewayOf(c.Consumer)]; g != nil {
+func (ev *Evidence) subscription(a Asked, c mq.Subscribe) subscription {
+	s := subscription{Asked: a, Subscribe: c, gone: endOfTime}
+	if g := ev.gateways[gatewayOf(c.Consumer)]; g != nil {
 		s.until = g.alive.Call
 		if g.ended.End != 0 {
 			s.gone = g.ended.End
 		}
 	}
-	for e := range m.shared() {
+	for e := range ev.shared() {
 		if !s.endedBy(e.Command) || e.Call == a.Call || !e.mayApply() || e.End != 0 && e.End < a.Call {
 			continue
 		}
@@ -49,11 +49,11 @@ func (m *Evidence) subscription(a Asked, c mq.Subscribe) subscription {
 
 // subscriptions checks that an exclusive subscription is a lock: it excludes all others, and a
 // subscription is refused for no other reason.
-func (j checker) subscriptions() {
+func (ck checker) subscriptions() {
 	var all []subscription
-	for a := range j.shared() {
+	for a := range ck.shared() {
 		if c, ok := a.Command.(mq.Subscribe); ok {
-			all = append(all, j.subscription(a, c))
+			all = append(all, ck.subscription(a, c))
 		}
 	}
 	for _, s := range all {
@@ -64,9 +64,9 @@ func (j checker) subscriptions() {
 		possible := func(o subscription) bool { return conflicts(o) && o.Call < s.End && s.Call < o.gone }
 		switch {
 		case s.accepted() && slices.ContainsFunc(all, certain):
-			j.blame(subscriptionRule, "C%d subscribed to queue %s at %v beside another consumer, although one of them is exclusive", s.Machine, s.Queue, s.Called)
+			ck.reportViolation(subscriptionRule, "C%d subscribed to queue %s at %v beside another consumer, although one of them is exclusive", s.Machine, s.Queue, s.Called)
 		case s.refusedWith(mq.ErrInUse) && !slices.ContainsFunc(all, possible):
-			j.blame(subscriptionRule, "C%d could not subscribe to queue %s at %v, although no other consumer excluded it", s.Machine, s.Queue, s.Called)
+			ck.reportViolation(subscriptionRule, "C%d could not subscribe to queue %s at %v, although no other consumer excluded it", s.Machine, s.Queue, s.Called)
 		}
 	}
 }

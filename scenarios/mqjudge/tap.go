@@ -37,7 +37,7 @@ type openCall struct {
 // Send implements node.Env.
 func (t *tap) Send(to node.ID, m node.Message) {
 	if r, ok := m.(rsm.Request); ok && !t.exited {
-		t.hearRequest(r)
+		t.recordRequest(r)
 	}
 	t.Env.Send(to, m)
 }
@@ -48,9 +48,9 @@ func (t *tap) Exit(reason error) {
 	t.Env.Exit(reason)
 }
 
-// hearRequest records a new command. A client that repeats it in a new session no longer waits
+// recordRequest records a new command. A client that repeats it in a new session no longer waits
 // for the old one.
-func (t *tap) hearRequest(r rsm.Request) {
+func (t *tap) recordRequest(r rsm.Request) {
 	for _, c := range t.calls {
 		if c.client == r.Client && c.sequence == r.Sequence {
 			return
@@ -81,8 +81,8 @@ func (t *tap) hearRequest(r rsm.Request) {
 	delete(t.transcript.meant, t.machine)
 }
 
-// hearReply records the answer to an open command.
-func (t *tap) hearReply(r rsm.Reply) {
+// recordReply records the answer to an open command.
+func (t *tap) recordReply(r rsm.Reply) {
 	if r.Status == rsm.NotLeader {
 		return
 	}
@@ -107,7 +107,7 @@ type tapped struct {
 // Receive implements node.Handler.
 func (t tapped) Receive(from node.ID, m node.Message) {
 	if r, ok := m.(rsm.Reply); ok {
-		t.tap.hearReply(r)
+		t.tap.recordReply(r)
 	}
 	t.Handler.Receive(from, m)
 }

@@ -8,23 +8,23 @@ import (
 	"quorumlab/mq"
 )
 
-// term is when a lease ends by itself, in the service's time. Clients only know the earliest and
+// leaseExpiry is when a lease ends by itself, in the service's time. Clients only know the earliest and
 // the latest possible time.
-type term struct{ earliest, latest time.Duration }
+type leaseExpiry struct{ earliest, latest time.Duration }
 
 // time checks that the service's time never goes back between two answers.
-func (j checker) time() {
+func (ck checker) time() {
 	type reading struct {
 		interval
 		now time.Duration
 	}
 	var byCall, byEnd []reading
-	for _, r := range j.receives {
+	for _, r := range ck.receives {
 		if r.known {
 			byCall = append(byCall, reading{r.interval, r.now})
 		}
 	}
-	for _, s := range j.settled {
+	for _, s := range ck.settled {
 		if s.how == mq.Extending && s.known && s.err == nil {
 			byCall = append(byCall, reading{s.interval, s.now})
 		}
@@ -40,20 +40,20 @@ func (j checker) time() {
 			}
 		}
 		if r.now < latest.now {
-			j.blame(serviceTime, "a command sent at %v was answered at %v in the service's time, but %v had already been reported at %v",
+			ck.reportViolation(serviceTime, "a command sent at %v was answered at %v in the service's time, but %v had already been reported at %v",
 				r.called, r.now, latest.now, latest.ended)
 			return
 		}
 	}
 }
 
-// unending is the latest end of a lease if that is not known.
-const unending = time.Duration(1<<63 - 1)
+// never is the latest end of a lease if that is not known.
+const never = time.Duration(1<<63 - 1)
 
-// termOf returns the term of a delivery's lease, given its settlements. A changed
+// expiryOf returns the term of a delivery's lease, given its settlements. A changed
 // timeout counts from the change.
-func termOf(d delivery, said []settlement) term {
-	t := term{d.now + d.length, d.now + d.length}
+func expiryOf(d delivery, said []settlement) leaseExpiry {
+	t := leaseExpiry{d.now + d.length, d.now + d.length}
 	changed := d.now
 	for _, s := range said { // the last granted request counts
 		switch {
@@ -62,12 +62,12 @@ func termOf(d delivery, said []settlement) term {
 			t.earliest, t.latest = min(t.earliest, s.now+s.timeout), max(t.latest, s.now+max(s.timeout, 1))
 		default:
 			changed = s.now
-			t = term{s.now + s.timeout, s.now + max(s.timeout, 1)} // it follows another change at the same time
+			t = leaseExpiry{s.now + s.timeout, s.now + max(s.timeout, 1)} // it follows another change at the same time
 		}
 	}
 	for _, s := range said {
 		if s.lease == d.lease && s.how == mq.Extending && !s.known {
-			t.earliest, t.latest = min(t.earliest, d.now+s.timeout), unending
+			t.earliest, t.latest = min(t.earliest, d.now+s.timeout), never
 		}
 	}
 	return t

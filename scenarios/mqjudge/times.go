@@ -87,8 +87,8 @@ func (t *tracer) lastDeliveries() map[queueValue]lastDelivery {
 		case d.reason != 0:
 		case ok && s.ended == t.traces[name].Settled:
 			all[name] = lastDelivery{d, s.called}
-		case !seen || before.settled == unending && d.ended > before.ended:
-			all[name] = lastDelivery{d, unending}
+		case !seen || before.settled == never && d.ended > before.ended:
+			all[name] = lastDelivery{d, never}
 		}
 	}
 	return all

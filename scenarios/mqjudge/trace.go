@@ -212,8 +212,8 @@ func (t *tracer) overflowed(trace *Trace) bool {
 	return trace.Reason == mq.ReasonLength || options.MaxLength > 0 && vanished
 }
 
-// deepen adds a message to the depth of its queue, from its confirmation until it was settled or given up.
-func (t *tracer) deepen(trace *Trace) {
+// addDepth adds a message to the depth of its queue, from its confirmation until it was settled or given up.
+func (t *tracer) addDepth(trace *Trace) {
 	options, isQueue := t.Topology.Queues[trace.Queue]
 	if !isQueue || trace.Confirmed == 0 {
 		return

@@ -76,9 +76,9 @@ func readOf(f fetched, r mq.Record, trace *Trace) read {
 }
 
 // groupsOfMembers returns the group that each client has asked to join.
-func (m *Evidence) groupsOfMembers() map[int]string {
+func (ev *Evidence) groupsOfMembers() map[int]string {
 	groups := make(map[int]string)
-	for _, a := range m.Transcript.Asked {
+	for _, a := range ev.Transcript.Asked {
 		if join, ok := a.Command.(mq.Join); ok {
 			groups[a.Machine] = join.Group
 		}
@@ -87,9 +87,9 @@ func (m *Evidence) groupsOfMembers() map[int]string {
 }
 
 // idleMembers returns how many more members the groups have than their logs have partitions.
-func (m *Evidence) idleMembers() (idle int) {
+func (ev *Evidence) idleMembers() (idle int) {
 	joined := make(map[int]Group)
-	for _, a := range m.Transcript.Asked {
+	for _, a := range ev.Transcript.Asked {
 		if join, ok := a.Command.(mq.Join); ok {
 			joined[a.Machine] = Group{join.Log, join.Group}
 		}
@@ -97,7 +97,7 @@ func (m *Evidence) idleMembers() (idle int) {
 	members := make(map[Group]uint32)
 	for _, g := range joined {
 		members[g]++
-		if members[g] > max(1, m.Topology.Logs[g.Log].Partitions) {
+		if members[g] > max(1, ev.Topology.Logs[g.Log].Partitions) {
 			idle++
 		}
 	}
@@ -135,11 +135,11 @@ type answeredCommit struct {
 	at     time.Duration
 }
 
-func (m *Evidence) commits() commitLog {
+func (ev *Evidence) commits() commitLog {
 	all := make(commitLog)
-	byEnd := slices.DeleteFunc(slices.Clone(m.Transcript.Asked), func(a Asked) bool {
+	byEnd := slices.DeleteFunc(slices.Clone(ev.Transcript.Asked), func(a Asked) bool {
 		commit, ok := a.Command.(mq.Commit)
-		return !ok || a.End == 0 || a.Refused || m.alone(a.Machine) || commit.Result(a.Answer) != nil
+		return !ok || a.End == 0 || a.Refused || ev.isWalker(a.Machine) || commit.Result(a.Answer) != nil
 	})
 	slices.SortFunc(byEnd, func(a, b Asked) int { return cmp.Compare(a.End, b.End) })
 	for _, a := range byEnd {

@@ -10,11 +10,11 @@ import (
 
 const deadLetterExchange = "DeadLetterExchange"
 
-// unfamiliarOptions returns the options that were used, and that the rules for shared queues don't know.
+// unsupportedOptions returns the options that were used, and that the rules for shared queues don't know.
 // The rules would take their effects for violations. Such options are checked for walkers.
-func (m *Evidence) unfamiliarOptions() (names []string) {
+func (ev *Evidence) unsupportedOptions() (names []string) {
 	subscribes := false // without a subscription, two options have no effect
-	for a := range m.shared() {
+	for a := range ev.shared() {
 		_, is := a.Command.(mq.Subscribe)
 		subscribes = subscribes || is
 	}
@@ -26,7 +26,7 @@ func (m *Evidence) unfamiliarOptions() (names []string) {
 	inspect := func(c mq.Command) {
 		switch c := c.(type) {
 		case mq.DeclareQueue:
-			add(deadLetterExchange, c.Options.DeadLetterExchange != "" && !m.followsExchanges)
+			add(deadLetterExchange, c.Options.DeadLetterExchange != "" && !ev.followsExchanges)
 			add("Expires", c.Options.Expires > 0)
 			add("AutoDelete", c.Options.AutoDelete && subscribes)
 			add("SingleActive", c.Options.SingleActive && subscribes)
@@ -43,18 +43,18 @@ func (m *Evidence) unfamiliarOptions() (names []string) {
 			add("Remove", c.Remove)
 		}
 	}
-	for _, d := range m.Topology.declarations {
+	for _, d := range ev.Topology.declarations {
 		inspect(d)
 	}
-	for a := range m.shared() {
+	for a := range ev.shared() {
 		inspect(a.Command)
 	}
 	return names
 }
 
 // onlyDeadLettersDiffer reports whether some unfamiliar options change no more than where dead letters go.
-func onlyDeadLettersDiffer(unfamiliar []string) bool {
-	return len(unfamiliar) == 0 || slices.Equal(unfamiliar, []string{deadLetterExchange})
+func onlyDeadLettersDiffer(unsupported []string) bool {
+	return len(unsupported) == 0 || slices.Equal(unsupported, []string{deadLetterExchange})
 }
 
 // checksWithoutDeadLetters lists the rules that hold wherever dead letters go.
@@ -65,50 +65,50 @@ var checksWithoutDeadLetters = []func(checker){
 
 // FollowDeadLetterExchanges lets all rules check a run with dead-letter exchanges, if each works like the option
 // DeadLetters. The caller must have emptied the queues until no more dead letters arrived.
-func (m *Evidence) FollowDeadLetterExchanges() {
-	for a := range m.shared() {
+func (ev *Evidence) FollowDeadLetterExchanges() {
+	for a := range ev.shared() {
 		switch a.Command.(type) {
 		case mq.DeleteExchange, mq.DeleteQueue:
 			return
 		}
 	}
-	queues := maps.Clone(m.Topology.Queues)
-	for name, o := range m.Topology.Queues {
+	queues := maps.Clone(ev.Topology.Queues)
+	for name, o := range ev.Topology.Queues {
 		if o.DeadLetterExchange == "" {
 			continue
 		}
-		target, known := m.deadLetterTarget(name)
+		target, known := ev.deadLetterTarget(name)
 		if !known {
 			return
 		}
 		o.DeadLetters = target
 		queues[name] = o
 	}
-	m.Topology.Queues = queues
-	m.followsExchanges = true
+	ev.Topology.Queues = queues
+	ev.followsExchanges = true
 }
 
 // deadLetterTarget returns the queue to which an exchange routes all dead letters of a queue. It is known only
 // if the bindings came before the messages, and a dead letter goes no further.
-func (m *Evidence) deadLetterTarget(queue string) (target string, known bool) {
-	o := m.Topology.Queues[queue]
-	kind, declared := m.Topology.exchanges[o.DeadLetterExchange]
-	if !declared || kind == mq.MQTT || o.DeadLetterKey == mq.EmptyKey || m.Topology.namesAsDeadLetters(queue) {
+func (ev *Evidence) deadLetterTarget(queue string) (target string, known bool) {
+	o := ev.Topology.Queues[queue]
+	kind, declared := ev.Topology.exchanges[o.DeadLetterExchange]
+	if !declared || kind == mq.MQTT || o.DeadLetterKey == mq.EmptyKey || ev.Topology.namesAsDeadLetters(queue) {
 		return "", false
 	}
-	for _, e := range m.enqueues {
+	for _, e := range ev.enqueues {
 		if e.queue != queue {
 			continue
 		}
 		changes := func(b rebinding) bool {
 			return b.Exchange == o.DeadLetterExchange && (!b.bound || b.end == 0 || b.end > e.call)
 		}
-		targets := m.Topology.targets(o.DeadLetterExchange, cmp.Or(o.DeadLetterKey, e.key))
-		if len(targets) != 1 || target != "" && target != targets[0] || slices.ContainsFunc(m.bindings, changes) {
+		targets := ev.Topology.targets(o.DeadLetterExchange, cmp.Or(o.DeadLetterKey, e.key))
+		if len(targets) != 1 || target != "" && target != targets[0] || slices.ContainsFunc(ev.bindings, changes) {
 			return "", false
 		}
 		target = targets[0]
 	}
-	next, isQueue := m.Topology.Queues[target]
+	next, isQueue := ev.Topology.Queues[target]
 	return target, target == "" || isQueue && next.DeadLetters == "" && next.DeadLetterExchange == ""
 }

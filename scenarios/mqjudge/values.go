@@ -10,7 +10,7 @@ import (
 
 // storedValues checks that each stored value is a linearizable register. FindValues reads every name
 // that it asks for, whether it returns the name or not.
-func (j checker) storedValues() {
+func (ck checker) storedValues() {
 	var h linearizability.History
 	names := make(map[string]bool)
 	write := func(a Asked, name string, value any) {
@@ -18,14 +18,14 @@ func (j checker) storedValues() {
 			h = append(h, a.interval().operation(name, linearizability.Write{Value: value}, a.outcomeOf(nil), nil))
 		}
 	}
-	for a := range j.shared() {
+	for a := range ck.shared() {
 		if c, ok := a.Command.(mq.SetValue); ok {
 			names[c.Name] = true
 			write(a, c.Name, registerValue(c.Value))
 		}
 	}
 	sorted := slices.Sorted(maps.Keys(names))
-	for a := range j.shared() {
+	for a := range ck.shared() {
 		if c, ok := a.Command.(mq.DeleteQueue); ok && names[c.Queue] {
 			write(a, c.Queue, nil)
 		}
@@ -45,12 +45,12 @@ func (j checker) storedValues() {
 			h = append(h, a.interval().operation(name, linearizability.Read{}, linearizability.OutcomeOK, value))
 		}
 		if len(found.Values) > 0 {
-			j.blame(valueRule, "C%d asked for the values %q after %q at %v and got %q, which doesn't match, is out of order or was never set",
+			ck.reportViolation(valueRule, "C%d asked for the values %q after %q at %v and got %q, which doesn't match, is out of order or was never set",
 				a.Machine, c.Filter, c.After, a.Called, found.Values[0].Name)
 		}
 	}
 	if len(h) > 0 {
-		j.linearizable(linearizability.Register(), anonymous(h))
+		ck.linearizable(linearizability.Register(), anonymous(h))
 	}
 }
 

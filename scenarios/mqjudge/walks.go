@@ -13,15 +13,15 @@ import (
 // walks checks the answers to walkers. A walker is the only client of its queues, so the
 // reference predicts its answers. The service chooses message numbers and generations, so these
 // are translated. Times are not compared.
-func (j checker) walks() {
-	walks := make(map[int]*walkJudge) // by session
-	for _, a := range j.Transcript.Asked {
-		if !j.alone(a.Machine) {
+func (ck checker) walks() {
+	walks := make(map[int]*walkChecker) // by session
+	for _, a := range ck.Transcript.Asked {
+		if !ck.isWalker(a.Machine) {
 			continue
 		}
 		w := walks[a.Session]
 		if w == nil {
-			w = &walkJudge{messages: map[queueMessage]uint64{}, generations: map[uint64]uint64{0: 0}, since: map[queueLease]time.Duration{}}
+			w = &walkChecker{messages: map[queueMessage]uint64{}, generations: map[uint64]uint64{0: 0}, since: map[queueLease]time.Duration{}}
 			walks[a.Session] = w
 		}
 		if a.End == 0 || a.Refused || w.lost {
@@ -32,15 +32,15 @@ func (j checker) walks() {
 		w.skipGateways(got)
 		command, wrong := w.firstWrong(a.Command, got, w.reference.Apply(c))
 		if wrong != "" {
-			j.blame(walked, "C%d, the only user of its queues, sent %s at %v and was answered with %s",
+			ck.reportViolation(walked, "C%d, the only user of its queues, sent %s at %v and was answered with %s",
 				a.Machine, reference.Text(command), a.Called, wrong)
 			return
 		}
 	}
 }
 
-// alone reports whether a client is the only one that uses its queues.
-func (m *Evidence) alone(number int) bool { return slices.Contains(m.Walkers, number) }
+// isWalker reports whether a client is the only one that uses its queues.
+func (ev *Evidence) isWalker(number int) bool { return slices.Contains(ev.Walkers, number) }
 
 // queueLease identifies a lease. That of a walker has the reference's message number.
 type queueLease struct {
@@ -48,8 +48,8 @@ type queueLease struct {
 	mq.Lease
 }
 
-// walkJudge follows one walker.
-type walkJudge struct {
+// walkChecker follows one walker.
+type walkChecker struct {
 	reference   reference.Machine
 	messages    map[queueMessage]uint64 // the reference's number for each of the service's
 	generations map[uint64]uint64       // the same for generations
@@ -63,7 +63,7 @@ const maxSkipped = 1 << 16
 
 // skipGateways lets the reference use up the IDs of other clients' gateways, so that it gives a new
 // one the same ID as the service.
-func (w *walkJudge) skipGateways(got any) {
+func (w *walkChecker) skipGateways(got any) {
 	switch got := got.(type) {
 	case []any:
 		for _, part := range got {
@@ -79,7 +79,7 @@ func (w *walkJudge) skipGateways(got any) {
 }
 
 // translated returns a command with the reference's numbers.
-func (w *walkJudge) translated(c mq.Command) mq.Command {
+func (w *walkChecker) translated(c mq.Command) mq.Command {
 	leases := func(queue string, of []mq.Lease) []mq.Lease {
 		all := slices.Clone(of)
 		for i := range all {
@@ -121,7 +121,7 @@ func (w *walkJudge) translated(c mq.Command) mq.Command {
 
 // firstWrong describes what is wrong with an answer, or returns "". Of a batch, it returns the first
 // command with a wrong answer.
-func (w *walkJudge) firstWrong(c mq.Command, got, want any) (command mq.Command, wrong string) {
+func (w *walkChecker) firstWrong(c mq.Command, got, want any) (command mq.Command, wrong string) {
 	results, isList := got.([]any)
 	right, shouldBeList := want.([]any)
 	if !isList || !shouldBeList {
@@ -141,7 +141,7 @@ func (w *walkJudge) firstWrong(c mq.Command, got, want any) (command mq.Command,
 }
 
 // compare describes what is wrong with the answer to a single command, or returns "".
-func (w *walkJudge) compare(c mq.Command, got, want any) (wrong string) {
+func (w *walkChecker) compare(c mq.Command, got, want any) (wrong string) {
 	if within, ok := c.(mq.ReceiveWithin); ok {
 		c = within.Receive
 	}
@@ -211,7 +211,7 @@ func deliveryWithoutChoices(d mq.Delivery) mq.Delivery {
 }
 
 // mayLast reports whether extended leases end within MaxLease from their beginning.
-func (w *walkJudge) mayLast(c mq.Extend, now time.Duration) bool {
+func (w *walkChecker) mayLast(c mq.Extend, now time.Duration) bool {
 	return !slices.ContainsFunc(c.Leases, func(l mq.Lease) bool {
 		since, known := w.since[queueLease{c.Queue, l}]
 		return known && now+c.Timeout > since+mq.MaxLease
@@ -219,7 +219,7 @@ func (w *walkJudge) mayLast(c mq.Extend, now time.Duration) bool {
 }
 
 // compareNumbers describes the first delivery whose number belongs to another message, or returns "".
-func (w *walkJudge) compareNumbers(queue string, got mq.Received, want []mq.Delivery) string {
+func (w *walkChecker) compareNumbers(queue string, got mq.Received, want []mq.Delivery) string {
 	for i, d := range got.Deliveries {
 		w.since[queueLease{queue, want[i].Lease}] = got.Now
 		switch {
@@ -232,7 +232,7 @@ func (w *walkJudge) compareNumbers(queue string, got mq.Received, want []mq.Deli
 	return ""
 }
 
-func (w *walkJudge) compareGeneration(got, want uint64) string {
+func (w *walkChecker) compareGeneration(got, want uint64) string {
 	if w.isGeneration(got, want) {
 		return ""
 	}
@@ -240,7 +240,7 @@ func (w *walkJudge) compareGeneration(got, want uint64) string {
 }
 
 // isMessage reports whether a message can correspond to a number of the reference.
-func (w *walkJudge) isMessage(name queueMessage, number uint64) bool {
+func (w *walkChecker) isMessage(name queueMessage, number uint64) bool {
 	if known, any := w.messages[name]; any {
 		return known == number
 	}
@@ -250,7 +250,7 @@ func (w *walkJudge) isMessage(name queueMessage, number uint64) bool {
 
 // isGeneration reports whether a generation can correspond to one of the reference. Each must be
 // higher than those before.
-func (w *walkJudge) isGeneration(got, want uint64) bool {
+func (w *walkChecker) isGeneration(got, want uint64) bool {
 	if known, any := w.generations[got]; any {
 		return known == want
 	}

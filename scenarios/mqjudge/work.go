@@ -11,22 +11,22 @@ import (
 )
 
 // unprocessed checks that receivers only acknowledge messages that were processed.
-func (j checker) unprocessed() {
+func (ck checker) unprocessed() {
 	ended := make(map[queueValue]time.Duration)
-	for _, w := range j.Transcript.Work {
+	for _, w := range ck.Transcript.Work {
 		name := queueValue{w.Queue, w.Value}
 		if first, any := ended[name]; !any || w.Ended < first {
 			ended[name] = w.Ended
 		}
 	}
-	values := j.values()
-	for _, s := range j.settled {
-		if s.how != mq.Acknowledging || !s.known || s.err != nil || !slices.Contains(j.WorkedOn, s.queue) {
+	values := ck.values()
+	for _, s := range ck.settled {
+		if s.how != mq.Acknowledging || !s.known || s.err != nil || !slices.Contains(ck.WorkedOn, s.queue) {
 			continue
 		}
 		value := values[queueMessage{s.queue, s.lease.Message}]
 		if end, any := ended[queueValue{s.queue, value}]; !any || end > s.called {
-			j.blame(unworkedMessage, "C%d acknowledged message %d of queue %s (%s) at %v, but no client had processed it",
+			ck.reportViolation(unworkedMessage, "C%d acknowledged message %d of queue %s (%s) at %v, but no client had processed it",
 				s.machine, s.lease.Message, s.queue, value, s.called)
 			return
 		}
@@ -35,33 +35,33 @@ func (j checker) unprocessed() {
 
 // unsent checks that publishers send all their messages until they know the outcome. At the end,
 // each message must be stored or refused, and its publisher must know that.
-func (j checker) unsent() {
-	if !j.Drained {
+func (ck checker) unsent() {
+	if !ck.Drained {
 		return
 	}
 	sent, known := make(map[string]bool), make(map[string]bool)
-	for _, a := range j.Transcript.Asked {
+	for _, a := range ck.Transcript.Asked {
 		_, values, err := sending(a)
 		for _, value := range values {
 			sent[value] = true
 			known[value] = known[value] || a.End != 0 && (a.Refused || err == nil || errors.Is(err, mq.ErrUnroutable))
 		}
 	}
-	for _, t := range j.Transcript.Told {
+	for _, t := range ck.Transcript.Told {
 		if refused, ok := t.What.(Refused); ok && refused.Code == mq.ErrQueueFull {
 			for _, body := range refused.Messages {
 				known[string(body)] = true
 			}
 		}
 	}
-	for _, value := range slices.Sorted(maps.Keys(j.Transcript.Made)) {
-		switch making := j.Transcript.Made[value]; {
+	for _, value := range slices.Sorted(maps.Keys(ck.Transcript.Made)) {
+		switch making := ck.Transcript.Made[value]; {
 		case making.ByHandler:
 		case !sent[value]:
-			j.blame(lostMessage, "C%d never sent %s, made at %v", making.Machine, value, making.At)
+			ck.reportViolation(lostMessage, "C%d never sent %s, made at %v", making.Machine, value, making.At)
 			return
 		case !known[value]:
-			j.blame(lostMessage, "C%d sent %s, made at %v, but gave up without knowing whether it is stored", making.Machine, value, making.At)
+			ck.reportViolation(lostMessage, "C%d sent %s, made at %v, but gave up without knowing whether it is stored", making.Machine, value, making.At)
 			return
 		}
 	}
@@ -76,15 +76,15 @@ type numberedMessage struct {
 // renumbered checks that publishers keep the number of a message when they send it again.
 // Otherwise it could be stored twice. They may only change it when they are told that the number
 // belongs to another stored message.
-func (j checker) renumbered() {
-	if j.RepeatsValues {
+func (ck checker) renumbered() {
+	if ck.RepeatsValues {
 		return
 	}
 	newest := make(map[numberedMessage]uint64) // the last number of each producer's message
 	taken := make(map[numberedMessage]int64)   // when a producer was told that a number is taken
-	for _, a := range j.Transcript.Asked {
+	for _, a := range ck.Transcript.Asked {
 		number, values, err := sending(a)
-		if number.Producer == 0 || j.alone(a.Machine) {
+		if number.Producer == 0 || ck.isWalker(a.Machine) {
 			continue
 		}
 		for _, value := range values {
@@ -92,7 +92,7 @@ func (j checker) renumbered() {
 			before, any := newest[name]
 			told, may := taken[numberedMessage{mq.Number{Producer: number.Producer, Sequence: before}, value}]
 			if any && before != number.Sequence && !(may && told < a.Call) {
-				j.blame(duplicateMessage, "C%d sent %s with number %d, and at %v with %d, although it had not been told that another message is stored as %d",
+				ck.reportViolation(duplicateMessage, "C%d sent %s with number %d, and at %v with %d, although it had not been told that another message is stored as %d",
 					a.Machine, value, before, a.Called, number.Sequence, before)
 				return
 			}
@@ -138,20 +138,20 @@ type lastHeartbeat struct {
 
 // sessions checks that group members stay members if they send heartbeats in time. Servers
 // measure that with their clocks, so it is only certain if those were correct.
-func (j checker) sessions() {
-	if j.ClocksFail {
+func (ck checker) sessions() {
+	if ck.ClocksFail {
 		return
 	}
 	heard := make(map[groupMemberName]lastHeartbeat)
 	leaves := make(map[groupMemberName][]interval)
-	for _, a := range j.Transcript.Asked {
+	for _, a := range ck.Transcript.Asked {
 		if c, ok := a.Command.(mq.Leave); ok {
 			name := groupMemberName{Group{c.Log, c.Group}, c.Member}
 			leaves[name] = append(leaves[name], a.interval())
 		}
 	}
-	for _, a := range j.Transcript.Asked { // in the order of calls; a member has one command under way at a time
-		if j.alone(a.Machine) {
+	for _, a := range ck.Transcript.Asked { // in the order of calls; a member has one command under way at a time
+		if ck.isWalker(a.Machine) {
 			continue
 		}
 		var err error
@@ -179,7 +179,7 @@ func (j checker) sessions() {
 		early := any && errors.Is(err, mq.ErrUnknownMember) && a.End != 0 && a.Call > last.end && a.Ended < last.called+last.timeout
 		has := func(left interval) bool { return left.call < a.End && (left.end == 0 || left.end > last.call) }
 		if early && !slices.ContainsFunc(leaves[name], has) {
-			j.blame(groupSession, "member %d of group %s sent a heartbeat at %v, may be silent for %v, but was no longer a member at %v",
+			ck.reportViolation(groupSession, "member %d of group %s sent a heartbeat at %v, may be silent for %v, but was no longer a member at %v",
 				name.member, name.Name, last.called, last.timeout, a.Ended)
 			return
 		}
