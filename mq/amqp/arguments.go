@@ -29,7 +29,7 @@ func typeOf(arguments []table.Field) queueType {
 	return classic
 }
 
-func isQuorum(o mq.QueueOptions) bool { return typeOf(recall(o.Arguments)) == quorum }
+func isQuorum(o mq.QueueOptions) bool { return typeOf(decodeArguments(o.Arguments)) == quorum }
 
 // queueArgument is an argument of queue.declare.
 type queueArgument struct {
@@ -122,14 +122,14 @@ const (
 	quorumDeliveryLimit = 21
 )
 
-func integer(v table.Value, least, most int64) (int64, bool) {
+func integer(v table.Value, lowest, highest int64) (int64, bool) {
 	n, ok := v.Int()
-	return n, ok && n >= least && n <= most
+	return n, ok && n >= lowest && n <= highest
 }
 
-func between(least, most int64) func(*mq.QueueOptions, table.Value) bool {
+func between(lowest, highest int64) func(*mq.QueueOptions, table.Value) bool {
 	return func(_ *mq.QueueOptions, v table.Value) bool {
-		_, ok := integer(v, least, most)
+		_, ok := integer(v, lowest, highest)
 		return ok
 	}
 }
@@ -140,8 +140,8 @@ func oneOf(texts ...string) func(*mq.QueueOptions, table.Value) bool {
 
 // queueOptions translates the declaration of a new queue, except for its owner.
 func queueOptions(name string, m queueDeclare) (mq.QueueOptions, *exception) {
-	o := mq.QueueOptions{AutoDelete: m.AutoDelete, Arguments: remembered(m.Arguments, m.Durable)}
-	if e := refuseUnsupported(queueText(name), m.Arguments, unsupported.QueueArgument); e != nil {
+	o := mq.QueueOptions{AutoDelete: m.AutoDelete, Arguments: encodeArguments(m.Arguments, m.Durable)}
+	if e := rejectUnsupported(queueText(name), m.Arguments, unsupported.QueueArgument); e != nil {
 		return o, e
 	}
 	kind := typeOf(m.Arguments)
@@ -154,18 +154,18 @@ func queueOptions(name string, m queueDeclare) (mq.QueueOptions, *exception) {
 		i := slices.IndexFunc(queueArguments, func(a queueArgument) bool { return a.name == f.Name })
 		if i >= 0 && queueArguments[i].types&kind == 0 {
 			module := map[queueType]string{classic: "rabbit_classic_queue", quorum: "rabbit_quorum_queue"}[kind]
-			return o, refuse(preconditionFailed, "invalid arg '%s' for %s of queue type %s", f.Name, queueText(name), module)
+			return o, newException(preconditionFailed, "invalid arg '%s' for %s of queue type %s", f.Name, queueText(name), module)
 		}
 	}
 	switch {
 	case kind == classic:
 		o.DeliveryLimit = mq.NoDeliveryLimit
 	case m.AutoDelete:
-		return o, refuse(preconditionFailed, "invalid property 'auto-delete' for %s", queueText(name))
+		return o, newException(preconditionFailed, "invalid property 'auto-delete' for %s", queueText(name))
 	case m.Exclusive:
-		return o, refuse(preconditionFailed, "invalid property 'exclusive-owner' for %s", queueText(name))
+		return o, newException(preconditionFailed, "invalid property 'exclusive-owner' for %s", queueText(name))
 	case !m.Durable:
-		return o, refuse(preconditionFailed, "invalid property 'non-durable' for %s", queueText(name))
+		return o, newException(preconditionFailed, "invalid property 'non-durable' for %s", queueText(name))
 	case o.DeliveryLimit == 0 && o.DeadLetterExchange != "":
 		o.DeliveryLimit = quorumDeliveryLimit
 	case o.DeliveryLimit == 0:
@@ -174,18 +174,18 @@ func queueOptions(name string, m queueDeclare) (mq.QueueOptions, *exception) {
 	return o, nil
 }
 
-// refuseUnsupported returns an exception for the first argument against which there is a reason.
-func refuseUnsupported(what string, arguments []table.Field, reasonAgainst func(name, value string) string) *exception {
+// rejectUnsupported returns an exception for the first argument against which there is a reason.
+func rejectUnsupported(what string, arguments []table.Field, reasonAgainst func(name, value string) string) *exception {
 	for _, a := range arguments {
 		if reason := reasonAgainst(a.Name, a.Value.String()); reason != "" {
-			return refuse(preconditionFailed, "invalid arg '%s' for %s: %s", a.Name, what, reason)
+			return newException(preconditionFailed, "invalid arg '%s' for %s: %s", a.Name, what, reason)
 		}
 	}
 	return nil
 }
 
 func invalidArgument(what string, a table.Field) *exception {
-	return refuse(preconditionFailed, "invalid arg '%s' for %s: %s", a.Name, what, describeValue(a.Value))
+	return newException(preconditionFailed, "invalid arg '%s' for %s: %s", a.Name, what, describeValue(a.Value))
 }
 
 // describeValue includes the type, because a text such as "1000" is no number.

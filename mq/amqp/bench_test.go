@@ -20,31 +20,31 @@ type publisher struct {
 	missing   int // bytes of deliveries
 }
 
-func (c *publisher) Read(b []byte) (int, error) {
-	if c.Reader.Len() == 0 {
-		if c.left == 0 {
-			<-c.delivered
+func (p *publisher) Read(b []byte) (int, error) {
+	if p.Reader.Len() == 0 {
+		if p.left == 0 {
+			<-p.delivered
 			return 0, io.EOF
 		}
-		n := min(c.left, 100)
-		c.left -= n
-		c.Reader.Reset(bytes.Repeat(c.message, n))
+		n := min(p.left, 100)
+		p.left -= n
+		p.Reader.Reset(bytes.Repeat(p.message, n))
 	}
-	return c.Reader.Read(b)
+	return p.Reader.Read(b)
 }
 
-func (c *publisher) Write(b []byte) (int, error) {
-	if c.missing -= len(b); c.missing <= 0 {
+func (p *publisher) Write(b []byte) (int, error) {
+	if p.missing -= len(b); p.missing <= 0 {
 		select {
-		case c.delivered <- true:
+		case p.delivered <- true:
 		default:
 		}
 	}
 	return len(b), nil
 }
 
-func (c *publisher) SetReadDeadline(time.Time) error { return nil }
-func (c *publisher) RemoteAddr() net.Addr            { return &net.TCPAddr{} }
+func (p *publisher) SetReadDeadline(time.Time) error { return nil }
+func (p *publisher) RemoteAddr() net.Addr            { return &net.TCPAddr{} }
 
 // BenchmarkMessage publishes and delivers a message of 100 bytes, without network and
 // replication.

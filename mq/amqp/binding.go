@@ -22,28 +22,28 @@ func (ch *channel) bindQueue(m queueBind) *exception {
 	if e := ch.bind(binding{m.Exchange, m.Queue, m.RoutingKey, m.Arguments, false}); e != nil {
 		return e
 	}
-	return answer(ch, m.NoWait, queueBindOk{})
+	return respond(ch, m.NoWait, queueBindOk{})
 }
 
 func (ch *channel) unbindQueue(m queueUnbind) *exception {
 	if e := ch.unbind(binding{m.Exchange, m.Queue, m.RoutingKey, m.Arguments, false}); e != nil {
 		return e
 	}
-	return answer(ch, false, queueUnbindOk{})
+	return respond(ch, false, queueUnbindOk{})
 }
 
 func (ch *channel) bindExchange(m exchangeBind) *exception {
 	if e := ch.bind(binding{m.Source, m.Destination, m.RoutingKey, m.Arguments, true}); e != nil {
 		return e
 	}
-	return answer(ch, m.NoWait, exchangeBindOk{})
+	return respond(ch, m.NoWait, exchangeBindOk{})
 }
 
 func (ch *channel) unbindExchange(m exchangeUnbind) *exception {
 	if e := ch.unbind(binding{m.Source, m.Destination, m.RoutingKey, m.Arguments, true}); e != nil {
 		return e
 	}
-	return answer(ch, m.NoWait, exchangeUnbindOk{})
+	return respond(ch, m.NoWait, exchangeUnbindOk{})
 }
 
 func (ch *channel) bind(b binding) *exception {

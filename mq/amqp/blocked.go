@@ -6,9 +6,9 @@ import (
 	"time"
 )
 
-// awaitRoom waits before a publish while the queue is short of memory or disk space. As in RabbitMQ,
+// awaitUnblocked waits before a publish while the queue is short of memory or disk space. As in RabbitMQ,
 // the connection isn't read meanwhile, and connections that don't publish are not affected.
-func (c *connection) awaitRoom(f frame) error {
+func (c *connection) awaitUnblocked(f frame) error {
 	if f.kind != frameMethod || len(f.payload) < 4 || binary.BigEndian.Uint32(f.payload) != idBasicPublish {
 		return nil
 	}
@@ -18,7 +18,7 @@ func (c *connection) awaitRoom(f frame) error {
 	}
 	c.client.In.SetBlocked(true)
 	defer c.client.In.SetBlocked(false)
-	if c.able.blocked {
+	if c.capabilities.blocked {
 		reply(c, 0, connectionBlocked{Reason: reason})
 	}
 	check := time.NewTicker(closeTimeout / 4)

@@ -56,7 +56,7 @@ func (ch *channel) handle(f frame) *exception {
 	case frameMethod:
 		e = ch.method(id, r)
 		if r.failed {
-			return refuse(frameError, "malformed method %d.%d", id>>16, id&0xffff).causedBy(id)
+			return newException(frameError, "malformed method %d.%d", id>>16, id&0xffff).causedBy(id)
 		}
 	case frameHeader:
 		id = idBasicPublish
@@ -101,16 +101,16 @@ func (ch *channel) fail(id uint32, e *exception) *exception {
 	return nil
 }
 
-// failLater is fail for other goroutines than the one that reads the connection.
-func (ch *channel) failLater(id uint32, e *exception) {
+// failAsync is fail for other goroutines than the one that reads the connection.
+func (ch *channel) failAsync(id uint32, e *exception) {
 	if e := ch.fail(id, e); e != nil {
 		ch.connection.abort(e)
 	}
 }
 
-// later runs a method that waits for the queue. Until it has ended, further frames of the
+// runAsync runs a method that waits for the queue. Until it has ended, further frames of the
 // channel wait, but other channels go on.
-func (ch *channel) later(id uint32, do func() *exception) {
+func (ch *channel) runAsync(id uint32, do func() *exception) {
 	done := make(chan struct{})
 	ch.busy = done
 	go func() {
@@ -120,7 +120,7 @@ func (ch *channel) later(id uint32, do func() *exception) {
 			return
 		}
 		if e := do(); e != nil {
-			ch.failLater(id, e)
+			ch.failAsync(id, e)
 		}
 	}()
 }
@@ -133,8 +133,8 @@ func (ch *channel) wait() {
 	}
 }
 
-// answer sends the answer to a method, unless the client doesn't want one.
-func answer[M encoder](ch *channel, noWait bool, m M) *exception {
+// respond sends the answer to a method, unless the client doesn't want one.
+func respond[M encoder](ch *channel, noWait bool, m M) *exception {
 	if !noWait {
 		reply(ch.connection, ch.number, m)
 	}
@@ -150,13 +150,13 @@ func (ch *channel) release() {
 	consumers := ch.consumers
 	ch.consumers, ch.released = map[string]*consumer{}, true
 	delete(c.exclusive, ch.replies) // it goes with its consumer
-	for _, x := range consumers {
-		x.active = false
+	for _, cons := range consumers {
+		cons.active = false
 	}
 	c.mu.Unlock()
 	c.gateway.settleAll(unsettled, returned) // first, so that a waiting consumer gets them before others
-	for _, x := range consumers {
-		x.feed.remove(x)
+	for _, cons := range consumers {
+		cons.feed.remove(cons)
 	}
 }
 

@@ -10,10 +10,10 @@ type confirmations struct {
 
 func (ch *channel) confirmSelect(m confirmSelect) *exception {
 	if ch.tx != nil {
-		return refuse(preconditionFailed, "cannot switch from tx to confirm mode")
+		return newException(preconditionFailed, "cannot switch from tx to confirm mode")
 	}
 	ch.confirms = true
-	return answer(ch, m.Nowait, confirmSelectOk{})
+	return respond(ch, m.Nowait, confirmSelectOk{})
 }
 
 // confirm tells the client whether a message was accepted. Number zero means that the

@@ -26,18 +26,18 @@ type connection struct {
 	frames  frames
 	reader  reader
 
-	user       string
-	properties []byte // of the client, as a table
-	began      time.Time
-	host       vhost.Host
-	leave      func()        // stops watching the host; may be nil
-	owner      mq.ConsumerID // owns the connection's exclusive queues
-	heartbeat  time.Duration
-	limit      int // of a frame's length
-	channels   map[uint16]*channel
-	maximum    uint16 // of channels
-	able       capabilities
-	lastRead   time.Time // when the time limit for reading was set
+	user         string
+	properties   []byte // of the client, as a table
+	began        time.Time
+	host         vhost.Host
+	stopWatch    func()        // stops watching the host; may be nil
+	owner        mq.ConsumerID // owns the connection's exclusive queues
+	heartbeat    time.Duration
+	limit        int // of a frame's length
+	channels     map[uint16]*channel
+	channelMax   uint16 // of channels
+	capabilities capabilities
+	lastRead     time.Time // when the time limit for reading was set
 
 	transactionBytes atomic.Int64 // of all channels
 	channelCount     atomic.Int64 // the length of channels, for other goroutines
@@ -64,9 +64,9 @@ func newConnection(s *Server, conn net.Conn, client *budget.Client) *connection 
 		frames: frames{from: bufio.NewReader(client.In.Reader(conn)), account: client.In, limit: maxFrame}, limit: frameMinSize,
 	}
 	c.output.init(conn, client.Out)
-	client.In.Resumed = c.limitReading
+	client.In.Resumed = c.extendReadDeadline
 	client.In.Disconnect = func() {
-		c.abort(refuse(resourceError, "other clients need the memory of this connection's unfinished messages or transactions"))
+		c.abort(newException(resourceError, "other clients need the memory of this connection's unfinished messages or transactions"))
 	}
 	return c
 }
@@ -77,8 +77,8 @@ func (c *connection) serve() {
 	if err == nil {
 		err = c.handle()
 	}
-	if c.leave != nil {
-		c.leave()
+	if c.stopWatch != nil {
+		c.stopWatch()
 	}
 	c.release()
 	c.client.In.Close()
@@ -127,10 +127,10 @@ var errClosed = errors.New("closed by the client")
 // handle handles frames until the connection ends.
 func (c *connection) handle() error {
 	for {
-		c.limitReading()
+		c.extendReadDeadline()
 		f, err := c.frames.next()
 		if err == nil {
-			err = c.awaitRoom(f)
+			err = c.awaitUnblocked(f)
 		}
 		if err != nil {
 			return err
@@ -138,9 +138,9 @@ func (c *connection) handle() error {
 		switch {
 		case f.kind == frameHeartbeat && f.channel == 0:
 		case f.kind == frameHeartbeat:
-			err = refuse(unexpectedFrame, "heartbeats belong on channel 0")
+			err = newException(unexpectedFrame, "heartbeats belong on channel 0")
 		case f.kind != frameMethod && f.kind != frameHeader && f.kind != frameBody:
-			err = refuse(frameError, "unknown type %d of a frame", f.kind)
+			err = newException(frameError, "unknown type %d of a frame", f.kind)
 		case f.channel == 0:
 			err = c.control(f)
 		default:
@@ -154,8 +154,8 @@ func (c *connection) handle() error {
 	}
 }
 
-// limitReading ends the connection if the client is silent for two heartbeats.
-func (c *connection) limitReading() {
+// extendReadDeadline ends the connection if the client is silent for two heartbeats.
+func (c *connection) extendReadDeadline() {
 	if c.heartbeat == 0 {
 		return
 	}
@@ -173,7 +173,7 @@ func (c *connection) limitReading() {
 // control handles a frame of channel 0, which belongs to the connection.
 func (c *connection) control(f frame) error {
 	if f.kind != frameMethod {
-		return refuse(unexpectedFrame, "only methods and heartbeats belong on channel 0")
+		return newException(unexpectedFrame, "only methods and heartbeats belong on channel 0")
 	}
 	c.reader.begin(f.payload)
 	switch id := c.reader.long(); id {
@@ -190,7 +190,7 @@ func (c *connection) control(f frame) error {
 		reply(c, 0, connectionUpdateSecretOk{})
 		return nil
 	default:
-		return refuse(channelError, "unexpected method %d.%d on channel 0", id>>16, id&0xffff).causedBy(id)
+		return newException(channelError, "unexpected method %d.%d on channel 0", id>>16, id&0xffff).causedBy(id)
 	}
 }
 
@@ -213,9 +213,9 @@ func (c *connection) openChannel(f frame) *exception {
 	case id == idChannelCloseOk: // both sides have closed the channel at the same time
 		return nil
 	case id != idChannelOpen:
-		return refuse(channelError, "expected 'channel.open'").causedBy(id)
-	case len(c.channels) >= int(c.maximum): // as in RabbitMQ, a channel may have any number
-		return refuse(notAllowed, "number of channels opened (%d) has reached the negotiated channel_max (%d)", len(c.channels), c.maximum)
+		return newException(channelError, "expected 'channel.open'").causedBy(id)
+	case len(c.channels) >= int(c.channelMax): // as in RabbitMQ, a channel may have any number
+		return newException(notAllowed, "number of channels opened (%d) has reached the negotiated channel_max (%d)", len(c.channels), c.channelMax)
 	}
 	c.channels[f.channel] = newChannel(c, f.channel)
 	c.channelCount.Add(1)
@@ -229,8 +229,8 @@ func (c *connection) release() {
 	for _, ch := range c.channels {
 		ch.wait()
 		c.mu.Lock()
-		for _, x := range ch.consumers { // so that no channel gets what another one returns
-			x.active = false
+		for _, cons := range ch.consumers { // so that no channel gets what another one returns
+			cons.active = false
 		}
 		c.mu.Unlock()
 	}
@@ -254,25 +254,25 @@ func (c *connection) own(queue string) {
 	c.exclusive[queue] = true
 }
 
-// endings has what clients are told when the server ends their connections.
-var endings = map[frontend.Reason]*exception{
-	frontend.ShuttingDown: refuse(connectionForced, "the server is shutting down"),
-	frontend.CutOff:       refuse(connectionForced, "the server was cut off from the queue; connect again"),
+// closeReasons has what clients are told when the server ends their connections.
+var closeReasons = map[frontend.Reason]*exception{
+	frontend.ShuttingDown: newException(connectionForced, "the server is shutting down"),
+	frontend.CutOff:       newException(connectionForced, "the server was cut off from the queue; connect again"),
 }
 
-func (c *connection) End(why frontend.Reason) { c.abort(endings[why]) }
+func (c *connection) End(reason frontend.Reason) { c.abort(closeReasons[reason]) }
 
 // abort ends the connection from another goroutine. Without a reason, the client is not
 // told.
-func (c *connection) abort(why *exception) {
+func (c *connection) abort(reason *exception) {
 	defer c.client.Out.Close() // goroutines may be waiting for memory
 	defer c.client.In.Close()
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if why == nil {
+	if reason == nil {
 		c.net.Close()
 	} else if c.failure == nil {
-		c.failure = why
+		c.failure = reason
 		c.net.SetReadDeadline(time.Now())
 		time.AfterFunc(2*closeTimeout, func() { c.net.Close() }) // it may be waiting for the queue
 	}
@@ -308,7 +308,7 @@ func (c *connection) closeWith(e *exception) (clientCloses bool) {
 // SetBlocked tells the client whether it should stop publishing.
 func (c *connection) SetBlocked(blocked bool) {
 	switch {
-	case !c.able.blocked:
+	case !c.capabilities.blocked:
 	case blocked:
 		reply(c, 0, connectionBlocked{Reason: "the queue does not answer"})
 	default:

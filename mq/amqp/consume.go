@@ -13,57 +13,57 @@ import (
 
 func (ch *channel) qos(m basicQos) *exception {
 	if m.PrefetchSize != 0 {
-		return refuse(notImplemented, "prefetch_size!=0 (%d)", m.PrefetchSize)
+		return newException(notImplemented, "prefetch_size!=0 (%d)", m.PrefetchSize)
 	}
 	c := ch.connection
 	c.mu.Lock()
 	ch.limit = int(m.PrefetchCount)
 	if !m.Global { // as in RabbitMQ, this lifts the channel's limit
 		ch.prefetch, ch.limit = int(m.PrefetchCount), 0
-		for _, x := range ch.consumers {
-			if c.able.livePrefetch {
-				x.limit = ch.prefetch
+		for _, cons := range ch.consumers {
+			if c.capabilities.livePrefetch {
+				cons.limit = ch.prefetch
 			}
 		}
 	}
-	relieved := ch.relieved(nil)
+	resumable := ch.resumable(nil)
 	c.mu.Unlock()
-	resume(relieved)
-	return answer(ch, false, basicQosOk{})
+	resume(resumable)
+	return respond(ch, false, basicQosOk{})
 }
 
 // maxConsumers limits the consumers of a channel.
 const maxConsumers = 10_000
 
 func (ch *channel) consume(m basicConsume) *exception {
-	x := &consumer{channel: ch, tag: m.ConsumerTag, id: ch.connection.gateway.NewConsumer(), noAck: m.NoAck, limit: ch.prefetch}
+	cons := &consumer{channel: ch, tag: m.ConsumerTag, id: ch.connection.gateway.NewConsumer(), noAck: m.NoAck, limit: ch.prefetch}
 	for _, a := range m.Arguments {
 		switch {
 		case a.Name == "x-priority":
 			var ok bool
-			if x.priority, ok = a.Int(); !ok {
-				return refuse(preconditionFailed, "invalid arg 'x-priority' for consumer: %s", describeValue(a.Value))
+			if cons.priority, ok = a.Int(); !ok {
+				return newException(preconditionFailed, "invalid arg 'x-priority' for consumer: %s", describeValue(a.Value))
 			}
 		case a.Name != "x-cancel-on-ha-failover" && strings.HasPrefix(a.Name, "x-"):
-			return refuse(notImplemented, "consumer argument '%s' = %v", a.Name, a.Value)
+			return newException(notImplemented, "consumer argument '%s' = %v", a.Name, a.Value)
 		}
 	}
-	if x.tag == "" {
-		x.tag = randomName("amq.ctag-")
+	if cons.tag == "" {
+		cons.tag = randomName("amq.ctag-")
 	}
 	c := ch.connection
 	c.mu.Lock()
-	_, used := ch.consumers[x.tag]
+	_, used := ch.consumers[cons.tag]
 	limited, consumers := ch.limit > 0, len(ch.consumers)
 	c.mu.Unlock()
 	if used {
-		return refuse(notAllowed, "attempt to reuse consumer tag '%s'", x.tag)
+		return newException(notAllowed, "attempt to reuse consumer tag '%s'", cons.tag)
 	}
 	if consumers >= maxConsumers {
-		return refuse(preconditionFailed, "reached maximum (%d) of consumers per channel", maxConsumers)
+		return newException(preconditionFailed, "reached maximum (%d) of consumers per channel", maxConsumers)
 	}
 	if m.Queue == replyTo {
-		return ch.consumeReplies(m, x)
+		return ch.consumeReplies(m, cons)
 	}
 	name, e := ch.queueName(m.Queue)
 	if e != nil {
@@ -73,47 +73,47 @@ func (ch *channel) consume(m basicConsume) *exception {
 	if e != nil {
 		return e
 	}
-	x.quorum = isQuorum(q.Options)
-	if x.quorum && limited {
-		return refuse(notImplemented, "%s does not support global qos", queueText(name))
+	cons.quorum = isQuorum(q.Options)
+	if cons.quorum && limited {
+		return newException(notImplemented, "%s does not support global qos", queueText(name))
 	}
-	return ch.subscribe(m, x, name, q.Options)
+	return ch.subscribe(m, cons, name, q.Options)
 }
 
 // subscribe begins to pass the messages of a queue to a consumer.
-func (ch *channel) subscribe(m basicConsume, x *consumer, queue string, options mq.QueueOptions) *exception {
+func (ch *channel) subscribe(m basicConsume, cons *consumer, queue string, options mq.QueueOptions) *exception {
 	c := ch.connection
-	x.options, ch.consumed = options, true
-	x.exclusive = m.Exclusive
+	cons.options, ch.consumed = options, true
+	cons.exclusive = m.Exclusive
 	var err error = mq.ErrInUse
 	if !m.Exclusive || !options.SingleActive {
-		err = front.Tell(c.gateway, mq.Subscribe{Queue: queue, Consumer: x.id, Exclusive: m.Exclusive})
+		err = front.Tell(c.gateway, mq.Subscribe{Queue: queue, Consumer: cons.id, Exclusive: m.Exclusive})
 	}
 	switch {
 	case errors.Is(err, mq.ErrInUse):
-		return refuse(accessRefused, "%s in exclusive use", queueText(queue))
+		return newException(accessRefused, "%s in exclusive use", queueText(queue))
 	case err != nil:
 		return queueException(queue, err)
 	}
-	c.gateway.add(x, queue, options.SingleActive)
+	c.gateway.add(cons, queue, options.SingleActive)
 	c.mu.Lock()
-	x.active = !ch.closing && !ch.released
-	if x.active {
-		ch.consumers[x.tag] = x
+	cons.active = !ch.closing && !ch.released
+	if cons.active {
+		ch.consumers[cons.tag] = cons
 		if !m.NoWait {
-			c.out = appendMethod(c.out, ch.number, basicConsumeOk{ConsumerTag: x.tag})
+			c.out = appendMethod(c.out, ch.number, basicConsumeOk{ConsumerTag: cons.tag})
 			c.flush()
 		}
 	}
-	active, orphaned := x.active, x.orphaned
+	active, orphaned := cons.active, cons.orphaned
 	c.mu.Unlock()
 	switch {
 	case !active: // the channel was closed in the meantime
-		x.feed.remove(x)
+		cons.feed.remove(cons)
 	case orphaned:
-		x.cancelled()
+		cons.cancelled()
 	default:
-		x.feed.resume(x)
+		cons.feed.resume(cons)
 	}
 	return nil
 }
@@ -121,28 +121,28 @@ func (ch *channel) subscribe(m basicConsume, x *consumer, queue string, options 
 func (ch *channel) cancel(m basicCancel) *exception {
 	c := ch.connection
 	c.mu.Lock()
-	x := ch.consumers[m.ConsumerTag]
-	if x != nil && x.quorum && !x.noAck {
+	cons := ch.consumers[m.ConsumerTag]
+	if cons != nil && cons.quorum && !cons.noAck {
 		// Messages on their way count towards the delivery limit, so the consumer has to get them.
-		x.leaving = true
+		cons.leaving = true
 		c.mu.Unlock()
 		c.gateway.flush()
 		c.mu.Lock()
 	}
 	delete(ch.consumers, m.ConsumerTag)
-	if x != nil {
-		x.active = false
-		if x.feed.queue == ch.replies {
+	if cons != nil {
+		cons.active = false
+		if cons.feed.queue == ch.replies {
 			delete(c.exclusive, ch.replies)
 			ch.replies = ""
 		}
 	}
 	c.mu.Unlock()
-	if x != nil {
-		x.feed.remove(x)
+	if cons != nil {
+		cons.feed.remove(cons)
 		c.gateway.flush()
 	}
-	return answer(ch, m.NoWait, basicCancelOk{ConsumerTag: m.ConsumerTag})
+	return respond(ch, m.NoWait, basicCancelOk{ConsumerTag: m.ConsumerTag})
 }
 
 // get delivers one message, if there is one.
@@ -152,7 +152,7 @@ func (ch *channel) get(m basicGet) *exception {
 		return e
 	}
 	if !m.NoAck && ch.holdsTooMany() { // waiting would also hold up the client's acknowledgements
-		return refuse(preconditionFailed, "the server has too many unacknowledged messages; acknowledge yours before basic.get, or raise --memory")
+		return newException(preconditionFailed, "the server has too many unacknowledged messages; acknowledge yours before basic.get, or raise --memory")
 	}
 	if name != ch.lastGet { // a message that has to go back would count as delivered
 		if _, e := ch.inspectForGet(name); e != nil {
@@ -187,10 +187,10 @@ func (ch *channel) tryGet(queue string, noAck bool, bytes int) (wanted int, _ *e
 	receive := c.gateway.limitedReceive(queue, 1, taken)
 	var result mq.Received
 	received := make(chan error, 1)
-	c.gateway.Do(receive, func(answer []byte, err error) {
+	c.gateway.Do(receive, func(response []byte, err error) {
 		if err == nil {
-			wanted = frontend.Wanted(receive, answer)
-			result, err = receive.Result(answer)
+			wanted = frontend.Wanted(receive, response)
+			result, err = receive.Result(response)
 		}
 		received <- err
 	})
@@ -205,10 +205,10 @@ func (ch *channel) tryGet(queue string, noAck bool, bytes int) (wanted int, _ *e
 	case wanted > 0:
 		return wanted, nil
 	default:
-		return 0, answer(ch, false, basicGetEmpty{})
+		return 0, respond(ch, false, basicGetEmpty{})
 	}
 	ch.consumed = true
-	if d := result.Deliveries[0]; e != nil || !ch.got(d, result.Now, queue, noAck, rest) {
+	if d := result.Deliveries[0]; e != nil || !ch.sendGetOk(d, result.Now, queue, noAck, rest) {
 		c.gateway.settle(queue, returned, d.Lease)
 	} else if noAck {
 		c.gateway.settle(queue, acknowledged, d.Lease)
@@ -220,14 +220,14 @@ func (ch *channel) tryGet(queue string, noAck bool, bytes int) (wanted int, _ *e
 func (ch *channel) inspectForGet(name string) (mq.QueueStatistics, *exception) {
 	q, e := ch.inspect(name)
 	if e == nil && q.Options.SingleActive && isQuorum(q.Options) {
-		e = refuse(resourceLocked, "cannot obtain access to locked %s. basic.get operations are not supported by quorum queues "+
+		e = newException(resourceLocked, "cannot obtain access to locked %s. basic.get operations are not supported by quorum queues "+
 			"with single active consumer", queueText(name))
 	}
 	return q, e
 }
 
-// got sends the answer to basic.get, unless the channel has been closed.
-func (ch *channel) got(d mq.Delivery, now machineTime, queue string, noAck bool, rest mq.QueueStatistics) bool {
+// sendGetOk sends the answer to basic.get, unless the channel has been closed.
+func (ch *channel) sendGetOk(d mq.Delivery, now machineTime, queue string, noAck bool, rest mq.QueueStatistics) bool {
 	c := ch.connection
 	c.mu.Lock()
 	defer c.mu.Unlock()

@@ -25,48 +25,48 @@ type consumer struct {
 	exclusive bool
 
 	// Guarded by the feed's mutex:
-	joined  uint64 // its number among the feed's consumers; zero if it is none of them
-	turning bool   // it takes turns
+	joined     uint64 // its number among the feed's consumers; zero if it is none of them
+	inRotation bool   // it takes turns
 
 	// Guarded by the connection's mutex:
 	limit       int  // of unsettled messages; zero means none
 	outstanding int  // number of unsettled messages
 	reserved    int  // number of messages that were asked for under the channel's limit
-	waits       bool // it could take no more messages, and has no turns
+	waiting     bool // it could take no more messages, and has no turns
 	active      bool // between consume-ok and cancel
 	leaving     bool // it asks for no more messages
 	orphaned    bool // its queue has been deleted
 }
 
 // reserve returns how many messages the consumer can take, at most the given number.
-func (x *consumer) reserve(n int) int {
-	ch, c := x.channel, x.channel.connection
+func (cons *consumer) reserve(n int) int {
+	ch, c := cons.channel, cons.channel.connection
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	switch {
-	case !x.active || x.leaving || c.closed:
+	case !cons.active || cons.leaving || c.closed:
 		return 0
 	case len(c.out) > maxBacklog:
-		c.stalled = append(c.stalled, x)
+		c.stalled = append(c.stalled, cons)
 		return 0
-	case x.noAck:
+	case cons.noAck:
 		return n
 	}
-	if x.limit > 0 {
-		n = min(n, x.limit-x.outstanding)
+	if cons.limit > 0 {
+		n = min(n, cons.limit-cons.outstanding)
 	}
-	if x.sharesLimit() {
+	if cons.sharesLimit() {
 		n = min(n, ch.limit-ch.outstanding-ch.reserved)
 	}
 	if n > 0 {
-		n = min(n, x.leases.Room(x.outstanding))
+		n = min(n, cons.leases.Room(cons.outstanding))
 	}
 	if n <= 0 {
-		x.waits = true
+		cons.waiting = true
 		return 0
 	}
-	if x.sharesLimit() {
-		x.reserved = n
+	if cons.sharesLimit() {
+		cons.reserved = n
 		ch.reserved += n
 	}
 	return n
@@ -74,77 +74,77 @@ func (x *consumer) reserve(n int) int {
 
 // unreserve gives back what the consumer has reserved. It returns the consumers that may
 // now take messages.
-func (x *consumer) unreserve() []*consumer {
-	ch, c := x.channel, x.channel.connection
+func (cons *consumer) unreserve() []*consumer {
+	ch, c := cons.channel, cons.channel.connection
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if x.reserved == 0 {
+	if cons.reserved == 0 {
 		return nil
 	}
-	ch.reserved -= x.reserved
-	x.reserved = 0
-	return ch.relieved(nil)
+	ch.reserved -= cons.reserved
+	cons.reserved = 0
+	return ch.resumable(nil)
 }
 
 // sharesLimit reports whether a limit of the channel applies. The caller has locked mu.
-func (x *consumer) sharesLimit() bool { return x.channel.limit > 0 && !x.quorum }
+func (cons *consumer) sharesLimit() bool { return cons.channel.limit > 0 && !cons.quorum }
 
 // full reports whether the consumer can take no message. The caller has locked mu.
-func (x *consumer) full() bool {
-	ch := x.channel
-	return !x.noAck && (x.limit > 0 && x.outstanding >= x.limit || x.sharesLimit() && ch.outstanding >= ch.limit)
+func (cons *consumer) full() bool {
+	ch := cons.channel
+	return !cons.noAck && (cons.limit > 0 && cons.outstanding >= cons.limit || cons.sharesLimit() && ch.outstanding >= ch.limit)
 }
 
-// relieved appends the consumers that had to wait and can take messages again. The caller
+// resumable appends the consumers that had to wait and can take messages again. The caller
 // has locked mu.
-func (ch *channel) relieved(list []*consumer) []*consumer {
-	for _, x := range ch.consumers {
-		if x.waits && !x.full() {
-			x.waits = false
-			list = append(list, x)
+func (ch *channel) resumable(list []*consumer) []*consumer {
+	for _, cons := range ch.consumers {
+		if cons.waiting && !cons.full() {
+			cons.waiting = false
+			list = append(list, cons)
 		}
 	}
 	return list
 }
 
 // deliver sends a message, unless the consumer can't take it any more.
-func (x *consumer) deliver(f *feed, d mq.Delivery, now machineTime) bool {
-	ch, c := x.channel, x.channel.connection
+func (cons *consumer) deliver(f *feed, d mq.Delivery, now machineTime) bool {
+	ch, c := cons.channel, cons.channel.connection
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if !x.active || c.closed {
+	if !cons.active || c.closed {
 		return false
 	}
-	if x.full() {
-		x.waits = true
+	if cons.full() {
+		cons.waiting = true
 		return false
 	}
-	tag := ch.unsettled.add(delivery{lease: d.Lease, queue: f.queue, consumer: x}, !x.noAck)
-	if !x.noAck {
-		x.outstanding++
+	tag := ch.unsettled.add(delivery{lease: d.Lease, queue: f.queue, consumer: cons}, !cons.noAck)
+	if !cons.noAck {
+		cons.outstanding++
 		ch.outstanding++
 	}
 	c.out = appendMethod(c.out, ch.number, basicDeliver{
-		ConsumerTag: x.tag, DeliveryTag: tag, Redelivered: d.Redelivered(), Exchange: vhost.Name(d.Exchange), RoutingKey: d.Key,
+		ConsumerTag: cons.tag, DeliveryTag: tag, Redelivered: d.Redelivered(), Exchange: vhost.Name(d.Exchange), RoutingKey: d.Key,
 	})
-	c.out = appendContent(c.out, ch.number, outgoing(d, now, x.options), d.Body, c.limit)
+	c.out = appendContent(c.out, ch.number, outgoing(d, now, cons.options), d.Body, c.limit)
 	c.flush()
 	return true
 }
 
 // cancelled ends the consumer because its queue has been deleted.
-func (x *consumer) cancelled() {
-	ch, c := x.channel, x.channel.connection
+func (cons *consumer) cancelled() {
+	ch, c := cons.channel, cons.channel.connection
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	x.orphaned = true
-	if !x.active {
+	cons.orphaned = true
+	if !cons.active {
 		return
 	}
-	x.active = false
-	delete(ch.consumers, x.tag)
-	if c.able.cancelNotify && !ch.closing {
-		c.out = appendMethod(c.out, ch.number, basicCancel{ConsumerTag: x.tag, NoWait: true})
+	cons.active = false
+	delete(ch.consumers, cons.tag)
+	if c.capabilities.cancelNotify && !ch.closing {
+		c.out = appendMethod(c.out, ch.number, basicCancel{ConsumerTag: cons.tag, NoWait: true})
 		c.flush()
 	}
 }

@@ -16,8 +16,8 @@ type content struct {
 	counted    int    // bytes of properties that the account counts
 }
 
-// keptProperties is the length of the longest properties whose memory a channel keeps.
-const keptProperties = 1 << 10
+// maxCachedProperties is the length of the longest properties whose memory a channel keeps.
+const maxCachedProperties = 1 << 10
 
 // nextFrame returns the kind of frame that the client has to send next.
 func (c *content) nextFrame() byte {
@@ -42,33 +42,33 @@ func (c *content) keep(body []byte) []byte {
 func (c *content) errUnexpected() *exception {
 	switch c.nextFrame() {
 	case frameHeader:
-		return refuse(unexpectedFrame, "expected content header for class 60, got non content header frame instead").causedBy(idBasicPublish)
+		return newException(unexpectedFrame, "expected content header for class 60, got non content header frame instead").causedBy(idBasicPublish)
 	case frameBody:
-		return refuse(unexpectedFrame, "expected content body, got non content body frame instead").causedBy(idBasicPublish)
+		return newException(unexpectedFrame, "expected content body, got non content body frame instead").causedBy(idBasicPublish)
 	}
 	return errNoMethod()
 }
 
 func errNoMethod() *exception {
-	return refuse(unexpectedFrame, "expected method frame, got non method frame instead")
+	return newException(unexpectedFrame, "expected method frame, got non method frame instead")
 }
 
 func (ch *channel) header(payload []byte) *exception {
 	c, m := ch.connection, &ch.content
 	if len(payload) < 14 || binary.BigEndian.Uint16(payload) != basicClass {
-		return refuse(unexpectedFrame, "unexpected content header")
+		return newException(unexpectedFrame, "unexpected content header")
 	}
 	m.waiting = false
 	size, properties := binary.BigEndian.Uint64(payload[4:]), payload[12:]
 	switch {
 	case size > maxMessage:
-		return refuse(preconditionFailed, "message size %d is larger than configured max size %d", size, maxMessage)
+		return newException(preconditionFailed, "message size %d is larger than configured max size %d", size, maxMessage)
 	case size == 0:
 		return ch.publish(properties, nil)
 	case c.frames.announced+int(size) > c.client.IncompleteBytes:
-		return refuse(preconditionFailed, "incomplete messages of this connection are larger than %d bytes", c.client.IncompleteBytes)
+		return newException(preconditionFailed, "incomplete messages of this connection are larger than %d bytes", c.client.IncompleteBytes)
 	}
-	if len(properties) > keptProperties {
+	if len(properties) > maxCachedProperties {
 		if c.client.In.Take(len(properties), int(size)) != nil {
 			return errEnded()
 		}
@@ -84,7 +84,7 @@ func (ch *channel) header(payload []byte) *exception {
 func (ch *channel) body(payload []byte) *exception {
 	client, m := ch.connection.client, &ch.content
 	if len(payload) > m.missing {
-		return refuse(unexpectedFrame, "unexpected content body")
+		return newException(unexpectedFrame, "unexpected content body")
 	}
 	m.missing -= len(payload)
 	if len(payload) == m.size { // most messages need only one frame
@@ -119,4 +119,4 @@ func (ch *channel) dropContent() {
 
 // errEnded is for a goroutine that was waiting for memory when another one ended the connection. The
 // client hears the reason of that one.
-func errEnded() *exception { return refuse(connectionForced, "the connection has ended") }
+func errEnded() *exception { return newException(connectionForced, "the connection has ended") }

@@ -8,16 +8,16 @@ import (
 	"quorumlab/mq/table"
 )
 
-// remembered returns the arguments of a declaration, with which later ones are compared, as a
+// encodeArguments returns the arguments of a declaration, with which later ones are compared, as a
 // text for the queue. It contains whether the object is durable, because that makes no
 // other difference: everything is.
-func remembered(arguments []table.Field, durable bool) string {
+func encodeArguments(arguments []table.Field, durable bool) string {
 	arguments = slices.DeleteFunc(slices.Clone(arguments), func(a table.Field) bool { return a.Name == "durable" })
 	return sortedTable(append(arguments, table.Field{Name: "durable", Value: table.Bool(durable)}))
 }
 
-// recall decodes what remembered has returned.
-func recall(text string) []table.Field {
+// decodeArguments decodes what remembered has returned.
+func decodeArguments(text string) []table.Field {
 	fields, _, _ := table.Cut([]byte(text))
 	return fields
 }
@@ -38,7 +38,7 @@ func isDurable(arguments []table.Field) bool {
 // queueDifference returns an exception if a declaration differs from the existing queue, which
 // belongs to no other connection. Only the arguments of the queue's type are compared.
 func queueDifference(name string, m queueDeclare, current mq.QueueOptions) *exception {
-	what, arguments := queueText(name), recall(current.Arguments)
+	what, arguments := queueText(name), decodeArguments(current.Arguments)
 	switch {
 	case m.Exclusive != (current.Owner != 0):
 		return lockedQueue(name)
@@ -59,7 +59,7 @@ func queueDifference(name string, m queueDeclare, current mq.QueueOptions) *exce
 
 // exchangeDifference returns an exception if a declaration differs from the existing exchange.
 func exchangeDifference(m exchangeDeclare, current mq.ExchangeState) *exception {
-	what, arguments := exchangeText(m.Exchange), recall(current.Options.Arguments)
+	what, arguments := exchangeText(m.Exchange), decodeArguments(current.Options.Arguments)
 	switch {
 	case exchangeTypes[m.Type] != current.Type:
 		return differs(what, "type", m.Type, current.Type)
@@ -84,9 +84,9 @@ func argumentDifference(what, name string, given, current []table.Field) *except
 	case !isGiven && !isCurrent:
 		return nil
 	case !isCurrent:
-		return refuse(preconditionFailed, format, name, what, describeValue(a), "none")
+		return newException(preconditionFailed, format, name, what, describeValue(a), "none")
 	case !isGiven:
-		return refuse(preconditionFailed, format, name, what, "none", describeValue(b))
+		return newException(preconditionFailed, format, name, what, "none", describeValue(b))
 	case aIsText != bIsText || a.String() != b.String():
 		return differs(what, name, a, b)
 	}
@@ -94,5 +94,5 @@ func argumentDifference(what, name string, given, current []table.Field) *except
 }
 
 func differs(what, name string, given, current any) *exception {
-	return refuse(preconditionFailed, "inequivalent arg '%s' for %s: received '%v' but current is '%v'", name, what, given, current)
+	return newException(preconditionFailed, "inequivalent arg '%s' for %s: received '%v' but current is '%v'", name, what, given, current)
 }

@@ -20,9 +20,9 @@ func (e *exception) causedBy(method uint32) *exception {
 	return e
 }
 
-// refuse returns an exception with the text that clients know from RabbitMQ: the name of
+// newException returns an exception with the text that clients know from RabbitMQ: the name of
 // the code, then the explanation.
-func refuse(code replyCode, format string, arguments ...any) *exception {
+func newException(code replyCode, format string, arguments ...any) *exception {
 	text := replyNames[code] + " - " + fmt.Sprintf(format, arguments...)
 	if len(text) > 255 {
 		text = strings.ToValidUTF8(text[:252], "") + "..."

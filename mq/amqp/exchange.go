@@ -22,7 +22,7 @@ func (g *gateway) Prepare() error {
 
 func (ch *channel) declareExchange(m exchangeDeclare) *exception {
 	if _, known := exchangeTypes[m.Type]; !known && !m.Passive {
-		return refuse(preconditionFailed, "unknown exchange type '%s'", m.Type)
+		return newException(preconditionFailed, "unknown exchange type '%s'", m.Type)
 	}
 	m.Exchange = withoutLineBreaks(m.Exchange)
 	if m.Exchange == "" {
@@ -49,16 +49,16 @@ func (ch *channel) declareExchange(m exchangeDeclare) *exception {
 		if err != nil {
 			return exchangeException(m.Exchange, err)
 		}
-		return answer(ch, m.NoWait, exchangeDeclareOk{})
+		return respond(ch, m.NoWait, exchangeDeclareOk{})
 	}
 }
 
 // exchangeOptions translates the declaration of a new exchange.
 func exchangeOptions(m exchangeDeclare) (mq.ExchangeOptions, *exception) {
-	o := mq.ExchangeOptions{AutoDelete: m.AutoDelete, Internal: m.Internal, Arguments: remembered(m.Arguments, m.Durable)}
+	o := mq.ExchangeOptions{AutoDelete: m.AutoDelete, Internal: m.Internal, Arguments: encodeArguments(m.Arguments, m.Durable)}
 	host, name := vhost.Split(m.Exchange)
 	if strings.HasPrefix(name, reserved) {
-		return o, refuse(accessRefused, "exchange name '%s' contains reserved prefix 'amq.*'", name)
+		return o, newException(accessRefused, "exchange name '%s' contains reserved prefix 'amq.*'", name)
 	}
 	if v, given := table.Find(m.Arguments, "alternate-exchange"); given {
 		alternate, ok := v.Text()
@@ -69,27 +69,27 @@ func exchangeOptions(m exchangeDeclare) (mq.ExchangeOptions, *exception) {
 			o.Alternate = host.Qualify(alternate)
 		}
 	}
-	return o, refuseUnsupported(exchangeText(m.Exchange), m.Arguments, unsupported.ExchangeArgument)
+	return o, rejectUnsupported(exchangeText(m.Exchange), m.Arguments, unsupported.ExchangeArgument)
 }
 
 func errDefaultExchange() *exception {
-	return refuse(accessRefused, "operation not permitted on the default exchange")
+	return newException(accessRefused, "operation not permitted on the default exchange")
 }
 
 // exchangeException returns the exception for an error, or nil if there is none.
 func exchangeException(name string, err error) *exception {
-	var refused *mq.Error
+	var mqErr *mq.Error
 	switch {
 	case err == nil:
 		return nil
 	case errors.Is(err, mq.ErrUnknownExchange):
-		return refuse(notFound, "no %s", exchangeText(name))
+		return newException(notFound, "no %s", exchangeText(name))
 	case errors.Is(err, mq.ErrInUse):
-		return refuse(preconditionFailed, "%s in use", exchangeText(name))
-	case errors.As(err, &refused), isLimit(err):
-		return refuse(preconditionFailed, "%s: %v", exchangeText(name), err)
+		return newException(preconditionFailed, "%s in use", exchangeText(name))
+	case errors.As(err, &mqErr), isLimit(err):
+		return newException(preconditionFailed, "%s: %v", exchangeText(name), err)
 	}
-	return refuse(internalError, "%v", err)
+	return newException(internalError, "%v", err)
 }
 
 func (ch *channel) deleteExchange(m exchangeDelete) *exception {
@@ -101,7 +101,7 @@ func (ch *channel) deleteExchange(m exchangeDelete) *exception {
 	x, err := front.Ask(g, mq.DescribeExchange{Exchange: name})
 	// The bindings of an MQTT exchange are the subscriptions of MQTT's clients.
 	if strings.HasPrefix(vhost.Name(name), reserved) || err == nil && x.Type == mq.MQTT {
-		return refuse(accessRefused, "deletion of system %s not allowed", exchangeText(name))
+		return newException(accessRefused, "deletion of system %s not allowed", exchangeText(name))
 	}
 	if err == nil {
 		err = front.Tell(g, mq.DeleteExchange{Exchange: name, IfUnused: m.IfUnused})
@@ -109,5 +109,5 @@ func (ch *channel) deleteExchange(m exchangeDelete) *exception {
 	if err != nil && !errors.Is(err, mq.ErrUnknownExchange) {
 		return exchangeException(name, err)
 	}
-	return answer(ch, m.NoWait, exchangeDeleteOk{})
+	return respond(ch, m.NoWait, exchangeDeleteOk{})
 }

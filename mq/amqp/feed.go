@@ -18,30 +18,30 @@ import (
 type feed struct {
 	gateway *gateway
 	queue   string
-	counted func(answer []byte, err error) // cancelOrphans, allocated once
+	counted func(response []byte, err error) // cancelOrphans, allocated once
 	memory  *budget.Fetcher
 
 	mu        sync.Mutex
 	consumers []*consumer // in the order in which they began
-	turns     []*consumer // those that may take messages, with the highest priority first
+	rotation  []*consumer // those that may take messages, with the highest priority first
 	next      int         // whose turn it is
 	single    bool        // only the first consumer gets messages
 	stop      func()      // ends the watch
 
-	ready             bool // there may be messages
-	fetching          bool
-	asked             int         // number of messages
-	taken             int         // bytes for them
-	wanted            int         // bytes for those that had no room in the last answer
-	asking            []*consumer // for which they are
-	joins, joinsAsked uint64      // number of consumers that have joined: so far, and before the command
+	ready                 bool // there may be messages
+	fetching              bool
+	requested             int         // number of messages
+	taken                 int         // bytes for them
+	wanted                int         // bytes for those that had no room in the last answer
+	requesters            []*consumer // for which they are
+	joins, joinsAtRequest uint64      // number of consumers that have joined: so far, and before the command
 
-	doubtful bool // the queue has changed since the last command; perhaps it has been deleted
-	probing  bool // probe will be called
+	maybeDeleted bool // the queue has changed since the last command; perhaps it has been deleted
+	probing      bool // probe will be called
 }
 
 // add adds a consumer. It gets messages after resume.
-func (g *gateway) add(x *consumer, queue string, single bool) {
+func (g *gateway) add(cons *consumer, queue string, single bool) {
 	g.mu.Lock()
 	f := g.feeds[queue]
 	if f == nil {
@@ -53,18 +53,18 @@ func (g *gateway) add(x *consumer, queue string, single bool) {
 		})
 		g.feeds[queue] = f
 	}
-	x.leases = g.NewLeases(func() { f.resume(x) })
+	cons.leases = g.NewLeases(func() { f.resume(cons) })
 	f.mu.Lock()
-	f.consumers = append(f.consumers, x)
+	f.consumers = append(f.consumers, cons)
 	f.single = single
 	f.ready = true
-	f.doubtful = true
+	f.maybeDeleted = true
 	f.joins++
-	x.feed, x.joined = f, f.joins
+	cons.feed, cons.joined = f, f.joins
 	if f.stop == nil {
 		f.stop = g.Queue.Watch(queue, func() {
 			f.mu.Lock()
-			f.ready, f.doubtful = true, true
+			f.ready, f.maybeDeleted = true, true
 			f.mu.Unlock()
 			f.fetch()
 		})
@@ -74,15 +74,15 @@ func (g *gateway) add(x *consumer, queue string, single bool) {
 }
 
 // remove ends a consumer that has got its last message.
-func (f *feed) remove(x *consumer) {
+func (f *feed) remove(cons *consumer) {
 	g := f.gateway
 	g.mu.Lock()
 	f.mu.Lock()
-	isConsumer := func(y *consumer) bool { return x == y }
+	isConsumer := func(other *consumer) bool { return cons == other }
 	f.consumers = slices.DeleteFunc(f.consumers, isConsumer)
-	f.turns = slices.DeleteFunc(f.turns, isConsumer)
-	known := x.joined > 0
-	x.joined, x.turning = 0, false
+	f.rotation = slices.DeleteFunc(f.rotation, isConsumer)
+	known := cons.joined > 0
+	cons.joined, cons.inRotation = 0, false
 	var successor *consumer
 	if len(f.consumers) > 0 {
 		successor = f.consumers[0]
@@ -95,9 +95,9 @@ func (f *feed) remove(x *consumer) {
 	}
 	f.mu.Unlock()
 	g.mu.Unlock()
-	x.leases.Close()
+	cons.leases.Close()
 	if known {
-		g.Submit(mq.Unsubscribe{Queue: f.queue, Consumer: x.id}, nil)
+		g.Submit(mq.Unsubscribe{Queue: f.queue, Consumer: cons.id}, nil)
 	}
 	if successor != nil && f.single {
 		f.resume(successor)
@@ -105,10 +105,10 @@ func (f *feed) remove(x *consumer) {
 }
 
 // resume lets a consumer take turns again.
-func (f *feed) resume(x *consumer) {
+func (f *feed) resume(cons *consumer) {
 	f.mu.Lock()
-	if x.joined > 0 && !x.turning && (!f.single || x == f.consumers[0]) {
-		f.turns, x.turning = slices.Insert(f.turns, f.before(x.priority), x), true
+	if cons.joined > 0 && !cons.inRotation && (!f.single || cons == f.consumers[0]) {
+		f.rotation, cons.inRotation = slices.Insert(f.rotation, f.before(cons.priority), cons), true
 	}
 	f.mu.Unlock()
 	f.fetch()
@@ -116,52 +116,52 @@ func (f *feed) resume(x *consumer) {
 
 // before returns the number of consumers in turns with at least this priority.
 func (f *feed) before(priority int64) int {
-	i := slices.IndexFunc(f.turns, func(x *consumer) bool { return x.priority < priority })
+	i := slices.IndexFunc(f.rotation, func(cons *consumer) bool { return cons.priority < priority })
 	if i < 0 {
-		return len(f.turns)
+		return len(f.rotation)
 	}
 	return i
 }
 
 // resume lets consumers of any feeds take turns again.
 func resume(consumers []*consumer) {
-	for _, x := range consumers {
-		x.feed.resume(x)
+	for _, cons := range consumers {
+		cons.feed.resume(cons)
 	}
 }
 
 // fetch asks for messages if there may be some and a consumer can take them.
-func (f *feed) fetch() { f.ask(false) }
+func (f *feed) fetch() { f.request(false) }
 
 // probeDelay is how long a feed waits for a reason to fetch before it probes. So busy consumers
 // cause few extra commands.
 const probeDelay = 100 * time.Millisecond
 
 // probe asks for no messages, only to learn whether the queue still exists.
-func (f *feed) probe() { f.ask(true) }
+func (f *feed) probe() { f.request(true) }
 
-func (f *feed) ask(probe bool) {
+func (f *feed) request(probe bool) {
 	f.mu.Lock()
 	f.probing = f.probing && !probe
 	if f.fetching || !f.ready || len(f.consumers) == 0 || !f.takeMemory() {
 		f.mu.Unlock()
 		return
 	}
-	f.asked, f.asking = 0, f.asking[:0]
-	most := f.gateway.MessagesWithin(f.taken)
-	for i := 0; i < len(f.turns) && f.asked < most; {
-		n := f.turns[i].reserve(most - f.asked)
+	f.requested, f.requesters = 0, f.requesters[:0]
+	maxMessages := f.gateway.MessagesWithin(f.taken)
+	for i := 0; i < len(f.rotation) && f.requested < maxMessages; {
+		n := f.rotation[i].reserve(maxMessages - f.requested)
 		if n == 0 {
 			f.pause(i)
 			continue
 		}
-		f.asked += n
-		f.asking = append(f.asking, f.turns[i])
+		f.requested += n
+		f.requesters = append(f.requesters, f.rotation[i])
 		i++
 	}
-	if f.asked == 0 && !(probe && f.doubtful) {
+	if f.requested == 0 && !(probe && f.maybeDeleted) {
 		f.releaseMemory()
-		if f.doubtful && !f.probing {
+		if f.maybeDeleted && !f.probing {
 			f.probing = true
 			time.AfterFunc(probeDelay, f.probe)
 		}
@@ -170,20 +170,20 @@ func (f *feed) ask(probe bool) {
 	}
 	f.fetching = true
 	f.ready = false
-	f.doubtful = false
-	f.joinsAsked = f.joins
-	n, taken := f.asked, f.taken
+	f.maybeDeleted = false
+	f.joinsAtRequest = f.joins
+	n, taken := f.requested, f.taken
 	f.mu.Unlock()
 	if n == 0 {
-		f.gateway.Submit(mq.Statistics{Queue: f.queue}, func(answer []byte, err error) {
-			f.cancelOrphans(answer, err)
+		f.gateway.Submit(mq.Statistics{Queue: f.queue}, func(response []byte, err error) {
+			f.cancelOrphans(response, err)
 			f.pass(mq.Received{}, true)
 		})
 		return
 	}
 	f.gateway.Submit(mq.Statistics{Queue: f.queue}, f.counted)
 	receive := f.gateway.limitedReceive(f.queue, n, taken)
-	f.gateway.Submit(receive, func(answer []byte, err error) { f.fetched(receive, answer, err) })
+	f.gateway.Submit(receive, func(response []byte, err error) { f.fetched(receive, response, err) })
 }
 
 // limitedReceive returns the command that leases messages for the consumers of this server.
@@ -193,7 +193,7 @@ func (g *gateway) limitedReceive(queue string, messages, bytes int) frontend.Rec
 
 // takeMemory reports whether there is memory for messages, or none is needed. The caller has locked mu.
 func (f *feed) takeMemory() bool {
-	if len(f.turns) == 0 {
+	if len(f.rotation) == 0 {
 		return true
 	}
 	f.taken = f.memory.Begin(f.gateway.AnswerBytes(f.wanted))
@@ -208,33 +208,33 @@ func (f *feed) releaseMemory() {
 
 // cancelOrphans ends the consumers whose queue has been deleted. If there is a new queue with its
 // name, this one has fewer subscriptions than the feed has consumers, and the oldest are missing.
-func (f *feed) cancelOrphans(answer []byte, err error) {
+func (f *feed) cancelOrphans(response []byte, err error) {
 	if err != nil {
 		return
 	}
-	q, err := mq.Statistics{}.Result(answer)
+	q, err := mq.Statistics{}.Result(response)
 	if err != nil && !errors.Is(err, mq.ErrUnknownQueue) {
 		return
 	}
 	f.mu.Lock()
 	n := len(f.consumers)
-	for n > 0 && f.consumers[n-1].joined > f.joinsAsked { // the answer may not count these
+	for n > 0 && f.consumers[n-1].joined > f.joinsAtRequest { // the answer may not count these
 		n--
 	}
 	orphans := slices.Clone(f.consumers[:max(0, n-int(q.Subscriptions))])
 	f.mu.Unlock()
-	for _, x := range orphans {
-		x.cancelled()
-		f.remove(x)
+	for _, cons := range orphans {
+		cons.cancelled()
+		f.remove(cons)
 	}
 }
 
-func (f *feed) fetched(receive frontend.Receive, answer []byte, err error) {
+func (f *feed) fetched(receive frontend.Receive, response []byte, err error) {
 	var result mq.Received
 	if err == nil {
-		result, _ = receive.Result(answer) // after a refusal, the consumers or the gateway end
+		result, _ = receive.Result(response) // after a refusal, the consumers or the gateway end
 	}
-	wanted := frontend.Wanted(receive, answer)
+	wanted := frontend.Wanted(receive, response)
 	f.mu.Lock()
 	f.wanted = wanted
 	f.mu.Unlock()
@@ -245,20 +245,20 @@ func (f *feed) fetched(receive frontend.Receive, answer []byte, err error) {
 // these are fewer than were asked for.
 func (f *feed) pass(result mq.Received, more bool) {
 	f.mu.Lock()
-	f.ready = f.ready || more || len(result.Deliveries) == f.asked
+	f.ready = f.ready || more || len(result.Deliveries) == f.requested
 	var automatic, left []mq.Lease
 	for _, d := range result.Deliveries {
-		switch x := f.deal(d, result.Now); {
-		case x == nil:
+		switch cons := f.dispatch(d, result.Now); {
+		case cons == nil:
 			left = append(left, d.Lease)
-		case x.noAck:
+		case cons.noAck:
 			automatic = append(automatic, d.Lease)
 		}
 	}
 	f.releaseMemory()
 	var waiting []*consumer
-	for _, x := range f.asking {
-		waiting = append(waiting, x.unreserve()...)
+	for _, cons := range f.requesters {
+		waiting = append(waiting, cons.unreserve()...)
 	}
 	f.mu.Unlock()
 	f.gateway.settle(f.queue, acknowledged, automatic...)
@@ -270,15 +270,15 @@ func (f *feed) pass(result mq.Received, more bool) {
 	f.fetch()
 }
 
-// deal passes a message to the next consumer that can take it, and returns the consumer.
+// dispatch passes a message to the next consumer that can take it, and returns the consumer.
 // Those with the highest priority take turns.
-func (f *feed) deal(d mq.Delivery, now machineTime) *consumer {
-	for len(f.turns) > 0 {
-		f.next %= f.before(f.turns[0].priority)
-		x := f.turns[f.next]
-		if x.deliver(f, d, now) {
+func (f *feed) dispatch(d mq.Delivery, now machineTime) *consumer {
+	for len(f.rotation) > 0 {
+		f.next %= f.before(f.rotation[0].priority)
+		cons := f.rotation[f.next]
+		if cons.deliver(f, d, now) {
 			f.next++
-			return x
+			return cons
 		}
 		f.pause(f.next)
 	}
@@ -287,6 +287,6 @@ func (f *feed) deal(d mq.Delivery, now machineTime) *consumer {
 
 // pause removes a consumer that can take no more messages from the turns.
 func (f *feed) pause(i int) {
-	f.turns[i].turning = false
-	f.turns = slices.Delete(f.turns, i, i+1)
+	f.rotation[i].inRotation = false
+	f.rotation = slices.Delete(f.rotation, i, i+1)
 }

@@ -34,14 +34,14 @@ type frames struct {
 	long  *[maxFrame]byte // nil unless the last frame was long
 }
 
-// shortFrame is the length of the longest frame whose memory a connection keeps.
-const shortFrame = 16 << 10
+// maxShortFrame is the length of the longest frame whose memory a connection keeps.
+const maxShortFrame = 16 << 10
 
 var longFrames = sync.Pool{New: func() any { return new([maxFrame]byte) }}
 
 // buffer returns memory for a frame. If it is long, the connection may have to wait.
 func (f *frames) buffer(size int) ([]byte, error) {
-	if size <= shortFrame {
+	if size <= maxShortFrame {
 		if cap(f.short) < size {
 			f.short = make([]byte, size)
 		}
@@ -72,9 +72,9 @@ func (f *frames) next() (frame, error) {
 	}
 	size := int(binary.BigEndian.Uint32(head[3:]))
 	if size > f.limit { // some clients forget the overhead, and RabbitMQ allows that
-		return frame{}, refuse(frameError, "frame of %d bytes is longer than the negotiated %d", size+frameOverhead, f.limit)
+		return frame{}, newException(frameError, "frame of %d bytes is longer than the negotiated %d", size+frameOverhead, f.limit)
 	}
-	if f.skipsLong && size > shortFrame {
+	if f.skipsLong && size > maxShortFrame {
 		_, err := f.from.Discard(size + 1)
 		return frame{kind: frameBody}, err
 	}
@@ -90,7 +90,7 @@ func (f *frames) next() (frame, error) {
 		return frame{}, err
 	}
 	if end != frameEnd {
-		return frame{}, refuse(frameError, "frame doesn't end with %d", frameEnd)
+		return frame{}, newException(frameError, "frame doesn't end with %d", frameEnd)
 	}
 	return frame{kind: head[0], channel: binary.BigEndian.Uint16(head[1:]), payload: payload[:size:size]}, nil
 }

@@ -20,12 +20,12 @@ type input struct {
 	output bytes.Buffer
 }
 
-func (c *input) Read(b []byte) (int, error)       { return c.Reader.Read(b) }
-func (c *input) Write(b []byte) (int, error)      { return c.output.Write(b) }
-func (c *input) Close() error                     { return nil }
-func (c *input) RemoteAddr() net.Addr             { return &net.TCPAddr{} }
-func (c *input) SetReadDeadline(time.Time) error  { return nil }
-func (c *input) SetWriteDeadline(time.Time) error { return nil }
+func (in *input) Read(b []byte) (int, error)       { return in.Reader.Read(b) }
+func (in *input) Write(b []byte) (int, error)      { return in.output.Write(b) }
+func (in *input) Close() error                     { return nil }
+func (in *input) RemoteAddr() net.Addr             { return &net.TCPAddr{} }
+func (in *input) SetReadDeadline(time.Time) error  { return nil }
+func (in *input) SetWriteDeadline(time.Time) error { return nil }
 
 // sent returns the frames that a client sends.
 type sent struct{ bytes.Buffer }
@@ -74,7 +74,7 @@ func FuzzConnection(f *testing.F) {
 	f.Add([]byte{frameMethod, 0, 1, 255, 255, 255, 255})
 
 	server := quietServer()
-	f.Fuzz(func(t *testing.T, frames []byte) { answers(server, frames) })
+	f.Fuzz(func(t *testing.T, frames []byte) { responses(server, frames) })
 }
 
 type closedListener struct{ net.Listener }
@@ -93,8 +93,8 @@ func serveOne(s *Server, conn net.Conn) {
 	newConnection(s, conn, client).serve()
 }
 
-// answers returns what a server sends to a client that sends these frames after its log-in.
-func answers(s *Server, frames []byte) []byte {
+// responses returns what a server sends to a client that sends these frames after its log-in.
+func responses(s *Server, frames []byte) []byte {
 	conn := new(input)
 	conn.Reader.Reset(append(logIn().Bytes(), frames...))
 	serveOne(s, conn)
@@ -110,5 +110,5 @@ func TestBothSidesCloseChannel(t *testing.T) {
 	s.method(1, idChannelOpen, short(""))
 	s.method(0, idConnectionClose, []byte{0, 0}, short(""), []byte{0, 0, 0, 0})
 	want := appendMethod(appendMethod(appendMethod(nil, 1, channelCloseOk{}), 1, channelOpenOk{}), 0, connectionCloseOk{})
-	require.Contains(t, string(answers(quietServer(), s.Bytes())), string(want))
+	require.Contains(t, string(responses(quietServer(), s.Bytes())), string(want))
 }

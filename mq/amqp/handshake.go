@@ -88,7 +88,7 @@ func (c *connection) expect(id uint32) error {
 			reply(c, 0, connectionCloseOk{})
 			return errClosed
 		}
-		return refuse(commandInvalid, "expected method %d.%d", id>>16, id&0xffff)
+		return newException(commandInvalid, "expected method %d.%d", id>>16, id&0xffff)
 	}
 }
 
@@ -121,16 +121,16 @@ func serverProperties() []table.Field {
 
 func (c *connection) logIn(m connectionStartOk) error {
 	if c.reader.failed {
-		return refuse(syntaxError, "malformed connection.start-ok")
+		return newException(syntaxError, "malformed connection.start-ok")
 	}
 	if v, ok := table.Find(m.ClientProperties, "capabilities"); ok {
-		able, _ := v.Table()
+		advertised, _ := v.Table()
 		is := func(name string) bool {
-			v, _ := table.Find(able, name)
+			v, _ := table.Find(advertised, name)
 			yes, _ := v.Bool()
 			return yes
 		}
-		c.able = capabilities{
+		c.capabilities = capabilities{
 			cancelNotify: is("consumer_cancel_notify"), blocked: is("connection.blocked"), authFailure: is("authentication_failure_close"),
 		}
 	}
@@ -138,32 +138,32 @@ func (c *connection) logIn(m connectionStartOk) error {
 		c.properties = properties
 	}
 	product, _ := table.Find(m.ClientProperties, "product")
-	c.able.livePrefetch = product.String() == "py-amqp"
+	c.capabilities.livePrefetch = product.String() == "py-amqp"
 	var password string
 	switch m.Mechanism {
 	case "PLAIN":
 		parts := strings.Split(m.Response, "\x00")
 		if len(parts) != 3 {
-			return refuse(syntaxError, "PLAIN needs a user and a password")
+			return newException(syntaxError, "PLAIN needs a user and a password")
 		}
 		c.user, password = parts[1], parts[2]
 	case "AMQPLAIN":
 		fields, ok := table.Parse([]byte(m.Response))
 		if !ok {
-			return refuse(syntaxError, "AMQPLAIN needs a table with LOGIN and PASSWORD")
+			return newException(syntaxError, "AMQPLAIN needs a table with LOGIN and PASSWORD")
 		}
 		login, _ := table.Find(fields, "LOGIN")
 		secret, _ := table.Find(fields, "PASSWORD")
 		c.user, _ = login.Text()
 		password, _ = secret.Text()
 	default:
-		return refuse(accessRefused, "authentication mechanism %s is not supported: use PLAIN or AMQPLAIN", m.Mechanism)
+		return newException(accessRefused, "authentication mechanism %s is not supported: use PLAIN or AMQPLAIN", m.Mechanism)
 	}
 	if c.server.admits(c.net.RemoteAddr(), c.user, password) {
 		return nil
 	}
-	e := refuse(accessRefused, "Login was refused using authentication mechanism %s.", m.Mechanism)
-	if !c.able.authFailure { // older clients recognise a closed connection
+	e := newException(accessRefused, "Login was refused using authentication mechanism %s.", m.Mechanism)
+	if !c.capabilities.authFailure { // older clients recognise a closed connection
 		return errors.New(e.text)
 	}
 	return e
@@ -171,18 +171,18 @@ func (c *connection) logIn(m connectionStartOk) error {
 
 // tune accepts the client's choices. Zero means no limit.
 func (c *connection) tune(m connectionTuneOk) error {
-	c.maximum, c.limit = m.ChannelMax, int(m.FrameMax)
-	if c.maximum == 0 {
-		c.maximum = maxChannels
+	c.channelMax, c.limit = m.ChannelMax, int(m.FrameMax)
+	if c.channelMax == 0 {
+		c.channelMax = maxChannels
 	}
 	if c.limit == 0 {
 		c.limit = maxFrame
 	}
-	if c.maximum > maxChannels {
-		return refuse(notAllowed, "negotiated channel_max = %d is higher than the maximum allowed value (%d)", m.ChannelMax, maxChannels).causedBy(idConnectionTune)
+	if c.channelMax > maxChannels {
+		return newException(notAllowed, "negotiated channel_max = %d is higher than the maximum allowed value (%d)", m.ChannelMax, maxChannels).causedBy(idConnectionTune)
 	}
 	if c.limit < frameMinSize || c.limit > maxFrame {
-		return refuse(notAllowed, "negotiated frame_max = %d is not between %d and %d", m.FrameMax, frameMinSize, maxFrame).causedBy(idConnectionTune)
+		return newException(notAllowed, "negotiated frame_max = %d is not between %d and %d", m.FrameMax, frameMinSize, maxFrame).causedBy(idConnectionTune)
 	}
 	c.frames.limit = c.limit
 	c.heartbeat = time.Duration(m.Heartbeat) * time.Second
@@ -192,22 +192,22 @@ func (c *connection) tune(m connectionTuneOk) error {
 // attach connects the client with the queue. This waits until the queue answers.
 func (c *connection) attach() error {
 	if c.client.Refusal != nil {
-		return refuse(notAllowed, "connection refused: %v", c.client.Refusal).causedBy(idConnectionOpen)
+		return newException(notAllowed, "connection refused: %v", c.client.Refusal).causedBy(idConnectionOpen)
 	}
 	g := c.server.frontend.Current()
 	if g == nil {
-		return endings[frontend.ShuttingDown]
+		return closeReasons[frontend.ShuttingDown]
 	}
 	if !g.Await() {
-		return endings[frontend.CutOff]
+		return closeReasons[frontend.CutOff]
 	}
 	c.net.SetReadDeadline(time.Time{})
-	if err := c.enter(g); err != nil {
+	if err := c.watchVhost(g); err != nil {
 		return err
 	}
 	c.began = time.Now()
 	if !g.Register(c) {
-		return endings[frontend.ShuttingDown]
+		return closeReasons[frontend.ShuttingDown]
 	}
 	c.gateway, c.owner = g, g.NewConsumer()
 	reply(c, 0, connectionOpenOk{})

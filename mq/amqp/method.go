@@ -7,7 +7,7 @@ func (ch *channel) method(id uint32, r *reader) *exception {
 	case idBasicPublish:
 		m := readBasicPublish(r)
 		if m.Immediate {
-			return refuse(notImplemented, "immediate=true")
+			return newException(notImplemented, "immediate=true")
 		}
 		ch.content.basicPublish, ch.content.waiting = m, true
 		return nil
@@ -21,18 +21,18 @@ func (ch *channel) method(id uint32, r *reader) *exception {
 		m := readBasicReject(r)
 		return ch.settle(m.DeliveryTag, false, returnOrReject(m.Requeue))
 	}
-	if do := ch.slow(id, r); do != nil {
+	if do := ch.asyncHandler(id, r); do != nil {
 		if !r.failed {
-			ch.later(id, do)
+			ch.runAsync(id, do)
 		}
 		return nil
 	}
-	return ch.quick(id, r)
+	return ch.handleLocal(id, r)
 }
 
-// quick handles methods that the server answers without the queue. But the client must
+// handleLocal handles methods that the server answers without the queue. But the client must
 // first hear about the messages that it has sent before.
-func (ch *channel) quick(id uint32, r *reader) *exception {
+func (ch *channel) handleLocal(id uint32, r *reader) *exception {
 	ch.publishing.Wait()
 	switch {
 	case id == idChannelClose:
@@ -41,12 +41,12 @@ func (ch *channel) quick(id uint32, r *reader) *exception {
 			ch.connection.gateway.flush()
 		}
 		ch.forget()
-		return answer(ch, false, channelCloseOk{})
+		return respond(ch, false, channelCloseOk{})
 	case id == idChannelCloseOk && ch.isClosing():
 		ch.forget()
 		return nil
 	case id == idChannelOpen:
-		return refuse(channelError, "second 'channel.open' seen")
+		return newException(channelError, "second 'channel.open' seen")
 	case ch.isClosing(): // because of one of these messages
 		return nil
 	}
@@ -61,15 +61,15 @@ func (ch *channel) quick(id uint32, r *reader) *exception {
 		return ch.transact(id)
 	case idChannelFlow:
 		if !readChannelFlow(r).Active {
-			return refuse(notImplemented, "active=false")
+			return newException(notImplemented, "active=false")
 		}
-		return answer(ch, false, channelFlowOk{Active: true})
+		return respond(ch, false, channelFlowOk{Active: true})
 	}
-	return refuse(commandInvalid, "unimplemented method %d.%d", id>>16, id&0xffff)
+	return newException(commandInvalid, "unimplemented method %d.%d", id>>16, id&0xffff)
 }
 
-// slow returns a method that waits for the queue, with its fields.
-func (ch *channel) slow(id uint32, r *reader) func() *exception {
+// asyncHandler returns a method that waits for the queue, with its fields.
+func (ch *channel) asyncHandler(id uint32, r *reader) func() *exception {
 	switch id {
 	case idQueueDeclare:
 		return with(readQueueDeclare(r), ch.declareQueue)

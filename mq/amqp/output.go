@@ -19,19 +19,19 @@ const (
 // output collects what a client gets. A goroutine writes it; it exists only while there is
 // something to write. The mutex also guards the state of the connection's channels.
 type output struct {
-	mu      sync.Mutex
-	to      net.Conn
-	out     []byte // not yet written
-	spare   []byte // memory for the next out
-	writing bool
-	inWrite int // capacity of the buffer that is being written
-	account *budget.Account
-	writer  io.Writer // writes to the connection, and tells the account
-	counted int       // bytes in the account
-	idle    sync.Cond // signals that writing has ended
-	closed  bool
-	wrote   bool // since the last heartbeat
-	beat    *time.Timer
+	mu             sync.Mutex
+	to             net.Conn
+	out            []byte // not yet written
+	spare          []byte // memory for the next out
+	writing        bool
+	inWrite        int // capacity of the buffer that is being written
+	account        *budget.Account
+	writer         io.Writer // writes to the connection, and tells the account
+	counted        int       // bytes in the account
+	idle           sync.Cond // signals that writing has ended
+	closed         bool
+	wrote          bool // since the last heartbeat
+	heartbeatTimer *time.Timer
 
 	confirming []*channel  // channels with confirmations that are not in out yet
 	stalled    []*consumer // consumers that wait until less is waiting
@@ -118,7 +118,7 @@ func (o *output) write() {
 func (o *output) startHeartbeats(interval time.Duration) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
-	o.beat = time.AfterFunc(interval/2, func() {
+	o.heartbeatTimer = time.AfterFunc(interval/2, func() {
 		o.mu.Lock()
 		defer o.mu.Unlock()
 		if o.closed {
@@ -131,7 +131,7 @@ func (o *output) startHeartbeats(interval time.Duration) {
 			o.flush()
 		}
 		o.wrote = false
-		o.beat.Reset(interval / 2)
+		o.heartbeatTimer.Reset(interval / 2)
 	})
 }
 
@@ -144,7 +144,7 @@ func (o *output) close() {
 		o.idle.Wait()
 	}
 	o.closed = true
-	if o.beat != nil {
-		o.beat.Stop()
+	if o.heartbeatTimer != nil {
+		o.heartbeatTimer.Stop()
 	}
 }

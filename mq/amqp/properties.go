@@ -101,7 +101,7 @@ func (p *properties) expiration() (time.Duration, *exception) {
 	text := p.text(propertyExpiration)
 	ms, err := strconv.ParseInt(text, 10, 64)
 	if err != nil || ms < 0 || ms > maxMilliseconds {
-		return 0, refuse(preconditionFailed, "invalid expiration '%s': must be a number of milliseconds, 0 to %d", text, int64(maxMilliseconds))
+		return 0, newException(preconditionFailed, "invalid expiration '%s': must be a number of milliseconds, 0 to %d", text, int64(maxMilliseconds))
 	}
 	return timeToLive(ms), nil
 }

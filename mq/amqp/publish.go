@@ -18,7 +18,7 @@ func (ch *channel) publish(encoded, body []byte) *exception {
 	m := ch.content.basicPublish
 	m.Exchange = ch.qualifyExchange(m.Exchange)
 	c := mq.Publish{Exchange: m.Exchange, Key: m.RoutingKey, Mandatory: m.Mandatory, Properties: encoded}
-	if e := ch.examine(&c); e != nil {
+	if e := ch.applyProperties(&c); e != nil {
 		return e
 	}
 	if ch.tx != nil {
@@ -35,8 +35,8 @@ func (ch *channel) publish(encoded, body []byte) *exception {
 		returned := c
 		returned.Messages, returned.Properties = [][]byte{ch.content.keep(body)}, slices.Clone(c.Properties)
 		ch.publishing.Add(1)
-		ch.connection.gateway.Submit(c, func(answer []byte, err error) {
-			ch.publishedMandatory(number, returned, answer, err)
+		ch.connection.gateway.Submit(c, func(response []byte, err error) {
+			ch.publishedMandatory(number, returned, response, err)
 			ch.publishing.Done()
 		})
 		return nil
@@ -44,19 +44,19 @@ func (ch *channel) publish(encoded, body []byte) *exception {
 	g := ch.connection.gateway
 	g.Pending.Add(1)
 	ch.publishing.Add(1)
-	g.Queue.Do(c, func(answer []byte, err error) { // like Submit, which would need more memory
-		ch.confirm(number, ch.outcome(m.Exchange, answer, err))
+	g.Queue.Do(c, func(response []byte, err error) { // like Submit, which would need more memory
+		ch.confirm(number, ch.outcome(m.Exchange, response, err))
 		ch.publishing.Done()
 		g.Pending.Done()
 	})
 	return nil
 }
 
-// examine checks the properties of a message and applies those that concern the server.
-func (ch *channel) examine(c *mq.Publish) *exception {
+// applyProperties checks the properties of a message and applies those that concern the server.
+func (ch *channel) applyProperties(c *mq.Publish) *exception {
 	p, ok := cutProperties(c.Properties)
 	if !ok {
-		return refuse(syntaxError, "malformed properties of a message")
+		return newException(syntaxError, "malformed properties of a message")
 	}
 	var e *exception
 	if c.TTL, e = p.expiration(); e != nil {
@@ -64,7 +64,7 @@ func (ch *channel) examine(c *mq.Publish) *exception {
 	}
 	c.Priority = p.priority()
 	if user := p.text(propertyUserId); p[propertyUserId] != nil && user != ch.connection.user {
-		return refuse(preconditionFailed, "user_id property set to '%s' but authenticated user was '%s'", user, ch.connection.user)
+		return newException(preconditionFailed, "user_id property set to '%s' but authenticated user was '%s'", user, ch.connection.user)
 	}
 	var copies []table.Value
 	if bytes.Contains(p[propertyHeaders], []byte(mq.HeaderCC)) { // rarely, so usually nothing has to be decoded
@@ -74,13 +74,13 @@ func (ch *channel) examine(c *mq.Publish) *exception {
 			}
 			keys, ok := h.Array()
 			if !ok {
-				return refuse(preconditionFailed, "invalid message: {unacceptable_type_in_header,\"%s\",%s}", h.Name, h.TypeName())
+				return newException(preconditionFailed, "invalid message: {unacceptable_type_in_header,\"%s\",%s}", h.Name, h.TypeName())
 			}
 			copies = append(copies, keys...)
 		}
 	}
 	if vhost.IsQualified(c.Key) || slices.ContainsFunc(copies, func(v table.Value) bool { return vhost.IsQualified(v.String()) }) {
-		return refuse(preconditionFailed, "a routing key must not contain a zero byte") // it could name a queue of another host
+		return newException(preconditionFailed, "a routing key must not contain a zero byte") // it could name a queue of another host
 	}
 	if p.addSubstitutes(c.Key, copies) {
 		c.Properties = p.encode()
@@ -88,7 +88,7 @@ func (ch *channel) examine(c *mq.Publish) *exception {
 	if p.text(propertyReplyTo) == replyTo {
 		queue := ch.replyQueue()
 		if queue == "" {
-			return refuse(preconditionFailed, "fast reply consumer does not exist")
+			return newException(preconditionFailed, "fast reply consumer does not exist")
 		}
 		p.setText(propertyReplyTo, vhost.Name(queue))
 		c.Properties = p.encode()
@@ -97,12 +97,12 @@ func (ch *channel) examine(c *mq.Publish) *exception {
 }
 
 // outcome returns whether a message was accepted. A message that reaches no queue is.
-func (ch *channel) outcome(exchange string, answer []byte, err error) (accepted bool) {
-	if err == nil && len(answer) > 0 && answer[0] == 0 {
+func (ch *channel) outcome(exchange string, response []byte, err error) (accepted bool) {
+	if err == nil && len(response) > 0 && response[0] == 0 {
 		return true
 	}
 	if err == nil {
-		_, err = mq.Publish{}.Result(answer)
+		_, err = mq.Publish{}.Result(response)
 	}
 	switch {
 	case errors.Is(err, mq.ErrUnroutable), errors.Is(err, mq.ErrUnknownQueue), errors.Is(err, mq.ErrWrongType):
@@ -110,9 +110,9 @@ func (ch *channel) outcome(exchange string, answer []byte, err error) (accepted 
 	case errors.Is(err, mq.ErrQueueFull):
 		return false
 	}
-	var refused *mq.Error
-	if errors.As(err, &refused) {
-		ch.failLater(idBasicPublish, publishException(exchange, refused))
+	var mqErr *mq.Error
+	if errors.As(err, &mqErr) {
+		ch.failAsync(idBasicPublish, publishException(exchange, mqErr))
 	}
 	return false
 }
@@ -120,24 +120,24 @@ func (ch *channel) outcome(exchange string, answer []byte, err error) (accepted 
 func publishException(exchange string, err *mq.Error) *exception {
 	switch err.Code {
 	case mq.ErrUnknownExchange:
-		return refuse(notFound, "no %s", exchangeText(exchange))
+		return newException(notFound, "no %s", exchangeText(exchange))
 	case mq.ErrInternal:
-		return refuse(accessRefused, "cannot publish to internal %s", exchangeText(exchange))
+		return newException(accessRefused, "cannot publish to internal %s", exchangeText(exchange))
 	}
-	return refuse(preconditionFailed, "%v", err)
+	return newException(preconditionFailed, "%v", err)
 }
 
 // publishedMandatory returns a message that has reached no queue.
-func (ch *channel) publishedMandatory(number uint64, m mq.Publish, answer []byte, err error) {
-	accepted := ch.outcome(m.Exchange, answer, err)
-	if result, err := m.Result(answer); accepted && (err != nil || result.Copies == 0) {
-		ch.giveBack(m)
+func (ch *channel) publishedMandatory(number uint64, m mq.Publish, response []byte, err error) {
+	accepted := ch.outcome(m.Exchange, response, err)
+	if result, err := m.Result(response); accepted && (err != nil || result.Copies == 0) {
+		ch.returnToPublisher(m)
 	}
 	ch.confirm(number, accepted)
 }
 
-// giveBack sends a message back to its publisher.
-func (ch *channel) giveBack(m mq.Publish) {
+// returnToPublisher sends a message back to its publisher.
+func (ch *channel) returnToPublisher(m mq.Publish) {
 	c := ch.connection
 	c.mu.Lock()
 	defer c.mu.Unlock()

@@ -37,9 +37,9 @@ func (ch *channel) declareQueue(m queueDeclare) *exception {
 			ch.renew(c.host.Qualify(name), q.Options)
 		}
 	case strings.HasPrefix(name, reserved):
-		e = refuse(accessRefused, "queue name '%s' contains reserved prefix 'amq.*'", name)
+		e = newException(accessRefused, "queue name '%s' contains reserved prefix 'amq.*'", name)
 	case name == "" && typeOf(m.Arguments) == quorum:
-		e = refuse(preconditionFailed, "Cannot declare a server-named queue for type rabbit_quorum_queue")
+		e = newException(preconditionFailed, "Cannot declare a server-named queue for type rabbit_quorum_queue")
 	case name == "":
 		name = randomName("amq.gen-")
 		fallthrough
@@ -53,7 +53,7 @@ func (ch *channel) declareQueue(m queueDeclare) *exception {
 		return e
 	}
 	ch.lastQueue = name
-	return answer(ch, m.NoWait, queueDeclareOk{Queue: name, MessageCount: uint32(q.Ready), ConsumerCount: uint32(q.Subscriptions)})
+	return respond(ch, m.NoWait, queueDeclareOk{Queue: name, MessageCount: uint32(q.Ready), ConsumerCount: uint32(q.Subscriptions)})
 }
 
 // createQueue declares a queue, which may exist already with equivalent properties. These need
@@ -120,7 +120,7 @@ func (ch *channel) purgeQueue(m queuePurge) *exception {
 	if err != nil {
 		return queueException(name, err)
 	}
-	return answer(ch, m.NoWait, queuePurgeOk{MessageCount: uint32(removed.Messages)})
+	return respond(ch, m.NoWait, queuePurgeOk{MessageCount: uint32(removed.Messages)})
 }
 
 func (ch *channel) deleteQueue(m queueDelete) *exception {
@@ -132,7 +132,7 @@ func (ch *channel) deleteQueue(m queueDelete) *exception {
 	q, e := ch.inspect(name)
 	switch {
 	case e != nil && e.code == notFound: // its purpose is fulfilled
-		return answer(ch, m.NoWait, queueDeleteOk{})
+		return respond(ch, m.NoWait, queueDeleteOk{})
 	case e != nil:
 		return e
 	case isQuorum(q.Options) && (m.IfUnused || m.IfEmpty):
@@ -140,29 +140,29 @@ func (ch *channel) deleteQueue(m queueDelete) *exception {
 		if m.IfUnused {
 			flag = "if-unused"
 		}
-		return refuse(notImplemented, "cannot delete %s. queue.delete operations with %s flag set are not supported by quorum queues", queueText(name), flag)
+		return newException(notImplemented, "cannot delete %s. queue.delete operations with %s flag set are not supported by quorum queues", queueText(name), flag)
 	}
 	c := ch.connection
 	_, err := front.Ask(c.gateway, mq.DeleteQueue{Queue: name, IfUnused: m.IfUnused, IfEmpty: m.IfEmpty, Owner: q.Options.Owner})
 	switch {
 	case errors.Is(err, mq.ErrNotEmpty), errors.Is(err, mq.ErrInUse) && m.IfEmpty && q.Ready > 0:
-		return refuse(preconditionFailed, "%s not empty", queueText(name))
+		return newException(preconditionFailed, "%s not empty", queueText(name))
 	case errors.Is(err, mq.ErrInUse):
-		return refuse(preconditionFailed, "%s in use", queueText(name))
+		return newException(preconditionFailed, "%s in use", queueText(name))
 	case err != nil && !errors.Is(err, mq.ErrUnknownQueue):
 		return queueException(name, err)
 	}
 	c.mu.Lock()
 	delete(c.exclusive, name)
 	c.mu.Unlock()
-	return answer(ch, m.NoWait, queueDeleteOk{MessageCount: uint32(q.Ready)}) // unacknowledged messages don't count
+	return respond(ch, m.NoWait, queueDeleteOk{MessageCount: uint32(q.Ready)}) // unacknowledged messages don't count
 }
 
 // queueName returns the qualified name of the queue that a method means, also if it leaves it out.
 func (ch *channel) queueName(name string) (string, *exception) {
 	name = cmp.Or(name, ch.lastQueue)
 	if name == "" {
-		return "", refuse(notFound, "no previously declared queue")
+		return "", newException(notFound, "no previously declared queue")
 	}
 	return ch.connection.host.Qualify(name), nil
 }
@@ -183,20 +183,20 @@ func (ch *channel) inspect(name string) (mq.QueueStatistics, *exception) {
 }
 
 func lockedQueue(name string) *exception {
-	return refuse(resourceLocked, "cannot obtain exclusive access to locked %s. It could be originally declared on another "+
+	return newException(resourceLocked, "cannot obtain exclusive access to locked %s. It could be originally declared on another "+
 		"connection or the exclusive property value does not match that of the original declaration.", queueText(name))
 }
 
 func queueException(name string, err error) *exception {
 	switch {
 	case errors.Is(err, mq.ErrUnknownQueue):
-		return refuse(notFound, "no %s", queueText(name))
+		return newException(notFound, "no %s", queueText(name))
 	case errors.Is(err, mq.ErrUnknownGateway):
-		return refuse(connectionForced, "the server was cut off from the queue; connect again")
+		return newException(connectionForced, "the server was cut off from the queue; connect again")
 	}
-	var refused *mq.Error
-	if errors.As(err, &refused) || isLimit(err) {
-		return refuse(preconditionFailed, "%s: %v", queueText(name), err)
+	var mqErr *mq.Error
+	if errors.As(err, &mqErr) || isLimit(err) {
+		return newException(preconditionFailed, "%s: %v", queueText(name), err)
 	}
-	return refuse(internalError, "%v", err)
+	return newException(internalError, "%v", err)
 }

@@ -6,12 +6,12 @@ import "quorumlab/mq"
 // consumer has a queue of its own. Requests carry the name of that queue instead.
 const replyTo = "amq.rabbitmq.reply-to"
 
-func (ch *channel) consumeReplies(m basicConsume, x *consumer) *exception {
+func (ch *channel) consumeReplies(m basicConsume, cons *consumer) *exception {
 	if !m.NoAck {
-		return refuse(preconditionFailed, "reply consumer cannot acknowledge")
+		return newException(preconditionFailed, "reply consumer cannot acknowledge")
 	}
 	if ch.replyQueue() != "" {
-		return refuse(preconditionFailed, "reply consumer already set")
+		return newException(preconditionFailed, "reply consumer already set")
 	}
 	c := ch.connection
 	queue := c.host.Qualify(randomName(replyTo + "."))
@@ -26,7 +26,7 @@ func (ch *channel) consumeReplies(m basicConsume, x *consumer) *exception {
 	c.mu.Lock()
 	ch.replies = queue
 	c.mu.Unlock()
-	return ch.subscribe(m, x, queue, options)
+	return ch.subscribe(m, cons, queue, options)
 }
 
 // replyQueue returns the name of the queue for answers, or an empty one.

@@ -34,9 +34,9 @@ func (g *gateway) consumersByConnection() map[*connection][]*consumer {
 	all := map[*connection][]*consumer{}
 	for _, f := range feeds {
 		f.mu.Lock()
-		for _, x := range f.consumers {
-			c := x.channel.connection
-			all[c] = append(all[c], x)
+		for _, cons := range f.consumers {
+			c := cons.channel.connection
+			all[c] = append(all[c], cons)
 		}
 		f.mu.Unlock()
 	}
@@ -48,16 +48,16 @@ func (c *connection) describe(consumers []*consumer) roster.Connection {
 	_, encrypted := c.net.(*tls.Conn)
 	d := roster.Connection{
 		Client: c.net.RemoteAddr(), Server: c.net.LocalAddr(), TLS: encrypted, User: c.user, Host: c.host, Properties: properties,
-		Began: c.began, Heartbeat: c.heartbeat, MaxFrame: c.limit, MaxChannels: int(c.maximum), Channels: int(c.channelCount.Load()),
-		Close: func(reason string) { c.abort(refuse(connectionForced, "%s", reason)) },
+		Began: c.began, Heartbeat: c.heartbeat, MaxFrame: c.limit, MaxChannels: int(c.channelMax), Channels: int(c.channelCount.Load()),
+		Close: func(reason string) { c.abort(newException(connectionForced, "%s", reason)) },
 	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	for _, x := range consumers {
-		if x.active {
+	for _, cons := range consumers {
+		if cons.active {
 			d.Consumers = append(d.Consumers, roster.Consumer{
-				Channel: int(x.channel.number), Tag: x.tag, Queue: x.feed.queue, Prefetch: x.limit, Acknowledges: !x.noAck, Exclusive: x.exclusive,
-				Unacknowledged: x.outstanding, TimeOut: x.channel.timeOut,
+				Channel: int(cons.channel.number), Tag: cons.tag, Queue: cons.feed.queue, Prefetch: cons.limit, Acknowledges: !cons.noAck, Exclusive: cons.exclusive,
+				Unacknowledged: cons.outstanding, TimeOut: cons.channel.timeOut,
 			})
 		}
 	}
@@ -67,5 +67,5 @@ func (c *connection) describe(consumers []*consumer) roster.Connection {
 
 // timeOut closes the channel like RabbitMQ's acknowledgement timeout. Only tests ask for that.
 func (ch *channel) timeOut() {
-	ch.failLater(0, refuse(preconditionFailed, "delivery acknowledgement on channel %d timed out", ch.number))
+	ch.failAsync(0, newException(preconditionFailed, "delivery acknowledgement on channel %d timed out", ch.number))
 }

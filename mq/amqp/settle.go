@@ -34,7 +34,7 @@ func (ch *channel) settle(tag uint64, multiple bool, how settlement) *exception 
 	}
 	c.mu.Unlock()
 	if !ok {
-		return refuse(preconditionFailed, "unknown delivery tag %d", tag)
+		return newException(preconditionFailed, "unknown delivery tag %d", tag)
 	}
 	ch.finish(taken, how)
 	return nil
@@ -43,13 +43,13 @@ func (ch *channel) settle(tag uint64, multiple bool, how settlement) *exception 
 // recover returns all unsettled messages to their queues, at once even in a transaction.
 func (ch *channel) recover(requeue, async bool) *exception {
 	if !requeue {
-		return refuse(notImplemented, "requeue=false")
+		return newException(notImplemented, "requeue=false")
 	}
 	ch.connection.mu.Lock()
 	taken, _ := ch.unsettled.take(0, true)
 	ch.connection.mu.Unlock()
 	ch.finish(taken, returned)
-	return answer(ch, async, basicRecoverOk{})
+	return respond(ch, async, basicRecoverOk{})
 }
 
 // finish settles messages that have been taken from the unsettled ones. Only then may their
@@ -58,14 +58,14 @@ func (ch *channel) finish(taken []delivery, how settlement) {
 	c := ch.connection
 	c.gateway.settleAll(taken, how)
 	c.mu.Lock()
-	relieved := ch.relieve(taken)
+	resumable := ch.countSettled(taken)
 	c.mu.Unlock()
-	resume(relieved)
+	resume(resumable)
 }
 
-// relieve counts settled messages and returns the consumers that can take more because of
+// countSettled counts settled messages and returns the consumers that can take more because of
 // it. The caller has locked the connection's mutex.
-func (ch *channel) relieve(taken []delivery) []*consumer {
+func (ch *channel) countSettled(taken []delivery) []*consumer {
 	for _, d := range taken {
 		if d.consumer != nil {
 			d.consumer.leases.EndTurn()
@@ -74,13 +74,13 @@ func (ch *channel) relieve(taken []delivery) []*consumer {
 		}
 	}
 	if len(taken) == 1 && ch.limit == 0 { // the usual case
-		if x := taken[0].consumer; x != nil && x.waits && !x.full() {
-			x.waits = false
-			return []*consumer{x}
+		if cons := taken[0].consumer; cons != nil && cons.waiting && !cons.full() {
+			cons.waiting = false
+			return []*consumer{cons}
 		}
 		return nil
 	}
-	return ch.relieved(nil)
+	return ch.resumable(nil)
 }
 
 // settleAll settles messages of any queues.
@@ -164,19 +164,19 @@ func (g *gateway) acknowledgeAndUnlock() {
 }
 
 // send sends the commands for any number of leases. done, which may be nil, gets the last answer.
-func (g *gateway) send(queue string, how settlement, leases []mq.Lease, done func(answer []byte, err error)) {
+func (g *gateway) send(queue string, how settlement, leases []mq.Lease, done func(response []byte, err error)) {
 	for part := range slices.Chunk(leases, mq.MaxBatch) {
 		leases = leases[len(part):]
 		last := len(leases) == 0
-		g.Submit(g.settlement(queue, how, part), func(answer []byte, err error) {
-			if err == nil && answer[0] != 0 && len(part) > 1 {
+		g.Submit(g.settlement(queue, how, part), func(response []byte, err error) {
+			if err == nil && response[0] != 0 && len(part) > 1 {
 				// One lease has ended, perhaps because the queue was deleted and declared again.
 				for i := range part {
 					g.Submit(g.settlement(queue, how, part[i:i+1]), nil)
 				}
 			}
 			if last && done != nil {
-				done(answer, err)
+				done(response, err)
 			}
 		})
 	}

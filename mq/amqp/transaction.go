@@ -30,22 +30,22 @@ func (ch *channel) dropTransaction(tx *transaction) {
 func (ch *channel) transact(id uint32) *exception {
 	switch {
 	case id == idTxSelect && ch.confirms:
-		return refuse(preconditionFailed, "cannot switch from confirm to tx mode")
+		return newException(preconditionFailed, "cannot switch from confirm to tx mode")
 	case id == idTxSelect:
 		if ch.tx == nil {
 			ch.tx = new(transaction)
 		}
-		return answer(ch, false, txSelectOk{})
+		return respond(ch, false, txSelectOk{})
 	case ch.tx == nil:
-		return refuse(preconditionFailed, "channel is not transactional")
+		return newException(preconditionFailed, "channel is not transactional")
 	case id == idTxRollback:
 		ch.dropTransaction(ch.tx)
 		ch.connection.mu.Lock()
 		ch.unsettled.rollBack()
 		ch.connection.mu.Unlock()
-		return answer(ch, false, txRollbackOk{})
+		return respond(ch, false, txRollbackOk{})
 	}
-	ch.later(id, ch.commit)
+	ch.runAsync(id, ch.commit)
 	return nil
 }
 
@@ -55,7 +55,7 @@ func (ch *channel) postpone(c mq.Publish, body []byte) *exception {
 	client, bytes := ch.connection.client, len(body)+len(c.Properties)+postponedOverhead
 	if ch.connection.transactionBytes.Load()+int64(bytes) > int64(client.TransactionBytes) {
 		ch.dropTransaction(ch.tx) // the client may never confirm that the channel is closed
-		return refuse(preconditionFailed, "transaction is larger than %d bytes, together with the others of its connection; commit earlier", client.TransactionBytes)
+		return newException(preconditionFailed, "transaction is larger than %d bytes, together with the others of its connection; commit earlier", client.TransactionBytes)
 	}
 	if client.In.Take(bytes, 0) != nil {
 		return errEnded()
@@ -70,12 +70,12 @@ func (ch *channel) postpone(c mq.Publish, body []byte) *exception {
 	}
 	describe := mq.DescribeExchange{Exchange: c.Exchange}
 	ch.publishing.Add(1)
-	ch.connection.gateway.Submit(describe, func(answer []byte, err error) {
+	ch.connection.gateway.Submit(describe, func(response []byte, err error) {
 		defer ch.publishing.Done()
-		if x, refused := describe.Result(answer); err == nil && refused == nil && x.Options.Internal {
-			ch.failLater(idBasicPublish, publishException(c.Exchange, &mq.Error{Code: mq.ErrInternal}))
-		} else if err == nil && refused != nil {
-			ch.failLater(idBasicPublish, exchangeException(c.Exchange, refused))
+		if x, mqErr := describe.Result(response); err == nil && mqErr == nil && x.Options.Internal {
+			ch.failAsync(idBasicPublish, publishException(c.Exchange, &mq.Error{Code: mq.ErrInternal}))
+		} else if err == nil && mqErr != nil {
+			ch.failAsync(idBasicPublish, exchangeException(c.Exchange, mqErr))
 		}
 	})
 	return nil
@@ -86,23 +86,23 @@ func (ch *channel) postpone(c mq.Publish, body []byte) *exception {
 func (ch *channel) commit() *exception {
 	c, publishes := ch.connection, ch.tx.publishes
 	defer ch.dropTransaction(ch.tx)
-	var answers sync.WaitGroup
+	var pending sync.WaitGroup
 	failed := false // written by one goroutine, see Queue
 	for _, m := range publishes {
-		answers.Add(1)
-		c.gateway.Submit(m, func(answer []byte, err error) {
-			defer answers.Done()
+		pending.Add(1)
+		c.gateway.Submit(m, func(response []byte, err error) {
+			defer pending.Done()
 			c.client.In.NoteProgress()
-			accepted := ch.outcome(m.Exchange, answer, err)
-			if result, err := m.Result(answer); accepted && m.Mandatory && (err != nil || result.Copies == 0) {
-				ch.giveBack(m)
+			accepted := ch.outcome(m.Exchange, response, err)
+			if result, err := m.Result(response); accepted && m.Mandatory && (err != nil || result.Copies == 0) {
+				ch.returnToPublisher(m)
 			}
 			failed = failed || !accepted
 		})
 	}
-	answers.Wait()
+	pending.Wait()
 	if failed {
-		return refuse(preconditionFailed, "partial tx completion")
+		return newException(preconditionFailed, "partial tx completion")
 	}
 	c.mu.Lock()
 	postponed := ch.unsettled.postponed
@@ -114,5 +114,5 @@ func (ch *channel) commit() *exception {
 	if len(postponed) > 0 {
 		c.gateway.flush()
 	}
-	return answer(ch, false, txCommitOk{})
+	return respond(ch, false, txCommitOk{})
 }

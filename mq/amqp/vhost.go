@@ -11,31 +11,31 @@ import (
 // Names of queues and exchanges get the prefix of their virtual host as soon as a method has checked
 // them, and lose it when they are sent to a client. See package vhost.
 
-// enter checks that the connection's host exists, and ends the connection when the host is deleted.
-func (c *connection) enter(q front.Queue) error {
+// watchVhost checks that the connection's host exists, and ends the connection when the host is deleted.
+func (c *connection) watchVhost(q front.Queue) error {
 	if c.host == vhost.Default {
 		return nil
 	}
 	check := mq.Statistics{Queue: c.host.Marker()}
 	stop := q.Watch(check.Queue, func() {
-		q.Do(check, func(answer []byte, err error) {
-			if _, refused := check.Result(answer); err == nil && errors.Is(refused, mq.ErrUnknownQueue) {
+		q.Do(check, func(response []byte, err error) {
+			if _, mqErr := check.Result(response); err == nil && errors.Is(mqErr, mq.ErrUnknownQueue) {
 				c.abort(c.hostDeleted())
 			}
 		})
 	})
-	c.leave = stop
+	c.stopWatch = stop
 	switch exists, err := c.host.Exists(q); {
 	case err != nil:
-		return refuse(internalError, "%v", err)
+		return newException(internalError, "%v", err)
 	case !exists:
-		return refuse(notAllowed, "vhost %s not found", c.host).causedBy(idConnectionOpen)
+		return newException(notAllowed, "vhost %s not found", c.host).causedBy(idConnectionOpen)
 	}
 	return nil
 }
 
 func (c *connection) hostDeleted() *exception {
-	return refuse(connectionForced, "vhost '%s' is deleted", c.host)
+	return newException(connectionForced, "vhost '%s' is deleted", c.host)
 }
 
 // bindToDefault binds a queue to the default exchange of its host. Every declaration does so,
