@@ -12,8 +12,9 @@ import (
 	"quorumlab/mq/table"
 )
 
-// queueType is a set of RabbitMQ's types of queues. Ours are all alike, but a type allows only
-// what it allows in RabbitMQ, so that a program that works here also works there.
+// queueType is a bit set of RabbitMQ queue types. This server implements all types in the same way,
+// but restricts each type to the features that RabbitMQ allows for it, so that a program that works
+// here also works with RabbitMQ.
 type queueType int
 
 const (
@@ -21,7 +22,7 @@ const (
 	quorum
 )
 
-// typeOf returns the type of a queue that was declared with these arguments.
+// typeOf returns the queue type selected by the arguments of a queue declaration.
 func typeOf(arguments []table.Field) queueType {
 	if v, _ := table.Find(arguments, "x-queue-type"); v.String() == "quorum" {
 		return quorum
@@ -31,17 +32,18 @@ func typeOf(arguments []table.Field) queueType {
 
 func isQuorum(o mq.QueueOptions) bool { return typeOf(decodeArguments(o.Arguments)) == quorum }
 
-// queueArgument is an argument of queue.declare.
+// queueArgument describes an optional argument of queue.declare.
 type queueArgument struct {
 	name  string
-	types queueType // that have it
-	// set stores the value in the options, and reports whether it is valid.
+	types queueType // queue types that accept the argument
+	// set stores the argument's value in the queue options and reports whether the value is valid.
 	set func(o *mq.QueueOptions, v table.Value) (ok bool)
 }
 
-// queueArguments are in the order in which RabbitMQ compares them for a classic queue. Those
-// that set no option concern how it stores and places a queue. Ours are always replicated and
-// on disk. Package unsupported has their names, too.
+// queueArguments lists the supported arguments, in the order in which RabbitMQ compares them for a
+// classic queue. The arguments that set no option control how RabbitMQ stores and places a queue.
+// They have no effect here, because every queue is replicated and stored on disk. Package
+// unsupported also lists these names.
 var queueArguments = []queueArgument{
 	{"x-expires", classic | quorum, func(o *mq.QueueOptions, v table.Value) (ok bool) {
 		n, ok := integer(v, 1, maxMilliseconds)
@@ -98,7 +100,7 @@ var queueArguments = []queueArgument{
 	{"x-delivery-limit", quorum, func(o *mq.QueueOptions, v table.Value) (ok bool) {
 		n, ok := v.Int()
 		if n >= 0 && n < countOnly {
-			o.DeliveryLimit = uint32(n) + 1 // RabbitMQ counts the deliveries after the first
+			o.DeliveryLimit = uint32(n) + 1 // RabbitMQ's limit counts only redeliveries
 		} else {
 			o.DeliveryLimit = countOnly
 		}
@@ -113,12 +115,14 @@ var queueArguments = []queueArgument{
 var overflows = map[string]mq.Overflow{"drop-head": mq.DropHead, "reject-publish": mq.RejectPublish}
 
 const (
-	// maxMilliseconds is the longest time to live, as in RabbitMQ: ten years.
+	// maxMilliseconds is the maximum time to live. As in RabbitMQ, it is ten years.
 	maxMilliseconds = 10 * 365 * 24 * 60 * 60 * 1000
-	// countOnly is a delivery limit that no message reaches. But its deliveries are counted.
+	// countOnly is a delivery limit that is too high to reach. Unlike mq.NoDeliveryLimit, it causes
+	// deliveries to be counted.
 	countOnly = mq.NoDeliveryLimit - 1
-	// quorumDeliveryLimit is the default of RabbitMQ 4 for quorum queues: 20 repetitions. Here,
-	// it needs a dead-letter exchange, because a default must not drop messages.
+	// quorumDeliveryLimit is RabbitMQ 4's default limit for quorum queues: the first delivery plus
+	// 20 redeliveries. This server applies it only to queues with a dead-letter exchange, because a
+	// default should never drop messages.
 	quorumDeliveryLimit = 21
 )
 
@@ -138,7 +142,8 @@ func oneOf(texts ...string) func(*mq.QueueOptions, table.Value) bool {
 	return func(_ *mq.QueueOptions, v table.Value) bool { return slices.Contains(texts, v.String()) }
 }
 
-// queueOptions translates the declaration of a new queue, except for its owner.
+// queueOptions converts a queue.declare method to the options for a new queue. It does not set the
+// owner.
 func queueOptions(name string, m queueDeclare) (mq.QueueOptions, *exception) {
 	o := mq.QueueOptions{AutoDelete: m.AutoDelete, Arguments: encodeArguments(m.Arguments, m.Durable)}
 	if e := rejectUnsupported(queueText(name), m.Arguments, unsupported.QueueArgument); e != nil {
@@ -174,7 +179,8 @@ func queueOptions(name string, m queueDeclare) (mq.QueueOptions, *exception) {
 	return o, nil
 }
 
-// rejectUnsupported returns an exception for the first argument against which there is a reason.
+// rejectUnsupported returns an exception for the first argument for which reasonAgainst returns a
+// non-empty reason, or nil if all arguments are supported.
 func rejectUnsupported(what string, arguments []table.Field, reasonAgainst func(name, value string) string) *exception {
 	for _, a := range arguments {
 		if reason := reasonAgainst(a.Name, a.Value.String()); reason != "" {
@@ -188,7 +194,8 @@ func invalidArgument(what string, a table.Field) *exception {
 	return newException(preconditionFailed, "invalid arg '%s' for %s: %s", a.Name, what, describeValue(a.Value))
 }
 
-// describeValue includes the type, because a text such as "1000" is no number.
+// describeValue formats a value for an error message. It includes the type, so that the string
+// "1000" can be distinguished from the number 1000.
 func describeValue(v table.Value) string {
 	return fmt.Sprintf("the value '%v' of type '%s'", v, v.TypeName())
 }

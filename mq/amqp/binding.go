@@ -10,7 +10,7 @@ import (
 	"quorumlab/mq/table"
 )
 
-// binding leads from an exchange to a queue or to another exchange.
+// binding routes messages from an exchange to a queue or to another exchange.
 type binding struct {
 	from, to   string
 	key        string
@@ -58,18 +58,19 @@ func (ch *channel) bind(b binding) *exception {
 	_, err := declare(g, forms[0])
 	switch {
 	case err == nil:
-		for _, older := range forms[1:] { // usually there is none
+		for _, older := range forms[1:] { // usually there are no older forms
 			g.Submit(g.removal(older), nil)
 		}
 	case errors.Is(err, mq.ErrUnknownExchange) && b.toExchange:
-		return exchangeException(b.to, err) // the source has been found before
+		return exchangeException(b.to, err) // resolve has already found the source exchange
 	case errors.Is(err, mq.ErrUnknownQueue):
 		return queueException(b.to, err)
 	}
 	return exchangeException(b.from, err)
 }
 
-// unbind succeeds if the binding, its source or its destination doesn't exist.
+// unbind removes a binding. It succeeds even if the binding, its source or its destination does not
+// exist.
 func (ch *channel) unbind(b binding) *exception {
 	if e := ch.complete(&b); e != nil {
 		return e
@@ -77,7 +78,7 @@ func (ch *channel) unbind(b binding) *exception {
 	forms, e := ch.resolve(b)
 	if e == nil {
 		g := ch.connection.gateway
-		for _, older := range forms[1:] { // usually there is none
+		for _, older := range forms[1:] { // usually there are no older forms
 			g.Submit(g.removal(older), nil)
 		}
 		if err := front.Tell(g, g.removal(forms[0])); !errors.Is(err, mq.ErrUnknownBinding) {
@@ -90,7 +91,8 @@ func (ch *channel) unbind(b binding) *exception {
 	return e
 }
 
-// removal returns the command that removes one form of a binding, and leaves those with other labels.
+// removal returns the command that removes one form of a binding without affecting bindings that
+// have other labels.
 func (g *gateway) removal(form mq.Bind) mq.Unbind {
 	if form.Label == "" && g.Reached(upgrade.Release04) {
 		form.Label = mq.NoLabel
@@ -98,7 +100,8 @@ func (g *gateway) removal(form mq.Bind) mq.Unbind {
 	return mq.Unbind(form)
 }
 
-// complete fills in the queue and the key that a method has left out, and qualifies the names.
+// complete fills in the default queue name and routing key if the client omitted them, and
+// qualifies the names with the virtual host.
 func (ch *channel) complete(b *binding) *exception {
 	if !b.toExchange && b.to == "" {
 		if _, e := ch.queueName(""); e != nil {
@@ -117,13 +120,13 @@ func (ch *channel) complete(b *binding) *exception {
 	return nil
 }
 
-// resolve returns the command for a binding, and then those that earlier releases have used for it.
-// The new one replaces these.
+// resolve returns the command that creates a binding, followed by the forms that earlier releases
+// used for the same binding. The new form replaces the older ones.
 func (ch *channel) resolve(b binding) (forms []mq.Bind, e *exception) {
 	source := front.Begin(ch.connection.gateway, mq.DescribeExchange{Exchange: b.from})
 	if !b.toExchange {
 		if _, e = ch.inspect(b.to); e != nil && e.code == notFound && strings.HasPrefix(b.to, mq.TopicPrefix) {
-			e = nil // it may be a topic
+			e = nil // the destination may be a Kafka topic
 		}
 	}
 	x, err := source()
@@ -133,10 +136,11 @@ func (ch *channel) resolve(b binding) (forms []mq.Bind, e *exception) {
 	return b.forms(x.Type, ch.connection.gateway), e
 }
 
-// forms returns the commands for a binding that all servers understand, the newest first. The pattern
-// is what the exchange compares messages with: the routing key or, for headers, the arguments. The
-// label is the other of the two, as a table. Release 0.3 has no labels, and release 0.2 compares
-// headers as text.
+// forms returns the representations of a binding that every server in the cluster supports, newest
+// first. The pattern is the value that the exchange matches messages against: the arguments for a
+// headers exchange, and the routing key otherwise. Whichever of the two is not the pattern is
+// encoded as a table and used as the label. Release 0.3 does not support labels, and release 0.2
+// compares headers as strings.
 func (b binding) forms(kind mq.ExchangeType, g *gateway) []mq.Bind {
 	unlabelled := mq.Bind{Exchange: b.from, Queue: b.to, Pattern: b.key, ToExchange: b.toExchange}
 	label := sortedTable(b.arguments)

@@ -6,8 +6,9 @@ import (
 	"time"
 )
 
-// awaitUnblocked waits before a publish while the queue is short of memory or disk space. As in RabbitMQ,
-// the connection isn't read meanwhile, and connections that don't publish are not affected.
+// awaitUnblocked delays a basic.publish frame while the queue is low on memory or disk space. As in
+// RabbitMQ, the server stops reading from the connection in the meantime, and connections that do
+// not publish are unaffected.
 func (c *connection) awaitUnblocked(f frame) error {
 	if f.kind != frameMethod || len(f.payload) < 4 || binary.BigEndian.Uint32(f.payload) != idBasicPublish {
 		return nil
@@ -36,8 +37,9 @@ func (c *connection) awaitUnblocked(f frame) error {
 	return nil
 }
 
-// continuesTransaction reports whether a channel has messages in a transaction. It may finish that. Its
-// memory could be the reason for the block, and only reading tells whether the client has left.
+// continuesTransaction reports whether the channel has an open transaction that already contains
+// messages. Such a transaction is allowed to finish, because its memory may be the reason why
+// publishers are blocked, and the server can detect a disconnected client only by reading.
 func (c *connection) continuesTransaction(number uint16) bool {
 	ch := c.channels[number]
 	if ch == nil {
@@ -47,9 +49,9 @@ func (c *connection) continuesTransaction(number uint16) bool {
 	return ch.tx != nil && len(ch.tx.publishes) > 0
 }
 
-// hasEnded reports whether another goroutine has ended the connection, or couldn't write to it.
+// hasEnded reports whether another goroutine has aborted the connection or failed to write to it.
 func (c *connection) hasEnded() bool {
-	err := c.net.SetWriteDeadline(time.Time{}) // changes nothing, but fails after Close
+	err := c.net.SetWriteDeadline(time.Time{}) // has no effect, but fails if the socket is closed
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	return err != nil || c.closed || c.failure != nil

@@ -2,41 +2,41 @@ package amqp
 
 import "sync"
 
-// channel is one of the independent conversations on a connection. Its connection's mutex
-// guards the fields that other goroutines use, too.
+// channel is an AMQP channel, one of the independent streams multiplexed over a connection. Fields
+// that are shared with other goroutines are guarded by the connection's mutex.
 type channel struct {
 	connection   *connection
 	number       uint16
-	busy         chan struct{}  // closed when the method in progress has ended; nil if there is none
-	lastQueue    string         // the queue that was declared last; methods may leave out its name
-	lastExchange string         // see qualifyExchange
-	lastGet      string         // the last queue that has allowed basic.get
-	prefetch     int            // for new consumers; zero means no limit
-	content      content        // the message that the client is sending
-	message      [1][]byte      // memory for mq.Publish.Messages
-	confirms     bool           // whether the client wants confirmations
-	published    uint64         // number of messages so far, if it does
-	publishing   sync.WaitGroup // for messages that the queue has not accepted or refused yet
-	tx           *transaction   // nil outside of transactions
-	consumed     bool           // whether it has had a consumer or got a message
+	busy         chan struct{}  // closed when the method in progress completes; nil if there is none
+	lastQueue    string         // most recently declared queue, used when a method omits the queue name
+	lastExchange string         // cache for qualifyExchange
+	lastGet      string         // most recent queue that was verified to allow basic.get
+	prefetch     int            // prefetch limit for new consumers; zero means unlimited
+	content      content        // the message currently being received from the client
+	message      [1][]byte      // reusable backing array for mq.Publish.Messages
+	confirms     bool           // publisher confirms are enabled
+	published    uint64         // number of messages published in confirm mode
+	publishing   sync.WaitGroup // counts publishes that the queue has not yet accepted or rejected
+	tx           *transaction   // nil unless the channel is in transaction mode
+	consumed     bool           // the channel has started a consumer or fetched a message
 
-	// Guarded by the connection's mutex:
-	closing     bool // the server has closed the channel, and waits for the client to confirm
+	// The following fields are guarded by the connection's mutex.
+	closing     bool // the server has sent channel.close and is waiting for close-ok
 	released    bool
-	consumers   map[string]*consumer // by tag
+	consumers   map[string]*consumer // keyed by consumer tag
 	unsettled   deliveries
-	limit       int // of unsettled messages for all consumers together; zero means none
-	outstanding int // number of these messages
-	reserved    int // messages that consumers have asked for under this limit
+	limit       int // prefetch limit shared by all consumers; zero means unlimited
+	outstanding int // unsettled messages held by all consumers
+	reserved    int // part of the shared limit that is reserved for pending fetches
 	confirmed   confirmations
-	replies     string // the queue for answers, see replyTo; or empty
+	replies     string // direct reply-to queue, if any; see replyTo
 }
 
 func newChannel(c *connection, number uint16) *channel {
 	return &channel{connection: c, number: number, consumers: map[string]*consumer{}}
 }
 
-// handle handles a frame of the channel.
+// handle processes one frame addressed to this channel.
 func (ch *channel) handle(f frame) *exception {
 	ch.wait()
 	r := &ch.connection.reader
@@ -47,7 +47,7 @@ func (ch *channel) handle(f frame) *exception {
 	}
 	switch closing := ch.isClosing(); {
 	case closing && id != idChannelClose && id != idChannelCloseOk && id != idChannelOpen:
-		return nil // the client doesn't know yet that the channel is closed
+		return nil // the client has not seen channel.close yet
 	case !closing && f.kind != ch.content.nextFrame():
 		return ch.content.errUnexpected()
 	}
@@ -66,7 +66,7 @@ func (ch *channel) handle(f frame) *exception {
 		e = ch.body(f.payload)
 	}
 	if e != nil {
-		ch.publishing.Wait() // the client first hears about its earlier messages
+		ch.publishing.Wait() // report the outcome of earlier publishes first
 		return ch.fail(id, e)
 	}
 	return nil
@@ -78,7 +78,8 @@ func (ch *channel) isClosing() bool {
 	return ch.closing
 }
 
-// fail closes the channel or, if the returned exception is not nil, the connection.
+// fail closes the channel because of e. If e is a connection-level error, fail returns it instead,
+// and the caller must close the connection.
 func (ch *channel) fail(id uint32, e *exception) *exception {
 	e.method = id
 	if e.code.hard() {
@@ -101,22 +102,23 @@ func (ch *channel) fail(id uint32, e *exception) *exception {
 	return nil
 }
 
-// failAsync is fail for other goroutines than the one that reads the connection.
+// failAsync is like fail, but may be called from goroutines other than the connection's reader. It
+// aborts the connection if e is a connection-level error.
 func (ch *channel) failAsync(id uint32, e *exception) {
 	if e := ch.fail(id, e); e != nil {
 		ch.connection.abort(e)
 	}
 }
 
-// runAsync runs a method that waits for the queue. Until it has ended, further frames of the
-// channel wait, but other channels go on.
+// runAsync runs a method that waits for the queue in a separate goroutine. Subsequent frames on
+// this channel wait for the method to complete, but other channels can proceed.
 func (ch *channel) runAsync(id uint32, do func() *exception) {
 	done := make(chan struct{})
 	ch.busy = done
 	go func() {
 		defer close(done)
 		ch.publishing.Wait()
-		if ch.isClosing() { // because of one of these messages
+		if ch.isClosing() { // one of the pending publishes failed
 			return
 		}
 		if e := do(); e != nil {
@@ -125,7 +127,7 @@ func (ch *channel) runAsync(id uint32, do func() *exception) {
 	}()
 }
 
-// wait waits for the method in progress.
+// wait blocks until the method in progress, if any, has completed.
 func (ch *channel) wait() {
 	if ch.busy != nil {
 		<-ch.busy
@@ -133,7 +135,8 @@ func (ch *channel) wait() {
 	}
 }
 
-// respond sends the answer to a method, unless the client doesn't want one.
+// respond sends the response to a method, unless the client set the no-wait flag. It always returns
+// nil.
 func respond[M encoder](ch *channel, noWait bool, m M) *exception {
 	if !noWait {
 		reply(ch.connection, ch.number, m)
@@ -141,7 +144,7 @@ func respond[M encoder](ch *channel, noWait bool, m M) *exception {
 	return nil
 }
 
-// release ends the consumers of the channel and returns its messages to the queues.
+// release cancels the channel's consumers and requeues its unsettled messages.
 func (ch *channel) release() {
 	c := ch.connection
 	c.mu.Lock()
@@ -149,18 +152,19 @@ func (ch *channel) release() {
 	unsettled, _ := ch.unsettled.take(0, true)
 	consumers := ch.consumers
 	ch.consumers, ch.released = map[string]*consumer{}, true
-	delete(c.exclusive, ch.replies) // it goes with its consumer
+	delete(c.exclusive, ch.replies) // the reply queue is deleted along with its consumer
 	for _, cons := range consumers {
 		cons.active = false
 	}
 	c.mu.Unlock()
-	c.gateway.settleAll(unsettled, returned) // first, so that a waiting consumer gets them before others
+	// requeue first, so that a waiting consumer receives these messages before later ones
+	c.gateway.settleAll(unsettled, returned)
 	for _, cons := range consumers {
 		cons.feed.remove(cons)
 	}
 }
 
-// forget removes a channel that both sides have closed.
+// forget removes a channel from its connection after both sides have closed it.
 func (ch *channel) forget() {
 	ch.dropContent()
 	ch.dropTransaction(ch.tx)

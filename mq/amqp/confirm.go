@@ -1,8 +1,7 @@
 package amqp
 
-// confirmations are the numbers of accepted messages for which the client has no
-// confirmation yet. Messages are accepted in their order, so one basic.ack can confirm
-// many.
+// confirmations tracks the accepted messages that have not yet been confirmed to the client.
+// Messages are accepted in order, so a single basic.ack can confirm all of them.
 type confirmations struct {
 	last  uint64
 	count int
@@ -16,8 +15,8 @@ func (ch *channel) confirmSelect(m confirmSelect) *exception {
 	return respond(ch, m.Nowait, confirmSelectOk{})
 }
 
-// confirm tells the client whether a message was accepted. Number zero means that the
-// client doesn't want to know.
+// confirm sends a publisher confirm (an ack or a nack) for the message with the given sequence
+// number. The number is zero if confirms are disabled, in which case nothing is sent.
 func (ch *channel) confirm(number uint64, accepted bool) {
 	if number == 0 {
 		return
@@ -34,13 +33,13 @@ func (ch *channel) confirm(number uint64, accepted bool) {
 		}
 		ch.confirmed = confirmations{last: number, count: ch.confirmed.count + 1}
 	} else {
-		c.output.confirm() // an ack for several messages must not include this one
+		c.output.confirm() // flush pending acks first, so that a cumulative ack does not cover this message
 		c.out = appendMethod(c.out, ch.number, basicNack{DeliveryTag: number})
 	}
 	c.flush()
 }
 
-// confirm writes the confirmations that have been collected. The caller has locked mu.
+// confirm appends the pending publisher confirms to the output buffer. The caller must hold o.mu.
 func (o *output) confirm() {
 	for _, ch := range o.confirming {
 		if !ch.released {

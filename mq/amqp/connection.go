@@ -16,8 +16,8 @@ import (
 	"quorumlab/mq/internal/frontend"
 )
 
-// connection is a client's connection. One goroutine reads it. Answers and messages are
-// appended to out, and another goroutine writes them.
+// connection is an AMQP client connection. One goroutine reads from the socket. Responses and
+// deliveries are appended to an output buffer, which another goroutine writes.
 type connection struct {
 	server  *Server
 	gateway *gateway
@@ -27,34 +27,35 @@ type connection struct {
 	reader  reader
 
 	user         string
-	properties   []byte // of the client, as a table
+	properties   []byte // client properties, as an encoded table
 	began        time.Time
 	host         vhost.Host
-	stopWatch    func()        // stops watching the host; may be nil
-	owner        mq.ConsumerID // owns the connection's exclusive queues
+	stopWatch    func()        // stops watching the virtual host; may be nil
+	owner        mq.ConsumerID // owner of the connection's exclusive queues
 	heartbeat    time.Duration
-	limit        int // of a frame's length
+	limit        int // negotiated maximum frame size
 	channels     map[uint16]*channel
-	channelMax   uint16 // of channels
+	channelMax   uint16 // negotiated maximum number of channels
 	capabilities capabilities
-	lastRead     time.Time // when the time limit for reading was set
+	lastRead     time.Time // when the read deadline was last extended
 
-	transactionBytes atomic.Int64 // of all channels
-	channelCount     atomic.Int64 // the length of channels, for other goroutines
+	transactionBytes atomic.Int64 // size of the open transactions on all channels
+	channelCount     atomic.Int64 // copy of len(channels) that other goroutines may read
 
 	output
-	failure   *exception      // why another goroutine has ended the connection
+	failure   *exception      // set when another goroutine aborts the connection
 	exclusive map[string]bool // exclusive queues that the connection has declared
 }
 
-// capabilities are extensions that a client understands.
+// capabilities lists the protocol extensions that a client supports.
 type capabilities struct {
-	cancelNotify bool // basic.cancel from the server
-	blocked      bool // connection.blocked
-	authFailure  bool // connection.close after a wrong password
-	// livePrefetch means that basic.qos also changes the limit of running consumers, as the
-	// specification says and RabbitMQ doesn't. Celery's libraries expect this of every server with
-	// another name than RabbitMQ. A worker raises its limit for each task with a countdown.
+	cancelNotify bool // accepts basic.cancel from the server
+	blocked      bool // accepts connection.blocked
+	authFailure  bool // expects connection.close after a failed login
+	// livePrefetch makes basic.qos apply to existing consumers, as the AMQP specification requires
+	// but RabbitMQ does not. Celery's libraries expect this from any server that does not call
+	// itself RabbitMQ, because a Celery worker raises its prefetch limit for each task that has a
+	// countdown.
 	livePrefetch bool
 }
 
@@ -71,7 +72,7 @@ func newConnection(s *Server, conn net.Conn, client *budget.Client) *connection 
 	return c
 }
 
-// serve handles the connection until it ends.
+// serve performs the handshake, processes frames until the connection ends, and then cleans up.
 func (c *connection) serve() {
 	err := c.open()
 	if err == nil {
@@ -100,12 +101,13 @@ func (c *connection) serve() {
 	c.hangUp(orderly)
 }
 
-// hangUp closes the socket when the client has stopped sending. A socket with unread data would
-// be reset, and the client could miss the last answer. For example, amqplib still sends messages
-// after its connection.close.
+// hangUp closes the socket once the client has stopped sending. Closing a socket with unread data
+// would reset the connection, and the client could miss the final response. For example, amqplib
+// keeps sending messages after its connection.close.
 //
-// If the client has sent connection.close, the server lets it end the stream, as RabbitMQ does.
-// Otherwise amqp091-go may see the end before the close-ok, and report an error.
+// If the client sent connection.close, the server waits for the client to close the stream first,
+// as RabbitMQ does. Otherwise amqp091-go may see EOF before it processes close-ok, and report an
+// error.
 func (c *connection) hangUp(clientCloses bool) {
 	defer c.net.Close()
 	if !clientCloses {
@@ -118,13 +120,14 @@ func (c *connection) hangUp(clientCloses bool) {
 	_, _ = io.Copy(io.Discard, c.frames.from)
 }
 
-// lingerTimeout is how long a client may send after the end of its connection.
+// lingerTimeout is how long the server keeps discarding a client's data after the connection has
+// ended.
 const lingerTimeout = 5 * time.Second
 
-// errClosed means that the client has closed the connection in an orderly way.
+// errClosed indicates that the client closed the connection gracefully.
 var errClosed = errors.New("closed by the client")
 
-// handle handles frames until the connection ends.
+// handle reads and processes frames until the connection ends.
 func (c *connection) handle() error {
 	for {
 		c.extendReadDeadline()
@@ -154,7 +157,8 @@ func (c *connection) handle() error {
 	}
 }
 
-// extendReadDeadline ends the connection if the client is silent for two heartbeats.
+// extendReadDeadline pushes back the read deadline, so that the connection times out if the client
+// is silent for two heartbeat intervals.
 func (c *connection) extendReadDeadline() {
 	if c.heartbeat == 0 {
 		return
@@ -163,14 +167,14 @@ func (c *connection) extendReadDeadline() {
 		c.lastRead = now
 		c.net.SetReadDeadline(now.Add(2*c.heartbeat + c.heartbeat/4))
 		c.mu.Lock()
-		if c.failure != nil { // abort has set another time limit
+		if c.failure != nil { // restore the immediate deadline that abort set
 			c.net.SetReadDeadline(now)
 		}
 		c.mu.Unlock()
 	}
 }
 
-// control handles a frame of channel 0, which belongs to the connection.
+// control handles a frame on channel 0, which is reserved for connection-level methods.
 func (c *connection) control(f frame) error {
 	if f.kind != frameMethod {
 		return newException(unexpectedFrame, "only methods and heartbeats belong on channel 0")
@@ -186,7 +190,7 @@ func (c *connection) control(f frame) error {
 		c.gateway.flush()
 		reply(c, 0, connectionCloseOk{})
 		return errClosed
-	case idConnectionUpdateSecret: // passwords don't expire
+	case idConnectionUpdateSecret: // passwords never expire, so there is nothing to update
 		reply(c, 0, connectionUpdateSecretOk{})
 		return nil
 	default:
@@ -194,7 +198,7 @@ func (c *connection) control(f frame) error {
 	}
 }
 
-// pass passes a frame to its channel.
+// pass dispatches a frame to its channel.
 func (c *connection) pass(f frame) *exception {
 	ch := c.channels[f.channel]
 	if ch == nil {
@@ -203,18 +207,19 @@ func (c *connection) pass(f frame) *exception {
 	return ch.handle(f)
 }
 
-// openChannel handles a frame for a channel that isn't open.
+// openChannel handles a frame for a channel that is not open yet.
 func (c *connection) openChannel(f frame) *exception {
 	if f.kind != frameMethod {
 		return errNoMethod()
 	}
 	c.reader.begin(f.payload)
 	switch id := c.reader.long(); {
-	case id == idChannelCloseOk: // both sides have closed the channel at the same time
+	case id == idChannelCloseOk: // both sides closed the channel simultaneously
 		return nil
 	case id != idChannelOpen:
 		return newException(channelError, "expected 'channel.open'").causedBy(id)
-	case len(c.channels) >= int(c.channelMax): // as in RabbitMQ, a channel may have any number
+	// as in RabbitMQ, the limit applies to the channel count, not to channel numbers
+	case len(c.channels) >= int(c.channelMax):
 		return newException(notAllowed, "number of channels opened (%d) has reached the negotiated channel_max (%d)", len(c.channels), c.channelMax)
 	}
 	c.channels[f.channel] = newChannel(c, f.channel)
@@ -223,13 +228,13 @@ func (c *connection) openChannel(f frame) *exception {
 	return nil
 }
 
-// release returns everything that the connection has to the queues: first the messages of
-// its channels, then its exclusive queues.
+// release frees the connection's resources. It requeues the unsettled messages on all channels, and
+// then deletes the connection's exclusive queues.
 func (c *connection) release() {
 	for _, ch := range c.channels {
 		ch.wait()
 		c.mu.Lock()
-		for _, cons := range ch.consumers { // so that no channel gets what another one returns
+		for _, cons := range ch.consumers { // so that no channel receives messages that another channel requeues
 			cons.active = false
 		}
 		c.mu.Unlock()
@@ -247,14 +252,14 @@ func (c *connection) release() {
 	}
 }
 
-// own notes an exclusive queue, which is deleted with the connection.
+// own records an exclusive queue, which will be deleted when the connection closes.
 func (c *connection) own(queue string) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.exclusive[queue] = true
 }
 
-// closeReasons has what clients are told when the server ends their connections.
+// closeReasons contains the exceptions sent to clients when the server closes their connections.
 var closeReasons = map[frontend.Reason]*exception{
 	frontend.ShuttingDown: newException(connectionForced, "the server is shutting down"),
 	frontend.CutOff:       newException(connectionForced, "the server was cut off from the queue; connect again"),
@@ -262,10 +267,10 @@ var closeReasons = map[frontend.Reason]*exception{
 
 func (c *connection) End(reason frontend.Reason) { c.abort(closeReasons[reason]) }
 
-// abort ends the connection from another goroutine. Without a reason, the client is not
-// told.
+// abort closes the connection from another goroutine. If reason is nil, the socket is closed
+// without notifying the client.
 func (c *connection) abort(reason *exception) {
-	defer c.client.Out.Close() // goroutines may be waiting for memory
+	defer c.client.Out.Close() // unblock any goroutines that are waiting for memory
 	defer c.client.In.Close()
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -274,15 +279,15 @@ func (c *connection) abort(reason *exception) {
 	} else if c.failure == nil {
 		c.failure = reason
 		c.net.SetReadDeadline(time.Now())
-		time.AfterFunc(2*closeTimeout, func() { c.net.Close() }) // it may be waiting for the queue
+		time.AfterFunc(2*closeTimeout, func() { c.net.Close() }) // the reader may be blocked on the queue
 	}
 }
 
-// closeTimeout is how long a client may take to confirm that its connection is closed.
+// closeTimeout is how long the server waits for a client to acknowledge connection.close.
 const closeTimeout = time.Second
 
-// closeWith tells the client why the connection ends, and waits for its confirmation. It reports
-// whether the client has sent connection.close instead.
+// closeWith sends connection.close with the given exception and waits for close-ok. It reports
+// whether the client sent its own connection.close instead.
 func (c *connection) closeWith(e *exception) (clientCloses bool) {
 	reply(c, 0, connectionClose{ReplyCode: uint16(e.code), ReplyText: e.text, ClassId: uint16(e.method >> 16), MethodId: uint16(e.method)})
 	c.net.SetReadDeadline(time.Now().Add(closeTimeout))

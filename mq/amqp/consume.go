@@ -18,7 +18,7 @@ func (ch *channel) qos(m basicQos) *exception {
 	c := ch.connection
 	c.mu.Lock()
 	ch.limit = int(m.PrefetchCount)
-	if !m.Global { // as in RabbitMQ, this lifts the channel's limit
+	if !m.Global { // as in RabbitMQ, this also removes the channel-wide limit
 		ch.prefetch, ch.limit = int(m.PrefetchCount), 0
 		for _, cons := range ch.consumers {
 			if c.capabilities.livePrefetch {
@@ -32,7 +32,7 @@ func (ch *channel) qos(m basicQos) *exception {
 	return respond(ch, false, basicQosOk{})
 }
 
-// maxConsumers limits the consumers of a channel.
+// maxConsumers is the maximum number of consumers per channel.
 const maxConsumers = 10_000
 
 func (ch *channel) consume(m basicConsume) *exception {
@@ -80,7 +80,7 @@ func (ch *channel) consume(m basicConsume) *exception {
 	return ch.subscribe(m, cons, name, q.Options)
 }
 
-// subscribe begins to pass the messages of a queue to a consumer.
+// subscribe starts delivering messages from a queue to a consumer.
 func (ch *channel) subscribe(m basicConsume, cons *consumer, queue string, options mq.QueueOptions) *exception {
 	c := ch.connection
 	cons.options, ch.consumed = options, true
@@ -108,7 +108,7 @@ func (ch *channel) subscribe(m basicConsume, cons *consumer, queue string, optio
 	active, orphaned := cons.active, cons.orphaned
 	c.mu.Unlock()
 	switch {
-	case !active: // the channel was closed in the meantime
+	case !active: // the channel was closed concurrently
 		cons.feed.remove(cons)
 	case orphaned:
 		cons.cancelled()
@@ -123,7 +123,8 @@ func (ch *channel) cancel(m basicCancel) *exception {
 	c.mu.Lock()
 	cons := ch.consumers[m.ConsumerTag]
 	if cons != nil && cons.quorum && !cons.noAck {
-		// Messages on their way count towards the delivery limit, so the consumer has to get them.
+		// Messages that are already being fetched count towards the delivery limit, so they must
+		// still be delivered to this consumer.
 		cons.leaving = true
 		c.mu.Unlock()
 		c.gateway.flush()
@@ -145,16 +146,16 @@ func (ch *channel) cancel(m basicCancel) *exception {
 	return respond(ch, m.NoWait, basicCancelOk{ConsumerTag: m.ConsumerTag})
 }
 
-// get delivers one message, if there is one.
+// get handles basic.get, which delivers one message if the queue is not empty.
 func (ch *channel) get(m basicGet) *exception {
 	name, e := ch.queueName(m.Queue)
 	if e != nil {
 		return e
 	}
-	if !m.NoAck && ch.holdsTooMany() { // waiting would also hold up the client's acknowledgements
+	if !m.NoAck && ch.holdsTooMany() { // blocking here would also block the client's acknowledgements
 		return newException(preconditionFailed, "the server has too many unacknowledged messages; acknowledge yours before basic.get, or raise --memory")
 	}
-	if name != ch.lastGet { // a message that has to go back would count as delivered
+	if name != ch.lastGet { // check first, because a message that had to be requeued would count as delivered
 		if _, e := ch.inspectForGet(name); e != nil {
 			return e
 		}
@@ -167,7 +168,8 @@ func (ch *channel) get(m basicGet) *exception {
 	return e
 }
 
-// holdsTooMany reports whether the memory allows no more unsettled messages for the channel.
+// holdsTooMany reports whether memory pressure prevents the channel from holding any more unsettled
+// messages.
 func (ch *channel) holdsTooMany() bool {
 	c := ch.connection
 	_, tooMany := c.gateway.LeasePressure()
@@ -176,7 +178,8 @@ func (ch *channel) holdsTooMany() bool {
 	return tooMany && len(ch.unsettled.list)-ch.unsettled.settled >= frontend.FewLeases
 }
 
-// tryGet answers basic.get, unless the message needs more memory. It then returns how much.
+// tryGet attempts to respond to basic.get. If the next message does not fit in the reserved memory,
+// tryGet sends nothing and returns the number of bytes needed.
 func (ch *channel) tryGet(queue string, noAck bool, bytes int) (wanted int, _ *exception) {
 	c := ch.connection
 	taken := c.gateway.AnswerBytes(bytes)
@@ -216,7 +219,7 @@ func (ch *channel) tryGet(queue string, noAck bool, bytes int) (wanted int, _ *e
 	return 0, e
 }
 
-// inspectForGet describes a queue from which the channel may get messages.
+// inspectForGet is like inspect, but also checks that the queue allows basic.get.
 func (ch *channel) inspectForGet(name string) (mq.QueueStatistics, *exception) {
 	q, e := ch.inspect(name)
 	if e == nil && q.Options.SingleActive && isQuorum(q.Options) {
@@ -226,7 +229,7 @@ func (ch *channel) inspectForGet(name string) (mq.QueueStatistics, *exception) {
 	return q, e
 }
 
-// sendGetOk sends the answer to basic.get, unless the channel has been closed.
+// sendGetOk sends basic.get-ok with the message. It returns false if the channel has been closed.
 func (ch *channel) sendGetOk(d mq.Delivery, now machineTime, queue string, noAck bool, rest mq.QueueStatistics) bool {
 	c := ch.connection
 	c.mu.Lock()

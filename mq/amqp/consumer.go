@@ -8,37 +8,38 @@ import (
 	"quorumlab/mq/internal/frontend"
 )
 
-// machineTime is a time of the queue's state machine.
+// machineTime is a time on the clock of the queue's state machine.
 type machineTime = time.Duration
 
-// consumer is a client's consumer.
+// consumer is a subscription that a client created with basic.consume.
 type consumer struct {
 	channel   *channel
 	tag       string
 	id        mq.ConsumerID
 	feed      *feed
 	leases    *frontend.Leases
-	noAck     bool  // messages count as acknowledged when they are sent
-	quorum    bool  // its queue is a quorum queue, which ignores the channel's limit
-	priority  int64 // it gets messages before the consumers with a lower one
+	noAck     bool  // messages are acknowledged automatically when they are sent
+	quorum    bool  // consumes from a quorum queue, so the channel-wide limit does not apply
+	priority  int64 // consumers with a higher priority receive messages first
 	options   mq.QueueOptions
 	exclusive bool
 
-	// Guarded by the feed's mutex:
-	joined     uint64 // its number among the feed's consumers; zero if it is none of them
-	inRotation bool   // it takes turns
+	// The following fields are guarded by the feed's mutex.
+	joined     uint64 // order in which the consumer joined the feed; zero if it is not in the feed
+	inRotation bool   // the consumer is in the feed's rotation
 
-	// Guarded by the connection's mutex:
-	limit       int  // of unsettled messages; zero means none
+	// The following fields are guarded by the connection's mutex.
+	limit       int  // prefetch limit; zero means unlimited
 	outstanding int  // number of unsettled messages
-	reserved    int  // number of messages that were asked for under the channel's limit
-	waiting     bool // it could take no more messages, and has no turns
-	active      bool // between consume-ok and cancel
-	leaving     bool // it asks for no more messages
-	orphaned    bool // its queue has been deleted
+	reserved    int  // messages reserved against the channel-wide limit
+	waiting     bool // the consumer reached a limit and left the rotation
+	active      bool // true from consume-ok until the consumer is cancelled
+	leaving     bool // the consumer is being cancelled and requests no more messages
+	orphaned    bool // the consumer's queue has been deleted
 }
 
-// reserve returns how many messages the consumer can take, at most the given number.
+// reserve returns the number of messages, up to n, that the consumer can accept, and reserves them
+// against the channel-wide limit if one applies.
 func (cons *consumer) reserve(n int) int {
 	ch, c := cons.channel, cons.channel.connection
 	c.mu.Lock()
@@ -72,8 +73,8 @@ func (cons *consumer) reserve(n int) int {
 	return n
 }
 
-// unreserve gives back what the consumer has reserved. It returns the consumers that may
-// now take messages.
+// unreserve releases the consumer's reservation, and returns the consumers that can now accept
+// messages again.
 func (cons *consumer) unreserve() []*consumer {
 	ch, c := cons.channel, cons.channel.connection
 	c.mu.Lock()
@@ -86,17 +87,19 @@ func (cons *consumer) unreserve() []*consumer {
 	return ch.resumable(nil)
 }
 
-// sharesLimit reports whether a limit of the channel applies. The caller has locked mu.
+// sharesLimit reports whether a channel-wide prefetch limit applies to the consumer. The caller
+// must hold the connection's mutex.
 func (cons *consumer) sharesLimit() bool { return cons.channel.limit > 0 && !cons.quorum }
 
-// full reports whether the consumer can take no message. The caller has locked mu.
+// full reports whether the consumer has reached a prefetch limit. The caller must hold the
+// connection's mutex.
 func (cons *consumer) full() bool {
 	ch := cons.channel
 	return !cons.noAck && (cons.limit > 0 && cons.outstanding >= cons.limit || cons.sharesLimit() && ch.outstanding >= ch.limit)
 }
 
-// resumable appends the consumers that had to wait and can take messages again. The caller
-// has locked mu.
+// resumable appends to list the waiting consumers that can accept messages again, and marks them as
+// no longer waiting. The caller must hold the connection's mutex.
 func (ch *channel) resumable(list []*consumer) []*consumer {
 	for _, cons := range ch.consumers {
 		if cons.waiting && !cons.full() {
@@ -107,7 +110,8 @@ func (ch *channel) resumable(list []*consumer) []*consumer {
 	return list
 }
 
-// deliver sends a message, unless the consumer can't take it any more.
+// deliver sends a message to the consumer. It returns false if the consumer can no longer accept
+// the message.
 func (cons *consumer) deliver(f *feed, d mq.Delivery, now machineTime) bool {
 	ch, c := cons.channel, cons.channel.connection
 	c.mu.Lock()
@@ -132,7 +136,8 @@ func (cons *consumer) deliver(f *feed, d mq.Delivery, now machineTime) bool {
 	return true
 }
 
-// cancelled ends the consumer because its queue has been deleted.
+// cancelled stops the consumer after its queue has been deleted, and notifies the client if it
+// supports basic.cancel.
 func (cons *consumer) cancelled() {
 	ch, c := cons.channel, cons.channel.connection
 	c.mu.Lock()

@@ -5,21 +5,21 @@ import (
 	"slices"
 )
 
-// content is a message that arrives in several frames: method, header and bodies.
+// content assembles a published message from its method frame, header frame and body frames.
 type content struct {
 	basicPublish
-	waiting    bool // for the header
-	size       int  // of the body
-	missing    int  // length of the bodies that have not arrived yet
+	waiting    bool // the header frame is expected next
+	size       int  // total body size
+	missing    int  // body bytes not yet received
 	properties []byte
-	body       []byte // the connection's account counts its capacity
-	counted    int    // bytes of properties that the account counts
+	body       []byte // its capacity is charged to the connection's memory account
+	counted    int    // property bytes charged to the connection's memory account
 }
 
-// maxCachedProperties is the length of the longest properties whose memory a channel keeps.
+// maxCachedProperties is the size of the largest property buffer that a channel retains for reuse.
 const maxCachedProperties = 1 << 10
 
-// nextFrame returns the kind of frame that the client has to send next.
+// nextFrame returns the frame type that the client must send next.
 func (c *content) nextFrame() byte {
 	switch {
 	case c.waiting:
@@ -30,7 +30,7 @@ func (c *content) nextFrame() byte {
 	return frameMethod
 }
 
-// keep returns the body in memory that the next frame doesn't overwrite.
+// keep returns the body in a buffer that will not be overwritten when the next frame is read.
 func (c *content) keep(body []byte) []byte {
 	if c.body != nil {
 		return c.body
@@ -38,7 +38,7 @@ func (c *content) keep(body []byte) []byte {
 	return slices.Clone(body)
 }
 
-// errUnexpected is for a frame of another kind than nextFrame.
+// errUnexpected returns the exception for a frame whose type does not match nextFrame.
 func (c *content) errUnexpected() *exception {
 	switch c.nextFrame() {
 	case frameHeader:
@@ -87,7 +87,7 @@ func (ch *channel) body(payload []byte) *exception {
 		return newException(unexpectedFrame, "unexpected content body")
 	}
 	m.missing -= len(payload)
-	if len(payload) == m.size { // most messages need only one frame
+	if len(payload) == m.size { // fast path: most messages fit in one frame
 		defer ch.dropContent()
 		return ch.publish(m.properties, payload)
 	}
@@ -103,7 +103,7 @@ func (ch *channel) body(payload []byte) *exception {
 	return ch.publish(m.properties, m.body)
 }
 
-// dropContent releases the memory of the message that the client has sent or begun.
+// dropContent releases the memory held by the current message, whether or not it is complete.
 func (ch *channel) dropContent() {
 	c, m := ch.connection, &ch.content
 	c.client.In.Release(cap(m.body) + m.counted)
@@ -117,6 +117,6 @@ func (ch *channel) dropContent() {
 	ch.message[0] = nil
 }
 
-// errEnded is for a goroutine that was waiting for memory when another one ended the connection. The
-// client hears the reason of that one.
+// errEnded is returned by a goroutine that was waiting for memory when the connection was aborted.
+// The client receives the reason for the abort, not this exception.
 func errEnded() *exception { return newException(connectionForced, "the connection has ended") }

@@ -9,14 +9,14 @@ import (
 	"quorumlab/mq/table"
 )
 
-// reasons are the names of RabbitMQ for the reasons why a message became a dead letter.
+// reasons maps each dead-letter reason to the name that RabbitMQ uses for it.
 var reasons = map[mq.Reason]string{
 	mq.ReasonRejected: "rejected", mq.ReasonDeliveryLimit: "delivery_limit", mq.ReasonTTL: "expired", mq.ReasonLength: "maxlen",
 }
 
-// outgoing returns the properties with which a message is delivered. now is the time of the
-// queue's state machine. Queues that limit deliveries tell how many have failed, like
-// RabbitMQ's quorum queues.
+// outgoing returns the encoded properties to send with a delivery. The now argument is the state
+// machine's current time. If the queue has a delivery limit, redeliveries include the number of
+// failed deliveries, as they do in RabbitMQ's quorum queues.
 func outgoing(d mq.Delivery, now machineTime, q mq.QueueOptions) []byte {
 	properties := withoutBCC(d.Properties)
 	if d.Death != nil {
@@ -30,7 +30,8 @@ func outgoing(d mq.Delivery, now machineTime, q mq.QueueOptions) []byte {
 	return properties
 }
 
-// withoutBCC removes the header with which a sender hides to whom else a message goes.
+// withoutBCC removes the BCC header, which lists additional routing keys that recipients must not
+// see.
 func withoutBCC(properties []byte) []byte {
 	if !bytes.Contains(properties, []byte(mq.HeaderBCC)) {
 		return properties
@@ -38,12 +39,12 @@ func withoutBCC(properties []byte) []byte {
 	return mq.WithoutHeaders(properties, mq.HeaderBCC)
 }
 
-// withDeaths adds the headers that tell how a message became a dead letter. start is when
-// the time of the state machine was zero.
+// withDeaths adds x-death and the related headers, which describe how a message was dead-lettered.
+// The start argument is the wall clock time at which the state machine's clock was zero.
 func withDeaths(properties []byte, d mq.Delivery, start time.Time) []byte {
 	p, _ := cutProperties(properties)
 	counts := d.Deaths
-	if len(counts) == 0 { // from a queue without a dead-letter exchange
+	if len(counts) == 0 { // the source queue had no dead-letter exchange
 		counts = []mq.DeathCount{{Queue: d.Death.Queue, Reason: d.Death.Reason, Count: 1, First: d.Published, Key: d.Key}}
 	}
 	original := first(counts)
@@ -66,7 +67,7 @@ func withDeaths(properties []byte, d mq.Delivery, start time.Time) []byte {
 		}
 		deaths = append(deaths, table.Table(entry...))
 	}
-	p[propertyExpiration] = nil // it has no effect any more
+	p[propertyExpiration] = nil // the expiration no longer applies
 	headers := []table.Field{{Name: "x-death", Value: table.Array(deaths...)}}
 	for prefix, c := range map[string]mq.DeathCount{"x-first-death-": counts[original], "x-last-death-": counts[0]} {
 		headers = append(headers,
@@ -78,7 +79,7 @@ func withDeaths(properties []byte, d mq.Delivery, start time.Time) []byte {
 	return p.encode()
 }
 
-// first returns the index of the death that happened first.
+// first returns the index of the earliest dead-letter event.
 func first(counts []mq.DeathCount) int {
 	first := len(counts) - 1
 	for i, c := range counts {

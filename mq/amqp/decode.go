@@ -6,17 +6,18 @@ import (
 	"quorumlab/mq/table"
 )
 
-// reader decodes the fields of methods. After an error, it returns only zero values.
+// reader decodes the fields of a method frame. After an error, it returns only zero values.
 type reader struct {
 	rest   []byte
 	failed bool
-	recent [16]string // short strings, most of which come again and again
+	recent [16]string // cache of short strings, most of which repeat
 }
 
-// begin starts with a new payload.
+// begin resets the reader to decode a new payload.
 func (r *reader) begin(b []byte) { r.rest, r.failed = b, false }
 
-// take returns the next n bytes, or zeros.
+// take returns the next n bytes. If the payload is too short, it marks the reader as failed and
+// returns a zeroed placeholder.
 func (r *reader) take(n int) []byte {
 	if n > len(r.rest) {
 		r.rest, r.failed = nil, true
@@ -32,7 +33,7 @@ func (r *reader) short() uint16    { return binary.BigEndian.Uint16(r.take(2)) }
 func (r *reader) long() uint32     { return binary.BigEndian.Uint32(r.take(4)) }
 func (r *reader) longlong() uint64 { return binary.BigEndian.Uint64(r.take(8)) }
 
-// bits reads up to eight bits, which share an octet.
+// bits reads up to eight flags that are packed into one octet.
 func (r *reader) bits(to ...*bool) {
 	b := r.octet()
 	for i, bit := range to {
@@ -61,8 +62,8 @@ func (r *reader) longstr() string {
 	return string(r.take(int(n)))
 }
 
-// table returns fields that keep no memory of the payload, because arguments are needed
-// after the next frame has been read.
+// table decodes a field table. The fields are copied out of the payload, because arguments are
+// still needed after the next frame has been read.
 func (r *reader) table() []table.Field {
 	fields, rest, ok := table.Cut(r.rest)
 	if !ok {
@@ -76,7 +77,7 @@ func (r *reader) table() []table.Field {
 	return fields
 }
 
-// appendShort writes a string of at most 255 bytes. Longer ones are cut.
+// appendShort appends s as an AMQP short string, truncating it to 255 bytes.
 func appendShort(b []byte, s string) []byte {
 	s = s[:min(len(s), 255)]
 	return append(append(b, byte(len(s))), s...)
@@ -84,7 +85,7 @@ func appendShort(b []byte, s string) []byte {
 
 func appendLong(b []byte, n uint32) []byte { return binary.BigEndian.AppendUint32(b, n) }
 
-// appendBits writes up to eight bits as an octet.
+// appendBits packs up to eight flags into one octet and appends it.
 func appendBits(b []byte, bits ...bool) []byte {
 	octet := byte(0)
 	for i, bit := range bits {

@@ -7,24 +7,24 @@ import (
 	"quorumlab/mq"
 )
 
-// delivery is a message that a client has not settled yet.
+// delivery is a delivered message that the client has not yet acknowledged or rejected.
 type delivery struct {
 	tag      uint64
 	lease    mq.Lease
 	queue    string
 	consumer *consumer // nil for basic.get
-	settled  bool      // it will be removed from the list later
+	settled  bool      // marks the entry for lazy removal from the list
 }
 
-// deliveries are the unsettled messages of a channel, in the order of their tags.
+// deliveries holds a channel's unsettled messages, sorted by delivery tag.
 type deliveries struct {
-	last      uint64 // tag
+	last      uint64 // most recently assigned delivery tag
 	list      []delivery
-	settled   int         // number of settled ones in the list
-	postponed []postponed // taken from the list in the current transaction
+	settled   int         // number of settled entries still in list
+	postponed []postponed // messages settled in the current transaction
 }
 
-// postponed are messages whose settlement waits for a commit.
+// postponed is a group of messages whose settlement takes effect when the transaction commits.
 type postponed struct {
 	list []delivery
 	how  settlement
@@ -34,7 +34,7 @@ func (d *deliveries) postpone(list []delivery, how settlement) {
 	d.postponed = append(d.postponed, postponed{list, how})
 }
 
-// rollBack makes the postponed messages unsettled again.
+// rollBack moves the postponed messages back to the unsettled list.
 func (d *deliveries) rollBack() {
 	if len(d.postponed) == 0 {
 		return
@@ -47,7 +47,8 @@ func (d *deliveries) rollBack() {
 	d.list, d.postponed = list, nil
 }
 
-// add gives a message its tag. It is kept only if the client has to settle it.
+// add assigns the next delivery tag to a message. The message is tracked only if keep is true,
+// meaning that the client must settle it.
 func (d *deliveries) add(x delivery, keep bool) (tag uint64) {
 	d.last++
 	if keep {
@@ -57,8 +58,9 @@ func (d *deliveries) add(x delivery, keep bool) (tag uint64) {
 	return d.last
 }
 
-// take removes the message with the given tag or, if multiple is set, all messages up to
-// it. Tag zero then means all.
+// take removes and returns the message with the given tag. If multiple is true, it takes all
+// messages up to and including that tag, or every message if the tag is zero. It reports false if
+// the tag is unknown.
 func (d *deliveries) take(tag uint64, multiple bool) (taken []delivery, ok bool) {
 	i, found := slices.BinarySearchFunc(d.list, tag, func(x delivery, tag uint64) int { return cmp.Compare(x.tag, tag) })
 	if multiple && tag == 0 {

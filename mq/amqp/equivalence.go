@@ -8,15 +8,15 @@ import (
 	"quorumlab/mq/table"
 )
 
-// encodeArguments returns the arguments of a declaration, with which later ones are compared, as a
-// text for the queue. It contains whether the object is durable, because that makes no
-// other difference: everything is.
+// encodeArguments encodes a declaration's arguments so that they can be stored in the queue and
+// compared with later declarations. The durable flag is stored as an extra argument. It matters
+// only for this comparison, because every queue and exchange is in fact durable.
 func encodeArguments(arguments []table.Field, durable bool) string {
 	arguments = slices.DeleteFunc(slices.Clone(arguments), func(a table.Field) bool { return a.Name == "durable" })
 	return sortedTable(append(arguments, table.Field{Name: "durable", Value: table.Bool(durable)}))
 }
 
-// decodeArguments decodes what remembered has returned.
+// decodeArguments is the inverse of encodeArguments.
 func decodeArguments(text string) []table.Field {
 	fields, _, _ := table.Cut([]byte(text))
 	return fields
@@ -27,16 +27,17 @@ func sortedTable(fields []table.Field) string {
 	return string(table.Append(nil, sorted...))
 }
 
-// isDurable reports whether an object was declared as durable. So are those that weren't
-// declared through AMQP.
+// isDurable reports whether a queue or exchange was declared as durable. Objects that were not
+// declared through AMQP are considered durable.
 func isDurable(arguments []table.Field) bool {
 	v, _ := table.Find(arguments, "durable")
 	durable, known := v.Bool()
 	return durable || !known
 }
 
-// queueDifference returns an exception if a declaration differs from the existing queue, which
-// belongs to no other connection. Only the arguments of the queue's type are compared.
+// queueDifference returns an exception if a declaration is not equivalent to the existing queue. It
+// compares only the arguments that apply to the queue's type. The queue must not be owned by
+// another connection.
 func queueDifference(name string, m queueDeclare, current mq.QueueOptions) *exception {
 	what, arguments := queueText(name), decodeArguments(current.Arguments)
 	switch {
@@ -57,7 +58,8 @@ func queueDifference(name string, m queueDeclare, current mq.QueueOptions) *exce
 	return nil
 }
 
-// exchangeDifference returns an exception if a declaration differs from the existing exchange.
+// exchangeDifference returns an exception if a declaration is not equivalent to the existing
+// exchange.
 func exchangeDifference(m exchangeDeclare, current mq.ExchangeState) *exception {
 	what, arguments := exchangeText(m.Exchange), decodeArguments(current.Options.Arguments)
 	switch {
@@ -73,7 +75,8 @@ func exchangeDifference(m exchangeDeclare, current mq.ExchangeState) *exception 
 	return argumentDifference(what, "alternate-exchange", m.Arguments, arguments)
 }
 
-// argumentDifference compares one argument. The width of a number makes no difference.
+// argumentDifference returns an exception if the named argument differs between two declarations.
+// Integers of different widths are equal if their values are equal.
 func argumentDifference(what, name string, given, current []table.Field) *exception {
 	const format = "inequivalent arg '%s' for %s: received %s but current is %s"
 	a, isGiven := table.Find(given, name)

@@ -15,7 +15,7 @@ var exchangeTypes = map[string]mq.ExchangeType{"direct": mq.Direct, "fanout": mq
 
 func (g *gateway) Prepare() error {
 	for _, x := range vhost.Default.Exchanges() {
-		g.Do(x, func([]byte, error) {}) // not Submit: Shutdown may already wait for what is pending
+		g.Do(x, func([]byte, error) {}) // avoid Submit, because Shutdown may already be waiting for pending commands
 	}
 	return nil
 }
@@ -38,7 +38,7 @@ func (ch *channel) declareExchange(m exchangeDeclare) *exception {
 				return e
 			}
 			_, err = declare(g, mq.DeclareExchange{Exchange: m.Exchange, Type: exchangeTypes[m.Type], Options: options})
-			if errors.Is(err, mq.ErrMismatch) { // another client was faster
+			if errors.Is(err, mq.ErrMismatch) { // another client declared the exchange first
 				continue
 			}
 		} else if err == nil && !m.Passive {
@@ -53,7 +53,7 @@ func (ch *channel) declareExchange(m exchangeDeclare) *exception {
 	}
 }
 
-// exchangeOptions translates the declaration of a new exchange.
+// exchangeOptions converts an exchange.declare method to the options for a new exchange.
 func exchangeOptions(m exchangeDeclare) (mq.ExchangeOptions, *exception) {
 	o := mq.ExchangeOptions{AutoDelete: m.AutoDelete, Internal: m.Internal, Arguments: encodeArguments(m.Arguments, m.Durable)}
 	host, name := vhost.Split(m.Exchange)
@@ -76,7 +76,8 @@ func errDefaultExchange() *exception {
 	return newException(accessRefused, "operation not permitted on the default exchange")
 }
 
-// exchangeException returns the exception for an error, or nil if there is none.
+// exchangeException converts an error from an exchange operation to an exception. It returns nil if
+// err is nil.
 func exchangeException(name string, err error) *exception {
 	var mqErr *mq.Error
 	switch {
@@ -99,7 +100,8 @@ func (ch *channel) deleteExchange(m exchangeDelete) *exception {
 	}
 	name = ch.connection.host.Qualify(name)
 	x, err := front.Ask(g, mq.DescribeExchange{Exchange: name})
-	// The bindings of an MQTT exchange are the subscriptions of MQTT's clients.
+	// An MQTT exchange must not be deleted, because its bindings are the MQTT clients'
+	// subscriptions.
 	if strings.HasPrefix(vhost.Name(name), reserved) || err == nil && x.Type == mq.MQTT {
 		return newException(accessRefused, "deletion of system %s not allowed", exchangeText(name))
 	}

@@ -11,36 +11,36 @@ import (
 	"quorumlab/mq/internal/frontend"
 )
 
-// feed gets the messages of a queue for all its consumers on this server. One command
-// fetches messages for all of them, and they take turns. While such a command is in progress,
-// more work collects for the next one, so that the number of commands doesn't grow with the
-// number of messages.
+// feed fetches messages from one queue for all of that queue's consumers on this server, and
+// distributes them round-robin. While a fetch is in flight, new demand accumulates for the next
+// fetch, so the number of commands does not grow with the number of messages.
 type feed struct {
 	gateway *gateway
 	queue   string
-	counted func(response []byte, err error) // cancelOrphans, allocated once
+	counted func(response []byte, err error) // cancelOrphans as a method value, to avoid repeated allocation
 	memory  *budget.Fetcher
 
 	mu        sync.Mutex
-	consumers []*consumer // in the order in which they began
-	rotation  []*consumer // those that may take messages, with the highest priority first
-	next      int         // whose turn it is
-	single    bool        // only the first consumer gets messages
-	stop      func()      // ends the watch
+	consumers []*consumer // in order of subscription
+	rotation  []*consumer // consumers that may accept messages, highest priority first
+	next      int         // index in rotation of the next consumer to receive a message
+	single    bool        // single active consumer: only the first consumer receives messages
+	stop      func()      // stops watching the queue
 
-	ready                 bool // there may be messages
+	ready                 bool // the queue may contain messages
 	fetching              bool
-	requested             int         // number of messages
-	taken                 int         // bytes for them
-	wanted                int         // bytes for those that had no room in the last answer
-	requesters            []*consumer // for which they are
-	joins, joinsAtRequest uint64      // number of consumers that have joined: so far, and before the command
+	requested             int         // number of messages requested by the current fetch
+	taken                 int         // bytes reserved for the current fetch
+	wanted                int         // bytes needed for messages that did not fit in the last response
+	requesters            []*consumer // consumers that the current fetch is for
+	joins, joinsAtRequest uint64      // consumers that have ever joined, now and when the fetch was sent
 
-	maybeDeleted bool // the queue has changed since the last command; perhaps it has been deleted
-	probing      bool // probe will be called
+	maybeDeleted bool // the queue has changed since the last command and may have been deleted
+	probing      bool // a call to probe is scheduled
 }
 
-// add adds a consumer. It gets messages after resume.
+// add adds a consumer to the queue's feed, creating the feed if necessary. The consumer receives no
+// messages until resume is called.
 func (g *gateway) add(cons *consumer, queue string, single bool) {
 	g.mu.Lock()
 	f := g.feeds[queue]
@@ -73,7 +73,8 @@ func (g *gateway) add(cons *consumer, queue string, single bool) {
 	g.mu.Unlock()
 }
 
-// remove ends a consumer that has got its last message.
+// remove removes a consumer from the feed and unsubscribes it. The consumer must already have
+// stopped accepting messages.
 func (f *feed) remove(cons *consumer) {
 	g := f.gateway
 	g.mu.Lock()
@@ -104,7 +105,7 @@ func (f *feed) remove(cons *consumer) {
 	}
 }
 
-// resume lets a consumer take turns again.
+// resume puts a consumer back into the rotation and fetches messages for it.
 func (f *feed) resume(cons *consumer) {
 	f.mu.Lock()
 	if cons.joined > 0 && !cons.inRotation && (!f.single || cons == f.consumers[0]) {
@@ -114,7 +115,7 @@ func (f *feed) resume(cons *consumer) {
 	f.fetch()
 }
 
-// before returns the number of consumers in turns with at least this priority.
+// before returns the number of consumers in the rotation that have at least the given priority.
 func (f *feed) before(priority int64) int {
 	i := slices.IndexFunc(f.rotation, func(cons *consumer) bool { return cons.priority < priority })
 	if i < 0 {
@@ -123,21 +124,21 @@ func (f *feed) before(priority int64) int {
 	return i
 }
 
-// resume lets consumers of any feeds take turns again.
+// resume puts each consumer back into its feed's rotation.
 func resume(consumers []*consumer) {
 	for _, cons := range consumers {
 		cons.feed.resume(cons)
 	}
 }
 
-// fetch asks for messages if there may be some and a consumer can take them.
+// fetch requests messages if the queue may have some and a consumer can accept them.
 func (f *feed) fetch() { f.request(false) }
 
-// probeDelay is how long a feed waits for a reason to fetch before it probes. So busy consumers
-// cause few extra commands.
+// probeDelay is how long a feed waits before it probes the queue. A normal fetch during this delay
+// makes the probe unnecessary, so busy consumers cause few extra commands.
 const probeDelay = 100 * time.Millisecond
 
-// probe asks for no messages, only to learn whether the queue still exists.
+// probe checks whether the queue still exists, even if no consumer can accept messages.
 func (f *feed) probe() { f.request(true) }
 
 func (f *feed) request(probe bool) {
@@ -186,12 +187,13 @@ func (f *feed) request(probe bool) {
 	f.gateway.Submit(receive, func(response []byte, err error) { f.fetched(receive, response, err) })
 }
 
-// limitedReceive returns the command that leases messages for the consumers of this server.
+// limitedReceive returns a command that leases messages on behalf of this server's consumers.
 func (g *gateway) limitedReceive(queue string, messages, bytes int) frontend.Receive {
 	return g.LimitReceive(mq.Receive{Queue: queue, Consumer: g.holder(), Max: messages, Lease: mq.MaxLease}, bytes)
 }
 
-// takeMemory reports whether there is memory for messages, or none is needed. The caller has locked mu.
+// takeMemory reserves memory for a fetch. It reports whether the reservation succeeded or was
+// unnecessary. The caller must hold f.mu.
 func (f *feed) takeMemory() bool {
 	if len(f.rotation) == 0 {
 		return true
@@ -200,14 +202,16 @@ func (f *feed) takeMemory() bool {
 	return f.taken > 0
 }
 
-// releaseMemory undoes takeMemory. The connections count the messages that they have got.
+// releaseMemory releases the memory reserved by takeMemory. Once delivered, messages are charged to
+// their connections instead.
 func (f *feed) releaseMemory() {
 	f.memory.End(f.taken)
 	f.taken = 0
 }
 
-// cancelOrphans ends the consumers whose queue has been deleted. If there is a new queue with its
-// name, this one has fewer subscriptions than the feed has consumers, and the oldest are missing.
+// cancelOrphans cancels the consumers whose queue has been deleted. If the queue was recreated with
+// the same name, it has fewer subscriptions than the feed has consumers, and the oldest consumers
+// are the orphans.
 func (f *feed) cancelOrphans(response []byte, err error) {
 	if err != nil {
 		return
@@ -218,7 +222,7 @@ func (f *feed) cancelOrphans(response []byte, err error) {
 	}
 	f.mu.Lock()
 	n := len(f.consumers)
-	for n > 0 && f.consumers[n-1].joined > f.joinsAtRequest { // the answer may not count these
+	for n > 0 && f.consumers[n-1].joined > f.joinsAtRequest { // the response may not include these consumers
 		n--
 	}
 	orphans := slices.Clone(f.consumers[:max(0, n-int(q.Subscriptions))])
@@ -232,7 +236,8 @@ func (f *feed) cancelOrphans(response []byte, err error) {
 func (f *feed) fetched(receive frontend.Receive, response []byte, err error) {
 	var result mq.Received
 	if err == nil {
-		result, _ = receive.Result(response) // after a refusal, the consumers or the gateway end
+		// if the command was rejected, the consumers or the gateway are about to be closed
+		result, _ = receive.Result(response)
 	}
 	wanted := frontend.Wanted(receive, response)
 	f.mu.Lock()
@@ -241,8 +246,8 @@ func (f *feed) fetched(receive frontend.Receive, response []byte, err error) {
 	f.pass(result, wanted > 0)
 }
 
-// pass passes messages to the consumers. more tells that the queue may have further ones, although
-// these are fewer than were asked for.
+// pass distributes fetched messages to the consumers. If more is true, the queue may contain
+// additional messages even though it returned fewer than were requested.
 func (f *feed) pass(result mq.Received, more bool) {
 	f.mu.Lock()
 	f.ready = f.ready || more || len(result.Deliveries) == f.requested
@@ -264,14 +269,14 @@ func (f *feed) pass(result mq.Received, more bool) {
 	f.gateway.settle(f.queue, acknowledged, automatic...)
 	f.gateway.settle(f.queue, returned, left...)
 	f.mu.Lock()
-	f.fetching = false // only now, so that the next command comes after the returned messages
+	f.fetching = false // cleared only now, so that the next fetch is ordered after the requeued messages
 	f.mu.Unlock()
 	resume(waiting)
 	f.fetch()
 }
 
-// dispatch passes a message to the next consumer that can take it, and returns the consumer.
-// Those with the highest priority take turns.
+// dispatch delivers a message to the next consumer that can accept it, rotating among the consumers
+// with the highest priority. It returns that consumer, or nil if there is none.
 func (f *feed) dispatch(d mq.Delivery, now machineTime) *consumer {
 	for len(f.rotation) > 0 {
 		f.next %= f.before(f.rotation[0].priority)
@@ -285,7 +290,7 @@ func (f *feed) dispatch(d mq.Delivery, now machineTime) *consumer {
 	return nil
 }
 
-// pause removes a consumer that can take no more messages from the turns.
+// pause removes the consumer at index i from the rotation because it cannot accept more messages.
 func (f *feed) pause(i int) {
 	f.rotation[i].inRotation = false
 	f.rotation = slices.Delete(f.rotation, i, i+1)

@@ -10,8 +10,8 @@ import (
 	"quorumlab/internal/server/budget"
 )
 
-// frameOverhead is the length of a frame without its payload: type, channel, length and
-// end.
+// frameOverhead is the size of a frame excluding its payload: the type, channel, length and end
+// marker.
 const frameOverhead = 8
 
 type frame struct {
@@ -23,23 +23,25 @@ type frame struct {
 // frames reads frames from a connection.
 type frames struct {
 	from      *bufio.Reader
-	limit     int             // the highest length of a frame, with its overhead
-	account   *budget.Account // counts a long frame
-	announced int             // length of the messages that the client has begun to send
-	skipsLong bool            // the connection is closing, so long frames get no memory
+	limit     int             // maximum frame size, including overhead
+	account   *budget.Account // memory account to which large frames are charged
+	announced int             // total declared size of partially received messages
+	skipsLong bool            // discard large frames, because the connection is closing
 
-	// Memory for next:
+	// These buffers are reused by next.
 	head  [frameOverhead - 1]byte
 	short []byte
-	long  *[maxFrame]byte // nil unless the last frame was long
+	long  *[maxFrame]byte // nil unless the last frame was larger than maxShortFrame
 }
 
-// maxShortFrame is the length of the longest frame whose memory a connection keeps.
+// maxShortFrame is the size of the largest frame buffer that a connection retains. Larger frames
+// use pooled buffers.
 const maxShortFrame = 16 << 10
 
 var longFrames = sync.Pool{New: func() any { return new([maxFrame]byte) }}
 
-// buffer returns memory for a frame. If it is long, the connection may have to wait.
+// buffer returns a buffer for a frame's payload. For a large frame, it may block until memory is
+// available.
 func (f *frames) buffer(size int) ([]byte, error) {
 	if size <= maxShortFrame {
 		if cap(f.short) < size {
@@ -62,8 +64,7 @@ func (f *frames) releaseLong() {
 	}
 }
 
-// next returns the next frame. If the client has broken the protocol, the error is an
-// *exception.
+// next reads the next frame. If the client has violated the protocol, the error is an *exception.
 func (f *frames) next() (frame, error) {
 	f.releaseLong()
 	head := &f.head
@@ -71,7 +72,7 @@ func (f *frames) next() (frame, error) {
 		return frame{}, err
 	}
 	size := int(binary.BigEndian.Uint32(head[3:]))
-	if size > f.limit { // some clients forget the overhead, and RabbitMQ allows that
+	if size > f.limit { // like RabbitMQ, tolerate clients that forget to count the overhead
 		return frame{}, newException(frameError, "frame of %d bytes is longer than the negotiated %d", size+frameOverhead, f.limit)
 	}
 	if f.skipsLong && size > maxShortFrame {
@@ -95,11 +96,11 @@ func (f *frames) next() (frame, error) {
 	return frame{kind: head[0], channel: binary.BigEndian.Uint16(head[1:]), payload: payload[:size:size]}, nil
 }
 
-// encoder is a method that a server sends.
+// encoder is implemented by the AMQP methods that a server can send.
 type encoder interface{ appendTo(b []byte) []byte }
 
-// beginFrame writes the head of a frame, and endFrame its length and its end. start is the
-// length of b before the frame.
+// beginFrame appends a frame header with a placeholder for the length. The frame must be completed
+// by calling endFrame with the length that b had before beginFrame.
 func beginFrame(b []byte, kind byte, channel uint16) []byte {
 	return append(b, kind, byte(channel>>8), byte(channel), 0, 0, 0, 0)
 }
@@ -116,8 +117,8 @@ func appendMethod[M encoder](b []byte, channel uint16, m M) []byte {
 
 const basicClass = 60
 
-// appendContent writes the properties and the body of a message, in frames of at most
-// limit bytes.
+// appendContent appends a message's header frame and body frames. The body is split into frames of
+// at most limit bytes.
 func appendContent(b []byte, channel uint16, properties, body []byte, limit int) []byte {
 	start := len(b)
 	b = beginFrame(b, frameHeader, channel)
@@ -128,7 +129,7 @@ func appendContent(b []byte, channel uint16, properties, body []byte, limit int)
 	}
 	b = endFrame(append(b, properties...), start)
 	frames := len(body)/(limit-frameOverhead) + 1
-	b = slices.Grow(b, len(body)+frames*frameOverhead) // or a long message would be copied many times
+	b = slices.Grow(b, len(body)+frames*frameOverhead) // avoids copying a large message repeatedly as the buffer grows
 	for len(body) > 0 {
 		n := min(len(body), limit-frameOverhead)
 		start := len(b)

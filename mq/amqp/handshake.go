@@ -12,18 +12,19 @@ import (
 	"quorumlab/mq/table"
 )
 
-// What the server proposes for a connection. The numbers are those of RabbitMQ.
+// These are the connection parameters that the server proposes. The values match RabbitMQ's
+// defaults.
 const (
 	maxChannels      = 2047
 	maxFrame         = 128 << 10
 	heartbeatSeconds = 60
 
-	// handshakeTimeout is how long a client may take until it has logged in.
+	// handshakeTimeout is the time limit for a client to log in and open the connection.
 	handshakeTimeout = 10 * time.Second
 )
 
-// protocolHeader begins every connection. Some clients, such as AnyEvent::RabbitMQ for Perl, send
-// the header of version 0-9, which makes no difference to a server.
+// A client starts every connection by sending protocolHeader. Some clients, such as Perl's
+// AnyEvent::RabbitMQ, send the header for AMQP 0-9 instead, which the server can treat identically.
 const (
 	protocolHeader      = "AMQP\x00\x00\x09\x01"
 	olderProtocolHeader = "AMQP\x01\x01\x00\x09"
@@ -31,14 +32,15 @@ const (
 
 var errProtocol = errors.New("not a client of AMQP 0-9-1")
 
-// open agrees with the client on the properties of the connection.
+// open performs the AMQP handshake, which authenticates the client and negotiates the connection
+// parameters.
 func (c *connection) open() error {
 	c.net.SetReadDeadline(time.Now().Add(handshakeTimeout))
 	header := make([]byte, len(protocolHeader))
 	if _, err := io.ReadFull(c.frames.from, header); err != nil {
 		return err
 	}
-	if h := string(header); h != protocolHeader && h != olderProtocolHeader { // the answer tells which version would be right
+	if h := string(header); h != protocolHeader && h != olderProtocolHeader { // reply with the supported protocol version
 		c.mu.Lock()
 		defer c.mu.Unlock()
 		c.out = append(c.out, protocolHeader...)
@@ -64,12 +66,12 @@ func (c *connection) open() error {
 	if err := c.expect(idConnectionOpen); err != nil {
 		return err
 	}
-	// Some clients take the path of amqp://localhost/ for an empty name.
+	// Some clients interpret the path in amqp://localhost/ as an empty virtual host name.
 	c.host = cmp.Or(vhost.Host(readConnectionOpen(&c.reader).VirtualHost), vhost.Default)
 	return c.attach()
 }
 
-// expect reads the next method, which must be the given one.
+// expect reads the next method and returns an error unless it has the given ID.
 func (c *connection) expect(id uint32) error {
 	for {
 		f, err := c.frames.next()
@@ -92,8 +94,8 @@ func (c *connection) expect(id uint32) error {
 	}
 }
 
-// rabbitMQVersion is the release whose answers this server gives. Clients compare the server's
-// version with releases of RabbitMQ to find out what they can use.
+// rabbitMQVersion is the RabbitMQ release that this server emulates. Clients compare the server's
+// version with RabbitMQ releases to determine which features they can use.
 const rabbitMQVersion = "4.2.5"
 
 func serverProperties() []table.Field {
@@ -163,13 +165,14 @@ func (c *connection) logIn(m connectionStartOk) error {
 		return nil
 	}
 	e := newException(accessRefused, "Login was refused using authentication mechanism %s.", m.Mechanism)
-	if !c.capabilities.authFailure { // older clients recognise a closed connection
+	if !c.capabilities.authFailure { // older clients expect the server to just close the socket
 		return errors.New(e.text)
 	}
 	return e
 }
 
-// tune accepts the client's choices. Zero means no limit.
+// tune validates and applies the parameters that the client chose. A zero limit selects the
+// server's maximum.
 func (c *connection) tune(m connectionTuneOk) error {
 	c.channelMax, c.limit = m.ChannelMax, int(m.FrameMax)
 	if c.channelMax == 0 {
@@ -189,7 +192,8 @@ func (c *connection) tune(m connectionTuneOk) error {
 	return nil
 }
 
-// attach connects the client with the queue. This waits until the queue answers.
+// attach registers the connection with the current gateway, waiting for the gateway to start if
+// necessary.
 func (c *connection) attach() error {
 	if c.client.Refusal != nil {
 		return newException(notAllowed, "connection refused: %v", c.client.Refusal).causedBy(idConnectionOpen)

@@ -8,13 +8,14 @@ import (
 	"quorumlab/mq/table"
 )
 
-// In RabbitMQ, * and # are ordinary characters inside a longer word, as in lang.c#. The queue
-// refuses such topic patterns, and all its replicas must keep doing so. Therefore a binding gets
-// the pattern with substitutes for them. A message keeps its key, and has the key with
-// substitutes as a hidden second one.
+// RabbitMQ treats * and # as ordinary characters when they are part of a longer word, as in
+// lang.c#. The queue rejects such topic patterns, and that cannot change because all replicas must
+// behave identically. Bindings therefore use a pattern in which these characters are replaced by
+// substitutes. A message keeps its routing key, and carries the substituted key as a hidden second
+// key.
 var substitutes = strings.NewReplacer("*", "\x01", "#", "\x02")
 
-// withSubstitutes replaces * and # in a key or pattern where they are no wildcards.
+// withSubstitutes replaces each * and # that is not a wildcard in a routing key or pattern.
 func withSubstitutes(text string) string {
 	if !strings.ContainsAny(text, "*#") {
 		return text
@@ -28,8 +29,9 @@ func withSubstitutes(text string) string {
 	return strings.Join(words, ".")
 }
 
-// addSubstitutes adds the keys with substitutes to the header BCC, and reports whether there are
-// any. copies are the values of CC and BCC.
+// addSubstitutes adds the substituted form of each routing key that needs one to the BCC header,
+// and reports whether it added any. The copies argument contains the keys from the CC and BCC
+// headers.
 func (p *properties) addSubstitutes(key string, copies []table.Value) bool {
 	var added []table.Value
 	add := func(key string) {

@@ -1,6 +1,6 @@
 package amqp
 
-// method handles a method. Those that have to wait for the queue continue in another
+// method handles a method frame. Methods that must wait for the queue continue in another
 // goroutine.
 func (ch *channel) method(id uint32, r *reader) *exception {
 	switch id {
@@ -30,8 +30,8 @@ func (ch *channel) method(id uint32, r *reader) *exception {
 	return ch.handleLocal(id, r)
 }
 
-// handleLocal handles methods that the server answers without the queue. But the client must
-// first hear about the messages that it has sent before.
+// handleLocal handles the methods that need no dedicated goroutine. It first waits for pending
+// publishes, so that the client learns their outcomes before it receives the response.
 func (ch *channel) handleLocal(id uint32, r *reader) *exception {
 	ch.publishing.Wait()
 	switch {
@@ -47,7 +47,7 @@ func (ch *channel) handleLocal(id uint32, r *reader) *exception {
 		return nil
 	case id == idChannelOpen:
 		return newException(channelError, "second 'channel.open' seen")
-	case ch.isClosing(): // because of one of these messages
+	case ch.isClosing(): // one of the pending publishes failed
 		return nil
 	}
 	switch id {
@@ -68,7 +68,8 @@ func (ch *channel) handleLocal(id uint32, r *reader) *exception {
 	return newException(commandInvalid, "unimplemented method %d.%d", id>>16, id&0xffff)
 }
 
-// asyncHandler returns a method that waits for the queue, with its fields.
+// asyncHandler decodes a method that must wait for the queue, and returns a function that executes
+// it. It returns nil for all other methods.
 func (ch *channel) asyncHandler(id uint32, r *reader) func() *exception {
 	switch id {
 	case idQueueDeclare:

@@ -10,31 +10,33 @@ import (
 )
 
 const (
-	// maxBacklog is how much may wait for a slow client before it gets no more messages.
+	// maxBacklog is the number of buffered output bytes above which deliveries to a slow client are
+	// paused.
 	maxBacklog = 1 << 20
-	// freeOutput is the memory for output that every connection may keep, without counting it.
+	// freeOutput is the amount of output buffer space that a connection may hold without being
+	// charged for it.
 	freeOutput = 8 << 10
 )
 
-// output collects what a client gets. A goroutine writes it; it exists only while there is
-// something to write. The mutex also guards the state of the connection's channels.
+// output buffers the data to be sent to a client. A writer goroutine runs only while there is data
+// to write. The mutex also guards the state of the connection's channels.
 type output struct {
 	mu             sync.Mutex
 	to             net.Conn
-	out            []byte // not yet written
-	spare          []byte // memory for the next out
+	out            []byte // data waiting to be written
+	spare          []byte // empty buffer to reuse for out
 	writing        bool
-	inWrite        int // capacity of the buffer that is being written
+	inWrite        int // capacity of the buffer currently being written
 	account        *budget.Account
-	writer         io.Writer // writes to the connection, and tells the account
-	counted        int       // bytes in the account
-	idle           sync.Cond // signals that writing has ended
+	writer         io.Writer // writes to the socket and reports progress to the account
+	counted        int       // bytes currently charged to the account
+	idle           sync.Cond // signalled when the writer goroutine exits
 	closed         bool
-	wrote          bool // since the last heartbeat
+	wrote          bool // data was written since the last heartbeat check
 	heartbeatTimer *time.Timer
 
-	confirming []*channel  // channels with confirmations that are not in out yet
-	stalled    []*consumer // consumers that wait until less is waiting
+	confirming []*channel  // channels with publisher confirms not yet appended to out
+	stalled    []*consumer // consumers paused until the backlog shrinks
 }
 
 func (o *output) init(to net.Conn, account *budget.Account) {
@@ -44,7 +46,7 @@ func (o *output) init(to net.Conn, account *budget.Account) {
 	o.idle.L = &o.mu
 }
 
-// count tells the account how much memory the buffers have. The caller has locked mu.
+// count updates the memory account with the buffers' current capacity. The caller must hold o.mu.
 func (o *output) count() {
 	bytes := cap(o.out) + cap(o.spare) + o.inWrite
 	if bytes <= freeOutput {
@@ -54,7 +56,7 @@ func (o *output) count() {
 	o.counted = bytes
 }
 
-// shrink gives up the empty buffers if others may need their memory. The caller has locked mu.
+// shrink frees the empty buffers if memory is scarce. The caller must hold o.mu.
 func (o *output) shrink() {
 	if o.counted > 0 && !o.account.Plenty() {
 		o.spare = nil
@@ -65,7 +67,7 @@ func (o *output) shrink() {
 	o.count()
 }
 
-// reply sends a method.
+// reply sends a method frame on the given channel.
 func reply[M encoder](c *connection, channel uint16, m M) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -73,7 +75,7 @@ func reply[M encoder](c *connection, channel uint16, m M) {
 	c.flush()
 }
 
-// flush makes sure that out will be written. The caller has locked mu.
+// flush starts the writer goroutine if it is not already running. The caller must hold o.mu.
 func (o *output) flush() {
 	o.count()
 	if !o.writing && !o.closed {
@@ -100,7 +102,7 @@ func (o *output) write() {
 		o.shrink()
 		if err != nil {
 			o.closed = true
-			o.to.Close() // ends the reading goroutine
+			o.to.Close() // unblocks the reader goroutine
 		}
 		if len(o.stalled) > 0 && len(o.out) < maxBacklog {
 			stalled := o.stalled
@@ -114,7 +116,8 @@ func (o *output) write() {
 	o.idle.Broadcast()
 }
 
-// startHeartbeats sends a heartbeat whenever nothing else was sent for half the interval.
+// startHeartbeats arranges for a heartbeat to be sent whenever the connection has been idle for
+// half the interval.
 func (o *output) startHeartbeats(interval time.Duration) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
@@ -125,7 +128,7 @@ func (o *output) startHeartbeats(interval time.Duration) {
 			return
 		}
 		if !o.wrote {
-			o.spare = nil // an idle connection needs no memory for long answers
+			o.spare = nil // an idle connection does not need a large buffer
 			start := len(o.out)
 			o.out = endFrame(beginFrame(o.out, frameHeartbeat, 0), start)
 			o.flush()
@@ -135,7 +138,7 @@ func (o *output) startHeartbeats(interval time.Duration) {
 	})
 }
 
-// close writes what is left, and nothing after it.
+// close waits for buffered data to be written, and prevents any further writes.
 func (o *output) close() {
 	o.to.SetWriteDeadline(time.Now().Add(closeTimeout))
 	o.mu.Lock()

@@ -10,17 +10,18 @@ import (
 	"quorumlab/mq/table"
 )
 
-// properties are the properties of a message, each in its encoding, or nil. Most pass
-// through unchanged.
+// properties holds a message's properties in encoded form, with nil for an absent property. Most
+// properties pass through the server without being decoded.
 type properties [propertyCount][]byte
 
-// cutProperties splits the encoded properties: flags, then values.
+// cutProperties splits an encoded property list, which consists of flags followed by values, into
+// individual properties.
 func cutProperties(b []byte) (p properties, ok bool) {
 	if len(b) < 2 {
 		return p, false
 	}
 	flags, rest := binary.BigEndian.Uint16(b), b[2:]
-	if flags&1 != 0 { // more flags would follow, but the class has no more properties
+	if flags&1 != 0 { // the continuation bit is invalid, because the basic class has no more properties
 		return p, false
 	}
 	for i, kind := range propertyTypes {
@@ -65,7 +66,7 @@ func (p *properties) encode() []byte {
 	return b
 }
 
-// text returns a property that is a short string.
+// text returns the value of a short string property, or "" if the property is absent.
 func (p *properties) text(property int) string {
 	if p[property] == nil {
 		return ""
@@ -87,13 +88,15 @@ func (p *properties) headers() []table.Field {
 	return fields
 }
 
-// timeToLive converts milliseconds. With zero, messages reach only consumers that wait for them
-// already, and those need a moment to get them.
+// timeToLive converts a TTL in milliseconds to a duration. A TTL of zero means that a message may
+// go only to a consumer that is already waiting. It is mapped to 100 ms, to give such a consumer
+// time to fetch the message.
 func timeToLive(milliseconds int64) time.Duration {
 	return time.Duration(cmp.Or(milliseconds, 100)) * time.Millisecond
 }
 
-// expiration returns the time to live, which is a text with a number of milliseconds.
+// expiration parses the expiration property, a decimal number of milliseconds, as a time to live.
+// It returns zero if the property is absent.
 func (p *properties) expiration() (time.Duration, *exception) {
 	if p[propertyExpiration] == nil {
 		return 0, nil
@@ -106,7 +109,7 @@ func (p *properties) expiration() (time.Duration, *exception) {
 	return timeToLive(ms), nil
 }
 
-// setHeaders replaces headers, or adds them.
+// setHeaders adds the given headers, replacing any existing headers with the same names.
 func (p *properties) setHeaders(fields ...table.Field) {
 	headers := slices.DeleteFunc(p.headers(), func(old table.Field) bool {
 		return slices.ContainsFunc(fields, func(f table.Field) bool { return f.Name == old.Name })

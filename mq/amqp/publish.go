@@ -10,10 +10,10 @@ import (
 	"quorumlab/mq/table"
 )
 
-// maxMessage is the length of the longest message.
+// maxMessage is the maximum size of a message body.
 const maxMessage = mq.MaxMessageBytes
 
-// publish passes a complete message to its exchange.
+// publish submits a fully received message to its exchange.
 func (ch *channel) publish(encoded, body []byte) *exception {
 	m := ch.content.basicPublish
 	m.Exchange = ch.qualifyExchange(m.Exchange)
@@ -44,7 +44,7 @@ func (ch *channel) publish(encoded, body []byte) *exception {
 	g := ch.connection.gateway
 	g.Pending.Add(1)
 	ch.publishing.Add(1)
-	g.Queue.Do(c, func(response []byte, err error) { // like Submit, which would need more memory
+	g.Queue.Do(c, func(response []byte, err error) { // equivalent to Submit, but with one allocation fewer
 		ch.confirm(number, ch.outcome(m.Exchange, response, err))
 		ch.publishing.Done()
 		g.Pending.Done()
@@ -52,7 +52,8 @@ func (ch *channel) publish(encoded, body []byte) *exception {
 	return nil
 }
 
-// applyProperties checks the properties of a message and applies those that concern the server.
+// applyProperties validates a message's properties, and applies those that the server interprets to
+// the publish command.
 func (ch *channel) applyProperties(c *mq.Publish) *exception {
 	p, ok := cutProperties(c.Properties)
 	if !ok {
@@ -67,7 +68,8 @@ func (ch *channel) applyProperties(c *mq.Publish) *exception {
 		return newException(preconditionFailed, "user_id property set to '%s' but authenticated user was '%s'", user, ch.connection.user)
 	}
 	var copies []table.Value
-	if bytes.Contains(p[propertyHeaders], []byte(mq.HeaderCC)) { // rarely, so usually nothing has to be decoded
+	// cheap check that avoids decoding the headers in the common case
+	if bytes.Contains(p[propertyHeaders], []byte(mq.HeaderCC)) {
 		for _, h := range p.headers() {
 			if h.Name != mq.HeaderCC && h.Name != mq.HeaderBCC {
 				continue
@@ -80,7 +82,8 @@ func (ch *channel) applyProperties(c *mq.Publish) *exception {
 		}
 	}
 	if vhost.IsQualified(c.Key) || slices.ContainsFunc(copies, func(v table.Value) bool { return vhost.IsQualified(v.String()) }) {
-		return newException(preconditionFailed, "a routing key must not contain a zero byte") // it could name a queue of another host
+		// such a key could name a queue in another virtual host
+		return newException(preconditionFailed, "a routing key must not contain a zero byte")
 	}
 	if p.addSubstitutes(c.Key, copies) {
 		c.Properties = p.encode()
@@ -96,7 +99,8 @@ func (ch *channel) applyProperties(c *mq.Publish) *exception {
 	return nil
 }
 
-// outcome returns whether a message was accepted. A message that reaches no queue is.
+// outcome reports whether a published message was accepted. An unroutable message counts as
+// accepted.
 func (ch *channel) outcome(exchange string, response []byte, err error) (accepted bool) {
 	if err == nil && len(response) > 0 && response[0] == 0 {
 		return true
@@ -127,7 +131,8 @@ func publishException(exchange string, err *mq.Error) *exception {
 	return newException(preconditionFailed, "%v", err)
 }
 
-// publishedMandatory returns a message that has reached no queue.
+// publishedMandatory handles the response to a mandatory publish. If the message was not routed to
+// any queue, it is returned to the publisher before it is confirmed.
 func (ch *channel) publishedMandatory(number uint64, m mq.Publish, response []byte, err error) {
 	accepted := ch.outcome(m.Exchange, response, err)
 	if result, err := m.Result(response); accepted && (err != nil || result.Copies == 0) {
@@ -136,7 +141,7 @@ func (ch *channel) publishedMandatory(number uint64, m mq.Publish, response []by
 	ch.confirm(number, accepted)
 }
 
-// returnToPublisher sends a message back to its publisher.
+// returnToPublisher sends an unroutable message back to its publisher with basic.return.
 func (ch *channel) returnToPublisher(m mq.Publish) {
 	c := ch.connection
 	c.mu.Lock()

@@ -12,17 +12,18 @@ import (
 	"quorumlab/mq/front"
 )
 
-// randomName returns a new name with a prefix.
+// randomName returns a random name that starts with prefix.
 func randomName(prefix string) string {
 	random := make([]byte, 16)
 	rand.Read(random)
 	return prefix + base64.RawURLEncoding.EncodeToString(random)
 }
 
-// reserved begins the names that only the server may give.
+// reserved is the prefix of names that only the server may assign.
 const reserved = "amq."
 
-// withoutLineBreaks cleans a name, as RabbitMQ does when it declares, binds and deletes.
+// withoutLineBreaks strips line breaks from a name, as RabbitMQ does in its declare, bind and
+// delete methods.
 var withoutLineBreaks = strings.NewReplacer("\r", "", "\n", "").Replace
 
 func (ch *channel) declareQueue(m queueDeclare) *exception {
@@ -56,8 +57,8 @@ func (ch *channel) declareQueue(m queueDeclare) *exception {
 	return respond(ch, m.NoWait, queueDeclareOk{Queue: name, MessageCount: uint32(q.Ready), ConsumerCount: uint32(q.Subscriptions)})
 }
 
-// createQueue declares a queue, which may exist already with equivalent properties. These need
-// not be valid for a new queue.
+// createQueue declares a queue, or verifies that an existing queue is equivalent. If the queue
+// already exists, the arguments do not have to be valid for a new queue.
 func (ch *channel) createQueue(name string, m queueDeclare) (mq.QueueStatistics, *exception) {
 	c := ch.connection
 	options, invalid := queueOptions(name, m)
@@ -93,17 +94,19 @@ func (ch *channel) createQueue(name string, m queueDeclare) (mq.QueueStatistics,
 		case invalid != nil:
 			return q, invalid
 		}
-		// The queue has been deleted in the meantime.
+		// The queue was deleted concurrently, so try again.
 	}
 }
 
-// renew counts as a use of a queue with x-expires, as every declaration must.
+// renew resets the idle timer of a queue that has x-expires set, because every declaration counts
+// as a use of the queue.
 func (ch *channel) renew(name string, o mq.QueueOptions) {
 	if o.Expires == 0 {
 		return
 	}
 	g := ch.connection.gateway
-	if declared, _ := front.Ask(g, mq.DeclareQueue{Queue: name, Options: o}); declared.Created { // it had just been deleted
+	// the queue had just been deleted, so undo its accidental recreation
+	if declared, _ := front.Ask(g, mq.DeclareQueue{Queue: name, Options: o}); declared.Created {
 		_, _ = front.Ask(g, mq.DeleteQueue{Queue: name, IfUnused: true, IfEmpty: true})
 	}
 }
@@ -131,7 +134,7 @@ func (ch *channel) deleteQueue(m queueDelete) *exception {
 	name = ch.connection.host.Qualify(withoutLineBreaks(vhost.Name(name)))
 	q, e := ch.inspect(name)
 	switch {
-	case e != nil && e.code == notFound: // its purpose is fulfilled
+	case e != nil && e.code == notFound: // deleting a missing queue succeeds
 		return respond(ch, m.NoWait, queueDeleteOk{})
 	case e != nil:
 		return e
@@ -155,10 +158,11 @@ func (ch *channel) deleteQueue(m queueDelete) *exception {
 	c.mu.Lock()
 	delete(c.exclusive, name)
 	c.mu.Unlock()
-	return respond(ch, m.NoWait, queueDeleteOk{MessageCount: uint32(q.Ready)}) // unacknowledged messages don't count
+	return respond(ch, m.NoWait, queueDeleteOk{MessageCount: uint32(q.Ready)}) // the count excludes unacknowledged messages
 }
 
-// queueName returns the qualified name of the queue that a method means, also if it leaves it out.
+// queueName returns the qualified name of the queue that a method refers to. An empty name refers
+// to the channel's most recently declared queue.
 func (ch *channel) queueName(name string) (string, *exception) {
 	name = cmp.Or(name, ch.lastQueue)
 	if name == "" {
@@ -167,10 +171,11 @@ func (ch *channel) queueName(name string) (string, *exception) {
 	return ch.connection.host.Qualify(name), nil
 }
 
-// inspect describes a queue that the connection may use.
+// inspect returns a queue's statistics, or an exception if the queue does not exist or is exclusive
+// to another connection.
 func (ch *channel) inspect(name string) (mq.QueueStatistics, *exception) {
 	q, err := front.Ask(ch.connection.gateway, mq.Statistics{Queue: name})
-	if err == nil && vhost.Name(name) == "" { // the marker of a host
+	if err == nil && vhost.Name(name) == "" { // hide the marker queue that represents a virtual host
 		err = mq.ErrUnknownQueue
 	}
 	if err != nil {

@@ -2,8 +2,9 @@ package amqp
 
 import "quorumlab/mq"
 
-// replyTo is the name under which clients consume the answers to their requests. Each such
-// consumer has a queue of its own. Requests carry the name of that queue instead.
+// replyTo is the pseudo-queue from which clients consume replies with RabbitMQ's direct reply-to
+// feature. Each such consumer is backed by a private queue, whose name replaces replyTo in the
+// client's requests.
 const replyTo = "amq.rabbitmq.reply-to"
 
 func (ch *channel) consumeReplies(m basicConsume, cons *consumer) *exception {
@@ -29,15 +30,15 @@ func (ch *channel) consumeReplies(m basicConsume, cons *consumer) *exception {
 	return ch.subscribe(m, cons, queue, options)
 }
 
-// replyQueue returns the name of the queue for answers, or an empty one.
+// replyQueue returns the name of the channel's direct reply-to queue, or "" if it has none.
 func (ch *channel) replyQueue() string {
 	ch.connection.mu.Lock()
 	defer ch.connection.mu.Unlock()
 	return ch.replies
 }
 
-// inspectReplies answers the declaration of replyTo, which always exists, or of a queue for
-// answers. So any client can find out whether the sender of a request still waits.
+// inspectReplies handles queue.declare for replyTo, which always exists, and for individual reply
+// queues. Any client can use it to check whether a requester is still waiting for a reply.
 func (ch *channel) inspectReplies(name string) (mq.QueueStatistics, *exception) {
 	if name != replyTo {
 		if _, e := ch.inspect(ch.connection.host.Qualify(name)); e != nil && e.code != resourceLocked {

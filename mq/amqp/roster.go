@@ -10,10 +10,12 @@ import (
 	"quorumlab/mq/table"
 )
 
-// maxClientProperties is the length of the longest properties that a connection keeps.
+// maxClientProperties is the maximum encoded size of the client properties that a connection
+// retains.
 const maxClientProperties = 4 << 10
 
-// Connections describes the open connections, oldest first. It is for the packages of this module.
+// Connections describes the open connections, oldest first. It is intended for use by Quorumlab's
+// own packages.
 func (s *Server) Connections() (all []roster.Connection) {
 	g := s.frontend.Current()
 	if g == nil {
@@ -65,7 +67,8 @@ func (c *connection) describe(consumers []*consumer) roster.Connection {
 	return d
 }
 
-// timeOut closes the channel like RabbitMQ's acknowledgement timeout. Only tests ask for that.
+// timeOut closes the channel as RabbitMQ does after an acknowledgement timeout. It is used only to
+// inject faults in tests.
 func (ch *channel) timeOut() {
 	ch.failAsync(0, newException(preconditionFailed, "delivery acknowledgement on channel %d timed out", ch.number))
 }

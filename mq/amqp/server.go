@@ -14,22 +14,23 @@ import (
 	"quorumlab/mq/internal/frontend"
 )
 
-// Queue is the message queue that a [Server] offers. Package broker has one.
+// Queue is the message queue that a [Server] exposes to its clients. Package broker provides
+// implementations.
 type Queue = front.Queue
 
-// Server serves clients of AMQP 0-9-1. Set the fields before the first call of Serve.
+// Server is an AMQP 0-9-1 server. Its fields must be set before the first call to Serve.
 type Server struct {
 	Queue Queue
-	// Users contains the passwords of the users. The default is the user guest with the
-	// password guest, as in RabbitMQ.
+	// Users maps user names to passwords. If nil, the only user is "guest" with the password
+	// "guest", as in RabbitMQ.
 	Users map[string]string
-	Log   *slog.Logger // the default is slog.Default()
+	Log   *slog.Logger // if nil, slog.Default() is used
 
 	frontend frontend.Server[*gateway]
 	refusals refusals.Log
 }
 
-// ErrServerClosed is what Serve returns after Shutdown or Close.
+// ErrServerClosed is returned by [Server.Serve] after a call to Shutdown or Close.
 var ErrServerClosed = errors.New("amqp: server closed")
 
 // Serve accepts connections until the listener fails or the server is shut down.
@@ -41,15 +42,15 @@ func (s *Server) Serve(l net.Listener) error {
 	})
 }
 
-// Shutdown closes all connections, after telling the clients, and returns their messages
-// to the queues. If the context ends before, Shutdown returns its error.
+// Shutdown notifies all clients, closes their connections, and requeues their unacknowledged
+// messages. If the context expires first, Shutdown returns the context's error.
 func (s *Server) Shutdown(ctx context.Context) error { return s.frontend.Shutdown(ctx) }
 
-// Close closes all connections immediately. Their messages return to the queues when the
-// gateway's time has run out.
+// Close closes all connections immediately, without notifying clients. Any messages that are still
+// leased are requeued when the server's gateway times out.
 func (s *Server) Close() error { return s.frontend.Close() }
 
-// admits checks a user's password, and logs if it is wrong.
+// admits reports whether a user's password is correct, and logs a warning if it is not.
 func (s *Server) admits(client net.Addr, user, password string) bool {
 	users := s.Users
 	if users == nil {
@@ -63,18 +64,20 @@ func (s *Server) admits(client net.Addr, user, password string) bool {
 	return false
 }
 
-// gateway is the server as the queue sees it.
+// gateway is the AMQP server's session with the queue.
 type gateway struct {
 	*frontend.Gateway
 	mu    sync.Mutex
-	feeds map[string]*feed // those with consumers, by queue
+	feeds map[string]*feed // feeds that have consumers, by queue name
 	acks  acknowledgements
 }
 
-// holder is the consumer that holds the leases of all messages.
+// holder returns the ID of the consumer that holds all message leases on behalf of this server's
+// clients.
 func (g *gateway) holder() mq.ConsumerID { return g.ID.Consumer(0) }
 
-// declare applies a DeclareQueue, DeclareExchange or Bind, unless it exceeds a limit.
+// declare executes a DeclareQueue, DeclareExchange or Bind command, unless the command would exceed
+// a server limit.
 func declare(g *gateway, c front.Question[mq.Declared]) (mq.Declared, error) {
 	if err := g.Admit(c); err != nil {
 		return mq.Declared{}, err

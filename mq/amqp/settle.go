@@ -7,13 +7,13 @@ import (
 	"quorumlab/mq"
 )
 
-// settlement is what becomes of a delivered message.
+// settlement is the outcome that a client chooses for a delivered message.
 type settlement int
 
 const (
 	acknowledged settlement = iota
-	returned                // to its queue
-	rejected                // becomes a dead letter, or is dropped
+	returned                // requeued
+	rejected                // dead-lettered or dropped
 )
 
 func returnOrReject(requeue bool) settlement {
@@ -23,7 +23,8 @@ func returnOrReject(requeue bool) settlement {
 	return rejected
 }
 
-// settle handles ack, nack and reject. In a transaction, they take effect with the commit.
+// settle handles basic.ack, basic.nack and basic.reject. In a transaction, the settlement is
+// deferred until the commit.
 func (ch *channel) settle(tag uint64, multiple bool, how settlement) *exception {
 	c := ch.connection
 	c.mu.Lock()
@@ -40,7 +41,8 @@ func (ch *channel) settle(tag uint64, multiple bool, how settlement) *exception 
 	return nil
 }
 
-// recover returns all unsettled messages to their queues, at once even in a transaction.
+// recover handles basic.recover by requeuing all unsettled messages. It takes effect immediately,
+// even in a transaction.
 func (ch *channel) recover(requeue, async bool) *exception {
 	if !requeue {
 		return newException(notImplemented, "requeue=false")
@@ -52,8 +54,8 @@ func (ch *channel) recover(requeue, async bool) *exception {
 	return respond(ch, async, basicRecoverOk{})
 }
 
-// finish settles messages that have been taken from the unsettled ones. Only then may their
-// consumers ask for more, so that returned messages come before those behind them.
+// finish settles messages that have been removed from the unsettled list. Their consumers are
+// resumed only afterwards, so that requeued messages are delivered before later messages.
 func (ch *channel) finish(taken []delivery, how settlement) {
 	c := ch.connection
 	c.gateway.settleAll(taken, how)
@@ -63,8 +65,8 @@ func (ch *channel) finish(taken []delivery, how settlement) {
 	resume(resumable)
 }
 
-// countSettled counts settled messages and returns the consumers that can take more because of
-// it. The caller has locked the connection's mutex.
+// countSettled subtracts settled messages from the prefetch counts, and returns the consumers that
+// can now accept more messages. The caller must hold the connection's mutex.
 func (ch *channel) countSettled(taken []delivery) []*consumer {
 	for _, d := range taken {
 		if d.consumer != nil {
@@ -73,7 +75,7 @@ func (ch *channel) countSettled(taken []delivery) []*consumer {
 			ch.outstanding--
 		}
 	}
-	if len(taken) == 1 && ch.limit == 0 { // the usual case
+	if len(taken) == 1 && ch.limit == 0 { // fast path for the common case
 		if cons := taken[0].consumer; cons != nil && cons.waiting && !cons.full() {
 			cons.waiting = false
 			return []*consumer{cons}
@@ -83,7 +85,7 @@ func (ch *channel) countSettled(taken []delivery) []*consumer {
 	return ch.resumable(nil)
 }
 
-// settleAll settles messages of any queues.
+// settleAll settles a list of messages that may come from different queues.
 func (g *gateway) settleAll(list []delivery, how settlement) {
 	var leases []mq.Lease
 	for i, d := range list {
@@ -95,17 +97,17 @@ func (g *gateway) settleAll(list []delivery, how settlement) {
 	}
 }
 
-// acknowledgements wait while earlier ones are under way, and then share commands. Other
-// settlements can't wait: the client's next method may depend on them, or delete the queue
-// before a rejected message has become a dead letter.
+// acknowledgements buffers acks while earlier acks are in flight, so that they can be combined into
+// fewer commands. Other settlements cannot be delayed, because the client's next method may depend
+// on them, or may delete the queue before a rejected message has been dead-lettered.
 type acknowledgements struct {
 	mu      sync.Mutex
 	sending bool
-	leases  map[string][]mq.Lease // by queue
-	flushes []chan struct{}       // to be closed when the leases are settled
+	leases  map[string][]mq.Lease // buffered acks, by queue name
+	flushes []chan struct{}       // channels to close once the buffered acks have been applied
 }
 
-// settle settles messages of a queue. It keeps the list of leases.
+// settle settles messages from one queue. It may retain the leases slice.
 func (g *gateway) settle(queue string, how settlement, leases ...mq.Lease) {
 	if how != acknowledged {
 		g.send(queue, how, leases, nil)
@@ -119,8 +121,8 @@ func (g *gateway) settle(queue string, how settlement, leases ...mq.Lease) {
 	}
 }
 
-// flush waits until all settlements and other commands so far have been applied. Then clients of
-// other servers see their effects, and a crash can't undo them.
+// flush waits until all previously submitted settlements and commands have been applied. Their
+// effects are then visible to clients of other servers, and will survive a crash.
 func (g *gateway) flush() {
 	done := make(chan struct{})
 	g.acks.mu.Lock()
@@ -129,7 +131,8 @@ func (g *gateway) flush() {
 	<-done
 }
 
-// acknowledgeAndUnlock sends the acknowledgements that wait, unless others are under way.
+// acknowledgeAndUnlock sends the buffered acks, unless earlier acks are still in flight. The caller
+// must hold g.acks.mu, which this method releases.
 func (g *gateway) acknowledgeAndUnlock() {
 	a := &g.acks
 	leases, flushes := a.leases, a.flushes
@@ -150,7 +153,7 @@ func (g *gateway) acknowledgeAndUnlock() {
 		g.acknowledgeAndUnlock()
 	}
 	if len(leases) == 0 {
-		g.Submit(mq.DescribeProducer{}, next) // has no effect, but is answered after the commands before it
+		g.Submit(mq.DescribeProducer{}, next) // a no-op whose response arrives after those of all earlier commands
 	}
 	left := len(leases)
 	for queue, list := range leases {
@@ -163,14 +166,16 @@ func (g *gateway) acknowledgeAndUnlock() {
 	}
 }
 
-// send sends the commands for any number of leases. done, which may be nil, gets the last answer.
+// send settles any number of leases, splitting them into multiple commands if necessary. If done is
+// not nil, it is called with the response to the last command.
 func (g *gateway) send(queue string, how settlement, leases []mq.Lease, done func(response []byte, err error)) {
 	for part := range slices.Chunk(leases, mq.MaxBatch) {
 		leases = leases[len(part):]
 		last := len(leases) == 0
 		g.Submit(g.settlement(queue, how, part), func(response []byte, err error) {
 			if err == nil && response[0] != 0 && len(part) > 1 {
-				// One lease has ended, perhaps because the queue was deleted and declared again.
+				// At least one lease is no longer valid, perhaps because the queue was deleted and
+				// redeclared. Settle the leases individually.
 				for i := range part {
 					g.Submit(g.settlement(queue, how, part[i:i+1]), nil)
 				}

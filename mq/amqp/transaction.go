@@ -7,18 +7,19 @@ import (
 	"quorumlab/mq"
 )
 
-// transaction collects the messages that a client has published since the last commit. Its
-// settlements are in [deliveries]. A transaction only delays: as in RabbitMQ, messages are
-// published one by one.
+// transaction buffers the messages that a client has published since its last commit. The
+// transaction's settlements are buffered in [deliveries]. As in RabbitMQ, a transaction is not
+// atomic: its messages are published individually at commit time.
 type transaction struct {
 	publishes []mq.Publish
-	bytes     int // in the connection's account
+	bytes     int // bytes charged to the connection's memory account
 }
 
-// postponedOverhead is about the memory that a message in a transaction needs beyond its content.
+// postponedOverhead is the approximate memory overhead of buffering one message in a transaction.
 const postponedOverhead = 256
 
-// dropTransaction releases the memory of a transaction, which may be nil.
+// dropTransaction discards a transaction's messages and releases their memory. It does nothing if
+// tx is nil.
 func (ch *channel) dropTransaction(tx *transaction) {
 	if tx != nil {
 		ch.connection.transactionBytes.Add(-int64(tx.bytes))
@@ -49,12 +50,12 @@ func (ch *channel) transact(id uint32) *exception {
 	return nil
 }
 
-// postpone adds a message to the transaction. A wrong exchange closes the channel now, before a
-// commit can publish other messages.
+// postpone adds a message to the transaction. If the exchange is invalid, the channel is closed
+// right away, before a commit can publish any of the other messages.
 func (ch *channel) postpone(c mq.Publish, body []byte) *exception {
 	client, bytes := ch.connection.client, len(body)+len(c.Properties)+postponedOverhead
 	if ch.connection.transactionBytes.Load()+int64(bytes) > int64(client.TransactionBytes) {
-		ch.dropTransaction(ch.tx) // the client may never confirm that the channel is closed
+		ch.dropTransaction(ch.tx) // free the memory now, because the client may never send close-ok
 		return newException(preconditionFailed, "transaction is larger than %d bytes, together with the others of its connection; commit earlier", client.TransactionBytes)
 	}
 	if client.In.Take(bytes, 0) != nil {
@@ -81,13 +82,13 @@ func (ch *channel) postpone(c mq.Publish, body []byte) *exception {
 	return nil
 }
 
-// commit settles messages only when all published ones have been stored. Otherwise, a client that
-// moves a message to another queue could lose it.
+// commit publishes the transaction's messages, and applies its settlements only after all of those
+// messages have been stored. Otherwise, a client that moves a message between queues could lose it.
 func (ch *channel) commit() *exception {
 	c, publishes := ch.connection, ch.tx.publishes
 	defer ch.dropTransaction(ch.tx)
 	var pending sync.WaitGroup
-	failed := false // written by one goroutine, see Queue
+	failed := false // needs no lock, because Queue runs callbacks sequentially
 	for _, m := range publishes {
 		pending.Add(1)
 		c.gateway.Submit(m, func(response []byte, err error) {

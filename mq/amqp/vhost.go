@@ -8,10 +8,11 @@ import (
 	"quorumlab/mq/front"
 )
 
-// Names of queues and exchanges get the prefix of their virtual host as soon as a method has checked
-// them, and lose it when they are sent to a client. See package vhost.
+// Queue and exchange names are prefixed with their virtual host as soon as a method has validated
+// them, and the prefix is stripped before a name is sent to a client. See package vhost.
 
-// watchVhost checks that the connection's host exists, and ends the connection when the host is deleted.
+// watchVhost checks that the connection's virtual host exists, and arranges for the connection to
+// be closed if the virtual host is deleted.
 func (c *connection) watchVhost(q front.Queue) error {
 	if c.host == vhost.Default {
 		return nil
@@ -38,8 +39,9 @@ func (c *connection) hostDeleted() *exception {
 	return newException(connectionForced, "vhost '%s' is deleted", c.host)
 }
 
-// bindToDefault binds a queue to the default exchange of its host. Every declaration does so,
-// because the server of the first one may have crashed before.
+// bindToDefault binds a queue to its virtual host's default exchange. The binding is repeated on
+// every declaration, because the server that first declared the queue may have crashed before
+// binding it.
 func (c *connection) bindToDefault(queue string) *exception {
 	if c.host == vhost.Default {
 		return nil
@@ -49,7 +51,7 @@ func (c *connection) bindToDefault(queue string) *exception {
 		_, _ = front.Ask(c.gateway, mq.DeleteQueue{Queue: queue})
 		return c.hostDeleted()
 	} else if err != nil && !errors.Is(err, mq.ErrUnknownQueue) {
-		if errors.Is(err, mq.ErrBadPattern) { // nothing could reach a queue with this name
+		if errors.Is(err, mq.ErrBadPattern) { // no message could be routed to a queue with this name
 			_, _ = front.Ask(c.gateway, mq.DeleteQueue{Queue: queue})
 		}
 		return queueException(queue, err)
@@ -57,7 +59,8 @@ func (c *connection) bindToDefault(queue string) *exception {
 	return nil
 }
 
-// qualifyExchange is Qualify for publishers, most of which use one exchange again and again.
+// qualifyExchange is like Qualify, but caches the last result, because most publishers use the same
+// exchange repeatedly.
 func (ch *channel) qualifyExchange(name string) string {
 	if ch.lastExchange == "" || vhost.Name(ch.lastExchange) != name {
 		ch.lastExchange = ch.connection.host.Qualify(name)
@@ -65,7 +68,8 @@ func (ch *channel) qualifyExchange(name string) string {
 	return ch.lastExchange
 }
 
-// qualifyDeadLetters makes a queue's dead letters stay in its host.
+// qualifyDeadLetters qualifies the name of a dead-letter exchange, so that dead letters stay in the
+// queue's virtual host.
 func qualifyDeadLetters(h vhost.Host, exchange string) string {
 	if exchange == "" || exchange == mq.DefaultExchange && h == vhost.Default {
 		return exchange
@@ -76,7 +80,7 @@ func qualifyDeadLetters(h vhost.Host, exchange string) string {
 	return h.Qualify(exchange)
 }
 
-// describe names a queue or an exchange as RabbitMQ does.
+// describe formats the name of a queue or exchange as it appears in RabbitMQ's error messages.
 func describe(kind, qualified string) string {
 	host, name := vhost.Split(qualified)
 	return kind + " '" + name + "' in vhost '" + string(host) + "'"

@@ -1,5 +1,6 @@
-// Command generate writes the methods, constants and properties of AMQP 0-9-1 for package
-// amqp to a file. It reads the protocol's XML in the module github.com/rabbitmq/amqp091-go.
+// Command generate writes the Go definitions of the AMQP 0-9-1 methods, constants and properties
+// that package amqp uses. It reads the protocol's XML specification from the
+// github.com/rabbitmq/amqp091-go module.
 package main
 
 import (
@@ -68,7 +69,7 @@ func main() {
 	}
 }
 
-// specification returns the protocol's XML.
+// specification returns the XML specification of the protocol.
 func specification() ([]byte, error) {
 	dir, err := exec.Command("go", "list", "-m", "-f", "{{.Dir}}", module).Output()
 	if err != nil {
@@ -100,7 +101,7 @@ func generate(text []byte) ([]byte, error) {
 	for _, c := range p.Classes {
 		for _, m := range c.Methods {
 			if c.Name == "connection" && m.Name == "update-secret-ok" {
-				m.Chassis[0].Name = "client" // the XML names the other side
+				m.Chassis[0].Name = "client" // the XML specifies the wrong receiver
 			}
 			w.method(goName(c.Name), m)
 		}
@@ -111,7 +112,7 @@ func generate(text []byte) ([]byte, error) {
 	return format.Source(w.Bytes())
 }
 
-// goName returns a name in Go's style, such as NoWait for no-wait.
+// goName converts a hyphenated name to Go style, such as NoWait for no-wait.
 func goName(name string) string {
 	var b strings.Builder
 	for part := range strings.SplitSeq(name, "-") {
@@ -170,8 +171,8 @@ var goTypes = map[string]string{
 	"shortstr": "string", "longstr": "string", "table": "[]table.Field",
 }
 
-// method writes the type of a method, and what a server needs: a function that reads it, if it
-// has fields, or one that appends it to a frame.
+// method generates the type for an AMQP method. It also generates a decoder if the server receives
+// the method and it has fields, and an encoder if the server sends the method.
 func (w *writer) method(class string, m method) {
 	name := lower(class) + goName(m.Name)
 	server, client := false, false
@@ -205,8 +206,8 @@ func (w *writer) method(class string, m method) {
 	}
 }
 
-// fields calls do for each field but bits. Consecutive bits share an octet, and are the
-// arguments of one call.
+// fields calls do for each field that is not a bit. Consecutive bits are packed into one octet, so
+// each run of bits is emitted as the arguments to a single call.
 func (w *writer) fields(fields []field, call, argument string, do func(f field, kind string)) {
 	var bits []string
 	for i, f := range fields {
@@ -215,7 +216,7 @@ func (w *writer) fields(fields []field, call, argument string, do func(f field, 
 			do(f, kind)
 			continue
 		}
-		if !f.Reserved { // reserved bits are the last ones
+		if !f.Reserved { // reserved bits always come last
 			bits = append(bits, argument+goName(f.Name))
 		}
 		if i+1 == len(fields) || w.typeOf(fields[i+1]) != "bit" {
@@ -257,7 +258,7 @@ func (w *writer) append(f field, kind string) {
 	}
 }
 
-// properties writes the numbers of the properties of messages, and their types.
+// properties generates the index constants and the type table for message properties.
 func (w *writer) properties(fields []field) {
 	w.line("// The properties of a message, in the order of their flags and values.\nconst (")
 	for i, f := range fields {
