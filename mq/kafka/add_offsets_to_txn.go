@@ -7,6 +7,6 @@ import (
 )
 
 func (c *connection) addOffsetsToTxn(q *kmsg.AddOffsetsToTxnRequest, a *kmsg.AddOffsetsToTxnResponse) {
-	codes := ask(c, topics.AddToTransaction{Transaction: q.TransactionalID, Producer: topics.Producer{ID: q.ProducerID, Epoch: q.ProducerEpoch}, Group: q.Group})
+	codes := execute(c, topics.AddToTransaction{Transaction: q.TransactionalID, Producer: topics.Producer{ID: q.ProducerID, Epoch: q.ProducerEpoch}, Group: q.Group})
 	a.ErrorCode = int16(fencedAs(codes.Code, q.Version >= 2))
 }

@@ -17,7 +17,7 @@ func (c *connection) addPartitionsToTxn(q *kmsg.AddPartitionsToTxnRequest, a *km
 			outs[i].Partition, fields = index, append(fields, &outs[i].ErrorCode)
 		}
 	}
-	codes := ask(c, add)
+	codes := execute(c, add)
 	codes.Code = fencedAs(codes.Code, q.Version >= 2)
 	setCodes(fields, codes)
 }

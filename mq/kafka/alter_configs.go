@@ -26,7 +26,7 @@ func (c *connection) replaceSettings(r kmsg.AlterConfigsRequestResource, validat
 	configure := topics.ConfigureTopic{Topic: r.ResourceName, ResetAll: true, ValidateOnly: validateOnly}
 	for _, x := range r.Configs {
 		if x.Value == nil {
-			return lacksValue(x.Name)
+			return missingValue(x.Name)
 		}
 		configure.Set = append(configure.Set, setting(x.Name, x.Value))
 	}
@@ -38,7 +38,7 @@ func (c *connection) configure(command topics.ConfigureTopic) topics.Status {
 	if !c.current() && changesList {
 		return needsUpgrade
 	}
-	status := ask(c, command)
+	status := execute(c, command)
 	c.gateway.mayCompact.Store(true)
 	return status
 }
@@ -48,6 +48,6 @@ func setting(name string, value *string) topics.Setting {
 	return topics.Setting{Name: name, Value: strings.TrimSpace(text(value))}
 }
 
-func lacksValue(name string) topics.Status {
+func missingValue(name string) topics.Status {
 	return topics.Refuse(topics.InvalidConfig, "%.100q is null; give it a value, or leave it out", name)
 }

@@ -42,7 +42,7 @@ type broker struct {
 // replica is implemented by a queue that has several servers.
 type replica interface {
 	Leader() (self, leader node.ID)
-	ReadAtLeader(c mq.Command) (answer []byte)
+	ReadAtLeader(c mq.Command) (response []byte)
 }
 
 func (g *gateway) ids() (self, leader int32) {

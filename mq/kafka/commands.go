@@ -11,17 +11,17 @@ import (
 // unknown, it closes the connection and returns nil. So no request has to handle that case, and the
 // client treats it like a failure of the network.
 func (c *connection) submit(command mq.Command) func() []byte {
-	answered := make(chan []byte, 1)
-	c.gateway.Submit(command, func(answer []byte, err error) {
+	responded := make(chan []byte, 1)
+	c.gateway.Submit(command, func(response []byte, err error) {
 		if err != nil {
 			c.close()
 		}
-		answered <- answer
+		responded <- response
 	})
 	return func() []byte {
 		select {
-		case answer := <-answered:
-			return answer
+		case response := <-responded:
+			return response
 		case <-c.closed.Done():
 			return nil
 		}
@@ -32,7 +32,7 @@ func (c *connection) submit(command mq.Command) func() []byte {
 func begin[R any](c *connection, command topics.Command[R]) func() R {
 	wait := c.submit(mq.Topics{Command: topics.Encode(command)})
 	return func() R {
-		result, err := decodeAnswer(command, wait())
+		result, err := decodeResponse(command, wait())
 		if err != nil {
 			c.close()
 		}
@@ -40,14 +40,14 @@ func begin[R any](c *connection, command topics.Command[R]) func() R {
 	}
 }
 
-// ask applies a command and waits for its result.
-func ask[R any](c *connection, command topics.Command[R]) R { return begin(c, command)() }
+// execute applies a command and waits for its result.
+func execute[R any](c *connection, command topics.Command[R]) R { return begin(c, command)() }
 
-func decodeAnswer[R any](command topics.Command[R], answer []byte) (result R, err error) {
-	if answer, err = (mq.Topics{}).Result(answer); err != nil {
+func decodeResponse[R any](command topics.Command[R], response []byte) (result R, err error) {
+	if response, err = (mq.Topics{}).Result(response); err != nil {
 		return result, err
 	}
-	return topics.Result(command, answer)
+	return topics.Result(command, response)
 }
 
 // steps has what remains to do for the parts of a request. Their commands are sent first, so that
@@ -91,13 +91,13 @@ func (c *connection) watch(names ...string) *watcher {
 
 // wait waits for a change, but not longer than a time. If the client has gone, it closes the
 // connection and returns false.
-func (w *watcher) wait(longest time.Duration) bool {
-	timer := time.NewTimer(min(longest, pollInterval))
+func (w *watcher) wait(maxWait time.Duration) bool {
+	timer := time.NewTimer(min(maxWait, pollInterval))
 	defer timer.Stop()
 	select {
 	case <-w.changed:
 	case <-timer.C:
-	case <-w.c.gone.Done():
+	case <-w.c.readDone.Done():
 		w.c.close()
 		return false
 	}

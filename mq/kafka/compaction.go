@@ -10,18 +10,18 @@ import (
 )
 
 const (
-	// cleanerPause is how often a server looks for partitions to compact.
-	cleanerPause = 500 * time.Millisecond
-	// uncleanablePause is how long it leaves a partition alone that has a damaged batch.
-	uncleanablePause = time.Hour
+	// cleanerInterval is how often a server looks for partitions to compact.
+	cleanerInterval = 500 * time.Millisecond
+	// uncleanableBackoff is how long it leaves a partition alone that has a damaged batch.
+	uncleanableBackoff = time.Hour
 )
 
 // compactTopics compacts topics while this server leads, until the gateway stops.
 func (g *gateway) compactTopics() {
 	failedAt := map[topics.Partition]time.Time{}
-	for g.pause(cleanerPause) {
+	for g.pause(cleanerInterval) {
 		for _, plan := range g.dueCleanings() {
-			if time.Since(failedAt[plan.Partition]) < uncleanablePause {
+			if time.Since(failedAt[plan.Partition]) < uncleanableBackoff {
 				continue
 			}
 			if err := g.clean(plan); err != nil {
@@ -72,28 +72,28 @@ func (g *gateway) clean(plan topics.Plan) error {
 
 // compact reports whether a step of a cleaning is known to be done.
 func (g *gateway) compact(step topics.Compact) bool {
-	answer, err := front.Ask(g, mq.Topics{Command: topics.Encode(step)})
+	response, err := front.Ask(g, mq.Topics{Command: topics.Encode(step)})
 	if err != nil {
 		return false
 	}
-	result, err := topics.Result(step, answer)
+	result, err := topics.Result(step, response)
 	return err == nil && result.Done
 }
 
 // readAtLeader answers a query if this server leads, or is the only one.
 func readAtLeader[R any](g *gateway, query topics.Command[R]) (result R, ok bool) {
 	command := mq.Topics{Command: topics.Encode(query)}
-	var answer []byte
+	var response []byte
 	var err error
 	if r, replicated := g.Queue.(replica); replicated {
-		answer, err = command.Result(r.ReadAtLeader(command))
+		response, err = command.Result(r.ReadAtLeader(command))
 	} else {
-		answer, err = front.Ask(g, command)
+		response, err = front.Ask(g, command)
 	}
 	if err != nil {
 		return result, false
 	}
-	result, err = topics.Result(query, answer)
+	result, err = topics.Result(query, response)
 	return result, err == nil
 }
 

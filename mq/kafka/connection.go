@@ -26,8 +26,8 @@ type connection struct {
 	conn    net.Conn
 	share   *budget.Client
 	// closed ends with the connection, and gone as soon as the client sends no more.
-	closed, gone context.Context
-	cancel       func()
+	closed, readDone context.Context
+	cancel           func()
 
 	// Only the request that runs uses these.
 	client    string // the ID in its header
@@ -42,7 +42,7 @@ type reply func() []byte
 func serve(g *gateway, client net.Conn, share *budget.Client) {
 	defer client.Close()
 	if share.Refusal != nil { // the protocol can't tell the client
-		g.warnOfClosing(client, share.Refusal)
+		g.logClose(client, share.Refusal)
 		return
 	}
 	c := &connection{gateway: g, conn: client, share: share, response: share.Out.Reserve()}
@@ -52,23 +52,23 @@ func serve(g *gateway, client net.Conn, share *budget.Client) {
 		return
 	}
 	defer g.Unregister(c)
-	var leave func()
-	c.gone, leave = context.WithCancel(c.closed)
+	var endRead func()
+	c.readDone, endRead = context.WithCancel(c.closed)
 
 	replies := make(chan reply, maxInFlight)
 	var writer sync.WaitGroup
 	writer.Go(func() { c.write(replies) })
 	err := c.read(replies)
 	if errors.As(err, new(violation)) {
-		g.warnOfClosing(client, err)
+		g.logClose(client, err)
 	}
-	leave()
+	endRead()
 	close(replies)
 	writer.Wait()
 }
 
-// warnOfClosing logs why the server ends a connection. Clients try again at once, so the number of lines is limited.
-func (g *gateway) warnOfClosing(client net.Conn, reason any) {
+// logClose logs why the server ends a connection. Clients try again at once, so the number of lines is limited.
+func (g *gateway) logClose(client net.Conn, reason any) {
 	g.Refusals.Warn(g.Log, "Kafka: closing a connection", "client", client.RemoteAddr(), "reason", reason)
 }
 
@@ -131,7 +131,7 @@ func (c *connection) read(replies chan<- reply) error {
 		replies <- func() []byte {
 			defer close(done)
 			defer r.memory.release()
-			return r.frame(c.answerWithinBudget(r))
+			return r.frame(c.handleWithinBudget(r))
 		}
 	}
 	return io.EOF

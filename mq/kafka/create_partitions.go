@@ -11,7 +11,7 @@ func (c *connection) createPartitions(q *kmsg.CreatePartitionsRequest, a *kmsg.C
 	for _, t := range q.Topics {
 		status := c.checkNewReplicas(t, brokers)
 		if status.Code == 0 {
-			status = ask(c, topics.GrowTopic{Topic: t.Topic, Partitions: t.Count, ValidateOnly: q.ValidateOnly})
+			status = execute(c, topics.GrowTopic{Topic: t.Topic, Partitions: t.Count, ValidateOnly: q.ValidateOnly})
 		}
 		code, message := wire(status)
 		a.Topics = append(a.Topics, kmsg.CreatePartitionsResponseTopic{Topic: t.Topic, ErrorCode: code, ErrorMessage: message})
@@ -23,7 +23,7 @@ func (c *connection) checkNewReplicas(t kmsg.CreatePartitionsRequestTopic, broke
 	if len(t.Assignment) == 0 {
 		return topics.Status{}
 	}
-	for _, old := range ask(c, topics.DescribeTopics{Topics: []string{t.Topic}}) {
+	for _, old := range execute(c, topics.DescribeTopics{Topics: []string{t.Topic}}) {
 		more := int(t.Count) - len(old.Partitions)
 		if old.Code == 0 && more > 0 && more != len(t.Assignment) {
 			return topics.Refuse(topics.InvalidReplicaAssignment,

@@ -22,17 +22,17 @@ func (c *connection) createTopics(q *kmsg.CreateTopicsRequest, a *kmsg.CreateTop
 	created := topics.DescribeTopics{Details: details}
 	a.Topics = make([]kmsg.CreateTopicsResponseTopic, len(q.Topics))
 	for i, t := range q.Topics {
-		create, refusal := creation(t, brokers)
+		create, rejection := creation(t, brokers)
 		create.ValidateOnly = q.ValidateOnly
 		if named[t.Topic] > 1 {
-			refusal = topics.Refuse(topics.InvalidRequest, "the request names this topic twice")
+			rejection = topics.Refuse(topics.InvalidRequest, "the request names this topic twice")
 		}
-		answer := func(status topics.Status) { a.Topics[i] = createdTopic(create, status, len(brokers)) }
-		if refusal.Code != 0 {
-			answer(refusal)
+		setResult := func(status topics.Status) { a.Topics[i] = createdTopic(create, status, len(brokers)) }
+		if rejection.Code != 0 {
+			setResult(rejection)
 			continue
 		}
-		then(&s, c, create, answer)
+		then(&s, c, create, setResult)
 		created.Topics = append(created.Topics, t.Topic)
 	}
 	s.finish()
@@ -40,7 +40,7 @@ func (c *connection) createTopics(q *kmsg.CreateTopicsRequest, a *kmsg.CreateTop
 
 	const firstVersionWithID = 7
 	if q.Version >= firstVersionWithID {
-		setTopicIDs(a, ask(c, created))
+		setTopicIDs(a, execute(c, created))
 	}
 }
 
@@ -52,7 +52,7 @@ func creation(t kmsg.CreateTopicsRequestTopic, brokers []broker) (topics.CreateT
 	}
 	for _, given := range t.Configs {
 		if given.Value == nil {
-			return create, lacksValue(given.Name)
+			return create, missingValue(given.Name)
 		}
 		create.Settings = append(create.Settings, setting(given.Name, given.Value))
 	}

@@ -29,18 +29,18 @@ func (c *connection) deleteTopics(q *kmsg.DeleteTopicsRequest, a *kmsg.DeleteTop
 		out := &a.Topics[i]
 		out.Topic = t.Topic
 		out.TopicID = t.TopicID
-		answer := func(status topics.Status) { out.ErrorCode, out.ErrorMessage = wire(status) }
+		setResult := func(status topics.Status) { out.ErrorCode, out.ErrorMessage = wire(status) }
 		found, hasID := byID[t.TopicID]
 		switch {
 		case hasID == (t.Topic != nil):
-			answer(topics.Refuse(topics.InvalidRequest, "give either the name of a topic or its ID"))
+			setResult(topics.Refuse(topics.InvalidRequest, "give either the name of a topic or its ID"))
 		case !hasID:
-			then(&s, c, topics.DeleteTopic{Topic: *t.Topic}, answer)
+			then(&s, c, topics.DeleteTopic{Topic: *t.Topic}, setResult)
 		case found.Code != 0:
-			answer(topics.Refuse(found.Code, "there is no topic with this ID"))
+			setResult(topics.Refuse(found.Code, "there is no topic with this ID"))
 		default:
 			out.Topic = &found.Name
-			then(&s, c, topics.DeleteTopic{Topic: found.Name, ID: found.ID}, answer)
+			then(&s, c, topics.DeleteTopic{Topic: found.Name, ID: found.ID}, setResult)
 		}
 	}
 }

@@ -85,7 +85,7 @@ func (c *connection) brokerSettings() (all topics.Settings) {
 	add("offsets.topic.replication.factor", len(brokers))
 	add("transaction.state.log.replication.factor", len(brokers))
 	add("log.cleaner.enable", true)
-	add("log.cleaner.backoff.ms", cleanerPause.Milliseconds())
+	add("log.cleaner.backoff.ms", cleanerInterval.Milliseconds())
 	add("connections.max.idle.ms", idleTimeout.Milliseconds())
 	add("socket.request.max.bytes", maxProduceBytes)
 	all = append(all, topics.Limits()...)

@@ -25,7 +25,7 @@ func (c *connection) describeLogDirs(q *kmsg.DescribeLogDirsRequest, a *kmsg.Des
 	}
 	dir := kmsg.NewDescribeLogDirsResponseDir()
 	dir.Dir = logDir
-	for _, t := range ask(c, describe) {
+	for _, t := range execute(c, describe) {
 		out := kmsg.DescribeLogDirsResponseDirTopic{Topic: t.Name}
 		for i, bytes := range t.Bytes {
 			if describe.All || slices.Contains(wanted[t.Name], int32(i)) {

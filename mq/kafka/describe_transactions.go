@@ -11,7 +11,7 @@ func (c *connection) describeTransactions(q *kmsg.DescribeTransactionsRequest, a
 	otherwise := needsUpgrade.Code
 	if c.current() {
 		otherwise = topics.TransactionalIDNotFound
-		for _, txn := range ask(c, topics.DescribeTransactions{Names: q.TransactionalIDs}) {
+		for _, txn := range execute(c, topics.DescribeTransactions{Names: q.TransactionalIDs}) {
 			known[txn.Name] = txn
 		}
 	}

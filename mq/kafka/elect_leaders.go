@@ -29,7 +29,7 @@ func (c *connection) electLeaders(q *kmsg.ElectLeadersRequest, a *kmsg.ElectLead
 
 // countPartitions returns zero for a topic that doesn't exist.
 func (c *connection) countPartitions(topic string) (n int) {
-	for _, t := range ask(c, topics.DescribeTopics{Topics: []string{topic}}) {
+	for _, t := range execute(c, topics.DescribeTopics{Topics: []string{topic}}) {
 		n += len(t.Partitions)
 	}
 	return n

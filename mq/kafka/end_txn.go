@@ -7,7 +7,7 @@ import (
 )
 
 func (c *connection) endTxn(q *kmsg.EndTxnRequest, a *kmsg.EndTxnResponse) {
-	granted := ask(c, topics.EndTransaction{
+	granted := execute(c, topics.EndTransaction{
 		Transaction: q.TransactionalID, Producer: topics.Producer{ID: q.ProducerID, Epoch: q.ProducerEpoch}, Commit: q.Commit, Fence: q.Version >= 5,
 	})
 	a.ErrorCode = int16(fencedAs(granted.Code, q.Version >= 2))

@@ -134,13 +134,13 @@ func fetchLimit(f topics.Fetch) int {
 // and would make the client reset its position. So the log has to confirm it.
 func (c *connection) readBatches(f topics.Fetch) []topics.Fetched {
 	if r, ok := c.gateway.Queue.(replica); ok {
-		if answer := r.ReadAtLeader(mq.Topics{Command: topics.Encode(f)}); answer != nil {
-			fetched, err := decodeAnswer(f, answer)
+		if response := r.ReadAtLeader(mq.Topics{Command: topics.Encode(f)}); response != nil {
+			fetched, err := decodeResponse(f, response)
 			if err == nil && !slices.ContainsFunc(fetched, func(r topics.Fetched) bool { return r.Code != 0 }) {
 				return fetched
 			}
 		}
 	}
 	f.MaxBytes = min(f.MaxBytes, maxLoggedFetchBytes)
-	return ask(c, f)
+	return execute(c, f)
 }

@@ -20,20 +20,20 @@ func (g *gateway) measureGroups(q topics.MeasureGroups) (bytes topics.GroupBytes
 	if replica, ok := g.Queue.(inspector); ok {
 		command := mq.Encode(mq.Topics{Command: topics.Encode(q)})
 		_ = replica.Inspect(func(m *mq.Machine, _ local.Status) { // after an error, the request fails too
-			bytes, _ = decodeAnswer(q, m.Read(command))
+			bytes, _ = decodeResponse(q, m.Read(command))
 		})
 	}
 	return bytes
 }
 
-// askWithinLimit is ask for a command that adds bytes to a group. It returns false if they are too many.
-func askWithinLimit[R any](c *connection, command topics.Command[R], sender topics.Membership, added topics.GroupBytes) (result R, ok bool) {
+// executeWithinLimit is ask for a command that adds bytes to a group. It returns false if they are too many.
+func executeWithinLimit[R any](c *connection, command topics.Command[R], sender topics.Membership, added topics.GroupBytes) (result R, ok bool) {
 	if added.Metadata+added.Assignments <= freeRequestBytes {
-		return ask(c, command), true
+		return execute(c, command), true
 	}
 	g := c.gateway
-	g.growsGroup <- struct{}{}
-	defer func() { <-g.growsGroup }()
+	g.groupLimitSem <- struct{}{}
+	defer func() { <-g.groupLimitSem }()
 	all := g.measureGroups(topics.MeasureGroups{})
 	others := g.measureGroups(topics.MeasureGroups{Except: sender})
 	before, after := all.Metadata, others.Metadata+added.Metadata
@@ -45,5 +45,5 @@ func askWithinLimit[R any](c *connection, command topics.Command[R], sender topi
 			"client", c.conn.RemoteAddr(), "group", sender.Group, "limit", g.Budget.GroupBytes)
 		return result, false
 	}
-	return ask(c, command), true
+	return execute(c, command), true
 }

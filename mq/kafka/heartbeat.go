@@ -7,5 +7,5 @@ import (
 )
 
 func (c *connection) heartbeat(q *kmsg.HeartbeatRequest, a *kmsg.HeartbeatResponse) {
-	a.ErrorCode = int16(ask(c, topics.Heartbeat{Membership: membership(q.Group, q.MemberID, q.InstanceID, q.Generation)}))
+	a.ErrorCode = int16(execute(c, topics.Heartbeat{Membership: membership(q.Group, q.MemberID, q.InstanceID, q.Generation)}))
 }

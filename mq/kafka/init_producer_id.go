@@ -11,7 +11,7 @@ import (
 func (c *connection) initProducerID(q *kmsg.InitProducerIDRequest, a *kmsg.InitProducerIDResponse) {
 	granted := topics.Granted{Code: topics.InvalidRequest, Producer: topics.NoProducer}
 	if (q.TransactionalID == nil || *q.TransactionalID != "") && (q.ProducerID == -1) == (q.ProducerEpoch == -1) {
-		granted = ask(c, topics.InitProducer{
+		granted = execute(c, topics.InitProducer{
 			Transaction: text(q.TransactionalID), Timeout: milliseconds(q.TransactionTimeoutMillis),
 			Current: topics.Producer{ID: q.ProducerID, Epoch: q.ProducerEpoch}, Floor: time.Now().UnixMicro(),
 		})

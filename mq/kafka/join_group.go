@@ -32,12 +32,12 @@ func (c *connection) joinGroup(q *kmsg.JoinGroupRequest, a *kmsg.JoinGroupRespon
 	if q.MemberID == "" && q.ProtocolType == "consumer" && len(join.Protocols) > 0 {
 		c.awaitTopics(w, topics.Subscription(join.Protocols[0].Metadata))
 	}
-	j, ok := askWithinLimit(c, join, join.Membership, topics.GroupBytes{Metadata: join.MetadataBytes()})
+	j, ok := executeWithinLimit(c, join, join.Membership, topics.GroupBytes{Metadata: join.MetadataBytes()})
 	if !ok {
 		j = topics.Joined{Code: topics.GroupMaxSizeReached, Generation: -1}
 	}
 	for join.Member = j.Member; j.Wait && w.wait(pollInterval); {
-		j = ask(c, topics.AwaitJoin{Membership: join.Membership})
+		j = execute(c, topics.AwaitJoin{Membership: join.Membership})
 	}
 
 	a.ErrorCode = int16(j.Code)
@@ -59,7 +59,7 @@ const initialRebalanceDelay = 3 * time.Second
 func (c *connection) awaitTopics(w *watcher, names []string) {
 	const pause = 100 * time.Millisecond
 	for end := time.Now().Add(initialRebalanceDelay); time.Now().Before(end); {
-		described := ask(c, topics.DescribeTopics{Topics: names})
+		described := execute(c, topics.DescribeTopics{Topics: names})
 		if !slices.ContainsFunc(described, isMissing) || !w.wait(pause) {
 			return
 		}

@@ -8,7 +8,7 @@ import (
 
 func (c *connection) leaveGroup(q *kmsg.LeaveGroupRequest, a *kmsg.LeaveGroupResponse) {
 	if q.Version < 3 || q.Group == "" {
-		a.ErrorCode = int16(ask(c, topics.LeaveGroup{Membership: membership(q.Group, q.MemberID, nil, 0)}))
+		a.ErrorCode = int16(execute(c, topics.LeaveGroup{Membership: membership(q.Group, q.MemberID, nil, 0)}))
 		return
 	}
 	var s steps

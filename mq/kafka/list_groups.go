@@ -18,7 +18,7 @@ func (c *connection) listGroups(q *kmsg.ListGroupsRequest, a *kmsg.ListGroupsRes
 	passes := func(filter []string, value string) bool {
 		return len(filter) == 0 || slices.ContainsFunc(filter, func(s string) bool { return strings.EqualFold(s, value) })
 	}
-	for _, g := range ask(c, topics.ListGroups{}) {
+	for _, g := range execute(c, topics.ListGroups{}) {
 		if passes(q.StatesFilter, g.Phase.String()) && passes(q.TypesFilter, "classic") {
 			a.Groups = append(a.Groups, kmsg.ListGroupsResponseGroup{Group: g.Name, ProtocolType: g.ProtocolType, GroupState: g.Phase.String(), GroupType: "classic"})
 		}

@@ -24,7 +24,7 @@ func (c *connection) listTransactions(q *kmsg.ListTransactionsRequest, a *kmsg.L
 	}
 	slices.Sort(q.StateFilters)
 	slices.Sort(q.ProducerIDFilters)
-	for _, txn := range ask(c, topics.DescribeTransactions{All: true}) {
+	for _, txn := range execute(c, topics.DescribeTransactions{All: true}) {
 		if passesFilters(q, txn) {
 			a.TransactionStates = append(a.TransactionStates, kmsg.ListTransactionsResponseTransactionState{
 				TransactionalID: txn.Name, ProducerID: txn.Producer.ID, TransactionState: txn.State,

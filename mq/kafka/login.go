@@ -18,18 +18,18 @@ const (
 	awaitingRequest             // SaslAuthenticate follows
 	awaitingRawToken            // after version 0 of the handshake, the password follows without a header
 	loggedIn
-	refused
+	loginFailed
 )
 
-// errLoginRefused is no violation, because checkToken has logged it already.
-var errLoginRefused = errors.New("wrong user name or password")
+// errLoginFailed is no violation, because checkToken has logged it already.
+var errLoginFailed = errors.New("wrong user name or password")
 
 // readLogin answers the first requests: until the client has logged in or, without users, until it
 // sends one that is not a part of logging in. Such a server accepts any password.
 func (c *connection) readLogin(in *bufio.Reader) error {
 	for c.login != loggedIn {
-		if c.login == refused {
-			return errLoginRefused
+		if c.login == loginFailed {
+			return errLoginFailed
 		}
 		if c.login == awaitingRawToken {
 			token, memory, err := c.readFrame(in, maxLoginBytes)
@@ -60,7 +60,7 @@ func (c *connection) readLogin(in *bufio.Reader) error {
 			return err
 		}
 		r.memory.release()
-		c.send(r.frame(c.answer(r)))
+		c.send(r.frame(c.handle(r)))
 	}
 	return nil
 }
@@ -85,7 +85,7 @@ func (c *connection) saslAuthenticate(q *kmsg.SASLAuthenticateRequest, a *kmsg.S
 		return
 	}
 	c.checkToken(q.SASLAuthBytes)
-	if c.login == refused {
+	if c.login == loginFailed {
 		a.ErrorCode, a.ErrorMessage = wire(topics.Refuse(topics.SASLAuthenticationFailed, "Authentication failed: Invalid username or password"))
 	}
 }
@@ -103,6 +103,6 @@ func (c *connection) checkToken(token []byte) {
 		c.login = loggedIn
 		return
 	}
-	c.login = refused
+	c.login = loginFailed
 	g.Refusals.WarnOfLogin(g.Log, login, g.users)
 }

@@ -33,15 +33,15 @@ func isListing(key kmsg.Key) bool {
 	return false
 }
 
-// answerWithinBudget is answer, once there is memory.
-func (c *connection) answerWithinBudget(r request) kmsg.Response {
+// handleWithinBudget is answer, once there is memory.
+func (c *connection) handleWithinBudget(r request) kmsg.Response {
 	if isListing(kmsg.Key(r.Key())) {
 		c.response = c.share.Work.Reserve() // so producers don't wait for their metadata behind consumers
 		if c.await(&c.response, listingBytes) != nil {
 			return nil
 		}
 	}
-	return c.answer(r)
+	return c.handle(r)
 }
 
 // await waits for memory. If that fails, it closes the connection, so that no wrong response is sent.
@@ -65,7 +65,7 @@ func (c *connection) eachRecord(b topics.Batch, do func(records.Record)) error {
 // that is free, findBatch drops it, and asks again when there is enough.
 func (c *connection) findBatch(find topics.FindOffset, memory *budget.Reservation) topics.FoundOffset {
 	for bytes := maxLoggedFetchBytes; c.await(memory, bytes) == nil; {
-		found := ask(c, find)
+		found := execute(c, find)
 		bytes = len(found.Batch)
 		if memory.TryGrow(bytes) {
 			return found

@@ -79,7 +79,7 @@ func (c *connection) describeByID(ids []topicID) (described []topics.TopicState)
 		return nil
 	}
 	byID := map[topicID]topics.TopicState{}
-	for _, t := range ask(c, topics.DescribeTopics{All: true, Details: c.current()}) {
+	for _, t := range execute(c, topics.DescribeTopics{All: true, Details: c.current()}) {
 		byID[wireID(t.ID)] = t
 	}
 	for _, id := range ids {
@@ -114,8 +114,8 @@ func (c *connection) addOffsetsTopic(described []topics.TopicState) {
 	if i < 0 {
 		return
 	}
-	ask(c, automaticCreation(topics.OffsetsTopic))
-	for _, t := range ask(c, topics.DescribeTopics{Topics: []string{topics.OffsetsTopic}, Details: c.current()}) {
+	execute(c, automaticCreation(topics.OffsetsTopic))
+	for _, t := range execute(c, topics.DescribeTopics{Topics: []string{topics.OffsetsTopic}, Details: c.current()}) {
 		described[i] = t
 	}
 }

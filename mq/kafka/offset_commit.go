@@ -20,7 +20,7 @@ func (c *connection) offsetCommit(q *kmsg.OffsetCommitRequest, a *kmsg.OffsetCom
 		}
 	}
 	c.current() // only then may the name of the group be empty
-	setCodes(codes, ask(c, commit))
+	setCodes(codes, execute(c, commit))
 }
 
 // setCodes fills the error codes of a response's partitions.

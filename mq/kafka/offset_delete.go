@@ -22,7 +22,7 @@ func (c *connection) offsetDelete(q *kmsg.OffsetDeleteRequest, a *kmsg.OffsetDel
 			codes = append(codes, &outs[i].ErrorCode)
 		}
 	}
-	result := ask(c, command)
+	result := execute(c, command)
 	if result.Code != 0 {
 		a.ErrorCode = int16(result.Code)
 		a.Topics = nil

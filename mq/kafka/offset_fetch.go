@@ -32,7 +32,7 @@ func (c *connection) offsetFetch(q *kmsg.OffsetFetchRequest, a *kmsg.OffsetFetch
 		for _, t := range q.Topics {
 			fetch.Partitions = appendPartitions(fetch.Partitions, t.Topic, t.Partitions)
 		}
-		a.Topics = byTopic(ask(c, fetch))
+		a.Topics = byTopic(execute(c, fetch))
 	}
 }
 

@@ -22,7 +22,7 @@ func (c *connection) produce(q *kmsg.ProduceRequest) func() kmsg.Response {
 		for j, p := range t.Partitions {
 			index := p.Partition
 			t.Partitions[j].Records = nil // the response must not keep them
-			answer := func(r topics.Produced) {
+			setResult := func(r topics.Produced) {
 				out := kmsg.NewProduceResponseTopicPartition()
 				out.Partition = index
 				out.BaseOffset = r.Offset
@@ -32,8 +32,8 @@ func (c *connection) produce(q *kmsg.ProduceRequest) func() kmsg.Response {
 				a.Topics[i].Partitions[j], failed = out, failed || r.Code != 0
 			}
 			contents, checked := c.checkBatch(p.Records, q.Version)
-			if refusal := cmp.Or(admitted, checked); refusal.Code != 0 {
-				answer(topics.NotProduced(refusal))
+			if rejection := cmp.Or(admitted, checked); rejection.Code != 0 {
+				setResult(topics.NotProduced(rejection))
 				continue
 			}
 			if !current {
@@ -43,7 +43,7 @@ func (c *connection) produce(q *kmsg.ProduceRequest) func() kmsg.Response {
 				Partition:   topics.Partition{Topic: t.Topic, Index: p.Partition},
 				Transaction: text(q.TransactionID), Implicit: q.Version >= 12, Time: time.Now().UnixMilli(), Batch: p.Records,
 				Contents: contents,
-			}, answer)
+			}, setResult)
 		}
 	}
 	return func() kmsg.Response {

@@ -13,8 +13,8 @@ import (
 // api is a request with the versions that are implemented.
 type api struct {
 	oldest, newest int16
-	// answer fills the response. It is nil for the requests that connection.go and login.go handle.
-	answer func(*connection, kmsg.Request, kmsg.Response)
+	// handle fills the response. It is nil for the requests that connection.go and login.go handle.
+	handle func(*connection, kmsg.Request, kmsg.Response)
 }
 
 // apis has all requests that are implemented. Later versions of Produce and Fetch name a topic only by its ID.
@@ -75,15 +75,15 @@ func (r request) supported() bool {
 	return ok && a.oldest <= r.GetVersion() && r.GetVersion() <= a.newest
 }
 
-// answer returns the response to any request except a supported Produce.
-func (c *connection) answer(r request) kmsg.Response {
+// handle returns the response to any request except a supported Produce.
+func (c *connection) handle(r request) kmsg.Response {
 	response := r.ResponseKind()
 	if versions, ok := response.(*kmsg.ApiVersionsResponse); ok {
 		apiVersions(r.Request.(*kmsg.ApiVersionsRequest), versions, r.supported())
 		return response
 	}
 	if !r.supported() {
-		return c.refuse(r)
+		return c.rejectUnsupported(r)
 	}
 	switch response := response.(type) {
 	case *kmsg.SASLHandshakeResponse:
@@ -91,29 +91,29 @@ func (c *connection) answer(r request) kmsg.Response {
 	case *kmsg.SASLAuthenticateResponse:
 		c.saslAuthenticate(r.Request.(*kmsg.SASLAuthenticateRequest), response)
 	default:
-		apis[kmsg.Key(r.Key())].answer(c, r.Request, response)
+		apis[kmsg.Key(r.Key())].handle(c, r.Request, response)
 	}
 	return response
 }
 
-// refuse answers UNSUPPORTED_VERSION. If the response has no place for that, it closes the
+// rejectUnsupported answers UNSUPPORTED_VERSION. If the response has no place for that, it closes the
 // connection, as Kafka does.
-func (c *connection) refuse(r request) kmsg.Response {
-	why := fmt.Sprintf("Quorumlab doesn't support %s in version %d", kmsg.NameForKey(r.Key()), r.GetVersion())
+func (c *connection) rejectUnsupported(r request) kmsg.Response {
+	message := fmt.Sprintf("Quorumlab doesn't support %s in version %d", kmsg.NameForKey(r.Key()), r.GetVersion())
 	if kmsg.Key(r.Key()) == kmsg.ConsumerGroupHeartbeat {
-		why = "Quorumlab doesn't support the group protocol of KIP-848; set group.protocol=classic"
+		message = "Quorumlab doesn't support the group protocol of KIP-848; set group.protocol=classic"
 	}
 	response := r.ResponseKind()
 	fields := reflect.ValueOf(response).Elem()
 	if text := fields.FieldByName("ErrorMessage"); text.IsValid() {
-		text.Set(reflect.ValueOf(&why))
+		text.Set(reflect.ValueOf(&message))
 	}
 	success := response.AppendTo(nil)
 	if code := fields.FieldByName("ErrorCode"); code.IsValid() {
 		code.SetInt(int64(topics.UnsupportedVersion))
 	}
 	if r.GetVersion() < 0 || r.GetVersion() > r.MaxVersion() || bytes.Equal(success, response.AppendTo(nil)) {
-		c.gateway.warnOfClosing(c.conn, why)
+		c.gateway.logClose(c.conn, message)
 		c.close()
 	}
 	return response

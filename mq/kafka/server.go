@@ -42,7 +42,7 @@ func (s *Server) Serve(l net.Listener) error {
 	return s.frontend.Serve(l, frontend.Protocol[*gateway]{
 		Name: "Kafka", Queue: s.Queue, Log: s.Log, ErrClosed: ErrServerClosed,
 		New: func(g *frontend.Gateway) *gateway {
-			return &gateway{Gateway: g, users: s.Users, address: advertised, growsGroup: make(chan struct{}, 1)}
+			return &gateway{Gateway: g, users: s.Users, address: advertised, groupLimitSem: make(chan struct{}, 1)}
 		},
 		Serve: serve,
 	})
@@ -61,7 +61,7 @@ type gateway struct {
 	users   map[string]string
 	address address
 
-	growsGroup     chan struct{} // has an element during askWithinLimit
+	groupLimitSem  chan struct{} // has an element during executeWithinLimit
 	firstClient    sync.Once     // see awaitUpgrade
 	topicsUpgraded atomic.Bool   // see current
 	mayCompact     atomic.Bool   // a topic may be compacted; see dueCleanings

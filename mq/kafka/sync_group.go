@@ -15,12 +15,12 @@ func (c *connection) syncGroup(q *kmsg.SyncGroupRequest, a *kmsg.SyncGroupRespon
 	}
 	w := c.watch(topics.GroupWatch(q.Group))
 	defer w.stop()
-	s, ok := askWithinLimit(c, sync, sync.Membership, added)
+	s, ok := executeWithinLimit(c, sync, sync.Membership, added)
 	if !ok {
 		s.Code = topics.GroupMaxSizeReached
 	}
 	for s.Wait && w.wait(pollInterval) {
-		s = ask(c, topics.AwaitSync{Membership: sync.Membership})
+		s = execute(c, topics.AwaitSync{Membership: sync.Membership})
 	}
 	a.ErrorCode = int16(s.Code)
 	a.ProtocolType = nullable(s.ProtocolType)

@@ -26,5 +26,5 @@ func (c *connection) txnOffsetCommit(q *kmsg.TxnOffsetCommitRequest, a *kmsg.Txn
 		setCodes(codes, topics.Codes{Code: topics.InvalidProducerIDMapping})
 		return
 	}
-	setCodes(codes, ask(c, commit))
+	setCodes(codes, execute(c, commit))
 }

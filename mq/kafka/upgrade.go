@@ -42,7 +42,7 @@ func (g *gateway) awaitCurrent() {
 func (c *connection) current() bool {
 	g := c.gateway
 	if !g.topicsUpgraded.Load() && g.Reached(upgrade.Release04) {
-		ask(c, topics.Upgrade{Time: time.Now().UnixMilli()})
+		execute(c, topics.Upgrade{Time: time.Now().UnixMilli()})
 		if c.closed.Err() == nil {
 			g.topicsUpgraded.Store(true)
 		}
