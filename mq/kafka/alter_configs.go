@@ -10,7 +10,7 @@ import (
 
 var onlyTopics = topics.Refuse(topics.InvalidRequest, "only the settings of topics can be changed")
 
-// alterConfigs replaces all settings of topics.
+// alterConfigs handles AlterConfigs, which replaces the entire configuration of each topic.
 func (c *connection) alterConfigs(q *kmsg.AlterConfigsRequest, a *kmsg.AlterConfigsResponse) {
 	for _, r := range q.Resources {
 		out := kmsg.AlterConfigsResponseResource{ResourceType: r.ResourceType, ResourceName: r.ResourceName}
@@ -43,7 +43,8 @@ func (c *connection) configure(command topics.ConfigureTopic) topics.Status {
 	return status
 }
 
-// setting returns a setting of a request. Kafka ignores the spaces around a value.
+// setting converts a configuration entry from a request. Like Kafka, it trims whitespace from the
+// value.
 func setting(name string, value *string) topics.Setting {
 	return topics.Setting{Name: name, Value: strings.TrimSpace(text(value))}
 }

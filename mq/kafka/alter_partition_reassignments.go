@@ -8,8 +8,8 @@ import (
 
 const noReassignmentInProgress topics.Code = 85
 
-// alterPartitionReassignments refuses what Kafka would refuse. A right assignment has no effect, because
-// every server always has every partition.
+// alterPartitionReassignments rejects the reassignments that Kafka would reject. A valid
+// reassignment has no effect, because every server stores every partition.
 func (c *connection) alterPartitionReassignments(q *kmsg.AlterPartitionAssignmentsRequest, a *kmsg.AlterPartitionAssignmentsResponse) {
 	brokers, _ := c.brokers()
 	for _, t := range q.Topics {
@@ -28,7 +28,8 @@ func (c *connection) alterPartitionReassignments(q *kmsg.AlterPartitionAssignmen
 	}
 }
 
-// checkReassignment checks the new replicas of a partition. Nil cancels a reassignment.
+// checkReassignment validates a partition's new replica list. A nil list is a request to cancel a
+// reassignment.
 func checkReassignment(replicas []int32, brokers []broker) topics.Status {
 	if replicas == nil {
 		return topics.Refuse(noReassignmentInProgress, "there is no reassignment to cancel")

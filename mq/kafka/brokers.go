@@ -12,8 +12,8 @@ import (
 	"quorumlab/node"
 )
 
-// Each server stores its gateway and its address in a value of the queue. Clients learn of the
-// servers whose gateways are alive.
+// Each server registers its gateway ID and address in the queue, in a value whose name starts with
+// brokerPrefix. Only servers with a live gateway are advertised to clients.
 const brokerPrefix = "kafka/brokers/"
 
 const clusterID = "quorumlab"
@@ -32,14 +32,14 @@ func parseAddress(text string) (address, error) {
 	return address{host, int32(port)}, err
 }
 
-// broker is a server as clients see it.
+// broker describes a server as it is advertised to Kafka clients.
 type broker struct {
 	id      int32
 	gateway mq.GatewayID
 	address
 }
 
-// replica is implemented by a queue that has several servers.
+// replica is implemented by replicated queues.
 type replica interface {
 	Leader() (self, leader node.ID)
 	ReadAtLeader(c mq.Command) (response []byte)
@@ -53,7 +53,7 @@ func (g *gateway) ids() (self, leader int32) {
 	return 1, 1
 }
 
-// Prepare tells the other servers where clients reach this one, and starts its cleaner.
+// Prepare registers this server's advertised address in the queue, and starts the log cleaner.
 func (g *gateway) Prepare() error {
 	g.mayCompact.Store(true)
 	go g.compactTopics()
@@ -63,8 +63,9 @@ func (g *gateway) Prepare() error {
 	return front.Tell(g, mq.SetValue{Name: fmt.Sprint(brokerPrefix, self), Value: value})
 }
 
-// brokers returns the servers that clients can reach, and the one that they should use: the leader
-// or, if that has no port for them, the one that has started last.
+// brokers returns the servers that accept Kafka clients, and the server that clients should use.
+// The chosen server is the leader or, if the leader has no Kafka listener, the most recently
+// started server.
 func (c *connection) brokers() (all []broker, chosen broker) {
 	find := mq.FindValues{Filter: brokerPrefix + "+"}
 	found, _ := find.Result(c.submit(find)())
@@ -77,7 +78,8 @@ func (c *connection) brokers() (all []broker, chosen broker) {
 		}
 	}
 	for i, b := range stored {
-		// After a restart, a process with several servers may offer another one at the same address.
+		// After a restart, a process that runs multiple servers may expose a different server at
+		// the same address.
 		replaced := slices.ContainsFunc(stored, func(newer broker) bool { return newer.address == b.address && newer.gateway > b.gateway })
 		if _, err := (mq.Fenced{}).Result(probes[i]()); err == nil && !replaced {
 			all = append(all, b)

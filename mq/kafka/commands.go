@@ -7,9 +7,9 @@ import (
 	"quorumlab/mq"
 )
 
-// submit sends a command to the queue. The returned function waits for its answer. If the outcome is
-// unknown, it closes the connection and returns nil. So no request has to handle that case, and the
-// client treats it like a failure of the network.
+// submit sends a command to the queue and returns a function that waits for the response. If the
+// outcome is unknown, the connection is closed and the function returns nil. Request handlers can
+// therefore ignore that case, and the client treats it as a network failure.
 func (c *connection) submit(command mq.Command) func() []byte {
 	responded := make(chan []byte, 1)
 	c.gateway.Submit(command, func(response []byte, err error) {
@@ -28,7 +28,8 @@ func (c *connection) submit(command mq.Command) func() []byte {
 	}
 }
 
-// begin is submit for the topics. Without an answer, the result is the zero value.
+// begin is like submit, but for typed commands from package topics. If there is no response, the
+// result is the zero value.
 func begin[R any](c *connection, command topics.Command[R]) func() R {
 	wait := c.submit(mq.Topics{Command: topics.Encode(command)})
 	return func() R {
@@ -40,7 +41,7 @@ func begin[R any](c *connection, command topics.Command[R]) func() R {
 	}
 }
 
-// execute applies a command and waits for its result.
+// execute submits a command and waits for its result.
 func execute[R any](c *connection, command topics.Command[R]) R { return begin(c, command)() }
 
 func decodeResponse[R any](command topics.Command[R], response []byte) (result R, err error) {
@@ -50,11 +51,11 @@ func decodeResponse[R any](command topics.Command[R], response []byte) (result R
 	return topics.Result(command, response)
 }
 
-// steps has what remains to do for the parts of a request. Their commands are sent first, so that
-// they share an entry of the log.
+// steps collects the deferred work for the items in a request. All of the items' commands are
+// submitted before any result is awaited, so that they can share a log entry.
 type steps []func()
 
-// then sends a command, and adds a step that uses its result.
+// then submits a command and appends a step that passes the result to use.
 func then[R any](s *steps, c *connection, command topics.Command[R], use func(R)) {
 	wait := begin(c, command)
 	*s = append(*s, func() { use(wait()) })
@@ -66,10 +67,11 @@ func (s *steps) finish() {
 	}
 }
 
-// pollInterval limits the delay if the news of a change is lost, for example with a leader.
+// pollInterval bounds the delay if a change notification is lost, for example when the leader
+// fails.
 const pollInterval = 2 * time.Second
 
-// watcher waits for changes of topics or groups.
+// watcher waits for topics or consumer groups to change.
 type watcher struct {
 	c       *connection
 	changed chan struct{}
@@ -89,8 +91,8 @@ func (c *connection) watch(names ...string) *watcher {
 	return w
 }
 
-// wait waits for a change, but not longer than a time. If the client has gone, it closes the
-// connection and returns false.
+// wait blocks until something changes or maxWait elapses, but never for longer than pollInterval.
+// If the client has disconnected, wait closes the connection and returns false.
 func (w *watcher) wait(maxWait time.Duration) bool {
 	timer := time.NewTimer(min(maxWait, pollInterval))
 	defer timer.Stop()

@@ -10,13 +10,15 @@ import (
 )
 
 const (
-	// cleanerInterval is how often a server looks for partitions to compact.
+	// cleanerInterval is how often the log cleaner looks for partitions to compact.
 	cleanerInterval = 500 * time.Millisecond
-	// uncleanableBackoff is how long it leaves a partition alone that has a damaged batch.
+	// uncleanableBackoff is how long the log cleaner skips a partition that contains a corrupt
+	// batch.
 	uncleanableBackoff = time.Hour
 )
 
-// compactTopics compacts topics while this server leads, until the gateway stops.
+// compactTopics runs the log cleaner until the gateway stops. It compacts topics only while this
+// server is the leader.
 func (g *gateway) compactTopics() {
 	failedAt := map[topics.Partition]time.Time{}
 	for g.pause(cleanerInterval) {
@@ -32,10 +34,11 @@ func (g *gateway) compactTopics() {
 	}
 }
 
-// dueCleanings returns the plans for this server. There are none before topics.Upgrade.
+// dueCleanings returns the compaction plans that this server should run now. There are none until
+// topics.Upgrade has been applied.
 func (g *gateway) dueCleanings() []topics.Plan {
 	if _, replicated := g.Queue.(replica); !replicated && !g.mayCompact.Swap(false) {
-		return nil // the question would be a command, and a test's broker should be silent when it is idle
+		return nil // the query would count as a command, and an idle test broker should issue none
 	}
 	due, _ := readAtLeader(g, topics.PlanCleanings{})
 	if due.AnyCompacted {
@@ -44,10 +47,10 @@ func (g *gateway) dueCleanings() []topics.Plan {
 	return due.Plans
 }
 
-// clean carries out a plan. If it is interrupted, the next plan covers the rest.
+// clean executes a compaction plan. If it is interrupted, a later plan finishes the work.
 func (g *gateway) clean(plan topics.Plan) error {
 	memory := g.Budget.NewWorkAccount().Reserve()
-	reserve := func(bytes int) error { return memory.Await(2 * bytes) } // the records that remain are copied
+	reserve := func(bytes int) error { return memory.Await(2 * bytes) } // double, because the retained records are copied
 	cleaner := topics.NewCleaner(plan, records.Codecs{Reserve: reserve})
 	for !cleaner.Done() {
 		began := time.Now()
@@ -63,14 +66,14 @@ func (g *gateway) clean(plan topics.Plan) error {
 		if compact != nil && !g.compact(*compact) {
 			return nil
 		}
-		if !g.pause(time.Since(began)) { // leaves at least half of the time to the clients
+		if !g.pause(time.Since(began)) { // limits the cleaner to half of the time, leaving the rest for clients
 			return nil
 		}
 	}
 	return nil
 }
 
-// compact reports whether a step of a cleaning is known to be done.
+// compact submits one compaction step and reports whether it is known to have succeeded.
 func (g *gateway) compact(step topics.Compact) bool {
 	response, err := front.Ask(g, mq.Topics{Command: topics.Encode(step)})
 	if err != nil {
@@ -80,7 +83,8 @@ func (g *gateway) compact(step topics.Compact) bool {
 	return err == nil && result.Done
 }
 
-// readAtLeader answers a query if this server leads, or is the only one.
+// readAtLeader executes a read-only query. It succeeds only if this server is the leader or the
+// queue is not replicated.
 func readAtLeader[R any](g *gateway, query topics.Command[R]) (result R, ok bool) {
 	command := mq.Topics{Command: topics.Encode(query)}
 	var response []byte
@@ -97,7 +101,7 @@ func readAtLeader[R any](g *gateway, query topics.Command[R]) (result R, ok bool
 	return result, err == nil
 }
 
-// pause waits, and reports whether the gateway still runs.
+// pause sleeps for d. It returns false early if the gateway stops.
 func (g *gateway) pause(d time.Duration) bool {
 	select {
 	case <-g.Stopped:

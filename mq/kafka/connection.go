@@ -16,32 +16,33 @@ import (
 )
 
 const (
-	maxInFlight  = 16               // Produce requests of a connection
-	loginTimeout = 10 * time.Second // for the TLS handshake and SASL
-	idleTimeout  = 10 * time.Minute // as in Kafka. It also limits a write
+	maxInFlight  = 16               // concurrent Produce requests per connection
+	loginTimeout = 10 * time.Second // time limit for the TLS and SASL handshakes
+	idleTimeout  = 10 * time.Minute // Kafka's default; also used as the write timeout
 )
 
 type connection struct {
 	gateway *gateway
 	conn    net.Conn
 	share   *budget.Client
-	// closed ends with the connection, and gone as soon as the client sends no more.
+	// closed is cancelled when the connection is closed. readDone is cancelled as soon as the
+	// server stops reading requests, for example because the client disconnected.
 	closed, readDone context.Context
 	cancel           func()
 
-	// Only the request that runs uses these.
-	client    string // the ID in its header
+	// The following fields are used only by the request being processed.
+	client    string // client ID from the request header
 	login     loginState
-	nextFetch int                // see fetch
-	response  budget.Reservation // until it is sent
+	nextFetch int                // rotates the order of partitions; see fetch
+	response  budget.Reservation // memory reserved for the response until it is sent
 }
 
-// reply finishes a request, and returns the frame of its response, or nil.
+// reply completes a request and returns the encoded response, or nil if there is none.
 type reply func() []byte
 
 func serve(g *gateway, client net.Conn, share *budget.Client) {
 	defer client.Close()
-	if share.Refusal != nil { // the protocol can't tell the client
+	if share.Refusal != nil { // the Kafka protocol has no way to report the reason
 		g.logClose(client, share.Refusal)
 		return
 	}
@@ -67,40 +68,43 @@ func serve(g *gateway, client net.Conn, share *budget.Client) {
 	writer.Wait()
 }
 
-// logClose logs why the server ends a connection. Clients try again at once, so the number of lines is limited.
+// logClose logs why the server is closing a connection. The log is rate-limited, because clients
+// reconnect immediately.
 func (g *gateway) logClose(client net.Conn, reason any) {
 	g.Refusals.Warn(g.Log, "Kafka: closing a connection", "client", client.RemoteAddr(), "reason", reason)
 }
 
-// End implements frontend.Connection. Kafka's protocol has no way to tell the reason.
+// End implements frontend.Connection. The Kafka protocol has no way to report the reason to the
+// client.
 func (c *connection) End(frontend.Reason) { c.close() }
 
-// SetBlocked implements frontend.Connection. Producers notice it by their timeouts.
+// SetBlocked implements frontend.Connection. It does nothing, because blocked Kafka producers
+// simply time out.
 func (c *connection) SetBlocked(bool) {}
 
 func (c *connection) close() {
 	c.cancel()
-	c.share.In.Close() // goroutines may be waiting for memory
+	c.share.In.Close() // unblock any goroutines that are waiting for memory
 	c.share.Out.Close()
 	c.share.Work.Close()
 	c.share.Polls.Close()
-	_ = c.conn.SetDeadline(time.Now()) // Close may wait if the connection has TLS
+	_ = c.conn.SetDeadline(time.Now()) // interrupt I/O now, because Close can block on a TLS connection
 	go c.conn.Close()
 }
 
-// read begins requests until the client is done or breaks the protocol.
+// read reads and starts requests until the client disconnects or violates the protocol.
 func (c *connection) read(replies chan<- reply) error {
 	in := bufio.NewReader(c.conn)
 	_ = c.conn.SetReadDeadline(time.Now().Add(loginTimeout))
 	if err := c.readLogin(in); err != nil {
 		return err
 	}
-	var running chan struct{} // closed when the previous request is done, unless that is a Produce
+	var running chan struct{} // closed when the previous request completes; nil after a Produce request
 	for c.closed.Err() == nil {
 		_ = c.conn.SetReadDeadline(time.Now().Add(idleTimeout))
-		if _, err := in.Peek(1); err != nil { // this also tells a request that waits that its client is gone
+		if _, err := in.Peek(1); err != nil { // also detects a client that disconnects while its request is waiting
 			if running != nil && isTimeout(err) && !isClosed(running) {
-				continue // a rebalance may take longer
+				continue // a rebalance may outlast the idle timeout
 			}
 			return err
 		}
@@ -157,8 +161,8 @@ func (c *connection) write(replies <-chan reply) {
 	}
 }
 
-// send writes a frame. A closed connection sends nothing, so a request that has failed may return
-// any response.
+// send writes a response frame. Nothing is sent on a closed connection, so a handler that has
+// closed the connection may return an arbitrary response.
 func (c *connection) send(frame []byte) {
 	_ = c.conn.SetWriteDeadline(time.Now().Add(idleTimeout))
 	if frame == nil || c.closed.Err() != nil {

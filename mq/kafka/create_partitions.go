@@ -18,7 +18,8 @@ func (c *connection) createPartitions(q *kmsg.CreatePartitionsRequest, a *kmsg.C
 	}
 }
 
-// checkNewReplicas checks the assignment of the new partitions, if the request has one.
+// checkNewReplicas validates the replica assignment for the new partitions, if the request includes
+// one.
 func (c *connection) checkNewReplicas(t kmsg.CreatePartitionsRequestTopic, brokers []broker) topics.Status {
 	if len(t.Assignment) == 0 {
 		return topics.Status{}

@@ -10,7 +10,8 @@ import (
 	"quorumlab/internal/queue/topics"
 )
 
-// createTopics accepts any replication factor, because all servers store all partitions.
+// createTopics handles CreateTopics. It accepts any valid replication factor, because every server
+// stores every partition.
 func (c *connection) createTopics(q *kmsg.CreateTopicsRequest, a *kmsg.CreateTopicsResponse) {
 	details := c.current()
 	brokers, _ := c.brokers()
@@ -44,7 +45,8 @@ func (c *connection) createTopics(q *kmsg.CreateTopicsRequest, a *kmsg.CreateTop
 	}
 }
 
-// creation returns the command for a topic, or what is wrong with it apart from its name and its settings.
+// creation validates one topic in a CreateTopics request and returns the command that creates it.
+// The topic's name and configuration values are validated later, by the state machine.
 func creation(t kmsg.CreateTopicsRequestTopic, brokers []broker) (topics.CreateTopic, topics.Status) {
 	create := topics.CreateTopic{Topic: t.Topic, Partitions: t.NumPartitions, Time: time.Now().UnixMilli()}
 	if t.NumPartitions == -1 {
@@ -67,7 +69,8 @@ func creation(t kmsg.CreateTopicsRequestTopic, brokers []broker) (topics.CreateT
 	return create, checkAssignment(t.ReplicaAssignment, brokers)
 }
 
-// checkAssignment refuses an assignment that Kafka would refuse. A right one has no effect.
+// checkAssignment rejects any replica assignment that Kafka would reject. A valid assignment is
+// accepted but has no effect.
 func checkAssignment(assignment []kmsg.CreateTopicsRequestTopicReplicaAssignment, brokers []broker) topics.Status {
 	slices.SortFunc(assignment, func(a, b kmsg.CreateTopicsRequestTopicReplicaAssignment) int {
 		return cmp.Compare(a.Partition, b.Partition)
@@ -82,7 +85,7 @@ func checkAssignment(assignment []kmsg.CreateTopicsRequestTopicReplicaAssignment
 	return checkReplicas(lists, brokers)
 }
 
-// checkReplicas checks the brokers that a client has chosen for some partitions.
+// checkReplicas validates the replica lists that a client specified for a set of partitions.
 func checkReplicas(lists [][]int32, brokers []broker) topics.Status {
 	for _, replicas := range lists {
 		if len(replicas) == 0 || len(replicas) != len(lists[0]) {

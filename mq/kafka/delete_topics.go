@@ -6,7 +6,7 @@ import (
 	"quorumlab/internal/queue/topics"
 )
 
-// deleteTopics deletes topics by their names or, from version 6, by their IDs.
+// deleteTopics deletes topics by name or, since version 6, by ID.
 func (c *connection) deleteTopics(q *kmsg.DeleteTopicsRequest, a *kmsg.DeleteTopicsResponse) {
 	for _, name := range q.TopicNames {
 		q.Topics = append(q.Topics, kmsg.DeleteTopicsRequestTopic{Topic: &name})

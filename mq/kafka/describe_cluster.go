@@ -7,7 +7,7 @@ import (
 )
 
 func (c *connection) describeCluster(q *kmsg.DescribeClusterRequest, a *kmsg.DescribeClusterResponse) {
-	const ofBrokers = 1 // the other type of endpoint is that of controllers (KIP-919)
+	const ofBrokers = 1 // the other endpoint type selects controllers (KIP-919)
 	if q.EndpointType != ofBrokers {
 		a.ErrorCode, a.ErrorMessage = wire(topics.Refuse(topics.UnsupportedEndpointType, "there are only brokers"))
 		return

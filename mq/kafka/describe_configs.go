@@ -12,7 +12,7 @@ import (
 
 type describedSetting = kmsg.DescribeConfigsResponseResourceConfig
 
-// describeConfigs describes topics and brokers.
+// describeConfigs returns the configuration of topics and brokers.
 func (c *connection) describeConfigs(q *kmsg.DescribeConfigsRequest, a *kmsg.DescribeConfigsResponse) {
 	var s steps
 	defer s.finish()
@@ -33,13 +33,14 @@ func (c *connection) describeConfigs(q *kmsg.DescribeConfigsRequest, a *kmsg.Des
 			})
 		case r.ResourceType != kmsg.ConfigResourceTypeBroker:
 			out.ErrorCode, out.ErrorMessage = wire(topics.Refuse(topics.InvalidRequest, "only topics and brokers have settings"))
-		case r.ResourceName != "": // the empty name asks for what was changed for all brokers, which is nothing
+		case r.ResourceName != "": // an empty name requests the cluster-wide overrides, of which there are none
 			out.Configs = c.describeBroker(r.ConfigNames)
 		}
 	}
 }
 
-// describeSettings returns the named settings of a topic, or all.
+// describeSettings returns a topic's settings with the given names, or all of its settings if names
+// is empty.
 func describeSettings(s topics.Settings, names []string) (all []describedSetting) {
 	for _, setting := range selected(topics.Defaults(), names) {
 		value, given := s.Get(setting.Name)
@@ -52,13 +53,14 @@ func describeSettings(s topics.Settings, names []string) (all []describedSetting
 	return all
 }
 
-// selected returns the named settings, or all if there are no names.
+// selected returns the settings with the given names, or all settings if names is empty.
 func selected(s topics.Settings, names []string) topics.Settings {
 	return slices.DeleteFunc(s, func(x topics.Setting) bool { return len(names) > 0 && !slices.Contains(names, x.Name) })
 }
 
-// describeBroker returns the named settings of this server, or all. Frameworks read them before they create a
-// topic. None can be changed.
+// describeBroker returns the broker settings with the given names, or all of them if names is
+// empty. Client frameworks read these settings before they create a topic. All of them are
+// read-only.
 func (c *connection) describeBroker(names []string) (all []describedSetting) {
 	for _, setting := range selected(c.brokerSettings(), names) {
 		all = append(all, describedSetting{
@@ -68,7 +70,7 @@ func (c *connection) describeBroker(names []string) (all []describedSetting) {
 	return all
 }
 
-// brokerSettings describes this server with the names of Kafka's settings.
+// brokerSettings describes this server's behaviour in terms of Kafka's broker settings.
 func (c *connection) brokerSettings() (all topics.Settings) {
 	add := func(name string, value any) { all = append(all, topics.Setting{Name: name, Value: fmt.Sprint(value)}) }
 	self, _ := c.gateway.ids()
@@ -96,7 +98,7 @@ func (c *connection) brokerSettings() (all topics.Settings) {
 	return all
 }
 
-// topicDefaults has the settings of a broker that are the defaults for its topics.
+// topicDefaults pairs each broker setting with the topic setting whose default it provides.
 var topicDefaults = []struct{ broker, topic string }{
 	{"compression.type", "compression.type"},
 	{"log.cleaner.delete.retention.ms", "delete.retention.ms"},

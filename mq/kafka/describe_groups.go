@@ -7,7 +7,7 @@ import (
 )
 
 func (c *connection) describeGroups(q *kmsg.DescribeGroupsRequest, a *kmsg.DescribeGroupsResponse) {
-	const copies = 4 // the answer, its strings, the response and its frame
+	const copies = 4 // the queue's response, its decoded strings, the Kafka response and its frame
 	stored := c.gateway.measureGroups(topics.MeasureGroups{Groups: q.Groups})
 	if bytes := copies * int(stored.Metadata+stored.Assignments); bytes > listingBytes {
 		if err := c.await(&c.response, bytes); err != nil {

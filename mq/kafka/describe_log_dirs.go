@@ -8,10 +8,12 @@ import (
 	"quorumlab/internal/queue/topics"
 )
 
-// logDir stands for the data folder, in which the partitions have no folders of their own.
+// logDir is the placeholder log directory that is reported to clients. The real data directory has
+// no per-partition subdirectories.
 const logDir = "/quorumlab"
 
-// describeLogDirs tells the sizes of the named partitions, or of all.
+// describeLogDirs reports the sizes of the requested partitions, or of all partitions if the topic
+// list is null.
 func (c *connection) describeLogDirs(q *kmsg.DescribeLogDirsRequest, a *kmsg.DescribeLogDirsResponse) {
 	if !c.current() {
 		a.ErrorCode = int16(needsUpgrade.Code)

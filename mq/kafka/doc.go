@@ -1,27 +1,31 @@
-// Package kafka lets Kafka's clients use the replicated queue of package mq. docs/server/kafka.md lists
-// what works and what differs.
+// Package kafka implements a Kafka protocol server for the replicated queue in package mq. See
+// docs/server/kafka.md for the supported features and the differences from Apache Kafka.
 //
 //	s := &kafka.Server{Queue: queue}
 //	err := s.Serve(listener)
 //
 // # Requests
 //
-// Each request has a file with its name; requests.go lists them with their versions. They only
-// translate: topics, groups and transactions are in the replicated state machine. So every server
-// accepts every request. Metadata and FindCoordinator name the leader of the consensus protocol,
-// because that saves a step, and all servers agree on it (brokers.go).
+// Each request type is handled in a file named after it, and requests.go lists the supported
+// versions. The handlers only translate between protocols: topics, consumer groups and transactions
+// all live in the replicated state machine, so any server can handle any request. Metadata and
+// FindCoordinator direct clients to the consensus leader, because that saves a network hop and all
+// servers agree on the choice (see brokers.go).
 //
 // # Connections
 //
-// One goroutine reads requests, and another answers them in order. As in Kafka, a request begins
-// when the previous one is done. Only Produce requests overlap, so that they share a sync.
+// Each connection has one goroutine that reads requests and another that responds to them in order.
+// As in Kafka, a request does not start until the previous request has completed. The exception is
+// Produce requests, which are pipelined so that they can share a disk sync.
 //
 // # Compaction
 //
-// The leader compacts topics in a goroutine of its own, as a client of the state machine (compaction.go).
+// The leader compacts topics in a background goroutine that acts as a client of the state machine
+// (see compaction.go).
 //
 // # Reads
 //
-// The leader answers Fetch from its own state, because committed batches never change. All other
-// reads go through the log, and so does a Fetch that would fail. They are linearizable.
+// The leader serves Fetch requests from its local state, which is safe because committed batches
+// never change. All other reads go through the replicated log and are linearizable, as does any
+// Fetch that would fail locally.
 package kafka

@@ -8,8 +8,9 @@ import (
 
 const electionNotNeeded topics.Code = 84
 
-// electLeaders changes nothing, because all partitions have the leader of the cluster. As in Kafka, a
-// request for all topics gets no answer for the partitions that need no election.
+// electLeaders handles ElectLeaders. It has no effect, because the cluster's leader is the leader
+// of every partition. As in Kafka, the response to a request for all topics omits the partitions
+// that need no election.
 func (c *connection) electLeaders(q *kmsg.ElectLeadersRequest, a *kmsg.ElectLeadersResponse) {
 	for _, t := range q.Topics {
 		partitions := c.countPartitions(t.Topic)
@@ -27,7 +28,7 @@ func (c *connection) electLeaders(q *kmsg.ElectLeadersRequest, a *kmsg.ElectLead
 	}
 }
 
-// countPartitions returns zero for a topic that doesn't exist.
+// countPartitions returns the number of partitions in a topic, or zero if the topic does not exist.
 func (c *connection) countPartitions(topic string) (n int) {
 	for _, t := range execute(c, topics.DescribeTopics{Topics: []string{topic}}) {
 		n += len(t.Partitions)

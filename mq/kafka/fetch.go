@@ -10,14 +10,16 @@ import (
 	"quorumlab/mq"
 )
 
-// The most bytes in a response, apart from a long first batch. An answer that comes through the
-// log is stored by all servers.
+// These constants limit the size of a Fetch response, although the first batch may exceed them. The
+// limit is lower for a fetch that goes through the replicated log, because every server stores its
+// response.
 const (
 	maxFetchBytes       = 4 << 20
 	maxLoggedFetchBytes = 1 << 20
 )
 
-// fetch has no sessions (KIP-227), so clients name all their partitions each time.
+// fetch handles a Fetch request. Fetch sessions (KIP-227) are not supported, so clients list all of
+// their partitions in every request.
 func (c *connection) fetch(q *kmsg.FetchRequest, a *kmsg.FetchResponse) {
 	if q.SessionID != 0 && q.SessionEpoch > 0 {
 		a.ErrorCode = int16(topics.FetchSessionIDNotFound)
@@ -31,14 +33,15 @@ func (c *connection) fetch(q *kmsg.FetchRequest, a *kmsg.FetchResponse) {
 		for j, p := range t.Partitions {
 			if p.CurrentLeaderEpoch > onlyEpoch {
 				a.Topics[i].Partitions[j] = unknownEpoch(p.Partition)
-				q.MaxWaitMillis = 0 // an error is answered at once
+				q.MaxWaitMillis = 0 // return errors without waiting
 				continue
 			}
 			f.From = append(f.From, topics.Position{Partition: topics.Partition{Topic: t.Topic, Index: p.Partition}, Offset: p.FetchOffset, MaxBytes: p.PartitionMaxBytes})
 			outs = append(outs, &a.Topics[i].Partitions[j])
 		}
 	}
-	// The client doesn't know of our own limit. So the partitions take turns, or the last ones could starve.
+	// The client is unaware of our lower size limit, so rotate the partition order to keep the last
+	// partitions from starving.
 	if q.MaxBytes > maxLoggedFetchBytes && len(outs) > 0 {
 		c.nextFetch = (c.nextFetch + 1) % len(outs)
 		f.From, outs = slices.Concat(f.From[c.nextFetch:], f.From[:c.nextFetch]), slices.Concat(outs[c.nextFetch:], outs[:c.nextFetch])
@@ -52,7 +55,7 @@ func (c *connection) fetch(q *kmsg.FetchRequest, a *kmsg.FetchResponse) {
 		out.HighWatermark = r.End
 		out.RecordBatches = r.Batches
 		if r.Batches == nil {
-			out.RecordBatches = []byte{} // librdkafka rejects null
+			out.RecordBatches = []byte{} // librdkafka rejects a null record set
 		}
 		if f.Committed {
 			out.AbortedTransactions = make([]kmsg.FetchResponseTopicPartitionAbortedTransaction, len(r.Aborted))
@@ -72,7 +75,7 @@ func unknownEpoch(partition int32) kmsg.FetchResponseTopicPartition {
 	return out
 }
 
-// poll reads until there is enough, or the client's time is over.
+// poll repeats a fetch until it returns enough data or the client's maximum wait time has elapsed.
 func (c *connection) poll(f topics.Fetch, q *kmsg.FetchRequest) []topics.Fetched {
 	deadline := time.Now().Add(min(milliseconds(q.MaxWaitMillis), idleTimeout))
 	var w *watcher
@@ -84,7 +87,7 @@ func (c *connection) poll(f topics.Fetch, q *kmsg.FetchRequest) []topics.Fetched
 		}
 		c.response.Release()
 		switch {
-		case w == nil: // and read again, because a batch may have come in between
+		case w == nil: // start watching and then read again, in case a batch arrived in between
 			w = c.watch(topicWatches(f)...)
 			defer w.stop()
 		case !w.wait(time.Until(deadline)):
@@ -101,8 +104,9 @@ func topicWatches(f topics.Fetch) (names []string) {
 	return slices.Compact(names)
 }
 
-// readWithinBudget is readBatches, once there is memory for the response. It also returns the length of the
-// batches. Most consumers have little to read, so a short read comes first if memory is scarce.
+// readWithinBudget is like readBatches, but first reserves memory for the response. It also returns
+// the total size of the batches. If memory is scarce, it tries a small read first, because most
+// consumers have little to read.
 func (c *connection) readWithinBudget(f topics.Fetch) (fetched []topics.Fetched, bytes int) {
 	limit := fetchLimit(f)
 	for taken := c.share.FirstAnswer(limit); c.await(&c.response, taken) == nil; taken = max(limit, bytes) {
@@ -114,14 +118,15 @@ func (c *connection) readWithinBudget(f topics.Fetch) (fetched []topics.Fetched,
 			bytes += len(r.Batches)
 			complete = complete && !r.More
 		}
-		if (complete || max(taken, bytes) >= limit) && c.response.TryGrow(bytes) { // the first batch may have any length
+		if (complete || max(taken, bytes) >= limit) && c.response.TryGrow(bytes) { // the first batch may exceed the limit
 			return fetched, bytes
 		}
 	}
 	return nil, 0
 }
 
-// fetchLimit returns the most bytes that a fetch gets, apart from a long first batch.
+// fetchLimit returns the maximum number of bytes that a fetch may return, not counting an oversized
+// first batch.
 func fetchLimit(f topics.Fetch) int {
 	var sum int64
 	for _, from := range f.From {
@@ -130,8 +135,9 @@ func fetchLimit(f topics.Fetch) int {
 	return int(min(sum, int64(max(0, f.MaxBytes)), maxFetchBytes))
 }
 
-// readBatches reads this server's own state if it leads. An error could mean that the state is old,
-// and would make the client reset its position. So the log has to confirm it.
+// readBatches reads from the local state if this server is the leader, and through the replicated
+// log otherwise. A local error is also rechecked through the log, because it may result from stale
+// state and would make the client reset its offset.
 func (c *connection) readBatches(f topics.Fetch) []topics.Fetched {
 	if r, ok := c.gateway.Queue.(replica); ok {
 		if response := r.ReadAtLeader(mq.Topics{Command: topics.Encode(f)}); response != nil {

@@ -6,7 +6,7 @@ import (
 	"quorumlab/internal/queue/topics"
 )
 
-// findCoordinator names the same server for all groups and transactional IDs.
+// findCoordinator returns the same coordinator for every group and transactional ID.
 func (c *connection) findCoordinator(q *kmsg.FindCoordinatorRequest, a *kmsg.FindCoordinatorResponse) {
 	_, b := c.brokers()
 	if q.CoordinatorType != 0 && q.CoordinatorType != 1 {
@@ -16,7 +16,7 @@ func (c *connection) findCoordinator(q *kmsg.FindCoordinatorRequest, a *kmsg.Fin
 	a.NodeID = b.id
 	a.Host = b.host
 	a.Port = b.port
-	for _, key := range q.CoordinatorKeys { // from version 4
+	for _, key := range q.CoordinatorKeys { // present since version 4
 		a.Coordinators = append(a.Coordinators, kmsg.FindCoordinatorResponseCoordinator{
 			Key: key, NodeID: b.id, Host: b.host, Port: b.port, ErrorCode: a.ErrorCode, ErrorMessage: a.ErrorMessage,
 		})

@@ -11,21 +11,23 @@ import (
 	"quorumlab/internal/queue/topics"
 )
 
-// The longest requests.
+// These constants limit the size of requests.
 const (
 	maxProduceBytes = 2 * topics.MaxBatchBytes
-	maxRequestBytes = 4 << 20  // other than Produce
-	maxLoginBytes   = 16 << 10 // before a client has logged in
-	// freeRequestBytes is the length up to which a request never waits for memory, such as a heartbeat.
+	maxRequestBytes = 4 << 20  // for requests other than Produce
+	maxLoginBytes   = 16 << 10 // for requests sent before authentication
+	// freeRequestBytes is the maximum size of a request that is exempt from the memory budget, so
+	// that small requests such as heartbeats never wait for memory.
 	freeRequestBytes = 1 << 10
 )
 
-// violation is why the server closes the connection of a client that breaks the protocol.
+// violation is a protocol error that causes the server to close the client's connection.
 type violation string
 
 func (v violation) Error() string { return string(v) }
 
-// request is a request with its header. Its body is decoded only if its version is supported.
+// request is a Kafka request together with its header fields. The body is decoded only if its
+// version is supported.
 type request struct {
 	kmsg.Request
 	correlation uint32
@@ -33,7 +35,8 @@ type request struct {
 	memory      requestMemory
 }
 
-// readFrame reads bytes behind their length, and returns their part of the budget.
+// readFrame reads a length-prefixed frame. It also returns the memory charged for the frame, which
+// the caller must release.
 func (c *connection) readFrame(in *bufio.Reader, limit int) (frame []byte, memory requestMemory, err error) {
 	var prefix [4]byte
 	if _, err := io.ReadFull(in, prefix[:]); err != nil {
@@ -62,7 +65,7 @@ func (c *connection) readFrame(in *bufio.Reader, limit int) (frame []byte, memor
 }
 
 func (c *connection) readRequest(in *bufio.Reader, limit int) (request, error) {
-	const fixedBytes = 10 // key, version, correlation ID, and the length of the client ID
+	const fixedBytes = 10 // API key, version, correlation ID and client ID length
 	frame, memory, err := c.readFrame(in, limit)
 	if err != nil {
 		return request{}, err
@@ -100,7 +103,7 @@ func (c *connection) readRequest(in *bufio.Reader, limit int) (request, error) {
 	return r, nil
 }
 
-// skipTags skips the tagged fields of a header (KIP-482).
+// skipTags skips the tagged fields in a request header (KIP-482).
 func skipTags(b []byte) (rest []byte, ok bool) {
 	ok = true
 	number := func() uint64 {
@@ -119,7 +122,7 @@ func skipTags(b []byte) (rest []byte, ok bool) {
 	return b, ok
 }
 
-// frame encodes the response to a request. It returns nil for nil.
+// frame encodes the response to r as a length-prefixed frame. It returns nil if response is nil.
 func (r request) frame(response kmsg.Response) []byte {
 	if response == nil {
 		return nil
@@ -133,7 +136,8 @@ func (r request) frame(response kmsg.Response) []byte {
 	return b
 }
 
-// recordBytes estimates the length of a Fetch response, so that its records are copied only once.
+// recordBytes estimates the encoded size of a Fetch response, so that the buffer can be
+// preallocated and the records copied only once.
 func recordBytes(response kmsg.Response) (n int) {
 	if fetched, ok := response.(*kmsg.FetchResponse); ok {
 		for _, t := range fetched.Topics {

@@ -6,27 +6,31 @@ import (
 	"quorumlab/mq"
 )
 
-// The metadata and the assignments of members stay in memory, and the leader of a group gets all its
-// metadata in one answer. So waiting wouldn't help, and each has a limit. As with the limit of queues,
-// a server checks it against its own replica.
+// Group members' metadata and assignments stay in memory, and a group's leader receives all of the
+// metadata in one response. Waiting for memory would not help, so the total size of each is limited
+// instead. As with the limit on the number of queues, each server checks these limits against its
+// local replica.
 
-// inspector is a queue with a replica in this process.
+// inspector is implemented by queues that have a replica in this process.
 type inspector interface {
 	Inspect(read func(*mq.Machine, local.Status)) error
 }
 
-// measureGroups returns zeros if there is no replica to ask.
+// measureGroups returns the memory used by consumer groups according to the local replica, or zero
+// if there is no local replica.
 func (g *gateway) measureGroups(q topics.MeasureGroups) (bytes topics.GroupBytes) {
 	if replica, ok := g.Queue.(inspector); ok {
 		command := mq.Encode(mq.Topics{Command: topics.Encode(q)})
-		_ = replica.Inspect(func(m *mq.Machine, _ local.Status) { // after an error, the request fails too
+		_ = replica.Inspect(func(m *mq.Machine, _ local.Status) { // if Inspect fails, the request will fail too
 			bytes, _ = decodeResponse(q, m.Read(command))
 		})
 	}
 	return bytes
 }
 
-// executeWithinLimit is ask for a command that adds bytes to a group. It returns false if they are too many.
+// executeWithinLimit is like execute, but for a command that adds metadata or assignments to a
+// group. It returns false without executing the command if the memory limit for groups would be
+// exceeded.
 func executeWithinLimit[R any](c *connection, command topics.Command[R], sender topics.Membership, added topics.GroupBytes) (result R, ok bool) {
 	if added.Metadata+added.Assignments <= freeRequestBytes {
 		return execute(c, command), true

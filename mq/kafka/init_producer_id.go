@@ -21,7 +21,7 @@ func (c *connection) initProducerID(q *kmsg.InitProducerIDRequest, a *kmsg.InitP
 	a.ProducerEpoch = granted.Epoch
 }
 
-// fencedAs replaces PRODUCER_FENCED for a client that doesn't know it (KIP-588).
+// fencedAs maps PRODUCER_FENCED to INVALID_PRODUCER_EPOCH for clients that predate KIP-588.
 func fencedAs(code topics.Code, known bool) topics.Code {
 	if code == topics.ProducerFenced && !known {
 		return topics.InvalidProducerEpoch

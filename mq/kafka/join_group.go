@@ -21,7 +21,7 @@ func (c *connection) joinGroup(q *kmsg.JoinGroupRequest, a *kmsg.JoinGroupRespon
 		Profile: topics.Profile{Client: c.client, Host: "/" + host, SessionTimeout: milliseconds(q.SessionTimeoutMillis), RebalanceTimeout: milliseconds(q.RebalanceTimeoutMillis)},
 		Floor:   time.Now().UnixMicro(),
 	}
-	if q.RebalanceTimeoutMillis < 0 { // as in version 0
+	if q.RebalanceTimeoutMillis < 0 { // version 0 has no rebalance timeout
 		join.RebalanceTimeout = join.SessionTimeout
 	}
 	for _, p := range q.Protocols {
@@ -51,11 +51,12 @@ func (c *connection) joinGroup(q *kmsg.JoinGroupRequest, a *kmsg.JoinGroupRespon
 	}
 }
 
-// initialRebalanceDelay is Kafka's group.initial.rebalance.delay.ms.
+// initialRebalanceDelay corresponds to Kafka's group.initial.rebalance.delay.ms setting.
 const initialRebalanceDelay = 3 * time.Second
 
-// awaitTopics delays a new member while one of its topics is missing. Kafka delays every new group, which
-// would slow down tests. But programs that start together rely on that time to create their topics.
+// awaitTopics delays a new group member for up to initialRebalanceDelay while any of its topics is
+// missing. Kafka delays every new group, and programs that start together rely on that delay to
+// create their topics. We delay only when necessary, to keep tests fast.
 func (c *connection) awaitTopics(w *watcher, names []string) {
 	const pause = 100 * time.Millisecond
 	for end := time.Now().Add(initialRebalanceDelay); time.Now().Before(end); {

@@ -9,8 +9,8 @@ import (
 	"quorumlab/internal/queue/topics"
 )
 
-// listGroups lists nothing unless this server is the coordinator, because clients ask all servers
-// and join their lists.
+// listGroups returns an empty list unless this server is the coordinator, because clients query
+// every broker and concatenate the results.
 func (c *connection) listGroups(q *kmsg.ListGroupsRequest, a *kmsg.ListGroupsResponse) {
 	if _, chosen := c.brokers(); chosen.address != c.gateway.address {
 		return

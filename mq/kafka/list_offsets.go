@@ -7,7 +7,7 @@ import (
 	"quorumlab/internal/queue/topics/records"
 )
 
-// Timestamps with a special meaning.
+// These timestamps have special meanings in a ListOffsets request.
 const (
 	latestOffset     = -1
 	earliestOffset   = -2
@@ -52,13 +52,14 @@ func (c *connection) listOffsets(q *kmsg.ListOffsetsRequest, a *kmsg.ListOffsets
 	}
 }
 
-// offsetOfHighestTimestamp returns the first record with the highest timestamp, or -1.
+// offsetOfHighestTimestamp returns the offset and timestamp of the first record that has the
+// highest timestamp, or -1 if there is no such record.
 func (c *connection) offsetOfHighestTimestamp(find topics.FindOffset) (offset, timestamp int64, _ topics.Code) {
 	highest := find
 	highest.Highest = true
 	memory := c.share.Work.Reserve()
 	found := c.findBatch(highest, &memory)
-	memory.Release() // only its header is needed
+	memory.Release() // only the batch header is needed
 	if found.Batch == nil {
 		return -1, -1, found.Code
 	}
@@ -67,8 +68,9 @@ func (c *connection) offsetOfHighestTimestamp(find topics.FindOffset) (offset, t
 	return c.offsetAtTime(find)
 }
 
-// offsetAtTime returns the first record with a timestamp of at least find.Timestamp, or -1. The
-// answer is a whole batch, so partitions are asked one after the other.
+// offsetAtTime returns the offset and timestamp of the first record whose timestamp is at least
+// find.Timestamp, or -1 if there is none. Each lookup returns an entire batch, so partitions are
+// queried sequentially.
 func (c *connection) offsetAtTime(find topics.FindOffset) (offset, timestamp int64, _ topics.Code) {
 	memory := c.share.Work.Reserve()
 	defer memory.Release()
@@ -85,7 +87,7 @@ func (c *connection) offsetAtTime(find topics.FindOffset) (offset, timestamp int
 		if err != nil {
 			return -1, -1, topics.CorruptMessage
 		}
-		find.From = found.Batch.End() // its latest record may have been deleted
+		find.From = found.Batch.End() // the batch's matching record may have been deleted
 	}
 	return offset, timestamp, 0
 }

@@ -2,6 +2,7 @@ package kafka
 
 import "github.com/twmb/franz-go/pkg/kmsg"
 
-// listPartitionReassignments lists none, because every server always has every partition.
+// listPartitionReassignments always returns an empty list, because every server stores every
+// partition.
 func (*connection) listPartitionReassignments(*kmsg.ListPartitionReassignmentsRequest, *kmsg.ListPartitionReassignmentsResponse) {
 }

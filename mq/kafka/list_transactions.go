@@ -8,7 +8,7 @@ import (
 	"quorumlab/internal/queue/topics"
 )
 
-// listTransactions lists nothing unless this server is the coordinator, as listGroups does.
+// listTransactions, like listGroups, returns an empty list unless this server is the coordinator.
 func (c *connection) listTransactions(q *kmsg.ListTransactionsRequest, a *kmsg.ListTransactionsResponse) {
 	if !c.current() {
 		a.ErrorCode = int16(needsUpgrade.Code)
@@ -33,7 +33,7 @@ func (c *connection) listTransactions(q *kmsg.ListTransactionsRequest, a *kmsg.L
 	}
 }
 
-// passesFilters needs filters that are sorted.
+// passesFilters reports whether a transaction matches the request's filters, which must be sorted.
 func passesFilters(q *kmsg.ListTransactionsRequest, txn topics.TransactionState) bool {
 	_, hasState := slices.BinarySearch(q.StateFilters, txn.State)
 	_, hasProducer := slices.BinarySearch(q.ProducerIDFilters, txn.Producer.ID)

@@ -15,17 +15,19 @@ type loginState int
 
 const (
 	anonymous        loginState = iota
-	awaitingRequest             // SaslAuthenticate follows
-	awaitingRawToken            // after version 0 of the handshake, the password follows without a header
+	awaitingRequest             // a SaslAuthenticate request is expected next
+	awaitingRawToken            // after a version 0 handshake, the credentials arrive without a request header
 	loggedIn
 	loginFailed
 )
 
-// errLoginFailed is no violation, because checkToken has logged it already.
+// errLoginFailed is deliberately not a violation, because checkToken has already logged the
+// failure.
 var errLoginFailed = errors.New("wrong user name or password")
 
-// readLogin answers the first requests: until the client has logged in or, without users, until it
-// sends one that is not a part of logging in. Such a server accepts any password.
+// readLogin handles a connection's initial requests until the client has authenticated. If the
+// server has no users configured, it accepts any password, and readLogin also returns at the first
+// request that is unrelated to authentication.
 func (c *connection) readLogin(in *bufio.Reader) error {
 	for c.login != loggedIn {
 		if c.login == loginFailed {
@@ -43,7 +45,7 @@ func (c *connection) readLogin(in *bufio.Reader) error {
 			}
 			continue
 		}
-		header, err := in.Peek(6) // the length and the key
+		header, err := in.Peek(6) // the frame length and API key
 		if isTimeout(err) && c.gateway.users == nil {
 			return nil
 		} else if err != nil {
@@ -90,7 +92,8 @@ func (c *connection) saslAuthenticate(q *kmsg.SASLAuthenticateRequest, a *kmsg.S
 	}
 }
 
-// checkToken checks the message of RFC 4616: the user to act as, the user, and the password.
+// checkToken verifies a SASL PLAIN message (RFC 4616), which contains an authorisation identity, a
+// user name and a password.
 func (c *connection) checkToken(token []byte) {
 	g := c.gateway
 	login := refusals.Login{Protocol: "Kafka", Client: c.conn.RemoteAddr().String()}

@@ -8,21 +8,23 @@ import (
 	"quorumlab/internal/server/budget"
 )
 
-// decodedBytes returns about the memory that a request needs beyond its length. Most long requests are lists.
-// A dozen bytes there become a struct, a command and a part of the response.
+// decodedBytes estimates the memory needed to process a request, in addition to its encoded size.
+// Most large requests are lists, in which a dozen bytes expand into a struct, a command and an
+// entry in the response.
 func decodedBytes(key kmsg.Key, length int) int {
 	switch key {
-	case kmsg.Produce, kmsg.JoinGroup, kmsg.SyncGroup, kmsg.SASLAuthenticate: // mostly bytes that stay as they are
+	case kmsg.Produce, kmsg.JoinGroup, kmsg.SyncGroup, kmsg.SASLAuthenticate: // these consist mostly of opaque bytes
 		return 0
 	}
 	return 32 * length
 }
 
-// listingBytes is about the memory for a response that describes topics.MaxPartitions.
+// listingBytes is the approximate memory needed for a response that describes topics.MaxPartitions
+// partitions.
 const listingBytes = 2 << 20
 
-// isListing reports whether the response to a short request grows with the number of topics, groups or
-// producers.
+// isListing reports whether a small request with the given API key can produce a response that
+// grows with the number of topics, groups or producers.
 func isListing(key kmsg.Key) bool {
 	switch key {
 	case kmsg.Metadata, kmsg.DescribeConfigs, kmsg.DescribeLogDirs,
@@ -33,10 +35,10 @@ func isListing(key kmsg.Key) bool {
 	return false
 }
 
-// handleWithinBudget is answer, once there is memory.
+// handleWithinBudget is like handle, but first reserves memory if the response may be large.
 func (c *connection) handleWithinBudget(r request) kmsg.Response {
 	if isListing(kmsg.Key(r.Key())) {
-		c.response = c.share.Work.Reserve() // so producers don't wait for their metadata behind consumers
+		c.response = c.share.Work.Reserve() // keeps producers' metadata requests from queuing behind consumers
 		if c.await(&c.response, listingBytes) != nil {
 			return nil
 		}
@@ -44,7 +46,8 @@ func (c *connection) handleWithinBudget(r request) kmsg.Response {
 	return c.handle(r)
 }
 
-// await waits for memory. If that fails, it closes the connection, so that no wrong response is sent.
+// await blocks until the memory can be reserved. On failure it closes the connection, so that an
+// incorrect response is never sent.
 func (c *connection) await(memory *budget.Reservation, bytes int) error {
 	err := memory.Await(bytes)
 	if err != nil {
@@ -53,7 +56,8 @@ func (c *connection) await(memory *budget.Reservation, bytes int) error {
 	return err
 }
 
-// eachRecord opens a batch, once there is memory for its records.
+// eachRecord calls do for each record in a batch, reserving memory to decompress the batch if
+// necessary.
 func (c *connection) eachRecord(b topics.Batch, do func(records.Record)) error {
 	memory := c.share.Work.Reserve()
 	defer memory.Release()
@@ -61,8 +65,8 @@ func (c *connection) eachRecord(b topics.Batch, do func(records.Record)) error {
 	return b.EachRecord(records.Codecs{Reserve: reserve}, do)
 }
 
-// findBatch asks for a batch, which then counts in a reservation. If the batch is too long for the memory
-// that is free, findBatch drops it, and asks again when there is enough.
+// findBatch looks up a batch and charges it to the given reservation. If the batch does not fit in
+// the available memory, findBatch discards it, waits for enough memory, and retries.
 func (c *connection) findBatch(find topics.FindOffset, memory *budget.Reservation) topics.FoundOffset {
 	for bytes := maxLoggedFetchBytes; c.await(memory, bytes) == nil; {
 		found := execute(c, find)
@@ -74,7 +78,7 @@ func (c *connection) findBatch(find topics.FindOffset, memory *budget.Reservatio
 	return topics.FoundOffset{}
 }
 
-// requestMemory is what an account counts for a request.
+// requestMemory records the memory that is charged to an account for one request.
 type requestMemory struct {
 	account *budget.Account
 	bytes   int
@@ -82,7 +86,8 @@ type requestMemory struct {
 
 func (m requestMemory) release() { m.account.Release(m.bytes) }
 
-// isLongPoll reports whether a request may wait for other clients.
+// isLongPoll reports whether a request with the given API key may block while it waits for other
+// clients.
 func isLongPoll(key kmsg.Key) bool {
 	return key == kmsg.Fetch || key == kmsg.JoinGroup || key == kmsg.SyncGroup
 }

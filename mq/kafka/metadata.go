@@ -9,10 +9,10 @@ import (
 	"quorumlab/internal/queue/topics"
 )
 
-// defaultPartitions is Kafka's num.partitions.
+// defaultPartitions corresponds to Kafka's num.partitions setting.
 const defaultPartitions = 1
 
-// topicID is the ID of a topic on the wire. All zeros mean none.
+// topicID is the wire format of a topic ID. The zero value means that there is no ID.
 type topicID = [16]byte
 
 func wireID(id string) (converted topicID) {
@@ -73,7 +73,7 @@ func topicMetadata(t topics.TopicState, leader int32, replicas []int32) kmsg.Met
 	return out
 }
 
-// describeByID describes a topic for each ID (KIP-516).
+// describeByID looks up topics by ID (KIP-516), and returns one result for each ID.
 func (c *connection) describeByID(ids []topicID) (described []topics.TopicState) {
 	if len(ids) == 0 {
 		return nil
@@ -94,8 +94,8 @@ func (c *connection) describeByID(ids []topicID) (described []topics.TopicState)
 
 func isMissing(t topics.TopicState) bool { return t.Code == topics.UnknownTopicOrPartition }
 
-// createMissing creates the topics that don't exist. Their descriptions keep the error
-// UNKNOWN_TOPIC_OR_PARTITION. Kafka creates topics in the background, so its clients have to ask again.
+// createMissing creates the topics that do not exist, but leaves their UNKNOWN_TOPIC_OR_PARTITION
+// errors in place. Kafka creates topics asynchronously, so its clients are expected to retry.
 func (c *connection) createMissing(described []topics.TopicState) {
 	missing := slices.DeleteFunc(slices.Clone(described), func(t topics.TopicState) bool { return !isMissing(t) })
 	var s steps
@@ -105,8 +105,8 @@ func (c *connection) createMissing(described []topics.TopicState) {
 	s.finish()
 }
 
-// addOffsetsTopic creates and describes the topic with the offsets, if the client has asked for it and it
-// is missing. Clients expect that it exists already.
+// addOffsetsTopic creates the internal offsets topic if the client requested it and it is missing,
+// and updates its entry in described. Clients expect this topic to exist already.
 func (c *connection) addOffsetsTopic(described []topics.TopicState) {
 	i := slices.IndexFunc(described, func(t topics.TopicState) bool {
 		return t.Name == topics.OffsetsTopic && isMissing(t)

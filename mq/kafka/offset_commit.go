@@ -19,11 +19,11 @@ func (c *connection) offsetCommit(q *kmsg.OffsetCommitRequest, a *kmsg.OffsetCom
 			outs[i].Partition, codes = p.Partition, append(codes, &outs[i].ErrorCode)
 		}
 	}
-	c.current() // only then may the name of the group be empty
+	c.current() // apply the upgrade first, because older rules reject an empty group name
 	setCodes(codes, execute(c, commit))
 }
 
-// setCodes fills the error codes of a response's partitions.
+// setCodes copies per-partition error codes into the fields of a response.
 func setCodes(fields []*int16, codes topics.Codes) {
 	for i, field := range fields {
 		*field = int16(codes.At(i))

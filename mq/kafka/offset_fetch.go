@@ -6,7 +6,7 @@ import (
 	"quorumlab/internal/queue/topics"
 )
 
-// offsetFetch answers for one group or, from version 8, for several.
+// offsetFetch returns the committed offsets of one group or, since version 8, of multiple groups.
 func (c *connection) offsetFetch(q *kmsg.OffsetFetchRequest, a *kmsg.OffsetFetchResponse) {
 	var s steps
 	defer s.finish()

@@ -9,8 +9,9 @@ import (
 // onlyEpoch is the leader epoch of every partition.
 const onlyEpoch = 0
 
-// offsetForLeaderEpoch lets a consumer check that the log was not truncated. That never happens,
-// because consumers see only committed batches. So a partition never needs a new epoch.
+// offsetForLeaderEpoch handles the request that consumers use to detect log truncation. Truncation
+// never happens here, because consumers see only committed batches, so a partition's leader epoch
+// never needs to change.
 func (c *connection) offsetForLeaderEpoch(q *kmsg.OffsetForLeaderEpochRequest, a *kmsg.OffsetForLeaderEpochResponse) {
 	var s steps
 	defer s.finish()

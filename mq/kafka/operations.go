@@ -2,8 +2,8 @@ package kafka
 
 import "github.com/twmb/franz-go/pkg/kmsg"
 
-// There are no ACLs, so a client that asks for its authorized operations may do all that Kafka has for a kind of
-// resource (KIP-430).
+// ACLs are not supported, so a client that requests its authorised operations (KIP-430) is granted
+// every operation that Kafka defines for the resource type.
 var (
 	topicOperations = operations(
 		kmsg.ACLOperationRead, kmsg.ACLOperationWrite, kmsg.ACLOperationCreate, kmsg.ACLOperationDelete,
@@ -16,7 +16,7 @@ var (
 		kmsg.ACLOperationDescribeConfigs, kmsg.ACLOperationAlterConfigs, kmsg.ACLOperationIdempotentWrite)
 )
 
-// operations returns a set of operations as the protocol has it: one bit for each.
+// operations encodes a set of ACL operations as a bit field.
 func operations(all ...kmsg.ACLOperation) (bits int32) {
 	for _, operation := range all {
 		bits |= 1 << operation

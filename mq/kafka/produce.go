@@ -9,8 +9,8 @@ import (
 	"quorumlab/internal/queue/topics"
 )
 
-// produce sends the batches of a request to the queue, and returns a function that waits for the
-// response. With any value of acks, a batch is stored by a majority.
+// produce submits a request's record batches to the queue, and returns a function that waits for
+// the response. Batches are stored on a majority of servers regardless of the acks setting.
 func (c *connection) produce(q *kmsg.ProduceRequest) func() kmsg.Response {
 	a := q.ResponseKind().(*kmsg.ProduceResponse)
 	admitted, failed := c.admit(q), false
@@ -21,7 +21,7 @@ func (c *connection) produce(q *kmsg.ProduceRequest) func() kmsg.Response {
 		a.Topics[i] = kmsg.ProduceResponseTopic{Topic: t.Topic, Partitions: make([]kmsg.ProduceResponseTopicPartition, len(t.Partitions))}
 		for j, p := range t.Partitions {
 			index := p.Partition
-			t.Partitions[j].Records = nil // the response must not keep them
+			t.Partitions[j].Records = nil // avoid retaining the records until the response is sent
 			setResult := func(r topics.Produced) {
 				out := kmsg.NewProduceResponseTopicPartition()
 				out.Partition = index
@@ -51,14 +51,15 @@ func (c *connection) produce(q *kmsg.ProduceRequest) func() kmsg.Response {
 		if q.Acks != 0 {
 			return a
 		}
-		if failed { // the only way to make the client ask for metadata
+		if failed { // with acks=0, disconnecting is the only way to make the client refresh its metadata
 			c.close()
 		}
 		return nil
 	}
 }
 
-// admit waits while the queue is short of memory or disk space. The connection isn't read meanwhile.
+// admit validates the acks setting, and then waits while the queue is low on memory or disk space,
+// up to the request's timeout. The server does not read from the connection in the meantime.
 func (c *connection) admit(q *kmsg.ProduceRequest) topics.Status {
 	if q.Acks < -1 || q.Acks > 1 {
 		return topics.Refuse(topics.InvalidRequiredAcks, "acks is %d; want 0, 1 or -1", q.Acks)

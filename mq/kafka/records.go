@@ -9,12 +9,12 @@ import (
 
 const (
 	codecZstd        = 4
-	firstZstdVersion = 7  // of Produce (KIP-110)
-	noTimestamp      = -1 // of a record
+	firstZstdVersion = 7  // first Produce version that allows zstd (KIP-110)
+	noTimestamp      = -1 // marks a record that has no timestamp
 )
 
-// checkBatch checks a batch from a producer, as far as that doesn't depend on the topic. Like Kafka, it opens
-// every batch, so that no consumer is stopped by one that it can't read.
+// checkBatch performs the topic-independent validation of a producer's batch. Like Kafka, it
+// decodes every batch, so that an unreadable batch can never stall a consumer.
 func (c *connection) checkBatch(b topics.Batch, version int16) (topics.Contents, topics.Status) {
 	if status := checkHeader(b, version); status.Code != 0 {
 		return topics.Contents{}, status
@@ -28,7 +28,7 @@ func (c *connection) checkBatch(b topics.Batch, version int16) (topics.Contents,
 	if err != nil {
 		return topics.Contents{}, topics.Refuse(topics.InvalidRecord, "the records of the batch can't be read: %v", err)
 	}
-	if latest != b.MaxTimestamp() { // older versions of sarama leave that to the broker
+	if latest != b.MaxTimestamp() { // older versions of sarama rely on the broker to set this field
 		b.SetMaxTimestamp(latest)
 	}
 	return contents, topics.Status{}

@@ -10,15 +10,17 @@ import (
 	"quorumlab/internal/queue/topics"
 )
 
-// api is a request with the versions that are implemented.
+// api describes a request type: its range of supported versions and its handler.
 type api struct {
 	oldest, newest int16
-	// handle fills the response. It is nil for the requests that connection.go and login.go handle.
+	// handle fills in the response. It is nil for Produce, ApiVersions and the SASL requests, which
+	// are handled specially.
 	handle func(*connection, kmsg.Request, kmsg.Response)
 }
 
-// apis has all requests that are implemented. Later versions of Produce and Fetch name a topic only by its ID.
-// Every client that knows them can also use these.
+// apis lists the supported request types. Newer versions of Produce and Fetch, which identify
+// topics only by ID, are omitted because every client that supports them also supports the versions
+// listed here.
 var apis = map[kmsg.Key]api{
 	kmsg.Produce:              {3, 12, nil},
 	kmsg.Fetch:                {4, 12, handler((*connection).fetch)},
@@ -75,7 +77,8 @@ func (r request) supported() bool {
 	return ok && a.oldest <= r.GetVersion() && r.GetVersion() <= a.newest
 }
 
-// handle returns the response to any request except a supported Produce.
+// handle returns the response to a request. It must not be called for a supported version of
+// Produce.
 func (c *connection) handle(r request) kmsg.Response {
 	response := r.ResponseKind()
 	if versions, ok := response.(*kmsg.ApiVersionsResponse); ok {
@@ -96,8 +99,8 @@ func (c *connection) handle(r request) kmsg.Response {
 	return response
 }
 
-// rejectUnsupported answers UNSUPPORTED_VERSION. If the response has no place for that, it closes the
-// connection, as Kafka does.
+// rejectUnsupported responds with UNSUPPORTED_VERSION. If the response has no field for that error,
+// it closes the connection instead, as Kafka does.
 func (c *connection) rejectUnsupported(r request) kmsg.Response {
 	message := fmt.Sprintf("Quorumlab doesn't support %s in version %d", kmsg.NameForKey(r.Key()), r.GetVersion())
 	if kmsg.Key(r.Key()) == kmsg.ConsumerGroupHeartbeat {
@@ -119,7 +122,7 @@ func (c *connection) rejectUnsupported(r request) kmsg.Response {
 	return response
 }
 
-// text returns a string that may be null.
+// text returns the value of a nullable string, or "" if it is null.
 func text(s *string) string {
 	if s == nil {
 		return ""
@@ -127,7 +130,7 @@ func text(s *string) string {
 	return *s
 }
 
-// nullable returns null for an empty string.
+// nullable converts s to a nullable string, mapping "" to null.
 func nullable(s string) *string {
 	if s == "" {
 		return nil
@@ -135,5 +138,5 @@ func nullable(s string) *string {
 	return &s
 }
 
-// wire returns the fields of a response for a status.
+// wire converts a status to the error code and error message fields of a response.
 func wire(s topics.Status) (code int16, message *string) { return int16(s.Code), nullable(s.Message) }

@@ -14,23 +14,25 @@ import (
 	"quorumlab/mq/internal/frontend"
 )
 
-// Queue is the message queue that a [Server] offers. Package broker has one.
+// Queue is the message queue that a [Server] exposes to its clients. Package broker provides
+// implementations.
 type Queue = front.Queue
 
-// Server serves Kafka's clients. Set the fields before the first call of Serve.
+// Server is a Kafka protocol server. Its fields must be set before the first call to Serve.
 type Server struct {
 	Queue Queue
-	// Users contains the passwords of the users, for SASL PLAIN. Without users, everyone may connect.
+	// Users maps user names to passwords for SASL PLAIN authentication. If nil, any client may
+	// connect.
 	Users map[string]string
-	// Advertise is the HOST:PORT at which clients reach this server. The default is the address of
-	// the first listener.
+	// Advertise is the HOST:PORT address that clients are told to use for this server. If empty, it
+	// defaults to the address of the first listener.
 	Advertise string
-	Log       *slog.Logger // the default is slog.Default()
+	Log       *slog.Logger // if nil, slog.Default() is used
 
 	frontend frontend.Server[*gateway]
 }
 
-// ErrServerClosed is what Serve returns after Shutdown or Close.
+// ErrServerClosed is returned by [Server.Serve] after a call to Shutdown or Close.
 var ErrServerClosed = errors.New("kafka: server closed")
 
 // Serve accepts connections until the listener fails or the server is shut down.
@@ -48,21 +50,21 @@ func (s *Server) Serve(l net.Listener) error {
 	})
 }
 
-// Shutdown closes all connections, and tells the other servers not to name this one any more. If
-// the context ends before, Shutdown returns its error.
+// Shutdown closes all connections and unregisters this server, so that other servers stop
+// advertising it. If the context expires first, Shutdown returns the context's error.
 func (s *Server) Shutdown(ctx context.Context) error { return s.frontend.Shutdown(ctx) }
 
 // Close closes all connections immediately.
 func (s *Server) Close() error { return s.frontend.Close() }
 
-// gateway is the server as the queue sees it.
+// gateway is the Kafka server's session with the queue.
 type gateway struct {
 	*frontend.Gateway
 	users   map[string]string
 	address address
 
-	groupLimitSem  chan struct{} // has an element during executeWithinLimit
+	groupLimitSem  chan struct{} // semaphore that serialises calls to executeWithinLimit
 	firstClient    sync.Once     // see awaitUpgrade
 	topicsUpgraded atomic.Bool   // see current
-	mayCompact     atomic.Bool   // a topic may be compacted; see dueCleanings
+	mayCompact     atomic.Bool   // a compacted topic may exist; see dueCleanings
 }

@@ -22,7 +22,7 @@ func (c *connection) txnOffsetCommit(q *kmsg.TxnOffsetCommitRequest, a *kmsg.Txn
 			outs[i].Partition, codes = p.Partition, append(codes, &outs[i].ErrorCode)
 		}
 	}
-	if q.TransactionalID == "" { // it would be an ordinary commit
+	if q.TransactionalID == "" { // the state machine would treat this as a non-transactional commit
 		setCodes(codes, topics.Codes{Code: topics.InvalidProducerIDMapping})
 		return
 	}

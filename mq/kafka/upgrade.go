@@ -7,10 +7,12 @@ import (
 	"quorumlab/internal/server/upgrade"
 )
 
-// upgradeTimeout is how long a client waits to hear that all servers know Kafka's commands.
+// upgradeTimeout is how long a new connection waits for confirmation that all servers support the
+// Kafka commands.
 const upgradeTimeout = 3 * time.Second
 
-// awaitUpgrade reports whether all servers know the commands for topics.
+// awaitUpgrade waits up to upgradeTimeout for all servers to support the Kafka commands, and
+// reports whether they do.
 func (g *gateway) awaitUpgrade() bool {
 	if q, ok := g.Queue.(interface{ WhenUpgraded() <-chan struct{} }); ok {
 		select {
@@ -26,8 +28,8 @@ func (g *gateway) awaitUpgrade() bool {
 	return true
 }
 
-// awaitCurrent gives a new cluster the moment that it needs to learn that no server has release 0.3. Otherwise,
-// its first client might be refused a compacted topic.
+// awaitCurrent gives a new cluster time to establish that no server runs release 0.3. Otherwise,
+// the first client's request to create a compacted topic might be rejected.
 func (g *gateway) awaitCurrent() {
 	const pause = 10 * time.Millisecond
 	for range upgradeTimeout / pause {
@@ -37,8 +39,9 @@ func (g *gateway) awaitCurrent() {
 	}
 }
 
-// current reports whether the topics follow the current rules, and so may get the commands and fields that
-// release 0.3 doesn't know. It switches to these rules as soon as no server has that release.
+// current reports whether the topic state machine has been upgraded, so that it accepts the
+// commands and fields added after release 0.3. It performs the upgrade as soon as no server runs
+// that release.
 func (c *connection) current() bool {
 	g := c.gateway
 	if !g.topicsUpgraded.Load() && g.Reached(upgrade.Release04) {
@@ -50,5 +53,5 @@ func (c *connection) current() bool {
 	return g.topicsUpgraded.Load()
 }
 
-// needsUpgrade refuses what can't be done while a server has release 0.3.
+// needsUpgrade is the error for operations that are unavailable while any server runs release 0.3.
 var needsUpgrade = topics.Refuse(topics.UnsupportedVersion, "this needs release 0.4 on every server; upgrade the others")
