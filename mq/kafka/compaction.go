@@ -27,7 +27,7 @@ func (g *gateway) compactTopics() {
 				continue
 			}
 			if err := g.clean(plan); err != nil {
-				g.Log.Error("Kafka: a partition can't be compacted", "topic", plan.Topic, "partition", plan.Index, "error", err)
+				g.Log.Error("Kafka: cannot compact a partition", "topic", plan.Topic, "partition", plan.Index, "error", err)
 				failedAt[plan.Partition] = time.Now()
 			}
 		}

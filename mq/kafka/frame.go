@@ -44,7 +44,7 @@ func (c *connection) readFrame(in *bufio.Reader, limit int) (frame []byte, memor
 	}
 	length := int64(binary.BigEndian.Uint32(prefix[:]))
 	if length > int64(limit) {
-		return nil, memory, violation(fmt.Sprintf("a request has %d bytes, and the limit is %d; check whether client and server agree on TLS", length, limit))
+		return nil, memory, violation(fmt.Sprintf("request size of %d bytes exceeds the limit of %d; check that the client and server agree on whether to use TLS", length, limit))
 	}
 	memory.account = c.share.In
 	if length <= freeRequestBytes {
@@ -71,16 +71,16 @@ func (c *connection) readRequest(in *bufio.Reader, limit int) (request, error) {
 		return request{}, err
 	}
 	if len(frame) < fixedBytes {
-		return request{}, violation("a request has no header")
+		return request{}, violation("request is too short to contain a header")
 	}
 	int16At := func(i int) int16 { return int16(binary.BigEndian.Uint16(frame[i:])) }
 	key, end := kmsg.Key(int16At(0)), fixedBytes+max(0, int(int16At(8)))
 	r := request{Request: key.Request(), correlation: binary.BigEndian.Uint32(frame[4:]), memory: memory}
 	switch {
 	case r.Request == nil || end > len(frame):
-		return r, violation(fmt.Sprintf("a request has the unknown key %d, or a malformed header", key))
+		return r, violation(fmt.Sprintf("request has unknown API key %d or a malformed header", key))
 	case key != kmsg.Produce && len(frame) > maxRequestBytes:
-		return r, violation(fmt.Sprintf("a %s request has %d bytes, and the limit is %d", key.Name(), len(frame), maxRequestBytes))
+		return r, violation(fmt.Sprintf("%s request of %d bytes exceeds the limit of %d", key.Name(), len(frame), maxRequestBytes))
 	}
 	r.SetVersion(int16At(2))
 	r.client = string(frame[fixedBytes:end])
@@ -98,7 +98,7 @@ func (c *connection) readRequest(in *bufio.Reader, limit int) (request, error) {
 		body, ok = skipTags(body)
 	}
 	if !ok || r.ReadFrom(body) != nil {
-		return r, violation(fmt.Sprintf("a %s request of version %d is malformed", key.Name(), r.GetVersion()))
+		return r, violation(fmt.Sprintf("malformed %s request (version %d)", key.Name(), r.GetVersion()))
 	}
 	return r, nil
 }

@@ -45,7 +45,7 @@ func executeWithinLimit[R any](c *connection, command topics.Command[R], sender 
 		before, after = all.Assignments, others.Assignments+added.Assignments
 	}
 	if after > max(before, int64(g.Budget.GroupBytes)) {
-		g.Log.Warn("Kafka: refusing a member, because the groups have too many bytes of metadata or assignments; raise --memory",
+		g.Log.Warn("Kafka: rejecting a group member because group metadata or assignments would exceed the memory limit; raise --memory",
 			"client", c.conn.RemoteAddr(), "group", sender.Group, "limit", g.Budget.GroupBytes)
 		return result, false
 	}

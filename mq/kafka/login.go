@@ -55,7 +55,7 @@ func (c *connection) readLogin(in *bufio.Reader) error {
 			if c.gateway.users == nil {
 				return nil
 			}
-			return violation("the client has not logged in; use SASL with the mechanism PLAIN")
+			return violation("the client has not authenticated; use SASL with the PLAIN mechanism")
 		}
 		r, err := c.readRequest(in, maxLoginBytes)
 		if err != nil {

@@ -39,7 +39,7 @@ var ErrServerClosed = errors.New("kafka: server closed")
 func (s *Server) Serve(l net.Listener) error {
 	advertised, err := parseAddress(cmp.Or(s.Advertise, l.Addr().String()))
 	if err != nil {
-		return errors.Join(fmt.Errorf("kafka: set Advertise to HOST:PORT: %w", err), l.Close())
+		return errors.Join(fmt.Errorf("kafka: invalid advertised address; set Advertise to HOST:PORT: %w", err), l.Close())
 	}
 	return s.frontend.Serve(l, frontend.Protocol[*gateway]{
 		Name: "Kafka", Queue: s.Queue, Log: s.Log, ErrClosed: ErrServerClosed,

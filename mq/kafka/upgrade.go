@@ -21,7 +21,7 @@ func (g *gateway) awaitUpgrade() bool {
 		}
 	}
 	if !g.Upgraded() {
-		g.Refusals.Warn(g.Log, "Kafka: closing a connection: a server has never been running, or has release 0.2; start or upgrade it")
+		g.Refusals.Warn(g.Log, "Kafka: closing a connection: a server has never been started or still runs release 0.2; start or upgrade that server")
 		return false
 	}
 	g.firstClient.Do(g.awaitCurrent)
