@@ -12,20 +12,20 @@ import (
 	"github.com/google/renameio/v2/maybe"
 )
 
-// Animation is a Diagram that moves: servers in a circle, and messages that travel between them. It
-// is an SVG picture without a script, so that it also moves inside a page of documentation. Lifelines
-// are the servers.
+// Animation is an animated version of a [Diagram]. Each lifeline is drawn as a server on a circle,
+// and messages travel between the servers. The output is an SVG image that uses no scripts, so it
+// also plays when embedded in a documentation page.
 type Animation Diagram
 
-// Times in the picture. A millisecond takes slowdown, but never more than maxIdle passes without
-// an event.
+// Playback timing. Each simulated millisecond is stretched to slowdown, but the pause between two
+// events is capped at maxIdle. The last frame is held for finalPause.
 const (
 	slowdown   = 350 * time.Millisecond
 	maxIdle    = 900 * time.Millisecond
 	finalPause = 2500 * time.Millisecond
 )
 
-// animationWidth is the width of the picture; other lengths are relative to it.
+// Dimensions of the animation. Lengths are in viewBox units, so they scale with the image.
 const (
 	animationWidth  = 640.0
 	animationHeight = 420.0
@@ -33,21 +33,21 @@ const (
 	refusalScale    = 1.6
 )
 
-// roleColours are the fills of servers, by Part.
+// roleColours contains the fill colour of a server in each role, indexed by Part.
 var roleColours = [...]string{"#d9dee4", "#d9dee4", "#f0b429", "#4cc38a", "#f0a58a"}
 
-// animationPainter draws an Animation.
+// animationPainter renders an Animation as SVG.
 type animationPainter struct {
 	Animation
 	strings.Builder
-	instants  []time.Duration // at which something happens
-	playTimes []time.Duration // the same in the picture
+	instants  []time.Duration // simulated times of the events, in ascending order
+	playTimes []time.Duration // playback time of each element of instants
 	length    time.Duration
-	allTypes  []string // of messages, in the order of their colours
-	refusals  bool     // one was drawn
+	allTypes  []string // message types, in the order in which colours are assigned
+	refusals  bool     // whether any rejection has been drawn
 }
 
-// Save writes the picture to an SVG file.
+// Save writes the animation to an SVG file. It returns an error if path does not end in ".svg".
 func (a Animation) Save(path string) error {
 	if filepath.Ext(path) != ".svg" {
 		return fmt.Errorf("plots: cannot save %q: an animation must be an .svg file", path)
@@ -55,7 +55,7 @@ func (a Animation) Save(path string) error {
 	return maybe.WriteFile(path, a.SVG(), 0o644)
 }
 
-// SVG draws the picture. It repeats for ever.
+// SVG renders the animation as an SVG image that loops forever.
 func (a Animation) SVG() []byte {
 	p := &animationPainter{Animation: a, allTypes: (*Diagram)(&a).types()}
 	p.setTimes()
@@ -81,7 +81,8 @@ func (a Animation) SVG() []byte {
 	return []byte(p.String())
 }
 
-// legend draws the types of messages, and the mark of a refusal if there is one.
+// legend draws a legend entry for each message type, followed by the rejection symbol if the
+// animation uses it.
 func (p *animationPainter) legend(types []string) {
 	if p.refusals {
 		types = append(types, "refusal")
@@ -100,7 +101,7 @@ func (p *animationPainter) legend(types []string) {
 	}
 }
 
-// setTimes decides when each event happens in the picture.
+// setTimes maps the simulated time of each event to a playback time.
 func (p *animationPainter) setTimes() {
 	p.instants = []time.Duration{p.Start, p.End}
 	for _, a := range p.Arrows {
@@ -124,24 +125,26 @@ func (p *animationPainter) setTimes() {
 	p.length += finalPause
 }
 
-// at returns when an event happens, as a part of the whole animation.
+// at returns the playback time of the event at simulated time t, as a fraction of the animation's
+// length.
 func (p *animationPainter) at(t time.Duration) float64 {
 	i, _ := slices.BinarySearch(p.instants, min(max(t, p.Start), p.End))
 	return p.playTimes[i].Seconds() / p.length.Seconds()
 }
 
-// position returns the centre of a server.
+// position returns the coordinates of a server's centre.
 func (p *animationPainter) position(server int) (x, y float64) {
 	angle := 2 * math.Pi * float64(server) / float64(len(p.Lifelines))
 	return animationWidth/2 + 215*math.Sin(angle), 190 - 110*math.Cos(angle)
 }
 
-// beginAnimation writes the beginning of an animated attribute.
+// beginAnimation returns the start of an <animate> tag for the given attribute. The caller must add
+// the values and close the tag.
 func (p *animationPainter) beginAnimation(attribute string) string {
 	return fmt.Sprintf(`<animate attributeName="%s" dur="%.2fs" repeatCount="indefinite" calcMode="discrete"`, attribute, p.length.Seconds())
 }
 
-// showBetween shows an element from a time on, until another.
+// showBetween returns an <animate> element that makes its parent visible only from start to end.
 func (p *animationPainter) showBetween(start, end time.Duration) string {
 	from, to := p.at(start), p.at(end)
 	if end >= p.End {
@@ -153,7 +156,8 @@ func (p *animationPainter) showBetween(start, end time.Duration) string {
 	return fmt.Sprintf(`%s values="0;1;0" keyTimes="0;%.4f;%.4f"/>`, p.beginAnimation("opacity"), from, to)
 }
 
-// messages draws the messages, and returns their types. A reply has no entry of its own.
+// messages draws the messages and returns the types to list in the legend. A reply shares the
+// legend entry of its request.
 func (p *animationPainter) messages() (types []string) {
 	for _, a := range p.Arrows {
 		from, to := p.at(a.Sent), p.at(a.Arrived)
@@ -178,7 +182,8 @@ func (p *animationPainter) messages() (types []string) {
 	return types
 }
 
-// messagePaint returns the attributes of a message. It has its colour of the diagrams and the player. Replies are hollow.
+// messagePaint returns the SVG fill and stroke attributes for a message type. The colours match
+// those in space-time diagrams and the player, and replies are drawn as hollow circles.
 func (p *animationPainter) messagePaint(typ string) string {
 	colour := hex(seriesColours[slices.Index(p.allTypes, typ)%len(seriesColours)])
 	if strings.HasSuffix(typ, "Reply") {
@@ -187,7 +192,8 @@ func (p *animationPainter) messagePaint(typ string) string {
 	return `fill="` + colour + `"`
 }
 
-// server draws a server. Where nothing moves, it shows the last role.
+// server draws the server with index i. Viewers that do not support animation show the server's
+// final role.
 func (p *animationPainter) server(i int) {
 	x, y := p.position(i)
 	var roles strings.Builder
@@ -208,7 +214,7 @@ func (p *animationPainter) server(i int) {
 		x, y, serverRadius, last, p.beginAnimation("fill"), strings.Join(fills, ";"), strings.Join(timeRanks, ";"), x, y+6, html.EscapeString(p.Lifelines[i].Name), roles.String())
 }
 
-// captions says what happens: crashes, candidates and leaders.
+// captions draws the captions that announce crashes, candidates and new leaders.
 func (p *animationPainter) captions() {
 	type caption struct {
 		at   time.Duration

@@ -9,7 +9,7 @@ import (
 	"gonum.org/v1/plot"
 )
 
-// roundNumbers yields the round numbers 1, 2, 5, 10, 20, 50, ..., starting at 1e-9.
+// roundNumbers yields the sequence ..., 1, 2, 5, 10, 20, 50, ..., starting at 1e-9.
 func roundNumbers() iter.Seq[float64] {
 	return func(yield func(float64) bool) {
 		for exponent := -9; ; exponent++ {
@@ -22,7 +22,7 @@ func roundNumbers() iter.Seq[float64] {
 	}
 }
 
-// roundUp returns the smallest round number that is at least x.
+// roundUp rounds x up to 1, 2 or 5 times a power of ten.
 func roundUp(x float64) float64 {
 	for round := range roundNumbers() {
 		if round >= x {
@@ -32,7 +32,7 @@ func roundUp(x float64) float64 {
 	panic("unreachable: the ladder has no end")
 }
 
-// roundDown returns the largest round number that is at most x, or 1e-9.
+// roundDown rounds x down to 1, 2 or 5 times a power of ten. The result is at least 1e-9.
 func roundDown(x float64) float64 {
 	last := 1e-9
 	for round := range roundNumbers() {
@@ -44,10 +44,10 @@ func roundDown(x float64) float64 {
 	return last
 }
 
-// milliseconds converts a duration to the unit of latency axes.
+// milliseconds converts d to milliseconds, the unit used on latency axes.
 func milliseconds(d time.Duration) float64 { return float64(d) / float64(time.Millisecond) }
 
-// timeAxis sets up an axis for the time since the start of a run.
+// timeAxis configures axis to show the time since the start of a run, in seconds.
 func timeAxis(axis *plot.Axis, end time.Duration) {
 	axis.Min, axis.Max = 0, end.Seconds()
 	if end <= 0 {
@@ -58,18 +58,20 @@ func timeAxis(axis *plot.Axis, end time.Duration) {
 	})
 }
 
-// latencyAxis sets up a logarithmic axis in milliseconds with room for all latencies. Latencies of
-// zero are drawn at its lower end.
+// latencyAxis configures axis as a logarithmic scale in milliseconds that covers the latencies of
+// all the operations. Zero latencies are drawn at the bottom of the axis.
 //
-// Technically the axis is linear and shows decimal logarithms, with milliseconds as tick labels.
-// With a logarithmic scale, gonum/plot would reserve room for the axis label in the wrong place.
+// The axis is actually linear: it plots base-10 logarithms and labels the ticks in milliseconds. We
+// avoid gonum/plot's logarithmic scale because it reserves space for the axis label in the wrong
+// place.
 func latencyAxis(axis *plot.Axis, operations []Operation) {
 	low, high := latencyRange(operations)
 	axis.Min, axis.Max = math.Log10(low), math.Log10(high)
 	axis.Tick.Marker = plot.ConstantTicks(logTicks(low, high))
 }
 
-// latencyRange returns round ends for a logarithmic axis in milliseconds.
+// latencyRange returns round limits, in milliseconds, for a logarithmic axis that covers the
+// operations' latencies.
 func latencyRange(operations []Operation) (low, high float64) {
 	low = math.Inf(1)
 	for _, operation := range operations {
@@ -81,11 +83,11 @@ func latencyRange(operations []Operation) (low, high float64) {
 	if high == 0 { // no data
 		low, high = 1, 1000
 	}
-	// Headroom of 10 % keeps marks off the frame.
+	// Leave 10% headroom so that markers do not touch the frame.
 	return roundDown(low / 1.1), roundUp(high * 1.1)
 }
 
-// onLatencyAxis returns the position of a latency on an axis made by latencyAxis.
+// onLatencyAxis converts a latency to a coordinate on an axis that was configured by latencyAxis.
 func onLatencyAxis(axis plot.Axis, latency time.Duration) float64 {
 	if latency <= 0 {
 		return axis.Min
@@ -93,19 +95,20 @@ func onLatencyAxis(axis plot.Axis, latency time.Duration) float64 {
 	return math.Log10(milliseconds(latency))
 }
 
-// linearTicks returns ticks at multiples of a round number, about count at most.
+// linearTicks returns evenly spaced ticks at round values that divide the range from low to high
+// into at most count intervals.
 func linearTicks(low, high float64, count int) []plot.Tick {
 	step := roundUp((high - low) / float64(count))
 	var ticks []plot.Tick
 	for i := math.Ceil(low / step); i*step <= high*(1+1e-9); i++ {
-		value := i*step + 0 // a negative zero becomes a plain one
+		value := i*step + 0 // adding zero turns -0 into +0
 		ticks = append(ticks, plot.Tick{Value: value, Label: formatDecimal(value, exponentOf(step))})
 	}
 	return ticks
 }
 
-// logTicks returns ticks for an axis of logarithms, with labels at the powers of ten. A short axis
-// also has labels at 2 and 5 times a power of ten.
+// logTicks returns the ticks for a logarithmic axis, with labels at the powers of ten. If the axis
+// spans less than a factor of 300, the ticks at 2 and 5 times a power of ten are labelled too.
 func logTicks(low, high float64) []plot.Tick {
 	short := high/low < 300
 	var ticks []plot.Tick
@@ -127,11 +130,12 @@ func logTicks(low, high float64) []plot.Tick {
 
 // exponentOf returns the exponent of the largest power of ten that is at most x.
 func exponentOf(x float64) int {
-	// The computed logarithm of 1000 is slightly below 3.
+	// Add an epsilon to correct for rounding: math.Log10(1000) is slightly less than 3.
 	return int(math.Floor(math.Log10(x) + 1e-9))
 }
 
-// formatDecimal formats a number without an exponent, down to the given power of ten.
+// formatDecimal formats x in decimal notation, with enough decimal places to show multiples of
+// 10^exponent.
 func formatDecimal(x float64, exponent int) string {
 	return strconv.FormatFloat(x, 'f', max(0, -exponent), 64)
 }

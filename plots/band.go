@@ -11,7 +11,8 @@ import (
 	"gonum.org/v1/plot/vg/draw"
 )
 
-// edges returns the edges of a band on a canvas that covers the plot's time axis.
+// edges returns the left and right coordinates of band b on a canvas that spans the plot's time
+// axis.
 func edges(b Band, c *draw.Canvas, p *plot.Plot) (left, right vg.Length) {
 	at := func(t time.Duration) vg.Length {
 		return c.X(min(max(p.X.Norm(t.Seconds()), 0), 1))
@@ -21,8 +22,8 @@ func edges(b Band, c *draw.Canvas, p *plot.Plot) (left, right vg.Length) {
 	return left, right
 }
 
-// shade draws faults as translucent bands over the whole height of a panel, and broken expectations as lines
-// along its top.
+// shade is a plotter that draws each fault as a translucent band over the full height of a panel. A
+// failed expectation is drawn as a line along the top instead.
 type shade []Band
 
 func (s shade) Plot(c draw.Canvas, p *plot.Plot) {
@@ -40,7 +41,8 @@ func (shade) Thumbnail(c *draw.Canvas) {
 	fillRectangle(c, bandGrey, c.Min.X, c.Min.Y, c.Max.X, c.Max.Y)
 }
 
-// slideShade draws faults on a slide. They are pale and have edges, so that in grey they don't look like an interval.
+// slideShade is a plotter that draws faults on a slide. The bands are pale and outlined so that
+// they cannot be mistaken for confidence intervals in greyscale.
 type slideShade []Band
 
 func (s slideShade) Plot(c draw.Canvas, p *plot.Plot) {
@@ -62,7 +64,7 @@ func (slideShade) Thumbnail(c *draw.Canvas) {
 	}
 }
 
-// leaderChanges draws a line at each change of leader.
+// leaderChanges is a plotter that draws a vertical line at each leader change.
 type leaderChanges []time.Duration
 
 func (l leaderChanges) Plot(c draw.Canvas, p *plot.Plot) {
@@ -77,31 +79,32 @@ func (leaderChanges) Thumbnail(c *draw.Canvas) {
 	c.StrokeLine2(leaderLine, x, c.Min.Y, x, c.Max.Y)
 }
 
-// maxLanes limits the room for faults above a panel.
+// maxLanes is the maximum number of rows of fault labels above a panel.
 const maxLanes = 6
 
-// minLabelScale is how far a label may shrink to fit into its bar.
+// minLabelScale is the smallest scale to which a fault label may be shrunk to fit inside its bar.
 const minLabelScale = 0.8
 
-// bar is a labelled fault in the lanes above a panel.
+// bar is the layout of one fault and its label in the rows (lanes) above a panel.
 type bar struct {
 	lane        int
-	left, right vg.Length // of the fault itself
-	label       string    // empty if it shares the label of the previous bar
-	text        vg.Length // where the label starts
-	scale       vg.Length // of its font
-	isCovered   bool      // by the label of a previous bar
+	left, right vg.Length // extent of the fault, excluding the label
+	label       string    // empty if the bar shares the previous bar's label
+	text        vg.Length // left edge of the label
+	scale       vg.Length // scale factor for the label's font
+	isCovered   bool      // whether an earlier bar's label overlaps this bar
 	isBroken    bool      // see Band.Broken
 }
 
-// arrange puts faults into a limited number of lanes so that no labels collide. Successive faults with
-// the same name share a lane, and a label if there is no room for each. It also returns the number
-// of lanes and the number of faults without a place.
+// arrange assigns faults to at most laneLimit lanes so that their labels do not overlap.
+// Consecutive faults with the same name share a lane, and also share a label if there is not enough
+// space to repeat it. arrange returns the bars, the number of lanes used, and the number of faults
+// that did not fit.
 func arrange(faults []Band, c *draw.Canvas, p *plot.Plot, laneLimit int) (bars []bar, lanes, unlabelled int) {
 	return arrangeWithMinScale(minLabelScale, faults, c, p, laneLimit)
 }
 
-// arrangeWithMinScale is arrange with a limit on how far labels shrink.
+// arrangeWithMinScale is like arrange, but lets the caller specify the minimum scale of a label.
 func arrangeWithMinScale(minScale vg.Length, faults []Band, c *draw.Canvas, p *plot.Plot, laneLimit int) (bars []bar, lanes, unlabelled int) {
 	type lane struct {
 		label           string
@@ -146,7 +149,8 @@ func arrangeWithMinScale(minScale vg.Length, faults []Band, c *draw.Canvas, p *p
 	return bars, len(open), unlabelled
 }
 
-// labelStart puts a label into its bar, or else beside it.
+// labelStart returns the left edge of a label. The label goes inside its bar if it fits, and next
+// to the bar otherwise.
 func labelStart(left, right, width vg.Length, c *draw.Canvas) vg.Length {
 	switch {
 	case width <= right-left-2*padding:
@@ -157,8 +161,8 @@ func labelStart(left, right, width vg.Length, c *draw.Canvas) vg.Length {
 	return max(left-padding-width, c.Min.X)
 }
 
-// drawLanes draws bars on a canvas with the height of their lanes. A bar below the label of an earlier one with
-// the same name is only a thin strip, so that the label stays readable.
+// drawLanes draws the fault bars and their labels, starting at the top of the canvas. A bar that
+// overlaps the label of an earlier bar is drawn as a thin strip to keep the label readable.
 func drawLanes(c draw.Canvas, bars []bar) {
 	bottom := func(b bar) vg.Length { return c.Max.Y - vg.Length(b.lane+1)*laneHeight }
 	for _, b := range bars {

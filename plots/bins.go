@@ -6,15 +6,15 @@ import (
 	"gonum.org/v1/plot/plotter"
 )
 
-// bins counts operations by the time at which they ended. All bins have the same width except the
-// last, which covers the rest of the run and is 0.5 to 1.5 times as wide.
+// bins is a histogram of operations by end time. All bins have the same width except the last,
+// which extends to the end of the run and is 0.5 to 1.5 times as wide.
 type bins struct {
 	width, end time.Duration
 	counts     []int
 }
 
-// binWidth returns a round width for the bins of a run. Bins are narrow enough to show detail, but
-// wide enough to have several operations each.
+// binWidth chooses a round bin width for a run. The bins should be narrow enough to show detail,
+// but wide enough to contain several operations each.
 func binWidth(length time.Duration, operations int) time.Duration {
 	const maxBins, minBins, operationsPerBin = 120, 10, 5
 	if length <= 0 {
@@ -24,7 +24,7 @@ func binWidth(length time.Duration, operations int) time.Duration {
 	return time.Duration(max(roundUp(float64(length)/float64(count)), 1))
 }
 
-// countInBins counts the operations of a run with the given end.
+// countInBins builds a histogram of the operations' end times, covering the range from zero to end.
 func countInBins(operations []Operation, width, end time.Duration) bins {
 	if end <= 0 {
 		end = width
@@ -36,7 +36,7 @@ func countInBins(operations []Operation, width, end time.Duration) bins {
 	return b
 }
 
-// edge returns the start of the i-th bin.
+// edge returns the start time of bin i, or the end of the last bin if i equals the number of bins.
 func (b bins) edge(i int) time.Duration {
 	if i == len(b.counts) {
 		return b.end
@@ -44,7 +44,7 @@ func (b bins) edge(i int) time.Duration {
 	return time.Duration(i) * b.width
 }
 
-// rate returns the operations per second in the i-th bin.
+// rate returns the throughput in bin i, in operations per second.
 func (b bins) rate(i int) float64 {
 	return float64(b.counts[i]) / (b.edge(i+1) - b.edge(i)).Seconds()
 }
@@ -57,7 +57,8 @@ func (b bins) highestRate() float64 {
 	return highest
 }
 
-// outlines returns the upper edge of the histogram. Unless withZero is set, empty bins are gaps.
+// outlines returns the top edge of the histogram as a list of polylines. Empty bins interrupt the
+// line unless withZero is set.
 func (b bins) outlines(withZero bool) []plotter.XYs {
 	var outlines []plotter.XYs
 	var outline plotter.XYs

@@ -10,7 +10,8 @@ import (
 	"gonum.org/v1/plot/vg/draw"
 )
 
-// arrow points upwards, with one head for a lower bound, and with two for an overloaded point.
+// arrow is an upward arrow attached to a data point. One arrowhead indicates a lower bound, and two
+// indicate an overloaded system.
 type arrow struct{ headers int }
 
 const arrowLength = 19 * point
@@ -30,7 +31,8 @@ func (a arrow) Thumbnail(c *draw.Canvas) {
 	a.draw(*c, look{colour: black}, vg.Point{X: c.Center().X, Y: c.Min.Y}, c.Size().Y)
 }
 
-// placeBounds returns the positions of the points that are at some values of X. Y is NaN if a point has none.
+// placeBounds returns the plot coordinates of the points whose X values are listed in xs. The Y
+// coordinate is NaN for a point whose value is missing or out of range.
 func (c Curve) placeBounds(xs []float64, x, y Axis) (placed plotter.XYs) {
 	for _, point := range c.Points {
 		px, okX := x.on(point.X)
@@ -45,7 +47,8 @@ func (c Curve) placeBounds(xs []float64, x, y Axis) (placed plotter.XYs) {
 	return placed
 }
 
-// plotBounds draws the arrows of a curve. Those without a value are at the top, beside those of other curves.
+// plotBounds draws a curve's lower-bound and overload arrows. Arrows for points without a value are
+// drawn at the top of the panel, next to the arrows of other curves.
 func (d *drawing) plotBounds(c draw.Canvas, p *plot.Plot) {
 	for i, points := range []plotter.XYs{d.atLeast, d.overloaded} {
 		for _, bound := range points {
@@ -58,7 +61,7 @@ func (d *drawing) plotBounds(c draw.Canvas, p *plot.Plot) {
 	}
 }
 
-// spreadArrows keeps the arrows at the top of a panel from covering each other.
+// spreadArrows offsets the arrows at the top of a panel horizontally so that they do not overlap.
 func spreadArrows(drawings []*drawing) {
 	drawings = slices.DeleteFunc(slices.Clone(drawings), func(d *drawing) bool { return len(d.overloaded) == 0 })
 	for i, d := range drawings {
@@ -68,7 +71,7 @@ func spreadArrows(drawings []*drawing) {
 
 func (c Curve) isOverloaded() bool { return len(c.Overloaded) > 0 }
 
-// addBoundsLegend adds the arrows of some curves to the legend.
+// addBoundsLegend adds a legend entry for each kind of arrow that the curves use.
 func (f *Figure) addBoundsLegend(curves []Curve) {
 	if slices.ContainsFunc(curves, func(c Curve) bool { return len(c.AtLeast) > 0 }) {
 		f.addLegend(arrow{headers: 1}, "at least")

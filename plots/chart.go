@@ -8,22 +8,26 @@ import (
 	"gonum.org/v1/plot/vg"
 )
 
-// Chart is a pair of axes with curves, for example measured and published ones.
+// Chart is a set of curves plotted on one pair of axes, such as measured results alongside
+// published results.
 type Chart struct {
-	Heading string // above the panel; may be empty
+	Heading string // optional heading above the panel
 	X, Y    Axis
 	Curves  []Curve
-	Faults  []Band // shaded, if X is a time in seconds
-	Key     string // stands before the names of the curves on a [Slide], and says what they are
+	Faults  []Band // faults to shade; requires an X axis that shows time in seconds
+	// Key is a heading for the curve names on a [Slide]. It tells the reader what the names
+	// represent.
+	Key string
 }
 
-// Charts draws a panel for each chart. Three or more panels are in rows of up to three. Two are side by side
-// if a curve is [Marked], and else below each other, which leaves more room for detail. If the labels of
-// the y axes repeat, each label gets a row or a column.
+// Charts returns a figure with one panel for each chart. Three or more panels are normally arranged
+// in rows of up to three. Two panels are placed side by side if any curve has the style [Marked] or
+// [Bars]; otherwise they are stacked vertically, which shows more detail. If the y axis labels
+// repeat in a regular pattern, the panels form a grid with a row or a column for each label.
 //
-// The legend has one entry for each name of a curve. Curves without a name have none.
+// The legend contains one entry for each distinct curve name, and omits unnamed curves.
 //
-// Charts whose curves have Parts come first, as stacked bars with a legend of their own.
+// Charts whose curves have Parts are drawn first, as stacked bars with a separate legend.
 func Charts(title string, charts ...Chart) *Figure {
 	figure := lineCharts(slices.DeleteFunc(slices.Clone(charts), Chart.isStacked))
 	figure.Title = title
@@ -65,7 +69,7 @@ func lineCharts(charts []Chart) *Figure {
 		figure.addLegend(shade(nil), "fault")
 	}
 	for i := figure.columns; i < len(charts); i++ {
-		if slices.Equal(charts[i].Faults, charts[i-figure.columns].Faults) { // the panel above has their labels
+		if slices.Equal(charts[i].Faults, charts[i-figure.columns].Faults) { // the panel above already labels these faults
 			figure.panels[i].faults = nil
 		}
 	}
@@ -76,7 +80,7 @@ func lineCharts(charts []Chart) *Figure {
 	return figure
 }
 
-// columnsFor returns the number of charts in a row.
+// columnsFor returns the number of charts to place in each row.
 func columnsFor(all []Chart, curves []Curve) int {
 	for _, columns := range []int{3, 2, 4} {
 		if isGrid(all, columns) {
@@ -94,7 +98,8 @@ func columnsFor(all []Chart, curves []Curve) int {
 	return 3
 }
 
-// isGrid reports whether charts fill several rows, so that each row or each column has its own y axis.
+// isGrid reports whether the charts form a complete grid of multiple rows, in which each row or
+// each column shares a y axis label. It returns false if all the labels are the same.
 func isGrid(charts []Chart, columns int) bool {
 	if len(charts) <= columns || len(charts)%columns != 0 {
 		return false
@@ -120,7 +125,7 @@ func chartHeight(charts, columns int) vg.Length {
 	return stackHeight
 }
 
-// panel returns the panel of a chart, and the drawing of each curve.
+// panel builds the chart's panel. It also returns the drawing of each curve, for use in the legend.
 func (c Chart) panel(looks []look, height vg.Length) (panel, []*drawing) {
 	p := newPlot(clean(c.X.Label), "")
 	if height == gridHeight {
@@ -154,12 +159,13 @@ func (c Chart) panel(looks []look, height vg.Length) (panel, []*drawing) {
 	return panel{heading: c.Heading, plot: p, faults: slices.Clone(c.Faults), height: height, right: 2 * margin, fit: c.X.fitter()}, drawings
 }
 
-// layersOf orders the parts of some curves, so that no band covers a line, and no line covers a marker.
+// layersOf returns the plotters for the curves in back-to-front order, so that error bands never
+// cover lines and lines never cover markers.
 func layersOf(drawings []*drawing) (layers []plot.Plotter) {
 	for _, d := range drawings {
 		layers = append(layers, plotterFunc(d.plotBand))
 	}
-	for _, dashed := range []bool{false, true} { // a solid line shows through the gaps of a dashed one
+	for _, dashed := range []bool{false, true} { // draw solid lines first, so they show between the dashes
 		for _, d := range drawings {
 			if (len(d.line().Dashes) > 0) == dashed {
 				layers = append(layers, plotterFunc(d.plotLine))
@@ -173,7 +179,7 @@ func layersOf(drawings []*drawing) (layers []plot.Plotter) {
 	return layers
 }
 
-// values returns what the axes need room for.
+// values returns the x and y values that the chart's axes must cover.
 func (c Chart) values() (xs, ys []float64) {
 	for _, curve := range c.Curves {
 		for _, point := range curve.Points {
@@ -186,7 +192,8 @@ func (c Chart) values() (xs, ys []float64) {
 		for _, r := range curve.Band {
 			xs = append(xs, r.X)
 			ys = append(ys, r.High)
-			// The interval around a small count may reach below zero, but the axis should not.
+			// The confidence interval of a small count may extend below zero, but the axis should
+			// not.
 			if r.Low >= 0 || negative {
 				ys = append(ys, r.Low)
 			}
@@ -195,7 +202,8 @@ func (c Chart) values() (xs, ys []float64) {
 	return xs, ys
 }
 
-// fitter returns a function that fits the texts of an x axis into a length.
+// fitter returns a function that adapts the x axis label and tick labels to the final length of the
+// axis.
 func (a Axis) fitter() func(*plot.Axis, vg.Length) {
 	named := len(a.Names) > 0
 	round := !named && !a.Log && len(a.Ticks) == 0

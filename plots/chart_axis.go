@@ -11,19 +11,21 @@ import (
 	"gonum.org/v1/plot/vg"
 )
 
-// Axis is an axis of a Chart. Points beyond its ends are left out.
+// Axis configures an axis of a [Chart]. Points outside the axis range are not drawn.
 type Axis struct {
 	Label string
-	// Min and Max are the ends. If both are zero, the axis fits the curves, and a linear one includes
-	// zero, unless it is an x axis with Ticks. If only a positive Min is set, Max fits the curves.
+	// Min and Max specify the axis range. If both are zero, the range is chosen to fit the curves,
+	// and a linear axis includes zero unless it is an x axis with Ticks. If Min is positive and Max
+	// is zero, only the upper limit is chosen automatically.
 	Min, Max float64
-	Log      bool      // logarithmic; then only positive values are drawn
-	Names    []string  // labels for the values 0, 1, 2, ...
-	Ticks    []float64 // where the ticks are; empty: at round numbers
-	Labels   []string  // for the Ticks, in their order; empty: their numbers
+	Log      bool      // use a logarithmic scale, which omits values <= 0
+	Names    []string  // category names for the values 0, 1, 2, ...
+	Ticks    []float64 // tick positions; if empty, ticks are placed at round numbers
+	Labels   []string  // labels for the corresponding Ticks; if empty, the numbers are shown
 }
 
-// apply sets up an axis with room for all values, and about this many ticks.
+// apply sets the range and ticks of a gonum axis. Limits that are not specified are chosen to cover
+// values, and ticks is the approximate number of ticks.
 func (a Axis) apply(axis *plot.Axis, values []float64, ticks int) {
 	low, high := a.limits(values)
 	axis.Min, axis.Max = low, high
@@ -35,7 +37,8 @@ func (a Axis) apply(axis *plot.Axis, values []float64, ticks int) {
 	axis.Tick.Marker = plot.ConstantTicks(a.ticks(low, high, ticks))
 }
 
-// aroundTicks returns an x axis that reaches just beyond its ticks and the values.
+// aroundTicks returns a copy of the x axis whose range extends slightly beyond its Ticks and the
+// given values. The axis is unchanged if it has no Ticks or has an explicit range.
 func (a Axis) aroundTicks(values []float64) Axis {
 	low, high := a.extremes(slices.Concat(values, a.Ticks))
 	if len(a.Ticks) == 0 || a.Min != 0 || a.Max != 0 || low > high {
@@ -55,7 +58,8 @@ func (a Axis) aroundTicks(values []float64) Axis {
 	return a
 }
 
-// limits returns the ends that are set, and chooses the others.
+// limits returns the axis range. It uses Min and Max where they are set, and otherwise fits the
+// range to values.
 func (a Axis) limits(values []float64) (low, high float64) {
 	low, high = a.ends(slices.Concat(values, a.Ticks))
 	if a.Min == 0 && a.Max == 0 {
@@ -76,7 +80,8 @@ func (a Axis) limits(values []float64) (low, high float64) {
 	return low, low + max(math.Abs(low), 1)
 }
 
-// extremes returns the smallest and largest value that the axis can show. Without any, low is above high.
+// extremes returns the minimum and maximum of the values that can be plotted on the axis. If there
+// are no such values, low is greater than high.
 func (a Axis) extremes(values []float64) (low, high float64) {
 	low, high = math.Inf(1), math.Inf(-1)
 	for _, v := range values {
@@ -87,7 +92,8 @@ func (a Axis) extremes(values []float64) (low, high float64) {
 	return low, high
 }
 
-// ends returns round ends for an axis with room for all values.
+// ends returns an axis range that covers all the values with a small margin, preferring round
+// limits.
 func (a Axis) ends(values []float64) (low, high float64) {
 	low, high = a.extremes(values)
 	switch {
@@ -106,7 +112,7 @@ func (a Axis) ends(values []float64) (low, high float64) {
 	return low - margin, high + margin
 }
 
-// ticks returns the ticks between two values.
+// ticks returns the ticks for the range from low to high.
 func (a Axis) ticks(low, high float64, count int) (ticks []plot.Tick) {
 	switch {
 	case len(a.Names) > 0:
@@ -124,7 +130,7 @@ func (a Axis) ticks(low, high float64, count int) (ticks []plot.Tick) {
 		return ticks
 	case !a.Log:
 		return linearTicks(low, high, count)
-	case high/low < 4: // less than two of the usual labels may fit
+	case high/low < 4: // the range may contain fewer than two labelled log ticks
 		ticks = linearTicks(low, high, count)
 		for i := range ticks {
 			ticks[i].Value = math.Log10(ticks[i].Value)
@@ -138,7 +144,8 @@ func (a Axis) hasName(value float64) bool {
 	return value >= 0 && value < float64(len(a.Names)) && value == math.Trunc(value)
 }
 
-// name returns the name or the label of a value, or else its number.
+// name returns the category name or tick label for a value. If there is neither, it formats the
+// value as a number.
 func (a Axis) name(value float64) string {
 	if a.hasName(value) {
 		return clean(a.Names[int(value)])
@@ -149,13 +156,15 @@ func (a Axis) name(value float64) string {
 	return formatNumber(value)
 }
 
-// formatNumber formats a number without an exponent, and without the noise of floating-point arithmetic.
+// formatNumber formats x in decimal notation, rounded to nine significant digits to hide
+// floating-point error.
 func formatNumber(x float64) string {
 	rounded, _ := strconv.ParseFloat(strconv.FormatFloat(x, 'g', 9, 64), 64)
 	return strconv.FormatFloat(rounded+0, 'f', -1, 64)
 }
 
-// on returns the position of a value on an axis, or false if it is beyond the axis.
+// on converts a value to an axis coordinate. It returns false if the value is out of range or not
+// finite.
 func (a Axis) on(v float64) (float64, bool) {
 	if math.IsNaN(v) || math.IsInf(v, 0) || a.Log && v <= 0 {
 		return 0, false
@@ -169,7 +178,7 @@ func (a Axis) on(v float64) (float64, bool) {
 	return v, true
 }
 
-// nearest returns the position of a value, or the end of the axis beyond which it lies.
+// nearest converts a value to an axis coordinate, clamped to the axis range.
 func (a Axis) nearest(v float64, axis plot.Axis) float64 {
 	if a.Log {
 		v = math.Log10(max(v, 0))
@@ -177,12 +186,13 @@ func (a Axis) nearest(v float64, axis plot.Axis) float64 {
 	return min(max(v, axis.Min), axis.Max)
 }
 
-// wrapLabel breaks the label of an axis into lines of a length.
+// wrapLabel wraps an axis label so that no line is longer than length.
 func wrapLabel(label string, style text.Style, length vg.Length) string {
 	return strings.Join(wrapToFit(clean(label), style, length), "\n")
 }
 
-// densestTicks returns up to ten round ticks of a linear x axis, as many as have room for their labels.
+// densestTicks returns round ticks for a linear x axis. It uses as many intervals as it can, up to
+// ten, without the labels touching.
 func densestTicks(axis plot.Axis, length vg.Length) (ticks []plot.Tick) {
 	for count := 10; count >= 3; count-- {
 		ticks = linearTicks(axis.Min, axis.Max, count)
@@ -197,8 +207,8 @@ func densestTicks(axis plot.Axis, length vg.Length) (ticks []plot.Tick) {
 	return ticks
 }
 
-// spaceLabels removes the labels that would touch the previous one. Extent returns the length of a label along
-// the axis.
+// spaceLabels removes each tick label that would touch the previous label. The extent function
+// returns the size of a label in the direction of the axis.
 func spaceLabels(axis *plot.Axis, length vg.Length, extent func(string) vg.Length) {
 	ticks := slices.Clone(axis.Tick.Marker.Ticks(axis.Min, axis.Max))
 	free := vg.Length(math.Inf(-1))

@@ -9,13 +9,15 @@ import (
 	"gonum.org/v1/plot/vg"
 )
 
-// The limits for the names on an x axis. Small letters are better than a broken word.
+// Limits for the category names on an x axis. We would rather reduce the font size than break a
+// word.
 const (
 	minNameSize  = 9 * point
 	maxNameLines = 4
 )
 
-// fitNames returns the largest style in which names fit into a width each, and whether they do at all.
+// fitNames returns the style with the largest font in which every name fits the available width. It
+// returns false if the names do not fit even at the minimum font size.
 func fitNames(names []string, style text.Style, available vg.Length) (text.Style, bool) {
 	fits := func(name string) bool {
 		for word := range strings.FieldsFuncSeq(name, func(r rune) bool { return strings.ContainsRune(" "+wordBreaks, r) }) {
@@ -34,7 +36,7 @@ func fitNames(names []string, style text.Style, available vg.Length) (text.Style
 	return style, false
 }
 
-// wrapNames breaks the labels of an axis with Names into lines, so that they don't touch.
+// wrapNames wraps the category names on an axis so that adjacent names do not touch.
 func wrapNames(axis *plot.Axis, length vg.Length) {
 	ticks := slices.Clone(axis.Tick.Marker.Ticks(axis.Min, axis.Max))
 	var names []string
@@ -53,9 +55,10 @@ func wrapNames(axis *plot.Axis, length vg.Length) {
 	}
 }
 
-// abbreviateNames replaces names that have no room on their x axis by letters, which a note explains.
+// abbreviateNames replaces category names that do not fit on their x axis with the letters A, B, C
+// and so on, and adds a key for the letters to the figure.
 func (f *Figure) abbreviateNames(charts []Chart) []Chart {
-	const maxYAxisWidth = 85 * point // the most that a y axis takes
+	const maxYAxisWidth = 85 * point // upper bound on the width of a y axis and its labels
 	length := slideWidth/vg.Length(f.columns) - maxYAxisWidth
 	charts = slices.Clone(charts)
 	var all []string

@@ -10,8 +10,8 @@ import (
 	"gonum.org/v1/plot/vg/vgsvg"
 )
 
-// svgCanvas writes only the centres of opaque discs, as a line that moves without drawing. Compacted makes
-// them visible again.
+// svgCanvas is an SVG canvas that encodes opaque discs compactly. It writes only their centres, as
+// a path of move commands, which compacted later turns into visible dots.
 type svgCanvas struct {
 	*vgsvg.Canvas
 	ink color.Color
@@ -23,7 +23,8 @@ func (c *svgCanvas) SetColor(ink color.Color) {
 	c.Canvas.SetColor(ink)
 }
 
-// Stroke implements vg.Canvas. It leaves out a line with only one point, which would become a disc.
+// Stroke implements vg.Canvas. It skips paths that consist of a single point, because compacted
+// would turn them into discs.
 func (c *svgCanvas) Stroke(path vg.Path) {
 	if len(path) > 1 {
 		c.Canvas.Stroke(path)
@@ -48,8 +49,9 @@ func (c *svgCanvas) Fill(path vg.Path) {
 	c.Canvas.Stroke(moves)
 }
 
-// compacted makes the file of an svgCanvas smaller without changing the picture, because pages contain
-// many of them. Successive lines of one style become one path.
+// compacted reduces the size of an svgCanvas's output without changing its appearance, by merging
+// consecutive lines of the same style into one path. Size matters because an HTML page may embed
+// many figures.
 func compacted(svg []byte) []byte {
 	var out, path bytes.Buffer
 	style := ""
@@ -78,7 +80,8 @@ func compacted(svg []byte) []byte {
 	return bytes.ReplaceAll(out.Bytes(), []byte("font-variant:normal;font-weight:normal;font-style:normal;"), nil)
 }
 
-// pathElement returns the attributes of a path, if the line has one.
+// pathElement parses a line of SVG that consists of a path element, and returns its d and style
+// attributes. For any other line, ok is false.
 func pathElement(line []byte) (d, style string, ok bool) {
 	inside, ok := strings.CutPrefix(string(line), `<path d="`)
 	if !ok {
@@ -92,8 +95,8 @@ func pathElement(line []byte) (d, style string, ok bool) {
 	return d, style, ok && !strings.Contains(style, `"`)
 }
 
-// dot turns the centres of discs into lines without length, whose round ends are the discs. It leaves other
-// paths unchanged.
+// dot converts a path of disc centres to zero-length lines, whose round caps render as discs. Other
+// paths are returned unchanged.
 func dot(d, style string) (string, string) {
 	if d == "" || strings.ContainsAny(d, "LAQCZ") {
 		return d, style
@@ -101,16 +104,17 @@ func dot(d, style string) (string, string) {
 	return "M" + strings.ReplaceAll(d[1:], "M", "h0M") + "h0", style + ";stroke-linecap:round"
 }
 
-// mergeable reports whether successive paths of a style can become one path. This works for opaque
-// lines.
+// mergeable reports whether consecutive paths with the given style can be merged without changing
+// their appearance, which is true of opaque, unfilled lines.
 func mergeable(style string) bool {
 	return strings.HasPrefix(style, "fill:none;") && !strings.Contains(style, "opacity")
 }
 
-// steps shortens horizontal and vertical lines.
+// steps rewrites the horizontal and vertical segments of an SVG path with the shorter H and V
+// commands.
 func steps(d string) string {
 	if strings.Trim(d, "ML0123456789.,-") != "" {
-		return d // it has curves, or is closed
+		return d // the path is not a simple polyline
 	}
 	var b strings.Builder
 	var x, y string

@@ -9,7 +9,7 @@ import (
 	"strings"
 )
 
-// csv returns the numbers behind the figure.
+// csv returns the figure's underlying data in CSV format.
 func (f *Figure) csv() ([]byte, error) {
 	rows := f.numbers
 	if f.listed != nil {
@@ -23,7 +23,7 @@ func (f *Figure) csv() ([]byte, error) {
 	return file.Bytes(), err
 }
 
-// textCell keeps a spreadsheet from taking a text for a formula.
+// textCell escapes a CSV cell so that spreadsheets do not interpret it as a formula.
 func textCell(text string) string {
 	text = clean(text)
 	if text != "" && strings.ContainsAny(text[:1], "=+-@") {
@@ -32,7 +32,7 @@ func textCell(text string) string {
 	return text
 }
 
-// numberCell formats a number. The cell is empty if there is none.
+// numberCell formats x as a CSV cell, which is empty if x is NaN or infinite.
 func numberCell(x float64) string {
 	if math.IsNaN(x) || math.IsInf(x, 0) {
 		return ""
@@ -40,7 +40,7 @@ func numberCell(x float64) string {
 	return formatNumber(x)
 }
 
-// numbersOf returns a table with a row for each point of some charts.
+// numbersOf returns the charts' data as a table, with a header row and one row per point.
 func numbersOf(charts []Chart) [][]string {
 	rows := [][]string{{"chart", "curve", "x axis", "x", "y axis", "y", "low", "high"}}
 	for _, chart := range charts {
@@ -61,7 +61,7 @@ func numbersOf(charts []Chart) [][]string {
 	return rows
 }
 
-// withParts returns each curve, followed by its parts.
+// withParts flattens a list of curves, inserting each curve's Parts directly after the curve.
 func withParts(curves []Curve) (all []Curve) {
 	for _, curve := range curves {
 		all = append(all, curve)
@@ -73,7 +73,7 @@ func withParts(curves []Curve) (all []Curve) {
 	return all
 }
 
-// cell returns a value, or its name if the axis has Names.
+// cell formats a value as a CSV cell, using its category name if the axis has Names.
 func (a Axis) cell(value float64) string {
 	if a.hasName(value) {
 		return textCell(a.name(value))

@@ -10,57 +10,66 @@ import (
 	"gonum.org/v1/plot/vg/draw"
 )
 
-// Curve is a series of points in ascending order of X. A point whose Y is NaN leaves a gap.
+// Curve is a series of points in ascending order of X. A point whose Y is NaN leaves a gap in the
+// line.
 type Curve struct {
-	// Name is shown in the legend. If it begins with "Raft" or "Paxos", in any case, the curve has the
-	// colour of that protocol, and the other curves of the figure avoid both colours. Curves of one
-	// protocol differ in dashes and markers.
+	// Name is the curve's label in the legend. If it starts with "Raft" or "Paxos" (ignoring case),
+	// the curve is drawn in that protocol's colour, and the figure's other curves avoid both
+	// protocol colours. Curves for the same protocol are distinguished by dash pattern and marker.
 	Name   string
 	Points []Point
-	// Band has the error of each point, such as a confidence interval. It is a light shade. A single
-	// point, a curve without a line, and a curve on an axis with Names get error bars instead.
+	// Band contains the uncertainty of each point, such as a confidence interval. It is normally
+	// drawn as a lightly shaded area. Error bars are used instead for isolated points, for styles
+	// without a line, and when the x axis has Names.
 	Band  []Range
 	Style CurveStyle
-	// Series makes curves look alike: those with the same number have the same colour and dashes, for
-	// example a measured curve and the published points. If no curve of a figure has a Series, each name
-	// has its own look, and a curve without a name looks like the one before it.
+	// Series groups related curves, such as a measured curve and the corresponding published
+	// points. Curves with the same Series share a colour and dash pattern. If Series is zero for
+	// every curve in the figure, each distinct name gets a different appearance, and an unnamed
+	// curve looks like the preceding curve.
 	Series int
-	// AtLeast has the X of the points that are only lower bounds. They get an arrow.
+	// AtLeast lists the X values of the points whose Y is only a lower bound. These points are
+	// marked with an arrow.
 	AtLeast []float64
-	// Overloaded has the X of the points that grow without limit. They get a double arrow, which is at the top
-	// of the panel if their Y is NaN.
+	// Overloaded lists the X values of the points whose Y grows without bound. These points are
+	// marked with a double arrow, which is drawn at the top of the panel if Y is NaN.
 	Overloaded []float64
-	// Parts divide each Y. A chart with parts is drawn as stacked bars, one for each curve and X. Of a part,
-	// only Name, Points and Series count. Its Series selects one of 27 fills, or grey if it is negative.
+	// Parts breaks each Y value down into components. A chart with Parts is drawn as stacked bars,
+	// with one bar per curve and X value. Only the Name, Points and Series fields of a component
+	// are used. Series selects one of 27 fill styles, or grey if it is negative.
 	Parts []Curve
-	// Labels stand beside their points on a [Slide], for example the numbers that its title names.
+	// Labels annotates individual points on a [Slide], for example with the values quoted in the
+	// slide's title.
 	Labels []Label
-	// Verdicts stand above their X on a [Slide], or after their bars. Without room, only the first word is shown.
-	// They compare the curve with the first one of its chart.
+	// Verdicts contains the results of comparing this curve with the chart's first curve. A [Slide]
+	// shows each verdict above its X position, or to the right of its bar. If space is short, only
+	// the first word is shown.
 	Verdicts []Label
 }
 
 // Point is a point of a Curve.
 type Point struct{ X, Y float64 }
 
-// Range is the interval of Y at one X. If an end is NaN, the band has a gap.
+// Range is an interval of Y values at a given X. If Low or High is NaN, the error band has a gap
+// there.
 type Range struct{ X, Low, High float64 }
 
-// CurveStyle is how a curve is drawn.
+// CurveStyle specifies how a curve is drawn.
 type CurveStyle uint8
 
-// The styles.
+// The curve styles.
 const (
-	Line   CurveStyle = iota // through the points
-	Step                     // in steps, for distributions
-	Dots                     // filled points without a line
-	Rings                    // hollow points without a line
-	Dotted                   // a thin dotted line for a formula; dark grey unless it has a Series
-	Marked                   // a line with a marker at each point; on an axis with Names, only the markers
-	Bars                     // a bar from zero to each point, for an axis with Names
+	Line   CurveStyle = iota // straight lines between the points
+	Step                     // a step function, for distributions
+	Dots                     // filled markers without a line
+	Rings                    // hollow markers without a line
+	Dotted                   // a thin dotted line for a theoretical curve; dark grey by default
+	Marked                   // a line with markers; only the markers if the x axis has Names
+	Bars                     // a bar from zero to each point, for an x axis with Names
 )
 
-// Distribution returns the cumulative distribution of sorted values.
+// Distribution returns the empirical cumulative distribution function of values that are sorted in
+// ascending order, using at most 1,000 steps. It returns nil if there are no values.
 func Distribution(sorted []float64) []Point {
 	if len(sorted) == 0 {
 		return nil
@@ -74,23 +83,24 @@ func Distribution(sorted []float64) []Point {
 	return points
 }
 
-// drawing is a curve in the coordinates of its plot. It is also the curve's sample in the legend.
+// drawing is a curve converted to plot coordinates. It also draws the curve's thumbnail in the
+// legend.
 type drawing struct {
 	look       look
 	style      CurveStyle
-	pieces     []plotter.XYs // between the gaps
-	bands      [][]Range     // between the gaps
-	joined     bool          // by a line
-	bars       bool          // instead of a band
-	outOfRange int           // points that are not on the axes
-	shift      float64       // along the x axis
-	width      float64       // of a bar, along the x axis
+	pieces     []plotter.XYs // the points, split at each gap
+	bands      [][]Range     // the error band, split at each gap
+	joined     bool          // whether a line connects the points
+	bars       bool          // whether to draw error bars instead of a band
+	outOfRange int           // number of points outside the axis ranges
+	shift      float64       // horizontal offset, in x axis units
+	width      float64       // bar width, in x axis units
 
 	atLeast, overloaded plotter.XYs
-	arrowOffset         vg.Length // moves the arrows at the top of the panel
+	arrowOffset         vg.Length // horizontal offset of the arrows at the top of the panel
 }
 
-// drawing places a curve on the axes of a plot.
+// drawing converts the curve to the coordinates of plot p.
 func (c Curve) drawing(l look, x, y Axis, p *plot.Plot) *drawing {
 	named := len(x.Names) > 0
 	d := &drawing{look: l, style: c.Style, pieces: []plotter.XYs{nil}, bands: [][]Range{nil}}
@@ -129,7 +139,7 @@ func (c Curve) drawing(l look, x, y Axis, p *plot.Plot) *drawing {
 	return d
 }
 
-// hasGap reports whether a point is missing between two positions.
+// hasGap reports whether the curve has a missing (NaN) point between the x coordinates from and to.
 func (c Curve) hasGap(x Axis, from, to float64) bool {
 	return slices.ContainsFunc(c.Points, func(point Point) bool {
 		if !math.IsNaN(point.Y) {
@@ -140,7 +150,8 @@ func (c Curve) hasGap(x Axis, from, to float64) bool {
 	})
 }
 
-// dodge puts markers and error bars next to each other, on an axis with Names.
+// dodge offsets curves horizontally on a categorical axis, so that their bars, markers and error
+// bars appear side by side instead of overlapping.
 func dodge(drawings []*drawing) {
 	drawings = slices.DeleteFunc(slices.Clone(drawings), func(d *drawing) bool { return d.style != Marked && d.style != Bars && len(d.bands) == 0 })
 	step := min(0.26, 0.75/float64(len(drawings)))
@@ -150,7 +161,7 @@ func dodge(drawings []*drawing) {
 	}
 }
 
-// plotterFunc is a function that is a plot.Plotter.
+// plotterFunc adapts a function to the plot.Plotter interface.
 type plotterFunc func(draw.Canvas, *plot.Plot)
 
 func (f plotterFunc) Plot(c draw.Canvas, p *plot.Plot) { f(c, p) }
@@ -159,7 +170,8 @@ func (d *drawing) at(c draw.Canvas, p *plot.Plot, x, y float64) vg.Point {
 	return vg.Point{X: c.X(p.X.Norm(x + d.shift)), Y: c.Y(p.Y.Norm(y))}
 }
 
-// plotBars draws light bars, on which error bars and markers stay visible.
+// plotBars draws the bars in a pale colour so that error bars and markers remain visible on top of
+// them.
 func (d *drawing) plotBars(c draw.Canvas, p *plot.Plot) {
 	for _, top := range slices.Concat(d.pieces...) {
 		left, right, bottom := top.X-d.width/2, top.X+d.width/2, max(0, p.Y.Min)
@@ -236,7 +248,7 @@ func (d *drawing) hasMarkers() bool { return d.style == Marked || !d.joined }
 
 func (d *drawing) plotMarkers(c draw.Canvas, p *plot.Plot) {
 	for _, piece := range d.pieces {
-		if !d.hasMarkers() && len(piece) > 1 { // a line through one point would be invisible
+		if !d.hasMarkers() && len(piece) > 1 { // an isolated point always needs a marker to be visible
 			continue
 		}
 		for _, point := range piece {

@@ -5,110 +5,114 @@ import (
 	"time"
 )
 
-// Diagram is a space-time diagram (Lamport, "Time, Clocks, and the Ordering of Events
-// in a Distributed System", 1978). Each machine has a line, time runs from left to right, and an
-// arrow for each message leads from its sending to its arrival.
+// Diagram is a space-time diagram (Lamport, "Time, Clocks, and the Ordering of Events in a
+// Distributed System", 1978). Each machine is a horizontal line, time runs from left to right, and
+// each message is an arrow from its send event to its receive event.
 type Diagram struct {
-	// ID must be unique if a page contains several diagrams. References inside the diagram use it.
+	// ID is the id of the SVG element and the prefix of the ids inside it. It must be unique if a
+	// page contains multiple diagrams.
 	ID      string
 	Title   string
-	Caption string // below the picture: the seed and the command that draws it again
-	// Start and End are the window to draw. Anything beyond is cut off.
+	Caption string // text below the diagram, such as the seed and the command to reproduce it
+	// Start and End specify the time range to draw. Anything outside this range is clipped.
 	Start, End time.Duration
-	Lifelines  []Lifeline // from top to bottom
+	Lifelines  []Lifeline // one per machine, from top to bottom
 	Arrows     []Arrow
-	Faults     []Band // shaded, with labels above
-	// Types lists message types, so that each has the same colour and dashes in every picture.
-	// Other types follow in alphabetical order.
+	Faults     []Band // drawn as shaded bands, with labels above the diagram
+	// Types lists message types in a fixed order, so that each type has the same colour and dash
+	// pattern in every diagram. Unlisted types are assigned the remaining styles in alphabetical
+	// order.
 	Types []string
-	// Focus is a marked time with a label. There is no mark if FocusLabel is empty.
+	// Focus is a point in time to highlight with a vertical line labelled FocusLabel. The line is
+	// omitted if FocusLabel is empty.
 	Focus      time.Duration
 	FocusLabel string
-	Notes      []string // below the picture, for example about omitted data
+	Notes      []string // footnotes, for example about omitted data
 }
 
-// Lifeline is the history of one machine.
+// Lifeline is the history of one machine in a [Diagram].
 type Lifeline struct {
 	Name      string
-	Stretches []Stretch // they must not overlap
+	Stretches []Stretch // the machine's roles over time; must not overlap
 	Incidents []Incident
 	Calls     []Call
 }
 
-// Stretch is a period in which a machine had one role.
+// Stretch is a period during which a machine's role does not change.
 type Stretch struct {
 	Start, End time.Duration
 	Part       Part
-	// Reign is the number of the term or ballot. It selects the shade.
+	// Reign is the term or ballot number, which determines the fill colour.
 	Reign int
-	Label string // "leader of term 3"
+	Label string // for example, "leader of term 3"
 }
 
-// Part is the role of a machine.
+// Part is a machine's role, such as follower or leader.
 type Part uint8
 
-// The parts.
+// The roles that a machine can have in a diagram.
 const (
-	Plain     Part = iota // no role: a client, or a server of a protocol without roles
+	Plain     Part = iota // a client, or a server whose protocol has no roles
 	Following             // follower
 	Standing              // candidate
 	Leading               // leader
 	Down                  // crashed
 )
 
-// Incident is an event without a duration.
+// Incident is an instantaneous event on a lifeline, such as a timeout or a crash.
 type Incident struct {
 	At    time.Duration
 	Kind  IncidentKind
 	Label string
-	Event int // the number by which a page finds it, or zero
+	Event int // event number that scripts use to find the SVG element; zero to omit
 }
 
 // IncidentKind is the kind of an Incident.
 type IncidentKind uint8
 
-// The kinds of incidents.
+// The kinds of incident.
 const (
 	TimerExpired IncidentKind = iota
 	SyncEnded
 	SyncFailed
-	Noted // a note of the protocol, such as "became leader"
+	Noted // an event logged by the protocol, such as "became leader"
 	Booted
 	Crashed
 )
 
 // Arrow is a message from one lifeline to another, or to itself.
 type Arrow struct {
-	From, To      int // lifelines, counted from 0
+	From, To      int // indexes into Diagram.Lifelines
 	Sent, Arrived time.Duration
 	Type          string
-	Label         string // the message, shown when the reader points at it
+	Label         string // description of the message, shown as a tooltip
 	Fate          Fate
-	Reason        string // why it was lost
-	Event         int    // the number by which a page finds it, or zero
-	Refusal       bool   // it gets a stop sign
+	Reason        string // why the message was lost, if it was
+	Event         int    // event number that scripts use to find the SVG element; zero to omit
+	Refusal       bool   // whether the message is a rejection, which is marked with a stop sign
 }
 
-// Fate is the end of a message.
+// Fate describes whether a message was delivered, lost, duplicated or still in flight.
 type Fate uint8
 
-// The fates. Arrived is also the time at which a message is lost.
+// The possible fates of a message. For a lost message, Arrow.Arrived is the time at which it was
+// dropped.
 const (
 	Arrives  Fate = iota
-	Lost          // never arrives
-	Copied        // a duplicate arrives
-	UnderWay      // still in flight at the end of the window
+	Lost          // never delivered
+	Copied        // delivered as a duplicate
+	UnderWay      // still in flight at the end of the diagram
 )
 
-// Call is an operation of a client, from call to return.
+// Call is a client operation, from invocation to response.
 type Call struct {
 	Start, End time.Duration
 	Label      string
 	Outcome    Outcome
-	Blamed     bool // part of a violation
+	Blamed     bool // whether the operation is involved in a violation
 }
 
-// types returns all message types, in the order of their styles.
+// types returns all message types, in the order in which line styles are assigned.
 func (d *Diagram) types() []string {
 	var others []string
 	for _, a := range d.Arrows {
@@ -120,7 +124,7 @@ func (d *Diagram) types() []string {
 	return append(slices.Clone(d.Types), others...)
 }
 
-// drawn returns the indices of the types that occur in the picture.
+// drawn returns the indexes of the message types that at least one arrow uses.
 func (d *Diagram) drawn(types []string) []int {
 	var used []int
 	for i, t := range types {

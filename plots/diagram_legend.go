@@ -7,15 +7,16 @@ import (
 	"strings"
 )
 
-// diagramSample is an entry in the legend of a diagram.
+// diagramSample is an entry in a diagram's legend.
 type diagramSample struct {
 	label string
-	draw  func(p *diagramPainter, x, y float64) // in an area of 30 by 12 pixels; y is its middle
+	draw  func(p *diagramPainter, x, y float64) // draws the symbol in a 30 by 12 pixel area, centred vertically on y
 }
 
 func (s diagramSample) width() float64 { return 36 + labelWidth(s.label) + 6 }
 
-// samples returns the legend in rows. It has only what occurs in the picture.
+// samples returns the legend entries, arranged in rows. Symbols that the diagram does not use are
+// omitted.
 func (p *diagramPainter) samples() (rows [][]diagramSample) {
 	used := 0.0
 	for _, s := range slices.Concat(p.arrowSamples(), p.lifelineSamples()) {
@@ -28,7 +29,7 @@ func (p *diagramPainter) samples() (rows [][]diagramSample) {
 	return rows
 }
 
-// arrowSamples returns the entries for messages.
+// arrowSamples returns the legend entries for messages.
 func (p *diagramPainter) arrowSamples() (all []diagramSample) {
 	line := func(label, class string, length float64) {
 		all = append(all, diagramSample{label, func(p *diagramPainter, x, y float64) {
@@ -51,7 +52,7 @@ func (p *diagramPainter) arrowSamples() (all []diagramSample) {
 	return all
 }
 
-// lifelineSamples returns the entries for lifelines and faults.
+// lifelineSamples returns the legend entries for roles, incidents, client operations and faults.
 func (p *diagramPainter) lifelineSamples() (all []diagramSample) {
 	seen := p.onLifelines()
 	box := func(label, class string, seen bool) {
@@ -80,7 +81,7 @@ func (p *diagramPainter) lifelineSamples() (all []diagramSample) {
 	return all
 }
 
-// lifelineParts has the kinds of things that occur on the lifelines.
+// lifelineParts records which roles, incident kinds and outcomes are visible in a diagram.
 type lifelineParts struct {
 	parts    map[Part]bool
 	kinds    map[IncidentKind]bool
@@ -107,7 +108,8 @@ func (p *diagramPainter) onLifelines() lifelineParts {
 	return seen
 }
 
-// paintLegend draws each entry as a group with its width, so that a page can rearrange the rows.
+// paintLegend draws each legend entry as an SVG group that records its width, so that a script can
+// reflow the rows.
 func (p *diagramPainter) paintLegend() {
 	for i, row := range p.legend {
 		x, y := diagramMargin, diagramMargin+26+float64(i)*18
@@ -121,7 +123,8 @@ func (p *diagramPainter) paintLegend() {
 	}
 }
 
-// defs defines an arrow head for each type and the pattern of crashed machines.
+// defs writes the SVG definitions for the arrowheads, the cross that marks a lost message, and the
+// hatching for crashed machines.
 func (p *diagramPainter) defs() {
 	p.begin("defs")
 	for _, i := range p.drawn(p.names) {
@@ -138,10 +141,11 @@ func (p *diagramPainter) defs() {
 	p.end()
 }
 
-// themeColours has the colours that are replaced by lighter ones in dark mode.
+// themeColours maps the colours that are too dark for dark mode to CSS variables that adapt to the
+// theme.
 var themeColours = map[color.Color]string{black: "var(--ink)", blue: "var(--blue)", skyBlue: "var(--sky)"}
 
-// typeStyles returns the style sheet for the colours and dashes of message types.
+// typeStyles returns the CSS rules that set the colour and dash pattern of each message type.
 func (p *diagramPainter) typeStyles() string {
 	var b strings.Builder
 	scope := ".spacetime"
@@ -172,14 +176,14 @@ func orNone(s string) string {
 	return s
 }
 
-// hex formats a colour for a style sheet.
+// hex formats a colour in CSS #rrggbb notation.
 func hex(c color.Color) string {
 	r, g, b, _ := c.RGBA()
 	return fmt.Sprintf("#%02x%02x%02x", r>>8, g>>8, b>>8)
 }
 
-// diagramStyle is the style sheet of a diagram. It follows the reader's choice of light or dark
-// mode. Pages may set its variables.
+// diagramStyle is the style sheet for space-time diagrams. It follows the reader's preference for
+// light or dark mode, and an enclosing page may override its CSS variables.
 const diagramStyle = `
 svg.spacetime{--ink:#1b1b1b;--faint:#8a8a8a;--paper:#ffffff;--grid:#e3e3e3;--blue:#0072b2;--sky:#56b4e9;--shade:rgba(150,150,150,.25);--lane:#cfcfcf;--r0:#dcdcdc;--r1:#badcf4;--r2:#fadea0;--r3:#b0e2cd;--r4:#f0cde1;font:11px "Liberation Sans",Arial,Helvetica,sans-serif}
 @media (prefers-color-scheme:dark){svg.spacetime{--ink:#ececec;--faint:#9a9a9a;--paper:#17191d;--grid:#2c3036;--blue:#3f9fe0;--sky:#a8d8f5;--shade:rgba(160,160,160,.2);--lane:#4a4e55;--r0:#4a4d52;--r1:#1f4c6b;--r2:#6b5316;--r3:#1c5c46;--r4:#63385a}}

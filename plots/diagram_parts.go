@@ -5,8 +5,8 @@ import (
 	"time"
 )
 
-// label writes a text that is visible only if it fits between left and right. A page can keep it in
-// view while it scrolls, up to end.
+// label writes a label that is hidden unless it fits between left and right. When the diagram is
+// scrolled, a script may slide the label as far as end to keep it in view.
 func (p *diagramPainter) label(text string, left, right, end, y float64) {
 	if text == "" {
 		return
@@ -41,7 +41,7 @@ func (p *diagramPainter) paintFaults() {
 	p.end()
 }
 
-// paintAxis draws ticks at round times.
+// paintAxis draws the time axis, with ticks at round values.
 func (p *diagramPainter) paintAxis() {
 	p.begin("g", "class", "axis")
 	span := (p.End - p.Start).Seconds()
@@ -84,12 +84,12 @@ func (p *diagramPainter) paintLifeline(i int) {
 	p.end()
 }
 
-// callTop returns the top of the box of a call on the i-th lifeline.
+// callTop returns the y coordinate of the top of a call's box on lifeline i.
 func (p *diagramPainter) callTop(i int, c placedCall) float64 {
 	return p.middle[i] + bandHeight + float64(c.row)*callHeight
 }
 
-// paintLabels writes the labels of stretches and calls on top of the arrows.
+// paintLabels draws the labels for roles and client operations on top of the arrows.
 func (p *diagramPainter) paintLabels() {
 	p.begin("g", "class", "labels")
 	for i, l := range p.Lifelines {
@@ -106,8 +106,8 @@ func (p *diagramPainter) paintLabels() {
 	p.end()
 }
 
-// paintNames draws the names of the machines on top of everything, because a page keeps them in
-// view while it scrolls.
+// paintNames draws the machine names. They must be the top layer, because HTML pages keep them in
+// view while the rest of the diagram scrolls underneath.
 func (p *diagramPainter) paintNames() {
 	p.begin("g", "class", "names")
 	p.element("rect", "class", "paper", "x", 0, "y", p.top, "width", diagramGutter-4, "height", p.bottom-p.top)
@@ -121,8 +121,8 @@ func (p *diagramPainter) paintNames() {
 	p.end()
 }
 
-// paintArrow draws a message. A lost message ends in a cross: halfway if it was lost when it was
-// sent, else near its destination.
+// paintArrow draws a message. A lost message ends in a cross, which is placed partway along the
+// arrow if the message was dropped on sending, and near the destination otherwise.
 func (p *diagramPainter) paintArrow(a Arrow) {
 	if a.From < 0 || a.To < 0 || a.From >= len(p.middle) || a.To >= len(p.middle) || !p.scale.has(a.Sent, a.Arrived) {
 		return
@@ -171,18 +171,20 @@ func (p *diagramPainter) paintArrow(a Arrow) {
 	}
 	p.titled(title, "line", tags...)
 	if a.Refusal {
-		// The sign stays beside the sender. In the middle, it could lie on a third lifeline.
+		// Keep the stop sign close to the sender. At the arrow's midpoint, it could land on an
+		// unrelated lifeline.
 		part := min(0.5, (lifelineHeight/2-arrowInset)/max(y2-y1, y1-y2, 1))
 		p.paintRefusal(x1+part*(x2-x1), y1+part*(y2-y1))
 	}
 }
 
-// index returns the x coordinate of a time, even outside the window.
+// unclampedX returns the x coordinate of time t, even if t is outside the diagram's time range.
 func (p *diagramPainter) unclampedX(t time.Duration) float64 {
 	return p.scale.left + p.scale.wide*float64(t-p.Start)/float64(max(p.End-p.Start, 1))
 }
 
-// clip cuts a line at left and right, and reports whether any of it is between them.
+// clip clips a line segment to the x range from left to right, and reports whether any of the
+// segment remains.
 func clip(x1, y1, x2, y2, left, right float64) (_, _, _, _ float64, seen bool) {
 	if x2 < left || x1 > right {
 		return x1, y1, x2, y2, false
@@ -200,7 +202,8 @@ func clip(x1, y1, x2, y2, left, right float64) (_, _, _, _ float64, seen bool) {
 	return x1, y1, x2, y2, true
 }
 
-// incidentShapes has the shapes of incidents, centred at the origin.
+// incidentShapes contains the CSS class, SVG path and legend label for each IncidentKind. The paths
+// are centred on the origin.
 var incidentShapes = [...]struct{ class, path, label string }{
 	TimerExpired: {"timer", "M-3.5 0a3.5 3.5 0 1 0 7 0a3.5 3.5 0 1 0 -7 0M0 -2.6V0L2 1.2", "timeout"},
 	SyncEnded:    {"sync", "M-3 -3h6v6h-6z", "disk sync"},

@@ -11,23 +11,23 @@ import (
 	"quorumlab/internal/text/wrap"
 )
 
-// Sizes in a diagram, in pixels.
+// Diagram dimensions, in pixels.
 const (
-	diagramGutter  = 92.0 // for the names of machines
+	diagramGutter  = 92.0 // width of the column of machine names
 	diagramMargin  = 14.0
-	lifelineHeight = 66.0 // of a machine without calls
-	callHeight     = 15.0 // of a row of calls
-	maxCallRows    = 6    // of one client
-	bandHeight     = 14.0 // of a stretch
+	lifelineHeight = 66.0 // height of a lifeline without client operations
+	callHeight     = 15.0 // height of one row of client operations
+	maxCallRows    = 6    // maximum rows of operations per client
+	bandHeight     = 14.0 // height of a role bar
 	faultHeight    = 17.0
 	tickSpacing    = 90.0
-	charWidth      = 6.3 // average of small letters
-	arrowInset     = 9.0 // between a lifeline and the ends of its arrows
+	charWidth      = 6.3 // average character width in the label font
+	arrowInset     = 9.0 // gap between a lifeline and the ends of its arrows
 )
 
-// SVG draws the diagram with a window of the given width in pixels. Equal diagrams give equal bytes.
-// Elements have a title, or the number of their event as data-e. Labels that don't fit have the class
-// "tight".
+// SVG renders the diagram with a time axis that is width pixels long. The output is deterministic.
+// Elements carry their label as a tooltip and their event number in a data-e attribute, if these
+// are set. Labels that do not fit are hidden by the CSS class "tight".
 func (d Diagram) SVG(width float64) []byte {
 	p := &diagramPainter{Diagram: d, scale: scale{d.Start, d.End, diagramGutter, width}, names: d.types()}
 	p.layout()
@@ -35,10 +35,11 @@ func (d Diagram) SVG(width float64) []byte {
 	return p.out.Bytes()
 }
 
-// diagramWidth is the width of the window in a file.
+// diagramWidth is the length of the time axis in a saved diagram, in pixels.
 const diagramWidth = 1300
 
-// Save writes the diagram to an SVG file, like [Figure.Save].
+// Save writes the diagram to an SVG file in the same way as [Figure.Save]. It returns an error if
+// the file extension is not ".svg".
 func (d Diagram) Save(path string) error {
 	if extension := filepath.Ext(path); strings.ToLower(extension) != ".svg" {
 		return fmt.Errorf("plots: cannot save %q: its extension must be .svg, not %q", path, extension)
@@ -52,28 +53,28 @@ func (d Diagram) Save(path string) error {
 
 const xmlHeader = "<?xml version=\"1.0\" encoding=\"UTF-8\"?>\n"
 
-// diagramPainter draws one diagram.
+// diagramPainter renders a Diagram as SVG.
 type diagramPainter struct {
 	svgWriter
 	Diagram
 	scale scale
-	names []string // of types
+	names []string // message types
 
-	legend     [][]diagramSample // in rows
-	top        float64           // of the area with faults
+	legend     [][]diagramSample // legend entries, by row
+	top        float64           // y coordinate of the top of the fault area
 	lanes      []lane
-	hidden     int       // calls without a row
-	unlabelled int       // faults without a lane
-	axis       float64   // of the tick labels
-	middle     []float64 // of each lifeline
+	hidden     int       // number of calls that did not fit in a row
+	unlabelled int       // number of faults that did not fit in a lane
+	axis       float64   // y coordinate of the tick labels
+	middle     []float64 // y coordinate of each lifeline
 	calls      [][]placedCall
-	bottom     float64 // of the last lifeline
+	bottom     float64 // y coordinate of the bottom of the last lifeline
 }
 
 // lane is a row of faults that do not overlap.
 type lane []Band
 
-// placedCall is a call and its row.
+// placedCall is a call together with the row in which it is drawn.
 type placedCall struct {
 	Call
 	row int
@@ -98,7 +99,8 @@ func (p *diagramPainter) layout() {
 	p.bottom = y
 }
 
-// faultLanes puts faults into lanes so that they and their labels don't overlap.
+// faultLanes assigns faults to lanes so that neither their bars nor their labels overlap. It also
+// returns the number of faults that did not fit.
 func faultLanes(faults []Band, s scale) (lanes []lane, unlabelled int) {
 	var ends []float64
 next:
@@ -123,7 +125,8 @@ next:
 	return lanes, unlabelled
 }
 
-// callRows puts calls into rows so that they don't overlap.
+// callRows assigns calls to rows so that they do not overlap. It also returns the number of rows
+// used and the number of calls that did not fit.
 func callRows(calls []Call, s scale) (placed []placedCall, rows, hidden int) {
 	var ends [maxCallRows]time.Duration
 next:
@@ -146,7 +149,7 @@ next:
 
 func labelWidth(text string) float64 { return charWidth*float64(len([]rune(text))) + 8 }
 
-// paint draws from back to front.
+// paint draws the diagram's layers from back to front.
 func (p *diagramPainter) paint() {
 	notes := p.footnotes()
 	right := p.scale.left + p.scale.wide
@@ -189,7 +192,7 @@ func (p *diagramPainter) paint() {
 	p.end()
 }
 
-// footnotes returns the lines below the picture.
+// footnotes returns the wrapped lines of text to show below the diagram.
 func (p *diagramPainter) footnotes() []string {
 	var notes []string
 	add := func(text string) {

@@ -12,11 +12,13 @@ import (
 	"quorumlab/internal/text/latency"
 )
 
-// LatencyDistribution draws latency by percentile for each run. As in HdrHistogram's plots, each further nine
-// of 90, 99, 99.9 has the same room, so that the tail can be read.
+// LatencyDistribution plots latency against percentile, with one curve per run. As in
+// HdrHistogram's plots, the 90th, 99th and 99.9th percentiles are evenly spaced, which makes the
+// tail easy to read.
 //
-// A curve ends where fewer than five operations are beyond it. Operations without an answer are the slowest:
-// the curve leaves the picture where they begin. Failed operations are left out, and the picture says so.
+// Each curve ends at the highest percentile that at least five operations exceed. Operations
+// without a response are treated as the slowest, so the curve goes off the top of the plot when it
+// reaches them. Failed operations are excluded, and a footnote reports how many there were.
 func LatencyDistribution(runs ...Run) *Figure {
 	kind := latencyKindOf(runs...)
 	p := newPlot("percentile", kind.axis)
@@ -55,7 +57,8 @@ func LatencyDistribution(runs ...Run) *Figure {
 		lines = append(lines, line)
 		figure.addLegend(line, "%s: %s", nameOf(runs[i]), percentilesOf(samples[i]))
 	}
-	slices.SortStableFunc(lines, func(a, b *plotter.Line) int { return len(a.Dashes) - len(b.Dashes) }) // solid ones below
+	// draw solid lines first
+	slices.SortStableFunc(lines, func(a, b *plotter.Line) int { return len(a.Dashes) - len(b.Dashes) })
 	for _, line := range lines {
 		layer(p, line)
 	}
@@ -76,7 +79,8 @@ func LatencyDistribution(runs ...Run) *Figure {
 	return figure
 }
 
-// percentilesOf returns the median, the highest percentile that has enough operations, and the maximum.
+// percentilesOf summarises a sample for the legend. The summary includes the median and the highest
+// of p99, p95 and p90 if the sample is large enough for them, followed by the maximum.
 func percentilesOf(s latency.Sample) string {
 	if s.Answered == 0 {
 		return "none ok"
@@ -97,10 +101,12 @@ func percentilesOf(s latency.Sample) string {
 	return all + "max " + text(100)
 }
 
-// nines returns the position of a fraction on the axis of percentiles: 1 for 0.9, and 2 for 0.99.
+// nines converts a quantile to a coordinate on the percentile axis: 1 for 0.9, 2 for 0.99, and so
+// on.
 func nines(fraction float64) float64 { return -math.Log10(1 - fraction) }
 
-// percentileAxis sets up an axis that ends at the first label beyond a fraction.
+// percentileAxis configures an axis of percentiles. The axis ends at the first of 90, 99, 99.9 and
+// so on that covers the quantile highest.
 func percentileAxis(axis *plot.Axis, highest float64) {
 	ticks := []plot.Tick{{Value: 0, Label: "0"}, {Value: nines(0.5), Label: "50"}}
 	end := max(math.Ceil(nines(highest)-1e-9), 1)
@@ -111,17 +117,19 @@ func percentileAxis(axis *plot.Axis, highest float64) {
 	axis.Tick.Marker = plot.ConstantTicks(ticks)
 }
 
-// step is a point of a distribution: the fraction of operations whose latency is at most this one.
+// step is a point on a cumulative distribution: a latency, and the fraction of operations that took
+// no longer than that.
 type step struct {
 	latency  time.Duration
 	fraction float64
 }
 
-// maxSteps limits the number of steps. A thousandth of the length of an axis is about a pixel.
+// maxSteps limits the number of steps in a distribution curve. More would not be visible, because
+// an axis is about 1,000 pixels long.
 const maxSteps = 1000
 
-// tailSteps returns the distribution of the answered operations, as far as there are enough operations. The
-// steps are evenly spread over the axis of percentiles.
+// tailSteps returns the latency distribution of the completed operations, up to the highest
+// percentile that the sample size supports. The steps are evenly spaced along the percentile axis.
 func tailSteps(s latency.Sample) (steps []step) {
 	if !s.Enough(50) || s.Answered == 0 {
 		return nil
@@ -139,7 +147,7 @@ func tailSteps(s latency.Sample) (steps []step) {
 	return steps
 }
 
-// tailLine returns the curve of a sample on a latency axis.
+// tailLine returns a sample's latency distribution in plot coordinates.
 func tailLine(s latency.Sample, axis plot.Axis) (line plotter.XYs) {
 	for _, step := range tailSteps(s) {
 		line = append(line, plotter.XY{X: nines(step.fraction), Y: onLatencyAxis(axis, step.latency)})

@@ -1,43 +1,44 @@
-// Package plots draws runs of a cluster and other measurements.
+// Package plots draws figures of cluster runs and other measurements.
 //
 // # Runs
 //
-// A [Run] is plain data: operations, faults and leader changes. Several functions turn it into a
-// [Figure], which can be saved as PNG, SVG or PDF:
+// A [Run] is plain data that describes a run's operations, faults and leader changes. The following
+// functions turn it into a [Figure], which can be saved as PNG, SVG or PDF:
 //
-//   - [LatencyOverTime] draws a point for each operation, with the faults behind them.
-//     [LatencyQuantiles] summarises the same data. [ConfirmationsOverTime] also marks the messages that
-//     a broker has lost.
-//   - [LatencyOfRuns] draws the points of several runs on one slide.
-//   - [LatencyDistribution] compares several runs by percentile, with room for the tail.
-//   - [ThroughputOverTime] draws operations per second. It shows how long an outage lasted.
-//   - [Roles] draws which server was leader in which term, [LogReplication] the logs, [MessageCounts]
-//     the messages, and [Gauges] any value that changes over time.
+//   - [LatencyOverTime] plots each operation as a point, with faults shaded in the background.
+//     [LatencyQuantiles] summarises the same data as percentiles, and [ConfirmationsOverTime] also
+//     marks the messages that a broker lost.
+//   - [LatencyOfRuns] plots the operations of multiple runs on one slide.
+//   - [LatencyDistribution] compares runs by percentile, with emphasis on tail latency.
+//   - [ThroughputOverTime] plots operations per second, which shows how long an outage lasted.
+//   - [Roles] shows which server was the leader in each term, [LogReplication] shows the growth of
+//     each log, [MessageCounts] shows the number of messages by type, and [Gauges] plots any value
+//     that changes over time.
 //
-// # Other pictures
+// # Other figures
 //
-//   - [Intervals] draws a few operations from call to return, to explain a violation.
-//   - [Charts] draws curves with error bands and formulas, or stacked bars, [Matrices] tables of shaded
-//     cells, and [Spreads] how the results of many seeds vary.
-//   - [Slide] draws the same charts on a 16:9 slide with one finding, as studies do. [Figure.Slides] lays
-//     any other figure out for such slides.
-//   - A [Diagram] is a space-time diagram with every message. It is SVG made without gonum/plot,
-//     so that a page can find its parts.
+//   - [Intervals] draws a few operations from invocation to response, to explain a violation.
+//   - [Charts] draws stacked bars, or curves with error bands and theoretical predictions.
+//     [Matrices] draws tables with shaded cells, and [Spreads] shows how results vary across seeds.
+//   - [Slide] draws the same charts on a 16:9 slide that presents a single finding, as studies do.
+//     [Figure.Slides] lays out any other figure in that format.
+//   - A [Diagram] is a space-time diagram of every message. Its SVG is generated directly, without
+//     gonum/plot, so that scripts can find individual elements.
 //
-// # Rules
+// # Conventions
 //
-//   - A picture that leaves something out says so below it, for example if there are too many
-//     operations to draw.
-//   - Latencies leave out the operations that were called before the first leader existed. For a queue,
-//     they are the times from publish to acknowledgement.
-//   - A percentile is shown only if at least five operations are beyond it.
-//   - An operation with an unknown outcome is drawn at the time when the client gave up. It never
-//     looks like a failed one.
-//   - Colours are those of Okabe and Ito, and of Paul Tol for stacked bars. Readers with colour
-//     blindness can tell them apart.
-//     Shapes and dashes differ too. All colours, fonts and sizes are in style.go.
-//   - Raft is blue and Paxos is vermillion in every picture. A curve or run belongs to the protocol
-//     that its name begins with.
-//   - Legends and fault labels are above a panel, where they can't cover data.
-//   - Equal data give equal bytes.
+//   - If a figure omits data, for example because there are too many operations to draw, a footnote
+//     says so.
+//   - Latency figures exclude operations that were invoked before the first leader was elected. For
+//     a queue, latency is the time from publishing a message to acknowledging it.
+//   - A percentile is shown only if at least five operations exceed it.
+//   - An operation with an unknown outcome is drawn at the time when the client gave up, and is
+//     always distinguishable from a failed operation.
+//   - Colours come from the colour-blind-safe palettes of Okabe and Ito and, for stacked bars, Paul
+//     Tol. Series also differ in marker shape and dash pattern. The shared colours, fonts and sizes
+//     are defined in style.go.
+//   - Raft is blue and Paxos is vermillion in every figure. A curve or run belongs to a protocol if
+//     its name starts with the protocol's name.
+//   - Legends and fault labels are placed above the panel, where they cannot cover any data.
+//   - Output is deterministic: the same data always produces the same bytes.
 package plots

@@ -9,11 +9,12 @@ import (
 	"gonum.org/v1/plot/vg/draw"
 )
 
-// dots is a scatter plot of discs. It draws all of them as one path, which the canvases of this package
-// recognise. One path for each disc would take most of a picture's time, and of its SVG file.
+// dots is a scatter plot with filled circular markers. It draws all the markers as a single path,
+// which this package's canvases recognise and optimise. Separate paths would dominate both the
+// rendering time and the size of the SVG file.
 type dots struct{ *plotter.Scatter }
 
-// marked returns the fastest plotter for the marks of a scatter plot.
+// marked returns the fastest plotter that can draw the scatter plot s.
 func marked(s *plotter.Scatter) plot.Plotter {
 	if _, discs := s.Shape.(draw.CircleGlyph); discs {
 		return dots{s}
@@ -38,8 +39,8 @@ func (d dots) Plot(c draw.Canvas, p *plot.Plot) {
 	}
 }
 
-// discsOf returns the centres and the radius of the discs in a path of dots or draw.CircleGlyph. It returns
-// nil for any other path.
+// discsOf returns the centres and radius of the discs in a path created by dots or
+// draw.CircleGlyph. For any other path, centres is nil.
 func discsOf(path vg.Path) (centres []vg.Point, radius vg.Length) {
 	if len(path) == 0 || len(path)%3 != 0 {
 		return nil, 0

@@ -12,36 +12,40 @@ import (
 	"gonum.org/v1/plot/vg/draw"
 )
 
-// Figure is a picture. It shares no memory with its data.
+// Figure is a plot or table that can be saved as PNG, SVG or PDF. The functions that create figures
+// copy their input, except for [Matrices] and [Spreads], whose input must not be modified while the
+// figure is in use.
 type Figure struct {
-	// Title is set by the functions that make figures. The caller can replace it.
+	// Title is set by the function that creates the figure, and may be replaced by the caller.
 	Title string
-	// Finding stands below the title, and says what the picture shows. It may be empty.
+	// Finding is an optional subtitle that states the figure's main result.
 	Finding string
-	// Caption is the text below the picture, such as the seed and the command that draws it again.
-	// Long lines are wrapped.
+	// Caption is the text below the figure, such as the seed and the command to reproduce the
+	// figure. Long lines are wrapped.
 	Caption string
-	// Description is not drawn. An SVG file has it for readers who want the details.
+	// Description contains additional details. It is not drawn, but is stored in the <desc> element
+	// of SVG output.
 	Description string
 
-	slide  *slideContent // of [Slide], which needs none of the other parts
-	parts  []legendEntry // of the stacks
+	slide  *slideContent // set only by [Slide]; replaces the stacks, panels and tables
+	parts  []legendEntry // legend for the stacked bars
 	stacks []stack
 	legend []legendEntry
 	panels []panel
-	key    []legendEntry // explains the letters on an axis
+	key    []legendEntry // full names of abbreviated axis categories
 	tables []Matrix
-	notes  []string // below the panels, for example about omitted data
+	notes  []string // footnotes, for example about omitted data
 	width  vg.Length
-	// numbers is the table behind the figure. If that is long, listed makes it when it is needed.
+	// numbers is the figure's underlying data, for CSV output. Figures with large tables set listed
+	// instead, which builds the table on demand.
 	numbers [][]string
 	listed  func() [][]string
 
-	columns  int       // of panels; zero means one
-	maxPitch vg.Length // of stacked bars; zero means defaultMaxPitch
+	columns  int       // panels per row; zero means one
+	maxPitch vg.Length // maximum spacing of stacked bars; zero means defaultMaxPitch
 }
 
-// titled returns the title of a picture of runs.
+// titled returns a figure title that consists of subject followed by the names of the runs.
 func titled(subject string, runs ...Run) string {
 	var names []string
 	for _, run := range runs {
@@ -60,7 +64,7 @@ func (f *Figure) addLegend(sample plot.Thumbnailer, format string, arguments ...
 	f.legend = append(f.legend, legendEntry{sample, fmt.Sprintf(format, arguments...)})
 }
 
-// addBackdropLegend adds faults and leader changes to the legend if there are any.
+// addBackdropLegend adds legend entries for leader changes and faults, if the runs contain any.
 func (f *Figure) addBackdropLegend(runs ...Run) {
 	faults, changes := 0, 0
 	for _, run := range runs {
@@ -75,18 +79,19 @@ func (f *Figure) addBackdropLegend(runs ...Run) {
 	}
 }
 
-// note adds a line below the panels.
+// note adds a footnote below the panels.
 func (f *Figure) note(format string, arguments ...any) {
 	f.notes = append(f.notes, fmt.Sprintf(format, arguments...))
 }
 
-// block is a part of a figure. A figure is a stack of blocks.
+// block is a horizontal strip of a figure. A figure is laid out as a vertical stack of blocks.
 type block struct {
 	height vg.Length
 	draw   func(c draw.Canvas)
 }
 
-// textBlock returns a block with wrapped text. Its height is zero if the text is empty.
+// textBlock returns a block that draws s, wrapped to the given width. The block has zero height if
+// s is empty.
 func textBlock(s string, style text.Style, width vg.Length) block {
 	lines := wrapToFit(s, style, width)
 	lineHeight := 1.3 * style.Font.Size
@@ -103,7 +108,7 @@ func textBlock(s string, style text.Style, width vg.Length) block {
 
 func space(height vg.Length) block { return block{height, func(draw.Canvas) {}} }
 
-// blocks lays the figure out from top to bottom.
+// blocks lays out the figure and returns its blocks from top to bottom.
 func (f *Figure) blocks(width vg.Length) []block {
 	if f.slide != nil {
 		return f.slideBlocks()
@@ -142,7 +147,7 @@ func (f *Figure) blocks(width vg.Length) []block {
 	return append(stack, textBlock(f.Caption, captionText, width))
 }
 
-// render draws the figure on a white canvas with the required height.
+// render creates a canvas that is tall enough for the figure, and draws the figure on it.
 func (f *Figure) render(newCanvas func(width, height vg.Length) vg.CanvasWriterTo) vg.CanvasWriterTo {
 	whole := cmp.Or(f.width, figureWidth)
 	stack := f.blocks(whole - 2*margin)

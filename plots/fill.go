@@ -7,7 +7,7 @@ import (
 	"gonum.org/v1/plot/vg/draw"
 )
 
-// fill is the look of a part of a stacked bar.
+// fill is the colour and pattern of a segment in a stacked bar.
 type fill struct {
 	colour  color.NRGBA
 	pattern fillPattern
@@ -19,10 +19,11 @@ const (
 	plainFill fillPattern = iota
 	hatchedFill
 	dottedFill
-	fillPatterns // their number
+	fillPatterns // the number of patterns
 )
 
-// fillOf returns the look of a part with a Series. Each colour comes plain first, then hatched, and then dotted.
+// fillOf returns the fill for a Series number. Successive numbers cycle through the colours, first
+// solid, then hatched, then dotted. Negative numbers are grey.
 func fillOf(series int) fill {
 	if series < 0 {
 		return fill{colour: laneGrey}

@@ -9,28 +9,29 @@ import (
 	"gonum.org/v1/plot/vg"
 )
 
-// Gauge is a value that changes during a run, such as the depth of a queue or the error of a clock.
+// Gauge is a value that changes during a run, such as queue depth or clock error.
 type Gauge struct {
-	Heading string // above its panel; may be empty
-	Label   string // of the axis, with the unit
+	Heading string // optional heading above the panel
+	Label   string // y axis label, including the unit
 	Series  []GaugeSeries
 }
 
-// GaugeSeries has the readings of one machine or queue, in the order of time.
+// GaugeSeries contains the readings for one machine or queue, in chronological order.
 type GaugeSeries struct {
 	Name     string
 	Readings []Reading
 }
 
-// Reading is a value that holds until the next reading.
+// Reading is a gauge's value from time At until the next reading.
 type Reading struct {
 	At    time.Duration
 	Value float64
 }
 
-// Gauges draws a panel for each gauge, with the faults and leader changes of the run. Series with the
-// same name look alike in all panels. If a series has more than 5,000 readings, the picture shows the
-// extremes of short intervals and says so.
+// Gauges returns a figure with one panel per gauge, overlaid with the run's faults and leader
+// changes. Series with the same name use the same line style in every panel. A series with more
+// than 5,000 readings is downsampled in a way that preserves its peaks and troughs, and a footnote
+// reports how many readings were omitted.
 func Gauges(title string, run Run, gauges ...Gauge) *Figure {
 	figure := &Figure{Title: titled(title, run)}
 	end := endOfRun(run)
@@ -87,7 +88,7 @@ func gaugeHeight(panels int) vg.Length {
 	return stackHeight
 }
 
-// seriesNames returns the names of all series without duplicates.
+// seriesNames returns the distinct series names, in order of first appearance.
 func seriesNames(gauges []Gauge) (names []string) {
 	for _, g := range gauges {
 		for _, s := range g.Series {
@@ -99,8 +100,8 @@ func seriesNames(gauges []Gauge) (names []string) {
 	return names
 }
 
-// thinReadings returns about limit readings at most: the first, the extremes and the last of each
-// short interval.
+// thinReadings downsamples readings to roughly limit or fewer. It divides the run into short
+// intervals, and keeps the first, last, minimum and maximum reading in each.
 func thinReadings(readings []Reading, end time.Duration, limit int) []Reading {
 	if len(readings) <= limit {
 		return readings

@@ -18,7 +18,8 @@ func (cross) DrawGlyph(c *draw.Canvas, style draw.GlyphStyle, at vg.Point) {
 	c.StrokeLine2(line, at.X-arm, at.Y+arm, at.X+arm, at.Y-arm)
 }
 
-// triangle is a filled triangle. Its dark edge keeps it visible if many overlap.
+// triangle is a filled triangular marker. A dark outline keeps individual markers visible when many
+// overlap.
 type triangle struct{}
 
 func (triangle) DrawGlyph(c *draw.Canvas, style draw.GlyphStyle, at vg.Point) {
@@ -34,7 +35,7 @@ func (triangle) DrawGlyph(c *draw.Canvas, style draw.GlyphStyle, at vg.Point) {
 	c.Stroke(path)
 }
 
-// ring is a hollow circle with a white rim, which is visible on any line.
+// ring is a hollow circular marker with a white outline, which makes it stand out against any line.
 type ring struct{}
 
 func (ring) DrawGlyph(c *draw.Canvas, style draw.GlyphStyle, at vg.Point) {
@@ -51,10 +52,11 @@ func (ring) DrawGlyph(c *draw.Canvas, style draw.GlyphStyle, at vg.Point) {
 	}
 }
 
-// polygon is the outline of a regular polygon. It is hollow, so that a marker below it stays visible.
+// polygon is a marker in the shape of a regular polygon. It is hollow so that markers underneath
+// remain visible.
 type polygon struct {
 	corners  int
-	rotation float64 // of the first corner from the top, in degrees
+	rotation float64 // angle of the first corner, in degrees clockwise from the top
 }
 
 func (p polygon) DrawGlyph(c *draw.Canvas, style draw.GlyphStyle, at vg.Point) {

@@ -11,33 +11,35 @@ import (
 	"gonum.org/v1/plot/vg/draw"
 )
 
-// Timeline has concurrent operations of several clients. Times may have any unit.
+// Timeline is a history of concurrent client operations, for use with [Intervals]. Timestamps may
+// be in any unit.
 type Timeline struct {
 	Name string
-	// Intervals may be in any order.
+	// Intervals contains the operations, in any order.
 	Intervals []Interval
-	// Rows has the names of the rows from top to bottom. Other rows follow in the order of their
-	// intervals.
+	// Rows specifies the order of the rows, from top to bottom. Unlisted rows follow in the order
+	// in which they first appear in Intervals.
 	Rows []string
-	// Spans are shaded, with labels above the rows. They are faults, for example.
+	// Spans lists periods, such as faults, that are shaded and labelled above the rows.
 	Spans []Span
-	// Moments are leader changes, drawn as dashed lines.
+	// Moments lists the times of leader changes, which are drawn as dashed lines.
 	Moments []int64
 }
 
-// Interval is an operation, from call to return.
+// Interval is a client operation in a [Timeline], from invocation to response.
 type Interval struct {
 	Row        string
 	Start, End int64
-	// Open is set if the operation never returned. End is then ignored.
+	// Open indicates that the operation never returned, in which case End is ignored.
 	Open bool
-	// Label has the request and the answer.
+	// Label describes the request and its response.
 	Label string
-	// Blamed operations are part of a violation and are highlighted.
+	// Blamed indicates that the operation is involved in a violation and should be highlighted.
 	Blamed bool
 }
 
-// Span is a period of time. If End is before Start, it is a single moment.
+// Span is a labelled period in a [Timeline]. If End is before Start, the span is a single point in
+// time.
 type Span struct {
 	Start, End int64
 	Label      string
@@ -46,15 +48,15 @@ type Span struct {
 const (
 	rowHeight        = 20 * point
 	maxIntervalRows  = 40
-	minLabelWidth    = 24 * point // labels with less room are left out
+	minLabelWidth    = 24 * point // labels are omitted if less space is available
 	intervalTicks    = 8
 	intervalBarInset = 2 * point
 )
 
-// Intervals draws operations as bars from call to return, with a row for each client. It shows which
-// operations overlap, and highlights those that are part of a violation. The time axis shows the
-// order but is not to scale, because a violation may involve the first and the last operation of a
-// run.
+// Intervals draws operations as bars from invocation to response, with one row per client. The
+// figure shows which operations overlap, and highlights the operations involved in a violation. The
+// time axis preserves the order of events but is not to scale, because a violation may involve both
+// the first and the last operation of a run.
 func Intervals(t Timeline) *Figure {
 	figure := &Figure{Title: "Operations from call to return"}
 	if t.Name != "" {
@@ -105,7 +107,7 @@ func Intervals(t Timeline) *Figure {
 	return figure
 }
 
-// rows returns the names of rows with intervals.
+// rows returns the names of the rows that contain at least one interval, in display order.
 func (t Timeline) rows() []string {
 	used := make(map[string]bool)
 	for _, i := range t.Intervals {
@@ -127,7 +129,8 @@ func (t Timeline) rows() []string {
 	return rows
 }
 
-// timeRanks is a sorted list without duplicates.
+// timeRanks is a sorted list of distinct timestamps. A timestamp's index is its coordinate on the
+// time axis.
 type timeRanks []int64
 
 func (t Timeline) ranks(rows []string) timeRanks {
@@ -145,7 +148,8 @@ func (t Timeline) ranks(rows []string) timeRanks {
 	return slices.Compact(all)
 }
 
-// rank returns the index of a time, or a value halfway between two indices.
+// rank returns the index of t. If t is not in the list, rank returns a value halfway between the
+// indexes of its neighbours.
 func (r timeRanks) rank(t int64) float64 {
 	i, found := slices.BinarySearch(r, t)
 	if found {
@@ -154,12 +158,12 @@ func (r timeRanks) rank(t int64) float64 {
 	return float64(i) - 0.5
 }
 
-// at returns the rank as a time for a Band.
+// at returns the rank of t as a number of seconds, for use in a Band.
 func (r timeRanks) at(t int64) time.Duration {
 	return time.Duration(r.rank(t) * float64(time.Second))
 }
 
-// ticks returns ticks for some of the times.
+// ticks returns at most intervalTicks evenly spaced ticks, labelled with their timestamps.
 func (r timeRanks) ticks() plot.ConstantTicks {
 	var ticks plot.ConstantTicks
 	step := max((len(r)+intervalTicks-1)/intervalTicks, 1)
@@ -177,7 +181,7 @@ func rowTicks(rows []string) plot.ConstantTicks {
 	return ticks
 }
 
-// leaderChangeLines draws moments as dashed lines.
+// leaderChangeLines is a plotter that draws a timeline's leader changes as dashed vertical lines.
 type leaderChangeLines struct {
 	timeRanks timeRanks
 	moments   []int64
@@ -190,7 +194,8 @@ func (l leaderChangeLines) Plot(c draw.Canvas, p *plot.Plot) {
 	}
 }
 
-// intervalBars draws intervals, which are sorted by their start.
+// intervalBars is a plotter that draws operations as bars. The intervals must be sorted by start
+// time.
 type intervalBars struct {
 	ranks     timeRanks
 	rows      []string
@@ -198,8 +203,8 @@ type intervalBars struct {
 }
 
 func (b intervalBars) Plot(c draw.Canvas, p *plot.Plot) {
-	ends := make([]vg.Length, len(b.intervals)) // right end of the room for a label
-	next := make(map[string]vg.Length)          // by row, where the next interval starts
+	ends := make([]vg.Length, len(b.intervals)) // right limit of each interval's label
+	next := make(map[string]vg.Length)          // start of the next interval in each row
 	for k := len(b.intervals) - 1; k >= 0; k-- {
 		i := b.intervals[k]
 		available, any := next[i.Row]
@@ -223,7 +228,8 @@ func (b intervalBars) Plot(c draw.Canvas, p *plot.Plot) {
 	}
 }
 
-// drawBar draws an interval. It has no right edge if the operation never returned.
+// drawBar draws the bar for one operation. The right edge is left open if the operation never
+// returned.
 func drawBar(c *draw.Canvas, blamed, open bool, left, bottom, right, top vg.Length) {
 	fill, edge := skyBlue, blue
 	if blamed {
@@ -242,7 +248,7 @@ func drawBar(c *draw.Canvas, blamed, open bool, left, bottom, right, top vg.Leng
 	c.StrokeLines(line, corners)
 }
 
-// barSample is the legend entry of an interval.
+// barSample draws the legend thumbnail for an operation's bar.
 type barSample struct{ blamed bool }
 
 func (s barSample) Thumbnail(c *draw.Canvas) {

@@ -7,14 +7,15 @@ import (
 	"quorumlab/internal/text/latency"
 )
 
-// latencyKind has the words for what the latencies of a picture are of.
+// latencyKind describes what a latency figure measures (operations, queue messages or publisher
+// confirms), and supplies the wording for its labels and footnotes.
 type latencyKind struct {
 	noun, axis, end string
-	early           string // what happened too early
-	backlog         string // what else is left out
+	early           string // past participle for the start event, such as "published"
+	backlog         string // extra clause for the footnote about excluded items
 	unanswered      string
 	outcomes        map[Outcome]string
-	drawsAllFailed  bool // even if there are too many marks
+	drawsAllFailed  bool // whether failures are exempt from downsampling
 }
 
 var (
@@ -34,7 +35,8 @@ var (
 	}
 )
 
-// latencyKindOf returns messageLatency if all runs have messages.
+// latencyKindOf returns messageLatency if every run contains queue messages, and operationLatency
+// otherwise.
 func latencyKindOf(runs ...Run) latencyKind {
 	if len(runs) == 0 || slices.ContainsFunc(runs, func(r Run) bool { return len(r.Messages) == 0 }) {
 		return operationLatency
@@ -42,7 +44,8 @@ func latencyKindOf(runs ...Run) latencyKind {
 	return messageLatency
 }
 
-// measured returns the operations or messages of a run whose latencies count, and the number of the others.
+// measured returns the operations or messages to include in a latency figure, and the number that
+// were excluded because they started before the cluster was ready.
 func (k latencyKind) measured(run Run) (counted []Operation, early int) {
 	all, from := run.Operations, run.FirstLeader
 	if k.noun == messageLatency.noun {
@@ -52,9 +55,10 @@ func (k latencyKind) measured(run Run) (counted []Operation, early int) {
 	return counted, len(all) - len(counted)
 }
 
-// endOfBacklog returns when consumers had acknowledged the messages from before the first leader. Until then,
-// newer messages wait behind them. A queue that needs much longer than the backlog took to grow has other
-// reasons, such as a fault, which the picture must show.
+// endOfBacklog returns the time by which consumers had acknowledged all messages published before
+// the first leader was elected. Until then, newer messages are delayed by this startup backlog. The
+// result is capped at twice run.FirstLeader, because a backlog that takes much longer to drain than
+// to build up has another cause, such as a fault, which the figure must show.
 func endOfBacklog(run Run) time.Duration {
 	end := run.FirstLeader
 	for _, m := range run.Messages {
@@ -65,7 +69,8 @@ func endOfBacklog(run Run) time.Duration {
 	return min(end, 2*run.FirstLeader)
 }
 
-// count returns a number with its noun: "1 operation", "2,000 messages".
+// count formats n followed by the singular or plural noun, such as "1 operation" or "2,000
+// messages".
 func (k latencyKind) count(n int) string {
 	if n == 1 {
 		return "1 " + k.noun
@@ -73,7 +78,8 @@ func (k latencyKind) count(n int) string {
 	return thousands(n) + " " + k.noun + "s"
 }
 
-// noteEarly says what a figure of some runs leaves out, if anything.
+// noteEarly adds a footnote for each run in which operations or messages were excluded because they
+// started before the cluster was ready.
 func (k latencyKind) noteEarly(f *Figure, runs ...Run) {
 	for _, run := range runs {
 		_, early := k.measured(run)
@@ -84,7 +90,8 @@ func (k latencyKind) noteEarly(f *Figure, runs ...Run) {
 	}
 }
 
-// noteSubject begins a sentence about the part of a picture that shows a run.
+// noteSubject returns the subject of a footnote about run: the whole figure if it shows a single
+// run, or the run's curve otherwise.
 func noteSubject(run Run, runs int) string {
 	if runs == 1 {
 		return "The picture "
@@ -99,7 +106,7 @@ func nameOf(run Run) string {
 	return run.Name
 }
 
-// sampleOf returns the latencies of operations, without those that failed.
+// sampleOf returns the latencies of the operations, excluding failed operations.
 func sampleOf(operations []Operation) latency.Sample {
 	var answered, unanswered []time.Duration
 	for _, o := range operations {

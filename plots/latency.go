@@ -7,18 +7,20 @@ import (
 	"gonum.org/v1/plot/plotter"
 )
 
-// endOfOperation labels time axes. Operations are drawn at their end, not at their call. During an
-// outage no operation ends, so the gap in the picture is as long as the outage.
+// endOfOperation is the label for time axes. Operations are plotted at their end time rather than
+// their start time. Because no operation completes during an outage, the gap in the figure is then
+// exactly as long as the outage.
 const endOfOperation = "time when the operation ended (s)"
 
-// LatencyOverTime draws a point for each operation of a run, by its end and its latency. Colour and
-// shape show the outcome. Faults are shaded, and leader changes are dashed lines. If there are more
-// than 5,000 operations, the picture shows a sample with all extremes and says so. For a queue, a point is a
-// message, from its publish to its acknowledgement.
+// LatencyOverTime returns a scatter plot of each operation's latency against its end time. The
+// colour and shape of a marker indicate the outcome, faults are shaded, and leader changes are
+// drawn as dashed lines. If there are more than 5,000 operations, the figure shows a sample that
+// includes the outliers, and explains this in a footnote. For a queue, each point is a message, and
+// its latency is the time from publishing to acknowledgement.
 func LatencyOverTime(run Run) *Figure { return LatenciesOverTime(run)[0] }
 
-// LatenciesOverTime draws a figure for each run, as LatencyOverTime does. All of them have the same
-// axes.
+// LatenciesOverTime is like [LatencyOverTime], but returns one figure per run. All the figures use
+// the same axis ranges.
 func LatenciesOverTime(runs ...Run) (figures []*Figure) {
 	kind := latencyKindOf(runs...)
 	var all []Operation
@@ -34,13 +36,16 @@ func LatenciesOverTime(runs ...Run) (figures []*Figure) {
 	return figures
 }
 
-// ConfirmationsOverTime is LatencyOverTime for the publishers of a broker. Each operation publishes a message.
-// Failed means that the broker confirmed the message and then lost it. Every lost message is drawn.
+// ConfirmationsOverTime is like [LatencyOverTime], but plots the latency of publisher confirms.
+// Each operation represents one published message, and the outcome Failed means that the broker
+// confirmed the message but then lost it. Lost messages are always drawn, even if the other points
+// are sampled.
 func ConfirmationsOverTime(run Run) *Figure {
 	return latencyOverTime(run, confirmLatency, endOfRun(run), run.Operations)
 }
 
-// latencyOverTime draws a run on axes with room for some operations up to an end.
+// latencyOverTime plots a single run. The time axis extends to end, and the latency axis covers the
+// operations in fitTo.
 func latencyOverTime(run Run, kind latencyKind, end time.Duration, fitTo []Operation) *Figure {
 	p := newPlot(kind.end, kind.axis)
 	timeAxis(&p.X, end)
@@ -84,7 +89,7 @@ func latencyOverTime(run Run, kind latencyKind, end time.Duration, fitTo []Opera
 	return figure
 }
 
-// list returns a table with a row for each operation.
+// list returns the table for CSV output, with a header row and one row per operation.
 func (k latencyKind) list(operations []Operation) [][]string {
 	rows := [][]string{{k.early + " (s)", "ended (s)", k.axis, "outcome"}}
 	for _, o := range operations {
@@ -96,7 +101,8 @@ func (k latencyKind) list(operations []Operation) [][]string {
 	return rows
 }
 
-// countZeroLatency counts the operations without latency, which a logarithmic axis can't show.
+// countZeroLatency counts the operations with zero latency, which cannot be plotted on a
+// logarithmic axis.
 func countZeroLatency(operations []Operation) int {
 	count := 0
 	for _, operation := range operations {

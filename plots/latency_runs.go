@@ -5,8 +5,8 @@ import (
 	"slices"
 )
 
-// LatencyOfRuns draws several runs on one [Slide], below each other and on the same axes. Each has a point for each
-// operation, as in [LatencyOverTime].
+// LatencyOfRuns plots multiple runs on one [Slide], with a panel for each run and the same axis
+// ranges in every panel. Each operation is a point, as in [LatencyOverTime].
 func LatencyOfRuns(runs ...Run) *Figure {
 	kind := latencyKindOf(runs...)
 	end := latestEnd(runs)
@@ -38,7 +38,8 @@ func LatencyOfRuns(runs ...Run) *Figure {
 	return f
 }
 
-// dotsOf returns a curve for each outcome that some operation has. Latencies below the lowest are drawn there.
+// dotsOf groups operations into one curve per outcome. The curve for OK is always present, but
+// other empty curves are omitted. Latencies below lowest are clamped to that value.
 func (k latencyKind) dotsOf(name string, operations []Operation, lowest float64) (curves []Curve) {
 	byOutcome := split(operations)
 	for _, outcome := range outcomes {

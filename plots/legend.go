@@ -8,13 +8,13 @@ import (
 	"gonum.org/v1/plot/vg/draw"
 )
 
-// legendEntry is a sample of a mark, line or shade with its name.
+// legendEntry is a legend label with a thumbnail of the marker, line or shading that it describes.
 type legendEntry struct {
 	sample plot.Thumbnailer // may be nil
 	text   string
 }
 
-// nameSampleWidth returns the width of the sample.
+// sampleWidth returns the width of the entry's thumbnail.
 func (e legendEntry) sampleWidth() vg.Length {
 	switch sample := e.sample.(type) {
 	case nil:
@@ -36,7 +36,7 @@ func (e legendEntry) width(style text.Style) vg.Length {
 	return e.sampleWidth() + padding + style.Width(e.text)
 }
 
-// legendBlock arranges the legend in rows.
+// legendBlock lays out the legend entries in rows of the given width.
 func legendBlock(entries []legendEntry, width vg.Length) block {
 	return legendBlockIn(legendText, entries, width)
 }

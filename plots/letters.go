@@ -10,15 +10,17 @@ import (
 	"gonum.org/v1/plot/vg/recorder"
 )
 
-// MissingLetters returns the characters of the figure that its font lacks, such as Chinese ones. PNG and PDF show
-// boxes in their place. An SVG file has the text itself, so a browser finds another font.
+// MissingLetters returns the characters in the figure that its font cannot display, such as Chinese
+// characters. They appear as boxes in PNG and PDF output. SVG output is unaffected, because it
+// contains the original text and browsers fall back to another font.
 func (f *Figure) MissingLetters() string {
 	var c glyphCanvas
 	f.render(func(_, _ vg.Length) vg.CanvasWriterTo { return &c })
 	return string(c.missing)
 }
 
-// glyphCanvas only looks at the texts of a drawing.
+// glyphCanvas is a canvas that produces no output, but records the characters that are missing from
+// the font.
 type glyphCanvas struct {
 	recorder.Canvas
 	missing []rune

@@ -8,10 +8,11 @@ import (
 	"gonum.org/v1/plot/vg/draw"
 )
 
-// look is what tells a curve apart from the others of its figure.
+// look is the colour, dash pattern and marker that distinguish a curve from the other curves in a
+// figure.
 type look struct {
 	colour  color.Color
-	pattern int // selects dashes and marker
+	pattern int // index into curveDashes and curveMarkers
 }
 
 func (l look) line() draw.LineStyle {
@@ -24,11 +25,12 @@ func (l look) marker() draw.GlyphStyle {
 	return marker
 }
 
-// protocolPrefixes has the beginnings of the names of each protocol's curves. The protocols have the first
-// of seriesColours, in this order.
+// protocolPrefixes lists the name prefixes that identify each protocol's curves. The protocol at
+// index i is drawn in seriesColours[i].
 var protocolPrefixes = [...][]string{{"raft"}, {"paxos", "multi-paxos"}}
 
-// protocolOf returns the index of the protocol that a name begins with, or -1.
+// protocolOf returns the index in protocolPrefixes of the protocol that name starts with, or -1 if
+// there is no match.
 func protocolOf(name string) int {
 	name = strings.ToLower(strings.TrimSpace(name))
 	return slices.IndexFunc(protocolPrefixes[:], func(prefixes []string) bool {
@@ -36,7 +38,7 @@ func protocolOf(name string) int {
 	})
 }
 
-// looksOfNames returns the looks of lines that have nothing but a name. Equal names look different too.
+// looksOfNames assigns a distinct look to each name in the list, even if some names are equal.
 func looksOfNames(names []string) []look {
 	groups := make([]group, len(names))
 	for i, name := range names {
@@ -45,7 +47,8 @@ func looksOfNames(names []string) []look {
 	return looksOfGroups(groups)
 }
 
-// looksOf returns the look of each curve of a figure, by the rules at [Curve.Series].
+// looksOf assigns a look to each curve in a figure, following the rules documented at
+// [Curve.Series].
 func looksOf(curves []Curve) []look {
 	groups, indexes := groupCurves(curves)
 	ofGroup := looksOfGroups(groups)
@@ -60,7 +63,7 @@ func looksOf(curves []Curve) []look {
 		if curve.Style != Dotted {
 			continue
 		}
-		// Formulas of one colour differ in their dots.
+		// Theoretical curves can share a colour, so we distinguish them by dot pattern.
 		looks[i].pattern = 0
 		if indexes[i] < 0 && curve.Name != "" {
 			if !slices.Contains(formulas, curve.Name) {
@@ -72,15 +75,16 @@ func looksOf(curves []Curve) []look {
 	return looks
 }
 
-// group is a set of curves that look alike.
+// group is a set of curves that share a look.
 type group struct {
-	protocol int // see protocolOf
-	number   int // the Series, or -1 for the first free one
+	protocol int // protocol index, or -1; see protocolOf
+	number   int // Series number, or -1 to use the first unused look
 	named    []Curve
 }
 
-// groupCurves returns the groups of a figure, and for each curve the index of its group. A formula without a
-// colour has the index -1.
+// groupCurves partitions a figure's curves into groups, and returns the groups and each curve's
+// group index. The index is -1 for a theoretical (Dotted) curve that should be drawn in the default
+// grey.
 func groupCurves(curves []Curve) (groups []group, indexes []int) {
 	numbered := slices.ContainsFunc(curves, func(c Curve) bool { return c.Series != 0 })
 	indexes = make([]int, len(curves))
@@ -97,7 +101,8 @@ func groupCurves(curves []Curve) (groups []group, indexes []int) {
 		}
 		groups = append(groups, next)
 	}
-	// Protocols come first and curves without a name last, so that each finds the group that it joins.
+	// Process protocol curves first and unnamed curves last, so that a group already exists when a
+	// curve needs to join it.
 	for _, inPass := range []func(Curve) bool{
 		func(c Curve) bool { return protocolOf(c.Name) >= 0 },
 		func(c Curve) bool { return protocolOf(c.Name) < 0 && c.Name != "" },
@@ -121,8 +126,8 @@ func groupCurves(curves []Curve) (groups []group, indexes []int) {
 	return groups, indexes
 }
 
-// admits reports whether a named curve belongs to the group. Numbered says whether any curve of the figure
-// has a Series.
+// admits reports whether a named curve belongs in the group. The numbered argument indicates
+// whether any curve in the figure has a non-zero Series.
 func (g group) admits(curve Curve, numbered bool) bool {
 	if slices.ContainsFunc(g.named, func(c Curve) bool { return c.Name == curve.Name && c.Series == curve.Series }) {
 		return true
@@ -131,12 +136,12 @@ func (g group) admits(curve Curve, numbered bool) bool {
 	if !numbered || g.number != curve.Series || protocol >= 0 && protocol != g.protocol {
 		return false
 	}
-	// Zero may only mean that the caller has not chosen a Series.
+	// A zero Series may just mean that the caller did not set the field.
 	chosen := curve.Series != 0 && protocol < 0
 	return chosen || !slices.ContainsFunc(g.named, func(c Curve) bool { return c.Style == curve.Style })
 }
 
-// looksOfGroups gives each group another look.
+// looksOfGroups assigns a distinct look to each group.
 func looksOfGroups(groups []group) []look {
 	const protocols = len(protocolPrefixes)
 	looks := make([]look, len(groups))
@@ -145,7 +150,7 @@ func looksOfGroups(groups []group) []look {
 	if reserved {
 		colours = colours[protocols:]
 	}
-	taken := make(map[int]bool) // patterns
+	taken := make(map[int]bool) // patterns already in use
 	var curves [protocols]int
 	var others []int
 	for i, g := range groups {

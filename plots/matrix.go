@@ -10,7 +10,7 @@ import (
 
 // Matrix is a table with shaded cells.
 type Matrix struct {
-	Heading string // above the matrix; may be empty
+	Heading string // optional heading above the matrix
 	Columns []string
 	Rows    []MatrixRow
 }
@@ -18,28 +18,29 @@ type Matrix struct {
 // MatrixRow is a row of a Matrix.
 type MatrixRow struct {
 	Name  string
-	Cells []Cell // at most one for each column
+	Cells []Cell // at most one per column
 }
 
-// Cell is a cell of a Matrix. Its text must not depend on the shade to be understood.
+// Cell is a cell of a Matrix. Its text should be understandable without the background colour.
 type Cell struct {
 	Text  string
 	Shade Shade
 }
 
-// Shade is the background of a Cell.
+// Shade is the background colour of a Cell.
 type Shade uint8
 
-// The shades. Kinds and the following values only distinguish cells.
+// The cell shades. Kinds, Kinds+1 and so on are neutral colours that distinguish categories without
+// implying that they are good or bad.
 const (
-	Empty Shade = iota // none
+	Empty Shade = iota // no background
 	Good
 	Middling
 	Bad
 	Kinds
 )
 
-// The shades are pale, so that text is readable.
+// The background colours are pale so that the text remains readable.
 var (
 	goodShade     = color.NRGBA{R: 205, G: 235, B: 222, A: 255}
 	middlingShade = color.NRGBA{R: 250, G: 236, B: 204, A: 255}
@@ -66,15 +67,15 @@ func (s Shade) colour() color.Color {
 
 const cellHeight = 19 * point
 
-// Matrices draws matrices below each other.
+// Matrices returns a figure that shows the matrices one below the other.
 func Matrices(title string, matrices ...Matrix) *Figure {
 	figure := &Figure{Title: title}
 	figure.tables = matrices
 	return figure
 }
 
-// rowNameWidth returns the width for the names of rows. It is the same for all matrices of a figure, so
-// that their columns are aligned.
+// rowNameWidth returns the width of the column of row names. All the matrices in a figure use the
+// same width so that their columns line up.
 func rowNameWidth(matrices []Matrix, width vg.Length) vg.Length {
 	widest := vg.Length(0)
 	for _, m := range matrices {
@@ -85,7 +86,7 @@ func rowNameWidth(matrices []Matrix, width vg.Length) vg.Length {
 	return min(widest+3*padding, 0.4*width)
 }
 
-// blocks returns the heading and the rows of a matrix.
+// blocks lays out the matrix's heading, column headers and rows.
 func (m Matrix) blocks(names, width vg.Length) []block {
 	cell := min((width-names)/vg.Length(max(len(m.Columns), 1)), 1.6*vg.Inch)
 	blocks := []block{}
@@ -108,7 +109,7 @@ func (m Matrix) blocks(names, width vg.Length) []block {
 	return blocks
 }
 
-// headers returns the block with the names of the columns. Long names are wrapped.
+// headers returns the block that draws the column headers, wrapping them if necessary.
 func (m Matrix) headers(names, cell vg.Length) block {
 	const lineHeight = 15 * point
 	headers, maxLines := make([][]string, len(m.Columns)), 1
@@ -125,7 +126,7 @@ func (m Matrix) headers(names, cell vg.Length) block {
 	}}
 }
 
-// wrapHeader wraps the name of a column at spaces and after hyphens.
+// wrapHeader wraps a column header at spaces and after hyphens.
 func wrapHeader(name string, width vg.Length) []string {
 	name = clean(name)
 	if tickText.Width(name) <= width {
@@ -138,7 +139,7 @@ func wrapHeader(name string, width vg.Length) []string {
 	return lines
 }
 
-// centred writes a text in the middle of a cell.
+// centred draws s centred in a cell, truncating it if it does not fit.
 func centred(c draw.Canvas, s string, left, bottom, width vg.Length) {
 	s = shorten(clean(s), tickText, width-2*point)
 	write(c, tickText, vg.Point{X: left + (width-tickText.Width(s))/2, Y: bottom + 5}, s)

@@ -9,13 +9,14 @@ import (
 	"gonum.org/v1/plot/vg/draw"
 )
 
-// MessageCount is the number of messages of one type.
+// MessageCount records how many messages of one type were sent and how many were lost.
 type MessageCount struct {
 	Type       string
 	Sent, Lost int
 }
 
-// MessageCounts draws how many messages of each type were sent and lost, most frequent first.
+// MessageCounts returns a bar chart of the number of messages sent and lost, by type. The most
+// frequent type comes first.
 func MessageCounts(run Run, counts ...MessageCount) *Figure {
 	figure := &Figure{Title: titled("Messages by type", run)}
 	sorted := slices.Clone(counts)
@@ -31,7 +32,7 @@ func MessageCounts(run Run, counts ...MessageCount) *Figure {
 		names = append(names, c.Type)
 		all, lost = all+c.Sent, lost+c.Lost
 	}
-	// Leave room for a number next to the longest bar.
+	// Leave space for the count at the end of the longest bar.
 	p.X.Min, p.X.Max = 0, 1.18*float64(maxSent)
 	p.X.Tick.Marker = plot.TickerFunc(func(low, high float64) []plot.Tick { return linearTicks(low, high, 8) })
 	p.Y.Min, p.Y.Max = 0.5-float64(max(len(names), 1)), 0.5
@@ -55,7 +56,7 @@ func typeTicks(names []string) plot.ConstantTicks {
 	return ticks
 }
 
-// messageBars draws a bar for each type.
+// messageBars is a plotter that draws one bar per message type.
 type messageBars []MessageCount
 
 func (b messageBars) Plot(c draw.Canvas, p *plot.Plot) {
@@ -73,7 +74,7 @@ func (b messageBars) Plot(c draw.Canvas, p *plot.Plot) {
 	}
 }
 
-// drawMessages draws a bar. Bars of lost messages are darker and have an edge.
+// drawMessages draws a single bar. Bars for lost messages are darker and outlined.
 func drawMessages(c *draw.Canvas, lost bool, left, bottom, right, top vg.Length) {
 	if right <= left {
 		return
@@ -86,7 +87,7 @@ func drawMessages(c *draw.Canvas, lost bool, left, bottom, right, top vg.Length)
 	c.StrokeLines(draw.LineStyle{Color: black, Width: hairline}, []vg.Point{{X: left, Y: bottom}, {X: right, Y: bottom}, {X: right, Y: top}, {X: left, Y: top}, {X: left, Y: bottom}})
 }
 
-// messageSample is the legend entry of a bar.
+// messageSample draws the legend thumbnail for lost (true) or sent (false) messages.
 type messageSample bool
 
 func (s messageSample) Thumbnail(c *draw.Canvas) {

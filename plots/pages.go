@@ -7,12 +7,16 @@ import (
 	"gonum.org/v1/plot/vg"
 )
 
-// pageHeight is that of a slide in the usual programs, whose width is 10 inches for 4:3, and more for 16:9.
+// pageHeight is the standard slide height in presentation software. Such slides are 10 inches wide
+// in 4:3 format, and wider in 16:9.
 const pageHeight = 7.5 * vg.Inch
 
-// Pages divides a figure of [Charts] into pictures of at most 10 by 7.5 inches, which fit any slide at their real
-// size. It first makes bars and panels lower. Only the first picture has the Finding. Set all texts before the call.
-// For a figure of [Slide], it returns the slides.
+// Pages splits a figure created by [Charts] into pages of at most 10 by 7.5 inches, which fit on a
+// slide without scaling. It reduces the height of bars and panels before resorting to additional
+// pages. Only the first page shows the Finding. Because the text affects the layout, set the Title,
+// Finding and Caption before calling Pages.
+//
+// For a figure created by [Slide], Pages returns the individual slides.
 func (f *Figure) Pages() (pages []*Figure) {
 	if f.slide != nil {
 		return f.slidePages()
@@ -43,7 +47,8 @@ func (f *Figure) Pages() (pages []*Figure) {
 	return pages
 }
 
-// legendFor returns the legend without the curves that only other panels have.
+// legendFor returns the figure's legend without the entries for curves that do not appear in the
+// given panels.
 func (f *Figure) legendFor(panels []panel) []legendEntry {
 	return slices.DeleteFunc(slices.Clone(f.legend), func(e legendEntry) bool {
 		shows := func(p panel) bool { return slices.Contains(p.curves, e.text) }
@@ -51,7 +56,8 @@ func (f *Figure) legendFor(panels []panel) []legendEntry {
 	})
 }
 
-// shrunk returns the figure with bars and panels that are just low enough for a page, or else as low as is legible.
+// shrunk returns a copy of the figure with its bars and panels reduced in height just enough to fit
+// on a page. If that is impossible, it uses the smallest legible height and returns false.
 func (f *Figure) shrunk() (_ *Figure, fits bool) {
 	low := *f
 	low.panels = slices.Clone(f.panels)
@@ -74,7 +80,7 @@ func (p panel) withHeight(height vg.Length) panel {
 	return p
 }
 
-// paginator collects the pages of a figure.
+// paginator distributes a figure's contents over multiple pages.
 type paginator struct {
 	whole *Figure
 	pages []Figure
@@ -92,7 +98,7 @@ func (p *paginator) newPage() {
 
 func (p *paginator) last() *Figure { return &p.pages[len(p.pages)-1] }
 
-// tryToAdd changes the last page if it has room for that.
+// tryToAdd applies change to the last page if the result still fits, and reports whether it did so.
 func (p *paginator) tryToAdd(change func(page *Figure)) bool {
 	page := *p.last()
 	change(&page)
@@ -109,7 +115,7 @@ func (p *paginator) needEmptyPage() {
 	}
 }
 
-// add puts something on the last page, or else on a new one.
+// add applies change to the last page, or to a new page if the result would not fit.
 func (p *paginator) add(change func(page *Figure)) {
 	if !p.tryToAdd(change) {
 		p.needEmptyPage()
@@ -117,7 +123,8 @@ func (p *paginator) add(change func(page *Figure)) {
 	}
 }
 
-// addStack divides a stack only if it is too high for an empty page.
+// addStack adds a stacked bar chart, splitting it across pages only if it is too tall for an empty
+// page.
 func (p *paginator) addStack(s stack) {
 	adding := func(groups []barGroup) func(*Figure) {
 		part := s

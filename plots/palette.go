@@ -6,22 +6,22 @@ import (
 	"image/color"
 )
 
-// colourUse is a colour of a picture.
+// colourUse records how often a colour occurs in an image, and its closest match in the palette.
 type colourUse struct {
 	colour uint32
 	pixels int
-	index  uint8 // in the palette, of the nearest colour there
-	dist   int   // the squared distance to that colour
+	index  uint8 // index of the closest palette colour
+	dist   int   // squared distance to the closest palette colour
 }
 
-// pixelRun is a row of pixels with the same colour.
+// pixelRun is a sequence of consecutive pixels with the same colour.
 type pixelRun struct{ colourUse, length int32 }
 
-// paletted reduces a picture to at most 256 colours. The lines, marks and texts have fewer, but their smoothed
-// edges have a thousand more. The palette gets the colour next that is furthest off, weighted by its pixels, so
-// that no reader can see a difference.
+// paletted quantises an image to at most 256 colours. A figure uses only a few base colours, but
+// anti-aliasing adds about a thousand more. We build the palette greedily, each time adding the
+// colour with the largest error weighted by pixel count, so that the loss is not noticeable.
 //
-// The result uses the memory of the picture, which is then destroyed.
+// The result reuses img's pixel buffer, so img must not be used afterwards.
 func paletted(img *image.RGBA) *image.Paletted {
 	colours, runs := scanColours(img.Pix)
 	reduced := &image.Paletted{Pix: img.Pix[:len(img.Pix)/4], Stride: img.Rect.Dx(), Rect: img.Rect}
@@ -40,7 +40,7 @@ func paletted(img *image.RGBA) *image.Paletted {
 		}
 	}
 	rest := reduced.Pix
-	clear(rest) // the background has the first place
+	clear(rest) // the background colour has index 0
 	for _, s := range runs {
 		if index := colours[s.colourUse].index; index != 0 {
 			for i := range rest[:s.length] {
@@ -52,10 +52,11 @@ func paletted(img *image.RGBA) *image.Paletted {
 	return reduced
 }
 
-// scanColours returns the colours of a picture, and the pixels from left to right and top to bottom.
+// scanColours returns the distinct colours in an RGBA pixel buffer, and a run-length encoding of
+// the pixels in row-major order.
 func scanColours(pixels []byte) (colours []colourUse, runs []pixelRun) {
 	known := make(map[uint32]int32, 2048)
-	runs = make([]pixelRun, 0, len(pixels)/64) // enough for most pictures
+	runs = make([]pixelRun, 0, len(pixels)/64) // enough for most figures
 	for len(pixels) > 0 {
 		colour := binary.LittleEndian.Uint32(pixels)
 		rest := pixels[4:]
@@ -79,7 +80,7 @@ func scanColours(pixels []byte) (colours []colourUse, runs []pixelRun) {
 	return colours, runs
 }
 
-// distance returns the squared distance of two opaque colours.
+// distance returns the squared Euclidean distance between two opaque RGB colours.
 func distance(a, b uint32) int {
 	red, green, blue := int(a&255)-int(b&255), int(a>>8&255)-int(b>>8&255), int(a>>16&255)-int(b>>16&255)
 	return red*red + green*green + blue*blue

@@ -11,21 +11,21 @@ import (
 	"gonum.org/v1/plot/vg/draw"
 )
 
-// panel is a plot with the labels of its faults above it.
+// panel is a single plot, together with the heading and fault labels above it.
 type panel struct {
 	heading string
 	plot    *plot.Plot
-	curves  []string  // their names in the legend
-	faults  []Band    // to label above the panel
-	lanes   int       // for them at most; zero means maxLanes
-	height  vg.Length // of the plot without the label of the x axis
-	left    vg.Length // room kept free on the left
-	right   vg.Length // room kept free on the right
-	// fit adapts the x axis to its length, which depends on the layout. It may be nil.
+	curves  []string  // legend names of the panel's curves
+	faults  []Band    // faults to label above the panel
+	lanes   int       // maximum rows of fault labels; zero means maxLanes
+	height  vg.Length // plot height, excluding the x axis label
+	left    vg.Length // left margin
+	right   vg.Length // right margin
+	// fit, if not nil, adapts the x axis to its final length once the layout is known.
 	fit func(x *plot.Axis, length vg.Length)
 }
 
-// alignColumns aligns the panels of each column.
+// alignColumns aligns the left edges of the panels in each column.
 func alignColumns(panels []panel, columns int) {
 	for first := range columns {
 		var column []panel
@@ -39,7 +39,8 @@ func alignColumns(panels []panel, columns int) {
 	}
 }
 
-// align gives the data of all panels the same left edge, so that their time axes are aligned.
+// align sets the panels' left margins so that their data areas, and therefore their time axes, line
+// up.
 func align(panels []panel) {
 	edges := make([]vg.Length, len(panels))
 	maxEdge := vg.Length(0)
@@ -52,7 +53,7 @@ func align(panels []panel) {
 	}
 }
 
-// newPlot returns empty axes with the fonts and sizes of all pictures.
+// newPlot returns an empty plot with the package's standard fonts and sizes.
 func newPlot(xLabel, yLabel string) *plot.Plot {
 	p := plot.New()
 	p.BackgroundColor = nil // the page is already white
@@ -68,15 +69,15 @@ func newPlot(xLabel, yLabel string) *plot.Plot {
 	return p
 }
 
-// layer adds plotters to a plot. They can't change the range or the size of the axes, so that panels
-// stay aligned.
+// layer adds plotters to a plot, but hides their optional methods so that they cannot change the
+// range or size of the axes. This keeps the panels aligned.
 func layer(p *plot.Plot, plotters ...plot.Plotter) {
 	for _, each := range plotters {
 		p.Add(struct{ plot.Plotter }{each})
 	}
 }
 
-// backdrop draws the grid, the faults and the leader changes behind the data.
+// backdrop adds the background layers to a plot: the grid, the faults and the leader changes.
 func backdrop(p *plot.Plot, run Run) {
 	layer(p, grid(), shade(slices.Clone(run.Faults)), leaderChanges(slices.Clone(run.LeaderChanges)))
 }
@@ -87,24 +88,24 @@ func grid() *plotter.Grid {
 
 func verticalGrid() *plotter.Grid { return &plotter.Grid{Vertical: gridLine} }
 
-// message draws a text in the middle of an empty panel.
+// message is a plotter that draws a notice, such as "no data", in the centre of an empty panel.
 type message string
 
 func (m message) Plot(c draw.Canvas, _ *plot.Plot) {
 	at := c.Center()
 	halfWidth := headingText.Width(string(m)) / 2
 	at.X -= halfWidth
-	// A white background keeps lines from crossing the text.
+	// Draw a white background so that grid lines do not cross the text.
 	fillRectangle(&c, white, at.X-padding, at.Y-5, at.X+2*halfWidth+padding, at.Y+14)
 	write(c, headingText, at, string(m))
 }
 
-// blocks returns the parts of a panel and the number of faults without a label.
+// blocks lays out the panel. It also returns the number of faults whose labels did not fit.
 func (p panel) blocks(left, width vg.Length) (parts []block, unlabelled int) {
-	var indent vg.Length // of the heading
+	var indent vg.Length // left indent of the heading
 	if p.fit != nil {
 		fitted := *p.plot
-		fitted.X.Label.Text = "" // a long label would make the axis shorter
+		fitted.X.Label.Text = "" // a long label would shorten the axis
 		data := fitted.DataCanvas(draw.Canvas{Rectangle: vg.Rectangle{Max: vg.Point{X: width - p.left - p.right, Y: p.height}}})
 		fitted.X.Label.Text = p.plot.X.Label.Text
 		p.fit(&fitted.X, data.Size().X)

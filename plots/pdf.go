@@ -17,15 +17,15 @@ import (
 	"gonum.org/v1/plot/vg"
 )
 
-// pdfCanvas writes a PDF file with one page. Unlike vgpdf.Canvas, it writes any letter of the font,
-// embeds only the letters that it uses, and doesn't record the time.
+// pdfCanvas renders a single-page PDF file. Unlike vgpdf.Canvas, it supports any character in the
+// font, embeds only the glyphs that it uses, and does not record the current time.
 //
-// A vg.Canvas has the coordinates and the graphics state of PDF, so most methods write one operator of
-// ISO 32000-1, §8.4 and §8.5.
+// The coordinate system and graphics state of vg.Canvas match those of PDF, so most methods emit a
+// single operator from ISO 32000-1, §8.4 and §8.5.
 type pdfCanvas struct {
 	document      *fpdf.Fpdf
 	width, height vg.Length
-	fonts         map[string]bool // embedded already
+	fonts         map[string]bool // fonts that have already been embedded
 }
 
 func newPDF(width, height vg.Length, title string) *pdfCanvas {
@@ -41,7 +41,8 @@ func newPDF(width, height vg.Length, title string) *pdfCanvas {
 	return canvas
 }
 
-// basicPlane replaces the characters that fpdf can't encode, such as emoji.
+// basicPlane replaces characters outside the Basic Multilingual Plane, such as emoji, with '?',
+// because fpdf cannot encode them.
 func basicPlane(r rune) rune {
 	if r > 0xFFFF {
 		return '?'
@@ -49,11 +50,11 @@ func basicPlane(r rune) rune {
 	return r
 }
 
-// operate writes an operator after its operands.
+// operate writes a PDF operator, preceded by its operands.
 func (c *pdfCanvas) operate(operator string, operands ...vg.Length) {
 	line := make([]byte, 0, 80)
 	for _, operand := range operands {
-		line = strconv.AppendFloat(line, float64(operand), 'f', 3, 64) // each dot has 26 numbers, and fmt is slow
+		line = strconv.AppendFloat(line, float64(operand), 'f', 3, 64) // fmt is too slow: each marker needs 26 numbers
 		line = append(line, ' ')
 	}
 	line = append(line, operator...)
@@ -117,13 +118,13 @@ func (c *pdfCanvas) paint(path vg.Path, operator string) {
 	c.operate(operator)
 }
 
-// arc continues a path from the start of an arc to its end. PDF has no arcs, so each quarter becomes a
-// Bézier curve.
+// arc appends a circular arc to the current path. PDF has no arc operator, so we approximate each
+// quarter circle with a cubic Bézier curve.
 func (c *pdfCanvas) arc(arc vg.PathComp) {
 	pieces := max(int(math.Ceil(math.Abs(arc.Angle)/(math.Pi/2))), 1)
 	angle := arc.Angle / float64(pieces)
 	handle := 4.0 / 3 * math.Tan(angle/4)
-	// along returns a point on the tangent at an angle.
+	// along returns a point on the circle's tangent at the given angle. The distance is in radii.
 	along := func(at, distance float64) vg.Point {
 		sin, cos := math.Sincos(at)
 		unit := vg.Point{X: vg.Length(cos - distance*sin), Y: vg.Length(sin + distance*cos)}
@@ -146,7 +147,7 @@ func (c *pdfCanvas) FillString(face font.Face, at vg.Point, line string) {
 		c.fonts[name] = true
 	}
 	c.document.SetFont(name, "", face.Font.Size.Points())
-	c.document.Text(at.X.Points(), (c.height - at.Y).Points(), strings.Map(basicPlane, line)) // fpdf counts from the top
+	c.document.Text(at.X.Points(), (c.height - at.Y).Points(), strings.Map(basicPlane, line)) // fpdf measures y from the top
 }
 
 func (c *pdfCanvas) DrawImage(vg.Rectangle, image.Image) {

@@ -19,18 +19,18 @@ import (
 	"gonum.org/v1/plot/vg/vgimg"
 )
 
-// pngCanvas writes PNG files with a palette. They are half as large as those of vgimg.PngCanvas, and take a
-// fifth of the time.
+// pngCanvas renders paletted PNG files. Compared with vgimg.PngCanvas, it produces files of half
+// the size in a fifth of the time.
 type pngCanvas struct {
 	*vgimg.Canvas
 	img     *image.RGBA
-	context *gg.Context // of Canvas
+	context *gg.Context // the embedded Canvas's drawing context
 	ink     color.Color
 }
 
-// pixelPool has the pixels of pictures that are no longer needed. The next canvas uses them again, because
-// megabytes of new memory take a tenth of the time.
-var pixelPool sync.Pool // of *[]byte
+// pixelPool recycles pixel buffers between canvases. Allocating several megabytes for each image
+// would account for a tenth of the rendering time.
+var pixelPool sync.Pool // holds *[]byte values
 
 func newPNG(width, height vg.Length) *pngCanvas {
 	pixels := func(length vg.Length) int { return int(math.Round(length.Dots(dotsPerInch))) }
@@ -53,7 +53,8 @@ func (c *pngCanvas) SetColor(ink color.Color) {
 	c.Canvas.SetColor(ink)
 }
 
-// Fill implements vg.Canvas. It is faster than the method of Canvas for the shapes that cover most of a picture.
+// Fill implements vg.Canvas. It has fast paths for rectangles and discs, which make up most of a
+// typical figure.
 func (c *pngCanvas) Fill(path vg.Path) {
 	if isRectangle(path) {
 		c.fillRectangle(path)
@@ -68,7 +69,7 @@ func (c *pngCanvas) Fill(path vg.Path) {
 	}
 }
 
-// fillDisc draws a disc whose edge fades out over one pixel.
+// fillDisc draws a disc, anti-aliasing its edge over one pixel.
 func (c *pngCanvas) fillDisc(centre vg.Point, radius float64) {
 	x, y := c.context.TransformPoint(centre.X.Dots(dotsPerInch), centre.Y.Dots(dotsPerInch))
 	area := image.Rect(int(x-radius), int(y-radius), int(x+radius)+1, int(y+radius)+1).Intersect(c.img.Rect)
@@ -87,13 +88,15 @@ func (c *pngCanvas) fillDisc(centre vg.Point, radius float64) {
 	}
 }
 
-// blend returns a pixel after a colour has covered it. The colour is a result of color.Color.RGBA.
+// blend composites a colour over an opaque pixel. The colour is alpha-premultiplied, as returned by
+// color.Color.RGBA.
 func blend(red, green, blue, alpha, pixel uint32) uint32 {
 	mixed := func(ink, below uint32) uint32 { return (ink + (0xffff-alpha)*(below&255)/255) >> 8 }
 	return mixed(red, pixel) | mixed(green, pixel>>8)<<8 | mixed(blue, pixel>>16)<<16 | 0xff<<24
 }
 
-// fillRectangle rounds the edges to whole pixels. Faults shade large rectangles, in which most pixels are equal.
+// fillRectangle fills a rectangle, rounding its edges to whole pixels. It caches the last blend
+// result, because fault shading covers large areas of mostly identical pixels.
 func (c *pngCanvas) fillRectangle(path vg.Path) {
 	corner := func(at vg.Point) image.Point {
 		x, y := c.context.TransformPoint(at.X.Dots(dotsPerInch), at.Y.Dots(dotsPerInch))
@@ -101,7 +104,7 @@ func (c *pngCanvas) fillRectangle(path vg.Path) {
 	}
 	area := image.Rectangle{Min: corner(path[0].Pos), Max: corner(path[2].Pos)}.Canon().Intersect(c.img.Rect)
 	red, green, blue, alpha := c.ink.RGBA()
-	var before, after uint32 // colours of the previous pixel
+	var before, after uint32 // the previous pixel, before and after blending
 	for y := area.Min.Y; y < area.Max.Y; y++ {
 		row := c.img.Pix[c.img.PixOffset(area.Min.X, y):][:4*area.Dx()]
 		for ; len(row) > 0; row = row[4:] {
@@ -113,7 +116,8 @@ func (c *pngCanvas) fillRectangle(path vg.Path) {
 	}
 }
 
-// isRectangle recognises the paths of fillRectangle.
+// isRectangle reports whether path is an axis-aligned rectangle in the form that the fillRectangle
+// function produces.
 func isRectangle(path vg.Path) bool {
 	if len(path) != 5 || slices.ContainsFunc(path[1:4], func(c vg.PathComp) bool { return c.Type != vg.LineComp }) {
 		return false
@@ -122,8 +126,8 @@ func isRectangle(path vg.Path) bool {
 	return a.Y == b.Y && b.X == c.X && c.Y == d.Y && d.X == a.X
 }
 
-// FillString implements vg.Canvas. The method of Canvas draws each letter like a picture that may be rotated and
-// scaled. That takes longer and blurs the letters.
+// FillString implements vg.Canvas. The embedded Canvas draws each glyph as a transformed image,
+// which is slow and blurs the text, so we draw unrotated, unscaled text directly.
 func (c *pngCanvas) FillString(f font.Face, at vg.Point, line string) {
 	x, y := at.X.Dots(dotsPerInch), at.Y.Dots(dotsPerInch)
 	left, baseline := c.context.TransformPoint(x, y)
@@ -137,7 +141,7 @@ func (c *pngCanvas) FillString(f font.Face, at vg.Point, line string) {
 	(&imagefont.Drawer{Dst: c.img, Src: image.NewUniform(c.ink), Face: face, Dot: pen}).DrawString(line)
 }
 
-// WriteTo implements io.WriterTo. The canvas can't be used any more after it.
+// WriteTo implements io.WriterTo. The canvas must not be used afterwards.
 func (c *pngCanvas) WriteTo(w io.Writer) (int64, error) {
 	defer pixelPool.Put(&c.img.Pix)
 	var file bytes.Buffer

@@ -13,15 +13,16 @@ import (
 	"quorumlab/internal/text/latency"
 )
 
-// overTime has the quantiles of a picture over time.
+// overTime lists the percentiles that LatencyQuantiles plots.
 var overTime = []struct {
 	percent int
 	name    string
 }{{50, "p50"}, {90, "p90"}, {99, "p99"}, {100, "slowest"}}
 
-// LatencyQuantiles draws latency quantiles over time. A quantile has a gap where an interval has fewer than five
-// operations beyond it. Operations without an answer are the slowest, and count with the time that their clients
-// waited. Faults are shaded, and leader changes are dashed lines.
+// LatencyQuantiles plots latency percentiles over time. A percentile is omitted for any interval in
+// which fewer than five operations exceed it. Operations without a response are ranked as the
+// slowest, with a latency based on how long the client waited. Faults are shaded, and leader
+// changes are drawn as dashed lines.
 func LatencyQuantiles(run Run) *Figure {
 	total := latencyKindOf(run)
 	p := newPlot(total.end, total.axis)
@@ -32,7 +33,7 @@ func LatencyQuantiles(run Run) *Figure {
 	latencyAxis(&p.Y, operations)
 	figure := &Figure{Title: titled("Latency quantiles over time", run)}
 	backdrop(p, run)
-	width := binWidth(end, len(operations)/20) // p90 needs more operations than a rate does
+	width := binWidth(end, len(operations)/20) // p90 needs more operations per bin than throughput does
 	binned := make([][]Operation, countInBins(nil, width, end).count())
 	for _, o := range operations {
 		i := min(int(endOf(o)/width), len(binned)-1)
@@ -73,7 +74,8 @@ func LatencyQuantiles(run Run) *Figure {
 
 func (b bins) count() int { return len(b.counts) }
 
-// quantileLines returns a quantile over time as steps. Bins with too few operations separate the lines.
+// quantileLines returns one percentile over time as a step function. The line is interrupted at
+// bins that contain too few operations.
 func quantileLines(binned []latency.Sample, width, end time.Duration, percent int, axis plot.Axis) (lines []plotter.XYs) {
 	open := false
 	for i, sample := range binned {
@@ -95,33 +97,34 @@ func quantileLines(binned []latency.Sample, width, end time.Duration, percent in
 	return lines
 }
 
-// Spread shows how a measured value varies, at several places.
+// Spread is the distribution of a measured value at each of a series of X values, for use with
+// [Spreads].
 type Spread struct {
 	Name    string
 	Samples []SpreadSample // in ascending order of X
-	// Series selects colour and dashes, as for a Curve.
+	// Series selects the colour and dash pattern, like [Curve.Series].
 	Series int
 }
 
-// SpreadSample has the values measured at one place.
+// SpreadSample contains the values measured at one X value.
 type SpreadSample struct {
 	X      float64
-	Sorted []float64 // ascending
+	Sorted []float64 // in ascending order
 }
 
-// SpreadStyle is how a spread is drawn.
+// SpreadStyle specifies how a [Spread] is drawn.
 type SpreadStyle uint8
 
-// The styles.
+// The spread styles.
 const (
-	// Bands draws the median as a line and the middle 50 % and 90 % of the values as shades.
+	// Bands draws the median as a line, with shaded bands for the middle 50% and 90% of the values.
 	Bands SpreadStyle = iota
 	// Boxes draws a box from the first to the third quartile with a line at the median, and
 	// whiskers to the 5th and 95th percentiles.
 	Boxes
 )
 
-// Spreads draws how values vary, for example between seeds.
+// Spreads returns a figure that shows how measured values vary, for example between seeds.
 func Spreads(title string, x, y Axis, style SpreadStyle, spreads ...Spread) *Figure {
 	figure := &Figure{Title: title}
 	p := newPlot(x.Label, y.Label)
@@ -136,7 +139,7 @@ func Spreads(title string, x, y Axis, style SpreadStyle, spreads ...Spread) *Fig
 	}
 	x.apply(&p.X, xs, 10)
 	y.apply(&p.Y, ys, 6)
-	if style == Boxes && len(x.Names) == 0 && !x.Log { // room for the boxes at both ends
+	if style == Boxes && len(x.Names) == 0 && !x.Log { // leave space for the first and last boxes
 		p.X.Min, p.X.Max = p.X.Min-0.04*(p.X.Max-p.X.Min), p.X.Max+0.04*(p.X.Max-p.X.Min)
 	}
 	layer(p, grid())
@@ -165,12 +168,12 @@ func Spreads(title string, x, y Axis, style SpreadStyle, spreads ...Spread) *Fig
 	return figure
 }
 
-// valueAt returns a percentile of sorted values, by nearest rank.
+// valueAt returns a percentile of the sorted values, using the nearest-rank method.
 func valueAt(sorted []float64, percent int) float64 {
 	return sorted[max((len(sorted)*percent+99)/100, 1)-1]
 }
 
-// spreadBand draws a spread as shades around a line.
+// spreadBand is a plotter that draws a Spread as a median line with shaded bands.
 type spreadBand struct {
 	Spread
 	look look
@@ -189,7 +192,7 @@ func (s spreadBand) Plot(c draw.Canvas, p *plot.Plot) {
 	c.StrokeLines(style, c.ClipLinesXY(s.path(&c, p, 50))...)
 }
 
-// path returns the points of a percentile.
+// path returns the canvas coordinates of the given percentile at each X value.
 func (s spreadBand) path(c *draw.Canvas, p *plot.Plot, percent int) (points []vg.Point) {
 	for _, sample := range s.Samples {
 		if len(sample.Sorted) == 0 {
@@ -204,13 +207,14 @@ func (s spreadBand) path(c *draw.Canvas, p *plot.Plot, percent int) (points []vg
 	return points
 }
 
-// faded returns a translucent colour.
+// faded returns the given colour with its opacity set to alpha.
 func faded(ink color.Color, alpha uint8) color.Color {
 	r, g, b, _ := ink.RGBA()
 	return color.NRGBA{R: uint8(r >> 8), G: uint8(g >> 8), B: uint8(b >> 8), A: alpha}
 }
 
-// spreadBoxes draws a spread as boxes, next to those of the other spreads.
+// spreadBoxes is a plotter that draws a Spread as box plots, offset so that they sit next to the
+// boxes of other spreads.
 type spreadBoxes struct {
 	Spread
 	look         look
@@ -219,7 +223,7 @@ type spreadBoxes struct {
 }
 
 func (s spreadBoxes) Plot(c draw.Canvas, p *plot.Plot) {
-	const slotWidth = 14 * point // for a box and its margins
+	const slotWidth = 14 * point // width of a box, including its margins
 	style := s.look.line()
 	style.Dashes = nil
 	shift := (vg.Length(s.index) - vg.Length(s.total-1)/2) * slotWidth

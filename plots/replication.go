@@ -11,21 +11,22 @@ import (
 	"gonum.org/v1/plot/vg/draw"
 )
 
-// Log is the log of a machine over time.
+// Log is the history of one server's log, for use with [LogReplication].
 type Log struct {
 	Name    string
-	Samples []LogSample // in the order of time
+	Samples []LogSample // in chronological order
 }
 
-// LogSample is a log at one time. It has the entries from First to Last, and the machine knows that
-// those up to Committed are committed. First is zero if the machine is down.
+// LogSample is the state of a server's log at time At. The log contains the entries with indexes
+// First to Last, and Committed is the highest index that the server knows to be committed. First is
+// zero if the server is down.
 type LogSample struct {
 	At                     time.Duration
 	First, Committed, Last uint64
 }
 
-// LogReplication draws the log of each machine over time: entries in a snapshot, committed entries,
-// and other entries. The last panel shows how far each log is behind the longest one.
+// LogReplication plots each server's log over time, distinguishing between snapshotted, committed
+// and uncommitted entries. The last panel shows how far each log lags behind the longest log.
 func LogReplication(run Run, logs ...Log) *Figure {
 	figure := &Figure{Title: titled("Log replication", run)}
 	figure.addLegend(logSample(0), "committed")
@@ -59,7 +60,7 @@ func LogReplication(run Run, logs ...Log) *Figure {
 	return figure
 }
 
-// lagPanel draws how far each log is behind the longest one.
+// lagPanel returns a panel that shows how far each log lags behind the longest log.
 func lagPanel(figure *Figure, run Run, logs []Log) panel {
 	p := newPlot("time (s)", "entries behind")
 	timeAxis(&p.X, endOfRun(run))
@@ -75,7 +76,7 @@ func lagPanel(figure *Figure, run Run, logs []Log) panel {
 		line := plotter.Line{LineStyle: seriesLine(i), StepStyle: plotter.PostStep}
 		figure.addLegend(&plotter.Line{LineStyle: line.LineStyle}, "%s", l.Name)
 		for _, s := range append(slices.Clone(l.Samples), LogSample{}) {
-			if s.First == 0 { // the machine is down, or this is the end
+			if s.First == 0 { // the server is down, or this is the sentinel appended above
 				layer(p, &plotter.Line{LineStyle: line.LineStyle, StepStyle: line.StepStyle, XYs: line.XYs})
 				line.XYs = nil
 				continue
@@ -93,7 +94,7 @@ func lagPanel(figure *Figure, run Run, logs []Log) panel {
 	return panel{heading: "Entries behind the longest log", plot: p, height: 1.7 * vg.Inch}
 }
 
-// logCells draws a log as a column for each sample.
+// logCells is a plotter that draws each sample of a log as a stacked column.
 type logCells struct {
 	samples []LogSample
 	end     time.Duration
@@ -114,17 +115,18 @@ func (l logCells) Plot(c draw.Canvas, p *plot.Plot) {
 		committed := min(max(s.Committed, first), s.Last)
 		drawCells(&c, 2, left, at(0), right, at(first))
 		drawCells(&c, 0, left, at(first), right, at(committed))
-		if committed < s.Last { // at least a thin line
+		if committed < s.Last { // keep even one uncommitted entry visible
 			drawCells(&c, 1, left, at(committed), right, max(at(s.Last), at(committed)+1.2))
 		}
 	}
 }
 
-// committedInk is pale, so that the orange above it stands out. It is opaque, because seams would
-// appear between translucent columns.
+// committedInk is the colour of committed entries. It is pale so that the orange of uncommitted
+// entries stands out, and opaque because translucent columns would show seams.
 var committedInk = color.NRGBA{R: 120, G: 175, B: 215, A: 255}
 
-// drawCells fills a part of a log.
+// drawCells fills the rectangle for a range of log entries. The kind is 0 for committed entries, 1
+// for uncommitted entries, and 2 for entries in a snapshot.
 func drawCells(c *draw.Canvas, kind int, left, bottom, right, top vg.Length) {
 	if top <= bottom {
 		return
@@ -139,7 +141,7 @@ func drawCells(c *draw.Canvas, kind int, left, bottom, right, top vg.Length) {
 	}
 }
 
-// logSample is the legend entry of a part of a log.
+// logSample draws the legend thumbnail for one kind of log entry; see drawCells.
 type logSample int
 
 func (s logSample) Thumbnail(c *draw.Canvas) {

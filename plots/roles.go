@@ -10,8 +10,8 @@ import (
 	"gonum.org/v1/plot/vg/draw"
 )
 
-// Roles draws the role of each machine over time, with terms or ballots. It uses only the names and
-// stretches of the lifelines.
+// Roles plots each machine's role and its term or ballot over time. Only the Name and Stretches
+// fields of the lifelines are used.
 func Roles(run Run, machines ...Lifeline) *Figure {
 	figure := &Figure{Title: titled("Leaders and terms", run)}
 	p := newPlot("time (s)", "server")
@@ -51,7 +51,7 @@ func Roles(run Run, machines ...Lifeline) *Figure {
 	return figure
 }
 
-// roleBars draws the roles of a machine.
+// roleBars is a plotter that draws one machine's roles over time.
 type roleBars struct {
 	stretches []Stretch
 	row       int
@@ -59,7 +59,7 @@ type roleBars struct {
 
 func (b roleBars) Plot(c draw.Canvas, p *plot.Plot) {
 	middle := c.Y(p.Y.Norm(-float64(b.row)))
-	// Longer roles come first, so that they don't cover a short candidacy.
+	// Draw the longest periods first so that they do not cover a brief candidacy.
 	sorted := slices.Clone(b.stretches)
 	slices.SortStableFunc(sorted, func(x, y Stretch) int { return cmp.Compare(y.End-y.Start, x.End-x.Start) })
 	for _, s := range sorted {
@@ -77,8 +77,8 @@ func (b roleBars) Plot(c draw.Canvas, p *plot.Plot) {
 	}
 }
 
-// drawRole draws a role: a high bar for a leader, a dashed frame for a candidate, a low bar for a
-// follower, and a dashed line for a crashed machine.
+// drawRole draws the symbol for a role: a tall bar for a leader, a dashed outline for a candidate,
+// a thin bar for a follower, or a dashed line for a crashed machine.
 func drawRole(c *draw.Canvas, part Part, reign int, left, middle, right vg.Length) {
 	half := 7 * point
 	ink := kindShades[reign%len(kindShades)]
@@ -100,7 +100,7 @@ func drawRole(c *draw.Canvas, part Part, reign int, left, middle, right vg.Lengt
 	c.StrokeLines(frame, []vg.Point{{X: left, Y: middle - half}, {X: right, Y: middle - half}, {X: right, Y: middle + half}, {X: left, Y: middle + half}, {X: left, Y: middle - half}})
 }
 
-// roleSample is the legend entry of a role.
+// roleSample draws the legend thumbnail for a role.
 type roleSample Part
 
 func (s roleSample) Thumbnail(c *draw.Canvas) {

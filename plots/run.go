@@ -6,7 +6,8 @@ import (
 	"quorumlab/plots/data"
 )
 
-// The types are those of package data, which does not depend on gonum/plot.
+// These types are defined in package data, so that other packages can use them without depending on
+// gonum/plot.
 type (
 	Run       = data.Run
 	Operation = data.Operation
@@ -14,22 +15,22 @@ type (
 	Band      = data.Band
 )
 
-// The outcomes of an operation, as its client knows them.
+// The outcomes of an operation, from the client's point of view.
 const (
 	Unknown = data.Unknown
 	OK      = data.OK
 	Failed  = data.Failed
 )
 
-// outcomes lists all outcomes in the order of legends. Later ones are drawn on top, because they are
-// rarer and matter more.
+// outcomes lists the outcomes in legend order. Later outcomes are drawn on top, because they are
+// rarer and more important.
 var outcomes = [...]Outcome{OK, Failed, Unknown}
 
-// endOf returns when the operation ended for the client.
+// endOf returns the time at which the client received a response or gave up.
 func endOf(o Operation) time.Duration { return max(o.Call+o.Latency, 0) }
 
-// endOfRun returns the end of the time axis: Length, or later if that is needed to show all
-// operations, leader changes and starts of faults.
+// endOfRun returns the upper limit of a run's time axis. This is r.Length, extended if necessary to
+// include every operation, every leader change and the start of every fault.
 func endOfRun(r Run) time.Duration {
 	end := r.Length
 	for _, operation := range r.Operations {
@@ -44,7 +45,7 @@ func endOfRun(r Run) time.Duration {
 	return end
 }
 
-// validOutcome replaces invalid outcomes by Unknown.
+// validOutcome returns o if it is a valid outcome, and Unknown otherwise.
 func validOutcome(o Outcome) Outcome {
 	if o == OK || o == Failed {
 		return o
@@ -52,7 +53,8 @@ func validOutcome(o Outcome) Outcome {
 	return Unknown
 }
 
-// split groups operations by outcome and keeps their order. Every outcome has an entry.
+// split groups operations by outcome, preserving their order. The map has an entry for every
+// outcome, even if it is empty.
 func split(operations []Operation) map[Outcome][]Operation {
 	byOutcome := map[Outcome][]Operation{OK: nil, Failed: nil, Unknown: nil}
 	for _, operation := range operations {

@@ -14,10 +14,13 @@ import (
 	"gonum.org/v1/plot/vg/vgsvg"
 )
 
-// Save writes the figure to a PNG, SVG or PDF file, depending on the extension. Equal figures give equal
-// bytes. The folder must exist. Save replaces an existing file only when the new one is complete.
+// Save writes the figure to a PNG, SVG or PDF file, choosing the format from the file extension.
+// The output is deterministic. The directory must already exist, and an existing file is replaced
+// only once the new file is complete.
 //
-// A CSV file gets the numbers behind [Charts], [LatencyOverTime], [LatencyDistribution] or [ThroughputOverTime].
+// If the extension is ".csv", Save writes the figure's underlying data instead. This is supported
+// for figures created by [Charts], [Slide], [LatencyOverTime], [LatencyDistribution] and
+// [ThroughputOverTime].
 func (f *Figure) Save(path string) error {
 	var encode func() ([]byte, error)
 	switch extension := filepath.Ext(path); strings.ToLower(extension) {
@@ -50,11 +53,12 @@ func (f *Figure) pdf() ([]byte, error) {
 	return encoded(f.render(func(width, height vg.Length) vg.CanvasWriterTo { return newPDF(width, height, f.Title) }))
 }
 
-// SVG draws the figure as SVG. Equal figures give equal bytes.
+// SVG renders the figure as SVG. The output is deterministic.
 func (f *Figure) SVG() ([]byte, error) { return f.svg() }
 
-// Inset draws the figure as SVG for a column of a page. It is narrower, so that it is readable on a
-// phone, and has neither title nor caption, because the page has them.
+// Inset renders the figure as SVG for embedding in a web page. The result is narrower than usual so
+// that it is readable on a phone. It omits the title, finding and caption, which the page should
+// provide.
 func (f *Figure) Inset() ([]byte, error) {
 	if f.slide != nil {
 		return f.slide.flowing().Inset()
@@ -79,14 +83,16 @@ func (f *Figure) svg() ([]byte, error) {
 		fillRectangle(&page, white, 0, 0, width, height)
 		return canvas
 	}))
-	// Arial and Helvetica have the same widths as Liberation Sans. Without them, a browser would
-	// fall back to a serif font. This can't match a text of the caller, where quotes are escaped.
+	// Add Arial and Helvetica as fallback fonts, because they have the same metrics as Liberation
+	// Sans and browsers would otherwise use a serif font. The pattern cannot match user-supplied
+	// text, in which quotes are escaped.
 	return bytes.ReplaceAll(described(compacted(data), f.Description),
 		[]byte(`style="font-family:Liberation Sans;`),
 		[]byte(`style="font-family:Liberation Sans,Arial,Helvetica,sans-serif;`)), err
 }
 
-// described adds a description as the first element of an SVG file.
+// described inserts a <desc> element as the first child of the SVG root, unless description is
+// empty.
 func described(svg []byte, description string) []byte {
 	root := bytes.Index(svg, []byte("<svg"))
 	if description == "" || root < 0 {

@@ -11,19 +11,20 @@ import (
 
 const (
 	slideHeight = figureWidth * 9 / 16
-	slideWidth  = figureWidth - 2*margin // without the margins
-	slideLanes  = 3                      // of faults above a panel
-	// A slide grows rather than show less than this, for example below a very long caption.
+	slideWidth  = figureWidth - 2*margin // excluding the margins
+	slideLanes  = 3                      // maximum rows of fault labels above a panel
+	// These minimum sizes take precedence over the slide height. For example, a very long caption
+	// makes the slide taller instead of squeezing the panels further.
 	minPanelHeight = 1.5 * vg.Inch
 	minRows        = 3
 
-	minBodyHeight = slideHeight * 2 / 3 // of the charts of [Slide]
-	slideGap      = 18 * point          // between its curves and its bars
+	minBodyHeight = slideHeight * 2 / 3 // minimum height of the chart area in [Slide]
+	slideGap      = 18 * point          // gap between line charts and bar charts
 )
 
-// Slides lays the figure out for 16:9 slides, without making its letters smaller. Stacked panels
-// stand side by side, which suits up to three. Matrices that don't fit continue on further slides. Set the title
-// and the caption first.
+// Slides lays out the figure for 16:9 slides without reducing its font sizes. Vertically stacked
+// panels are placed side by side, which works well for up to three panels. Matrices that do not fit
+// continue on additional slides. Set the title and caption before calling Slides.
 func (f *Figure) Slides() []*Figure {
 	if f.slide != nil {
 		return f.slidePages()
@@ -40,7 +41,7 @@ func (f *Figure) Slides() []*Figure {
 	for i := range slide.panels {
 		p := &slide.panels[i]
 		narrow := *p.plot
-		if narrow.X.Label.Text == "" { // stacked panels share the label and the faults
+		if narrow.X.Label.Text == "" { // in a vertical stack, only the last panel has an x axis label
 			narrow.X.Label.Text = f.panels[len(f.panels)-1].plot.X.Label.Text
 		}
 		if p.fit == nil {
@@ -65,7 +66,7 @@ func (f *Figure) Slides() []*Figure {
 	return []*Figure{&slide}
 }
 
-// height returns the height of the figure at its usual width.
+// height returns the figure's height when it is drawn at the default width.
 func (f *Figure) height() vg.Length { return 2*margin + heightOf(f.blocks(slideWidth)) }
 
 func heightOf(stack []block) (height vg.Length) {
@@ -75,7 +76,7 @@ func heightOf(stack []block) (height vg.Length) {
 	return height
 }
 
-// thinTicks keeps only every n-th label of an axis, so that the labels don't touch.
+// thinTicks keeps only every nth tick label, choosing n so that the labels do not touch.
 func thinTicks(axis *plot.Axis, width vg.Length) {
 	ticks := slices.Clone(axis.Tick.Marker.Ticks(axis.Min, axis.Max))
 	var labels []*string
@@ -94,8 +95,8 @@ func thinTicks(axis *plot.Axis, width vg.Length) {
 	axis.Tick.Marker = plot.ConstantTicks(ticks)
 }
 
-// sideBySide returns one block with a row of panels of a width, whose plots are level, and the number of faults
-// without a label.
+// sideBySide lays out panels in a row with their plots vertically aligned, giving each panel the
+// same width. It also returns the number of faults whose labels did not fit.
 func sideBySide(panels []panel, each vg.Length) (row block, unlabelled int) {
 	stacks := make([][]block, len(panels))
 	above := func(stack []block) vg.Length { return heightOf(stack[:len(stack)-1]) }
@@ -121,13 +122,13 @@ func sideBySide(panels []panel, each vg.Length) (row block, unlabelled int) {
 	return row, unlabelled
 }
 
-// pages spreads the matrices over slides. It splits only a matrix that is longer than a slide, and
-// then into equal parts.
+// pages distributes the figure's matrices over slides. A matrix is split only if it is too tall for
+// one slide, in which case its rows are divided evenly.
 func (f *Figure) pages() (pages []*Figure) {
 	page := func(tables ...Matrix) *Figure {
 		p := *f
 		p.tables = tables
-		p.Title += " (10 of 10)" // room for the number
+		p.Title += " (10 of 10)" // reserve space for the page number
 		return &p
 	}
 	for _, m := range f.tables {

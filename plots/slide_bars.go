@@ -13,7 +13,8 @@ import (
 	"quorumlab/internal/text/digits"
 )
 
-// barTable has charts of horizontal bars side by side. They share the names of their rows.
+// barTable is a set of horizontal bar charts that are drawn side by side and share one column of
+// row names.
 type barTable struct {
 	content *slideContent
 	charts  []slideChart
@@ -21,31 +22,32 @@ type barTable struct {
 
 	width         vg.Length
 	text          text.Style
-	groups, names vg.Length // the widths for the names of rows, and of bars
-	each          vg.Length // the width of a chart
+	groups, names vg.Length // column widths for the row names and the bar names
+	each          vg.Length // width of each chart
 	head          []block
-	pitch         vg.Length // from one bar to the next
+	pitch         vg.Length // vertical distance between adjacent bars
 	hasAxis       bool
 }
 
-// barRow has the bars at one X.
+// barRow lists the names of the bars for one X value.
 type barRow struct {
 	name string
 	bars []string
 }
 
-// The sizes of the bars of a slide.
+// Dimensions of the bar charts on a slide.
 const (
-	minPitch         = 10 * point // the height of the smallest letters
-	comfortablePitch = 13 * point // leaves room for an axis
+	minPitch         = 10 * point // about the height of the smallest font
+	comfortablePitch = 13 * point // enough that an axis can be drawn too
 	maxBarThickness  = 48 * point
-	rowGap           = 0.3 // of the pitch
+	rowGap           = 0.3 // gap between rows, as a fraction of the pitch
 	minBarsWidth     = 100 * point
 	axisHeight       = 20 * point
-	maxSharedBars    = 20 // bars in a chart that has another beside it
+	maxSharedBars    = 20 // maximum bars per chart when charts are side by side
 )
 
-// sharedRange returns the ends of the axis for the bars of a chart. All charts of a measure have the same.
+// sharedRange returns the value axis range for the bar chart own. All bar charts of the same metric
+// share a range so that their bars can be compared.
 func sharedRange(charts []Chart, own Chart) (low, high float64) {
 	for _, c := range charts {
 		if !c.hasBars() || c.Y.Label != own.Y.Label {
@@ -72,7 +74,8 @@ func sharedRange(charts []Chart, own Chart) (low, high float64) {
 	return low, high
 }
 
-// sharedDigits returns those for the numbers of a chart's bars. All charts of a measure have the same.
+// sharedDigits returns the precision for the value labels in the bar chart own. All bar charts of
+// the same metric use the same precision.
 func sharedDigits(charts []Chart, own Chart) digits.Count {
 	var numbers []digits.Number
 	for _, c := range charts {
@@ -103,7 +106,8 @@ func (s *slideContent) newBarTables(charts []slideChart) (tables []barTable) {
 	return tables
 }
 
-// add adds a chart, and those of its rows that the table lacks.
+// add appends a chart to the table, and inserts any of the chart's rows that the table does not yet
+// contain.
 func (t *barTable) add(c slideChart) {
 	t.charts = append(t.charts, c)
 	next := 0
@@ -127,7 +131,7 @@ func (t *barTable) hasRow(g barGroup) bool {
 	return slices.ContainsFunc(t.rows, func(r barRow) bool { return r.name == g.name })
 }
 
-// halves returns two tables side by side, for a chart with too many rows for one.
+// halves splits a chart that has too many rows into two side-by-side tables.
 func (s *slideContent) halves(c slideChart, height vg.Length) (tables []barTable) {
 	for groups := range slices.Chunk(c.groups, (len(c.groups)+1)/2) {
 		half := c
@@ -136,7 +140,7 @@ func (s *slideContent) halves(c slideChart, height vg.Length) (tables []barTable
 		t.add(half)
 		tables = append(tables, t)
 	}
-	// Equal numbers must have equally long bars in both.
+	// Use the same layout for both halves so that equal values have bars of equal length.
 	all := barTable{content: s}
 	all.add(c)
 	for i := range tables {
@@ -146,7 +150,7 @@ func (s *slideContent) halves(c slideChart, height vg.Length) (tables []barTable
 	return tables
 }
 
-// weight returns the table's share of a slide's width, compared with a chart of curves.
+// weight returns the table's relative width on the slide, where a line chart has a weight of 1.
 func (t *barTable) weight() vg.Length {
 	weight := vg.Length(0.7)
 	for _, c := range t.charts {
@@ -160,7 +164,8 @@ func (t *barTable) weight() vg.Length {
 
 func (t *barTable) arrange(width, height vg.Length) { t.arrangeLike(t.rows, width, height) }
 
-// arrangeLike chooses the sizes, with room for the names of some rows.
+// arrangeLike chooses the table's font and dimensions, making the name columns wide enough for the
+// rows in named.
 func (t *barTable) arrangeLike(named []barRow, width, height vg.Length) {
 	t.width = width
 	units := rowGap * float64(len(t.rows))
@@ -196,7 +201,7 @@ func (t *barTable) measureNames(rows []barRow) {
 			t.names = max(t.names, t.text.Width(name))
 		}
 	}
-	if len(names) == 1 && t.groups > 0 { // the texts of the slide say what all bars are
+	if len(names) == 1 && t.groups > 0 { // all bars share a name, so leave it to the slide's text
 		t.names = 0
 	}
 	for _, word := range words(clean(t.charts[0].X.Label)) {
@@ -204,7 +209,7 @@ func (t *barTable) measureNames(rows []barRow) {
 	}
 	t.names = min(t.names, t.width/4)
 	maxWidth := max(t.width/3-t.names/2, t.width/5)
-	if len(rows) <= 5 && len(names) > 1 { // the rows are high enough for several lines
+	if len(rows) <= 5 && len(names) > 1 { // the rows are tall enough for wrapped names
 		maxWidth = max(t.width/5, 80*point)
 	}
 	t.groups = min(t.groups, maxWidth)
@@ -235,7 +240,7 @@ func (t *barTable) draw(c draw.Canvas) {
 	}
 }
 
-// middleOf returns the height of a bar in a row with a top.
+// middleOf returns the y coordinate of the centre of a bar's slot, given the top of its row.
 func (t *barTable) middleOf(top vg.Length, bar int) vg.Length {
 	return top - (rowGap/2+vg.Length(bar)+0.5)*t.pitch
 }
@@ -263,10 +268,11 @@ func (t *barTable) drawNames(c draw.Canvas) {
 	}
 }
 
-// lift is how far the middle of a bar is above that of its place. The interval is below the bar.
+// lift returns how far a bar is raised above the centre of its slot, to make space for the error
+// bar underneath.
 func (t *barTable) lift() vg.Length { return min(0.14*t.pitch, 3.5) }
 
-// barScale places the values of a chart.
+// barScale converts a bar chart's values to x coordinates.
 type barScale struct {
 	left, length vg.Length
 	low, high    float64
@@ -288,7 +294,7 @@ func (t *barTable) drawChart(c draw.Canvas, chart slideChart) {
 				middle := t.middleOf(top, slices.Index(r.bars, b.name)) + t.lift()
 				t.drawBar(c, scale, b, middle)
 				t.drawNumber(c, scale, chart, b, middle)
-				if len(r.bars) == 2 { // the verdict is about both
+				if len(r.bars) == 2 { // the verdict compares the two bars, so centre it between them
 					middle = top - t.heightOf(r)/2
 				}
 				t.drawVerdict(c, chart, middle, b.verdict)
@@ -306,7 +312,8 @@ func (t *barTable) drawChart(c draw.Canvas, chart slideChart) {
 	drawXAxis(area(c, scale.left, top, scale.left+scale.length, c.Max.Y), axis, densestTicks(axis, scale.length*0.7), nil, t.text)
 }
 
-// verdictText returns the words of a verdict if the bars can spare the room, and else its sign.
+// verdictText returns the full text of a verdict if there is enough space next to the bars, and its
+// first word otherwise.
 func (t *barTable) verdictText(chart slideChart, verdict Label) string {
 	against := ""
 	if chart.hasSeveralPairs() {
@@ -324,7 +331,7 @@ func (t *barTable) verdictWidth(chart slideChart) (width vg.Length) {
 			width = max(width, t.text.Width(t.verdictText(chart, verdict))+padding)
 		}
 	}
-	if width > 0 && len(t.charts) > 1 { // it must not seem to belong to the next chart
+	if width > 0 && len(t.charts) > 1 { // keep the verdict from appearing to belong to the next chart
 		width += slideGap
 	}
 	return width
@@ -346,7 +353,7 @@ func (t *barTable) drawBar(c draw.Canvas, scale barScale, b stackedBar, middle v
 	half := min(0.48*t.pitch-t.lift(), maxBarThickness/2)
 	if len(b.segments) == 0 {
 		colour := t.content.looks[b.name].colour
-		if len(t.content.fills) > 0 { // the colours are those of the parts
+		if len(t.content.fills) > 0 { // colours are reserved for the stacked components
 			colour = laneGrey
 		}
 		fillRectangle(&c, colour, scale.at(min(b.total, 0)), middle-half, scale.at(max(b.total, 0)), middle+half)
@@ -356,7 +363,7 @@ func (t *barTable) drawBar(c draw.Canvas, scale barScale, b stackedBar, middle v
 		s.fill = t.content.fills[s.name]
 		left, right := scale.at(sum), scale.at(sum+s.value)
 		s.fill.draw(&c, left, middle-half, right, middle+half)
-		if sum > 0 && right-left > 2 { // neighbours may be close in grey
+		if sum > 0 && right-left > 2 { // separate segments that may look similar in greyscale
 			c.StrokeLine2(draw.LineStyle{Color: white, Width: hairline}, left, middle-half, left, middle+half)
 		}
 		if half >= 7 {
@@ -372,7 +379,7 @@ func (t *barTable) drawBar(c draw.Canvas, scale barScale, b stackedBar, middle v
 	c.StrokeLine2(intervalLine, low, y, high, y)
 	c.StrokeLine2(intervalLine, low, y-arm, low, y+arm)
 	wings := high
-	if b.high > scale.high { // an arrow says that it goes on
+	if b.high > scale.high { // an arrowhead shows that the interval extends beyond the axis
 		wings -= 2 * arm
 	}
 	c.StrokeLines(intervalLine, []vg.Point{{X: wings, Y: y - arm}, {X: high, Y: y}, {X: wings, Y: y + arm}})
@@ -380,7 +387,8 @@ func (t *barTable) drawBar(c draw.Canvas, scale barScale, b stackedBar, middle v
 
 func (b stackedBar) hasInterval() bool { return b.high > b.low && !b.isLowerBound() }
 
-// drawNumber writes the number of a bar at its end, or after its interval if that is in the way.
+// drawNumber draws a bar's value at the end of the bar, or after the error bar if they would
+// overlap.
 func (t *barTable) drawNumber(c draw.Canvas, scale barScale, chart slideChart, b stackedBar, middle vg.Length) {
 	end, label := scale.at(max(b.total, 0)), chart.numberText(b.total, b.isLowerBound())
 	switch {
@@ -394,14 +402,15 @@ func (t *barTable) drawNumber(c draw.Canvas, scale barScale, chart slideChart, b
 		end = max(end, scale.at(b.high))
 	}
 	available := c.Max.X - end - padding
-	const shortBar = 12 * point // whose parts can't be seen
+	const shortBar = 12 * point // the segments of a shorter bar are too small to see
 	if part := b.mainPart(); part != "" && scale.at(b.total)-scale.at(0) < shortBar && t.text.Width(label+", mostly "+part) <= available {
 		label += ", mostly " + part
 	}
 	writeAround(c, t.text, end+padding, middle, shorten(label, t.text, available))
 }
 
-// mainPart returns the name of the part that is more than half of the bar, if there is one.
+// mainPart returns the name of the component that accounts for more than half of the bar, or "" if
+// there is no such component.
 func (b stackedBar) mainPart() string {
 	if len(b.segments) == 0 {
 		return ""
@@ -413,7 +422,8 @@ func (b stackedBar) mainPart() string {
 	return largest.name
 }
 
-// numberText formats the number of a bar. An axis that would not begin at zero asks for small differences.
+// numberText formats a bar's value. A linear axis with a positive Min implies that small
+// differences matter, so such values are shown with one decimal place.
 func (c slideChart) numberText(value float64, isLowerBound bool) string {
 	if c.Y.Min > 0 && !c.Y.Log {
 		return digits.Fixed(value, 1, isLowerBound)

@@ -12,15 +12,17 @@ import (
 	"quorumlab/internal/text/digits"
 )
 
-// Slide draws charts on a 16:9 slide, for a figure with one finding. The texts above and below the charts get at
-// most a third of its height, and no letter is smaller than a fortieth of it.
+// Slide draws charts on a 16:9 slide that presents a single finding. The text above and below the
+// charts takes up at most a third of the slide's height, and the font size is at least a fortieth
+// of that height.
 //
-// A chart whose curves have Parts or the style [Bars] becomes horizontal bars with their numbers, on a linear
-// axis from zero. Such charts share their rows if their x axes have the same label. Parts that are too small to
-// read become one part, "other". The other charts stand to the left of the bars, and the names of their curves
-// stand beside the curves if there is room.
+// A chart whose curves have Parts or use the [Bars] style is drawn as labelled horizontal bars on a
+// linear axis that starts at zero. Bar charts with the same x axis label share their rows, and
+// components that are too small to read are merged into one called "other". Line charts are placed
+// to the left of the bars, with each curve's name next to the curve if there is space.
 //
-// If the charts need several slides, the figure has these below each other, and [Figure.Pages] returns each.
+// If the charts do not fit on one slide, the figure contains multiple slides stacked vertically.
+// Use [Figure.Pages] to get them separately.
 func Slide(title string, charts ...Chart) *Figure {
 	f := &Figure{Title: title, numbers: numbersOf(charts)}
 	charts = withFewParts(charts)
@@ -42,23 +44,24 @@ func Slide(title string, charts ...Chart) *Figure {
 	return f
 }
 
-// slideContent is what a figure of [Slide] draws. It is laid out late, because the caller sets the texts.
+// slideContent holds the charts of a figure created by [Slide]. Layout is deferred until rendering,
+// because it depends on text that the caller sets later.
 type slideContent struct {
 	charts []slideChart
-	looks  map[string]look // by the name of a curve
-	fills  map[string]fill // by the name of a part
-	isPage bool            // it is not divided any further
+	looks  map[string]look // keyed by curve name
+	fills  map[string]fill // keyed by component name
+	isPage bool            // whether this is a single slide that must not be split again
 }
 
-// slideChart is a chart of a slide.
+// slideChart is a Chart with the additional data needed to draw it on a slide.
 type slideChart struct {
 	Chart
 	leaderChanges []time.Duration
 
 	hasBars   bool
 	groups    []barGroup
-	low, high float64      // the ends of the bars' axis
-	digits    digits.Count // of their numbers
+	low, high float64      // value axis range, for bar charts
+	digits    digits.Count // precision of the bars' value labels
 }
 
 func newSlideChart(c Chart) slideChart {
@@ -101,7 +104,7 @@ func cloneCurves(curves []Curve) (clones []Curve) {
 	return clones
 }
 
-// slideBlocks returns the slides of a figure below each other.
+// slideBlocks lays out all of the figure's slides, one below the other.
 func (f *Figure) slideBlocks() (stack []block) {
 	for i, page := range f.slidePages() {
 		if i > 0 {
@@ -114,7 +117,8 @@ func (f *Figure) slideBlocks() (stack []block) {
 	return stack
 }
 
-// frame returns the texts above and below the charts of a slide, and the height that they leave.
+// frame lays out the text above and below a slide's charts, and returns the height that remains for
+// the charts.
 func (f *Figure) frame() (above, below []block, left vg.Length) {
 	above = []block{headline(f.Title, titleText, 16)}
 	if f.Finding != "" {
@@ -133,7 +137,8 @@ func (f *Figure) frame() (above, below []block, left vg.Length) {
 	return above, below, inside - heightOf(above) - heightOf(below)
 }
 
-// headline returns a text on one line if slightly smaller letters allow that, and else on two.
+// headline lays out a title. It reduces the font size slightly if that makes the title fit on one
+// line, and uses two lines otherwise.
 func headline(s string, style text.Style, minSize vg.Length) block {
 	for style.Font.Size > minSize && style.Width(clean(s)) > slideWidth {
 		style.Font.Size -= 0.5
@@ -142,7 +147,8 @@ func headline(s string, style text.Style, minSize vg.Length) block {
 		style.Font.Size -= 0.5
 	}
 	width := slideWidth
-	if lines := wrapToFit(s, style, width); len(lines) == 2 && style.Width(lines[1]) < slideWidth/5 { // no word stands alone
+	// avoid a very short second line
+	if lines := wrapToFit(s, style, width); len(lines) == 2 && style.Width(lines[1]) < slideWidth/5 {
 		width *= 0.8
 	}
 	return linesBlock(wrapAtMost(s, style, width, 2), style)
@@ -150,7 +156,8 @@ func headline(s string, style text.Style, minSize vg.Length) block {
 
 func lineHeightOf(style text.Style) vg.Length { return 1.2 * style.Font.Size }
 
-// wrapAtMost is wrap with a limit on the lines. An ellipsis shows that some are missing.
+// wrapAtMost is like wrapToFit, but returns at most maxLines lines. Truncated text ends with an
+// ellipsis.
 func wrapAtMost(s string, style text.Style, width vg.Length, maxLines int) []string {
 	lines := wrapToFit(s, style, width)
 	maxLines = max(maxLines, 1)
@@ -172,7 +179,7 @@ func linesBlock(lines []string, style text.Style) block {
 	}}
 }
 
-// slidePages divides the charts among as few slides as they need.
+// slidePages distributes the charts over as few slides as possible.
 func (f *Figure) slidePages() (pages []*Figure) {
 	if _, _, height := f.frame(); f.slide.isPage || f.slide.layOut(f.slide.charts, height).fits {
 		return []*Figure{f}
@@ -193,7 +200,7 @@ func (f *Figure) slidePages() (pages []*Figure) {
 	return pages
 }
 
-// divide returns the charts of each slide. It keeps those of a measure together if it can.
+// divide groups the charts into slides, keeping charts of the same metric together where possible.
 func (s *slideContent) divide(height vg.Length) (pages [][]slideChart) {
 	for rest := s.charts; len(rest) > 0; {
 		n := min(len(rest), maxLineCharts)
@@ -219,20 +226,22 @@ func (s *slideContent) divide(height vg.Length) (pages [][]slideChart) {
 	return pages
 }
 
-// slideBody is the part of a slide that has the charts: a legend above some columns.
+// slideBody is the chart area of a slide, which consists of a legend above one or more columns.
 type slideBody struct {
 	legend  block
 	columns []slideColumn
 	fits    bool
 }
 
-// slideColumn is a grid of curves, or a table of bars.
+// slideColumn is a column of a slide that contains either a grid of line charts or a table of bar
+// charts.
 type slideColumn struct {
 	width vg.Length
 	draw  func(c draw.Canvas)
 }
 
-// layOut arranges some of the charts in a height.
+// layOut arranges the charts within the given height. The result's fits field reports whether they
+// fit legibly.
 func (s *slideContent) layOut(charts []slideChart, height vg.Length) slideBody {
 	grid := s.newLineGrid(charts)
 	tables := s.newBarTables(charts)
@@ -266,7 +275,7 @@ func (s *slideContent) layOut(charts []slideChart, height vg.Length) slideBody {
 	return body
 }
 
-// slideLegend has smaller letters if these save a row.
+// slideLegend lays out a slide's legend, using the smaller font if that saves a row.
 func slideLegend(entries []legendEntry) block {
 	normal, small := legendBlockIn(slideText, entries, slideWidth), legendBlockIn(slideSmallText, entries, slideWidth)
 	if small.height < normal.height {
@@ -289,7 +298,8 @@ func area(c draw.Canvas, left, bottom, right, top vg.Length) draw.Canvas {
 	return c
 }
 
-// spanning returns a row with a text for each of some columns. Neighbours with the same text share it.
+// spanning lays out a row with one heading per column. Adjacent columns with the same heading are
+// merged.
 func spanning(texts []string, style text.Style, each vg.Length, centred bool) block {
 	const maxLines = 3
 	type span struct {
@@ -321,7 +331,8 @@ func spanning(texts []string, style text.Style, each vg.Length, centred bool) bl
 	}}
 }
 
-// headings returns the rows above some charts that stand side by side: what they measure, and their own headings.
+// headings returns the two heading rows for charts that are side by side. The first row names the
+// metrics, and the second contains each chart's Heading.
 func headings(charts []slideChart, style text.Style, each vg.Length, centred bool) []block {
 	var measures, own []string
 	for _, c := range charts {
@@ -331,7 +342,8 @@ func headings(charts []slideChart, style text.Style, each vg.Length, centred boo
 	return []block{spanning(measures, style, each, false), spanning(own, style, each, centred)}
 }
 
-// measure returns the label of the y axis. Bars are never logarithmic.
+// measure returns the y axis label to show on a slide. It never mentions a log scale for bar
+// charts, because their axes are always linear.
 func (c slideChart) measure() string {
 	if c.hasBars {
 		return c.Y.Label
@@ -339,13 +351,14 @@ func (c slideChart) measure() string {
 	return c.Y.onSlide()
 }
 
-// flowing returns the figure of a slide's charts in the layout of [Charts], which can be narrower.
+// flowing converts a slide to a figure with the layout of [Charts], which adapts to narrower
+// widths.
 func (s *slideContent) flowing() *Figure {
 	const maxVerticalBars = 6
 	var charts []Chart
 	for _, c := range s.charts {
 		chart := c.clone()
-		if len(c.groups) > maxVerticalBars && !chart.isStacked() { // only horizontal bars have room for so many names
+		if len(c.groups) > maxVerticalBars && !chart.isStacked() { // force horizontal bars, which have space for many names
 			chart.Curves[0].Parts = []Curve{{}}
 		}
 		charts = append(charts, chart)

@@ -13,19 +13,19 @@ import (
 	"gonum.org/v1/plot/vg/draw"
 )
 
-// Label is a short text about a point of a [Slide].
+// Label is a short annotation for a point on a [Slide].
 type Label struct {
 	Point
 	Text string
 }
 
-// sign returns the first word of a verdict, which has to do where there is no room for more.
+// sign returns the first word of a verdict, for use when there is no space for the full text.
 func (l Label) sign() string {
 	sign, _, _ := strings.Cut(clean(l.Text), " ")
 	return sign
 }
 
-// onSlide returns the label of an axis. It says if the axis is logarithmic.
+// onSlide returns the axis label for a slide, with "log scale" appended if the axis is logarithmic.
 func (a Axis) onSlide() string {
 	switch label, hasUnit := strings.CutSuffix(a.Label, ")"); {
 	case !a.Log:
@@ -36,7 +36,8 @@ func (a Axis) onSlide() string {
 	return strings.TrimSpace(a.Label + " (log scale)")
 }
 
-// spacedLogTicks returns as many round ticks of a logarithmic axis as have room for labels of a size.
+// spacedLogTicks returns round ticks for a logarithmic axis, as densely spaced as labels of the
+// given size allow.
 func spacedLogTicks(axis plot.Axis, length, label vg.Length) (ticks []plot.Tick) {
 	digits := []float64{1}
 	switch decade := length / vg.Length(axis.Max-axis.Min); {
@@ -56,12 +57,13 @@ func spacedLogTicks(axis plot.Axis, length, label vg.Length) (ticks []plot.Tick)
 	return ticks
 }
 
-// hasRoundLogTicks reports whether a logarithmic axis chooses its own ticks, and is long enough for round ones.
+// hasRoundLogTicks reports whether the axis is logarithmic, has no explicit Ticks, and spans at
+// least a factor of ten, in which case spacedLogTicks can choose its ticks.
 func (a Axis) hasRoundLogTicks(placed plot.Axis) bool {
 	return a.Log && len(a.Ticks) == 0 && placed.Max-placed.Min >= 1
 }
 
-// labelledPositions returns where the labelled points of a chart are on its x axis.
+// labelledPositions returns the x axis coordinates of the chart's labelled points.
 func (c slideChart) labelledPositions() (positions []float64) {
 	for _, curve := range c.Curves {
 		for _, l := range curve.Labels {
@@ -73,15 +75,16 @@ func (c slideChart) labelledPositions() (positions []float64) {
 	return positions
 }
 
-// placedLabel is a label on a canvas.
+// placedLabel is a label and its position on the canvas.
 type placedLabel struct {
 	text  string
 	curve int
-	at    vg.Point // the point that it is about
+	at    vg.Point // the data point that the label refers to
 	box   vg.Rectangle
 }
 
-// drawLabels writes each label beside its point, in the colour of its curve. It has no background, which would erase lines.
+// drawLabels draws each label next to its point, in the colour of its curve. Labels have no
+// background, because a background would hide the lines behind it.
 func drawLabels(c draw.Canvas, p *plot.Plot, chart slideChart, drawings []*drawing, style text.Style) {
 	for _, l := range placeLabels(c, p, chart, drawings, style) {
 		d := drawings[l.curve]
@@ -93,9 +96,9 @@ func drawLabels(c draw.Canvas, p *plot.Plot, chart slideChart, drawings []*drawi
 	}
 }
 
-// readable darkens a colour that is too light for letters.
+// readable darkens a colour if it is too light to use for text.
 func readable(colour color.Color) color.Color {
-	const maxBrightness = 130 // of 255
+	const maxBrightness = 130 // on a scale of 0 to 255
 	grey := int(color.GrayModel.Convert(colour).(color.Gray).Y)
 	if grey <= maxBrightness {
 		return colour
@@ -105,8 +108,9 @@ func readable(colour color.Color) color.Color {
 	return color.NRGBA{R: darken(light.R), G: darken(light.G), B: darken(light.B), A: light.A}
 }
 
-// placeLabels puts each label nearer to its own point than to any other labelled point, where it is clearest.
-// It leaves out a label that has no such place.
+// placeLabels chooses the least ambiguous position for each label. A label must not overlap another
+// label, or be closer to another labelled point than to its own. Labels that have no such position
+// are omitted.
 func placeLabels(c draw.Canvas, p *plot.Plot, chart slideChart, drawings []*drawing, style text.Style) (placed []placedLabel) {
 	var labels []placedLabel
 	for i, curve := range chart.Curves {
@@ -148,7 +152,8 @@ func placeLabels(c draw.Canvas, p *plot.Plot, chart slideChart, drawings []*draw
 	return placed
 }
 
-// boxesAround returns the places for a label of a size in some room, the best first.
+// boxesAround returns the candidate positions for a label of the given size around a point, in
+// order of preference. The candidates are clamped to bounds.
 func boxesAround(at, size vg.Point, offset vg.Length, bounds vg.Rectangle) (boxes []vg.Rectangle) {
 	left, centre, right := at.X-offset-size.X, at.X-size.X/2, at.X+offset
 	above, level, below := at.Y+offset-2, at.Y-size.Y/2, at.Y-offset+2-size.Y
@@ -174,10 +179,11 @@ func intersect(a, b vg.Rectangle) bool {
 	return a.Min.X < b.Max.X && b.Min.X < a.Max.X && a.Min.Y < b.Max.Y && b.Min.Y < a.Max.Y
 }
 
-// penalty counts the ink in a box for the label. It adds some if another curve is about as near as its own, unless
-// that curve goes through the same point.
+// penalty scores a candidate position for the label; lower is better. The score increases with the
+// amount of curve that the box covers. It also increases if another curve is about as close as the
+// label's own curve, unless both curves pass through the labelled point.
 func (l placedLabel) penalty(box vg.Rectangle, inks [][]vg.Point) (count float64) {
-	const clearlyFurther = 6 // points
+	const clearlyFurther = 6 // in typographic points
 	inside := draw.Canvas{Rectangle: box}
 	toOwn, toOthers := math.Inf(1), math.Inf(1)
 	for curve, ink := range inks {
@@ -199,7 +205,8 @@ func (l placedLabel) penalty(box vg.Rectangle, inks [][]vg.Point) (count float64
 	return count
 }
 
-// ink returns dots that trace the lines, the markers and the error bars of a curve, about one point apart.
+// ink samples a curve's lines, markers and error bars at intervals of about one typographic point,
+// for use in collision tests.
 func (d *drawing) ink(c draw.Canvas, p *plot.Plot) (dots []vg.Point) {
 	trace := func(from, to vg.Point) {
 		steps := 1 + int(gap(from, to))
@@ -232,14 +239,16 @@ func (d *drawing) ink(c draw.Canvas, p *plot.Plot) (dots []vg.Point) {
 	return dots
 }
 
-// hasSeveralPairs reports whether a verdict must say which two curves it compares.
+// hasSeveralPairs reports whether the chart has more than two named curves, in which case each
+// verdict must identify the pair that it compares.
 func (c slideChart) hasSeveralPairs() bool { return len(c.namesInPlace()) > 2 }
 
 func (c slideChart) namesPairs() bool {
 	return c.hasSeveralPairs() && slices.ContainsFunc(c.Curves, func(curve Curve) bool { return len(curve.Verdicts) > 0 })
 }
 
-// pairOf names the curves that the verdicts of one compare. It is empty if there are no others.
+// pairOf returns a label of the form "B vs. A" for the curve's verdicts. It returns "" if the chart
+// has only one pair of curves.
 func (c slideChart) pairOf(curve Curve) string {
 	if !c.hasSeveralPairs() {
 		return ""
@@ -247,8 +256,8 @@ func (c slideChart) pairOf(curve Curve) string {
 	return clean(curve.Name) + " vs. " + clean(c.Curves[0].Name)
 }
 
-// verdicts returns the lines above a row of charts that have the verdicts of their points. The name of a pair stands
-// after its verdicts if there is room, and else above them.
+// verdicts lays out the verdicts that appear above a row of charts. The label that identifies a
+// pair of curves follows the verdicts if there is space, and goes above them otherwise.
 func (g *lineGrid) verdicts(row []slideChart, indent vg.Length) block {
 	withVerdicts := func(c slideChart) []Curve {
 		return slices.DeleteFunc(slices.Clone(c.Curves), func(c Curve) bool { return len(c.Verdicts) == 0 })
@@ -286,7 +295,8 @@ func (g *lineGrid) verdicts(row []slideChart, indent vg.Length) block {
 	}}
 }
 
-// drawVerdicts writes each verdict above its point. If the words don't all fit, it writes the signs.
+// drawVerdicts draws each verdict above its point. If the full texts do not all fit, it draws only
+// their first words.
 func drawVerdicts(c draw.Canvas, chart slideChart, verdicts []Label, style text.Style, middle vg.Length) {
 	p, _ := chart.place(nil)
 	type placed struct {

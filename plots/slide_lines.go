@@ -13,7 +13,7 @@ import (
 	"gonum.org/v1/plot/vg/draw"
 )
 
-// lineGrid has the charts of a slide that have curves.
+// lineGrid lays out a slide's line charts in a grid.
 type lineGrid struct {
 	content    *slideContent
 	charts     []slideChart
@@ -22,17 +22,17 @@ type lineGrid struct {
 
 	width vg.Length
 	text  text.Style
-	names vg.Length // the room for the names beside the curves of the last column; zero if the legend has them
+	names vg.Length // width reserved for curve names to the right of the grid; zero if the names go in the legend
 }
 
-// The limits of a grid.
+// Limits and dimensions of a lineGrid.
 const (
 	maxLineCharts   = 9
 	maxBesideBars   = 4
 	maxColumns      = 4
 	maxRows         = 3
 	minPlotHeight   = 30 * point
-	nameSampleWidth = 22 * point // before the name of a curve
+	nameSampleWidth = 22 * point // width of the thumbnail before a curve's name
 )
 
 func (s *slideContent) newLineGrid(charts []slideChart) *lineGrid {
@@ -46,7 +46,8 @@ func (s *slideContent) newLineGrid(charts []slideChart) *lineGrid {
 	return g
 }
 
-// chooseColumns gives each measure a row if it can. Charts over time stand below each other.
+// chooseColumns returns the number of columns in the grid. Where possible, it puts each metric in a
+// separate row and stacks time series vertically.
 func (g *lineGrid) chooseColumns() int {
 	n := len(g.charts)
 	ofFirstMeasure := 0
@@ -72,7 +73,7 @@ func (g *lineGrid) chooseColumns() int {
 }
 
 func (g *lineGrid) weight() vg.Length {
-	if g.besideBars && g.columns == 1 { // the knee of a curve needs room
+	if g.besideBars && g.columns == 1 { // use extra width so that the curve's knee is visible
 		return 1.6
 	}
 	return vg.Length(g.columns)
@@ -85,11 +86,12 @@ func (g *lineGrid) fits(height vg.Length) bool {
 	if !slices.ContainsFunc(g.charts, slideChart.namesPairs) {
 		return true
 	}
-	stack, plots := g.blocks() // the names of pairs take height from the plots
+	stack, plots := g.blocks() // the verdict labels reduce the height available for the plots
 	return len(plots) < 2 || height-heightOf(stack) >= vg.Length(len(plots))*minPlotHeight
 }
 
-// setWidth also decides whether the names have room beside the curves.
+// setWidth sets the grid's width, and decides whether there is space to put the names next to the
+// curves.
 func (g *lineGrid) setWidth(width vg.Length) {
 	g.width = width
 	if len(g.charts) == 0 {
@@ -122,10 +124,11 @@ func (c slideChart) namesInPlace() (names []string) {
 
 func (g *lineGrid) each() vg.Length { return (g.width + panelGap - g.names) / vg.Length(g.columns) }
 
-// isNamedInPlace reports whether the name may stand beside the curve. That of a formula is too long.
+// isNamedInPlace reports whether the curve's name may be drawn next to the curve. The names of
+// theoretical curves are too long for this.
 func (c Curve) isNamedInPlace() bool { return c.Name != "" && c.Style != Dotted }
 
-// legend explains what the charts don't name themselves.
+// legend returns the legend entries for everything that is not labelled directly on the charts.
 func (g *lineGrid) legend() []legendEntry {
 	var f Figure
 	var curves []Curve
@@ -155,7 +158,7 @@ func (g *lineGrid) legend() []legendEntry {
 	return f.legend
 }
 
-// place returns the axes of a chart, and its curves on them.
+// place sets up the chart's axes and converts its curves to plot coordinates.
 func (c slideChart) place(looks map[string]look) (*plot.Plot, []*drawing) {
 	p := newPlot("", "")
 	xs, ys := c.values()
@@ -165,7 +168,7 @@ func (c slideChart) place(looks map[string]look) (*plot.Plot, []*drawing) {
 	var drawings []*drawing
 	for _, curve := range c.Curves {
 		d := curve.drawing(looks[clean(curve.Name)], c.X, c.Y, p)
-		d.bars = d.bars || d.style == Marked // bands would mix into a colour of their own
+		d.bars = d.bars || d.style == Marked // overlapping bands would blend into a new colour
 		drawings = append(drawings, d)
 	}
 	if len(c.X.Names) > 0 {
@@ -184,7 +187,8 @@ func (c slideChart) countOutOfRange() (outOfRange int) {
 	return outOfRange
 }
 
-// blocks returns the rows of the grid, and the places of the plots among them. These have no height yet.
+// blocks returns the grid's blocks from top to bottom, and the indexes of the blocks that contain
+// plots. The caller must set the height of the plot blocks.
 func (g *lineGrid) blocks() (stack []block, plots []int) {
 	indent := g.tickWidth() + 2*padding
 	for first := 0; first < len(g.charts); first += g.columns {
@@ -211,7 +215,8 @@ func (g *lineGrid) blocks() (stack []block, plots []int) {
 	return stack, plots
 }
 
-// draw gives all plots the same height, and the same left edge in their columns.
+// draw draws the grid, giving all plots the same height and aligning their left edges within each
+// column.
 func (g *lineGrid) draw(c draw.Canvas) {
 	stack, plots := g.blocks()
 	height := max((c.Size().Y-heightOf(stack))/vg.Length(len(plots)), 1)
@@ -221,7 +226,8 @@ func (g *lineGrid) draw(c draw.Canvas) {
 	drawStack(c, stack, c.Min.X, c.Max.X)
 }
 
-// repeats reports whether each chart of a row has the same text as the one above it.
+// repeats reports whether textOf returns the same string for each chart in row as for the chart
+// above it.
 func repeats(above, row []slideChart, textOf func(slideChart) string) bool {
 	return slices.EqualFunc(above[:len(row)], row, func(a, b slideChart) bool { return textOf(a) == textOf(b) })
 }
@@ -234,7 +240,7 @@ func (g *lineGrid) xLabels(row []slideChart) block {
 	return spanning(labels, g.text, g.each(), true)
 }
 
-// tickWidth returns that of the widest label of a y axis.
+// tickWidth returns the width of the widest y axis tick label in the grid.
 func (g *lineGrid) tickWidth() (width vg.Length) {
 	for _, c := range g.charts {
 		p, _ := c.place(nil)
@@ -252,7 +258,8 @@ func (g *lineGrid) dataArea(row draw.Canvas, column int, indent vg.Length) draw.
 	return area(row, left+indent, row.Min.Y, left+g.each()-panelGap-2*padding, row.Max.Y)
 }
 
-// lanes returns the labels of the faults of a row, unless the row above or a heading has them.
+// lanes lays out the fault labels for a row of charts. It skips faults that are already named in
+// the row above or in the chart's heading.
 func (g *lineGrid) lanes(first int, row []slideChart, indent vg.Length) block {
 	const laneLimit = 2
 	arranged := func(c draw.Canvas, i int) (bars []bar, lanes int) {
@@ -329,8 +336,9 @@ func (d *drawing) plotSmallDots(c draw.Canvas, p *plot.Plot) {
 	dots{&plotter.Scatter{XYs: slices.Concat(d.pieces...), GlyphStyle: style}}.Plot(c, p)
 }
 
-// drawXAxis draws an axis along the bottom of an area. If the labels are too close, those at the important
-// places stay, and then the last and the first.
+// drawXAxis draws an x axis along the bottom of the canvas. If the tick labels would overlap,
+// priority goes to the labels at the important positions, then to the last label, and then to the
+// rest from left to right.
 func drawXAxis(c draw.Canvas, axis plot.Axis, ticks []plot.Tick, important []float64, style text.Style) {
 	c.StrokeLine2(axisLine, c.Min.X, c.Min.Y, c.Max.X, c.Min.Y)
 	ticks = slices.DeleteFunc(slices.Clone(ticks), func(t plot.Tick) bool { return t.Label == "" })
@@ -353,7 +361,8 @@ func drawXAxis(c draw.Canvas, axis plot.Axis, ticks []plot.Tick, important []flo
 	}
 }
 
-// drawNames writes the name of each curve to the right of a plot, as near to the height of its end as the others allow.
+// drawNames draws each curve's name to the right of the plot, as close to the height of the curve's
+// last point as possible without overlapping other names.
 func (g *lineGrid) drawNames(c draw.Canvas, p *plot.Plot, chart slideChart, drawings []*drawing) {
 	type label struct {
 		text    string
@@ -372,7 +381,7 @@ func (g *lineGrid) drawNames(c draw.Canvas, p *plot.Plot, chart slideChart, draw
 		}
 	}
 	step, top := lineHeightOf(g.text), c.Max.Y
-	for i := 1; i < len(labels); i++ { // curves that end together keep their order
+	for i := 1; i < len(labels); i++ { // preserve the order of curves that end at about the same height
 		for _, earlier := range labels[:i] {
 			if math.Abs(float64(labels[i].y-earlier.y)) < float64(step/2) {
 				labels[i].y = earlier.y
@@ -398,7 +407,7 @@ func (g *lineGrid) drawNames(c draw.Canvas, p *plot.Plot, chart slideChart, draw
 		writeAround(c, grey, left, labels[0].y+step, clean(chart.Key))
 	}
 	for _, l := range labels {
-		if l.drawing.style == Dots || len(chart.namesInPlace()) == 1 { // a sample would look like one more point
+		if l.drawing.style == Dots || len(chart.namesInPlace()) == 1 { // a thumbnail could be mistaken for a data point
 			style := g.text
 			style.Color = l.drawing.look.colour
 			writeAround(c, style, left, l.y, l.text)

@@ -7,7 +7,8 @@ import (
 	"slices"
 )
 
-// slideLooks gives each name of a curve its own colour and dashes. Only a protocol has a protocol's colour.
+// slideLooks assigns a colour and dash pattern to each distinct curve name. The protocol colours
+// are used only for the protocols' own curves.
 func slideLooks(charts []Chart) map[string]look {
 	var names, formulas []string
 	for _, c := range charts {
@@ -34,11 +35,11 @@ func slideLooks(charts []Chart) map[string]look {
 	hasParts := slices.ContainsFunc(charts, Chart.isStacked)
 	for i, name := range names {
 		switch n := len(names); {
-		case hasParts: // the colours are those of the parts
+		case hasParts: // colours are reserved for the stacked components
 			looks[name] = look{black, firstPattern + i}
 		case n <= len(valueColours):
 			looks[name] = look{valueColours[i], firstPattern + i}
-		case n <= len(rampColours) && firstPattern == 0: // so many patterns would be a tangle
+		case n <= len(rampColours) && firstPattern == 0: // this many dash patterns would look cluttered
 			looks[name] = look{rampColours[i*(len(rampColours)-1)/(n-1)], (n - 1 - i) % 2}
 		default:
 			looks[name] = look{rampColours[i%len(rampColours)], firstPattern + i + i/len(rampColours)}
@@ -54,8 +55,9 @@ func appendNew(names []string, name string) []string {
 	return append(names, name)
 }
 
-// slideFills chooses the fills of the parts. A part has the colour of its Series in every figure, unless a larger part
-// has the same Series. Only its pattern changes, if it would look like another part in grey.
+// slideFills chooses a fill for each component of the stacked bars. A component's Series determines
+// its colour in every figure, unless a larger component has the same Series. If two components
+// would look the same in greyscale, we change the pattern and keep the colour.
 func slideFills(charts []Chart) map[string]fill {
 	defaults, sizes := make(map[string]fill), make(map[string]float64)
 	for _, c := range charts {
@@ -77,7 +79,7 @@ func slideFills(charts []Chart) map[string]fill {
 	}
 	fills := make(map[string]fill)
 	var taken, wanted []fill
-	if grey, ok := defaults[otherParts]; ok { // it must not look like a part that has a name
+	if grey, ok := defaults[otherParts]; ok { // "other" must not look like a named component
 		fills[otherParts] = fill{grey.colour, dottedFill}
 		delete(defaults, otherParts)
 	}
@@ -93,7 +95,8 @@ func slideFills(charts []Chart) map[string]fill {
 	return fills
 }
 
-// freeColour returns a colour that none of some fills has, or else the usual one.
+// freeColour returns a palette colour that no fill in used has, or fallback if every colour is
+// taken.
 func freeColour(fallback color.NRGBA, used []fill) color.NRGBA {
 	for _, colour := range partColours {
 		if !slices.ContainsFunc(used, func(f fill) bool { return f.colour == colour }) {
@@ -103,13 +106,15 @@ func freeColour(fallback color.NRGBA, used []fill) color.NRGBA {
 	return fallback
 }
 
-// unlike returns the fill with a pattern by which it can be told apart from those that are taken.
+// unlike returns f with its pattern changed, if necessary, to distinguish it from the fills in
+// taken.
 func (f fill) unlike(taken []fill) fill {
 	var candidates []fill
 	for step := range fillPatterns {
 		candidates = append(candidates, fill{f.colour, (f.pattern + step) % fillPatterns})
 	}
-	// With many parts, some differ only in colour.
+	// Prefer a fill that is distinct in greyscale, but with many components, settle for a different
+	// colour.
 	for _, resembles := range []func(a, b fill) bool{fill.resembles, func(a, b fill) bool { return a == b }} {
 		for _, candidate := range candidates {
 			if !slices.ContainsFunc(taken, func(other fill) bool { return resembles(candidate, other) }) {
@@ -120,10 +125,10 @@ func (f fill) unlike(taken []fill) fill {
 	return f
 }
 
-// resembles reports whether two fills look alike in grey.
+// resembles reports whether two fills are hard to tell apart in greyscale.
 func (f fill) resembles(other fill) bool {
-	minContrast := 24           // of 255
-	if f.pattern != plainFill { // the white of a pattern brings two greys closer
+	minContrast := 24           // on a scale of 0 to 255
+	if f.pattern != plainFill { // a white pattern reduces the contrast between two greys
 		minContrast = 48
 	}
 	grey := func(f fill) int { return int(color.GrayModel.Convert(f.colour).(color.Gray).Y) }
@@ -131,7 +136,8 @@ func (f fill) resembles(other fill) bool {
 	return f.pattern == other.pattern && contrast < minContrast
 }
 
-// fillLegend returns a legend entry for each part that is wide enough to be seen in some bar.
+// fillLegend returns a legend entry for each component that is wide enough to be visible in at
+// least one bar.
 func (s *slideContent) fillLegend(charts []slideChart) []legendEntry {
 	var plain []Chart
 	visible := make(map[string]bool)

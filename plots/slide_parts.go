@@ -8,12 +8,13 @@ import (
 
 const (
 	otherParts   = "other"
-	maxParts     = 6    // in the legend of a slide
-	minPartWidth = 0.03 // of the axis; a part that is never wider is a sliver
+	maxParts     = 6    // maximum components in a slide's legend
+	minPartWidth = 0.03 // fraction of the axis that a component must reach to keep its name
 	minVisible   = 0.004
 )
 
-// withFewParts returns copies of some charts, in which the slivers and the parts beyond the largest are one part.
+// withFewParts returns copies of the charts in which the smallest components are merged into a
+// single component called "other".
 func withFewParts(charts []Chart) (copies []Chart) {
 	small := smallParts(charts)
 	for _, c := range charts {
@@ -26,8 +27,9 @@ func withFewParts(charts []Chart) (copies []Chart) {
 	return copies
 }
 
-// smallParts returns the names of the parts to join. If only one of them can be seen, it keeps its name, unless
-// it is a sliver in a long legend.
+// smallParts returns the names of the components to merge into "other". If at most one of them is
+// visible, merging gains little, so smallParts returns nil unless that component is very thin and
+// the legend is already long.
 func smallParts(charts []Chart) []string {
 	widths := make(map[string]float64)
 	for _, c := range charts {
@@ -55,7 +57,7 @@ func smallParts(charts []Chart) []string {
 	return rest
 }
 
-// joinParts replaces the parts with some names by their sum.
+// joinParts replaces the named components with a single component that is their sum.
 func (c *Curve) joinParts(names []string) {
 	isSmall := func(part Curve) bool { return slices.Contains(names, part.Name) }
 	if !slices.ContainsFunc(c.Parts, isSmall) {

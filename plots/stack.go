@@ -13,16 +13,16 @@ import (
 	"quorumlab/internal/text/digits"
 )
 
-// stack is a chart of stacked bars. The bars are horizontal, so that each has room for its name, and a time reads
-// from left to right.
+// stack is a stacked bar chart. The bars are horizontal so that each has space for its name, and so
+// that time reads from left to right.
 type stack struct {
 	heading     string
-	x, y        string // the labels of the chart's axes
+	x, y        string // axis labels
 	sharedScale float64
 	groups      []barGroup
 }
 
-// barGroup has the bars of all curves at one X.
+// barGroup contains the bars of all curves at one X value.
 type barGroup struct {
 	name string
 	bars []stackedBar
@@ -31,7 +31,7 @@ type barGroup struct {
 type stackedBar struct {
 	verdict             Label
 	name                string
-	total, low, high    float64 // NaN if there is none
+	total, low, high    float64 // NaN if not available
 	atLeast, overloaded bool
 	segments            []segment
 }
@@ -46,7 +46,7 @@ func (c Chart) isStacked() bool {
 	return slices.ContainsFunc(c.Curves, func(curve Curve) bool { return len(curve.Parts) > 0 })
 }
 
-// stack returns the bars of a chart, in the order of X.
+// stack converts the chart to stacked bars, grouped in ascending order of X.
 func (c Chart) stack() stack {
 	s := stack{heading: c.Heading, x: c.X.Label, y: c.Y.Label, sharedScale: c.Y.Max}
 	xs, _ := c.values()
@@ -82,7 +82,7 @@ func (c Curve) barAt(x float64) stackedBar {
 	return b
 }
 
-// valueAt returns the Y at an X, or NaN if the curve has no finite one there.
+// valueAt returns the curve's Y value at x, or NaN if that value is missing or infinite.
 func (c Curve) valueAt(x float64) float64 {
 	i := slices.IndexFunc(c.Points, func(p Point) bool { return p.X == x })
 	if i < 0 || math.IsInf(c.Points[i].Y, 0) {
@@ -91,7 +91,8 @@ func (c Curve) valueAt(x float64) float64 {
 	return c.Points[i].Y
 }
 
-// extent returns how far the bars and their intervals go. One wide interval must not shrink all bars.
+// extent returns the largest value that the group's axis must cover. Error bars count only up to
+// twice the length of their bar, so that one wide interval does not shrink all the bars.
 func (g barGroup) extent() (extent float64) {
 	for _, b := range g.bars {
 		if b.total > 0 {
@@ -104,23 +105,25 @@ func (g barGroup) extent() (extent float64) {
 	return extent
 }
 
-// section is a run of groups that share an axis.
+// section is a sequence of consecutive bar groups that share an axis.
 type section struct {
 	groups []barGroup
 	extent float64
 }
 
-// maxScaleRatio is the factor between two groups from which the parts of the shorter one can't be read.
+// maxScaleRatio is the maximum ratio between the lengths of bar groups that share an axis. Beyond
+// this ratio, the segments of the shorter bars are unreadable.
 const maxScaleRatio = 30
 
-// sections divides the groups. Parts add up only on a linear axis, so groups of very different sizes get axes of
-// their own.
+// sections splits the bar groups into sections with separate axes wherever their magnitudes differ
+// greatly. We cannot use a logarithmic axis instead, because stacked segments add up only on a
+// linear scale.
 func (s stack) sections() (all []section) {
-	var minExtent float64 // of the last section
+	var minExtent float64 // smallest non-zero extent in the current section
 	for _, g := range s.groups {
 		extent, last := g.extent(), len(all)-1
 		hasParts := slices.ContainsFunc(g.bars, func(b stackedBar) bool { return len(b.segments) > 0 })
-		if !hasParts && last >= 0 && extent < all[last].extent { // it has nothing to read but its length
+		if !hasParts && last >= 0 && extent < all[last].extent { // an unsegmented bar is readable at any scale
 			extent = 0
 		}
 		if last < 0 || extent > 0 && max(all[last].extent, extent) > maxScaleRatio*min(minExtent, extent) {
@@ -134,35 +137,35 @@ func (s stack) sections() (all []section) {
 			minExtent = min(minExtent, extent)
 		}
 	}
-	if len(all) == 1 && s.sharedScale <= maxScaleRatio*minExtent { // the same as in the chart's neighbours
+	if len(all) == 1 && s.sharedScale <= maxScaleRatio*minExtent { // use the same scale as the neighbouring charts
 		all[0].extent = max(all[0].extent, s.sharedScale)
 	}
 	return all
 }
 
-// stackLayout has the sizes that all stacks of a figure share.
+// stackLayout contains the dimensions shared by all stacked bar charts in a figure.
 type stackLayout struct {
 	columns       int
-	pitch         vg.Length // from one bar to the next
+	pitch         vg.Length // vertical distance between adjacent bars
 	text          text.Style
-	groups        vg.Length // the width for the names of groups
-	names         vg.Length // and for those of bars
-	maxGroupWidth vg.Length // longer names of groups are wrapped
+	groups        vg.Length // column width for group names
+	names         vg.Length // column width for bar names
+	maxGroupWidth vg.Length // group names wider than this are wrapped
 	columnWidth   vg.Length
 }
 
-// The sizes of stacked bars.
+// Dimensions of stacked bar charts.
 const (
-	barsHeight      = 3.4 * vg.Inch // that all bars of a figure should fit into
+	barsHeight      = 3.4 * vg.Inch // target for the total height of a figure's bars
 	defaultMaxPitch = 36 * point
-	minStackPitch   = 20 * point // a lower bar has no room for the numbers of its parts
-	totalLabelWidth = 44 * point // right of the axis, for the number at the end of a bar
+	minStackPitch   = 20 * point // thinner bars have no space for segment labels
+	totalLabelWidth = 44 * point // space to the right of the axis for a bar's total
 	columnGap       = 10 * point
 )
 
 func layOutStacks(stacks []stack, width, maxPitch vg.Length) stackLayout {
 	l := stackLayout{columns: 1, text: tickText, maxGroupWidth: width / 5}
-	if len(stacks) > 1 && maxPitch == minStackPitch { // a second column may save a page
+	if len(stacks) > 1 && maxPitch == minStackPitch { // a second column may avoid an extra page
 		l.maxGroupWidth = width / 8
 	}
 	l.measureNames(stacks, width)
@@ -196,7 +199,7 @@ func (l *stackLayout) measureNames(stacks []stack, width vg.Length) {
 	}
 }
 
-// stackBlocks returns the legend of the parts, and the rows of stacks.
+// stackBlocks lays out the component legend, followed by the rows of stacked bar charts.
 func stackBlocks(stacks []stack, parts []legendEntry, width, maxPitch vg.Length) []block {
 	if len(stacks) == 0 {
 		return nil
@@ -220,7 +223,7 @@ func stackBlocks(stacks []stack, parts []legendEntry, width, maxPitch vg.Length)
 	return append(blocks, space(panelGap))
 }
 
-// indent returns the width of the names before the bars.
+// indent returns the width of the name columns to the left of the bars.
 func (l stackLayout) indent() vg.Length {
 	if l.groups == 0 {
 		return l.names + 2*padding
@@ -228,7 +231,7 @@ func (l stackLayout) indent() vg.Length {
 	return l.groups + columnGap + l.names + 2*padding
 }
 
-// blocks returns the parts of a stack from top to bottom.
+// blocks lays out one stacked bar chart from top to bottom.
 func (l stackLayout) blocks(s stack) []block {
 	width := l.columnWidth - panelGap
 	blocks := []block{textBlock(s.heading, headingText, width), textBlock(s.x, l.text, width)}
@@ -260,7 +263,7 @@ func (l stackLayout) blocks(s stack) []block {
 			height += l.heightOf(g)
 		}
 		blocks = append(blocks, block{height, func(c draw.Canvas) {
-			own := *p // each drawing adds its plotters
+			own := *p // copy the plot, because this function may run more than once
 			layer(&own, verticalGrid(), plotterFunc(func(data draw.Canvas, p *plot.Plot) { l.drawGroups(data, p, c.Min.X, section.groups) }))
 			own.Draw(draw.Crop(c, l.indent(), -totalLabelWidth, 0, 0))
 		}})
@@ -275,7 +278,8 @@ func (l stackLayout) heightOf(g barGroup) vg.Length {
 	return max(vg.Length(len(g.bars))*l.pitch, lines*l.lineHeight()) + 0.4*l.pitch
 }
 
-// drawGroups draws bars into the data area of a plot, and their names from the left edge of the column on.
+// drawGroups draws the bars in the plot's data area, and the group and bar names starting at the x
+// coordinate left.
 func (l stackLayout) drawGroups(c draw.Canvas, p *plot.Plot, left vg.Length, groups []barGroup) {
 	top := c.Max.Y
 	for _, g := range groups {
@@ -294,7 +298,7 @@ func (l stackLayout) drawGroups(c draw.Canvas, p *plot.Plot, left vg.Length, gro
 	}
 }
 
-// writeAround writes a line whose middle is at a height.
+// writeAround draws a line of text that is vertically centred on middle.
 func writeAround(c draw.Canvas, style text.Style, left, middle vg.Length, line string) {
 	write(c, style, vg.Point{X: left, Y: middle - 0.35*style.Font.Size}, line)
 }
@@ -327,7 +331,7 @@ func (l stackLayout) drawBar(c draw.Canvas, p *plot.Plot, b stackedBar, middle v
 	switch {
 	case b.isLowerBound():
 		total = "≥ " + total
-	case b.high > b.low: // below the numbers
+	case b.high > b.low: // draw the error bar below the segment labels
 		drawInterval(c, at(b.low), at(b.high), middle-max(half-3, 7), isCut)
 	}
 	style := l.text
@@ -337,7 +341,8 @@ func (l stackLayout) drawBar(c draw.Canvas, p *plot.Plot, b stackedBar, middle v
 	writeAround(c, style, end+padding, middle+1, total)
 }
 
-// label writes the name and the value into a segment, as far as they fit.
+// label draws the segment's name and value inside the segment. If they do not fit, it draws only
+// the value, or nothing at all.
 func (s segment) label(c draw.Canvas, left, right, middle vg.Length) {
 	style := laneText
 	style.Color = s.fill.textColour()
@@ -355,8 +360,8 @@ func (s segment) label(c draw.Canvas, left, right, middle vg.Length) {
 	}
 }
 
-// drawInterval draws a horizontal error bar. Its white rim keeps it visible on a dark part. If it goes on
-// beyond the axis, it ends in an arrow.
+// drawInterval draws a horizontal error bar, with a white outline that keeps it visible on dark
+// segments. If the interval extends beyond the axis, the bar ends in an arrowhead.
 func drawInterval(c draw.Canvas, low, high, y vg.Length, isCut bool) {
 	const arm = 3 * point
 	wings := high
@@ -370,18 +375,19 @@ func drawInterval(c draw.Canvas, low, high, y vg.Length, isCut bool) {
 	}
 }
 
-// roundedText formats a value with two significant digits, or as a whole number.
+// roundedText formats a value with two significant digits, or as an integer if it is larger.
 func roundedText(value float64) string { return digits.Two.Text(value, false) }
 
 func (b stackedBar) isLowerBound() bool { return b.atLeast || b.overloaded }
 
-// partLegend returns a legend entry for each part that some bar shows, in the order of the stacks.
+// partLegend returns a legend entry for each component that is visible in at least one bar, in
+// stacking order.
 func partLegend(charts []Chart) (entries []legendEntry) {
-	const minVisible = 0.003 // of a bar
+	const minVisible = 0.003 // fraction of a bar's total
 	for _, chart := range charts {
 		for _, curve := range chart.Curves {
 			isVisible := func(p Point) bool { return p.Y > minVisible*curve.valueAt(p.X) }
-			next := len(entries) // where a new part goes: before those that follow it in this curve
+			next := len(entries) // insertion point that preserves this curve's component order
 			for _, part := range slices.Backward(curve.Parts) {
 				if i := slices.IndexFunc(entries, func(e legendEntry) bool { return e.text == part.Name }); i >= 0 {
 					next = i

@@ -10,8 +10,9 @@ import (
 	"gonum.org/v1/plot/vg/draw"
 )
 
-// This file has the colours, fonts, marks and sizes of all pictures. A picture is ten inches wide and
-// has no letters below 10.5 points, so that it is readable on a projected slide.
+// This file defines the colours, fonts, markers and sizes that all figures share. Figures are ten
+// inches wide, and the standard fonts are at least 10.5 points so that they are readable on a
+// projected slide.
 const (
 	point vg.Length = 1
 
@@ -20,30 +21,30 @@ const (
 	margin      = 14 * point
 	dotsPerInch = 144
 
-	soloHeight    = 3.7 * vg.Inch // of a panel alone in its figure
-	stackHeight   = 2.4 * vg.Inch // of a panel among several
-	besideHeight  = 3.3 * vg.Inch // of a panel in the only row
-	gridHeight    = 1.9 * vg.Inch // of a panel in one of several rows
-	tickHeight    = 24 * point    // of a panel's height, for the ticks of the x axis
+	soloHeight    = 3.7 * vg.Inch // height of a figure's only panel
+	stackHeight   = 2.4 * vg.Inch // height of a panel in a vertical stack
+	besideHeight  = 3.3 * vg.Inch // height of a panel in a single row
+	gridHeight    = 1.9 * vg.Inch // height of a panel in a multi-row grid
+	tickHeight    = 24 * point    // panel height taken up by the x axis ticks
 	panelGap      = 8 * point
-	labelOverhang = 30 * point // right of a panel, for the last label of its x axis
+	labelOverhang = 30 * point // right margin for the last x axis tick label
 
-	legendHeight    = 19 * point // of one row
-	legendGap       = 18 * point // between two entries
-	markSampleWidth = 14 * point // for a mark
-	lineSampleWidth = 28 * point // for a line, dashes and all
-	padding         = 4 * point  // between a text and what it belongs to
+	legendHeight    = 19 * point // height of a legend row
+	legendGap       = 18 * point // gap between legend entries
+	markSampleWidth = 14 * point // width of a marker thumbnail
+	lineSampleWidth = 28 * point // width of a line thumbnail, enough to show its dashes
+	padding         = 4 * point  // gap between a label and the object that it labels
 
 	laneHeight   = 16 * point
-	laneGap      = 6 * point   // between two bars, or a bar and the label of another
-	instantWidth = 1.5 * point // of a fault that took no time
+	laneGap      = 6 * point   // minimum gap between fault bars or labels in a lane
+	instantWidth = 1.5 * point // width of an instantaneous fault
 
 	lineWidth = 1.8 * point
 	hairline  = 0.6 * point
 )
 
-// The palette of Okabe and Ito ("Color Universal Design", 2008) works for readers with all common
-// kinds of colour blindness. Its yellow is left out, because thin yellow lines are invisible on white.
+// The palette of Okabe and Ito ("Color Universal Design", 2008) is safe for all common forms of
+// colour blindness. We omit its yellow, because thin yellow lines are invisible on white.
 var (
 	black         = color.NRGBA{A: 255}
 	white         = color.NRGBA{R: 255, G: 255, B: 255, A: 255}
@@ -57,8 +58,8 @@ var (
 	gridGrey    = color.NRGBA{R: 225, G: 225, B: 225, A: 255}
 	formulaGrey = color.NRGBA{R: 60, G: 60, B: 60, A: 255}
 	captionGrey = color.NRGBA{R: 80, G: 80, B: 80, A: 255}
-	// Translucent, so that overlapping faults are darker. The shade never gets so dark that it hides
-	// marks.
+	// bandGrey is translucent so that overlapping faults appear darker, but it is light enough that
+	// any number of overlaps leaves the markers visible.
 	bandGrey = color.NRGBA{R: 185, G: 185, B: 185, A: 110}
 	laneGrey = color.NRGBA{R: 200, G: 200, B: 200, A: 255}
 	laneRed  = color.NRGBA{R: 245, G: 185, B: 150, A: 255}
@@ -71,11 +72,11 @@ var (
 	axisText    = textStyle(13, black)
 	tickText    = textStyle(13, black)
 	legendText  = textStyle(13, black)
-	gridText    = textStyle(11, black) // of the axes of a panel in one of several rows
+	gridText    = textStyle(11, black) // for the axes of a panel in a multi-row grid
 	laneText    = textStyle(11, black)
 	captionText = textStyle(10.5, captionGrey)
 
-	slideText      = textStyle(12, black) // of the charts of [Slide]
+	slideText      = textStyle(12, black) // for the charts on a [Slide]
 	slideSmallText = textStyle(10.5, black)
 )
 
@@ -87,7 +88,7 @@ func textStyle(size vg.Length, ink color.Color) text.Style {
 	}
 }
 
-// outcomeStyle distinguishes outcomes by colour, by the shape of marks, and by the dashes of lines.
+// outcomeStyle is the colour, marker shape and dash pattern that identify an outcome.
 type outcomeStyle struct {
 	mark   draw.GlyphStyle
 	dashes []vg.Length
@@ -99,7 +100,8 @@ var outcomeStyles = map[Outcome]outcomeStyle{
 	Unknown: {draw.GlyphStyle{Color: orange, Radius: 3.6, Shape: triangle{}}, []vg.Length{2, 2}},
 }
 
-// styleOf returns the style of an outcome in a run. The successes of a protocol have its colour.
+// styleOf returns the style for an outcome in a run. If the run is named after a protocol,
+// successful operations are drawn in that protocol's colour.
 func styleOf(outcome Outcome, run Run) outcomeStyle {
 	style := outcomeStyles[outcome]
 	if protocol := protocolOf(run.Name); outcome == OK && protocol >= 0 {
@@ -117,11 +119,11 @@ var (
 	seriesDashes  = [...][]vg.Length{nil, {9, 3}, {3, 2}, {9, 3, 2, 3}}
 )
 
-// valueColours are for the curves of a slide that are not a protocol's.
+// valueColours are the colours for curves on a slide that do not represent a protocol.
 var valueColours = [...]color.Color{bluishGreen, reddishPurple, black, skyBlue}
 
-// rampColours are for more curves than that. They are from the colour map viridis and go from light to dark, so
-// their order also shows in grey.
+// rampColours are used when a slide has too many curves for valueColours. They come from the
+// viridis colour map and run from light to dark, so their order is also apparent in greyscale.
 var rampColours = [...]color.Color{
 	color.NRGBA{R: 0xA0, G: 0xDA, B: 0x39, A: 255},
 	color.NRGBA{R: 0x5E, G: 0xC9, B: 0x62, A: 255},
@@ -133,8 +135,9 @@ var rampColours = [...]color.Color{
 	color.NRGBA{R: 0x44, G: 0x01, B: 0x54, A: 255},
 }
 
-// The patterns of curves. Each line shows through the gaps of a later one, and each marker is visible around
-// or inside the others.
+// Dash patterns and markers for curves. They are chosen so that overlapping curves remain visible:
+// each line shows through the gaps in later lines, and each marker fits inside or around the
+// others.
 var (
 	curveDashes  = [...][]vg.Length{nil, {7, 5}, {2, 3}, {9, 3, 2, 3}, {14, 4}, {4, 2}, {7, 2, 2, 2, 2, 2}, {2, 6}}
 	curveMarkers = [...]draw.GlyphStyle{
@@ -150,8 +153,8 @@ var (
 	formulaDashes = [...][]vg.Length{{1.5, 2.5}, {5, 2.5}, {5, 2, 1.5, 2}, {1.5, 6}, {10, 3}}
 )
 
-// partColours are Paul Tol's "muted" colours, which readers with colour blindness can tell apart. None of them is
-// that of a protocol.
+// partColours are the colours for the segments of stacked bars. They come from Paul Tol's
+// colour-blind-safe "muted" palette, and do not include either protocol's colour.
 var partColours = [...]color.NRGBA{
 	{R: 0x88, G: 0xCC, B: 0xEE, A: 255}, // cyan
 	{R: 0xDD, G: 0xCC, B: 0x77, A: 255}, // sand
@@ -164,8 +167,8 @@ var partColours = [...]color.NRGBA{
 	{R: 0xCC, G: 0x66, B: 0x77, A: 255}, // rose
 }
 
-// seriesLine returns the line style of the i-th series. Since 7 colours and 4 dash patterns have no
-// common divisor, the first 28 styles differ.
+// seriesLine returns the line style for series i. Because the numbers of colours (7) and dash
+// patterns (4) are coprime, the first 28 styles are distinct.
 func seriesLine(i int) draw.LineStyle {
 	return draw.LineStyle{
 		Color:  seriesColours[i%len(seriesColours)],

@@ -9,23 +9,23 @@ import (
 	"time"
 )
 
-// svgWriter writes SVG elements. It escapes every value and rounds numbers to a tenth of a pixel, so
-// that equal pictures give equal bytes.
+// svgWriter writes SVG elements. It escapes every value, and rounds numbers to a tenth of a pixel
+// so that the output is reproducible.
 type svgWriter struct {
 	out  bytes.Buffer
 	open []string
 }
 
-// attributes has alternating names and values.
+// attributes is a list of alternating attribute names and values.
 type attributes = []any
 
-// element writes an element without content.
+// element writes a self-closing element.
 func (w *svgWriter) element(name string, a ...any) {
 	w.tag(name, a)
 	w.out.WriteString("/>\n")
 }
 
-// begin writes the start tag of an element. The method end closes it.
+// begin writes an element's start tag. Each call must be matched by a call to end.
 func (w *svgWriter) begin(name string, a ...any) {
 	w.tag(name, a)
 	w.out.WriteString(">\n")
@@ -38,7 +38,7 @@ func (w *svgWriter) end() {
 	w.open = w.open[:last]
 }
 
-// titled writes an element with a title, which browsers show as a tooltip.
+// titled writes an element with a <title> child, which browsers show as a tooltip.
 func (w *svgWriter) titled(title, name string, a ...any) {
 	if title == "" {
 		w.element(name, a...)
@@ -50,7 +50,7 @@ func (w *svgWriter) titled(title, name string, a ...any) {
 	fmt.Fprintf(&w.out, "</title></%s>\n", name)
 }
 
-// text writes a text that starts at a point on its baseline.
+// text writes a <text> element whose baseline is anchored at (x, y).
 func (w *svgWriter) text(content string, x, y float64, a ...any) {
 	w.tag("text", append(attributes{"x", x, "y", y}, a...))
 	w.out.WriteByte('>')
@@ -76,23 +76,23 @@ func (w *svgWriter) tag(name string, a attributes) {
 }
 
 func (w *svgWriter) escape(text string) {
-	_ = xml.EscapeText(&w.out, []byte(text)) // a buffer does not fail
+	_ = xml.EscapeText(&w.out, []byte(text)) // writing to a bytes.Buffer cannot fail
 }
 
-// tenths formats a number with at most one decimal.
+// tenths formats x with at most one decimal place.
 func tenths(x float64) string { return strconv.FormatFloat(math.Round(x*10)/10, 'f', -1, 64) }
 
 // scale converts times to x coordinates.
 type scale struct {
 	start, end time.Duration
-	left, wide float64 // position of start, and distance from there to end
+	left, wide float64 // x coordinate of start, and width of the time range
 }
 
-// at returns the x coordinate of a time. Times outside the window are moved to its edge.
+// at returns the x coordinate of time t, clamped to the visible time range.
 func (s scale) at(t time.Duration) float64 {
 	t = min(max(t, s.start), s.end)
 	return s.left + s.wide*float64(t-s.start)/float64(max(s.end-s.start, 1))
 }
 
-// has reports whether any part of a period is visible.
+// has reports whether the period from start to end overlaps the visible time range.
 func (s scale) has(start, end time.Duration) bool { return end >= s.start && start <= s.end }

@@ -12,7 +12,8 @@ import (
 	"gonum.org/v1/plot/vg/draw"
 )
 
-// clean replaces control characters and invalid UTF-8, which an SVG file must not contain.
+// clean replaces control characters and invalid UTF-8, which are not allowed in SVG, and trims
+// surrounding white space.
 func clean(s string) string {
 	s = strings.Map(func(r rune) rune {
 		if unicode.IsControl(r) || r == '\u2028' || r == '\u2029' {
@@ -26,7 +27,8 @@ func clean(s string) string {
 	return strings.TrimSpace(s)
 }
 
-// words splits a text where a line may end. A number stays with its unit.
+// words splits s at the points where a line may be broken. A number is never separated from its
+// unit.
 func words(s string) (all []string) {
 	afterNumber := false
 	for word := range strings.FieldsSeq(s) {
@@ -42,7 +44,7 @@ func words(s string) (all []string) {
 	return all
 }
 
-// wrapToFit breaks a text into lines of a maximum width, if possible between words.
+// wrapToFit wraps s into lines no wider than width, breaking between words where possible.
 func wrapToFit(s string, style text.Style, width vg.Length) []string {
 	var lines []string
 	for paragraph := range strings.Lines(s) {
@@ -70,10 +72,11 @@ func wrapToFit(s string, style text.Style, width vg.Length) []string {
 	return lines
 }
 
-// wordBreaks are the characters after which a word such as "crash,start=1s" is broken, if it must be.
+// wordBreaks lists the characters after which an overlong word, such as "crash,start=1s", may be
+// broken.
 const wordBreaks = ",;=-/(+"
 
-// firstLineOf returns the beginning of a word that is wider than a line.
+// firstLineOf returns the prefix of an overlong word that should go on the first line.
 func firstLineOf(word string, style text.Style, width vg.Length) string {
 	head := prefix(word, style, width)
 	if i := strings.LastIndexAny(head, wordBreaks); i > 0 {
@@ -82,7 +85,8 @@ func firstLineOf(word string, style text.Style, width vg.Length) string {
 	return head
 }
 
-// prefix returns the longest prefix of s that fits into width, but at least one character.
+// prefix returns the longest prefix of s that fits within width. It always includes at least one
+// character.
 func prefix(s string, style text.Style, width vg.Length) string {
 	end := 0
 	for i, r := range s {
@@ -95,7 +99,7 @@ func prefix(s string, style text.Style, width vg.Length) string {
 	return s[:end]
 }
 
-// shorten cuts a text to a width and adds an ellipsis.
+// shorten truncates s with an ellipsis if it is wider than width.
 func shorten(s string, style text.Style, width vg.Length) string {
 	if style.Width(s) <= width {
 		return s
@@ -103,14 +107,15 @@ func shorten(s string, style text.Style, width vg.Length) string {
 	return strings.TrimSpace(prefix(s, style, width-style.Width("…"))) + "…"
 }
 
-// write draws one line of text that starts at a point on its baseline.
+// write draws a single line of text whose baseline starts at the given point.
 func write(c draw.Canvas, style text.Style, at vg.Point, line string) {
-	// Gonum/plot confuses font size and ascent when it computes the baseline.
+	// Work around gonum/plot, which confuses the font size with the ascent when it computes the
+	// baseline.
 	at.Y -= style.Font.Size - style.FontExtents().Ascent
 	c.FillText(style, at, line)
 }
 
-// thousands formats a count with commas: 20,000.
+// thousands formats n with thousands separators, as in "20,000".
 func thousands(n int) string {
 	digits := strconv.Itoa(n)
 	for i := len(digits) - 3; i > 0; i -= 3 {

@@ -2,17 +2,19 @@ package plots
 
 import "time"
 
-// maxMarks limits the number of drawn operations. More would take long and hide each other.
+// maxMarks is the maximum number of operations to plot. More markers would be slow to draw and
+// would only hide each other.
 const maxMarks = 5000
 
-// thin returns at most limit operations to draw. It divides the run into short intervals and keeps the
-// fastest and slowest operation of each outcome in each of them. This preserves outliers and rare
-// outcomes. The rest is an even sample.
+// thin downsamples operations to at most limit. To preserve outliers and rare outcomes, it divides
+// the run into short intervals and keeps the fastest and slowest operation for each outcome in each
+// interval. The remaining operations are sampled evenly.
 func thin(operations []Operation, end time.Duration, limit int) []Operation {
 	if len(operations) <= limit {
 		return operations
 	}
-	// The extremes take at most half of the limit: two for each of three outcomes.
+	// Spend at most half of the limit on extremes. Each interval has two for each of the three
+	// outcomes.
 	columns := limit / (2 * 2 * len(outcomes))
 	keep := make([]bool, len(operations))
 	for _, i := range extremes(operations, end, columns) {
@@ -29,7 +31,7 @@ func thin(operations []Operation, end time.Duration, limit int) []Operation {
 	seen := 0
 	for i, operation := range operations {
 		if !keep[i] {
-			// Of the first n others, n*room/others are drawn.
+			// Sample evenly, by keeping n*budget/others of the first n remaining operations.
 			keep[i] = (seen+1)*budget/others > seen*budget/others
 			seen++
 		}
@@ -40,8 +42,8 @@ func thin(operations []Operation, end time.Duration, limit int) []Operation {
 	return thinned
 }
 
-// extremes returns the indices of the fastest and slowest operation of each outcome in each interval.
-// It may return an index twice.
+// extremes returns the indexes of the fastest and slowest operation for each outcome in each
+// interval. The result may contain duplicates.
 func extremes(operations []Operation, end time.Duration, columns int) []int {
 	type cell struct {
 		column  int

@@ -10,8 +10,9 @@ import (
 	"gonum.org/v1/plot/plotter"
 )
 
-// ThroughputOverTime draws how many operations ended per second, by outcome. Each run has its own
-// panel, and all panels have the same axes. Faults are shaded, and leader changes are dashed lines.
+// ThroughputOverTime plots the number of operations that ended per second, by outcome. Each run is
+// drawn in a separate panel, and all panels use the same axis ranges. Faults are shaded, and leader
+// changes are drawn as dashed lines.
 func ThroughputOverTime(runs ...Run) *Figure {
 	if len(runs) == 0 {
 		runs = []Run{{}}
@@ -36,10 +37,10 @@ func ThroughputOverTime(runs ...Run) *Figure {
 		if len(runs) == 1 {
 			part.height = soloHeight
 		}
-		if i < len(runs)-1 { // one label for all time axes
+		if i < len(runs)-1 { // label only the bottom time axis
 			part.plot.X.Label.Text = ""
 		}
-		// Label the faults only once if the runs have the same ones.
+		// Do not repeat the fault labels if the previous run has the same faults.
 		if i == 0 || !slices.Equal(run.Faults, runs[i-1].Faults) {
 			part.faults = slices.Clone(run.Faults)
 		}
@@ -56,7 +57,8 @@ func ThroughputOverTime(runs ...Run) *Figure {
 	return figure
 }
 
-// addOutcomeLegend adds the lines of some runs to the legend.
+// addOutcomeLegend adds a legend entry for each outcome. If the runs use different colours for
+// successful operations, each run gets a separate entry for OK.
 func (f *Figure) addOutcomeLegend(runs []Run) {
 	differ := slices.ContainsFunc(runs, func(r Run) bool { return styleOf(OK, r).mark != styleOf(OK, runs[0]).mark })
 	if differ {
@@ -71,7 +73,7 @@ func (f *Figure) addOutcomeLegend(runs []Run) {
 	}
 }
 
-// list returns a row of a table for each bin.
+// list returns the rows for CSV output, one per bin.
 func (b bins) list(run Run, outcome Outcome) (rows [][]string) {
 	for i := range b.counts {
 		rows = append(rows, []string{
@@ -90,15 +92,17 @@ func latestEnd(runs []Run) time.Duration {
 	return end
 }
 
-// commonBinWidth returns one width for all runs, because rates in wider bins vary less.
+// commonBinWidth chooses a single bin width for all the runs. Different widths would be misleading,
+// because wider bins smooth out variations in the rate.
 func commonBinWidth(runs []Run) time.Duration {
 	maxCount := 0
 	for _, run := range runs {
 		maxCount = max(maxCount, len(run.Operations))
 	}
 	width := binWidth(latestEnd(runs), maxCount)
-	// The rate falls to zero only if an outage contains a whole bin. Bins that are so narrow must not be
-	// empty by chance, and a panel has room for only so many.
+	// The plotted rate drops to zero only if an outage spans a whole bin, so we narrow the bins to
+	// half the longest response gap. We skip this if such bins could be empty by chance, or if
+	// there would be too many to draw.
 	const maxBins, operationsPerBin = 500, 8
 	minWidth := latestEnd(runs) / time.Duration(min(max(maxCount/operationsPerBin, 1), maxBins))
 	for _, run := range runs {
@@ -109,7 +113,7 @@ func commonBinWidth(runs []Run) time.Duration {
 	return width
 }
 
-// longestResponseGap returns the longest time between two answers.
+// longestResponseGap returns the longest interval between consecutive successful responses.
 func longestResponseGap(run Run) (pause time.Duration) {
 	var ends []time.Duration
 	for _, o := range run.Operations {
@@ -124,7 +128,7 @@ func longestResponseGap(run Run) (pause time.Duration) {
 	return pause
 }
 
-// throughputPlot draws the rates of one run.
+// throughputPlot plots the throughput of a single run.
 func throughputPlot(run Run, counted map[Outcome]bins) *plot.Plot {
 	p := newPlot(endOfOperation, "operations per second")
 	p.Y.Tick.Marker = plot.TickerFunc(func(low, high float64) []plot.Tick { return linearTicks(low, high, 5) })
@@ -135,7 +139,7 @@ func throughputPlot(run Run, counted map[Outcome]bins) *plot.Plot {
 	}
 	for _, outcome := range outcomes {
 		style := styleOf(outcome, run).line()
-		// Draw a rate of zero only for successful operations.
+		// Draw a zero rate only for successful operations.
 		for _, outline := range counted[outcome].outlines(outcome == OK) {
 			layer(p, &plotter.Line{XYs: outline, LineStyle: style})
 		}
@@ -143,7 +147,7 @@ func throughputPlot(run Run, counted map[Outcome]bins) *plot.Plot {
 	return p
 }
 
-// heading returns the name of a run and the number of operations by outcome.
+// heading returns a panel heading that contains the run's name and its operation counts by outcome.
 func heading(run Run) string {
 	counts := make([]string, len(outcomes))
 	byOutcome := split(run.Operations)

@@ -1,5 +1,5 @@
-// Package data has the data for pictures of a run. It does not depend on plotting libraries, so that
-// packages that only run protocols can use it.
+// Package data defines the input for figures of a run. It does not depend on any plotting library,
+// so packages that only run protocols can import it cheaply.
 package data
 
 import (
@@ -7,47 +7,53 @@ import (
 	"time"
 )
 
-// Run is the data of one run. All times count from its start.
+// Run contains the data needed to plot one run. All times are relative to the start of the run.
 type Run struct {
-	// Name identifies the run in a picture: "Raft", "Paxos".
+	// Name identifies the run in a figure, for example "Raft" or "Paxos".
 	Name string
-	// Length is the duration of the run. The time axis ends there, or at the end of the last
-	// operation if that is later. It is needed to show an outage at the end of the run.
+	// Length is the duration of the run. The time axis extends to Length or to the end of the last
+	// operation, whichever is later. Without Length, an outage at the end of the run would not be
+	// visible.
 	Length time.Duration
-	// Operations may be in any order.
+	// Operations contains the client operations, in any order.
 	Operations []Operation
-	// Faults may be in any order and may overlap.
+	// Faults contains the injected faults, in any order. They may overlap.
 	Faults []Band
-	// LeaderChanges has the times at which a server became leader.
+	// LeaderChanges lists the times at which a server became leader.
 	LeaderChanges []time.Duration
-	// FirstLeader is when the first leader existed. Pictures of latency leave out the operations that were
-	// called earlier, and say so. Zero leaves out none.
+	// FirstLeader is the time at which the first leader was elected. Latency figures exclude
+	// operations that were invoked earlier, and mention this in a footnote. If FirstLeader is zero,
+	// no operations are excluded.
 	FirstLeader time.Duration
-	// Messages has the messages of a queue, each from its publish to its acknowledgement, or to its delivery
-	// if it needs no acknowledgement. A dead letter has Failed. If there are messages, pictures of latency
-	// show them instead of the operations. They also leave out those that waited behind the early ones.
+	// Messages contains a queue's messages, each timed from publishing to acknowledgement, or to
+	// delivery if no acknowledgement is required. Dead-lettered messages have the outcome Failed.
+	// If Messages is not empty, latency figures plot it instead of Operations. They exclude
+	// messages published before FirstLeader, and messages that were queued behind that initial
+	// backlog.
 	Messages []Operation
 }
 
-// Operation is a request as its client sees it.
+// Operation is a request from the client's point of view.
 type Operation struct {
-	// Call is when the client sent the request.
+	// Call is the time at which the client sent the request.
 	Call time.Duration
-	// Latency is the time until the answer, or until the client gave up if the outcome is Unknown.
+	// Latency is the time until the client received a response or, if the outcome is Unknown, gave
+	// up.
 	Latency time.Duration
 	Outcome Outcome
 }
 
-// Outcome is the result of an operation as its client knows it.
+// Outcome is the result of an operation from the client's point of view.
 type Outcome uint8
 
 const (
-	// Unknown means that there was no answer. The operation may have happened, or may still happen.
-	// It is the zero value, so that a missing outcome never counts as a success.
+	// Unknown means that the client received no response. The operation may have taken effect, or
+	// may still do so. Unknown is the zero value so that an unset outcome is never mistaken for a
+	// success.
 	Unknown Outcome = iota
-	// OK means that the operation happened and was answered.
+	// OK means that the operation took effect and the client received a response.
 	OK
-	// Failed means that the operation did not happen and never will.
+	// Failed means that the operation did not take effect and never will.
 	Failed
 )
 
@@ -63,13 +69,13 @@ func (o Outcome) String() string {
 	return fmt.Sprintf("Outcome(%d)", uint8(o))
 }
 
-// Band is the period of a fault.
+// Band is the period during which a fault is active.
 type Band struct {
-	// Start and End limit the fault. If it never ended, End may be any time after the run. If End is
-	// not after Start, the fault is a single moment, such as a crash.
+	// Start and End delimit the fault. If the fault never ended, End may be any time after the end
+	// of the run. If End is not after Start, the fault is instantaneous, like a crash.
 	Start, End time.Duration
 	// Label is a short name, such as "partition n1 | n2 n3".
 	Label string
-	// Broken means that this is no fault, but the span of a broken expectation.
+	// Broken indicates that the band marks a failed expectation rather than a fault.
 	Broken bool
 }
