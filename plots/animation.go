@@ -50,7 +50,7 @@ type animationPainter struct {
 // Save writes the animation to an SVG file. It returns an error if path does not end in ".svg".
 func (a Animation) Save(path string) error {
 	if filepath.Ext(path) != ".svg" {
-		return fmt.Errorf("plots: cannot save %q: an animation must be an .svg file", path)
+		return fmt.Errorf("plots: cannot save %q: an animation must be saved as an .svg file", path)
 	}
 	return maybe.WriteFile(path, a.SVG(), 0o644)
 }
@@ -85,7 +85,7 @@ func (a Animation) SVG() []byte {
 // animation uses it.
 func (p *animationPainter) legend(types []string) {
 	if p.refusals {
-		types = append(types, "refusal")
+		types = append(types, "rejection")
 	}
 	for i, name := range types {
 		x := animationWidth * (float64(i) + 0.5) / float64(len(types))
@@ -240,7 +240,7 @@ func (p *animationPainter) captions() {
 			case s.Part == Down:
 				all = append(all, caption{s.Start, l.Name + " crashes"})
 			case s.Part == Standing && l.Stretches[i-1].Part != Standing:
-				all = append(all, caption{s.Start, later + l.Name + " asks for votes"})
+				all = append(all, caption{s.Start, later + l.Name + " requests votes"})
 			case s.Part == Leading:
 				all = append(all, caption{s.Start, later + l.Name + " is the new leader"})
 			}

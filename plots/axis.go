@@ -29,7 +29,7 @@ func roundUp(x float64) float64 {
 			return round
 		}
 	}
-	panic("unreachable: the ladder has no end")
+	panic("unreachable: roundNumbers is an infinite sequence")
 }
 
 // roundDown rounds x down to 1, 2 or 5 times a power of ten. The result is at least 1e-9.

@@ -75,7 +75,7 @@ func lineCharts(charts []Chart) *Figure {
 	}
 	alignColumns(figure.panels, figure.columns)
 	if outOfRange > 0 {
-		figure.note("%s points beyond the axes are not shown.", thousands(outOfRange))
+		figure.note("%s points outside the axis range are not shown.", thousands(outOfRange))
 	}
 	return figure
 }

@@ -16,7 +16,7 @@ func (f *Figure) csv() ([]byte, error) {
 		rows = f.listed()
 	}
 	if rows == nil {
-		return nil, errors.New("this kind of figure has no table of numbers; save it as .png, .svg or .pdf")
+		return nil, errors.New("this kind of figure cannot be exported as CSV; save it as .png, .svg or .pdf")
 	}
 	var file bytes.Buffer
 	err := csv.NewWriter(&file).WriteAll(rows)

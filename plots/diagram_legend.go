@@ -40,7 +40,7 @@ func (p *diagramPainter) arrowSamples() (all []diagramSample) {
 		line(p.names[i], fmt.Sprintf("m t%d", i), 28)
 	}
 	if slices.ContainsFunc(p.Arrows, isRefusal) {
-		all = append(all, diagramSample{"refusal", func(p *diagramPainter, x, y float64) { p.paintRefusal(x+18, y) }})
+		all = append(all, diagramSample{"rejection", func(p *diagramPainter, x, y float64) { p.paintRefusal(x+18, y) }})
 	}
 	is := func(fate Fate) func(Arrow) bool { return func(a Arrow) bool { return a.Fate == fate } }
 	if slices.ContainsFunc(p.Arrows, is(Lost)) {
@@ -76,7 +76,7 @@ func (p *diagramPainter) lifelineSamples() (all []diagramSample) {
 	for _, outcome := range outcomes {
 		box("operation "+outcome.String(), "call "+outcome.String(), seen.outcomes[outcome])
 	}
-	box("part of the violation", "call ok blamed", seen.blamed)
+	box("involved in the violation", "call ok blamed", seen.blamed)
 	box("fault", "fault", len(p.Faults) > 0)
 	return all
 }

@@ -42,7 +42,7 @@ const diagramWidth = 1300
 // the file extension is not ".svg".
 func (d Diagram) Save(path string) error {
 	if extension := filepath.Ext(path); strings.ToLower(extension) != ".svg" {
-		return fmt.Errorf("plots: cannot save %q: its extension must be .svg, not %q", path, extension)
+		return fmt.Errorf("plots: cannot save %q: the file extension must be .svg, not %q", path, extension)
 	}
 	data := append([]byte(xmlHeader), d.SVG(diagramWidth)...)
 	if err := maybe.WriteFile(path, data, 0o644); err != nil {
@@ -204,10 +204,10 @@ func (p *diagramPainter) footnotes() []string {
 		add(n)
 	}
 	if p.hidden > 0 {
-		add(fmt.Sprintf("%s operations are not shown because a client has more than %d at a time.", thousands(p.hidden), maxCallRows))
+		add(fmt.Sprintf("%s operations are not shown because a client has more than %d concurrent operations.", thousands(p.hidden), maxCallRows))
 	}
 	if p.unlabelled > 0 {
-		add(fmt.Sprintf("%s more faults are shaded but have no label.", thousands(p.unlabelled)))
+		add(fmt.Sprintf("%s more faults are shaded but not labelled.", thousands(p.unlabelled)))
 	}
 	if p.Caption != "" {
 		add(p.Caption)

@@ -41,11 +41,11 @@ func LatencyDistribution(runs ...Run) *Figure {
 			figure.numbers = append(figure.numbers, []string{textCell(nameOf(run)), numberCell(100 * step.fraction), numberCell(milliseconds(step.latency))})
 		}
 		if s.Unanswered > 0 {
-			figure.note("%s: %s of %s %s. The curve leaves the picture if it reaches them.",
+			figure.note("%s: %s of %s %s. The curve goes off the top of the plot if it reaches that percentile.",
 				nameOf(run), thousands(s.Unanswered), kind.count(s.All()), kind.unanswered)
 		}
 		if failed := len(operations) - s.All(); failed > 0 {
-			figure.note("%s: leaves out %s (%s).", nameOf(run), kind.count(failed), kind.outcomes[Failed])
+			figure.note("%s: excludes %s (%s).", nameOf(run), kind.count(failed), kind.outcomes[Failed])
 		}
 	}
 	percentileAxis(&p.X, latency.Highest(maxCount))
@@ -66,14 +66,14 @@ func LatencyDistribution(runs ...Run) *Figure {
 	case maxCount == 0:
 		layer(p, message("no operations"))
 	case !slices.ContainsFunc(samples, func(s latency.Sample) bool { return s.Answered > 0 }):
-		layer(p, message("no operation ended ok"))
+		layer(p, message("no successful operations"))
 	case len(shown) == 0:
 		layer(p, message("too few "+kind.noun+"s"))
 	default:
-		figure.note("A curve ends where fewer than five %ss are slower.", kind.noun)
+		figure.note("Each curve ends at the highest percentile that at least five %ss exceed.", kind.noun)
 	}
 	if countZeroLatency(shown) > 0 {
-		figure.note("Latencies that are too short to measure are drawn on the lower edge.")
+		figure.note("Latencies that are too small to measure are drawn at the bottom edge.")
 	}
 	figure.panels = []panel{{plot: p, height: soloHeight, right: margin}}
 	return figure
@@ -83,7 +83,7 @@ func LatencyDistribution(runs ...Run) *Figure {
 // of p99, p95 and p90 if the sample is large enough for them, followed by the maximum.
 func percentilesOf(s latency.Sample) string {
 	if s.Answered == 0 {
-		return "none ok"
+		return "none succeeded"
 	}
 	text := func(percent int) string {
 		return s.Text(percent, threeDigits(milliseconds(s.Percentile(percent)))+" ms")

@@ -123,7 +123,7 @@ func (f *Figure) blocks(width vg.Length) []block {
 		stack = append(append(stack, space(panelGap)), parts...)
 		if unlabelled > 0 {
 			notes = append(notes[:len(notes):len(notes)],
-				fmt.Sprintf("%s more faults are shaded but have no label.", thousands(unlabelled)))
+				fmt.Sprintf("%s more faults are shaded but not labelled.", thousands(unlabelled)))
 		}
 	}
 	if f.columns > 1 {

@@ -76,7 +76,7 @@ func Gauges(title string, run Run, gauges ...Gauge) *Figure {
 	}
 	align(figure.panels)
 	if thinned > 0 {
-		figure.note("%s readings between the extremes of short intervals are not shown.", thousands(thinned))
+		figure.note("Downsampled: %s readings are omitted, but the minimum and maximum of each short interval are shown.", thousands(thinned))
 	}
 	return figure
 }

@@ -58,7 +58,7 @@ const (
 // time axis preserves the order of events but is not to scale, because a violation may involve both
 // the first and the last operation of a run.
 func Intervals(t Timeline) *Figure {
-	figure := &Figure{Title: "Operations from call to return"}
+	figure := &Figure{Title: "Operations from invocation to response"}
 	if t.Name != "" {
 		figure.Title += ": " + t.Name
 	}
@@ -68,7 +68,7 @@ func Intervals(t Timeline) *Figure {
 		figure.note("%s more clients are not shown.", thousands(hidden))
 	}
 	ranks := t.ranks(rows)
-	p := newPlot("time, in order and not to scale", "client")
+	p := newPlot("time (not to scale)", "client")
 	p.X.Min, p.X.Max = -0.5, max(float64(len(ranks))-0.5, 0.5)
 	p.Y.Min, p.Y.Max = 0.5-float64(max(len(rows), 1)), 0.5
 	p.X.Tick.Marker, p.Y.Tick.Marker = ranks.ticks(), rowTicks(rows)
@@ -94,8 +94,8 @@ func Intervals(t Timeline) *Figure {
 	if len(drawn.intervals) == 0 {
 		layer(p, message("no operations"))
 	}
-	figure.addLegend(barSample{true}, "part of the violation: %s", thousands(blamed))
-	figure.addLegend(barSample{false}, "others: %s", thousands(len(drawn.intervals)-blamed))
+	figure.addLegend(barSample{true}, "involved in the violation: %s", thousands(blamed))
+	figure.addLegend(barSample{false}, "other operations: %s", thousands(len(drawn.intervals)-blamed))
 	if len(t.Moments) > 0 {
 		figure.addLegend(leaderChanges(nil), "leader change")
 	}

@@ -20,16 +20,16 @@ type latencyKind struct {
 
 var (
 	operationLatency = latencyKind{
-		noun: "operation", axis: "latency (ms)", end: endOfOperation, early: "called", unanswered: "got no answer",
+		noun: "operation", axis: "latency (ms)", end: endOfOperation, early: "called", unanswered: "received no response",
 		outcomes: map[Outcome]string{OK: "ok", Failed: "failed", Unknown: "unknown"},
 	}
 	messageLatency = latencyKind{
-		noun: "message", axis: "publish to acknowledgement (ms)", end: "time of the acknowledgement (s)",
-		early: "published", backlog: ", or behind that backlog", unanswered: "had no acknowledgement by the end",
+		noun: "message", axis: "publish to acknowledgement (ms)", end: "time of acknowledgement (s)",
+		early: "published", backlog: ", or queued behind that backlog", unanswered: "remained unacknowledged at the end",
 		outcomes: map[Outcome]string{OK: "acknowledged", Failed: "dead letter", Unknown: "not acknowledged"},
 	}
 	confirmLatency = latencyKind{
-		noun: "publication", axis: "publish to confirmation (ms)", end: "time of the confirmation (s)", early: "published",
+		noun: "publication", axis: "publish to confirmation (ms)", end: "time of confirmation (s)", early: "published",
 		outcomes:       map[Outcome]string{OK: "confirmed", Failed: "confirmed but lost", Unknown: "not confirmed"},
 		drawsAllFailed: true,
 	}
@@ -84,7 +84,7 @@ func (k latencyKind) noteEarly(f *Figure, runs ...Run) {
 	for _, run := range runs {
 		_, early := k.measured(run)
 		if early > 0 {
-			f.note("%sleaves out %s %s before the first leader existed, at %.0f ms%s.",
+			f.note("%sexcludes %s %s before the first leader was elected at %.0f ms%s.",
 				noteSubject(run, len(runs)), k.count(early), k.early, milliseconds(run.FirstLeader), k.backlog)
 		}
 	}
@@ -94,9 +94,9 @@ func (k latencyKind) noteEarly(f *Figure, runs ...Run) {
 // run, or the run's curve otherwise.
 func noteSubject(run Run, runs int) string {
 	if runs == 1 {
-		return "The picture "
+		return "The figure "
 	}
-	return "The curve of " + nameOf(run) + " "
+	return "The curve for " + nameOf(run) + " "
 }
 
 func nameOf(run Run) string {

@@ -10,7 +10,7 @@ import (
 // endOfOperation is the label for time axes. Operations are plotted at their end time rather than
 // their start time. Because no operation completes during an outage, the gap in the figure is then
 // exactly as long as the outage.
-const endOfOperation = "time when the operation ended (s)"
+const endOfOperation = "operation end time (s)"
 
 // LatencyOverTime returns a scatter plot of each operation's latency against its end time. The
 // colour and shape of a marker indicate the outcome, faults are shaded, and leader changes are
@@ -79,11 +79,11 @@ func latencyOverTime(run Run, kind latencyKind, end time.Duration, fitTo []Opera
 	figure.addBackdropLegend(run)
 	kind.noteEarly(figure, run)
 	if shown < len(operations) {
-		figure.note("%s of %s are shown: the fastest and slowest in each short interval, and a sample of the others.",
+		figure.note("Showing %s of %s: the fastest and slowest in each short interval, plus a sample of the rest.",
 			thousands(shown), kind.count(len(operations)))
 	}
 	if count := countZeroLatency(operations); count > 0 {
-		figure.note("%s %ss without measurable latency are drawn on the lower edge.", thousands(count), kind.noun)
+		figure.note("%s %ss with no measurable latency are drawn at the bottom edge.", thousands(count), kind.noun)
 	}
 	figure.panels = []panel{{plot: p, faults: slices.Clone(run.Faults), height: soloHeight}}
 	return figure

@@ -33,7 +33,7 @@ func LatencyOfRuns(runs ...Run) *Figure {
 		f.slide.charts[i].leaderChanges = slices.Clone(run.LeaderChanges)
 	}
 	if shown < len(all) {
-		f.note("%s of %s are shown, with the fastest and slowest in each short interval.", thousands(shown), kind.count(len(all)))
+		f.note("Showing %s of %s, including the fastest and slowest in each short interval.", thousands(shown), kind.count(len(all)))
 	}
 	return f
 }

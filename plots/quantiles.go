@@ -17,7 +17,7 @@ import (
 var overTime = []struct {
 	percent int
 	name    string
-}{{50, "p50"}, {90, "p90"}, {99, "p99"}, {100, "slowest"}}
+}{{50, "p50"}, {90, "p90"}, {99, "p99"}, {100, "max"}}
 
 // LatencyQuantiles plots latency percentiles over time. A percentile is omitted for any interval in
 // which fewer than five operations exceed it. Operations without a response are ranked as the
@@ -60,12 +60,12 @@ func LatencyQuantiles(run Run) *Figure {
 	case len(run.Operations) == 0:
 		layer(p, message("no operations"))
 	case len(operations) == 0:
-		layer(p, message("no operation ended ok"))
+		layer(p, message("no successful operations"))
 	}
 	figure.addBackdropLegend(run)
-	figure.note("Quantiles in intervals of %v, where at least five %ss are beyond them.", width, total.noun)
+	figure.note("Quantiles are computed over %v intervals, and shown only if at least five %ss exceed them.", width, total.noun)
 	if unanswered := len(split(operations)[Unknown]); unanswered > 0 {
-		figure.note("%s %s. Each counts as the slowest of its interval.", total.count(unanswered), total.unanswered)
+		figure.note("%s %s. Each is ranked as the slowest in its interval.", total.count(unanswered), total.unanswered)
 	}
 	total.noteEarly(figure, run)
 	figure.panels = []panel{{plot: p, faults: slices.Clone(run.Faults), height: soloHeight}}
@@ -160,9 +160,9 @@ func Spreads(title string, x, y Axis, style SpreadStyle, spreads ...Spread) *Fig
 		layer(p, message("no data"))
 	}
 	if style == Bands {
-		figure.note("Lines are medians. Shades contain the middle 50 %% and 90 %% of the values.")
+		figure.note("Lines show the median. Shaded bands contain the middle 50%% and 90%% of the values.")
 	} else {
-		figure.note("Boxes contain the middle 50 %% of the values, with a line at the median. Whiskers reach from the 5th to the 95th percentile.")
+		figure.note("Boxes contain the middle 50%% of the values, with a line at the median. Whiskers extend from the 5th to the 95th percentile.")
 	}
 	figure.panels = []panel{{plot: p, height: soloHeight, right: 2 * margin}}
 	return figure

@@ -30,7 +30,7 @@ type LogSample struct {
 func LogReplication(run Run, logs ...Log) *Figure {
 	figure := &Figure{Title: titled("Log replication", run)}
 	figure.addLegend(logSample(0), "committed")
-	figure.addLegend(logSample(1), "not committed yet")
+	figure.addLegend(logSample(1), "uncommitted")
 	figure.addLegend(logSample(2), "in snapshot")
 	end := endOfRun(run)
 	highest := uint64(1)
@@ -56,13 +56,13 @@ func LogReplication(run Run, logs ...Log) *Figure {
 	if len(run.Faults) > 0 {
 		figure.addLegend(shade(nil), "fault")
 	}
-	figure.note("Committed means that the server itself knows it. Even a single uncommitted entry is drawn as a visible line.")
+	figure.note("An entry is shown as committed once that server knows it is committed. Uncommitted entries are always drawn thick enough to see.")
 	return figure
 }
 
 // lagPanel returns a panel that shows how far each log lags behind the longest log.
 func lagPanel(figure *Figure, run Run, logs []Log) panel {
-	p := newPlot("time (s)", "entries behind")
+	p := newPlot("time (s)", "lag (entries)")
 	timeAxis(&p.X, endOfRun(run))
 	backdrop(p, run)
 	longest := make(map[time.Duration]uint64)
@@ -91,7 +91,7 @@ func lagPanel(figure *Figure, run Run, logs []Log) panel {
 	}
 	p.Y.Min, p.Y.Max = 0, 1.05*maxLag
 	p.Y.Tick.Marker = plot.TickerFunc(func(low, high float64) []plot.Tick { return linearTicks(low, high, 4) })
-	return panel{heading: "Entries behind the longest log", plot: p, height: 1.7 * vg.Inch}
+	return panel{heading: "Lag behind the longest log", plot: p, height: 1.7 * vg.Inch}
 }
 
 // logCells is a plotter that draws each sample of a log as a stacked column.

@@ -45,7 +45,7 @@ func Roles(run Run, machines ...Lifeline) *Figure {
 	if len(run.Faults) > 0 {
 		figure.addLegend(shade(nil), "fault")
 	}
-	figure.note("The shade changes with each term or ballot.")
+	figure.note("The fill colour changes with each term or ballot.")
 	height := vg.Length(max(len(machines), 2))*1.4*rowHeight + 40*point
 	figure.panels = []panel{{plot: p, faults: slices.Clone(run.Faults), height: height}}
 	return figure

@@ -33,7 +33,7 @@ func (f *Figure) Save(path string) error {
 	case ".csv":
 		encode = f.csv
 	default:
-		return fmt.Errorf("plots: cannot save %q: its extension must be .png, .svg, .pdf or .csv, not %q", path, extension)
+		return fmt.Errorf("plots: cannot save %q: the file extension must be .png, .svg, .pdf or .csv, not %q", path, extension)
 	}
 	data, err := encode()
 	if err != nil {

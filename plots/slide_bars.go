@@ -395,7 +395,7 @@ func (t *barTable) drawNumber(c draw.Canvas, scale barScale, chart slideChart, b
 	case math.IsNaN(b.total) && b.overloaded:
 		end, label = scale.at(0), "overloaded"
 	case math.IsNaN(b.total):
-		end, label = scale.at(0), "no valid number"
+		end, label = scale.at(0), "no valid result"
 	case b.isLowerBound():
 		label = "≥ " + label
 	case b.hasInterval() && t.pitch < 1.15*t.text.Font.Size:

@@ -39,7 +39,7 @@ func Slide(title string, charts ...Chart) *Figure {
 		f.slide.charts = append(f.slide.charts, own)
 	}
 	if outOfRange > 0 {
-		f.note("%s points beyond the axes are not shown.", thousands(outOfRange))
+		f.note("%s points outside the axis range are not shown.", thousands(outOfRange))
 	}
 	return f
 }

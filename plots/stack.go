@@ -238,7 +238,7 @@ func (l stackLayout) blocks(s stack) []block {
 	sections := s.sections()
 	for i, section := range sections {
 		if i > 0 {
-			notice := textBlock("on another scale:", l.text, width-l.indent())
+			notice := textBlock("on a different scale:", l.text, width-l.indent())
 			blocks = append(blocks, space(padding), block{notice.height, func(c draw.Canvas) { notice.draw(draw.Crop(c, l.indent(), 0, 0, 0)) }})
 		}
 		p := newPlot("", "")
@@ -307,7 +307,7 @@ func (l stackLayout) drawBar(c draw.Canvas, p *plot.Plot, b stackedBar, middle v
 	at := func(value float64) vg.Length { return c.X(min(max(p.X.Norm(value), 0), 1)) }
 	half := 0.43 * l.pitch
 	if math.IsNaN(b.total) {
-		missing := "no valid number"
+		missing := "no valid result"
 		if b.overloaded {
 			missing = "overloaded"
 		}

@@ -53,7 +53,7 @@ func ThroughputOverTime(runs ...Run) *Figure {
 		timeAxis(&part.plot.X, latestEnd(runs))
 		part.plot.Y.Min, part.plot.Y.Max = 0, 1.05*highest
 	}
-	figure.note("Counted in intervals of %v.", width)
+	figure.note("Rates are averaged over %v intervals.", width)
 	return figure
 }
 
