@@ -113,7 +113,7 @@ func (p *Pair) draw(dir string, overviews []*lab.Overview) error {
 	}
 	for i, r := range p.Results {
 		runs = append(runs, r.Plot())
-		diagram := drawn{r}.spaceTime(lab.Window{}, overviews[i])
+		diagram := runRenderer{r}.spaceTime(lab.Window{}, overviews[i])
 		if err := outfile.Save(filepath.Join(dir, r.SpaceTimeName()), diagram.Save); err != nil {
 			return err
 		}

@@ -19,16 +19,16 @@ import (
 
 // Limits of a space-time diagram.
 const (
-	pictureEvents  = 350    // events in a picture
-	reportEvents   = 10_000 // events in a page
-	diagramClients = 16     // clients with a line
+	maxFigureEvents   = 350    // events in a picture
+	maxReportEvents   = 10_000 // events in a page
+	maxDiagramClients = 16     // clients with a line
 )
 
 // spaceTime repeats the run and draws the messages in a window.
-func (r drawn) spaceTime(w lab.Window, o *lab.Overview) plots.Diagram {
-	limit := pictureEvents
+func (r runRenderer) spaceTime(w lab.Window, o *lab.Overview) plots.Diagram {
+	limit := maxFigureEvents
 	if w.Length > 0 {
-		limit = reportEvents
+		limit = maxReportEvents
 	}
 	s := r.Stretch(w, o.Times, limit)
 	d := r.diagram(s, o, r.CloseUp(s.First, s.Last)).Diagram
@@ -42,12 +42,12 @@ type diagram struct {
 	close    *lab.CloseUp
 	hosts    hosts.Names
 	machines []node.ID       // machines with a line, from top to bottom
-	flights  map[uint64]int  // arrows of messages in flight, by message
+	inFlight map[uint64]int  // arrows of messages in flight, by message
 	lineOf   map[node.ID]int // lines, by machine
 }
 
 // diagram draws a close-up.
-func (r drawn) diagram(s lab.Stretch, o *lab.Overview, c *lab.CloseUp) *diagram {
+func (r runRenderer) diagram(s lab.Stretch, o *lab.Overview, c *lab.CloseUp) *diagram {
 	d := &diagram{
 		Diagram: plots.Diagram{
 			Title:   fmt.Sprintf("%s (%s, space-time diagram)", titleOf(r.Scenario), cmp.Or(r.Protocol.Family, r.Protocol.Name)),
@@ -55,7 +55,7 @@ func (r drawn) diagram(s lab.Stretch, o *lab.Overview, c *lab.CloseUp) *diagram 
 			Start:   s.Start, End: s.End, Focus: s.Focus, FocusLabel: s.Label,
 			Types: o.MessageTypes(),
 		},
-		close: c, hosts: r.hosts(), flights: make(map[uint64]int), lineOf: make(map[node.ID]int),
+		close: c, hosts: r.hosts(), inFlight: make(map[uint64]int), lineOf: make(map[node.ID]int),
 	}
 	if s.Note != "" {
 		d.Notes = append(d.Notes, strings.ToUpper(s.Note[:1])+s.Note[1:])
@@ -79,7 +79,7 @@ func (r drawn) diagram(s lab.Stretch, o *lab.Overview, c *lab.CloseUp) *diagram 
 	for i := range c.Events {
 		d.add(i, &c.Events[i])
 	}
-	for _, i := range d.flights {
+	for _, i := range d.inFlight {
 		d.Arrows[i].Arrived = s.End
 	}
 	return d
@@ -97,8 +97,8 @@ func (d *diagram) chooseMachines() {
 		}
 	}
 	slices.Sort(clients)
-	if hidden := len(clients) - diagramClients; hidden > 0 {
-		clients = clients[:diagramClients]
+	if hidden := len(clients) - maxDiagramClients; hidden > 0 {
+		clients = clients[:maxDiagramClients]
 		d.Notes = append(d.Notes, fmt.Sprintf("%d clients and their messages are not shown.", hidden))
 	}
 	d.machines = append(d.machines, clients...)
@@ -145,24 +145,24 @@ func shadesOf(o *lab.Overview) map[uint64]int {
 	}
 	shades := map[uint64]int{0: 0}
 	last, leader := 0, -1
-	for _, reign := range slices.Sorted(maps.Keys(led)) {
-		if reign == 0 {
+	for _, term := range slices.Sorted(maps.Keys(led)) {
+		if term == 0 {
 			continue
 		}
 		last = (last + 1) % count
-		if led[reign] {
+		if led[term] {
 			if last == leader {
 				last = (last + 1) % count
 			}
 			leader = last
 		}
-		shades[reign] = last
+		shades[term] = last
 	}
 	return shades
 }
 
 // calls returns the operations of a client.
-func (r drawn) calls(name string, blamed map[int64]bool) []plots.Call {
+func (r runRenderer) calls(name string, blamed map[int64]bool) []plots.Call {
 	var all []plots.Call
 	for _, o := range r.Operations {
 		if fmt.Sprintf("C%d", o.Machine) == name {
@@ -221,12 +221,12 @@ func (d *diagram) send(index int, e *sim.Event, from, to node.ID, at time.Durati
 		From: source, To: target, Sent: at, Type: lab.MessageName(e.Message), Label: lab.MessageText(e.Message), Fate: plots.UnderWay, Event: index + 1,
 		Refusal: canRefuse && refuser.Refuses(),
 	})
-	d.flights[e.MessageID] = len(d.Arrows) - 1
+	d.inFlight[e.MessageID] = len(d.Arrows) - 1
 	return len(d.Arrows) - 1, true
 }
 
 func (d *diagram) arrive(index int, e *sim.Event) {
-	if i, shown := d.land(index, e, e.Peer, e.Machine); shown {
+	if i, shown := d.finishFlight(index, e, e.Peer, e.Machine); shown {
 		d.Arrows[i].Arrived, d.Arrows[i].Fate = e.At, plots.Arrives
 		if e.Duplicate {
 			d.Arrows[i].Fate = plots.Copied
@@ -235,23 +235,23 @@ func (d *diagram) arrive(index int, e *sim.Event) {
 }
 
 func (d *diagram) lose(index int, e *sim.Event) {
-	if i, shown := d.land(index, e, e.Machine, e.Peer); shown {
+	if i, shown := d.finishFlight(index, e, e.Machine, e.Peer); shown {
 		d.Arrows[i].Arrived = e.At
 		d.Arrows[i].Fate = plots.Lost
 		d.Arrows[i].Reason = e.Reason.String()
 	}
 }
 
-// land returns the arrow of a message that is no longer in flight.
-func (d *diagram) land(index int, e *sim.Event, from, to node.ID) (arrow int, shown bool) {
-	if arrow, shown = d.flights[e.MessageID]; !shown { // it was sent before the window, or is a duplicate
+// finishFlight returns the arrow of a message that is no longer in flight.
+func (d *diagram) finishFlight(index int, e *sim.Event, from, to node.ID) (arrow int, shown bool) {
+	if arrow, shown = d.inFlight[e.MessageID]; !shown { // it was sent before the window, or is a duplicate
 		sent, known := d.close.SentAt[e.MessageID]
 		if !known {
 			sent = d.sentBefore(e)
 		}
 		arrow, shown = d.send(index, e, from, to, sent)
 	}
-	delete(d.flights, e.MessageID)
+	delete(d.inFlight, e.MessageID)
 	return arrow, shown
 }
 

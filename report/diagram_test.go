@@ -26,8 +26,8 @@ func TestSpaceTimeDiagram(t *testing.T) {
 	for _, p := range lab.Protocols() {
 		t.Run(p.Name, func(t *testing.T) {
 			r := lab.Run(catalogued(t, "leader-crash"), p, 7)
-			d := drawn{r}.spaceTime(lab.Window{}, r.Overview())
-			assert.Equal(t, d.SVG(900), drawn{r}.spaceTime(lab.Window{}, r.Overview()).SVG(900), "equal runs have equal pictures")
+			d := runRenderer{r}.spaceTime(lab.Window{}, r.Overview())
+			assert.Equal(t, d.SVG(900), runRenderer{r}.spaceTime(lab.Window{}, r.Overview()).SVG(900), "equal runs have equal pictures")
 			parts, lost := make(map[plots.Part]bool), 0
 			for _, l := range d.Lifelines {
 				for _, s := range l.Stretches {
@@ -54,7 +54,7 @@ func TestElection(t *testing.T) {
 	testflags.OnlySlow(t)
 	for _, p := range lab.Protocols() {
 		r := lab.Run(catalogued(t, "leader-crash"), p, 7)
-		a, ok := drawn{r}.election(r.Overview())
+		a, ok := runRenderer{r}.election(r.Overview())
 		require.True(t, ok, p.Name)
 		assert.Len(t, a.Lifelines, 5, "no clients")
 		svg := string(a.SVG())
@@ -64,7 +64,7 @@ func TestElection(t *testing.T) {
 		assert.Less(t, len(svg), 50_000, "small enough for a page of documentation")
 
 		r = lab.Run(catalogued(t, "steady"), p, 7)
-		_, ok = drawn{r}.election(r.Overview())
+		_, ok = runRenderer{r}.election(r.Overview())
 		assert.False(t, ok, "no leader crashed")
 	}
 }

@@ -18,7 +18,7 @@ const (
 
 // election draws the first election after a crash of the leader, as a moving picture. ok is false if
 // there was none.
-func (r drawn) election(o *lab.Overview) (a plots.Animation, ok bool) {
+func (r runRenderer) election(o *lab.Overview) (a plots.Animation, ok bool) {
 	for i, next := range r.Leaders {
 		if i == 0 {
 			continue
@@ -33,7 +33,7 @@ func (r drawn) election(o *lab.Overview) (a plots.Animation, ok bool) {
 }
 
 // animation draws the messages between servers in a period.
-func (r drawn) animation(start, end time.Duration, o *lab.Overview) plots.Animation {
+func (r runRenderer) animation(start, end time.Duration, o *lab.Overview) plots.Animation {
 	s := r.Between(start, end, o.Times)
 	d := r.diagram(s, o, r.CloseUp(s.First, s.Last))
 	servers := d.close.Servers

@@ -38,8 +38,8 @@ type listedFile struct {
 
 type fileLink struct{ Format, Address string }
 
-// filesBeside lists the files of the run whose page has this path.
-func filesBeside(page string) (files []listedFile) {
+// siblingFiles lists the files of the run whose page has this path.
+func siblingFiles(page string) (files []listedFile) {
 	prefix, ofRun := strings.CutSuffix(page, "-report.html")
 	if !ofRun {
 		return nil

@@ -14,8 +14,8 @@ func TestPageListsTheImportantFilesFirst(t *testing.T) {
 	for _, name := range []string{"a #1-history.jsonl", "a #1-latency.csv", "a #1-latency.png", "a #12-latency.pdf"} {
 		require.NoError(t, os.WriteFile(filepath.Join(dir, name), nil, 0o644))
 	}
-	files := filesBeside(filepath.Join(dir, "a #1-report.html"))
+	files := siblingFiles(filepath.Join(dir, "a #1-report.html"))
 	require.Len(t, files, 2)
 	assert.Equal(t, []fileLink{{"PNG", "./a%20%231-latency.png"}, {"CSV", "./a%20%231-latency.csv"}}, files[0].Formats)
-	assert.Empty(t, filesBeside(filepath.Join(dir, "alone.html")))
+	assert.Empty(t, siblingFiles(filepath.Join(dir, "alone.html")))
 }

@@ -54,22 +54,22 @@ func HistoryPage(r linearizability.Report, e linearizability.Explanation, text s
 		core = core[len(core)-maxShown:]
 		data.Why += fmt.Sprintf(" The last %d operations are shown.", maxShown)
 	}
-	var moments []int64
+	var times []int64
 	for _, op := range core {
-		moments = append(moments, op.Call)
+		times = append(times, op.Call)
 		if op.Outcome != linearizability.OutcomeUnknown {
-			moments = append(moments, op.Return)
+			times = append(times, op.Return)
 		}
 	}
-	first, last := slices.Min(moments), slices.Max(moments)
+	first, last := slices.Min(times), slices.Max(times)
 	during := slices.DeleteFunc(slices.Clone(annotations), func(a linearizability.Annotation) bool { return a.Start > last || max(a.Start, a.End) < first })
 	for _, a := range during {
-		moments = append(moments, max(a.Start, first), min(max(a.Start, a.End), last))
+		times = append(times, max(a.Start, first), min(max(a.Start, a.End), last))
 	}
-	slices.Sort(moments)
-	moments = slices.Compact(moments)
-	at := func(moment int64) int {
-		i, _ := slices.BinarySearch(moments, min(max(moment, first), last))
+	slices.Sort(times)
+	times = slices.Compact(times)
+	at := func(t int64) int {
+		i, _ := slices.BinarySearch(times, min(max(t, first), last))
 		return i
 	}
 	for _, a := range during {

@@ -30,7 +30,7 @@ type labels struct {
 }
 
 // hosts returns the user's names of the servers.
-func (r drawn) hosts() hosts.Names { return r.Protocol.Hosts }
+func (r runRenderer) hosts() hosts.Names { return r.Protocol.Hosts }
 
 func labelsOf(r *lab.Result) (l labels) {
 	if !r.Protocol.Recorded || r.Scenario.Workload.Driver == nil {
@@ -75,12 +75,12 @@ func (l labels) showService(run *recordedRun) {
 		r.Clients = append(slices.Clip(r.Clients), "services") // its start is an event
 		return
 	}
-	place, old := len(r.Servers), len(r.Servers)+len(l.clients)
+	index, old := len(r.Servers), len(r.Servers)+len(l.clients)
 	moved := func(machine int) int {
 		switch {
 		case machine == old:
-			return place
-		case machine >= place:
+			return index
+		case machine >= index:
 			return machine + 1
 		}
 		return machine
@@ -89,8 +89,8 @@ func (l labels) showService(run *recordedRun) {
 	r.Roles = append(r.Roles, []play.Turn{{Up: true}})
 	for i := range run.Details {
 		d := &run.Details[i]
-		d.Base = append(d.Base, lab.ServerState{Event: -1, Server: place, View: lab.View{Up: true}, Text: l.service})
-		d.Insights = slices.Insert(d.Insights, place, lab.InsightChange{Event: -1, Server: place, Insight: node.Insight{Role: "service", Synced: true}})
+		d.Base = append(d.Base, lab.ServerState{Event: -1, Server: index, View: lab.View{Up: true}, Text: l.service})
+		d.Insights = slices.Insert(d.Insights, index, lab.InsightChange{Event: -1, Server: index, Insight: node.Insight{Role: "service", Synced: true}})
 		for j, e := range d.Events {
 			d.Events[j].Machine, d.Events[j].Peer = moved(e.Machine), moved(e.Peer)
 		}

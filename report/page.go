@@ -78,10 +78,10 @@ type shrunk struct {
 }
 
 // writeReport writes the page of the run.
-func (r drawn) writeReport(path string, w lab.Window, o *lab.Overview, pictures []picture) error {
-	s := r.Stretch(w, o.Times, reportEvents)
+func (r runRenderer) writeReport(path string, w lab.Window, o *lab.Overview, pictures []namedFigure) error {
+	s := r.Stretch(w, o.Times, maxReportEvents)
 	below := r.page(s, len(o.Times))
-	below.Files = filesBeside(path)
+	below.Files = siblingFiles(path)
 	var err error
 	if below.Pictures, err = inlinePictures(pictures); err != nil {
 		return err
@@ -119,7 +119,7 @@ func runsReport(runs ...runPage) (template.HTML, error) {
 
 // page returns the data of a page without pictures. The player shows a stretch of the
 // run, which has a number of events.
-func (r drawn) page(s lab.Stretch, events int) runPage {
+func (r runRenderer) page(s lab.Stretch, events int) runPage {
 	page := runPage{Result: r.Result, Summary: r.Summary(), Command: shell.WithoutPath(r.Command()), Config: r.readableConfiguration(), States: r.States}
 	if s.Note != "" {
 		page.Note = fmt.Sprintf("events %d to %d of %d, from %v to %v of %v", s.First, s.Last, events, s.Start.Round(time.Microsecond), s.End.Round(time.Microsecond), r.Length.Round(time.Microsecond))
@@ -139,14 +139,14 @@ func (r drawn) page(s lab.Stretch, events int) runPage {
 	return page
 }
 
-// seenByClients are the pictures in a page. The player shows what the others are about.
-var seenByClients = []string{"latency", "quantiles", "throughput", "distribution", "queues"}
+// embeddedFigures are the pictures in a page. The player shows what the others are about.
+var embeddedFigures = []string{"latency", "quantiles", "throughput", "distribution", "queues"}
 
 // inlinePictures turns figures into pictures inside a page.
-func inlinePictures(all []picture) ([]reportPicture, error) {
+func inlinePictures(all []namedFigure) ([]reportPicture, error) {
 	var pictures []reportPicture
 	for _, p := range all {
-		if !slices.Contains(seenByClients, p.name) {
+		if !slices.Contains(embeddedFigures, p.name) {
 			continue
 		}
 		svg, err := p.figure.SVG()
@@ -159,7 +159,7 @@ func inlinePictures(all []picture) ([]reportPicture, error) {
 }
 
 // readableConfiguration returns the configuration with one field per line.
-func (r drawn) readableConfiguration() string {
+func (r runRenderer) readableConfiguration() string {
 	text := r.Configuration()
 	var b bytes.Buffer
 	if json.Indent(&b, []byte(text), "", "  ") != nil { // it is not JSON
@@ -170,23 +170,23 @@ func (r drawn) readableConfiguration() string {
 
 // historyRows lists a limited number of operations: those near the violation, or those called at
 // or after a time. Operations that are part of the violation are always listed.
-func (r drawn) historyRows(at time.Duration, labels labels) (rows []historyRow, omitted int) {
-	const most = 200
+func (r runRenderer) historyRows(at time.Duration, labels labels) (rows []historyRow, omitted int) {
+	const maxRows = 200
 	blamed := make(map[int64]bool)
 	for _, op := range r.Report.Core {
 		blamed[op.Call] = true
 	}
 	from := 0
-	if len(r.Operations) > most {
+	if len(r.Operations) > maxRows {
 		before := 0
 		if r.Violation != "" {
-			at, before = r.FailedAt(), most*3/4
+			at, before = r.FailedAt(), maxRows*3/4
 		}
 		middle := sort.Search(len(r.Operations), func(i int) bool { return r.Operations[i].Called >= at })
-		from = min(max(middle-before, 0), len(r.Operations)-most)
+		from = min(max(middle-before, 0), len(r.Operations)-maxRows)
 	}
 	for i, o := range r.Operations {
-		if (i < from || i >= from+most) && !blamed[o.Call] {
+		if (i < from || i >= from+maxRows) && !blamed[o.Call] {
 			omitted++
 			continue
 		}
@@ -198,20 +198,20 @@ func (r drawn) historyRows(at time.Duration, labels labels) (rows []historyRow, 
 	return rows, omitted
 }
 
-// Limits of the short search for a smaller run: shortRuns, or fewer if the runs are long. They
+// Limits of the short search for a smaller run: maxShrinkRuns, or fewer if the runs are long. They
 // don't depend on the speed of the machine, so that equal runs have equal reports.
 const (
-	shortRuns     = 100
-	shortLeast    = 12
-	shortMessages = 600_000 // about 1.5 s of one core
+	maxShrinkRuns       = 100
+	minShrinkRuns       = 12
+	shrinkMessageBudget = 600_000 // about 1.5 s of one core
 )
 
 // shrinkWithinSecond searches for a smaller run for about a second.
-func (r drawn) shrinkWithinSecond() *shrunk {
+func (r runRenderer) shrinkWithinSecond() *shrunk {
 	if r.Protocol.Programs != nil { // their runs take too long, and their process would draw another world for another seed
 		return nil
 	}
-	runs := max(min(shortMessages/max(r.Stats.MessagesSent, 1), shortRuns), shortLeast)
+	runs := max(min(shrinkMessageBudget/max(r.Stats.MessagesSent, 1), maxShrinkRuns), minShrinkRuns)
 	small, done, err := lab.Shrink(context.Background(), r.Freeze(), r.Scenario, r.Protocol, lab.Budget{Runs: runs}, func(lab.Shrinking) {})
 	if err != nil {
 		return nil

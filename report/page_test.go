@@ -82,7 +82,7 @@ func TestReport(t *testing.T) {
 	r := lab.Run(catalogued(t, "leader-crash"), lab.Paxos, 7)
 	page, run := writtenReport(t, r, lab.Window{})
 	_, events := eventsOf(t, run)
-	assert.Len(t, events, reportEvents)
+	assert.Len(t, events, maxReportEvents)
 	assert.Equal(t, "crashed", atPosition(t, run).Kind)
 	assert.True(t, strings.Contains(page, "The player shows events "))
 	assert.True(t, strings.Contains(page, r.Command()))

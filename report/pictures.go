@@ -12,18 +12,18 @@ import (
 	"quorumlab/plots"
 )
 
-// picture is a figure and the name of its file.
-type picture struct {
+// namedFigure is a figure and the name of its file.
+type namedFigure struct {
 	name   string
 	figure *plots.Figure
 }
 
 // pictures returns all pictures of a run. It leaves out those that would be empty.
-func (r drawn) pictures(o *lab.Overview) []picture {
+func (r runRenderer) pictures(o *lab.Overview) []namedFigure {
 	run := r.Plot()
-	all := []picture{{"throughput", plots.ThroughputOverTime(run)}}
+	all := []namedFigure{{"throughput", plots.ThroughputOverTime(run)}}
 	if takesTime(run.Operations) {
-		all = []picture{
+		all = []namedFigure{
 			{"latency", plots.LatencyOverTime(run)},
 			{"quantiles", plots.LatencyQuantiles(run)},
 			{"throughput", plots.ThroughputOverTime(run)},
@@ -31,19 +31,19 @@ func (r drawn) pictures(o *lab.Overview) []picture {
 		}
 	}
 	if r.Messages != nil {
-		all = append(all, picture{"queues", queuePicture(r.Messages, run)})
+		all = append(all, namedFigure{"queues", queueFigure(r.Messages, run)})
 	}
 	// Servers keep running after the last operation of the clients.
 	run.Length = r.Length
 	if lifelines := r.lifelines(o); anyRole(lifelines) {
-		all = append(all, picture{"leaders", plots.Roles(run, lifelines...)})
+		all = append(all, namedFigure{"leaders", plots.Roles(run, lifelines...)})
 	}
 	if logs := r.logsOf(o); len(logs) > 0 {
-		all = append(all, picture{"replication", plots.LogReplication(run, logs...)})
+		all = append(all, namedFigure{"replication", plots.LogReplication(run, logs...)})
 	}
-	all = append(all, picture{"messages", plots.MessageCounts(run, countsOf(o)...)})
+	all = append(all, namedFigure{"messages", plots.MessageCounts(run, countsOf(o)...)})
 	if clocks, wrong := r.clocksOf(o); wrong {
-		all = append(all, picture{"clocks", plots.Gauges("Clock errors", run, clocks)})
+		all = append(all, namedFigure{"clocks", plots.Gauges("Clock errors", run, clocks)})
 	}
 	for _, p := range all {
 		describe(p.figure, r.Scenario, r.Seed, r.Command())
@@ -65,7 +65,7 @@ func anyRole(lifelines []plots.Lifeline) bool {
 }
 
 // lifelines returns the roles of the servers over the whole run.
-func (r drawn) lifelines(o *lab.Overview) []plots.Lifeline {
+func (r runRenderer) lifelines(o *lab.Overview) []plots.Lifeline {
 	var all []plots.Lifeline
 	shades := shadesOf(o)
 	for i, track := range o.Tracks {
@@ -75,7 +75,7 @@ func (r drawn) lifelines(o *lab.Overview) []plots.Lifeline {
 }
 
 // logsOf returns the logs of the servers over time, or nil if the protocol doesn't report them.
-func (r drawn) logsOf(o *lab.Overview) (logs []plots.Log) {
+func (r runRenderer) logsOf(o *lab.Overview) (logs []plots.Log) {
 	known := false
 	for i := range o.Servers {
 		l := plots.Log{Name: r.hosts().Of(node.ID(i + 1))}
@@ -101,7 +101,7 @@ func countsOf(o *lab.Overview) (counts []plots.MessageCount) {
 }
 
 // clocksOf returns the errors of the clocks, and whether there were any.
-func (r drawn) clocksOf(o *lab.Overview) (g plots.Gauge, wrong bool) {
+func (r runRenderer) clocksOf(o *lab.Overview) (g plots.Gauge, wrong bool) {
 	g.Label = "clock ahead (ms)"
 	for i := range o.Servers {
 		s := plots.GaugeSeries{Name: r.hosts().Of(node.ID(i + 1))}

@@ -41,7 +41,7 @@ func recordParts(runs []*lab.Result, overviews []*lab.Overview, parts []lab.Stre
 }
 
 // addCause adds the cause of the run's failure, if there is one.
-func (r drawn) addCause(run *recordedRun) {
+func (r runRenderer) addCause(run *recordedRun) {
 	if c := r.ShortCause(); c != nil {
 		run.Cause = &shownCause{c, c.When(), c.Rates()}
 	}
@@ -52,12 +52,12 @@ func pack(name string, runs []recordedRun) (page.Recording, error) {
 	return page.Recording{Name: name, Data: data}, err
 }
 
-// pairEvents is the number of events of each run in a page with many pairs.
-const pairEvents = 1000
+// maxPairEvents is the number of events of each run in a page with many pairs.
+const maxPairEvents = 1000
 
-// sameTime chooses a period that all runs show: around the violation if a run failed, else around
+// commonWindow chooses a period that all runs show: around the violation if a run failed, else around
 // the first fault.
-func sameTime(runs []*lab.Result, overviews []*lab.Overview) []lab.Stretch {
+func commonWindow(runs []*lab.Result, overviews []*lab.Overview) []lab.Stretch {
 	first := 0
 	for i, r := range runs {
 		if r.Violation != "" {
@@ -65,10 +65,10 @@ func sameTime(runs []*lab.Result, overviews []*lab.Overview) []lab.Stretch {
 			break
 		}
 	}
-	s := runs[first].Stretch(lab.Window{}, overviews[first].Times, pairEvents)
+	s := runs[first].Stretch(lab.Window{}, overviews[first].Times, maxPairEvents)
 	start, end := s.Start, s.End
 	for i, r := range runs {
-		other := r.Stretch(lab.Window{At: max(s.Focus, 1)}, overviews[i].Times, pairEvents)
+		other := r.Stretch(lab.Window{At: max(s.Focus, 1)}, overviews[i].Times, maxPairEvents)
 		if max(start, other.Start) < min(end, other.End) { // otherwise the other run ended before this period
 			start, end = max(start, other.Start), min(end, other.End)
 		}
@@ -88,7 +88,7 @@ const packedClass = `class="packed"`
 // record returns the Playback of a pair. It is compressed, and the script of the Frame opens it when
 // the reader wants to see it. Without this, a page with many pairs would be ten times as large.
 func (p *Pair) record(overviews []*lab.Overview) (template.HTML, error) {
-	parts := sameTime(p.Results, overviews)
+	parts := commonWindow(p.Results, overviews)
 	runs, _ := recordParts(p.Results, overviews, parts)
 	recording, err := pack("", runs)
 	if err != nil {
@@ -96,7 +96,7 @@ func (p *Pair) record(overviews []*lab.Overview) (template.HTML, error) {
 	}
 	var pages []runPage
 	for i, r := range p.Results {
-		pages = append(pages, drawn{r}.page(parts[i], len(overviews[i].Times)))
+		pages = append(pages, runRenderer{r}.page(parts[i], len(overviews[i].Times)))
 	}
 	report, err := runsReport(pages...)
 	if err != nil {

@@ -45,7 +45,7 @@ func TestPair(t *testing.T) {
 		run := both.Runs[i].Recording
 		_, events := eventsOf(t, both.Runs[i])
 		assert.Equal(t, r.Protocol.Family, run.Family)
-		assert.InDelta(t, pairEvents, len(events), pairEvents/2)
+		assert.InDelta(t, maxPairEvents, len(events), maxPairEvents/2)
 		assert.Equal(t, both.Runs[0].Recording.Position.At, run.Position.At)
 		assert.Less(t, events[0].At, run.Position.At)
 		assert.Contains(t, part, html.EscapeString(r.Command()))

@@ -5,8 +5,8 @@ import (
 	"quorumlab/scenarios/mqjudge"
 )
 
-// queuePicture draws the state of a message queue as far as its clients can know it.
-func queuePicture(m *mqjudge.Record, run plots.Run) *plots.Figure {
+// queueFigure draws the state of a message queue as far as its clients can know it.
+func queueFigure(m *mqjudge.Record, run plots.Run) *plots.Figure {
 	gauge := func(heading, label string, all []mqjudge.Series) plots.Gauge {
 		g := plots.Gauge{Heading: heading, Label: label}
 		for _, s := range all {

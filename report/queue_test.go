@@ -17,7 +17,7 @@ func TestQueuePicture(t *testing.T) {
 	s, err := lab.ByName("queue-consumer-crash")
 	require.NoError(t, err)
 	r := lab.Run(s, lab.Raft, 3)
-	for _, p := range (drawn{r}).pictures(r.Overview()) {
+	for _, p := range (runRenderer{r}).pictures(r.Overview()) {
 		if p.name != "queues" {
 			continue
 		}

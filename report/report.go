@@ -13,19 +13,19 @@ import (
 )
 
 func init() {
-	lab.DrawWith(func(r *lab.Result, w lab.Window) []lab.Artifact { return drawn{r}.artifacts(w) })
-	lab.DrawSweepsWith(drawnSweep)
-	lab.DrawTogetherWith(drawnTogether)
+	lab.DrawWith(func(r *lab.Result, w lab.Window) []lab.Artifact { return runRenderer{r}.artifacts(w) })
+	lab.DrawSweepsWith(sweepArtifacts)
+	lab.DrawTogetherWith(comparisonArtifacts)
 	lab.DrawViolationsWith(func(r *lab.Result) ([]byte, error) {
 		return HistoryPage(r.Report, r.Report.Explain(), r.Report.String(), r.Annotations())
 	})
 }
 
-// drawn is a result with methods that draw it.
-type drawn struct{ *lab.Result }
+// runRenderer is a result with methods that draw it.
+type runRenderer struct{ *lab.Result }
 
 // artifacts returns the page and the pictures of a run.
-func (r drawn) artifacts(w lab.Window) []lab.Artifact {
+func (r runRenderer) artifacts(w lab.Window) []lab.Artifact {
 	o := r.Overview()
 	pictures := r.pictures(o)
 	files := []lab.Artifact{
@@ -48,8 +48,8 @@ func (r drawn) artifacts(w lab.Window) []lab.Artifact {
 
 // extensionsOf returns the formats of a picture. The pictures that papers show are also PDF, and have their
 // numbers beside them.
-func extensionsOf(picture string) []string {
-	if picture == "latency" || picture == "distribution" || picture == "throughput" {
+func extensionsOf(figure string) []string {
+	if figure == "latency" || figure == "distribution" || figure == "throughput" {
 		return []string{".png", ".svg", ".pdf", ".csv"}
 	}
 	return []string{".png", ".svg"}
@@ -65,7 +65,7 @@ func describe(f *plots.Figure, s lab.Scenario, seed uint64, command string) {
 	f.Caption = fmt.Sprintf("Seed %d: %s", seed, shell.WithoutPath(command))
 }
 
-func (r drawn) drawViolation(path string) error {
+func (r runRenderer) drawViolation(path string) error {
 	figure := DrawViolation(r.History(), r.Report, r.Annotations())
 	describe(figure, r.Scenario, r.Seed, r.Command())
 	return figure.Save(path)

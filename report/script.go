@@ -13,30 +13,30 @@ import (
 // recording, the page gets one for each group of steps, and none for the time between them.
 
 const (
-	scriptEvents     = 2 * reportEvents // enough for a wait of a minute
-	mostScriptPieces = 12
-	afterStep        = time.Second // shows what follows from a step, such as an election
+	maxScriptEvents = 2 * maxReportEvents // enough for a wait of a minute
+	maxScriptPieces = 12
+	afterStep       = time.Second // shows what follows from a step, such as an election
 )
 
 // piece is a link to one recording of a script.
 type piece struct{ Address, Label string }
 
 // scriptStretches returns those that have the steps of a script. It reports whether they have all.
-func (r drawn) scriptStretches(times []time.Duration) (all []lab.Stretch, complete bool) {
-	if len(times) <= scriptEvents {
-		return []lab.Stretch{r.Stretch(lab.Window{}, times, scriptEvents)}, true
+func (r runRenderer) scriptStretches(times []time.Duration) (all []lab.Stretch, complete bool) {
+	if len(times) <= maxScriptEvents {
+		return []lab.Stretch{r.Stretch(lab.Window{}, times, maxScriptEvents)}, true
 	}
 	for _, step := range r.stepTimes() {
 		s := r.Between(step, min(step+afterStep, r.Length), times)
 		s.First = max(s.First-1, 1) // a recording begins at its first event
-		s.Last = min(s.Last, s.First+reportEvents)
+		s.Last = min(s.Last, s.First+maxReportEvents)
 		s.Focus = step
 		last := len(all) - 1
 		switch {
-		case last >= 0 && step <= all[last].End+afterStep && s.Last-all[last].First < scriptEvents:
+		case last >= 0 && step <= all[last].End+afterStep && s.Last-all[last].First < maxScriptEvents:
 			all[last].Last = s.Last
 			all[last].End = s.End
-		case len(all) == mostScriptPieces:
+		case len(all) == maxScriptPieces:
 			return all, false
 		default:
 			all = append(all, s)
@@ -46,7 +46,7 @@ func (r drawn) scriptStretches(times []time.Duration) (all []lab.Stretch, comple
 }
 
 // stepTimes returns when operations and faults began and ended, in order.
-func (r drawn) stepTimes() []time.Duration {
+func (r runRenderer) stepTimes() []time.Duration {
 	steps := []time.Duration{0}
 	for _, o := range r.Operations {
 		steps = append(steps, o.Called, o.Ended)
@@ -61,15 +61,15 @@ func (r drawn) stepTimes() []time.Duration {
 
 // recordScript returns the recordings of a script, and adds their links to its page. The one without a name is
 // shown first. That is the beginning, or the time of the violation.
-func (r drawn) recordScript(o *lab.Overview, below *runPage) (recordings []page.Recording, err error) {
+func (r runRenderer) recordScript(o *lab.Overview, below *runPage) (recordings []page.Recording, err error) {
 	stretches, complete := r.scriptStretches(o.Times)
 	opening := stretches[0]
-	if len(o.Times) > scriptEvents && r.Violation != "" {
-		opening = r.Stretch(lab.Window{}, o.Times, reportEvents)
+	if len(o.Times) > maxScriptEvents && r.Violation != "" {
+		opening = r.Stretch(lab.Window{}, o.Times, maxReportEvents)
 	}
 	recordings, below.Slowest, err = r.recordWithSlowest(o, opening)
 	below.Note = ""
-	if err != nil || len(o.Times) <= scriptEvents {
+	if err != nil || len(o.Times) <= maxScriptEvents {
 		return recordings, err
 	}
 	below.Note = "the steps in parts, without the idle time"

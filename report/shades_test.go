@@ -13,18 +13,18 @@ import (
 // A new leader has a different shade from the previous one, even if ballots were skipped or had no
 // leader.
 func TestLeadersHaveDifferentShades(t *testing.T) {
-	reign := func(number uint64, role node.Role) lab.Turn {
+	term := func(number uint64, role node.Role) lab.Turn {
 		return lab.Turn{View: lab.View{Up: true, Kind: role, Reign: number}}
 	}
 	for _, c := range []struct {
 		name  string
 		track []lab.Turn
 	}{
-		{"ballots 1.2 and 2.1", []lab.Turn{reign(1002, node.LeaderRole), reign(2001, node.LeaderRole)}},
-		{"terms 1 and 6", []lab.Turn{reign(1, node.LeaderRole), reign(6, node.LeaderRole)}},
+		{"ballots 1.2 and 2.1", []lab.Turn{term(1002, node.LeaderRole), term(2001, node.LeaderRole)}},
+		{"terms 1 and 6", []lab.Turn{term(1, node.LeaderRole), term(6, node.LeaderRole)}},
 		{"four candidates in between", []lab.Turn{
-			reign(1, node.LeaderRole), reign(2, node.CandidateRole), reign(3, node.CandidateRole),
-			reign(4, node.CandidateRole), reign(5, node.CandidateRole), reign(6, node.LeaderRole),
+			term(1, node.LeaderRole), term(2, node.CandidateRole), term(3, node.CandidateRole),
+			term(4, node.CandidateRole), term(5, node.CandidateRole), term(6, node.LeaderRole),
 		}},
 	} {
 		o := &lab.Overview{Tracks: [][]lab.Turn{c.track}}

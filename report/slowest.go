@@ -30,8 +30,8 @@ type slowestRow struct {
 	Bar                 template.CSS // its colour, and its place on the way from call to answer
 }
 
-// mostSteps limits the table. A client that asks again for seconds causes thousands of steps.
-const mostSteps = 200
+// maxSteps limits the table. A client that asks again for seconds causes thousands of steps.
+const maxSteps = 200
 
 // slowestName is that of the recording which a page gets if its first one doesn't contain the path.
 const slowestName = "slowest"
@@ -52,7 +52,7 @@ func slowestPath(run *play.Run) (p *play.Path) {
 }
 
 // recordWithSlowest records a stretch of the run for the player, and the slowest operation too if it lies outside.
-func (r drawn) recordWithSlowest(o *lab.Overview, s lab.Stretch) ([]page.Recording, *slowest, error) {
+func (r runRenderer) recordWithSlowest(o *lab.Overview, s lab.Stretch) ([]page.Recording, *slowest, error) {
 	runs := []*lab.Result{r.Result}
 	first, recorded := recordParts(runs, []*lab.Overview{o}, []lab.Stretch{s})
 	r.addCause(&first[0])
@@ -81,11 +81,11 @@ func (r drawn) recordWithSlowest(o *lab.Overview, s lab.Stretch) ([]page.Recordi
 }
 
 // stretchAround returns the events of a path and some before and after it, as many as a page may have.
-func (r drawn) stretchAround(p *play.Path, times []time.Duration) lab.Stretch {
+func (r runRenderer) stretchAround(p *play.Path, times []time.Duration) lab.Stretch {
 	margin := (p.End - p.Start) / 10
 	s := r.Between(max(p.Start-margin, 0), p.End+margin, times)
 	s.First = max(s.First-1, 1) // a recording begins at its first event
-	s.Last = min(s.Last+1, s.First+reportEvents-1, uint64(len(times)))
+	s.Last = min(s.Last+1, s.First+maxReportEvents-1, uint64(len(times)))
 	s.Focus = p.Start
 	return s
 }
@@ -103,14 +103,14 @@ func rolesOf(o *lab.Overview) [][]play.Turn {
 	return roles
 }
 
-func (r drawn) describeSlowest(p *play.Path, run play.Recording) *slowest {
+func (r runRenderer) describeSlowest(p *play.Path, run play.Recording) *slowest {
 	length := p.End - p.Start
 	shown := &slowest{
 		Title:      "The slowest operation",
 		Start:      fmt.Sprintf("%.6f s", p.Start.Seconds()),
 		Length:     inMilliseconds(length),
 		Address:    "#?path=" + p.Name,
-		OtherSteps: max(len(p.Steps)-mostSteps, 0),
+		OtherSteps: max(len(p.Steps)-maxSteps, 0),
 	}
 	if r.Messages != nil {
 		shown.Title = "The slowest message"
@@ -123,7 +123,7 @@ func (r drawn) describeSlowest(p *play.Path, run play.Recording) *slowest {
 	for _, part := range p.Parts {
 		shown.Parts = append(shown.Parts, row(part, 0, part.Time))
 	}
-	for _, step := range p.Steps[:min(len(p.Steps), mostSteps)] {
+	for _, step := range p.Steps[:min(len(p.Steps), maxSteps)] {
 		part := p.Parts[slices.IndexFunc(p.Parts, func(part play.PathPart) bool { return part.Name == step.Part })]
 		one := row(part, step.Start-p.Start, step.End-step.Start)
 		one.Place = machineName(run, step.From)

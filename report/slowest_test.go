@@ -31,7 +31,7 @@ func shortCrash(t *testing.T) lab.Scenario {
 func withSlowest(t *testing.T, r *lab.Result, w lab.Window) (runs []recordedRun, shown *slowest) {
 	t.Helper()
 	o := r.Overview()
-	recordings, shown, err := drawn{r}.recordWithSlowest(o, r.Stretch(w, o.Times, reportEvents))
+	recordings, shown, err := runRenderer{r}.recordWithSlowest(o, r.Stretch(w, o.Times, maxReportEvents))
 	require.NoError(t, err)
 	for _, recording := range recordings {
 		var all recorded

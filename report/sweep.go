@@ -10,8 +10,8 @@ import (
 	"quorumlab/plots"
 )
 
-// drawnSweep draws how latency and the longest gap without an answer vary between seeds.
-func drawnSweep(w *lab.Sweep, s lab.Scenario, p lab.Protocol, command string) []lab.Artifact {
+// sweepArtifacts draws how latency and the longest gap without an answer vary between seeds.
+func sweepArtifacts(w *lab.Sweep, s lab.Scenario, p lab.Protocol, command string) []lab.Artifact {
 	var names []string
 	spread := plots.Spread{}
 	runs := 0

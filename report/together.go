@@ -12,9 +12,9 @@ import (
 	"quorumlab/plots"
 )
 
-// drawnTogether returns the figure of the latencies of one seed on several protocols. It returns nothing if no
+// comparisonArtifacts returns the figure of the latencies of one seed on several protocols. It returns nothing if no
 // operation takes time.
-func drawnTogether(results []*lab.Result) (files []lab.Artifact) {
+func comparisonArtifacts(results []*lab.Result) (files []lab.Artifact) {
 	var runs []plots.Run
 	var gaps, slowest, commands []string
 	for _, r := range results {

@@ -49,14 +49,14 @@ func DrawViolation(h linearizability.History, report linearizability.Report, ann
 // operationsAround chooses the operations to draw, in the order of their calls, and reports which
 // are part of the violation.
 func operationsAround(h linearizability.History, report linearizability.Report) (around linearizability.History, blamed []bool) {
-	type place struct {
+	type opKey struct {
 		client int
 		call   int64
 	}
-	core := make(map[place]bool)
+	core := make(map[opKey]bool)
 	var calls []int64
 	for _, op := range report.Core {
-		core[place{op.Client, op.Call}] = true
+		core[opKey{op.Client, op.Call}] = true
 		calls = append(calls, op.Call)
 	}
 	slices.Sort(calls)
@@ -68,7 +68,7 @@ func operationsAround(h linearizability.History, report linearizability.Report) 
 	var candidates []candidate
 	for _, op := range h {
 		if op.Key == report.Key || report.Sequential {
-			c := candidate{op, distance(calls, op.Call), core[place{op.Client, op.Call}]}
+			c := candidate{op, distance(calls, op.Call), core[opKey{op.Client, op.Call}]}
 			candidates = append(candidates, c)
 		}
 	}
