@@ -6,30 +6,31 @@ import (
 	"quorumlab/node"
 )
 
-// Administrators send these messages to any server, whatever the protocol, and get an
-// AdminReply. A missing reply says nothing: it may have been lost or may still arrive.
+// An administrator can send these messages to any server, regardless of the protocol, and receives
+// an AdminReply. If no reply arrives, the outcome is unknown, because the reply may have been lost
+// or delayed.
 
-// TransferLeadership asks the leader to transfer its leadership to another server.
+// TransferLeadership asks the leader to transfer leadership to another server.
 type TransferLeadership struct {
-	To node.ID // zero: the leader chooses
+	To node.ID // the new leader; if zero, the current leader chooses
 }
 
-// ChangeMembership asks for a cluster that consists of the given servers. A retry
-// repeats the message unchanged; if the change has already been made, the answer is OK.
-// All administrators number their changes from one increasing sequence. A server
-// refuses a change with a lower number than the last one that was made, so that a
-// delayed copy can't undo a later change.
+// ChangeMembership asks the leader to change the cluster's membership to the given servers. To
+// retry, send the same message again; the reply is OK if the change has already been made. All
+// administrators must take their IDs from a single increasing sequence. A server rejects a change
+// whose ID is lower than that of the last completed change, so that a delayed duplicate can't undo
+// a later change.
 type ChangeMembership struct {
-	ID      uint64    // of the change; the reply repeats it. Zero means none
-	Servers []node.ID // immutable
+	ID      uint64    // identifies the change and is echoed in the reply; zero for no ID
+	Servers []node.ID // the new members; must not be modified after sending
 }
 
-// AdminReply answers TransferLeadership and ChangeMembership.
+// AdminReply is the response to a [TransferLeadership] or [ChangeMembership] request.
 type AdminReply struct {
-	ID     uint64  // of the ChangeMembership; zero for TransferLeadership
-	Status Status  // OK: done
-	Leader node.ID // with NotLeader: the server to ask, or zero if unknown
-	Reason string  // with Refused
+	ID     uint64  // ID of the ChangeMembership request; zero for TransferLeadership
+	Status Status  // OK if the operation has completed
+	Leader node.ID // for NotLeader: the server to try next, or zero if unknown
+	Reason string  // for Refused: why the request was rejected
 }
 
 // Size implements node.Sizer.

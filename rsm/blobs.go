@@ -2,17 +2,19 @@ package rsm
 
 import "quorumlab/internal/blob"
 
-// storable is implemented by a StateMachine whose state can live in the files of its snapshot.
+// storable is implemented by state machines that can keep their data in snapshot files instead of
+// in memory.
 type storable interface {
-	// SnapshotBlobs returns the same bytes as Snapshot. Afterwards, the state uses no other blobs
-	// that may be in a file.
+	// SnapshotBlobs returns the same bytes as Snapshot, as a list of blobs. After the call, the
+	// state machine must not refer to any file-backed blobs other than those returned.
 	SnapshotBlobs() blob.List
-	// RestoreBlobs is like Restore. The state keeps reading the snapshot's files.
+	// RestoreBlobs is like Restore, but the restored state may continue to read from the snapshot's
+	// files.
 	RestoreBlobs(snapshot blob.List) error
 }
 
-// SnapshotBlobs returns the same as Snapshot, for the protocols of this module. If onDisk is true,
-// the blobs will be moved to files.
+// SnapshotBlobs is like Snapshot, but returns a list of blobs. If onDisk is true, the caller will
+// move the blobs to files. It is intended for the protocols in this module.
 func (e *Executor) SnapshotBlobs(onDisk bool) blob.List {
 	s := e.sessions
 	if machine, ok := s.machine.(storable); ok && onDisk {
@@ -21,7 +23,8 @@ func (e *Executor) SnapshotBlobs(onDisk bool) blob.List {
 	return blob.Of(s.SnapshotPieces()...)
 }
 
-// RestoreBlobs is like Restore, for the protocols of this module.
+// RestoreBlobs is like Restore, but takes a list of blobs. It is intended for the protocols in this
+// module.
 func (e *Executor) RestoreBlobs(snapshot blob.List) error {
 	s := e.sessions
 	machine, ok := s.machine.(storable)

@@ -6,31 +6,34 @@ import (
 	"quorumlab/node"
 )
 
-// ClientConfig says which servers a [Client] asks, and how long it waits.
+// ClientConfig specifies the servers that a [Client] contacts, and its retry policy.
 type ClientConfig struct {
 	Servers []node.ID
-	// Timeout is how long to wait for an answer before asking another server.
+	// Timeout is how long the client waits for a response before it tries another server.
 	Timeout time.Duration
-	// Pause is how long to wait if a server knows no leader. Without it, requests would go in
-	// circles at the speed of the network. It doubles each time, up to MaxPause if that is longer.
+	// Pause is the backoff after a server reports that it knows of no leader. Without a backoff,
+	// the client would retry as fast as the network allows. The backoff doubles with each such
+	// response, up to MaxPause. If MaxPause does not exceed Pause, the backoff is constant.
 	Pause, MaxPause time.Duration
-	// AskAgain gives a server a second try if a redirect has led to it just before its turn.
+	// AskAgain controls what happens if the next server in the rotation is the one that was just
+	// tried because of a redirect. If true, the client retries that server. If false, it skips to
+	// the following server.
 	AskAgain bool
 }
 
-// Client is the client's side of a session. It repeats a request until there is an answer. It
-// follows redirects, and otherwise asks the servers in turn.
+// Client implements the client side of a session. It retries a request until it receives a
+// response, following redirects and otherwise trying the servers in round-robin order.
 //
-// A Client has no timer of its own, so that a handler can share one among many sessions. Its
-// methods return the [Step] that the handler must take.
+// A Client neither sends messages nor sets timers, so that a handler can share one timer among many
+// sessions. Instead, its methods return a [Step] for the handler to perform.
 type Client struct {
-	Request Request // the newest
-	Server  node.ID // probably the leader
+	Request Request // the most recent request
+	Server  node.ID // the presumed leader
 
 	config    ClientConfig
 	state     clientState
-	turn      int // index of the server that was last in turn
-	redirects int // of the request
+	turn      int // index of the current server in the round-robin rotation
+	redirects int // number of redirects received for the current request
 	pause     time.Duration
 }
 
@@ -38,27 +41,27 @@ type clientState uint8
 
 const (
 	idle       clientState = iota
-	awaiting               // Server has the request
-	backingOff             // Server knows no leader
-	rotated                // Server is the next one, and has not been asked
+	awaiting               // the request has been sent to Server
+	backingOff             // Server did not know the leader, so the client is waiting to retry
+	rotated                // Server has advanced to the next server, but the request has not been sent to it
 )
 
-// Step is what a client does next. It sends the request to a server unless To is zero, and calls
-// Timeout when the time Wait is over.
+// Step is the action that a handler must perform for a [Client]. The handler sends the client's
+// request to server To, unless To is zero, and calls [Client.Timeout] after Wait has elapsed.
 type Step struct {
 	To   node.ID
 	Wait time.Duration
 }
 
-// NewClient returns a client that begins with the server at an index.
+// NewClient returns a client that sends its first request to config.Servers[first].
 func NewClient(config ClientConfig, first int) Client {
 	return Client{Server: config.Servers[first], config: config, turn: first}
 }
 
-// Busy reports whether the request has no answer yet.
+// Busy reports whether the client is still waiting for a response to its request.
 func (c *Client) Busy() bool { return c.state != idle }
 
-// Begin starts a request at Server. The client no longer waits for an earlier one.
+// Begin starts a new request, which is sent to c.Server first. Any earlier request is abandoned.
 func (c *Client) Begin(r Request) Step {
 	c.Request = r
 	c.redirects = 0
@@ -71,17 +74,18 @@ func (c *Client) send() Step {
 	return Step{c.Server, c.config.Timeout}
 }
 
-// Awaits reports whether a reply matters. If so, pass it to Receive.
+// Awaits reports whether the client is waiting for the reply r. If so, pass the reply to Receive.
 //
-// Of redirects, only the first from the server that was asked matters. If every copy of a redirect
-// caused another request, a network that duplicates messages would multiply them.
+// A redirect is accepted only once, and only from the server that was last contacted. If every copy
+// of a redirect triggered another request, a network that duplicates messages would amplify the
+// traffic.
 func (c *Client) Awaits(from node.ID, r Reply) bool {
 	return c.Busy() && r.Client == c.Request.Client && r.Sequence == c.Request.Sequence &&
 		(r.Status != NotLeader || c.state == awaiting && from == c.Server)
 }
 
-// Receive takes a reply that the client awaits. Unless the reply ends the request, it returns the
-// next step.
+// Receive processes a reply for which Awaits returned true. It reports whether the reply completes
+// the request, and returns the next step if it does not.
 func (c *Client) Receive(from node.ID, r Reply) (next Step, ended bool) {
 	if r.Status == OK {
 		c.Server = from
@@ -91,7 +95,7 @@ func (c *Client) Receive(from node.ID, r Reply) (next Step, ended bool) {
 		return Step{}, true
 	}
 	c.redirects++
-	circle := c.redirects%len(c.config.Servers) == 0 // servers with stale views may name each other
+	circle := c.redirects%len(c.config.Servers) == 0 // break redirect loops between servers with stale views
 	if r.Leader != 0 && r.Leader != from && !circle {
 		c.Server = r.Leader
 		return c.send(), false
@@ -101,14 +105,15 @@ func (c *Client) Receive(from node.ID, r Reply) (next Step, ended bool) {
 	return next, false
 }
 
-// Timeout asks the next server. The client must be busy.
+// Timeout retries the request on the next server. It must be called only while the client is busy.
 func (c *Client) Timeout() Step {
 	c.Turn()
 	return c.send()
 }
 
-// Turn changes Server to the one that Timeout will ask. The order doesn't depend on redirects: two
-// servers that have left the cluster may redirect clients to each other forever.
+// Turn advances c.Server to the server that Timeout will contact next. The rotation is independent
+// of redirects, because two servers that have left the cluster could redirect clients to each other
+// forever.
 func (c *Client) Turn() {
 	if c.state == rotated {
 		return

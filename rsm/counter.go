@@ -5,39 +5,39 @@ import (
 	"errors"
 )
 
-// Counter is a state machine that holds one number.
+// Counter is a state machine that holds a single integer.
 type Counter struct {
 	value int64
 }
 
-// NewCounter returns a counter with the value zero.
+// NewCounter returns a counter whose value is zero.
 func NewCounter() *Counter { return &Counter{} }
 
-// CounterResult is the answer to a command of Counter.
+// CounterResult is the decoded result of a [Counter] command.
 type CounterResult struct {
-	Value int64 // before the command
+	Value int64 // the counter's value before the command was applied
 }
 
-// A command consists of its operation and, for operationAdd, the difference.
+// A counter command is an operation byte, followed by the delta for operationAdd.
 const (
 	operationReadCounter byte = iota + 1
 	operationAdd
 )
 
-// resultCounted is the first byte of a valid answer. The value follows.
+// resultCounted is the first byte of a successful result, and is followed by the counter's value.
 const resultCounted byte = 1
 
 var errCounter = errors.New("counter: malformed snapshot")
 
-// ReadCounter returns the command that reads the counter.
+// ReadCounter returns a command that reads the counter.
 func ReadCounter() []byte { return []byte{operationReadCounter} }
 
-// Add returns the command that adds delta to the counter and answers with the value
-// before (fetch-and-add). Overflow wraps around.
+// Add returns a command that adds delta to the counter and returns the previous value
+// (fetch-and-add). The counter wraps around on overflow.
 func Add(delta int64) []byte { return binary.AppendVarint([]byte{operationAdd}, delta) }
 
-// DecodeCounterResult decodes the answer to a command of Counter. It returns
-// ErrMalformed if the state machine could not decode the command.
+// DecodeCounterResult decodes the result of a [Counter] command. It returns ErrMalformed if the
+// state machine could not decode the command.
 func DecodeCounterResult(encoded []byte) (CounterResult, error) {
 	if len(encoded) == 1 && encoded[0] == resultMalformed {
 		return CounterResult{}, ErrMalformed
@@ -96,7 +96,7 @@ func (c *Counter) Restore(snapshot []byte) error {
 	return nil
 }
 
-// decodeInteger decodes a signed integer that takes up all of b.
+// decodeInteger decodes a signed varint, and reports whether it is valid and occupies all of b.
 func decodeInteger(b []byte) (int64, bool) {
 	n, width := binary.Varint(b)
 	return n, width > 0 && width == len(b)

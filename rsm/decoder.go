@@ -7,18 +7,19 @@ import (
 	"quorumlab/node"
 )
 
-// Decoder reads the encoding that protocols use on their disks and state machines in
-// their snapshots. Numbers are unsigned varints; bytes follow their length. After an
-// error, every method returns zero values.
+// Decoder reads the binary encoding that protocols use on disk and that state machines use in
+// snapshots. Numbers are unsigned varints, and byte strings are prefixed with their length. After
+// an error, every read returns a zero value.
 type Decoder struct {
 	rest   []byte
 	failed bool
 }
 
-// NewDecoder returns a decoder for b. The caller must not change b, because Bytes
-// returns parts of it.
+// NewDecoder returns a decoder that reads from b. The caller must not modify b afterwards, because
+// Bytes returns slices of it.
 func NewDecoder(b []byte) *Decoder { return &Decoder{rest: b} }
 
+// Number reads an unsigned varint.
 func (d *Decoder) Number() uint64 {
 	n, width := binary.Uvarint(d.rest)
 	if width <= 0 {
@@ -29,7 +30,7 @@ func (d *Decoder) Number() uint64 {
 	return n
 }
 
-// Bytes returns the next bytes, possibly none.
+// Bytes reads a length-prefixed byte string, which may be empty.
 func (d *Decoder) Bytes() []byte {
 	length := d.Number()
 	if length > uint64(len(d.rest)) {
@@ -41,7 +42,7 @@ func (d *Decoder) Bytes() []byte {
 	return b
 }
 
-// ID reads the ID of a machine.
+// ID reads a machine ID.
 func (d *Decoder) ID() node.ID {
 	n := d.Number()
 	if n > math.MaxUint32 {
@@ -51,13 +52,13 @@ func (d *Decoder) ID() node.ID {
 	return node.ID(uint32(n))
 }
 
-// Request reads a request that AppendTo has written.
+// Request reads a request that was encoded by [Request.AppendTo].
 func (d *Decoder) Request() Request {
 	return Request{Client: ClientID(d.Number()), Sequence: d.Number(), Command: d.Bytes()}
 }
 
-// AppendTo appends the encoded request to b. It leaves out ReadOnly, because a request
-// in the log is applied like any other.
+// AppendTo appends the encoding of r to b and returns the extended slice. It omits ReadOnly,
+// because a read-only request in the log is applied like any other.
 func (r *Request) AppendTo(b []byte) []byte {
 	b = binary.AppendUvarint(b, uint64(r.Client))
 	b = binary.AppendUvarint(b, r.Sequence)
@@ -71,10 +72,10 @@ func (d *Decoder) Rest() []byte { return d.rest }
 // More reports whether there are more bytes to read.
 func (d *Decoder) More() bool { return len(d.rest) > 0 }
 
-// Fail marks the input as invalid. The decoder reads nothing more.
+// Fail marks the input as invalid and discards the unread bytes.
 func (d *Decoder) Fail() { d.failed, d.rest = true, nil }
 
-// Failed reports whether the input was too short or invalid.
+// Failed reports whether the input was truncated or invalid.
 func (d *Decoder) Failed() bool { return d.failed }
 
 // Done reports whether the whole input was read without an error.

@@ -5,8 +5,8 @@ import (
 	"fmt"
 )
 
-// CommandDescriber is implemented by state machines that can describe their commands in a few
-// characters, for pictures of logs.
+// CommandDescriber is implemented by state machines that can abbreviate their commands to a few
+// characters, for display in log diagrams.
 type CommandDescriber interface {
 	DescribeCommand(command []byte) string
 }

@@ -8,26 +8,27 @@ import (
 	"quorumlab/node"
 )
 
-// Executor is the part of a replica that serves clients. It remembers which clients
-// wait for an answer, applies committed requests, and sends the answers. It is the same
-// for every protocol; protocols differ only in how they commit a request.
+// Executor is the component of a replica that serves clients. It tracks which clients are waiting
+// for a response, applies committed requests, and sends the replies. The same Executor works with
+// every protocol, because protocols differ only in how they commit requests.
 type Executor struct {
 	env      node.Env
 	sessions *Sessions
 	stamper  Stamper // nil if the state machine doesn't use time
 	waiting  map[ClientID]*waiter
-	inFlight int    // number of waiters with an outstanding request
-	term     uint64 // of the last Submit
+	inFlight int    // number of waiters that have an outstanding request
+	term     uint64 // term passed to the most recent call to Submit
 }
 
-// waiter is the address for the answer to a client's outstanding request. It is reused
-// for the client's next request.
+// waiter records where to send the reply to a client's outstanding request. It is reused for the
+// client's next request.
 type waiter struct {
-	sequence uint64 // of the request; zero if none is outstanding
+	sequence uint64 // sequence number of the outstanding request, or zero if there is none
 	address  node.ID
 }
 
-// NewExecutor returns the executor of a replica with the given new state machine.
+// NewExecutor returns an executor that applies commands to the given state machine, which must be
+// in its initial state.
 func NewExecutor(env node.Env, machine StateMachine) *Executor {
 	stamper, _ := machine.(Stamper)
 	return &Executor{
@@ -38,13 +39,17 @@ func NewExecutor(env node.Env, machine StateMachine) *Executor {
 	}
 }
 
-// Submit gives the executor a client's request at the leader of a term. If the request is new, Submit returns it as it
-// must appear in the log, and the caller adds it there. Otherwise the executor answers the client, now or later.
+// Submit handles a client request on the leader of the given term. If the request is new, Submit
+// returns the entry that the caller must append to the log. Otherwise, it returns false, and the
+// executor takes care of any reply, either immediately or once the earlier copy of the request is
+// applied.
 //
-// The executor learns of a new term only from this call. It then forgets the clients that wait since an
-// earlier term, because another leader may have removed their requests from the log. Their next try is new again.
+// The executor learns about a new term only through Submit. When the term changes, it forgets the
+// clients that have been waiting since an earlier term, because another leader may have removed
+// their requests from the log. Their next retry is then treated as a new request.
 //
-// Submit is Admit followed by Stamp. A protocol without terms passes the same number each time.
+// Submit is equivalent to Admit followed by Stamp. A protocol that has no terms should always pass
+// the same number.
 func (e *Executor) Submit(from node.ID, r Request, term uint64) (entry Request, isNew bool) {
 	if term != e.term {
 		e.term = term
@@ -56,13 +61,13 @@ func (e *Executor) Submit(from node.ID, r Request, term uint64) (entry Request, 
 	return e.Stamp(r, term), true
 }
 
-// Admit is the first half of Submit, for a protocol that stamps its requests later. Such a protocol
-// must call Abandon when it stops leading.
+// Admit performs the first half of Submit, for protocols that stamp their requests later. Such a
+// protocol must call Abandon when it loses leadership.
 //
-// Admit accepts a client's request at the leader and reports whether it must be added
-// to the log. If the request has already been applied, Admit sends the answer. If it is
-// already in progress, the answer will go to the sender of the newest copy. A request
-// without a session is refused, because its copies could not be recognised.
+// Admit handles a client request on the leader, and reports whether the caller must append it to
+// the log. If the request has already been applied, Admit replies with the stored result. If it is
+// already in progress, the eventual reply goes to the sender of the most recent copy. A request
+// without a session is rejected, because its duplicates could not be detected.
 func (e *Executor) Admit(from node.ID, r Request) bool {
 	if r.Client == 0 || r.Sequence == 0 {
 		e.env.Send(from, Reply{Client: r.Client, Sequence: r.Sequence, Status: Refused})
@@ -74,7 +79,7 @@ func (e *Executor) Admit(from node.ID, r Request) bool {
 		return false
 	}
 	if newest.stale(r) {
-		return false // the client already has an answer to a later request
+		return false // a later request from this client has already been applied
 	}
 	w := e.waiting[r.Client]
 	if w == nil {
@@ -83,7 +88,7 @@ func (e *Executor) Admit(from node.ID, r Request) bool {
 	}
 	before := w.sequence
 	if before > r.Sequence {
-		return false // an old copy: a later request of the client is in progress
+		return false // a stale duplicate: a later request from this client is in progress
 	}
 	if before == 0 {
 		e.inFlight++
@@ -92,10 +97,10 @@ func (e *Executor) Admit(from node.ID, r Request) bool {
 	return before != r.Sequence
 }
 
-// Stamp returns an admitted request as it must appear in the log. If the state machine
-// is a Stamper, Stamp adds the term in which this server leads and the time of its
-// clock. A server must not stamp requests while it is still a candidate, because
-// another server may lead at that time. Requests without a client are unchanged.
+// Stamp returns the log entry for an admitted request. If the state machine implements [Stamper],
+// Stamp adds the leader's term and the current time on its clock to the command. A server must not
+// stamp requests while it is still a candidate, because another server may be leader at that time.
+// Requests without a client are returned unchanged.
 func (e *Executor) Stamp(r Request, term uint64) Request {
 	if e.stamper != nil && r.Client != 0 {
 		r.Command = e.stamper.Stamp(r.Command, term, e.env.Now())
@@ -103,15 +108,15 @@ func (e *Executor) Stamp(r Request, term uint64) Request {
 	return r
 }
 
-// Apply applies a committed request. If the client waits for an answer from this
-// server, Apply sends it. Requests without a client (no-ops) change nothing.
+// Apply applies a committed request, and sends the reply if the client is waiting for one from this
+// server. Requests without a client are no-ops.
 func (e *Executor) Apply(r Request) {
 	if r.Client == 0 {
 		return
 	}
 	newest := e.sessions.apply(r)
 	if e.inFlight == 0 {
-		return // most replicas are followers without waiting clients
+		return // fast path for followers, which have no waiting clients
 	}
 	if w := e.waiting[r.Client]; w != nil && w.sequence == r.Sequence {
 		if reply, ok := newest.reply(r); ok {
@@ -122,17 +127,18 @@ func (e *Executor) Apply(r Request) {
 	}
 }
 
-// Read answers a read-only request from the current state. The protocol must make sure
-// that this state is recent enough.
+// Read serves a read-only request from the current state. The protocol must first ensure that this
+// state is sufficiently up to date.
 func (e *Executor) Read(from node.ID, r Request) { e.env.Send(from, e.sessions.Read(r)) }
 
-// Redirect tells the client to send its request to the leader.
+// Redirect sends a NotLeader reply that directs the client to the given leader, which may be zero
+// if it is unknown.
 func (e *Executor) Redirect(from node.ID, r Request, leader node.ID) {
 	e.env.Send(from, Reply{Client: r.Client, Sequence: r.Sequence, Status: NotLeader, Leader: leader})
 }
 
-// TooLong reports whether a request's command has more bytes than the limit. If so, it
-// refuses the request.
+// TooLong reports whether a request's command is longer than limit bytes. If so, it also sends the
+// client a Refused reply.
 func (e *Executor) TooLong(from node.ID, r Request, limit int) bool {
 	if len(r.Command) <= limit {
 		return false
@@ -142,9 +148,9 @@ func (e *Executor) TooLong(from node.ID, r Request, limit int) bool {
 	return true
 }
 
-// Abandon is called when this server stops leading. It tells all waiting clients to ask
-// the new leader. Their requests may still be applied. With Submit, this call is optional:
-// it only saves the clients the wait for their next try.
+// Abandon redirects all waiting clients to the new leader. Call it when this server loses
+// leadership. The clients' requests may still be applied. Calling Abandon is optional for protocols
+// that use Submit, where it merely saves the clients from waiting for a timeout.
 func (e *Executor) Abandon(leader node.ID) {
 	for _, client := range slices.Sorted(maps.Keys(e.waiting)) {
 		if w := e.waiting[client]; w.sequence > 0 {
@@ -159,12 +165,13 @@ func (e *Executor) forgetWaiters() {
 	e.inFlight = 0
 }
 
-// Snapshot returns the replicated state: the sessions and the state machine. Waiting
-// clients are not part of it.
+// Snapshot returns the replicated state, which consists of the sessions and the state machine. It
+// does not include the waiting clients.
 func (e *Executor) Snapshot() []byte { return e.sessions.Snapshot() }
 
-// SnapshotPieces returns the same as Snapshot in pieces; see Sessions.SnapshotPieces.
+// SnapshotPieces is like Snapshot, but returns the bytes in pieces. See [Sessions.SnapshotPieces].
 func (e *Executor) SnapshotPieces() Pieces { return e.sessions.SnapshotPieces() }
 
-// Restore replaces the replicated state with a snapshot. On an error, nothing changes.
+// Restore replaces the replicated state with a snapshot. If it returns an error, the state is
+// unchanged.
 func (e *Executor) Restore(snapshot []byte) error { return e.sessions.Restore(snapshot) }

@@ -10,12 +10,12 @@ import (
 // maxShownKeys is the maximum number of keys that String shows.
 const maxShownKeys = 20
 
-// String shows keys and values, sorted by key.
+// String returns the first 20 keys in sorted order, along with their values.
 func (kv *KeyValue) String() string {
 	if len(kv.cells) == 0 {
 		return "empty"
 	}
-	var buffer [2 * maxShownKeys]string // recordings call String after every command
+	var buffer [2 * maxShownKeys]string // avoids an allocation, because recordings call String after every command
 	keys := slices.AppendSeq(buffer[:0], maps.Keys(kv.cells))
 	slices.Sort(keys)
 	text := make([]byte, 0, 256)

@@ -10,24 +10,28 @@ import (
 	"quorumlab/node"
 )
 
-// Journal is a list of records on a server's disk. It is also the server's environment, with one difference:
-// its Send waits until the disk holds all earlier records. So append first, and then send.
+// Journal is a durable list of records on a server's disk. It also wraps the server's [node.Env],
+// overriding Send so that each message is delayed until all earlier records are durable. Always
+// append a record before sending any message that depends on it.
 //
-// After a crash, Load returns the records as they were at some moment since the last message left: a record is
-// whole, or gone with all later ones. If the disk fails, or is found damaged, the journal ends the process
-// with Exit. The messages that still wait are then never sent.
+// After a crash, Load returns the records as they were at some point after the last message was
+// sent. Each record either survives intact or is lost along with all later records. If the disk
+// fails or is found to be corrupt, the journal terminates the process by calling Exit, and any
+// delayed messages are never sent.
 //
-// A server calls Load in its method Start, and passes each call of its method Synced on. If it embeds
-// the journal, it has that method already. The names of the journal's files begin with "journal".
+// A server must call Load from its Start method, and forward every call of its Synced method to the
+// journal. Embedding the Journal in the handler provides that Synced method automatically. The
+// journal's files have names that begin with "journal".
 type Journal struct {
 	node.Env
 	loaded bool
-	log    *wal.Log // nil before Load, and after an error
+	log    *wal.Log // nil before Load and after an error
 
-	// Each Replace begins a generation. The snapshot and each record begin with the number of theirs, because a crash
-	// may keep the write of one file and lose that of another.
+	// generation is incremented by each call to Replace. The snapshot and every record are prefixed
+	// with their generation, because a crash may preserve a write to one file but lose a write to
+	// another.
 	generation uint64
-	highest    uint64 // of all generations on the disk
+	highest    uint64 // highest generation found on or written to the disk
 	buffer     []byte
 }
 
@@ -36,12 +40,13 @@ const (
 	snapshotName = "journal-snapshot"
 )
 
-// NewJournal returns the journal of a server that boots. It doesn't use env yet, so a [node.Factory] may call it.
-// Pass the journal to [NewExecutor] as its environment, so that the answers to clients wait for the disk too.
+// NewJournal returns a journal for a server that is booting. It doesn't use env until later, so it
+// is safe to call from a [node.Factory]. Pass the journal to [NewExecutor] as the environment, so
+// that replies to clients also wait for the disk.
 func NewJournal(env node.Env) *Journal { return &Journal{Env: env} }
 
-// Load returns the records that have survived, oldest first. Call it once, in Start. The caller may keep the
-// records, but must not change them.
+// Load returns the records that survived on the disk, oldest first. It must be called exactly once,
+// from Start. The caller may retain the records, but must not modify them.
 func (j *Journal) Load() [][]byte {
 	if j.loaded {
 		panic("rsm: Journal.Load was called twice; call it once, in Start")
@@ -54,7 +59,8 @@ func (j *Journal) Load() [][]byte {
 	return records
 }
 
-// open writes again what it reads, because after a failed sync that may be only in the machine's memory.
+// open reads the snapshot and the log. It rewrites the data that it reads, because after a failed
+// sync that data may exist only in the operating system's cache.
 func (j *Journal) open() (records [][]byte, err error) {
 	var appended [][]byte
 	j.log, appended, err = wal.Open(j.Env, journalName)
@@ -87,15 +93,16 @@ func (j *Journal) open() (records [][]byte, err error) {
 	return records, nil
 }
 
-// maxRecordBytes leaves room for the generation.
+// maxRecordBytes is the maximum record length, which leaves space for the generation prefix.
 const maxRecordBytes = wal.MaxRecordBytes - binary.MaxVarintLen64
 
-// Append adds a copy of a record, which must be shorter than 64 MiB. It doesn't wait for the disk.
+// Append adds a copy of record to the journal, without waiting for it to become durable. The record
+// must be shorter than 64 MiB.
 func (j *Journal) Append(record []byte) {
 	if !j.isOpen("Append") {
 		return
 	}
-	if len(record) > maxRecordBytes { // after Exit, the server would restart and do the same again
+	if len(record) > maxRecordBytes { // panic rather than exit, because a restarted server would fail in the same way
 		panic(fmt.Sprintf("rsm: Journal.Append got a record of %d bytes; split it into records of at most %d", len(record), maxRecordBytes))
 	}
 	encoded := binary.AppendUvarint(j.buffer[:0], j.generation)
@@ -104,8 +111,9 @@ func (j *Journal) Append(record []byte) {
 	j.flush(j.log.Append(encoded))
 }
 
-// Replace replaces all records by copies of the given ones, such as a snapshot and the entries after it. After a crash,
-// the journal has all of them or none. They may have any length.
+// Replace atomically replaces all records with copies of the given ones, such as a snapshot and the
+// log entries that follow it. After a crash, the journal contains either all of the new records or
+// none of them. The records may be of any length.
 func (j *Journal) Replace(records ...[]byte) {
 	if !j.isOpen("Replace") {
 		return
@@ -124,8 +132,8 @@ func (j *Journal) Replace(records ...[]byte) {
 	j.flush(err)
 }
 
-// Send sends a message once the disk holds all that was loaded, appended or replaced before. Messages leave in
-// the order of the calls.
+// Send sends a message once all records that were previously loaded, appended or replaced are
+// durable. Messages are sent in the order in which Send was called.
 func (j *Journal) Send(to node.ID, m node.Message) {
 	switch {
 	case j.log != nil:
@@ -135,7 +143,8 @@ func (j *Journal) Send(to node.ID, m node.Message) {
 	}
 }
 
-// Synced is the method of [node.Handler]. It sends the messages that have waited for a sync.
+// Synced implements the [node.Handler] method of the same name. It sends the messages that were
+// waiting for the sync.
 func (j *Journal) Synced(s node.Sync, err error) {
 	if j.log != nil {
 		err = j.log.Synced(s, err)
@@ -143,7 +152,7 @@ func (j *Journal) Synced(s node.Sync, err error) {
 	j.exitOn(err)
 }
 
-// isOpen reports whether the journal can be written.
+// isOpen reports whether the journal is writable. It panics if Load has not been called.
 func (j *Journal) isOpen(method string) bool {
 	if !j.loaded {
 		panic("rsm: Journal." + method + " was called before Load; call Load in Start")
@@ -151,7 +160,8 @@ func (j *Journal) isOpen(method string) bool {
 	return j.log != nil
 }
 
-// flush starts a sync after a write with the given result. It reports whether the process goes on.
+// flush takes the result of a write, and starts a sync if the write succeeded. On any error, it
+// terminates the process and returns false.
 func (j *Journal) flush(err error) bool {
 	if err == nil {
 		j.log.Flush()

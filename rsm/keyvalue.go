@@ -7,7 +7,7 @@ import (
 	"strings"
 )
 
-// ErrMalformed means that the state machine could not decode a command.
+// ErrMalformed indicates that the state machine could not decode a command.
 var ErrMalformed = errors.New("malformed command")
 
 var (
@@ -15,27 +15,27 @@ var (
 	errKeyValue = errors.New("key-value store: malformed snapshot")
 )
 
-// KeyValue is a state machine that stores values by key.
+// KeyValue is a state machine that implements a key-value store.
 type KeyValue struct {
 	cells map[string]*cell
-	list  []*cell // the same cells; Snapshot sorts them
-	arena []byte  // free space for new answers
+	list  []*cell // the same cells as a slice, which Snapshot sorts by key
+	arena []byte  // block from which new results are allocated
 }
 
-// NewKeyValue returns an empty store.
+// NewKeyValue returns an empty key-value store.
 func NewKeyValue() *KeyValue { return &KeyValue{cells: make(map[string]*cell)} }
 
-// cell holds the value of a key in the form of the answer to Get, so that reads copy
-// nothing. A write replaces the slice rather than its content, because the old answer
-// may still be on its way to a client.
+// cell stores a key's value already encoded as the result of a Get, so that reads need not copy it.
+// A write replaces the slice instead of modifying it, because the old result may still be in flight
+// to a client.
 type cell struct {
 	key     string
-	encoded []byte // resultFound, then the value
+	encoded []byte // resultFound, followed by the value
 }
 
-// newResult returns the answer of a cell. It allocates answers in blocks of up to maxArenaBytes,
-// because one allocation per answer would cost more than the rest of a Put. The
-// disadvantage is that a long-lived answer keeps its whole block in memory.
+// newResult encodes value as the result of a Get. Results are allocated from blocks of up to
+// maxArenaBytes, because a separate allocation would cost more than the rest of a Put. The drawback
+// is that a long-lived result keeps its whole block in memory.
 func (kv *KeyValue) newResult(value []byte) []byte {
 	size := 1 + len(value)
 	if size > cap(kv.arena)-len(kv.arena) {
@@ -46,7 +46,7 @@ func (kv *KeyValue) newResult(value []byte) []byte {
 	return kv.arena[begin:len(kv.arena):len(kv.arena)]
 }
 
-// The first blocks are small, because most simulated stores get only a few values.
+// Arena blocks start small, because most simulated stores hold only a few values.
 const (
 	minArenaBytes = 128
 	maxArenaBytes = 4096
@@ -54,16 +54,16 @@ const (
 
 func (c *cell) value() []byte { return c.encoded[1:] }
 
-// KeyValueResult is the decoded answer to a command of KeyValue. Fields that don't
-// apply to the command are zero.
+// KeyValueResult is the decoded result of a [KeyValue] command. Fields that don't apply to the
+// command are zero.
 type KeyValueResult struct {
 	Found   bool   // for Get: whether the key has a value
-	Value   string // for Get: the value
+	Value   string // for Get: the key's value
 	Swapped bool   // for CompareAndSet and PutIfAbsent: whether the value was set
 }
 
-// A command consists of its operation and its arguments, each preceded by its length:
-// the key, the expected value of a comparison, the new value.
+// A command is an operation byte followed by length-prefixed arguments: the key, then the expected
+// value and the new value if the operation takes them.
 const (
 	operationGet byte = iota + 1
 	operationPut
@@ -71,7 +71,7 @@ const (
 	operationCompareAndSet
 )
 
-// An answer starts with one of these bytes. After resultFound comes the value.
+// Every result starts with one of these bytes. Only resultFound is followed by a value.
 const (
 	resultMalformed byte = iota
 	resultWritten
@@ -81,7 +81,7 @@ const (
 	resultFound
 )
 
-// Answers without a value are shared, because answers are immutable.
+// Results are immutable, so those that carry no value can be shared.
 var (
 	malformed = []byte{resultMalformed}
 	written   = []byte{resultWritten}
@@ -90,19 +90,19 @@ var (
 	absent    = []byte{resultAbsent}
 )
 
-// Get returns the command that reads the value of a key.
+// Get returns a command that reads the value of a key.
 func Get(key string) []byte { return encodeKeyValueCommand(operationGet, key) }
 
-// Put returns the command that sets the value of a key.
+// Put returns a command that sets the value of a key.
 func Put(key, value string) []byte { return encodeKeyValueCommand(operationPut, key, value) }
 
-// PutIfAbsent returns the command that sets the value of a key if it has none.
+// PutIfAbsent returns a command that sets the value of a key only if the key has no value.
 func PutIfAbsent(key, value string) []byte {
 	return encodeKeyValueCommand(operationPutIfAbsent, key, value)
 }
 
-// CompareAndSet returns the command that replaces the value old of a key by new. A key
-// without a value doesn't change; see PutIfAbsent.
+// CompareAndSet returns a command that sets a key to new if its current value is old. The command
+// fails if the key has no value; use [PutIfAbsent] for that case.
 func CompareAndSet(key, old, new string) []byte {
 	return encodeKeyValueCommand(operationCompareAndSet, key, old, new)
 }
@@ -119,8 +119,8 @@ func encodeKeyValueCommand(operation byte, arguments ...string) []byte {
 	return b
 }
 
-// DecodeKeyValueResult decodes the answer to a command of KeyValue. It returns
-// ErrMalformed if the state machine could not decode the command.
+// DecodeKeyValueResult decodes the result of a [KeyValue] command. It returns ErrMalformed if the
+// state machine could not decode the command.
 func DecodeKeyValueResult(encoded []byte) (KeyValueResult, error) {
 	if len(encoded) == 0 {
 		return KeyValueResult{}, errResult
@@ -186,7 +186,8 @@ func (kv *KeyValue) apply(c keyValueCommand) []byte {
 	}
 }
 
-// set sets the value of a key. held is the cell of the key, or nil if it has none.
+// set stores a value under key. The held argument is the key's existing cell, or nil if the key is
+// new.
 func (kv *KeyValue) set(key []byte, held *cell, value []byte) {
 	if held != nil {
 		held.encoded = kv.newResult(value)
@@ -197,10 +198,10 @@ func (kv *KeyValue) set(key []byte, held *cell, value []byte) {
 	kv.list = append(kv.list, c)
 }
 
-// Snapshot implements StateMachine. It encodes the number of keys and then each key
-// with its value, sorted by key.
+// Snapshot implements StateMachine. It encodes the number of keys, followed by the key-value pairs
+// in key order.
 func (kv *KeyValue) Snapshot() []byte {
-	// Sorting takes little time if few keys are new.
+	// The list is still sorted from the last snapshot, so this is fast if few keys are new.
 	slices.SortFunc(kv.list, func(a, b *cell) int { return strings.Compare(a.key, b.key) })
 	b := binary.AppendUvarint(make([]byte, 0, 16*len(kv.list)), uint64(len(kv.list)))
 	for _, c := range kv.list {
@@ -239,7 +240,7 @@ func (kv *KeyValue) Restore(snapshot []byte) error {
 	return nil
 }
 
-// keyValueCommand is a decoded command. It shares the memory of the encoded command.
+// keyValueCommand is a decoded command. Its slices alias the encoded command.
 type keyValueCommand struct {
 	operation       byte
 	key, old, value []byte
@@ -267,11 +268,11 @@ func appendString[T string | []byte](b []byte, s T) []byte {
 	return append(binary.AppendUvarint(b, uint64(len(s))), s...)
 }
 
-// cutString reads a string that appendString has written, and returns the remaining
+// cutString decodes a string that was encoded by appendString, and also returns the remaining
 // bytes.
 func cutString(b []byte) (s, rest []byte, ok bool) {
 	length, width := uint64(0), 1
-	if len(b) > 0 && b[0] < 0x80 { // the usual case
+	if len(b) > 0 && b[0] < 0x80 { // fast path for a one-byte length
 		length = uint64(b[0])
 	} else if length, width = binary.Uvarint(b); width <= 0 {
 		return nil, nil, false

@@ -4,37 +4,37 @@ import (
 	"time"
 )
 
-// StateMachine is a deterministic state machine. The same commands in the same order
-// give the same states and answers on every replica, at any time. It must not read a
-// clock, draw random numbers or depend on the order of a map.
+// StateMachine is a deterministic state machine. Applying the same commands in the same order must
+// produce the same states and results on every replica, at any time. An implementation must not
+// read a clock, generate random numbers or depend on map iteration order.
 type StateMachine interface {
-	// Apply applies a command and returns the answer. If it can't decode the command,
-	// it changes nothing, and the answer says so. It neither keeps nor changes the
-	// slice command. The answer is immutable.
+	// Apply applies a command and returns its result. If the command can't be decoded, Apply must
+	// leave the state unchanged and return a result that reports the error. Apply must not modify
+	// or retain the command slice, and the result must not be modified afterwards.
 	Apply(command []byte) (result []byte)
-	// Read answers a read-only command like Apply, but changes nothing. It treats any
+	// Read is like Apply, but for read-only commands, and never modifies the state. It treats any
 	// other command as malformed.
 	Read(command []byte) (result []byte)
-	// Snapshot returns the whole state. Equal states give equal bytes.
+	// Snapshot returns an encoding of the entire state. Equal states must have identical encodings.
 	Snapshot() []byte
-	// Restore replaces the state with a snapshot. On an error, nothing changes.
+	// Restore replaces the state with a snapshot. If it returns an error, the state must be
+	// unchanged.
 	Restore(snapshot []byte) error
 }
 
-// Stamper is implemented by a StateMachine that uses time. A state machine reads no
-// clock, so it gets the time with its commands. The server that puts a command into the
-// log adds a timestamp from its own clock, once, and every replica applies the same
-// timestamp. Clocks may jump, and those of two leaders may differ: the state machine
-// must allow for this.
+// Stamper is implemented by state machines that need the current time. A state machine must not
+// read a clock, so the time is embedded in its commands instead. The server that appends a command
+// to the log stamps it once with its local time, and every replica applies the command with that
+// same timestamp. The state machine must tolerate clocks that jump, and clocks that differ between
+// successive leaders.
 type Stamper interface {
-	// Stamp returns the command with a timestamp: the clock time of the server that
-	// leads in a term (see node.Leader). Instead of the term, a protocol may use any
-	// number that is higher than those of all earlier leaders. The result must not be
-	// longer than the command. Stamp replaces an existing timestamp, for example one
-	// that a client added. It changes neither the state machine nor the slice command.
+	// Stamp returns the command with a timestamp, which consists of the leader's term (see
+	// node.Leader) and the time on its clock. In place of a term, a protocol may pass any number
+	// that is higher than those used by all earlier leaders. The result must not be longer than the
+	// command. Stamp replaces any existing timestamp, such as one set by a client. It must not
+	// modify the state machine or the command slice.
 	//
-	// Timestamps in the log are not always in the order of their terms. A leader may
-	// find a command that the leader of an earlier term had stamped but not replicated
-	// to other servers.
+	// The terms in timestamps do not always increase along the log, because a leader may discover a
+	// command that an earlier leader stamped but did not replicate.
 	Stamp(command []byte, term uint64, now time.Duration) []byte
 }

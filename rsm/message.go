@@ -6,22 +6,22 @@ import (
 	"quorumlab/node"
 )
 
-// ClientID identifies a client's session. Zero means none: protocols use it for their
-// own log entries, such as no-ops.
+// ClientID identifies a client session. Zero denotes no session, and is used for log entries that
+// the protocol itself creates, such as no-ops.
 type ClientID uint64
 
-// Request asks the service to apply a command exactly once. A retry repeats it
-// unchanged.
+// Request asks the service to apply a command exactly once. To retry, a client sends the identical
+// request again.
 type Request struct {
-	Client   ClientID // the session
-	Sequence uint64   // 1, 2, 3, ... within the session
-	Command  []byte   // for the state machine; immutable
-	// ReadOnly means that the command changes nothing, so the protocol may answer it
-	// without the log. It has no meaning inside a log.
+	Client   ClientID // identifies the session
+	Sequence uint64   // position within the session, starting at 1
+	Command  []byte   // input to the state machine; must not be modified after sending
+	// ReadOnly indicates that the command doesn't modify the state, so the protocol may serve it
+	// without appending it to the log. The flag is ignored in log entries.
 	ReadOnly bool
 }
 
-// RequestOverhead is the length of a request on the wire without its command.
+// RequestOverhead is the size in bytes of a request on the wire, excluding its command.
 const RequestOverhead = 24
 
 // Size implements node.Sizer.
@@ -35,18 +35,18 @@ func (r Request) String() string {
 	return fmt.Sprintf("Request(client=%d sequence=%d%s, %d bytes)", r.Client, r.Sequence, kind, len(r.Command))
 }
 
-// Status is the result of a request.
+// Status is the outcome of a request.
 type Status uint8
 
 const (
-	// OK: the command was applied, and Result is the answer of the state machine.
+	// OK means that the command was applied. Reply.Result contains the state machine's result.
 	OK Status = iota
-	// NotLeader: this server did not accept the request, but another may. The command
-	// may still be applied, because an earlier copy of the request, or one made by the
-	// network, can still arrive.
+	// NotLeader means that this server did not accept the request, although another server may. The
+	// command may still be applied, because an earlier attempt or a network duplicate can still
+	// reach the leader.
 	NotLeader
-	// Refused: the command was not applied and never will be, whichever server is
-	// asked.
+	// Refused means that the request was rejected. The command was not applied and never will be,
+	// whichever server the client contacts.
 	Refused
 )
 
@@ -62,13 +62,15 @@ func (s Status) String() string {
 	return fmt.Sprintf("Status(%d)", uint8(s))
 }
 
-// Reply answers the request with the same client and sequence number.
+// Reply is the response to the [Request] with the same Client and Sequence.
 type Reply struct {
 	Client   ClientID
 	Sequence uint64
 	Status   Status
-	Leader   node.ID // with NotLeader: the server to ask, or zero if unknown
-	Result   []byte  // with OK: the answer of the state machine; with Refused: the reason as text; immutable
+	Leader   node.ID // for NotLeader: the server to try next, or zero if unknown
+	// Result is the state machine's result for OK, and a textual reason for Refused. It must not be
+	// modified.
+	Result []byte
 }
 
 // Size implements node.Sizer.
@@ -92,5 +94,5 @@ func (r Reply) Explain() string {
 	return fmt.Sprintf("a redirect to S%d", r.Leader)
 }
 
-// Refuses implements node.Refuser. A redirect is a refusal too.
+// Refuses implements node.Refuser. A redirect also counts as a rejection.
 func (r Reply) Refuses() bool { return r.Status != OK }

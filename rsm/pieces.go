@@ -2,19 +2,18 @@ package rsm
 
 import "slices"
 
-// Piecewise is implemented by a StateMachine whose state is too large to copy for every
-// snapshot.
+// Piecewise is implemented by state machines whose state is too large to copy for every snapshot.
 type Piecewise interface {
-	// SnapshotPieces returns the same bytes as Snapshot, in pieces. A piece that has
-	// not changed since an earlier call is the same slice as before, so a caller that
-	// has already stored it can skip it. Pieces are immutable.
+	// SnapshotPieces returns the same bytes as Snapshot, split into immutable pieces. A piece that
+	// has not changed since an earlier call is returned as the identical slice, so a caller that
+	// has already stored it can skip it.
 	SnapshotPieces() [][]byte
 }
 
-// Pieces is a sequence of bytes that is split into pieces.
+// Pieces is a byte sequence that is stored as multiple slices.
 type Pieces [][]byte
 
-// Len returns the total length.
+// Len returns the total number of bytes in all pieces.
 func (p Pieces) Len() int {
 	n := 0
 	for _, b := range p {
@@ -23,8 +22,8 @@ func (p Pieces) Len() int {
 	return n
 }
 
-// Slice returns the bytes from offset to end, which must be within the whole. If one
-// piece holds them all, the result shares its memory.
+// Slice returns the bytes from offset up to end, which must be within bounds. If the range lies
+// within a single piece, the result shares that piece's memory.
 func (p Pieces) Slice(offset, end int) []byte {
 	var joined []byte
 	for _, b := range p {
@@ -43,7 +42,8 @@ func (p Pieces) Slice(offset, end int) []byte {
 	return joined
 }
 
-// Whole returns all bytes. If there is only one piece, the result shares its memory.
+// Whole returns the concatenation of all pieces. If there is only one piece, the result shares its
+// memory.
 func (p Pieces) Whole() []byte {
 	if len(p) == 1 {
 		return p[0]

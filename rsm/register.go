@@ -2,20 +2,20 @@ package rsm
 
 import "errors"
 
-// Register is a state machine that holds one value, or none until the first write. It
-// is a key-value store that uses only the empty key.
+// Register is a state machine that holds a single value, which is absent until the first write. It
+// is implemented as a key-value store that uses only the empty key.
 type Register struct {
 	store *KeyValue
 }
 
-// NewRegister returns a register without a value.
+// NewRegister returns a register that has no value.
 func NewRegister() *Register { return &Register{store: NewKeyValue()} }
 
-// RegisterResult is the decoded answer to a command of Register. Fields that don't
-// apply to the command are zero.
+// RegisterResult is the decoded result of a [Register] command. Fields that don't apply to the
+// command are zero.
 type RegisterResult struct {
 	Found   bool   // for ReadRegister: whether the register has a value
-	Value   string // for ReadRegister: the value
+	Value   string // for ReadRegister: the register's value
 	Swapped bool   // for CompareAndSetRegister: whether the value was set
 }
 
@@ -23,20 +23,20 @@ const registerKey = ""
 
 var errRegister = errors.New("register: malformed snapshot")
 
-// ReadRegister returns the command that reads the register.
+// ReadRegister returns a command that reads the register.
 func ReadRegister() []byte { return Get(registerKey) }
 
-// WriteRegister returns the command that sets the register's value.
+// WriteRegister returns a command that sets the register's value.
 func WriteRegister(value string) []byte { return Put(registerKey, value) }
 
-// CompareAndSetRegister returns the command that replaces the register's value old by
-// new. A register without a value doesn't change.
+// CompareAndSetRegister returns a command that sets the register to new if its current value is
+// old. The command fails if the register has no value.
 func CompareAndSetRegister(old, new string) []byte {
 	return CompareAndSet(registerKey, old, new)
 }
 
-// DecodeRegisterResult decodes the answer to a command of Register. It returns
-// ErrMalformed if the state machine could not decode the command.
+// DecodeRegisterResult decodes the result of a [Register] command. It returns ErrMalformed if the
+// state machine could not decode the command.
 func DecodeRegisterResult(encoded []byte) (RegisterResult, error) {
 	result, err := DecodeKeyValueResult(encoded)
 	return RegisterResult(result), err

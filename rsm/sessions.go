@@ -7,16 +7,16 @@ import (
 	"slices"
 )
 
-// Sessions applies requests to a state machine exactly once. It keeps the newest answer
-// to every client as part of the replicated state, so that all replicas recognise the
-// same repeated requests (Ongaro's dissertation, §6.3).
+// Sessions applies requests to a state machine exactly once. It stores each client's latest result
+// as part of the replicated state, so that all replicas detect the same duplicate requests
+// (Ongaro's dissertation, §6.3).
 type Sessions struct {
 	machine StateMachine
 	newest  map[ClientID]*cachedResult
-	clients []ClientID // the keys of newest; each snapshot sorts them
+	clients []ClientID // the keys of newest, sorted whenever a snapshot is taken
 }
 
-// encoded is the answer to the newest applied request of a client.
+// cachedResult is the result of a client's most recently applied request.
 type cachedResult struct {
 	sequence uint64
 	result   []byte
@@ -27,12 +27,13 @@ func NewSessions(machine StateMachine) *Sessions {
 	return &Sessions{machine: machine, newest: make(map[ClientID]*cachedResult)}
 }
 
-// Apply applies a committed request. If the request was applied before, Apply returns
-// the same answer again. For an old copy of a request it changes nothing and returns
-// false: the client has sent a later request and no longer waits for this answer.
+// Apply applies a committed request and returns the reply. If the request is a duplicate of the
+// client's latest request, Apply returns the stored result without applying it again. If the
+// request is older than that, Apply does nothing and returns false, because the client is no longer
+// waiting for the reply.
 func (s *Sessions) Apply(r Request) (Reply, bool) { return s.apply(r).reply(r) }
 
-// apply applies a request if it is new, and returns the client's newest answer.
+// apply applies a request unless it is a duplicate, and returns the client's latest result.
 func (s *Sessions) apply(r Request) *cachedResult {
 	last := s.newest[r.Client]
 	if last == nil {
@@ -49,8 +50,8 @@ func (s *Sessions) apply(r Request) *cachedResult {
 	return last
 }
 
-// Read answers a read-only request. It needs no session, because reading twice does no
-// harm.
+// Read serves a read-only request. It doesn't use the client's session, because repeating a read is
+// harmless.
 func (s *Sessions) Read(r Request) Reply {
 	return Reply{Client: r.Client, Sequence: r.Sequence, Status: OK, Result: s.machine.Read(r.Command)}
 }
@@ -66,12 +67,12 @@ func (c *cachedResult) reply(r Request) (Reply, bool) {
 
 var errSnapshot = errors.New("sessions: malformed snapshot")
 
-// Snapshot returns the state of the state machine and of all sessions. Equal states
-// give equal bytes.
+// Snapshot returns an encoding of all sessions and the state machine. Equal states have identical
+// encodings.
 func (s *Sessions) Snapshot() []byte { return s.SnapshotPieces().Whole() }
 
-// SnapshotPieces returns the same bytes as Snapshot: in several pieces if the state
-// machine is Piecewise, otherwise in one.
+// SnapshotPieces returns the same bytes as Snapshot. The result has multiple pieces if the state
+// machine implements [Piecewise], and a single piece otherwise.
 func (s *Sessions) SnapshotPieces() Pieces {
 	b := s.encodeResults()
 	if machine, ok := s.machine.(Piecewise); ok {
@@ -81,8 +82,8 @@ func (s *Sessions) SnapshotPieces() Pieces {
 }
 
 func (s *Sessions) encodeResults() []byte {
-	slices.Sort(s.clients)                      // which takes little time if few are new
-	b := make([]byte, 0, 16*(len(s.clients)+1)) // enough for short answers
+	slices.Sort(s.clients)                      // fast if few clients are new
+	b := make([]byte, 0, 16*(len(s.clients)+1)) // enough for short results
 	b = binary.AppendUvarint(b, uint64(len(s.clients)))
 	for _, client := range s.clients {
 		a := s.newest[client]
@@ -94,8 +95,8 @@ func (s *Sessions) encodeResults() []byte {
 	return b
 }
 
-// Restore replaces the state machine and the sessions with a snapshot. On an error,
-// nothing changes.
+// Restore replaces the sessions and the state machine's state with a snapshot. If it returns an
+// error, the state is unchanged.
 func (s *Sessions) Restore(snapshot []byte) error {
 	d := NewDecoder(snapshot)
 	newest := decodeResults(d)
@@ -112,7 +113,7 @@ func (s *Sessions) Restore(snapshot []byte) error {
 func decodeResults(d *Decoder) map[ClientID]*cachedResult {
 	newest := make(map[ClientID]*cachedResult)
 	for count := d.Number(); count > 0 && !d.Failed(); count-- {
-		r := d.Request() // an answer has the same encoding
+		r := d.Request() // a cached result is encoded in the same way as a request
 		newest[r.Client] = &cachedResult{sequence: r.Sequence, result: slices.Clone(r.Command)}
 	}
 	return newest
