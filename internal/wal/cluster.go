@@ -10,23 +10,23 @@ import (
 	"quorumlab/node"
 )
 
-// ClusterError means that a disk or snapshot belongs to another cluster than the
-// server. Volumes or addresses were probably mixed up.
+// ClusterError reports that a disk or snapshot belongs to a different cluster than the server. The
+// likely cause is a mix-up of volumes or addresses.
 type ClusterError struct {
-	What   string // the disk or the snapshot
+	What   string // describes the disk or snapshot
 	Server string // name of the server's cluster
-	Other  string // name of the other cluster; empty if it has none
+	Other  string // name of the cluster that it belongs to; empty if that cluster is unnamed
 }
 
 func (e *ClusterError) Error() string {
 	return fmt.Sprintf("%s belongs to cluster %q, this server to %q", e.What, e.Other, e.Server)
 }
 
-// OpenCluster checks that the disk belongs to the named cluster, and returns a
-// *ClusterError if not. If no record of the log is known to be durable, the name may be
-// missing: the log is new, or a crash has lost the name. OpenCluster then writes it. A
-// cluster without a name writes none. If both copies of the name are damaged, the error
-// is ErrCorrupt.
+// OpenCluster checks that the disk belongs to the named cluster, and returns a *ClusterError if it
+// does not. The stored name may legitimately be missing if the log has no durable records, because
+// the log is new or a crash lost the name, or if the log was restarted after data loss. OpenCluster
+// then writes the name, unless it is empty. If both stored copies of the name are corrupt, the
+// error wraps ErrCorrupt.
 func (l *Log) OpenCluster(name string) error {
 	file := l.name + "-cluster"
 	found, err := l.OpenCopies(file)
@@ -44,8 +44,8 @@ func (l *Log) OpenCluster(name string) error {
 	return nil
 }
 
-// CheckCluster does the same check without writing. Use it before a damaged log is
-// rewritten, when OpenCluster would be too late.
+// CheckCluster is like OpenCluster, but never writes to the disk. Call it before rewriting a
+// corrupt log, because OpenCluster could only detect a mismatch afterwards.
 func CheckCluster(disk node.Disk, log, cluster string) error {
 	found, err := ReadCopies(disk, log+"-cluster")
 	if IsDiskError(err) {
@@ -57,10 +57,12 @@ func CheckCluster(disk node.Disk, log, cluster string) error {
 	return nil
 }
 
-// SameCluster reports whether a snapshot with one name may be used in a cluster with the other.
+// SameCluster reports whether two cluster names identify the same cluster, so that a snapshot from
+// one may be installed in the other.
 //
-// Release 0.2 named a cluster after its addresses, as in "1=a:7001,2=b:7001,3=c:7001", but each
-// server resolved its own one first. So the names of two servers can differ in two hosts.
+// Release 0.2 derived the name from the cluster's addresses, as in "1=a:7001,2=b:7001,3=c:7001",
+// but each server resolved its own address first. The names used by two servers of the same cluster
+// can therefore differ in up to two addresses.
 func SameCluster(a, b string) bool {
 	as, bs := strings.Split(a, ","), strings.Split(b, ",")
 	differing := 0
@@ -76,7 +78,8 @@ func SameCluster(a, b string) bool {
 	return len(as) == len(bs) && differing <= 2
 }
 
-// resolves reports whether a server that others know as typed can have listened on an address.
+// resolves reports whether a server with the given advertised address could have been listening on
+// the address listened. Both arguments have the form ID=HOST:PORT.
 func resolves(advertised, listened string) bool {
 	id, advertised, _ := strings.Cut(advertised, "=")
 	listened, sameID := strings.CutPrefix(listened, id+"=")

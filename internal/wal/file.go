@@ -11,27 +11,28 @@ import (
 	"quorumlab/node"
 )
 
-// A protocol keeps small files beside its log, which are always replaced as a whole.
-// They hold a checksum of four bytes and the content. They are written through the log,
-// so that one sync covers both and Send waits for both.
+// In addition to its log, a protocol keeps small files that are always replaced as a whole. Each
+// consists of a four-byte checksum followed by the content. They are written through the Log, so
+// that a single sync covers both the files and the records, and Send waits for both.
 //
-// A file that must survive a bad sector has two copies. Both are written before the
-// sync that a message waits for, so each copy alone holds everything that was promised.
-// The copies can differ after a crash between the two writes, when no message has
-// depended on the newer one yet. They also differ if a disk has silently lost a write.
-// So each copy has a version number, and the higher one counts. Reading the file
-// rewrites both copies before the server promises anything else.
+// A file that must survive a bad sector is stored in two copies. Both copies are written before the
+// sync that a dependent message waits for, so either copy alone contains all acknowledged state.
+// The copies can differ after a crash between the two writes, in which case no message has depended
+// on the newer one, or if the disk has silently lost a write. Each copy therefore has a version
+// number, and the higher version takes precedence. Opening the file rewrites both copies before the
+// server acknowledges anything else.
 //
-// A copy that the disk fails to read may be intact, and the newer one. So the other copy
-// doesn't replace it: the server stops, and reads both again at its next start.
+// If reading a copy fails with an I/O error, that copy may still be intact and may be the newer
+// one. We therefore don't fall back to the other copy. Instead, the server exits, and reads both
+// copies again when it restarts.
 
 // copyFiles returns the names of a file's two copies.
 func copyFiles(name string) [2]string { return [2]string{name + "-1", name + "-2"} }
 
-// checksumLength is the number of bytes before the content of a file.
+// checksumLength is the size of the checksum that precedes a file's content.
 const checksumLength = 4
 
-// ReplaceFile sets the content of a file atomically. The parts of the content follow each other.
+// ReplaceFile atomically replaces a file's content with the concatenation of parts.
 func (l *Log) ReplaceFile(name string, parts ...[]byte) error {
 	encoded := l.beginFile(0)
 	for _, part := range parts {
@@ -40,13 +41,13 @@ func (l *Log) ReplaceFile(name string, parts ...[]byte) error {
 	return l.finishFile(name, encoded)
 }
 
-// WithChecksum returns what a file has to hold so that ReadFile returns this content.
+// WithChecksum returns content prefixed with its checksum, in the format that ReadFile expects.
 func WithChecksum(content []byte) []byte {
 	return append(binary.LittleEndian.AppendUint32(nil, crc32.Checksum(content, castagnoli)), content...)
 }
 
-// beginFile returns space for the checksum. Append a content of about the given length to it, and
-// call finishFile.
+// beginFile returns a buffer with space reserved for the checksum and capacity for length more
+// bytes. Append the content to it, and then call finishFile.
 func (l *Log) beginFile(length int) []byte {
 	return slices.Grow(l.buffer[:0], checksumLength+length)[:checksumLength]
 }
@@ -64,7 +65,7 @@ func (l *Log) finishFile(name string, encoded []byte) error {
 	return nil
 }
 
-// ReplaceCopies sets the content of both copies of a file, each atomically.
+// ReplaceCopies replaces the content of both copies of a file. Each copy is replaced atomically.
 func (l *Log) ReplaceCopies(name string, content []byte) error {
 	if l.failed != nil {
 		return l.failed
@@ -89,8 +90,8 @@ func (l *Log) ReplaceCopies(name string, content []byte) error {
 	return nil
 }
 
-// OpenFile reads a file like ReadFile and writes it again, because what was read may
-// not be durable yet (see Open). The next Flush starts a sync.
+// OpenFile is like ReadFile, but also rewrites the file, because the data that it read may not be
+// durable yet (see Open). The next call to Flush starts a sync.
 func (l *Log) OpenFile(name string) ([]byte, error) {
 	content, err := ReadFile(l.env.Disk(), name)
 	if err != nil {
@@ -99,7 +100,7 @@ func (l *Log) OpenFile(name string) ([]byte, error) {
 	return content, l.ReplaceFile(name, content)
 }
 
-// OpenCopies reads a file like ReadCopies and writes both copies again.
+// OpenCopies is like ReadCopies, but also rewrites both copies.
 func (l *Log) OpenCopies(name string) ([]byte, error) {
 	content, err := ReadCopies(l.env.Disk(), name)
 	if err != nil {
@@ -108,9 +109,9 @@ func (l *Log) OpenCopies(name string) ([]byte, error) {
 	return content, l.ReplaceCopies(name, content)
 }
 
-// ReadFile returns the content of a file, which the caller must not change. The error
-// is fs.ErrNotExist for a missing file and ErrCorrupt for a damaged one. The content
-// may not be durable. Write it again before sending a message that depends on it.
+// ReadFile verifies a file's checksum and returns its content, which the caller must not modify.
+// The error wraps fs.ErrNotExist if the file is missing, and ErrCorrupt if it is corrupt. The
+// content may not be durable, so rewrite it before sending any message that depends on it.
 func ReadFile(disk node.Disk, name string) ([]byte, error) {
 	encoded, err := disk.Read(name)
 	if err != nil {
@@ -122,15 +123,17 @@ func ReadFile(disk node.Disk, name string) ([]byte, error) {
 	return encoded[4:len(encoded):len(encoded)], nil
 }
 
-// ReadCopies does the same for a file in two copies. The error is fs.ErrNotExist if
-// both are missing, and ErrCorrupt if one is damaged and the other can't replace it.
-// If the disk fails to read either copy, the error is that of the disk.
+// ReadCopies is like ReadFile, but returns the newer intact copy of a file that is stored twice.
+// The error wraps fs.ErrNotExist if both copies are missing, and ErrCorrupt if one is corrupt and
+// the other is missing or corrupt too. If reading either copy fails with an I/O error, ReadCopies
+// returns that error.
 func ReadCopies(disk node.Disk, name string) ([]byte, error) {
 	newest, err := readCopies(disk, name)
 	return newest.content, err
 }
 
-// BeginsIntact reports whether bytes are an intact file of ReplaceFile, or a segment whose first record is.
+// BeginsIntact reports whether encoded is either an intact file written by ReplaceFile, or a
+// segment whose first record is intact.
 func BeginsIntact(encoded []byte) bool {
 	if _, ok := decodeFrame(encoded); ok {
 		return true
@@ -138,14 +141,13 @@ func BeginsIntact(encoded []byte) bool {
 	return len(encoded) > checksumLength && binary.LittleEndian.Uint32(encoded) == crc32.Checksum(encoded[checksumLength:], castagnoli)
 }
 
-// IsDiskError reports whether a read has failed without showing that the file is missing or
-// damaged. Another try may succeed.
+// IsDiskError reports whether err is an I/O error, as opposed to an indication that a file is
+// missing or corrupt. Retrying after such an error may succeed.
 func IsDiskError(err error) bool {
 	return err != nil && !errors.Is(err, fs.ErrNotExist) && !errors.Is(err, ErrCorrupt)
 }
 
-// numbered is the content of a copy: a version number of eight bytes and the content of
-// the file.
+// numbered is a decoded copy of a file. On disk, an eight-byte version number precedes the content.
 type numbered struct {
 	number  uint64
 	content []byte
@@ -153,7 +155,7 @@ type numbered struct {
 
 const numberLength = 8
 
-// readCopies returns the newer intact copy.
+// readCopies returns the intact copy with the higher version number.
 func readCopies(disk node.Disk, name string) (numbered, error) {
 	files := copyFiles(name)
 	first, firstErr := readCopy(disk, files[0])

@@ -5,13 +5,13 @@ import (
 	"hash/crc32"
 )
 
-// A frame is the encoding of a record in a segment. Integers are little-endian.
+// A frame is the on-disk encoding of a record. Integers are little-endian.
 //
-//	checksum  4 bytes  CRC-32C of everything after it
-//	length    4 bytes  of the payload
-//	previous  4 bytes  checksum of the previous frame, 0 for the first frame of a log
-//	number    8 bytes  of the record
-//	mark      8 bytes  the last record that was known to be durable
+//	checksum  4 bytes  CRC-32C of the rest of the frame
+//	length    4 bytes  length of the payload
+//	previous  4 bytes  checksum of the previous frame, or 0 for the first frame of a log
+//	number    8 bytes  record number
+//	mark      8 bytes  number of the last record that was known to be durable
 //	dropped   8 bytes  all records below this number have been dropped
 //	payload
 type frame struct {
@@ -19,7 +19,7 @@ type frame struct {
 	previous uint32
 	frameNumbers
 	payload []byte
-	encoded []byte // the whole frame
+	encoded []byte // the entire frame, including the header
 }
 
 type frameNumbers struct{ number, mark, dropped uint64 }
@@ -31,14 +31,14 @@ const MaxRecordBytes = 64 << 20
 
 var castagnoli = crc32.MakeTable(crc32.Castagnoli)
 
-// appendFrame appends a frame with this payload to b. It returns b and the frame's
-// checksum.
+// appendFrame appends a frame with the given payload to b. It returns the extended slice and the
+// frame's checksum.
 func appendFrame(b []byte, previous uint32, n frameNumbers, payload []byte) ([]byte, uint32) {
 	b, checksum := appendHeader(b, previous, n, payload)
 	return append(b, payload...), checksum
 }
 
-// appendHeader is appendFrame without the payload.
+// appendHeader is like appendFrame, but appends only the header.
 func appendHeader(b []byte, previous uint32, n frameNumbers, payload []byte) ([]byte, uint32) {
 	start := len(b)
 	b = append(b, 0, 0, 0, 0) // space for the checksum
@@ -52,7 +52,8 @@ func appendHeader(b []byte, previous uint32, n frameNumbers, payload []byte) ([]
 	return b, checksum
 }
 
-// decodeFrame decodes the frame at the start of b. It shares b's memory.
+// decodeFrame decodes the frame at the start of b, and reports whether it is intact. The result
+// aliases b.
 func decodeFrame(b []byte) (frame, bool) {
 	if len(b) < headerLength {
 		return frame{}, false
@@ -72,7 +73,7 @@ func decodeFrame(b []byte) (frame, bool) {
 	return f, f.checksum == crc32.Checksum(b[4:end], castagnoli)
 }
 
-// numbersOf decodes the numbers of the frame at the start of b.
+// numbersOf decodes the record number, mark and drop point from the frame header at the start of b.
 func numbersOf(b []byte) frameNumbers {
 	return frameNumbers{
 		number:  binary.LittleEndian.Uint64(b[12:]),
@@ -81,8 +82,8 @@ func numbersOf(b []byte) frameNumbers {
 	}
 }
 
-// readChain decodes the consecutive frames at the start of b, and returns where the
-// last one ends.
+// readChain decodes the unbroken chain of frames at the start of b. It also returns the offset at
+// which the chain ends.
 func readChain(b []byte) (chain []frame, end int) {
 	for {
 		f, ok := decodeFrame(b[end:])
@@ -97,9 +98,9 @@ func readChain(b []byte) (chain []frame, end int) {
 	}
 }
 
-// findFrames finds intact frames in b after a damaged part. It tries every offset. To
-// make this fast, it first checks the numbers: the mark is always below the record's
-// number.
+// findFrames searches b for intact frames by trying every offset, in order to recover the records
+// that follow corruption. To avoid computing a checksum at most offsets, it first checks that the
+// mark is below the record number, as it is in every valid frame.
 func findFrames(b []byte) (found []frame) {
 	for offset := 0; offset+headerLength <= len(b); {
 		if n := numbersOf(b[offset:]); n.mark < n.number {

@@ -6,67 +6,66 @@ import (
 	"quorumlab/node"
 )
 
-// Log is a write-ahead log on one machine's disk, with the small files beside it. It is
-// part of a handler. Use it only within the handler's calls.
+// Log is a write-ahead log on one machine's disk, together with its auxiliary files. It belongs to
+// a handler, and must be used only from within that handler's methods.
 //
-// Records are numbered from 1 in the order in which they were appended. Restarts and
-// Drop never change the numbers.
+// Records are numbered from 1 in the order in which they were appended. Neither a restart nor a
+// call to Drop renumbers them.
 type Log struct {
 	env    node.Env
 	name   string
-	failed error // the error that ended the log; nil while it can be used
+	failed error // the error that made the log unusable, or nil
 
-	numbers Numbers // nil if the disk has none
+	numbers Numbers // nil if the disk does not implement Numbers
 	endName string
-	lost    bool // it was restarted after MarkLoss, so other files may be missing
+	lost    bool // the log was restarted after MarkLoss, so other files may be missing
 
 	written position // everything written so far
-	durable position // covered by a completed sync
+	durable position // everything covered by a completed sync
 	syncing node.Sync
-	covered position // covered by the sync under way
+	covered position // everything covered by the sync in progress
 
 	segments  []segment // oldest first
-	file      string    // the segment being written; if empty, the next record begins one
+	file      string    // the segment being written; if empty, the next record starts a new segment
 	newest    uint64    // number of the newest segment
-	dropBelow uint64    // drop the records below this number
-	dropAfter uint64    // once this many writes are durable
-	length    int64     // of the records since the last Cut
+	dropBelow uint64    // records below this number are to be dropped
+	dropAfter uint64    // the drop takes effect once this many writes are durable
+	length    int64     // total bytes in the records since the last Cut
 
 	previous uint32 // checksum of the last frame
-	buffer   []byte // the current frame or file; its memory is used again
+	buffer   []byte // reusable buffer for encoding a frame or file
 	held     []heldMessage
-	copies   map[string]uint64 // the newest written version number of each file in two copies
+	copies   map[string]uint64 // latest version number written for each file that has two copies
 
-	ungrouped *ungrouped // nil with group commit
+	ungrouped *ungrouped // nil unless group commit is disabled
 }
 
-// position is an amount of written data.
+// position identifies a point in the log's history of writes.
 type position struct {
-	records uint64 // the mark of the last record: the last durable record
-	mark    uint64 // all records below this number are marked as dropped
-	dropped uint64 // and given up below here
+	records uint64 // number of the last record
+	mark    uint64 // durability mark stored in the last record
+	dropped uint64 // the last record marks all records below this number as dropped
 	writes  uint64 // number of writes to records and files since the process started
 }
 
-// heldMessage is a message that waits until this many writes are durable.
+// heldMessage is a message that is held back until the given number of writes are durable.
 type heldMessage struct {
 	writes  uint64
 	to      node.ID
 	message node.Message
 }
 
-// Open reads the log with the given name. Its segments are the files name.000001,
-// name.000002, and so on. Open returns the payloads of the records, oldest first,
-// without dropped ones (see Drop). The caller must not change them. Without files, the
-// log is empty. A torn tail is removed.
+// Open reads the named log, whose segments are the files name.000001, name.000002, and so on. It
+// returns the record payloads, oldest first, excluding any that were dropped (see Drop). The caller
+// must not modify the payloads. If no segments exist, the log is empty. Any torn tail is discarded.
 //
-// Records count as durable only if the log marks them so. A process that stopped while
-// its machine continued may have left its last records only in memory. So Open writes
-// these records again, at the beginning of a new segment, and the first Flush always
-// starts a sync.
+// A record is considered durable only if a later frame marks it as such, because a process that
+// exited while its machine stayed up may have left its last records only in the operating system's
+// cache. Open rewrites the unmarked records at the start of a new segment, and the first call to
+// Flush on an existing log always starts a sync.
 //
-// The error is a *CorruptError if the log is damaged; the files are then unchanged (see
-// Restart). Otherwise it is the error of the disk.
+// If the log is corrupt, Open returns a *CorruptError and leaves the files unchanged (see Restart).
+// Any other error comes from the disk.
 func Open(env node.Env, name string) (*Log, [][]byte, error) {
 	l := newLog(env, name)
 	r, newest, err := readSegments(env.Disk(), name)
@@ -102,7 +101,7 @@ func newLog(env node.Env, name string) *Log {
 	return &Log{env: env, name: name, numbers: numbers, endName: EndName(name), copies: make(map[string]uint64)}
 }
 
-// copyUncertain begins a new segment with the records that may not be durable.
+// copyUncertain rewrites the records that may not be durable into a new segment.
 func (l *Log) copyUncertain(frames []frame) error {
 	var content []byte
 	var first uint64
@@ -124,7 +123,7 @@ func (l *Log) copyUncertain(frames []frame) error {
 	return nil
 }
 
-// begin starts a new segment.
+// begin starts a new segment whose first record has the given number.
 func (l *Log) begin(first uint64) {
 	l.newest++
 	l.file = segmentFile(l.name, l.newest)
@@ -132,10 +131,10 @@ func (l *Log) begin(first uint64) {
 	l.segments = append(l.segments, segment{file: l.file, first: first})
 }
 
-// Restart replaces the whole log by the given records. After a crash, the disk has
-// either the old log or the new one. A protocol calls it after damage that its peers
-// can repair. It passes the intact records before the damage, and a record of its own
-// that says what is missing.
+// Restart atomically replaces the entire log with the given records, so that a crash leaves either
+// the old log or the new one. A protocol calls it to recover from corruption that its peers can
+// repair. It passes the intact records that precede the corruption, followed by a protocol-specific
+// record that describes what is missing.
 func Restart(env node.Env, name string, records [][]byte) (*Log, error) {
 	r, newest, err := readSegments(env.Disk(), name)
 	if err != nil {
@@ -145,8 +144,8 @@ func Restart(env node.Env, name string, records [][]byte) (*Log, error) {
 	l.segments = r.segments
 	l.newest = newest
 	l.lost = r.loss != nil
-	// The new log continues after the highest number used so far. Otherwise, marks in
-	// the replaced segments would suggest that the new log is damaged.
+	// Number the new records after the highest number used so far. Otherwise, the durability marks
+	// in the replaced segments would make the new log appear corrupt.
 	l.written = position{records: r.highest(), writes: 1}
 	l.durable.records = l.written.records
 	var content []byte
@@ -169,8 +168,8 @@ func Restart(env node.Env, name string, records [][]byte) (*Log, error) {
 	return l, nil
 }
 
-// Append adds a copy of a record of at most 64 MiB to the log. It is not durable yet:
-// Flush starts the sync. After an error of the disk, the log can't be used any more.
+// Append adds a copy of record, which must not exceed 64 MiB, to the log. The record is not durable
+// until a sync started by Flush completes. After a disk error, the log is no longer usable.
 func (l *Log) Append(record []byte) error {
 	if l.failed != nil {
 		return l.failed
@@ -191,7 +190,8 @@ func (l *Log) Append(record []byte) error {
 	return nil
 }
 
-// writeFrame appends a frame to the segment. For a long one, a second write costs less than a copy.
+// writeFrame appends a frame to the current segment. A large payload is written separately from its
+// header, because a second write is cheaper than copying it.
 func (l *Log) writeFrame(header, payload []byte) error {
 	disk := l.env.Disk()
 	if len(payload) <= maxBuffer {
@@ -205,10 +205,12 @@ func (l *Log) writeFrame(header, payload []byte) error {
 	return disk.Append(l.file, payload)
 }
 
-// maxBuffer is the length of the longest buffer that is used again. An idle server keeps two of them.
+// maxBuffer is the capacity of the largest buffer that is kept for reuse. An idle server retains
+// two such buffers.
 const maxBuffer = 1536 << 10
 
-// Reusable returns a buffer to use again, or nil if it is so long that its memory should be freed.
+// Reusable returns b if it is small enough to keep for reuse, or nil if its memory should be
+// released.
 func Reusable(b []byte) []byte {
 	if cap(b) > maxBuffer {
 		return nil
@@ -216,11 +218,11 @@ func Reusable(b []byte) []byte {
 	return b
 }
 
-// Send sends m once all records and files written so far are durable, or at once if
-// they already are. Messages are sent in the order of the calls.
+// Send sends m as soon as all records and files written so far are durable, which may be
+// immediately. Messages are sent in the order in which Send was called.
 func (l *Log) Send(to node.ID, m node.Message) {
 	if l.failed != nil {
-		return // what m promises may never become durable
+		return // the state that m depends on may never become durable
 	}
 	if l.durable.writes == l.written.writes {
 		l.env.Send(to, m)
@@ -229,8 +231,8 @@ func (l *Log) Send(to node.ID, m node.Message) {
 	l.held = append(l.held, heldMessage{writes: l.written.writes, to: to, message: m})
 }
 
-// Flush starts a sync if there is data that is not durable. If a sync is already under
-// way, Synced starts the next one. Protocols call Flush at the end of each handler
+// Flush starts a sync if any written data is not yet durable. If a sync is already in progress,
+// Synced starts the next one when it completes. Protocols call Flush at the end of every handler
 // call.
 func (l *Log) Flush() {
 	l.queueSyncs()
@@ -244,14 +246,13 @@ func (l *Log) Flush() {
 	}
 }
 
-// Synced must be called from the handler's method of that name, for every sync. It
-// sends the messages that waited for this sync, and starts the next one if more was
-// written meanwhile. It ignores successful syncs that the log did not start.
+// Synced must be called from the handler's Synced method for every sync. It sends the messages that
+// were waiting for the sync, and starts another sync if more data has been written in the meantime.
+// It ignores successful syncs that the log did not start.
 //
-// Any failed sync may have lost records of this log, and a later successful one proves
-// nothing (Rebello et al., "Can Applications Recover from fsync Failures?", USENIX ATC
-// 2020). So after an error, the log can't be used any more, and waiting messages are
-// never sent. Synced returns that error.
+// Any failed sync may have lost records from this log, even if a later sync succeeds (Rebello et
+// al., "Can Applications Recover from fsync Failures?", USENIX ATC 2020). After a failure, Synced
+// therefore returns the error, the log becomes unusable, and held messages are never sent.
 func (l *Log) Synced(s node.Sync, err error) error {
 	if l.failed != nil {
 		return l.failed
@@ -272,26 +273,28 @@ func (l *Log) Synced(s node.Sync, err error) error {
 	return l.failed
 }
 
-// Appended returns the number of the last record, or zero if there was none.
+// Appended returns the number of the last record appended, or zero if there is none.
 func (l *Log) Appended() uint64 { return l.written.records }
 
-// Durable returns the number of the last record that is known to be durable. All
-// earlier ones are durable too.
+// Durable returns the number of the last record that is known to be durable. All earlier records
+// are durable too.
 func (l *Log) Durable() uint64 { return l.durable.records }
 
-// Written returns the number of writes since the process started, to pass to Covers.
+// Written returns the number of writes since the process started. Pass the result to Covers later
+// to find out whether those writes are durable.
 func (l *Log) Written() uint64 { return l.written.writes }
 
-// Failed reports whether a write or a sync has failed. Written then counts no further writes.
+// Failed reports whether a write or sync has failed. After a failure, the result of Written no
+// longer increases.
 func (l *Log) Failed() bool { return l.failed != nil }
 
-// Err returns the error that has ended the log, or nil.
+// Err returns the error that made the log unusable, or nil.
 func (l *Log) Err() error { return l.failed }
 
-// Covers reports whether the given number of writes, returned by Written, is durable.
+// Covers reports whether all writes up to a count previously returned by Written are durable.
 func (l *Log) Covers(written uint64) bool { return l.durable.writes >= written }
 
-// release sends the waiting messages whose data is durable now.
+// release sends the held messages whose data has become durable.
 func (l *Log) release() {
 	released := 0
 	for _, h := range l.held {
@@ -302,11 +305,11 @@ func (l *Log) release() {
 		released++
 	}
 	rest := copy(l.held, l.held[released:])
-	clear(l.held[rest:]) // release their memory
+	clear(l.held[rest:]) // allow the sent messages to be garbage collected
 	l.held = l.held[:rest]
 }
 
-// fail makes the log unusable.
+// fail records an error that makes the log unusable, and returns it.
 func (l *Log) fail(err error) error {
 	l.failed = fmt.Errorf("write-ahead log %s: %w", l.name, err)
 	return l.failed

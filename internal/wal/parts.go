@@ -13,45 +13,46 @@ import (
 	"quorumlab/node"
 )
 
-// Parts is a file that can be very long and changes little from one version to the
-// next. Its parts are in files of their own, and the main file lists those. Write begins a
-// new version, and Commit completes it. They write the new parts under unused names, and the
-// list when these are durable. So whichever list a crash leaves, all its parts exist. Files
-// that are not in the new list are removed once that list is durable. A version with a
-// single part is an ordinary file, and Commit doesn't have to wait.
+// Parts stores a potentially very large file that changes little between versions. The content is
+// split into parts, which are stored in separate files and listed in a main file. Write starts a
+// new version and Commit completes it. New parts are written under unused names, and the list is
+// written only once they are durable, so every part in the list that survives a crash is guaranteed
+// to exist. Files that the new list no longer refers to are removed once that list is durable. A
+// version with a single part is stored as an ordinary file, and can be committed immediately.
 //
-// A part is considered unchanged if it is the same blob, or the same slice in memory.
+// A part is considered unchanged if it is the same blob, or refers to the same slice in memory.
 //
-// New parts that follow each other share a file, because many small files take longer than a
-// large one. If one of them changes, all are written again. Each call writes only a little, so
-// that the log's other records don't wait for a long version.
+// Consecutive new parts share a file, because writing many small files is slower than writing one
+// large file. If any of them changes later, all of them are rewritten. Each call writes only a
+// limited amount of data, so that a large version doesn't delay the log's other records.
 //
-// Parts may live on the disk. They then give up their memory when they are written, and are read
-// from their files (package blob). Such a file stays as long as it is in use: see Tidy.
+// Parts can optionally be disk-backed. They then release their memory once they are written, and
+// are read back from their files on demand (see package blob). Such a file is kept for as long as
+// it is in use; see Tidy.
 type Parts struct {
 	env       node.Env
-	log       *Log // nil before Start
+	log       *Log // nil until Start is called
 	name      string
-	fileBytes int // zero if parts stay in memory
+	fileBytes int // size limit for files shared by multiple parts; zero if parts stay in memory
 	cache     blockCache
 
-	next    uint64        // number of the next file of parts
-	first   uint64        // number of the first new file in coming
-	pending []byte        // what Commit will write: the list, or the content of a single part
-	staged  []*partsFile  // the files in pending
-	rest    blob.List     // the parts that follow them
+	next    uint64        // number of the next part file to be created
+	first   uint64        // number of the first file created for the staged version
+	pending []byte        // the main file's next content: a list of parts, or a single part
+	staged  []*partsFile  // the files listed in pending
+	rest    blob.List     // the parts of the staged version that have not been assigned to files yet
 	list    []*partsFile  // the files of the last committed version
-	written filesByPart   // the same
-	fresh   filesByPart   // the new files in coming
-	uses    map[*byte]int // how often each part occurs in the new version, if parts live on the disk
+	written filesByPart   // index of the files in list
+	fresh   filesByPart   // index of the newly created files in staged
+	uses    map[*byte]int // number of occurrences of each part in the staged version, if parts are disk-backed
 
-	garbage   []uint64 // files that may be in no list
-	after     uint64   // remove them once this much is durable
-	needsTidy bool     // Tidy has to look at them
-	unused    []uint64 // files that Tidy is removing
+	garbage   []uint64 // files that may no longer be referenced by any list
+	after     uint64   // garbage can be removed once this many writes are durable
+	needsTidy bool     // Tidy must check garbage for unused files
+	unused    []uint64 // files that Tidy has yet to remove
 }
 
-// filesByPart holds files by the ID of their first part.
+// filesByPart indexes files by the ID of their first part.
 type filesByPart map[*byte][]*partsFile
 
 func (fp filesByPart) add(f *partsFile) {
@@ -60,7 +61,7 @@ func (fp filesByPart) add(f *partsFile) {
 	}
 }
 
-// find returns a file that holds the first of these parts.
+// find returns a file whose parts are a prefix of the given parts, or nil if there is none.
 func (fp filesByPart) find(parts blob.List) *partsFile {
 	for _, f := range fp[parts[0].ID()] {
 		if f.starts(parts) {
@@ -71,30 +72,33 @@ func (fp filesByPart) find(parts blob.List) *partsFile {
 }
 
 const (
-	// maxParts is the number of parts that can share a file.
+	// maxParts is the maximum number of parts that can share a file.
 	maxParts = 8
-	// maxFilesPerCall is how many files a call writes at most if parts live on the disk, and
-	// otherwise one. New records need memory until the version is complete, so it must keep up
-	// with them.
+	// maxFilesPerCall is the maximum number of files written per call if parts are disk-backed.
+	// Otherwise, each call writes one file. New records stay in memory until the version is
+	// complete, so writing must keep pace with them.
 	maxFilesPerCall = 4
-	// maxRemovalsPerSync keeps a sync short after a long version has shrunk.
+	// maxRemovalsPerSync limits the files removed between syncs, so that syncs stay fast after a
+	// large version has shrunk.
 	maxRemovalsPerSync = 32
 )
 
-// NewParts returns a file to Read, and to replace after Start. If fileBytes isn't zero, parts live
-// on the disk, and share a file only up to this length.
+// NewParts returns a Parts for the named file. It can be read immediately, but can be written only
+// after Start. If fileBytes is not zero, parts are disk-backed, and share a file only up to that
+// many bytes.
 func NewParts(env node.Env, name string, fileBytes int) *Parts {
 	return &Parts{env: env, name: name, fileBytes: fileBytes, next: 1}
 }
 
-// HasRoom reports whether the disk has room for a new version. Only real disks can tell.
+// HasRoom reports whether the disk has enough free space for a new version with the given parts. It
+// always returns true for simulated disks, and if parts are not disk-backed.
 func (p *Parts) HasRoom(parts blob.List) bool {
 	disk, ok := p.env.Disk().(interface{ HasRoom(bytes int64) bool })
 	if !ok || !p.OnDisk() {
 		return true
 	}
 	var bytes int64
-	counted := make(map[*byte]bool) // a part that repeats is stored once
+	counted := make(map[*byte]bool) // a repeated part is stored only once
 	for _, part := range parts {
 		if file, _ := part.Location(); file == nil && part.Len() > 0 && !counted[part.ID()] && p.written[part.ID()] == nil {
 			bytes, counted[part.ID()] = bytes+int64(part.Len()), true
@@ -103,14 +107,14 @@ func (p *Parts) HasRoom(parts blob.List) bool {
 	return disk.HasRoom(bytes)
 }
 
-// OnDisk reports whether parts live on the disk.
+// OnDisk reports whether parts are disk-backed rather than kept in memory.
 func (p *Parts) OnDisk() bool { return p.fileBytes > 0 }
 
-// Read does the same as ReadFile. If parts live on the disk, it checks them and leaves them
-// there. Otherwise, the result is a single part.
+// Read is like ReadFile, but reassembles the parts. If parts are disk-backed, it verifies them
+// without loading them into memory. Otherwise, it returns the content as a single part.
 //
-// Write and Commit the result at once after Start, because the main file may not be durable. The
-// files that it lists are, and are not written again.
+// The main file may not be durable, so the caller must Write and Commit the result immediately
+// after Start. The files that it lists are durable, and are not rewritten.
 func (p *Parts) Read() (blob.List, error) {
 	content, err := ReadFile(p.env.Disk(), p.name)
 	if err != nil {
@@ -148,7 +152,7 @@ func (p *Parts) readWhole(entries []listEntry) (blob.List, error) {
 }
 
 func (p *Parts) scan(entries []listEntry) (parts blob.List, err error) {
-	scanned := make(map[uint64]*partsFile) // a file may be listed several times
+	scanned := make(map[uint64]*partsFile) // a file may be listed multiple times
 	for _, entry := range entries {
 		f := scanned[entry.number]
 		if f == nil {
@@ -166,8 +170,8 @@ func (p *Parts) scan(entries []listEntry) (parts blob.List, err error) {
 	return parts, nil
 }
 
-// Start prepares to replace the file. Parts from before the restart are removed after
-// the next version is written, unless it has them.
+// Start prepares the file for writing through the given log. Part files left over from before the
+// restart are removed once the next version has been written, unless that version uses them.
 func (p *Parts) Start(l *Log) error {
 	p.log = l
 	files, err := p.env.Disk().List()
@@ -185,7 +189,7 @@ func (p *Parts) Start(l *Log) error {
 	return nil
 }
 
-// Write begins a new version, which consists of one or more parts.
+// Write starts a new version that consists of one or more parts. Call Commit to complete it.
 func (p *Parts) Write(parts blob.List) error {
 	if !p.OnDisk() && p.after > 0 && p.log.Covers(p.after) {
 		if err := p.remove(p.garbage); err != nil {
@@ -193,7 +197,7 @@ func (p *Parts) Write(parts blob.List) error {
 		}
 		p.garbage = nil
 	}
-	p.drop(p.staged) // of a version that was never committed
+	p.drop(p.staged) // discard the files of any version that was never committed
 	p.staged = nil
 	p.rest = nil
 	p.first = p.next
@@ -218,11 +222,12 @@ func (p *Parts) countUses() {
 	}
 }
 
-// repeats reports whether a part occurs several times. It then needs a file of its own, or it would be
-// written again with each of its neighbours.
+// repeats reports whether a part occurs multiple times in the staged version. Such a part needs a
+// separate file, because it would otherwise be written once for each group of neighbours.
 func (p *Parts) repeats(part *blob.Blob) bool { return p.uses[part.ID()] > 1 }
 
-// writeNext writes the next new parts. It returns false if there are no more.
+// writeNext writes the next batch of new parts. It returns false if there was nothing left to
+// write.
 func (p *Parts) writeNext() (written bool, err error) {
 	files, bytes := 0, 0
 	for len(p.rest) > 0 && (files == 0 || files < maxFilesPerCall && bytes < maxFilesPerCall*p.fileBytes) {
@@ -243,7 +248,8 @@ func (p *Parts) writeNext() (written bool, err error) {
 	return files > 0, nil
 }
 
-// known returns a file that holds the first of these parts. A part may occur several times.
+// known returns an existing file whose content is a prefix of the given parts, or nil if there is
+// none. It also considers the files of the staged version, because a part may occur multiple times.
 func (p *Parts) known(parts blob.List) *partsFile {
 	if f := p.written.find(parts); f != nil {
 		return f
@@ -254,7 +260,8 @@ func (p *Parts) known(parts blob.List) *partsFile {
 	return filledBy(parts)
 }
 
-// group returns the first of these parts, which are new, for one file.
+// group returns the prefix of parts that should be written together in one new file. The first part
+// must be new.
 func (p *Parts) group(parts blob.List) blob.List {
 	count, bytes := 1, parts[0].Len()
 	for ; count < min(len(parts), maxParts) && p.known(parts[count:]) == nil; count++ {
@@ -271,17 +278,17 @@ func (p *Parts) newFile(parts blob.List) *partsFile {
 	return &partsFile{owner: p, number: p.next - 1, parts: parts}
 }
 
-// withdraw removes the new files of a version that can't be written, for example
-// because the disk is full. They are in no list.
+// withdraw removes the newly created files of a version that could not be written, for example
+// because the disk is full. No committed list refers to them.
 func (p *Parts) withdraw() {
 	for _, f := range p.staged {
 		if f.number >= p.first {
-			_ = p.env.Disk().Remove(f.name()) // the log is already unusable
+			_ = p.env.Disk().Remove(f.name()) // ignore errors, because the log is already unusable
 		}
 	}
 }
 
-// drop marks files for removal, unless the current list has them.
+// drop marks files for removal, unless the committed version uses them.
 func (p *Parts) drop(files []*partsFile) {
 	listed := numbersIn(p.list)
 	for _, f := range files {
@@ -299,9 +306,9 @@ func numbersIn(files []*partsFile) map[uint64]bool {
 	return numbers
 }
 
-// Commit replaces the content of the file by the new version. If the version has several parts,
-// call Commit only when everything written so far is durable. It returns false if it has
-// written more parts, and must be called again.
+// Commit replaces the file's content with the new version. If the version has multiple parts, call
+// Commit only when all writes so far are durable. Commit returns false if it had to write more
+// parts first, in which case it must be called again after the next sync.
 func (p *Parts) Commit() (done bool, err error) {
 	if more, err := p.writeNext(); more || err != nil {
 		return false, err
@@ -325,13 +332,13 @@ func (p *Parts) Commit() (done bool, err error) {
 	return true, nil
 }
 
-// Tidy removes the files that are no longer needed if parts live on the disk. Call it after each
-// sync. The function inUse returns all lists that may still be read or written.
+// Tidy removes disk-backed part files that are no longer needed. Call it after each sync. The inUse
+// function must return every list that may still be read or written.
 func (p *Parts) Tidy(inUse func() []blob.List) error {
 	if !p.OnDisk() {
 		return nil
 	}
-	if p.needsTidy && p.log.Covers(p.after) { // no crash brings back an older list
+	if p.needsTidy && p.log.Covers(p.after) { // a crash can no longer bring back an older list
 		p.needsTidy = false
 		p.findUnused(inUse())
 	}
@@ -340,11 +347,11 @@ func (p *Parts) Tidy(inUse func() []blob.List) error {
 	}
 	now := p.unused[:min(len(p.unused), maxRemovalsPerSync)]
 	p.unused = p.unused[len(now):]
-	p.log.written.writes++ // another sync follows, which frees the space
+	p.log.written.writes++ // trigger another sync, which frees the space
 	return p.remove(now)
 }
 
-// findUnused moves the files that nothing needs from garbage to unused.
+// findUnused moves the files that are no longer referenced from garbage to unused.
 func (p *Parts) findUnused(inUse []blob.List) {
 	listed, used := numbersIn(p.list), numbersIn(p.staged)
 	for _, parts := range inUse {
@@ -352,7 +359,7 @@ func (p *Parts) findUnused(inUse []blob.List) {
 	}
 	p.garbage = slices.DeleteFunc(p.garbage, func(number uint64) bool {
 		if listed[number] || used[number] {
-			return listed[number] // Commit drops it again
+			return listed[number] // Commit will mark a listed file as garbage again once it is replaced
 		}
 		p.unused = append(p.unused, number)
 		return true

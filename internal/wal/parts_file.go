@@ -12,34 +12,36 @@ import (
 	"quorumlab/node"
 )
 
-// partsFile is a file with parts, one after the other. It has the format of ReplaceFile.
+// partsFile is a file that contains one or more concatenated parts, in the format written by
+// ReplaceFile.
 type partsFile struct {
 	owner    *Parts
 	number   uint64
-	parts    blob.List // not empty, and none of them is
-	length   int       // of the content
-	checksum uint32    // the same
-	// The checksums of its blocks, if parts are read from it. The one in the file could only
-	// be checked by reading everything.
+	parts    blob.List // at least one part; no part is empty
+	length   int       // length of the content
+	checksum uint32    // checksum of the content
+	// sums holds the checksum of each block, if parts are read from this file on demand. The
+	// checksum stored in the file could only be verified by reading the whole file.
 	sums []uint32
 }
 
-// blockBytes is how much of a file is read at a time.
+// blockBytes is the size of the blocks in which part files are read and verified.
 const blockBytes = 64 << 10
 
 func partFile(name string, number uint64) string { return numberedFile(name, "~", number) }
 
 func (f *partsFile) name() string { return partFile(f.owner.name, f.number) }
 
-// starts reports whether parts begin with those of the file.
+// starts reports whether the file's parts are a prefix of the given parts.
 func (f *partsFile) starts(parts blob.List) bool {
 	return len(parts) >= len(f.parts) && slices.EqualFunc(f.parts, parts[:len(f.parts)], func(a, b *blob.Blob) bool {
 		return a.ID() == b.ID() && a.Len() == b.Len()
 	})
 }
 
-// filledBy returns the file that the first of these parts are in, if they fill it. A state machine
-// cuts a restored snapshot into other parts than those that were read.
+// filledBy returns the file whose content is exactly covered by a prefix of parts, or nil if there
+// is none. This case arises because a state machine splits a restored snapshot at different
+// boundaries from those at which it was read.
 func filledBy(parts blob.List) *partsFile {
 	first, _ := parts[0].Location()
 	f, ok := first.(*partsFile)
@@ -60,7 +62,7 @@ func filledBy(parts blob.List) *partsFile {
 	return nil
 }
 
-// write writes the file. If parts live on the disk, they give up their memory.
+// write writes the file to the disk. If parts are disk-backed, their memory is then released.
 func (f *partsFile) write() error {
 	l := f.owner.log
 	f.length = f.parts.Len()
@@ -86,7 +88,8 @@ func (f *partsFile) write() error {
 	return nil
 }
 
-// scan checks a file from before the restart, without keeping its content.
+// scan verifies a file from before the restart and computes its block checksums, without retaining
+// its content.
 func (f *partsFile) scan() error {
 	disk, name := f.owner.env.Disk(), f.name()
 	front, err := readAt(disk, name, make([]byte, checksumLength), 0)
@@ -111,14 +114,14 @@ func (f *partsFile) scan() error {
 	return nil
 }
 
-// blockCache is the block that was read last.
+// blockCache holds the most recently read block.
 type blockCache struct {
-	file   *partsFile // nil if there is none
+	file   *partsFile // nil if the cache is empty
 	number int
 	data   []byte
 }
 
-// reuse empties the cache and returns its memory.
+// reuse empties the cache and returns its buffer.
 func (c *blockCache) reuse() []byte {
 	c.file = nil
 	if cap(c.data) < blockBytes {
@@ -138,7 +141,7 @@ func (f *partsFile) AppendRange(b []byte, offset, length int) []byte {
 	return b
 }
 
-// block returns a block of the content, which is valid until the next call.
+// block reads and verifies a block of the file's content. The result is valid until the next call.
 func (f *partsFile) block(number int) []byte {
 	c := &f.owner.cache
 	if c.file == f && c.number == number {
@@ -155,13 +158,13 @@ func (f *partsFile) block(number int) []byte {
 	return data
 }
 
-// rangeReader is implemented by disks that can read a part of a file. The count is less than
-// len(b) only at the end of the file.
+// rangeReader is implemented by disks that support partial reads. ReadAt returns fewer than len(b)
+// bytes only at the end of the file.
 type rangeReader interface {
 	ReadAt(name string, b []byte, offset int64) (int, error)
 }
 
-// readAt fills a buffer from a file, and returns what it has read.
+// readAt reads from a file into buffer, starting at offset, and returns the bytes that were read.
 func readAt(disk node.Disk, name string, buffer []byte, offset int) ([]byte, error) {
 	if r, ok := disk.(rangeReader); ok {
 		n, err := r.ReadAt(name, buffer, int64(offset))
@@ -171,8 +174,9 @@ func readAt(disk node.Disk, name string, buffer []byte, offset int) ([]byte, err
 	return buffer[:copy(buffer, content[min(offset, len(content)):])], err
 }
 
-// ExitIfUnreadable stops the server if a blob can't be read. Defer it in the calls of a handler
-// whose parts live on the disk. At the next start, the snapshot counts as damaged.
+// ExitIfUnreadable recovers from a blob.ReadError panic by exiting the server. A handler with
+// disk-backed parts must defer it in each of its methods. When the server restarts, it treats the
+// snapshot as corrupt.
 func ExitIfUnreadable(env node.Env) {
 	switch r := recover().(type) {
 	case nil:

@@ -6,22 +6,23 @@ import (
 	"fmt"
 )
 
-// A list of parts begins with a mark. In a plain list, the numbers of the files follow. In a checked list,
-// the checksum of its file follows each number. That reveals a file which is intact, but has been swapped
-// with another one. Release 0.3 reads only plain lists, so the disk says when checked ones are allowed.
+// A list of parts starts with a magic string. A plain list then contains only file numbers. In a
+// checked list, each number is followed by that file's checksum, which detects an intact file that
+// has been swapped with another. Release 0.3 can read only plain lists, so checked lists are
+// written only if the disk enables them.
 var (
 	listMagic        = []byte("\x00\xffparts of a file\x00")
 	checkedListMagic = []byte("\x00\xffparts with sums\x00")
 )
 
-// listEntry is a file in a list.
+// listEntry identifies one file in a list of parts.
 type listEntry struct {
 	number   uint64
 	checksum uint32
-	checked  bool // the list has the checksum
+	checked  bool // whether the list included the file's checksum
 }
 
-// newList returns a list without files.
+// newList returns the encoding of an empty list of parts.
 func (p *Parts) newList() []byte {
 	if disk, ok := p.env.Disk().(interface{ CheckedLists() bool }); ok && disk.CheckedLists() {
 		return bytes.Clone(checkedListMagic)
@@ -61,7 +62,8 @@ func decodeList(name string, list []byte) (entries []listEntry, err error) {
 	return entries, nil
 }
 
-// check returns an error if the file of an entry has another checksum.
+// check returns an error if the entry records a checksum that differs from the file's actual
+// checksum.
 func (e listEntry) check(name string, checksum uint32) error {
 	if e.checked && e.checksum != checksum {
 		return fmt.Errorf("%w: %s has the content of another file", ErrCorrupt, partFile(name, e.number))

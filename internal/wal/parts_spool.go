@@ -2,17 +2,18 @@ package wal
 
 import "quorumlab/internal/blob"
 
-// Spool collects a version that arrives from another server in chunks. The zero value is empty.
+// Spool accumulates a version that is received from another server in chunks. The zero value is an
+// empty spool.
 type Spool struct {
 	files  blob.List
-	tail   []byte // in no file yet
+	tail   []byte // data that has not been written to a file yet
 	length int
 }
 
-// Len returns the number of bytes so far.
+// Len returns the number of bytes received so far.
 func (s *Spool) Len() int { return s.length }
 
-// List returns these bytes.
+// List returns the bytes received so far.
 func (s *Spool) List() blob.List {
 	if len(s.tail) == 0 && len(s.files) > 0 {
 		return s.files
@@ -20,9 +21,9 @@ func (s *Spool) List() blob.List {
 	return append(s.files[:len(s.files):len(s.files)], blob.Fixed(s.tail))
 }
 
-// Collect adds a chunk to a spool. If parts live on the disk, a long version goes to files as it
-// arrives. After the last chunk, it is a single part in memory, or all of it is in files, which
-// Write doesn't write again.
+// Collect adds a chunk to a spool. If parts are disk-backed, a large version is written to files as
+// it arrives. After the last chunk, the version is either a single part in memory, or stored
+// entirely in files that Write does not need to rewrite.
 func (p *Parts) Collect(s *Spool, chunk []byte, last bool) error {
 	s.tail, s.length = append(s.tail, chunk...), s.length+len(chunk)
 	ends := last && len(s.files) > 0 && len(s.tail) > 0
@@ -30,7 +31,7 @@ func (p *Parts) Collect(s *Spool, chunk []byte, last bool) error {
 		return nil
 	}
 	if len(s.files) == 0 {
-		p.needsTidy = true // an earlier spool may have been given up
+		p.needsTidy = true // an earlier spool may have been abandoned
 	}
 	part := blob.New(s.tail)
 	f := p.newFile(blob.List{part})

@@ -6,18 +6,17 @@ import (
 	"slices"
 )
 
-// ErrCorrupt means that durable data can't be read.
+// ErrCorrupt indicates that data that was durable can no longer be read.
 var ErrCorrupt = errors.New("write-ahead log: corrupt")
 
-// CorruptError reports damage in the middle of a log. It wraps ErrCorrupt, and holds
-// what a protocol needs for a repair by its peers.
+// CorruptError reports corruption in the middle of a log. It wraps ErrCorrupt, and contains the
+// information that a protocol needs to repair the log from its peers.
 type CorruptError struct {
-	Name   string   // of the log
-	Record uint64   // the oldest unreadable record; 0 if its number is unknown
-	Before [][]byte // the intact records before it
-	// After holds the readable records after the damage, in the order of the files.
-	// Some records between them may be missing, and some may already have been
-	// replaced.
+	Name   string   // name of the log
+	Record uint64   // number of the oldest unreadable record, or 0 if unknown
+	Before [][]byte // the intact records that precede the corruption
+	// After contains the readable records that follow the corruption, in file order. They may not
+	// be consecutive, and some of them may have been superseded.
 	After [][]byte
 	Loss  *Loss // nil unless MarkLoss was called
 }
@@ -29,29 +28,29 @@ func (e *CorruptError) Error() string {
 
 func (e *CorruptError) Unwrap() error { return ErrCorrupt }
 
-// recovery assembles a log from its segments.
+// recovery holds the state used to reassemble a log from its segments.
 type recovery struct {
 	segments    []segment
-	frames      []frame // the consecutive records of the log
-	strays      []frame // all other readable records
+	frames      []frame // the unbroken sequence of records that forms the log
+	strays      []frame // readable records that are not part of that sequence
 	dropped     uint64  // all records below this number have been dropped
 	gaps        []gap
-	recordedEnd uint64 // the last durable record according to Numbers
-	loss        *Loss  // see MarkLoss
+	recordedEnd uint64 // number of the last durable record, according to Numbers
+	loss        *Loss  // set if MarkLoss was called
 }
 
-// gap is an unreadable part of a segment that later frames of the same segment mark as
-// durable. Frames of other segments don't count: they may hold copies of the same
-// records, and then the log has no gap. But only this segment has the records after the
-// gap.
+// gap is an unreadable range in a segment that later frames in the same segment mark as durable.
+// Marks in other segments are ignored, because those segments may hold copies of the same records,
+// in which case nothing is missing. The records that follow a gap exist only in the gap's own
+// segment.
 type gap struct {
-	segment int    // its index among the files
-	last    uint64 // the last record that cannot be read
+	segment int    // index of the segment's file
+	last    uint64 // number of the last unreadable record
 }
 
-// findGaps finds the gaps of a segment. Each readable frame after a break follows the
-// record with the previous number. That record is unreadable, or among the frames
-// itself. If it was marked as durable, a crash can't be the cause.
+// findGaps returns the gaps in a segment, given the readable frames that follow its first break.
+// The predecessor of each such frame is either unreadable or another of these frames. If the
+// predecessor was marked as durable, the break cannot have been caused by a crash.
 func findGaps(segment int, strays []frame) (gaps []gap) {
 	mark := uint64(0)
 	for _, f := range strays {
@@ -65,7 +64,7 @@ func findGaps(segment int, strays []frame) (gaps []gap) {
 	return gaps
 }
 
-// read reads the segments, oldest first.
+// read reassembles a log from the contents of its segments, which must be ordered oldest first.
 func read(files []string, contents [][]byte) (r recovery) {
 	chains := make([][]frame, len(files))
 	for i, content := range contents {
@@ -87,8 +86,8 @@ func read(files []string, contents [][]byte) (r recovery) {
 	return r
 }
 
-// kept returns the records that were not dropped. A crash may bring back some of the
-// dropped ones without their predecessors, and then they can't be used.
+// kept returns the records that have not been dropped. Dropped records must be ignored, because a
+// crash can bring back some of them without their predecessors.
 func (r *recovery) kept() []frame {
 	skipped := 0
 	for skipped < len(r.frames) && r.frames[skipped].number < r.dropped {
@@ -104,10 +103,10 @@ func (r *recovery) last() uint64 {
 	return r.frames[len(r.frames)-1].number
 }
 
-// add adds the next segment. Its first frame says after which record it continues the
-// log. It replaces all later records. If the segment doesn't continue the log, its
-// records are strays: the records before them are damaged, or were lost and then
-// written again in a later segment.
+// add appends the next segment to the log. The segment's first frame determines where it joins the
+// log, and the segment supersedes all records from that point on. If the segment doesn't join the
+// log, its records are strays: the preceding records are either corrupt, or were lost and then
+// rewritten in a later segment.
 func (r *recovery) add(file string, chain []frame) {
 	if len(chain) == 0 {
 		r.segments = append(r.segments, segment{file: file, superseded: true})
@@ -117,11 +116,11 @@ func (r *recovery) add(file string, chain []frame) {
 	switch {
 	case r.continues(head):
 		kept := head.number - r.frames[0].number
-		r.frames = append(r.frames[:kept], chain...) // in place, because the segment replaces these records
+		r.frames = append(r.frames[:kept], chain...) // overwrite the records that this segment supersedes
 		r.supersede(head.number)
 	case head.previous == 0, head.number <= r.dropped:
-		// The log begins here: with the first record ever, after a Restart, or because
-		// all earlier records were dropped.
+		// The log starts with this segment, because it is the very first segment, it was written by
+		// Restart, or all earlier records were dropped.
 		r.frames = chain
 		r.supersede(0)
 	default:
@@ -132,14 +131,15 @@ func (r *recovery) add(file string, chain []frame) {
 	r.segments = append(r.segments, segment{file: file, first: head.number})
 }
 
-// supersede marks what the next segment replaces.
+// supersede marks the segments, and discards the gaps, that are replaced by a new segment starting
+// at record first.
 func (r *recovery) supersede(first uint64) {
 	supersede(r.segments, first)
 	next := len(r.segments)
 	r.gaps = slices.DeleteFunc(r.gaps, func(g gap) bool { return g.segment < next && g.last >= first })
 }
 
-// continues reports whether a frame follows a record of the log.
+// continues reports whether f chains onto the records that have been read so far.
 func (r *recovery) continues(f frame) bool {
 	if len(r.frames) == 0 || f.number < r.frames[0].number || f.number > r.last()+1 {
 		return false
@@ -150,8 +150,9 @@ func (r *recovery) continues(f frame) bool {
 	return f.previous == r.frames[f.number-r.frames[0].number-1].checksum
 }
 
-// check reports damage. The end of the log is no torn tail if a stray frame marks later
-// records as durable, or if a segment in use has a gap.
+// check returns a *CorruptError if the log is corrupt rather than merely torn. This is the case if
+// a stray frame or the Numbers counter marks a record beyond the end as durable, if a live segment
+// has a gap, or if MarkLoss was called.
 func (r *recovery) check(name string) error {
 	corrupt := slices.ContainsFunc(r.strays, func(f frame) bool { return f.mark > r.last() })
 	gap := slices.ContainsFunc(r.gaps, func(g gap) bool { return g.last >= r.dropped })
@@ -165,7 +166,7 @@ func (r *recovery) check(name string) error {
 	return e
 }
 
-// durable returns the highest record that is marked as durable.
+// durable returns the number of the last record that is marked as durable.
 func (r *recovery) durable() uint64 {
 	var mark uint64
 	for _, f := range r.frames {
@@ -174,7 +175,7 @@ func (r *recovery) durable() uint64 {
 	return mark
 }
 
-// highest returns the highest record number that was used. No mark exceeds it.
+// highest returns the highest record number that has ever been used. No durability mark exceeds it.
 func (r *recovery) highest() uint64 {
 	highest := max(r.last(), r.recordedEnd)
 	if r.loss != nil {

@@ -9,14 +9,15 @@ import (
 	"quorumlab/node"
 )
 
-// segment is one of the files of a log.
+// segment is one of the files that make up a log.
 type segment struct {
 	file       string
-	first      uint64 // number of its first record
-	superseded bool   // later segments have replaced all its records
+	first      uint64 // number of the segment's first record
+	superseded bool   // later segments have replaced all of its records
 }
 
-// supersede marks the segments that are replaced by a segment with this first record.
+// supersede marks the segments that are entirely replaced by a new segment starting at record
+// first.
 func supersede(segments []segment, first uint64) {
 	for i := range segments {
 		segments[i].superseded = segments[i].superseded || segments[i].first >= first
@@ -25,14 +26,16 @@ func supersede(segments []segment, first uint64) {
 
 func segmentFile(name string, number uint64) string { return numberedFile(name, ".", number) }
 
-// numberedFile returns a name like raft.000007. Each snapshot needs several, and fmt is slow.
+// numberedFile returns a file name such as raft.000007. It avoids package fmt for speed, because
+// every snapshot needs multiple names.
 func numberedFile(name, separator string, number uint64) string {
 	const zeros = "000000"
 	digits := strconv.FormatUint(number, 10)
 	return name + separator + zeros[min(len(digits), len(zeros)):] + digits
 }
 
-// segmentNumber returns the number in a segment's file name.
+// segmentNumber parses the number from a segment's file name. It returns false if file is not a
+// segment of the named log.
 func segmentNumber(name, file string) (uint64, bool) {
 	digits, ok := strings.CutPrefix(file, name+".")
 	if !ok {
@@ -42,8 +45,8 @@ func segmentNumber(name, file string) (uint64, bool) {
 	return number, err == nil && segmentFile(name, number) == file
 }
 
-// readSegments reads the segments of a log. It also returns the number of the newest
-// one, or zero if there is none.
+// readSegments reads all segments of a log. It also returns the number of the newest segment, or
+// zero if there are none.
 func readSegments(disk node.Disk, name string) (r recovery, newest uint64, err error) {
 	files, err := disk.List()
 	if err != nil {
@@ -74,29 +77,31 @@ func readSegments(disk node.Disk, name string) (r recovery, newest uint64, err e
 	return r, newest, err
 }
 
-// Cut makes the next record begin a new segment, so that Drop can remove the earlier
-// ones.
+// Cut causes the next record to start a new segment, so that Drop can later remove the earlier
+// segments.
 func (l *Log) Cut() { l.file, l.length = "", 0 }
 
-// WorthCompacting reports whether to replace the records since the last Cut by new ones of
-// the given length. If those are long and little would be dropped, the protocol should wait for its
-// next snapshot. Otherwise, it could write a long command again with every snapshot.
+// WorthCompacting reports whether it is worthwhile to replace the records since the last Cut with
+// new records that total kept bytes. If the new records are large and little space would be saved,
+// the protocol should wait for its next snapshot. This avoids rewriting a large command with every
+// snapshot.
 func (l *Log) WorthCompacting(kept int) bool {
 	const short = 1 << 20
 	return kept <= short || 3*int64(kept) <= 2*(l.length-int64(kept))
 }
 
-// Drop removes the records numbered below n, once everything written so far is durable.
-// First, later records mark them as dropped. When that is durable too, segments that
-// hold only dropped records are removed. A crash or a failed sync may bring these
-// segments back. Without the mark, the records missing between them and the log would
-// look like damage.
+// Drop discards the records numbered below n, once everything written so far is durable. This
+// happens in two steps. First, subsequent records mark the old records as dropped. Once that mark
+// is durable, the segments that contain only dropped records are removed. The mark is needed
+// because a crash or a failed sync may bring removed segments back, and the records missing between
+// them and the rest of the log would otherwise look like corruption.
 func (l *Log) Drop(n uint64) {
 	l.dropBelow = max(l.dropBelow, min(n, l.written.records+1))
 	l.dropAfter = l.written.writes
 }
 
-// dropped returns the number below which all records are dropped.
+// dropped returns the drop point to store in the next frame. All records below this number have
+// been dropped.
 func (l *Log) dropped() uint64 {
 	if l.durable.writes < l.dropAfter {
 		return l.written.dropped
@@ -104,14 +109,14 @@ func (l *Log) dropped() uint64 {
 	return l.dropBelow
 }
 
-// removeSegments removes segments that are no longer needed. A segment stays until a
-// later record marks its successor as durable. Before that, damage to the successor
-// would look like a torn tail.
+// removeSegments removes the segments that are no longer needed. A segment is kept until a later
+// record marks its successor as durable, because until then corruption in the successor would look
+// like a torn tail.
 func (l *Log) removeSegments() {
 	if len(l.segments) < 2 || l.durable.writes < l.dropAfter {
 		return
 	}
-	next := segment{superseded: true} // the oldest segment in use after i
+	next := segment{superseded: true} // the oldest live segment after index i
 	for i := len(l.segments) - 1; i >= 0; i-- {
 		s := l.segments[i]
 		if !next.superseded && l.durable.mark >= next.first && (s.superseded || next.first <= l.durable.dropped) {

@@ -1,23 +1,24 @@
 package wal
 
-// ungrouped is the state of a log without group commit.
+// ungrouped holds the additional state of a log that has group commit disabled.
 type ungrouped struct {
-	queued  uint64    // the number of the last record in flushes
+	queued  uint64    // number of the last record included in flushes
 	flushes []flushed // oldest first
 }
 
-// flushed is what one handler call has written. It counts as durable as a whole, after one sync
-// for each of its records.
+// flushed represents the records written by one handler call. They become durable together, after
+// one sync has been performed for each record.
 type flushed struct {
 	end   position
-	syncs uint64 // that have not begun
+	syncs uint64 // number of syncs that have yet to be started
 }
 
-// SyncEachRecord switches off group commit: each record that is appended from now on costs a sync
-// of its own. This is only useful to measure what group commit gains.
+// SyncEachRecord disables group commit, so that every record appended from now on requires a
+// separate sync. It is only useful for measuring the benefit of group commit.
 func (l *Log) SyncEachRecord() { l.ungrouped = &ungrouped{queued: l.written.records} }
 
-// queueSyncs notes the syncs that the records since the last Flush need.
+// queueSyncs queues one sync for each record appended since the last Flush, if group commit is
+// disabled.
 func (l *Log) queueSyncs() {
 	if u := l.ungrouped; u != nil && l.written.records > u.queued {
 		u.flushes = append(u.flushes, flushed{l.written, l.written.records - u.queued})
@@ -25,7 +26,8 @@ func (l *Log) queueSyncs() {
 	}
 }
 
-// takeSync returns what counts as durable after the sync that begins now.
+// takeSync returns the position that will be considered durable once the sync that is now starting
+// completes.
 func (l *Log) takeSync() position {
 	u := l.ungrouped
 	if u == nil || len(u.flushes) == 0 {
