@@ -2,44 +2,45 @@ package blob
 
 import "slices"
 
-// File is a file with blobs.
+// File is a file that stores the contents of blobs.
 type File interface {
-	// AppendRange appends a part of the file's content to b. It panics with a ReadError if
-	// it can't.
+	// AppendRange appends length bytes of the file's content, starting at offset, to b. It panics
+	// with a ReadError if the read fails.
 	AppendRange(b []byte, offset, length int) []byte
 }
 
-// ReadError is the value of the panic if a file can't be read.
+// ReadError is the panic value used when a blob's file can't be read.
 type ReadError struct{ error }
 
-// Fail panics with a ReadError.
+// Fail panics with a ReadError that wraps err.
 func Fail(err error) { panic(ReadError{err}) }
 
 func (e ReadError) Unwrap() error { return e.error }
 
-// Blob is a sequence of bytes. One of data, spans and file has them.
+// Blob is an immutable byte sequence. Its bytes are stored in exactly one of data, spans and file.
 type Blob struct {
 	length int
 	data   []byte
 	spans  []Span
 	file   File
-	offset int // in file
+	offset int // position of the blob within file
 
-	fixed  bool // it stays in memory
-	joined bool // its spans are whole blobs, which are written separately
-	id     byte // see ID
+	fixed  bool // the blob always stays in memory
+	joined bool // each span is a whole blob, and is written separately
+	id     byte // its address serves as the blob's ID
 }
 
-// New returns a blob that owns data.
+// New returns a blob that takes ownership of data.
 func New(data []byte) *Blob { return &Blob{length: len(data), data: data} }
 
-// Fixed returns a blob for data that others keep in memory anyway. It never moves to a file.
+// Fixed returns a blob for data that is kept in memory elsewhere anyway. Such a blob is never moved
+// to a file.
 func Fixed(data []byte) *Blob { return &Blob{length: len(data), data: data, fixed: true} }
 
-// InFile returns a blob that is a part of a file.
+// InFile returns a blob that refers to length bytes of f, starting at offset.
 func InFile(f File, offset, length int) *Blob { return &Blob{length: length, file: f, offset: offset} }
 
-// Compose returns a blob that consists of spans. It owns the slice.
+// Compose returns a blob that is the concatenation of spans. It takes ownership of the slice.
 func Compose(spans []Span) *Blob {
 	b := &Blob{spans: spans}
 	for _, s := range spans {
@@ -48,11 +49,11 @@ func Compose(spans []Span) *Blob {
 	return b
 }
 
-// Len returns the length.
+// Len returns the blob's length in bytes.
 func (b *Blob) Len() int { return b.length }
 
-// ID identifies a blob that isn't empty. Blobs with the same ID and length have the same bytes.
-// A fixed blob has the ID of its memory.
+// ID returns an identifier for a non-empty blob. Blobs with the same ID and length have the same
+// contents. The ID of a fixed blob is the address of its data.
 func (b *Blob) ID() *byte {
 	if b.fixed {
 		return &b.data[0]
@@ -60,17 +61,19 @@ func (b *Blob) ID() *byte {
 	return &b.id
 }
 
-// Location returns where the blob is. The file is nil if it is in none.
+// Location returns the file that stores the blob and the blob's offset within it. The file is nil
+// if the blob is not file-backed.
 func (b *Blob) Location() (f File, offset int) { return b.file, b.offset }
 
-// MoveTo frees the memory of a blob that has been written to a file.
+// MoveTo records that the blob has been written to f at the given offset, and releases its memory.
+// It has no effect on a fixed blob.
 func (b *Blob) MoveTo(f File, offset int) {
 	if !b.fixed {
 		*b = Blob{length: b.length, file: f, offset: offset}
 	}
 }
 
-// AppendTo appends the bytes to dst.
+// AppendTo appends the blob's contents to dst and returns the extended slice.
 func (b *Blob) AppendTo(dst []byte) []byte { return b.appendRange(dst, 0, b.length) }
 
 func (b *Blob) appendRange(dst []byte, offset, length int) []byte {
@@ -94,7 +97,8 @@ func (b *Blob) appendRange(dst []byte, offset, length int) []byte {
 	return dst
 }
 
-// bytes returns a part of the bytes. If they are in memory, the result shares it.
+// bytes returns length bytes of the blob, starting at offset. If the blob is in memory, the result
+// shares that memory.
 func (b *Blob) bytes(offset, length int) []byte {
 	if b.data != nil {
 		return b.data[offset : offset+length : offset+length]
@@ -102,10 +106,10 @@ func (b *Blob) bytes(offset, length int) []byte {
 	return b.appendRange(nil, offset, length)
 }
 
-// Bytes returns the bytes, which the caller must not change.
+// Bytes returns the blob's contents, which the caller must not modify.
 func (b *Blob) Bytes() []byte { return b.bytes(0, b.length) }
 
-// Load is like Bytes, and keeps them in memory. So it returns the same slice each time.
+// Load is like Bytes, but caches the contents in memory, so every call returns the same slice.
 func (b *Blob) Load() []byte {
 	if b.data == nil {
 		*b = Blob{length: b.length, data: b.Bytes()}
@@ -113,8 +117,9 @@ func (b *Blob) Load() []byte {
 	return b.data
 }
 
-// eachFile calls do for the files that hold the bytes from begin to end. It skips the other spans, or
-// blobs that are composed of many parts of each other would take exponential time.
+// eachFile calls do for each file that stores any of the bytes from begin to end. It skips spans
+// outside that range, because blobs that are composed of many slices of each other would otherwise
+// take exponential time.
 func (b *Blob) eachFile(begin, end int, do func(File)) {
 	if b.file != nil {
 		do(b.file)

@@ -2,10 +2,10 @@ package blob
 
 import "slices"
 
-// List is a sequence of bytes that is split into blobs.
+// List is a byte sequence that is stored as multiple blobs.
 type List []*Blob
 
-// Of returns a list of fixed blobs.
+// Of returns a list that contains a fixed blob for each piece.
 func Of(pieces ...[]byte) List {
 	l := make(List, len(pieces))
 	for i, piece := range pieces {
@@ -14,8 +14,9 @@ func Of(pieces ...[]byte) List {
 	return l
 }
 
-// Add appends a blob. One that Reader.Take has joined is added in its parts. Otherwise, it would be
-// written again, and so would the files that it comes from.
+// Add appends a blob to the list. If Reader.Take assembled the blob from multiple blobs, Add
+// appends those individually. Otherwise, the combined blob would be written again, and so would the
+// files from which it came.
 func (l List) Add(b *Blob) List {
 	if !b.joined {
 		return append(l, b)
@@ -26,7 +27,7 @@ func (l List) Add(b *Blob) List {
 	return l
 }
 
-// Len returns the total length.
+// Len returns the total number of bytes in the list.
 func (l List) Len() (n int) {
 	for _, b := range l {
 		n += b.length
@@ -34,29 +35,31 @@ func (l List) Len() (n int) {
 	return n
 }
 
-// Slice returns the bytes from offset to end, which must be within the whole. If one blob holds
-// them in memory, the result shares it.
+// Slice returns the bytes from offset up to end, which must be within bounds. If the range lies
+// within a single in-memory blob, the result shares that blob's memory.
 func (l List) Slice(offset, end int) []byte {
 	r := NewReader(l)
 	r.Skip(offset)
 	return r.Read(end - offset)
 }
 
-// Whole returns all bytes, like Slice.
+// Whole returns all of the list's bytes. As with Slice, the result may share a blob's memory.
 func (l List) Whole() []byte { return l.Slice(0, l.Len()) }
 
-// Single reports whether the list is one blob in memory.
+// Single reports whether the list consists of a single blob that is not file-backed.
 func (l List) Single() bool { return len(l) == 1 && l[0].file == nil }
 
-// EachFile calls do for the files that hold the bytes, perhaps several times.
+// EachFile calls do for each file that stores any of the list's bytes. It may report the same file
+// more than once.
 func (l List) EachFile(do func(File)) {
 	for _, b := range l {
 		b.eachFile(0, b.length, do)
 	}
 }
 
-// Cut decodes the beginning of the list, whose length is unknown, and returns the rest. It calls
-// decode with longer and longer prefixes, until that succeeds and returns how many bytes are left.
+// Cut decodes a header of unknown length from the start of the list, and returns the remainder. It
+// calls decode with increasingly long prefixes until decode succeeds and reports how many bytes of
+// the prefix it left unread. Cut returns false if decode fails on the whole list.
 func (l List) Cut(decode func(prefix []byte) (left int, ok bool)) (rest List, ok bool) {
 	total, length := l.Len(), 64<<10
 	if l.Single() {
@@ -75,20 +78,20 @@ func (l List) Cut(decode func(prefix []byte) (left int, ok bool)) (rest List, ok
 	}
 }
 
-// Reader reads a list. Its methods must not be asked for more than Len bytes.
+// Reader reads a List sequentially. Callers must not request more than Len bytes.
 type Reader struct {
 	list   List
-	offset int // in list[0]
+	offset int // read position within list[0]
 	left   int
 }
 
-// NewReader returns a reader at the beginning of a list.
+// NewReader returns a reader positioned at the start of l.
 func NewReader(l List) *Reader { return &Reader{list: l, left: l.Len()} }
 
 // Len returns the number of bytes that have not been read.
 func (r *Reader) Len() int { return r.left }
 
-// advance passes the next n bytes to do, blob by blob.
+// advance consumes the next n bytes, calling do with the range that they occupy in each blob.
 func (r *Reader) advance(n int, do func(b *Blob, offset, length int)) {
 	for r.left -= n; n > 0; {
 		b := r.list[0]
@@ -107,7 +110,8 @@ func (r *Reader) advance(n int, do func(b *Blob, offset, length int)) {
 // Skip skips n bytes.
 func (r *Reader) Skip(n int) { r.advance(n, func(*Blob, int, int) {}) }
 
-// Read returns the next n bytes. If one blob holds them in memory, the result shares it.
+// Read returns the next n bytes. If they lie within a single in-memory blob, the result shares that
+// blob's memory.
 func (r *Reader) Read(n int) (read []byte) {
 	r.advance(n, func(b *Blob, offset, length int) {
 		if length == n {
@@ -125,7 +129,8 @@ func (r *Reader) Peek(n int) []byte {
 	return ahead.Read(min(n, r.left))
 }
 
-// Take returns the next n bytes as a blob of their own. Bytes in files stay there. Others are copied.
+// Take returns the next n bytes as a new blob. Bytes that are stored in files are referenced in
+// place, and all others are copied.
 func (r *Reader) Take(n int) *Blob {
 	var spans []Span
 	r.advance(n, func(b *Blob, offset, length int) {
@@ -143,7 +148,7 @@ func (r *Reader) Take(n int) *Blob {
 	return b
 }
 
-// rest returns what has not been read. It shares memory and files with the list.
+// rest returns the unread remainder of the list, which shares the original's memory and files.
 func (r *Reader) rest() (l List) {
 	r.advance(r.left, func(b *Blob, offset, length int) {
 		if b.file != nil {
