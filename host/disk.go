@@ -18,30 +18,31 @@ import (
 	"quorumlab/node"
 )
 
-// disk implements node.Disk on a folder.
+// disk implements node.Disk on top of a directory.
 //
-// A new file, or the new content of a replaced one, begins under a temporary name. The
-// next sync makes its bytes durable, and then gives it its own name. So a crash leaves
-// the old content or the new one. Removals wait for the sync too, in order with these
-// changes of names. This is the rule for which the simulator tests the handlers: a
-// prefix of these operations survives a crash.
+// A new file, or the new content of a replaced file, is first written under a temporary name. The
+// next sync makes the data durable and then renames the file, so a crash leaves either the old
+// content or the new. Removals are also deferred until the sync, and are applied in order with the
+// renames. This provides the guarantee under which the simulator tests handlers: a prefix of these
+// operations survives a crash.
 //
-// After a crash, a file to which data was appended may end with zeros that were reserved for
-// more. To a handler, that looks like an append of which a part was lost.
+// After a crash, a file that was being appended to may end in preallocated zeros. To a handler,
+// this looks like a partially lost append.
 //
-// Windows can't rename, replace or remove a file that is open. So each file has one handle, which the
-// syncer closes before it does that, and which is opened again when it is needed.
+// Windows can't rename, replace or remove an open file. Each file therefore has a single handle,
+// which the syncer closes before any of these operations, and which is reopened on demand.
 //
-// The handler's goroutine writes, and syncer.go syncs.
+// Writes happen on the goroutine that calls the handler, and syncs happen on a separate goroutine
+// (see syncer.go).
 type disk struct {
 	dir   string
 	lock  *flock.Flock
-	files map[string]*file // as the handler sees them
+	files map[string]*file // the files that are visible to the handler, by name
 
-	next      syncJob // what the next sync has to do
-	temporary int     // number of temporary files so far
-	exited    bool    // the handler has exited, and writes nothing more
-	lacksRoom bool    // see HasRoom
+	next      syncJob // work accumulated for the next sync
+	temporary int     // number of temporary files created so far
+	exited    bool    // the handler has exited, so further writes are rejected
+	lacksRoom bool    // the last call to HasRoom returned false
 
 	checkedLists bool
 
@@ -49,25 +50,25 @@ type disk struct {
 	*syncer
 }
 
-// file is a file that the handler can see.
+// file is the state of a file that is visible to the handler.
 type file struct {
 	size     int64
-	reserved int64 // the length of the file on the disk, if it is more than size; see append
-	dirty    bool  // the next sync includes it
+	reserved int64 // size on disk including preallocated space, if that exceeds size; see append
+	dirty    bool  // the file is included in the next sync
 
-	// These are protected by syncer.names.
-	path   string   // its own or a temporary one
-	handle *os.File // for writing; may be nil
+	// The following fields are protected by syncer.names.
+	path   string   // the file's final or temporary path
+	handle *os.File // open for writing; may be nil
 }
 
-// Tests replace these to enforce the rules of Windows.
+// Tests replace these functions to emulate the restrictions of Windows.
 var (
 	openFile   = os.OpenFile
 	renameFile = os.Rename
 	removeFile = os.Remove
 )
 
-// open returns the handle.
+// open returns the file's handle, opening the file if necessary.
 func (f *file) open() (handle *os.File, err error) {
 	if f.handle == nil {
 		f.handle, err = openFile(f.path, os.O_WRONLY, 0)
@@ -75,7 +76,8 @@ func (f *file) open() (handle *os.File, err error) {
 	return f.handle, err
 }
 
-// close closes the handle, if there is one. The next sync reports a failed write.
+// close closes the file's handle, if it is open. Errors are ignored, because the next sync reports
+// any failed write.
 func (f *file) close() {
 	if f != nil && f.handle != nil {
 		_ = f.handle.Close()
@@ -83,21 +85,21 @@ func (f *file) close() {
 	}
 }
 
-// reserveBytes is the space that is reserved at a time.
+// reserveBytes is the amount of space that is preallocated at a time.
 const reserveBytes = 256 << 10
 
-// Names that begin with a dot are not the handler's.
+// File names that begin with a dot are reserved for this package, and are hidden from the handler.
 const (
 	lockName        = ".lock"
-	ownerName       = ".server" // the file holds the ID of the folder's server
+	ownerName       = ".server" // contains the ID of the server that owns the directory
 	temporaryPrefix = ".new-"
 )
 
 var errExited = fmt.Errorf("%w: the handler has exited", node.ErrIO)
 
-// openDisk opens the folder of a server, and creates it if necessary. The function done
-// gets the result of each sync, on another goroutine. It is also told whether that goroutine
-// has more to do.
+// openDisk opens and locks a server's data directory, creating it if necessary. The done function
+// is called on another goroutine with the result of each sync. Its more argument reports whether
+// that goroutine has additional syncs to process.
 func openDisk(dir string, owner node.ID, done func(number node.Sync, more bool, err error)) (*disk, error) {
 	if err := folder.Make(dir); err != nil {
 		return nil, err
@@ -120,8 +122,9 @@ func openDisk(dir string, owner node.ID, done func(number node.Sync, more bool, 
 	return d, nil
 }
 
-// claim checks that the folder belongs to the given server. With the folder of another
-// one, it would break that server's promises, or forget its own.
+// claim checks that the directory belongs to the given server, and records the owner if there is
+// none yet. A server that used another server's directory would violate that server's votes and
+// promises, or forget its own.
 func (d *disk) claim(owner node.ID) error {
 	path := filepath.Join(d.dir, ownerName)
 	found, err := os.ReadFile(path)
@@ -131,20 +134,21 @@ func (d *disk) claim(owner node.ID) error {
 	switch other, err := strconv.Atoi(strings.TrimSuffix(string(found), "\n")); {
 	case string(found) == fmt.Sprintln(owner):
 		return nil
-	case err != nil || !strings.HasSuffix(string(found), "\n"): // the folder is new, or the file is damaged
+	case err != nil || !strings.HasSuffix(string(found), "\n"): // the directory is new, or the owner file is corrupt
 		return os.WriteFile(path, fmt.Appendln(nil, owner), 0o600)
 	default:
 		return fmt.Errorf("the folder %s belongs to server %d, this is server %d; use its own folder. If that is this one, remove %s", d.dir, other, owner, path)
 	}
 }
 
-// UseCheckedLists lets package wal write lists of parts that release 0.3 can't read.
+// UseCheckedLists allows package wal to write lists of snapshot parts that include checksums.
+// Release 0.3 can't read such lists.
 func (d *disk) UseCheckedLists() { d.checkedLists = true }
 
 // CheckedLists reports whether UseCheckedLists was called.
 func (d *disk) CheckedLists() bool { return d.checkedLists }
 
-// load finds the files of the last process, and removes its temporary ones.
+// load discovers the files left by the previous process, and removes any temporary files.
 func (d *disk) load() error {
 	entries, err := os.ReadDir(d.dir)
 	if err != nil {
@@ -165,7 +169,7 @@ func (d *disk) load() error {
 			d.files[entry.Name()] = &file{path: path, size: info.Size()}
 		}
 	}
-	return folder.Sync(d.dir) // the last process may have been killed before it did
+	return folder.Sync(d.dir) // the previous process may have been killed before it synced the directory
 }
 
 // Read implements node.Disk.
@@ -202,7 +206,7 @@ func (d *disk) Append(name string, data []byte) error {
 	return nil
 }
 
-// write includes a file in the next sync.
+// write marks a file as dirty, so that the next sync includes it.
 func (d *disk) write(f *file) {
 	if !f.dirty {
 		f.dirty = true
@@ -210,9 +214,10 @@ func (d *disk) write(f *file) {
 	}
 }
 
-// append writes data after the end of the file. If there is no room, it also reserves some for
-// the next appends by writing zeros. Otherwise, each append would change the length of the
-// file, and a sync would have to write that too. After long data, the next would hardly fit.
+// append writes data at the end of the file. When the preallocated space runs out, it preallocates
+// more by writing zeros. Without this, every append would change the file's size, and every sync
+// would also have to write the metadata. Large appends skip preallocation, because another append
+// of that size would not fit.
 func (f *file) append(data []byte) error {
 	end := f.size + int64(len(data))
 	if _, err := f.handle.WriteAt(data, f.size); err != nil || end <= f.reserved || len(data) >= reserveBytes {
@@ -247,7 +252,7 @@ func (d *disk) Replace(name string, data []byte) error {
 	return nil
 }
 
-// Truncate implements node.Disk. It is rare, so it may copy the file.
+// Truncate implements node.Disk. Truncation is rare, so it simply rewrites the file.
 func (d *disk) Truncate(name string, size int) error {
 	content, err := d.Read(name)
 	if err != nil || size >= len(content) {
@@ -277,7 +282,8 @@ func (d *disk) Sync() node.Sync {
 	return d.start()
 }
 
-// start adds a sync of everything that was written. The machine begins it after the handler's calls.
+// start queues a sync of everything written so far. The sync begins once the machine has finished
+// the current batch of handler calls.
 func (d *disk) start() node.Sync {
 	for _, f := range d.next.written {
 		f.dirty = false
@@ -288,7 +294,7 @@ func (d *disk) start() node.Sync {
 	return job.number
 }
 
-// shutdown makes everything durable and closes the folder.
+// shutdown syncs all data, closes the files and unlocks the directory.
 func (d *disk) shutdown() error {
 	d.start()
 	close(d.signal)
@@ -297,13 +303,14 @@ func (d *disk) shutdown() error {
 	for _, f := range d.files {
 		f.close()
 		if f.reserved > f.size {
-			all = errors.Join(all, os.Truncate(f.path, f.size)) // the content is synced
+			// Remove the preallocated space. The content has already been synced.
+			all = errors.Join(all, os.Truncate(f.path, f.size))
 		}
 	}
 	return errors.Join(d.failed, all, d.numbers.close(), d.lock.Close())
 }
 
-// diskError returns an error in the terms of package node.
+// diskError wraps an operating system error in node.ErrNoSpace or node.ErrIO.
 func diskError(err error) error {
 	switch {
 	case err == nil:

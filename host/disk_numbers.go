@@ -10,15 +10,16 @@ import (
 	"quorumlab/internal/system/folder"
 )
 
-// numbers implements wal.Numbers. Each number has a file, which begins with a dot and holds eight bytes
-// and a checksum. It is overwritten in place, and synced only when it is opened and closed.
+// numbers implements wal.Numbers. Each counter is stored in a hidden file that contains an
+// eight-byte value and a checksum. The file is overwritten in place, and is synced only when it is
+// opened and when it is closed.
 type numbers struct {
 	dir    string
 	values map[string]uint64
 	files  map[string]*os.File
 }
 
-// Number returns a number, or zero if its file is missing or damaged.
+// Number returns the value of the named counter, or zero if its file is missing or corrupt.
 func (n *numbers) Number(name string) uint64 {
 	value, known := n.values[name]
 	if !known {
@@ -31,12 +32,14 @@ func (n *numbers) Number(name string) uint64 {
 	return value
 }
 
-// numberChecksum includes the name, so that files which have been swapped count as damaged.
+// numberChecksum returns the checksum for a counter file. It covers the counter's name, so that
+// swapped files are detected as corrupt.
 func numberChecksum(name string, value []byte) uint32 {
 	return crc32.Update(crc32.Checksum([]byte(name), castagnoli), castagnoli, value)
 }
 
-// isNumberFile also accepts the files of release 0.3, whose checksum is without the name.
+// isNumberFile reports whether content is a valid counter file. It also accepts the format of
+// release 0.3, whose checksum does not cover the name.
 func isNumberFile(name string, content []byte) bool {
 	if len(content) != 12 {
 		return false
@@ -45,7 +48,8 @@ func isNumberFile(name string, content []byte) bool {
 	return checksum == numberChecksum(name, content[:8]) || checksum == numberChecksum("", content[:8])
 }
 
-// Raise raises a number. It ignores errors: a lower number is still true, and the log reports a failing disk.
+// Raise increases the named counter to value. It ignores errors, because a lower value is still a
+// valid lower bound, and the log itself reports a failing disk.
 func (n *numbers) Raise(name string, value uint64) {
 	if value <= n.Number(name) {
 		return

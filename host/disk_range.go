@@ -7,11 +7,12 @@ import (
 	"os"
 )
 
-// ReadAt reads a part of a file, for snapshots that don't fit into memory. The count is less than
-// len(b) only at the end of the file.
+// ReadAt reads part of a file, which is needed for snapshots that don't fit in memory. It returns
+// fewer than len(b) bytes only at the end of the file.
 //
-// The file is open only during the call, and its name can't change meanwhile. So a long backlog
-// needs no descriptors, and Windows can rename and remove its files.
+// The file is open only for the duration of the call, and can't be renamed during that time. As a
+// result, a large backlog uses no file descriptors, and its files can be renamed and removed on
+// Windows.
 func (d *disk) ReadAt(name string, b []byte, offset int64) (int, error) {
 	f := d.files[name]
 	if f == nil {

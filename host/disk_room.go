@@ -2,19 +2,20 @@ package host
 
 import "quorumlab/internal/system/resources"
 
-// typicalSnapshotBytes is how much a snapshot usually adds at most. Messages that go to many queues can
-// make it a thousand times as long as the log.
+// typicalSnapshotBytes is the most that a snapshot normally adds to the disk. Messages that are
+// routed to many queues can make a snapshot a thousand times larger than the log.
 const typicalSnapshotBytes = 64 << 20
 
-var diskSpace = resources.DiskSpace // tests replace it
+var diskSpace = resources.DiskSpace // replaced in tests
 
-// HasRoom reports whether a snapshot may add so many bytes. It must leave room for the log, and for
-// the same snapshot of other servers on this disk.
+// HasRoom reports whether there is enough free space for a snapshot to add the given number of
+// bytes. It keeps a margin for the log, and for other servers on the same disk that write the same
+// snapshot.
 func (d *disk) HasRoom(bytes int64) bool {
 	free, capacity := diskSpace(d.dir)
 	d.lacksRoom = capacity > 0 && bytes > max(free/4, min(free/2, typicalSnapshotBytes))
 	return !d.lacksRoom
 }
 
-// LacksRoom reports whether the last snapshot had to wait for room.
+// LacksRoom reports whether the last snapshot was postponed because of insufficient disk space.
 func (d *disk) LacksRoom() bool { return d.lacksRoom }

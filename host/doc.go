@@ -1,36 +1,37 @@
-// Package host runs a node.Handler on a real network: with TCP connections, files that
-// are synced, and the clock of the machine. The handler is the one that runs in the
-// simulator, unchanged.
+// Package host runs a node.Handler on a real machine, using TCP connections, synced files and the
+// system clock. The same handler runs in the simulator without modification.
 //
-// [Start] runs one server; its example shows how. Each server has its own folder and
-// address, and knows the addresses of the others.
+// [Start] runs a single server; see its example. Each server has its own data directory and
+// address, and is configured with the addresses of its peers.
 //
-// Clients are handlers too. A client needs no listener: servers answer over the
-// connection that it has opened.
+// Clients are handlers too. A client doesn't need a listener, because servers reply over the
+// connection that the client opened.
 //
 // # Calls
 //
-// The handler's methods are called one after the other, on the goroutine that has the event:
-// the one that has read a message, or has ended a sync (machine.go). Events that arrive
-// meanwhile wait in an inbox. Server.Do is how other goroutines use the handler.
+// The handler's methods are never called concurrently. Each call is made on the goroutine that
+// produced the event, such as the one that read a message or completed a sync (see machine.go).
+// Events that arrive during a call wait in an inbox. Other goroutines must use Server.Do to access
+// the handler.
 //
 // # Network
 //
-// A message is lost if its peer is down, or so slow that too many messages wait for it.
-// The handler never waits for a peer. Each message travels in a frame with a version, a
-// checksum and a length limit (frame.go).
+// A message is dropped if its recipient is down, or is so slow that too many messages are queued
+// for it. The handler never blocks on a peer. Each message is sent in a frame that has a format
+// version, a checksum and a maximum length (see frame.go).
 //
-// A handler can greet its peers, and ignore those whose greeting it doesn't like (greeting.go).
+// A handler can identify itself to its peers with a greeting, and ignore peers whose greeting it
+// doesn't accept (see greeting.go).
 //
-// Servers in one process can pass messages to each other in memory ([Neighbours]).
+// Servers in the same process can exchange messages in memory ([Neighbours]).
 //
-// Without Config.TLS, connections are neither encrypted nor authenticated. [Listen]
-// therefore uses the loopback interface unless the address names another one. With TLS,
-// anyone who has a certificate of your authority can speak for any server.
+// Unless Config.TLS is set, connections are neither encrypted nor authenticated. [Listen] therefore
+// binds to the loopback interface unless the address specifies a host. With TLS, anyone who holds a
+// certificate issued by your certificate authority can impersonate any server.
 //
 // # Disk
 //
-// The disk is a folder. Syncs that are requested while another one is in progress share
-// the next one. After a crash of the process or of the whole machine, the folder holds
-// what node.Disk promises (disk.go).
+// The handler's disk is a directory. Syncs that are requested while another sync is in progress are
+// combined into one. After a crash of the process or the whole machine, the directory's contents
+// satisfy the guarantees of node.Disk (see disk.go).
 package host

@@ -12,38 +12,40 @@ import (
 	"quorumlab/node"
 )
 
-// A frame is a message on a connection. Integers are little-endian.
+// A frame is the wire encoding of a message. Integers are little-endian.
 //
-//	magic     4 bytes  "QLH" and the version of the format
-//	checksum  4 bytes  CRC-32C of everything after it
-//	length    4 bytes  of the payload
+//	magic     4 bytes  "QLH" followed by the format version
+//	checksum  4 bytes  CRC-32C of the rest of the frame
+//	length    4 bytes  length of the payload
 //	from      4 bytes  ID of the sender
 //	to        4 bytes  ID of the receiver
-//	type      4 bytes  of the message
+//	type      4 bytes  number of the message type
 //	payload            see messageTypes
 const (
 	frameMagic   = "QLH"
 	frameVersion = 1
 	headerLength = 24
 
-	// maxPayload is twice the longest command that the protocols accept.
+	// maxPayload is twice the size of the largest command that the protocols accept.
 	maxPayload = 128 << 20
-	// longPayload is the length from which a message is rare. Its memory is not used again.
+	// longPayload is the size above which messages are rare, so their buffers are not kept for
+	// reuse.
 	longPayload = 2 << 20
-	// sharedPayload is the length from which a decoded message keeps the memory of its payload.
+	// sharedPayload is the size above which a decoded message aliases its payload instead of
+	// copying it.
 	sharedPayload = 256 << 10
-	// readStep is how much of a long payload is read at a time.
+	// readStep is the chunk size in which large payloads are read.
 	readStep = 256 << 10
 )
 
 var castagnoli = crc32.MakeTable(crc32.Castagnoli)
 
-// frame is a received message.
+// frame is a decoded incoming message.
 type frame struct {
 	from, to node.ID
 	message  node.Message
 	size     int    // in bytes
-	greeting string // the last one on the connection
+	greeting string // the most recent greeting received on the connection
 }
 
 // frameWriter writes messages to a connection.
@@ -53,14 +55,15 @@ type frameWriter struct {
 	from, to node.ID
 }
 
-// errTooLong means that a message exceeds maxPayload.
+// errTooLong indicates that an encoded message exceeds maxPayload.
 var errTooLong = errors.New("message too long")
 
 func (t *messageTypes) newFrameWriter(w io.Writer, from, to node.ID) *frameWriter {
 	return &frameWriter{Writer: bufio.NewWriterSize(w, 64<<10), encoder: t.newEncoder(), from: from, to: to}
 }
 
-// write writes a message. If it can't be encoded, nothing is written.
+// write encodes a message and writes it to the buffer. If the message can't be encoded, nothing is
+// written.
 func (w *frameWriter) write(m node.Message) error {
 	number, payload, err := w.encoder.encode(m)
 	if err != nil {
@@ -77,7 +80,7 @@ func (w *frameWriter) write(m node.Message) error {
 	}
 	checksum := crc32.Update(crc32.Checksum(header[8:], castagnoli), castagnoli, payload)
 	binary.LittleEndian.PutUint32(header[4:], checksum)
-	_, _ = w.Write(header[:]) // Flush returns the error of the connection
+	_, _ = w.Write(header[:]) // any write error is returned by Flush
 	_, _ = w.Write(payload)
 	if cap(payload) > longPayload {
 		w.encoder = w.encoder.types.newEncoder()
@@ -85,13 +88,13 @@ func (w *frameWriter) write(m node.Message) error {
 	return nil
 }
 
-// frameReader reads the messages of a connection.
+// frameReader reads messages from a connection.
 type frameReader struct {
 	io.Reader
 	decoder  *decoder
-	payload  []byte // its memory is used again
-	greeting string // the last one
-	// arriving is called while a long message arrives; nil if unused.
+	payload  []byte // reusable buffer
+	greeting string // the most recent greeting received
+	// arriving, if not nil, is called periodically while a large message is being received.
 	arriving func()
 }
 
@@ -99,7 +102,7 @@ func (t *messageTypes) newFrameReader(r io.Reader) *frameReader {
 	return &frameReader{Reader: bufio.NewReaderSize(r, 64<<10), decoder: t.newDecoder()}
 }
 
-// read reads the next frame. After an error, the connection can't be used any more.
+// read reads the next frame. After an error, the connection is no longer usable.
 func (r *frameReader) read() (frame, error) {
 	var header [headerLength]byte
 	if _, err := io.ReadFull(r, header[:]); err != nil {
@@ -139,7 +142,8 @@ func (r *frameReader) read() (frame, error) {
 	}, err
 }
 
-// readPayload reads a payload. It trusts the length only when a part has arrived.
+// readPayload reads a payload of the given length. It allocates the full buffer only after the
+// first chunk has arrived, because the length in the header may be bogus.
 func (r *frameReader) readPayload(length int) ([]byte, error) {
 	r.payload = slices.Grow(r.payload[:0], min(length, readStep))
 	for {

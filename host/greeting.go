@@ -6,36 +6,39 @@ import (
 	"quorumlab/node"
 )
 
-// An ID alone doesn't say who is at the other end of a connection: a server of another cluster may have
-// the same one. So a handler can introduce itself with a greeting. Each connection carries the sender's
-// current greeting before any other message, and again when it has changed.
+// An ID alone doesn't identify the peer on a connection, because a server in another cluster may
+// have the same ID. A handler can therefore identify itself with a greeting. The sender's current
+// greeting is sent on each connection before any other message, and again whenever it changes.
 
-// greeting is a hello with a text. Both have the same number on the wire, so older releases read it as a
-// hello.
+// greeting is a hello message that carries a string. Both types have the same wire number, so older
+// releases decode a greeting as a plain hello.
 type greeting struct{ Text string }
 
-// gatekeeper is implemented by handlers that choose their peers. Such a handler has no connections until
-// it has called Greet.
+// gatekeeper is implemented by handlers that decide which peers to accept. No connections are
+// opened or accepted for such a handler until it has called Greet.
 type gatekeeper interface {
-	// Admits reports whether the handler gets a message. The greeting is that of the message's connection,
-	// or empty. A new greeting arrives as a message of a type that the handler doesn't know. The message is
-	// nil for a sign of life, and for the end of the connection.
+	// Admits reports whether a message should be delivered to the handler. The greeting is the
+	// latest one received on the message's connection, or empty if there is none. A new greeting is
+	// presented as a message of a type that the handler doesn't know. For keepalives and
+	// disconnections, m is nil.
 	Admits(peer node.ID, greeting string, m node.Message) bool
 }
 
-// Greet sets the greeting of this machine. Handlers find the method in their Env.
+// Greet sets the greeting that this machine sends to its peers. Handlers access this method through
+// a type assertion on their Env.
 func (m *machine) Greet(text string) {
 	if m.network.greeting.Swap(&text) == nil {
 		close(m.network.greeted)
 	}
 }
 
-// admits reports whether the handler wants an event from the network.
+// admits reports whether a network event should be passed to the handler.
 func (m *machine) admits(e *event) bool {
 	return m.gatekeeper == nil || e.from == m.id || m.gatekeeper.Admits(e.from, e.greeting, e.message)
 }
 
-// awaitGreeting waits until connections may be used, and returns false if the server stops first.
+// awaitGreeting blocks until the greeting has been set and connections may be used. It returns
+// false if the server stops first.
 func (n *network) awaitGreeting() bool {
 	select {
 	case <-n.greeted:
@@ -45,7 +48,7 @@ func (n *network) awaitGreeting() bool {
 	}
 }
 
-// currentGreeting returns an empty text if there is none.
+// currentGreeting returns this machine's greeting, or "" if it has not been set.
 func (n *network) currentGreeting() string {
 	if text := n.greeting.Load(); text != nil {
 		return *text
@@ -53,12 +56,12 @@ func (n *network) currentGreeting() string {
 	return ""
 }
 
-// greetBack sends the greeting to a peer that has opened a connection. Other messages go to the address
-// that this server has for that ID, where another server may listen.
+// greetBack sends this server's greeting over a connection that a peer opened. All other messages
+// go to the address configured for that peer's ID, where a different server may be listening.
 func (n *network) greetBack(conn net.Conn, peer node.ID) {
 	if text := n.currentGreeting(); text != "" {
 		w := n.types.newFrameWriter(conn, n.id, peer)
 		_ = w.write(greeting{text})
-		_ = w.Flush() // if the connection is broken, reading fails too
+		_ = w.Flush() // if the connection is broken, the reader will report it
 	}
 }

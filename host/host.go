@@ -14,34 +14,36 @@ import (
 	"quorumlab/node"
 )
 
-// Config describes one server or client.
+// Config configures a server or client.
 type Config struct {
 	ID node.ID
-	// Dir is the folder of its disk, which is created if necessary. A client that stores
-	// nothing needs none.
+	// Dir is the data directory, which is created if necessary. It may be empty for a client that
+	// stores nothing.
 	Dir string
-	// Handler makes the handler.
+	// Handler is the factory that creates the machine's handler.
 	Handler node.Factory
-	// Listener accepts the connections of other machines. See Listen. Clients need none.
+	// Listener accepts connections from other machines; see [Listen]. It may be nil for a client.
 	Listener net.Listener
-	// Peers are the addresses of the servers, by ID. Its own is ignored.
+	// Peers maps server IDs to addresses. The entry for this machine's own ID is ignored.
 	Peers map[node.ID]string
-	// Neighbours are the servers in this process, if there are several. All share one value.
+	// Neighbours connects multiple servers that run in the same process. Pass the same value to all
+	// of them. If nil, all messages use the network.
 	Neighbours *Neighbours
-	// TLS encrypts and authenticates all connections. Servers use it in both directions, so
-	// it needs a certificate, RootCAs and ClientCAs; see MutualTLS. Nil means plain TCP.
+	// TLS encrypts and authenticates all connections. A server uses this configuration for both
+	// incoming and outgoing connections, so it must include a certificate, RootCAs and ClientCAs;
+	// see [MutualTLS]. If nil, plain TCP is used.
 	TLS *tls.Config
-	// Messages has a value of each message type, except for those of packages rsm, raft
-	// and paxos. Their fields must be exported. On the wire, a type is identified by a hash
-	// of its package path and name.
+	// Messages contains one value of each message type that the handler uses, other than those of
+	// packages rsm, raft and paxos. All of their fields must be exported. On the wire, a type is
+	// identified by a hash of its package path and name.
 	Messages []node.Message
-	// Log gets errors, and the notes of the handler at debug level. The default is
+	// Log receives errors and, at debug level, the handler's notes. If nil, it defaults to
 	// slog.Default().
 	Log *slog.Logger
 }
 
-// Listen returns a listener for Config. Without a host, the address means the loopback
-// interface: ":7001" is 127.0.0.1:7001. Without a port, or with port 0, the system
+// Listen returns a TCP listener for Config.Listener. If the address has no host, it binds to the
+// loopback interface, so ":7001" means 127.0.0.1:7001. If the port is empty or 0, the system
 // chooses one.
 func Listen(address string) (net.Listener, error) {
 	host, port, err := net.SplitHostPort(cmp.Or(address, ":0"))
@@ -51,7 +53,7 @@ func Listen(address string) (net.Listener, error) {
 	return net.Listen("tcp", net.JoinHostPort(cmp.Or(host, "127.0.0.1"), port))
 }
 
-// Server is a running handler.
+// Server is a handler that has been started by [Start].
 type Server struct {
 	machine *machine
 	stop    chan struct{}
@@ -60,7 +62,8 @@ type Server struct {
 	err     error // valid once done is closed
 }
 
-// Start starts a server or client. It then owns the listener, also if there is an error.
+// Start starts a server or client. It takes ownership of c.Listener, and closes the listener if it
+// returns an error.
 func Start(c Config) (*Server, error) {
 	s, err := start(c)
 	if err != nil {
@@ -106,11 +109,11 @@ func start(c Config) (*Server, error) {
 	if m.gatekeeper == nil {
 		m.Greet(m.network.currentGreeting())
 	}
-	m.calling.Lock() // until run has started the handler
+	m.calling.Lock() // released by run once the handler has started
 	return &Server{machine: m, stop: make(chan struct{}), done: make(chan struct{})}, nil
 }
 
-// run runs the handler to its end, and then closes everything.
+// run runs the handler until it exits or is stopped, and then releases all resources.
 func (s *Server) run(c Config) {
 	m := s.machine
 	m.network.start(c.Peers)
@@ -129,9 +132,9 @@ func (s *Server) run(c Config) {
 	close(s.done)
 }
 
-// Do calls f with the handler, between two of the handler's calls, and waits for it. So f
-// may use the handler and its Env. Do reports whether f was called: a server that has
-// stopped calls nothing. Don't use Do within a call of the handler.
+// Do calls f with the handler and waits for it to return. No handler method runs at the same time,
+// so f may safely use the handler and its Env. Do reports whether f was called, which it is not if
+// the server has stopped. Do must not be called from within a handler method.
 func (s *Server) Do(f func(h node.Handler)) bool {
 	called := make(chan struct{})
 	s.Post(func(h node.Handler) { f(h); close(called) })
@@ -140,7 +143,7 @@ func (s *Server) Do(f func(h node.Handler)) bool {
 		return true
 	case <-s.done:
 	}
-	select { // both may have happened
+	select { // f may have been called just before the server stopped
 	case <-called:
 		return true
 	default:
@@ -148,24 +151,26 @@ func (s *Server) Do(f func(h node.Handler)) bool {
 	}
 }
 
-// Post is Do without waiting. If the server stops first, f may never be called.
+// Post is like Do, but doesn't wait for f to be called. If the server stops first, f may never be
+// called.
 func (s *Server) Post(f func(h node.Handler)) {
 	s.machine.inbox.put(event{kind: invoked, do: f})
 	s.machine.work()
 }
 
-// Stop ends the handler after its current call, makes its files durable and closes its
-// connections. Messages that it has sent still leave. It returns what Err returns.
+// Stop stops the server once the current handler call returns, syncs its files and closes its
+// connections. Messages that the handler has already sent are still transmitted. Stop returns the
+// same error as Err.
 func (s *Server) Stop() error {
 	s.once.Do(func() { close(s.stop) })
 	<-s.done
 	return s.err
 }
 
-// Done is closed when the server has stopped, because of Stop or because its handler has
-// exited.
+// Done returns a channel that is closed once the server has stopped, either because Stop was called
+// or because the handler exited.
 func (s *Server) Done() <-chan struct{} { return s.done }
 
-// Err returns the reason why the handler has exited, and an error of the disk. Call it
-// after Done.
+// Err returns the reason for which the handler exited, joined with any disk error. It must be
+// called only after the Done channel is closed.
 func (s *Server) Err() error { return s.err }

@@ -6,14 +6,14 @@ import (
 	"quorumlab/node"
 )
 
-// event is something for the handler's goroutine to do.
+// event is an item of work that is waiting for the handler.
 type event struct {
 	kind       eventKind
 	from       node.ID
 	message    node.Message
-	greeting   string // of the sender
+	greeting   string // the sender's greeting
 	timer      node.Timer
-	generation uint64 // the setting of the timer that has expired
+	generation uint64 // generation of the expired timer
 	sync       node.Sync
 	err        error
 	do         func(node.Handler)
@@ -30,19 +30,19 @@ const (
 	invoked
 )
 
-// Limits for messages from the network. Beyond them, connections are not read, and TCP
-// slows the senders down.
+// Limits on the network messages in the inbox. When a limit is reached, we stop reading from
+// connections, and TCP flow control slows the senders down.
 const (
 	maxInboxMessages = 10_000
 	maxInboxBytes    = 16 << 20
 )
 
-// inbox holds the events that wait for the handler, in order.
+// inbox is a FIFO queue of the events that are waiting for the handler.
 type inbox struct {
 	mu       sync.Mutex
-	space    sync.Cond // the inbox has been emptied or closed
+	space    sync.Cond // signalled when the inbox is emptied or closed
 	events   []event
-	messages int // from the network
+	messages int // number of queued network messages
 	bytes    int
 	closed   bool
 }
@@ -60,7 +60,8 @@ func (in *inbox) put(e event) bool {
 	return in.add(e)
 }
 
-// putReceived adds a message from the network, once there is space.
+// putReceived adds a message from the network, blocking until there is space. It reports whether
+// the inbox is still open.
 func (in *inbox) putReceived(f frame) bool {
 	in.mu.Lock()
 	defer in.mu.Unlock()
@@ -86,7 +87,8 @@ func (in *inbox) empty() bool {
 	return len(in.events) == 0
 }
 
-// take returns all waiting events. Their memory replaces that of the last ones.
+// take removes and returns all queued events. It reuses last, the result of the previous call, as
+// the new buffer.
 func (in *inbox) take(last []event) []event {
 	clear(last)
 	in.mu.Lock()
@@ -99,7 +101,7 @@ func (in *inbox) take(last []event) []event {
 	return events
 }
 
-// close refuses further events.
+// close makes the inbox reject all further events.
 func (in *inbox) close() {
 	in.mu.Lock()
 	defer in.mu.Unlock()

@@ -11,48 +11,49 @@ import (
 	"quorumlab/node"
 )
 
-// Limits for the messages that wait for a peer. Beyond them, new ones are lost, as in a
-// congested network.
+// Limits on the messages queued for a peer. When a limit is reached, new messages are dropped, as
+// in a congested network.
 const (
 	maxLinkMessages = 10_000
 	maxLinkBytes    = 32 << 20
 )
 
-// A connection whose peer takes no more bytes is closed after writeTimeout, and after
-// shutdownTimeout if the server is stopping.
+// A connection is closed if a write blocks for longer than writeTimeout, or for longer than
+// shutdownTimeout while the server is stopping.
 const (
 	writeTimeout    = 10 * time.Second
 	shutdownTimeout = time.Second
 )
 
-// maxDirectBytes is how much the handler's goroutine writes by itself.
+// maxDirectBytes is the largest backlog that the handler's goroutine writes directly, instead of
+// leaving it to the link's writer goroutine.
 const maxDirectBytes = 32 << 10
 
-// link holds the messages that wait for one peer, and writes them to its connection.
+// link queues the outgoing messages for one peer, and writes them to its connection.
 type link struct {
 	from, to   node.ID
 	types      *messageTypes
 	log        *slog.Logger
-	greeting   func() string // returns the current one
-	signal     chan struct{} // has an element if write has something to do
-	hasInbound atomic.Bool   // the peer has opened a connection, too, and its messages come there
+	greeting   func() string // returns this machine's current greeting
+	signal     chan struct{} // wakes the write loop
+	hasInbound atomic.Bool   // the peer has also opened a connection, on which its messages arrive
 
 	mu      sync.Mutex
 	waiting []node.Message
 	bytes   int
 
 	writing  sync.Mutex    // protects the fields below
-	socket   *socketWriter // nil without a connection
+	socket   *socketWriter // nil while disconnected
 	frames   *frameWriter
-	greeted  string         // the last greeting on the connection
-	messages []node.Message // being written; their memory is used again
+	greeted  string         // the last greeting sent on the connection
+	messages []node.Message // reusable buffer of the messages being written
 }
 
 func (n *network) newLink(to node.ID) *link {
 	return &link{from: n.id, to: to, types: n.types, log: n.log, greeting: n.currentGreeting, signal: make(chan struct{}, 1)}
 }
 
-// put adds a message, unless too many wait. It never blocks.
+// put queues a message, or drops it if the queue is full. It never blocks.
 func (l *link) put(m node.Message) {
 	size := 64
 	if sizer, ok := m.(node.Sizer); ok {
@@ -67,7 +68,8 @@ func (l *link) put(m node.Message) {
 	l.bytes += size
 }
 
-// take returns the waiting messages. Their memory replaces that of the last ones.
+// take removes and returns all queued messages. It reuses last, the result of the previous call, as
+// the new buffer.
 func (l *link) take(last []node.Message) []node.Message {
 	clear(last)
 	l.mu.Lock()
@@ -77,8 +79,8 @@ func (l *link) take(last []node.Message) []node.Message {
 	return messages
 }
 
-// flush writes the waiting messages if that is quick. Otherwise it leaves them to write. It
-// never blocks.
+// flush writes the queued messages directly if it can do so quickly, and otherwise wakes the write
+// loop. It never blocks.
 func (l *link) flush() {
 	if l.quick() && l.writing.TryLock() {
 		done := l.socket != nil && l.socket.direct() && l.send() == nil && len(l.socket.rest) == 0
@@ -99,12 +101,12 @@ func (l *link) quick() bool {
 	return l.bytes <= maxDirectBytes
 }
 
-// send writes the waiting messages to the socket.
+// send writes the queued messages to the socket. The caller must hold l.writing.
 func (l *link) send() error {
 	l.messages = l.take(l.messages)
 	if text := l.greeting(); text != l.greeted {
 		l.greeted = text
-		_ = l.frames.write(greeting{text}) // it can be encoded
+		_ = l.frames.write(greeting{text}) // encoding a greeting cannot fail
 	}
 	for _, m := range l.messages {
 		if err := l.frames.write(m); err != nil {
@@ -114,8 +116,8 @@ func (l *link) send() error {
 	return l.frames.Flush()
 }
 
-// write writes messages to a connection until it fails or the context ends. Then it
-// writes what is left, so that messages sent before an exit still leave.
+// write writes queued messages to conn until a write fails or ctx is cancelled. On cancellation, it
+// writes any remaining messages first, so that those sent just before an exit are not lost.
 func (l *link) write(ctx context.Context, conn net.Conn) error {
 	l.connect(conn)
 	defer l.disconnect()
@@ -157,7 +159,8 @@ func (l *link) writeWaiting(deadline time.Time) error {
 	l.socket.blocking = true
 	defer func() {
 		l.socket.blocking = false
-		_ = l.socket.SetWriteDeadline(time.Time{}) // it would also end later writes of the handler
+		// Clear the deadline, which would otherwise apply to the handler's direct writes.
+		_ = l.socket.SetWriteDeadline(time.Time{})
 	}()
 	if err := l.socket.writeRest(); err != nil {
 		return err

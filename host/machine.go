@@ -11,60 +11,64 @@ import (
 	"quorumlab/node"
 )
 
-// machine runs a handler, and is its node.Env.
+// machine runs a handler and implements node.Env for it.
 //
-// It has no goroutine that makes all calls. A goroutine that has an event for an idle handler calls
-// it. So a message is handled on the goroutine that has read it, and its answer is written
-// there too. This saves most of the switches between goroutines, which cost more than the
-// protocols themselves.
+// There is no dedicated goroutine for handler calls. Instead, whichever goroutine produces an event
+// calls the handler if it is idle. A message is therefore handled, and its reply written, on the
+// goroutine that read it. This avoids most goroutine switches, which cost more than the protocols
+// themselves.
 type machine struct {
 	id         node.ID
 	handler    node.Handler
-	gatekeeper gatekeeper // the handler, or nil
+	gatekeeper gatekeeper // the handler, if it implements gatekeeper
 	inbox      *inbox
 	disk       *disk
 	network    *network
 	log        *slog.Logger
 	random     *rand.Rand
 	booted     time.Time
-	wake       chan struct{} // has an element if run has something to do
+	wake       chan struct{} // wakes the run loop
 
-	calling sync.Mutex // held during the calls of the handler; protects the fields below
+	calling sync.Mutex // held during handler calls; protects the fields below
 	events  []event
 	timers  []timer
-	alarm   *time.Timer   // wakes run
-	alarmAt time.Duration // never if the alarm is off
-	ended   bool          // there are no more calls
-	exited  bool          // because the handler wants that
-	reason  error         // why
+	alarm   *time.Timer   // wakes the run loop at the next timer deadline
+	alarmAt time.Duration // deadline of alarm; the constant never if it is not set
+	ended   bool          // the handler will not be called again
+	exited  bool          // the handler has called Exit
+	reason  error         // the argument passed to Exit
 }
 
-// follower is implemented by handlers that must not take a slow leader for a dead one. Heartbeats are
-// late if a long message is before them, if the leader's handler is in a long call, or if this one is,
-// because its goroutine may be the one that reads them.
+// follower is implemented by handlers that must not mistake a slow leader for a failed one.
+// Heartbeats can be delayed by a large message ahead of them, or by a long handler call on the
+// leader. They can also be delayed by a long handler call on the follower, because that call may be
+// running on the goroutine that reads them.
 type follower interface {
-	// Alive is called while a long message of a peer arrives, or the peer's handler is busy.
+	// Alive is called periodically while a large message from peer is arriving, or while peer's
+	// handler is busy.
 	Alive(peer node.ID)
-	// LeaderTimer returns the timer that stands still during long calls of this handler.
+	// LeaderTimer returns the timer that detects leader failure. Its deadline is extended by the
+	// duration of any long call to this handler.
 	LeaderTimer() node.Timer
 }
 
-// longCall is the time from which calls of the handler are long.
+// longCall is the duration above which a batch of handler calls is considered long.
 const longCall = 50 * time.Millisecond
 
-// timer is one of the handler's timers.
+// timer is the state of one of the handler's timers.
 type timer struct {
 	armed      bool
-	waiting    bool // it has expired, and its event is in the inbox
+	waiting    bool // the timer has expired, and its event is in the inbox
 	deadline   time.Duration
-	generation uint64 // number of times that it was set. The events of earlier settings are ignored
+	generation uint64 // incremented whenever the timer is set, so that stale events can be ignored
 }
 
 // never is later than any deadline.
 const never time.Duration = 1<<63 - 1
 
-// run calls the handler when a timer expires, and whenever the others leave events to it. It
-// returns when the handler has exited or is stopped. The caller holds calling.
+// run starts the handler, and then calls it whenever a timer expires or another goroutine leaves
+// events unhandled. It returns once the handler has exited or been stopped. The caller must hold
+// m.calling, which run releases.
 func (m *machine) run(stop <-chan struct{}) {
 	m.alarm, m.alarmAt = time.NewTimer(never), never
 	defer m.alarm.Stop()
@@ -84,7 +88,7 @@ func (m *machine) run(stop <-chan struct{}) {
 		if stopped {
 			m.ended = true
 		} else {
-			m.alarmAt = never // it may have rung
+			m.alarmAt = never // the alarm may have fired, so force it to be reset
 			m.settle()
 			m.handle()
 		}
@@ -96,12 +100,12 @@ func (m *machine) run(stop <-chan struct{}) {
 	}
 }
 
-// maxRounds is how often work takes events from the inbox before it leaves the rest to run.
-// Its caller has other things to do, such as reading a connection.
+// maxRounds is the number of times that work drains the inbox before it leaves the remaining events
+// to the run loop. The calling goroutine has other duties, such as reading from a connection.
 const maxRounds = 4
 
-// work handles the waiting events. If another goroutine is calling the handler, that one does
-// it.
+// work handles the events in the inbox. If another goroutine is already calling the handler, work
+// leaves the events to that goroutine.
 func (m *machine) work() {
 	for round := 0; !m.inbox.empty() && m.calling.TryLock(); round++ {
 		if round == maxRounds || m.ended {
@@ -121,7 +125,7 @@ func (m *machine) wakeRun() {
 	}
 }
 
-// handle calls the handler with the events that are waiting now.
+// handle calls the handler for each event that is currently in the inbox.
 func (m *machine) handle() {
 	if m.ended {
 		return
@@ -144,24 +148,25 @@ func (m *machine) handle() {
 	m.settle()
 }
 
-// settle does what has to follow after calls of the handler.
+// settle runs after a batch of handler calls. It flushes outgoing messages, starts requested syncs
+// and resets the alarm.
 func (m *machine) settle() {
 	m.network.flush()
 	if m.disk != nil {
-		m.disk.begin() // after the messages, because the peers still have to start their own syncs
+		m.disk.begin() // send the messages first, so that the peers can start their own syncs sooner
 	}
 	if m.exited {
 		m.ended = true
 		m.wakeRun()
 		return
 	}
-	if next := m.expire(); next != m.alarmAt { // also if it is later: ringing in vain costs more
+	if next := m.expire(); next != m.alarmAt { // reset even for a later deadline, because a spurious wake-up costs more
 		m.alarmAt = next
 		m.alarm.Reset(next - m.Now())
 	}
 }
 
-// expire puts the timers that are due into the inbox, and returns the next deadline.
+// expire adds an event to the inbox for each timer that is due, and returns the next deadline.
 func (m *machine) expire() (next time.Duration) {
 	now := m.Now()
 	next = never

@@ -13,9 +13,9 @@ import (
 	"quorumlab/rsm"
 )
 
-// builtInMessages are the messages of this package, of clients, and of Raft and Paxos, by their numbers
-// on the wire. Released servers use these numbers, so they never change. A new message takes
-// any unused number.
+// builtInMessages maps wire numbers to the message types of this package, package rsm, Raft and
+// Paxos. Released servers depend on these numbers, so they must never change. A new message type
+// may use any unused number.
 var builtInMessages = map[uint32]node.Message{
 	helloNumber: hello{},
 
@@ -58,17 +58,17 @@ var builtInMessages = map[uint32]node.Message{
 
 const helloNumber = 0x22b6fe5b
 
-// messageTypes encodes and decodes messages. The encoding is CBOR (RFC 8949), with
-// structs as arrays of their exported fields. A later version may therefore add fields at
-// the end of a message, but not remove or reorder them.
+// messageTypes is the registry used to encode and decode messages. The encoding is CBOR (RFC 8949),
+// with each struct encoded as an array of its exported fields. A later version may therefore append
+// fields to a message, but must not remove or reorder them.
 type messageTypes struct {
 	cbor    codec.CborHandle
-	sharing codec.CborHandle // for long payloads
+	sharing codec.CborHandle // zero-copy variant for large payloads
 	numbers map[reflect.Type]uint32
 	types   map[uint32]reflect.Type
 }
 
-// newMessageTypes returns an encoding of the known messages and of those in a Config.
+// newMessageTypes returns a registry of the built-in message types and those listed in c.Messages.
 func newMessageTypes(c Config) (*messageTypes, error) {
 	t := &messageTypes{numbers: make(map[reflect.Type]uint32), types: make(map[uint32]reflect.Type)}
 	t.cbor.StructToArray = true
@@ -95,11 +95,12 @@ func newMessageTypes(c Config) (*messageTypes, error) {
 	return t, nil
 }
 
-// numberedMessage is a message of another package of this module. It keeps its number if it is renamed.
+// numberedMessage is implemented by messages in other packages of this module that specify their
+// own wire number, so that the number doesn't change if the type is renamed.
 type numberedMessage interface{ MessageNumber() uint32 }
 
-// hashOfName is the number of any other type. So servers agree about the
-// numbers even if one has more types than another.
+// hashOfName returns the default wire number for a message type. Deriving it from the name ensures
+// that servers agree on the numbers even if they register different sets of types.
 func hashOfName(t reflect.Type) uint32 {
 	if t == nil {
 		return 0
@@ -125,7 +126,7 @@ func (t *messageTypes) add(number uint32, added reflect.Type) error {
 	return nil
 }
 
-// encoder encodes messages, one after the other, into the same memory.
+// encoder encodes successive messages into a reusable buffer.
 type encoder struct {
 	types   *messageTypes
 	encoder *codec.Encoder
@@ -138,7 +139,7 @@ func (t *messageTypes) newEncoder() *encoder {
 	return e
 }
 
-// encode returns a message's type and payload, which is valid until the next call.
+// encode returns a message's type number and payload. The payload is valid until the next call.
 func (e *encoder) encode(m node.Message) (number uint32, payload []byte, err error) {
 	number, ok := e.types.numbers[reflect.TypeOf(m)]
 	if !ok {
@@ -149,7 +150,7 @@ func (e *encoder) encode(m node.Message) (number uint32, payload []byte, err err
 	return number, e.payload, e.encoder.Encode(m)
 }
 
-// decoder decodes messages, one after the other.
+// decoder decodes successive messages, reusing its internal state.
 type decoder struct {
 	types   *messageTypes
 	decoder *codec.Decoder
@@ -159,14 +160,15 @@ func (t *messageTypes) newDecoder() *decoder {
 	return &decoder{types: t, decoder: codec.NewDecoderBytes(nil, &t.cbor)}
 }
 
-// decode returns the message with this type and payload. It shares the memory only of a payload
-// that is longer than sharedPayload. The library would copy its bytes again for every 256 KiB.
+// decode decodes a payload as a message of the given type. The message aliases the payload only if
+// the payload is larger than sharedPayload. Without aliasing, the CBOR library would copy the data
+// again for every 256 KiB.
 func (d *decoder) decode(number uint32, payload []byte) (node.Message, error) {
 	messageType, ok := d.types.types[number]
 	if !ok {
 		return nil, fmt.Errorf("unknown message type %08x", number)
 	}
-	if number == helloNumber && len(payload) > 1 { // more than an empty array
+	if number == helloNumber && len(payload) > 1 { // a plain hello is encoded as a one-byte empty array
 		messageType = reflect.TypeFor[greeting]()
 	}
 	m := reflect.New(messageType)

@@ -6,8 +6,8 @@ import (
 	"quorumlab/node"
 )
 
-// Neighbours are servers in one process. They pass messages to each other in memory, which
-// takes less than half the time of a connection.
+// Neighbours connects servers that run in the same process. They exchange messages in memory, which
+// takes less than half the time of a TCP connection. The zero value is ready to use.
 type Neighbours struct {
 	mu       sync.RWMutex
 	machines map[node.ID]*machine
@@ -25,7 +25,7 @@ func (n *Neighbours) join(m *machine) {
 	n.machines[m.id] = m
 }
 
-// leave removes a server, and tells the others like the end of a connection.
+// leave removes a server, and notifies the others as if its connections had closed.
 func (n *Neighbours) leave(m *machine) {
 	if n == nil {
 		return

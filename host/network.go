@@ -16,32 +16,37 @@ import (
 	"quorumlab/node"
 )
 
-// network connects a server with its peers. It opens a connection to each peer whose
-// address it knows, and sends its messages there. Peers without an address, such as
-// clients, open a connection themselves, and get their messages there.
+// network manages a server's connections. It dials each peer whose address is configured, and sends
+// messages to that peer over the resulting connection. Peers without a configured address, such as
+// clients, dial the server instead, and receive their messages over the connection that they
+// opened.
 type network struct {
 	id       node.ID
 	types    *messageTypes
 	inbox    *inbox
-	work     func() // handles what is in the inbox
+	work     func() // handles the events in the inbox
 	log      *slog.Logger
-	listener net.Listener // nil if no other server connects to this one
+	listener net.Listener // nil if this machine accepts no connections
 	tls      *tls.Config  // nil for plain TCP
 	peers    map[node.ID]*link
-	calls    atomic.Uint64 // grows when calls of the handler begin and end, so it is odd during them
+	// calls is incremented before and after each batch of handler calls, so it is odd while the
+	// handler is running.
+	calls atomic.Uint64
 
 	greeting atomic.Pointer[string]
-	greeted  chan struct{} // closed when connections may be used
+	greeted  chan struct{} // closed once connections may be used
 
 	mu      sync.RWMutex
-	inbound map[node.ID]*link // to peers without an address
-	// allInbound has all connections of each caller, the newest last. One that the caller has closed may be
-	// accepted after the one that it still uses.
+	inbound map[node.ID]*link // links to peers without a configured address
+	// allInbound lists all open connections from each such peer, newest last. We need to keep them
+	// all, because a connection that the peer has already closed may be accepted after the one that
+	// it is still using.
 	allInbound map[node.ID][]*link
 
 	neighbours *Neighbours
 
-	// Those with messages since the last flush; only for calls of the handler.
+	// unsent and waiting list the links and neighbours that have been sent messages since the last
+	// flush. They are accessed only while machine.calling is held.
 	unsent  []*link
 	waiting []*machine
 
@@ -50,7 +55,7 @@ type network struct {
 	running sync.WaitGroup
 }
 
-// start accepts connections and opens those to the peers.
+// start begins dialling the peers and accepting connections.
 func (n *network) start(addresses map[node.ID]string) {
 	n.stopped, n.stop = context.WithCancel(context.Background())
 	n.peers, n.inbound = make(map[node.ID]*link), make(map[node.ID]*link)
@@ -67,14 +72,16 @@ func (n *network) start(addresses map[node.ID]string) {
 	}
 }
 
-// The peers get a sign of life in each busyInterval of a long call. After maxBusyIntervals, the
-// handler probably hangs, and they should replace it.
+// During a long handler call, peers are sent a keepalive every busyInterval. The keepalives stop
+// after maxBusyIntervals, because the handler is then probably hung, and the peers should replace
+// this server.
 const (
 	busyInterval     = 200 * time.Millisecond
 	maxBusyIntervals = 30
 )
 
-// reportBusy sends signs of life until the server stops.
+// reportBusy sends keepalives to all peers whenever the handler is in a long call. It runs until
+// the server stops.
 func (n *network) reportBusy() {
 	ticker := time.NewTicker(busyInterval)
 	defer ticker.Stop()
@@ -99,7 +106,7 @@ func (n *network) reportBusy() {
 	}
 }
 
-// shutdown sends what is waiting, and closes all connections.
+// shutdown sends any queued messages and closes all connections.
 func (n *network) shutdown() {
 	n.stop()
 	if n.listener != nil {
@@ -108,7 +115,8 @@ func (n *network) shutdown() {
 	n.running.Wait()
 }
 
-// send sends a message, or loses it.
+// send queues a message for a peer. The message is dropped if the peer is unknown or its queue is
+// full.
 func (n *network) send(to node.ID, m node.Message) {
 	if neighbour := n.neighbours.find(to); neighbour != nil {
 		neighbour.inbox.put(event{kind: received, from: n.id, message: m, greeting: n.currentGreeting()})
@@ -132,7 +140,7 @@ func (n *network) send(to node.ID, m node.Message) {
 	}
 }
 
-// flush has all messages leave that the handler has sent.
+// flush starts transmitting all messages that the handler has sent since the last flush.
 func (n *network) flush() {
 	for _, l := range n.unsent {
 		l.flush()
@@ -146,13 +154,13 @@ func (n *network) flush() {
 	n.waiting = n.waiting[:0]
 }
 
-// Time between attempts to connect. It doubles after each failure.
+// Bounds on the delay between connection attempts, which doubles after each failure.
 const (
 	minBackoff = 10 * time.Millisecond
 	maxBackoff = 500 * time.Millisecond
 )
 
-// connect keeps a connection to a peer.
+// connect maintains a connection to a peer, redialling with backoff until the server stops.
 func (n *network) connect(l *link, address string) {
 	dialer := net.Dialer{Timeout: 5 * time.Second}
 	backoff := minBackoff
@@ -168,10 +176,10 @@ func (n *network) connect(l *link, address string) {
 				n.lost(l.to, r.greeting)
 			}
 		}
-		if time.Since(began) > maxBackoff { // the connection has worked
+		if time.Since(began) > maxBackoff { // the connection lasted a while, so reset the backoff
 			backoff = minBackoff
 		}
-		l.take(nil) // a network would have lost these messages
+		l.take(nil) // discard the queued messages, as a real network would have
 		select {
 		case <-time.After(backoff):
 		case <-n.stopped.Done():
@@ -180,7 +188,7 @@ func (n *network) connect(l *link, address string) {
 	}
 }
 
-// accept serves the connections that peers open.
+// accept accepts and serves incoming connections until the server stops.
 func (n *network) accept() {
 	for n.awaitGreeting() {
 		conn, err := n.listener.Accept()
@@ -190,7 +198,7 @@ func (n *network) accept() {
 				_ = conn.Close()
 			}
 			return
-		case err != nil: // such as too many open files
+		case err != nil: // for example, too many open files
 			n.log.Error("can't accept a connection", "error", err)
 			time.Sleep(minBackoff)
 		default:
@@ -199,14 +207,15 @@ func (n *network) accept() {
 	}
 }
 
-// hello is sent on a new connection, so that the peer can answer a machine whose address it
-// doesn't know. Later ones are signs of life.
+// hello is the first message on a new connection. It identifies the sender, so that the peer can
+// reply without knowing the sender's address. Subsequent hellos serve as keepalives.
 type hello struct{}
 
-// helloTimeout is how long a peer may take for the TLS handshake and its first message.
+// helloTimeout is the time within which a peer must complete the TLS handshake and send its first
+// message.
 const helloTimeout = 10 * time.Second
 
-// serve handles a connection that a peer has opened. The first message tells whose it is.
+// serve handles an incoming connection. The first message identifies the peer.
 func (n *network) serve(conn net.Conn) {
 	defer n.interruptReads(conn)()
 	r := n.types.newFrameReader(conn)
@@ -233,7 +242,7 @@ func (n *network) serve(conn net.Conn) {
 		return
 	}
 	l := n.newLink(first.from)
-	l.flush() // the greeting
+	l.flush() // send the greeting
 	n.addInbound(l)
 	defer n.removeInbound(l)
 	n.runConnection(conn, l, read)
@@ -246,7 +255,8 @@ func (n *network) addInbound(l *link) {
 	n.allInbound[l.to] = append(n.allInbound[l.to], l)
 }
 
-// removeInbound lets messages take the newest connection that remains.
+// removeInbound unregisters a closed connection, and routes the peer's messages over its newest
+// remaining connection, if any.
 func (n *network) removeInbound(l *link) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
@@ -260,8 +270,8 @@ func (n *network) removeInbound(l *link) {
 	n.inbound[l.to] = remaining[len(remaining)-1]
 }
 
-// runConnection writes to a connection and reads from it until one of the two fails. Then it
-// closes the connection.
+// runConnection reads from and writes to a connection concurrently until either direction fails,
+// and then closes the connection.
 func (n *network) runConnection(conn net.Conn, l *link, read func() error) {
 	limitSilence(conn, writeTimeout)
 	ctx, cancel := context.WithCancel(n.stopped)
@@ -270,23 +280,25 @@ func (n *network) runConnection(conn net.Conn, l *link, read func() error) {
 		defer cancel()
 		n.report(conn, read())
 	})
-	_ = l.write(ctx, conn) // if the connection is broken, reading fails too
+	_ = l.write(ctx, conn) // if the connection is broken, the reader will report it
 	_ = conn.Close()
 	reading.Wait()
 }
 
-// lost tells the handler that a connection with a peer has ended. Perhaps the peer has, too.
+// lost notifies the handler that a connection to a peer has closed, which may mean that the peer
+// has failed.
 func (n *network) lost(peer node.ID, greeting string) {
 	n.inbox.put(event{kind: disconnected, from: peer, greeting: greeting})
 	n.work()
 }
 
-// interruptReads ends reading when the server stops. What is being written still leaves.
+// interruptReads arranges for reads from conn to fail once the server stops. Pending writes are not
+// affected.
 func (n *network) interruptReads(conn net.Conn) (stop func() bool) {
 	return context.AfterFunc(n.stopped, func() { _ = conn.SetReadDeadline(time.Now()) })
 }
 
-// read delivers the messages of a peer until the connection fails.
+// read delivers a peer's messages until the connection fails.
 func (n *network) read(r *frameReader, from node.ID) error {
 	r.arriving = func() {
 		n.inbox.put(event{kind: alive, from: from, greeting: r.greeting})
@@ -306,7 +318,8 @@ func (n *network) read(r *frameReader, from node.ID) error {
 	}
 }
 
-// deliver puts a message into the inbox. It waits while the inbox is full.
+// deliver checks a frame's sender and receiver, and adds its message to the inbox. It blocks while
+// the inbox is full.
 func (n *network) deliver(f frame, from node.ID) error {
 	switch {
 	case f.to != n.id:
@@ -326,7 +339,8 @@ func (n *network) deliver(f frame, from node.ID) error {
 	return nil
 }
 
-// report logs why a connection has ended, unless a peer or this server has just stopped.
+// report logs the error that ended a connection, unless it is an ordinary network error or either
+// side has simply stopped.
 func (n *network) report(conn net.Conn, err error) {
 	var broken net.Error
 	if n.stopped.Err() == nil && !errors.Is(err, io.EOF) && !errors.Is(err, io.ErrUnexpectedEOF) && !errors.Is(err, net.ErrClosed) && !errors.As(err, &broken) {

@@ -8,9 +8,9 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// limitSilence closes a connection whose peer acknowledges nothing for this time. By
-// default, that takes a quarter of an hour. If the peer's machine loses power and comes
-// back, its messages would wait in the old connection for up to two minutes.
+// limitSilence makes the kernel close a connection if sent data remains unacknowledged for the
+// given time. The default is about 15 minutes. Without this limit, if a peer's machine lost power
+// and rebooted, messages to it could be stuck in the old connection for up to two minutes.
 func limitSilence(conn net.Conn, limit time.Duration) {
 	if encrypted, ok := conn.(*tls.Conn); ok {
 		conn = encrypted.NetConn()
@@ -21,7 +21,8 @@ func limitSilence(conn net.Conn, limit time.Duration) {
 	}
 	if raw, err := tcp.SyscallConn(); err == nil {
 		_ = raw.Control(func(fd uintptr) {
-			// Without this option, the connection only ends later.
+			// Errors are ignored, because without this option the connection merely takes longer to
+			// fail.
 			_ = unix.SetsockoptInt(int(fd), unix.IPPROTO_TCP, unix.TCP_USER_TIMEOUT, int(limit.Milliseconds()))
 		})
 	}

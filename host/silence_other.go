@@ -7,5 +7,5 @@ import (
 	"time"
 )
 
-// limitSilence does nothing: other systems have no common option for it.
+// limitSilence does nothing, because other systems have no portable equivalent of TCP_USER_TIMEOUT.
 func limitSilence(net.Conn, time.Duration) {}

@@ -5,8 +5,8 @@ import (
 	"syscall"
 )
 
-// socketWriter writes to a connection in one of two ways. A blocking write waits until the peer takes
-// the bytes. Otherwise, what can't be written at once is kept for writeRest.
+// socketWriter writes to a connection in either blocking or non-blocking mode. In non-blocking
+// mode, any bytes that can't be written immediately are buffered until writeRest is called.
 type socketWriter struct {
 	net.Conn
 	raw      syscall.RawConn // nil if only blocking writes are possible, as with TLS
@@ -22,7 +22,7 @@ func newSocketWriter(conn net.Conn) *socketWriter {
 	return w
 }
 
-// direct reports whether a non-blocking write can succeed.
+// direct reports whether a non-blocking write is currently possible.
 func (w *socketWriter) direct() bool { return w.raw != nil && len(w.rest) == 0 }
 
 func (w *socketWriter) Write(b []byte) (int, error) {
@@ -31,7 +31,8 @@ func (w *socketWriter) Write(b []byte) (int, error) {
 	}
 	written := 0
 	if len(w.rest) == 0 {
-		// If there is an error, the blocking write of the rest reports it.
+		// Errors are ignored here, because the subsequent blocking write of the remainder will
+		// report them.
 		_ = w.raw.Write(func(socket uintptr) (done bool) {
 			written = tryWrite(socket, b)
 			return true
@@ -41,7 +42,7 @@ func (w *socketWriter) Write(b []byte) (int, error) {
 	return len(b), nil
 }
 
-// writeRest writes what non-blocking writes have kept.
+// writeRest performs a blocking write of the bytes that non-blocking writes have buffered.
 func (w *socketWriter) writeRest() error {
 	if len(w.rest) == 0 {
 		return nil

@@ -6,8 +6,7 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// syncData makes the content and the length of a file durable, but not the time of its last
-// change.
+// syncData makes a file's content and size durable, but not its modification time.
 func syncData(f *os.File) error {
 	for {
 		if err := unix.Fdatasync(int(f.Fd())); err != unix.EINTR {

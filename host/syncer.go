@@ -12,31 +12,31 @@ import (
 	"quorumlab/node"
 )
 
-// syncJob is everything that the handler has written between two syncs.
+// syncJob holds everything that the handler wrote between two syncs.
 type syncJob struct {
 	number  node.Sync
-	written []*file  // to sync
-	changes []change // then to make, in this order
+	written []*file  // files whose data must be synced
+	changes []change // renames and removals to apply afterwards, in order
 }
 
-// change gives a file its name, in place of the old file that had it, if any. Without a file, it
-// removes the old one.
+// change is a deferred directory operation. It renames file to name, replacing old if there is one.
+// If file is nil, it removes old instead.
 type change struct {
 	name      string
 	old, file *file
 }
 
-// syncer makes files durable on its own goroutine.
+// syncer performs syncs on a dedicated goroutine.
 type syncer struct {
 	dir    string
-	done   func(number node.Sync, more bool, err error) // more: other syncs are waiting
+	done   func(number node.Sync, more bool, err error) // more reports whether other syncs are waiting
 	ended  chan struct{}
 	names  sync.Mutex // protects file.path and file.handle; only the syncer closes handles
-	failed error      // the first error. It may have lost anything, so no later sync succeeds
+	failed error      // the first error; any data may have been lost, so all later syncs fail too
 
 	mu      sync.Mutex
 	waiting []syncJob
-	signal  chan struct{} // has an element if jobs may be waiting; closed at the end
+	signal  chan struct{} // signals that jobs may be waiting; closed on shutdown
 }
 
 func newSyncer(dir string, done func(node.Sync, bool, error)) *syncer {
@@ -49,7 +49,8 @@ func (s *syncer) add(job syncJob) {
 	s.waiting = append(s.waiting, job)
 }
 
-// begin starts the jobs that were added. It never waits for a sync: done may be what calls it.
+// begin wakes the syncer's goroutine if any jobs are waiting. It must not block, because it may be
+// called from the done callback.
 func (s *syncer) begin() {
 	if !s.busy() {
 		return
@@ -74,7 +75,8 @@ func (s *syncer) busy() bool {
 	return len(s.waiting) > 0
 }
 
-// run handles jobs until the syncer is closed. Jobs that have waited share a sync.
+// run processes jobs until the syncer is closed. Jobs that are waiting at the same time are
+// combined into a single sync.
 func (s *syncer) run() {
 	defer close(s.ended)
 	for range s.signal {
@@ -90,14 +92,14 @@ func (s *syncer) handle(jobs []syncJob) {
 	for i, job := range jobs {
 		for _, c := range job.changes {
 			s.names.Lock()
-			c.old.close() // in case the sync has failed
+			c.old.close() // the handle is still open if the sync failed
 			s.names.Unlock()
 		}
 		s.done(job.number, i < len(jobs)-1 || s.busy(), s.failed)
 	}
 }
 
-// sync makes all changes of these jobs durable.
+// sync makes all writes, renames and removals in the given jobs durable.
 func (s *syncer) sync(jobs []syncJob) error {
 	handles, err := s.handles(jobs)
 	if err != nil {
@@ -121,7 +123,8 @@ func (s *syncer) sync(jobs []syncJob) error {
 	return folder.Sync(s.dir)
 }
 
-// handles returns the handles of the files to sync. A sync covers what was written through an earlier handle.
+// handles returns open handles for the files that must be synced. Reopening a file is safe, because
+// a sync also covers data that was written through an earlier handle.
 func (s *syncer) handles(jobs []syncJob) (handles []*os.File, err error) {
 	s.names.Lock()
 	defer s.names.Unlock()
@@ -137,11 +140,11 @@ func (s *syncer) handles(jobs []syncJob) (handles []*os.File, err error) {
 	return handles, nil
 }
 
-// maxParallelSyncs is how many files are synced at the same time. A snapshot can have hundreds,
-// and the log must not wait for one after the other.
+// maxParallelSyncs is the maximum number of files that are synced concurrently. A snapshot can
+// consist of hundreds of files, and syncing them sequentially would delay the log.
 const maxParallelSyncs = 16
 
-// syncAll syncs the content of files.
+// syncAll syncs the data of all given files, in parallel.
 func syncAll(files []*os.File) error {
 	slices.SortFunc(files, func(a, b *os.File) int { return cmp.Compare(a.Fd(), b.Fd()) })
 	files = slices.Compact(files)
@@ -166,7 +169,7 @@ func (s *syncer) apply(c change) error {
 	s.names.Lock()
 	c.old.close()
 	if c.file == nil {
-		s.names.Unlock() // removing a long file takes a while
+		s.names.Unlock() // unlock first, because removing a large file is slow
 		return removeFile(path)
 	}
 	defer s.names.Unlock()

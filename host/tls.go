@@ -8,9 +8,9 @@ import (
 	"slices"
 )
 
-// MutualTLS returns a configuration for Config.TLS. Both sides of a connection present a
-// certificate that this authority has signed. The certificate of a server has to be valid
-// for the host in its address.
+// MutualTLS returns a mutual TLS configuration for Config.TLS. Both sides of a connection must
+// present a certificate signed by the given authority. A server's certificate must be valid for the
+// host in its address.
 func MutualTLS(certificate tls.Certificate, authority *x509.CertPool) *tls.Config {
 	return &tls.Config{
 		Certificates: []tls.Certificate{certificate}, MinVersion: tls.VersionTLS13,
@@ -19,24 +19,24 @@ func MutualTLS(certificate tls.Certificate, authority *x509.CertPool) *tls.Confi
 	}
 }
 
-// rejectClientOnly refuses a certificate that its authority has limited to clients. Its owner could
-// otherwise vote, and change the members.
+// rejectClientOnly rejects a peer whose certificate is restricted to client authentication.
+// Otherwise, the holder of such a certificate could vote and change the cluster's membership.
 func rejectClientOnly(c tls.ConnectionState) error {
-	uses := c.PeerCertificates[0].ExtKeyUsage // both sides have presented one
+	uses := c.PeerCertificates[0].ExtKeyUsage // with mutual TLS, the peer always presents a certificate
 	if len(uses) > 0 && !slices.Contains(uses, x509.ExtKeyUsageServerAuth) && !slices.Contains(uses, x509.ExtKeyUsageAny) {
 		return errors.New("the peer's certificate is only for clients; give it the extended key usages serverAuth and clientAuth")
 	}
 	return nil
 }
 
-// secure returns the client's side of a connection, with TLS if it is configured. The first
-// message waits for the handshake.
+// secure wraps an outgoing connection in a TLS client, if TLS is configured. The handshake takes
+// place when the connection is first used.
 func (n *network) secure(conn net.Conn, address string) net.Conn {
 	if n.tls == nil {
 		return conn
 	}
 	c := n.tls.Clone()
-	c.ServerName, _, _ = net.SplitHostPort(address) // Dial has accepted it
+	c.ServerName, _, _ = net.SplitHostPort(address) // cannot fail, because Dial accepted the address
 	return tls.Client(conn, c)
 }
 
