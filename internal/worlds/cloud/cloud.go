@@ -1,4 +1,4 @@
-// Package cloud has the distances between five regions of a public cloud.
+// Package cloud provides the round-trip times between five regions of a public cloud.
 package cloud
 
 import (
@@ -7,10 +7,11 @@ import (
 	"quorumlab/sim"
 )
 
-// Regions returns the names of Virginia, California, Oregon, Ireland and Japan.
+// Regions returns the abbreviated names of the regions: Virginia, California, Oregon, Ireland and
+// Japan.
 func Regions() []string { return []string{"VA", "CA", "OR", "IR", "JP"} }
 
-// RoundTrips returns one for each pair of the regions.
+// RoundTrips returns the round-trip time between each pair of regions.
 func RoundTrips() []sim.RoundTrip {
 	return []sim.RoundTrip{
 		{A: "VA", B: "CA", Time: 86 * time.Millisecond}, {A: "VA", B: "OR", Time: 65 * time.Millisecond},

@@ -1,5 +1,5 @@
-// Package describe names the messages and timers of any protocol, in the same way in traces, searches,
-// reports and the player.
+// Package describe formats the messages and timers of any protocol, so that they appear
+// consistently in traces, searches, reports and the player.
 package describe
 
 import (
@@ -10,7 +10,7 @@ import (
 	"quorumlab/node"
 )
 
-// Type returns the type of a value, without its package.
+// Type returns the unqualified name of v's type, or the name that v reports through node.TypeNamer.
 func Type(v any) string {
 	if named, is := v.(node.TypeNamer); is {
 		return named.TypeName()
@@ -22,7 +22,7 @@ func Type(v any) string {
 	return name[strings.LastIndexByte(name, '.')+1:]
 }
 
-// Value returns the result of a value's String method, or else its type and fields.
+// Value formats v using its String method or, if it has none, as its type and fields.
 func Value(v any) string {
 	text := fmt.Sprintf("%+v", v)
 	if _, ok := v.(fmt.Stringer); ok {
@@ -31,7 +31,8 @@ func Value(v any) string {
 	return Type(v) + text
 }
 
-// Timer returns the name that a handler gives a timer, or else its number.
+// Timer returns a timer's name if the handler implements node.TimerNamer, and otherwise a name such
+// as "timer 2".
 func Timer(handler any, t node.Timer) string {
 	if namer, ok := handler.(node.TimerNamer); ok {
 		return namer.TimerName(t)
@@ -39,7 +40,7 @@ func Timer(handler any, t node.Timer) string {
 	return fmt.Sprintf("timer %d", t)
 }
 
-// IsRefusal reports whether a message says that it is a refusal.
+// IsRefusal reports whether m implements node.Refuser and rejects a request.
 func IsRefusal(m any) bool {
 	refuser, ok := m.(node.Refuser)
 	return ok && refuser.Refuses()

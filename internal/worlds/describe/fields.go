@@ -8,13 +8,13 @@ import (
 	"quorumlab/rsm"
 )
 
-// Labeler is implemented by messages that a picture shows with a few characters beside them.
+// Labeler is implemented by messages that have a short label for display next to them in diagrams.
 type Labeler interface {
-	// Label returns these characters. The function describes a command of the state machine.
+	// Label returns the label. It can call command to describe a state machine command.
 	Label(command func([]byte) string) string
 }
 
-// Label returns the label of a message, or nothing.
+// Label returns a message's label, or "" if the message does not implement Labeler.
 func Label(message any, command func([]byte) string) string {
 	if labeler, ok := message.(Labeler); ok {
 		return labeler.Label(command)
@@ -22,8 +22,8 @@ func Label(message any, command func([]byte) string) string {
 	return ""
 }
 
-// Fields returns a line "name: value" for each exported field of a message. The function describes a
-// command of the state machine.
+// Fields formats each exported field of a message as a line of the form "name: value". It calls
+// command to describe state machine commands.
 func Fields(message any, command func([]byte) string) string {
 	v := reflect.Indirect(reflect.ValueOf(message))
 	if v.Kind() != reflect.Struct {
@@ -43,7 +43,7 @@ func Fields(message any, command func([]byte) string) string {
 	return lines.String()
 }
 
-// maxShownElements limits the elements of a list that a field shows.
+// maxShownElements is the maximum number of elements shown for a slice field.
 const maxShownElements = 3
 
 func fieldText(v reflect.Value, command func([]byte) string) string {
@@ -85,7 +85,8 @@ func hasRequest(t reflect.Type) bool {
 	return false
 }
 
-// entryText describes an entry of a log, such as "term 1 x←1". Its own String method would not know the command.
+// entryText describes a log entry, as in "term 1 x←1". It doesn't use the entry's String method,
+// which can't decode the command.
 func entryText(entry reflect.Value, command func([]byte) string) string {
 	var words []string
 	for field, value := range entry.Fields() {

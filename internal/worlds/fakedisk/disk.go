@@ -1,5 +1,6 @@
-// Package fakedisk is a disk for tests that call a handler directly. The test decides
-// when a sync ends. A crash keeps exactly what completed syncs have covered.
+// Package fakedisk provides an in-memory disk for tests that call a handler directly. The test
+// decides when each sync completes. A crash preserves exactly the data that completed syncs
+// covered.
 package fakedisk
 
 import (
@@ -13,11 +14,11 @@ import (
 
 // Disk implements node.Disk. The zero value is an empty disk.
 type Disk struct {
-	Broken error // the error of every write
+	Broken error // if not nil, every write fails with this error
 
-	files   map[string][]byte // as the process sees them
+	files   map[string][]byte // file contents as seen by the process
 	durable map[string][]byte
-	syncs   []map[string][]byte // the content that each sync under way covers, oldest first
+	syncs   []map[string][]byte // the files covered by each pending sync, oldest first
 	started node.Sync
 }
 
@@ -62,8 +63,8 @@ func (d *Disk) Remove(name string) error {
 	return d.Broken
 }
 
-// set sets the content of a file. The old content is never changed in place, because
-// syncs under way share it.
+// set sets a file's content. The old content must never be modified in place, because pending syncs
+// share it.
 func (d *Disk) set(name string, content []byte) error {
 	if d.Broken != nil {
 		return d.Broken
@@ -75,7 +76,7 @@ func (d *Disk) set(name string, content []byte) error {
 	return nil
 }
 
-// Sync implements node.Disk. The sync ends when EndSync is called.
+// Sync implements node.Disk. The sync remains pending until EndSync is called.
 func (d *Disk) Sync() node.Sync {
 	d.started++
 	d.syncs = append(d.syncs, maps.Clone(d.files))
@@ -85,11 +86,11 @@ func (d *Disk) Sync() node.Sync {
 // Started returns the number of syncs started so far.
 func (d *Disk) Started() int { return int(d.started) }
 
-// Syncs returns the number of syncs under way.
+// Syncs returns the number of pending syncs.
 func (d *Disk) Syncs() int { return len(d.syncs) }
 
-// EndSync ends the oldest sync under way and returns its ID. If err is nil, what it
-// covers is durable.
+// EndSync completes the oldest pending sync and returns its ID. If err is nil, the data that the
+// sync covers becomes durable.
 func (d *Disk) EndSync(err error) node.Sync {
 	name := d.started - node.Sync(len(d.syncs)-1)
 	if err == nil {
@@ -104,11 +105,11 @@ func (d *Disk) Dirty() bool {
 	return !maps.EqualFunc(d.files, d.durable, func(a, b []byte) bool { return bytes.Equal(a, b) })
 }
 
-// Kill ends the process. The results of syncs under way are not reported, but the files
-// keep all written data.
+// Kill simulates the termination of the process. Pending syncs are discarded, but the files keep
+// all written data.
 func (d *Disk) Kill() { d.syncs = nil }
 
-// Crash ends the process and loses all data that is not durable.
+// Crash simulates a machine crash, which loses all data that is not durable.
 func (d *Disk) Crash() {
 	d.syncs = nil
 	d.files = make(map[string][]byte)
@@ -117,9 +118,9 @@ func (d *Disk) Crash() {
 	}
 }
 
-// EachCrash calls do with each disk that a crash could leave now. Each file that has
-// changed since the last sync has its old content, its new content, or part of the
-// appended data. The disk itself doesn't change.
+// EachCrash calls do with each disk state that a crash could currently produce. In each state, a
+// file that has changed since the last sync has its old content, its new content, or half of the
+// appended data. The disk itself is not modified.
 func (d *Disk) EachCrash(do func(state *Disk)) {
 	names := slices.AppendSeq(slices.Collect(maps.Keys(d.files)), maps.Keys(d.durable))
 	slices.Sort(names)
@@ -156,7 +157,8 @@ func (d *Disk) eachCrash(names []string, state map[string][]byte, do func(state 
 	}
 }
 
-// Damage changes a byte of a file, also in its durable content.
+// Damage flips a bit in the byte at the given offset of a file, and makes the corrupted content
+// durable.
 func (d *Disk) Damage(name string, offset int) {
 	content := slices.Clone(d.files[name])
 	content[offset] ^= 1

@@ -1,5 +1,5 @@
-// Package fakemachine is a machine on which nothing happens by itself: its user decides when a timer
-// fires and when a sync ends. Packages trace and explore add the network.
+// Package fakemachine provides a manually driven machine, whose caller decides when each timer
+// fires and when each sync completes. Packages trace and explore add a network to it.
 package fakemachine
 
 import (
@@ -21,8 +21,8 @@ type Machine struct {
 	Storage fakedisk.Disk
 	Clock   *time.Duration // may be shared with other machines
 	Source  *rand.PCG
-	Timers  []Timer // pending, in the order in which they were set
-	Exited  error   // set by the handler's first call of Exit
+	Timers  []Timer // pending timers, in the order in which they were set
+	Exited  error   // set when the handler first calls Exit
 
 	id     node.ID
 	random *rand.Rand
@@ -32,7 +32,7 @@ type Machine struct {
 type Timer struct {
 	ID       node.Timer
 	Deadline time.Duration
-	NoDelay  bool // it was due when it was set
+	NoDelay  bool // the timer was set with a delay of zero or less
 }
 
 // New returns a machine that is down and has an empty disk.
@@ -70,37 +70,39 @@ func (m *Machine) StopTimer(t node.Timer) {
 	m.Timers = slices.DeleteFunc(m.Timers, func(pending Timer) bool { return pending.ID == t })
 }
 
-// TimerName returns the name that the handler gives a timer, or its number.
+// TimerName returns the handler's name for a timer, or a name based on its number.
 func (m *Machine) TimerName(t node.Timer) string { return describe.Timer(m.Handler, t) }
 
-// Pending returns a timer that is set.
+// Pending returns the state of timer t. It panics if the timer is not set.
 func (m *Machine) Pending(t node.Timer) Timer {
 	return m.Timers[slices.IndexFunc(m.Timers, func(pending Timer) bool { return pending.ID == t })]
 }
 
-// Fire advances the clock to the deadline of a pending timer, and calls the handler.
+// Fire advances the clock to a pending timer's deadline, if necessary, and calls the handler's
+// Timeout method.
 func (m *Machine) Fire(t node.Timer) {
 	*m.Clock = max(*m.Clock, m.Pending(t).Deadline)
 	m.StopTimer(t)
 	m.Handler.Timeout(t)
 }
 
-// EndSync ends the oldest sync under way, and calls the handler.
+// EndSync successfully completes the oldest pending sync, and calls the handler's Synced method.
 func (m *Machine) EndSync() { m.Handler.Synced(m.Storage.EndSync(nil), nil) }
 
-// Kill ends the process. The disk keeps everything that was written.
+// Kill terminates the process. The disk keeps all written data.
 func (m *Machine) Kill() {
 	m.Storage.Kill()
 	m.Handler, m.Timers = nil, nil
 }
 
-// Crash ends the process. The disk keeps only what was synced.
+// Crash simulates a machine crash. The disk keeps only the data that was synced.
 func (m *Machine) Crash() {
 	m.Storage.Crash()
 	m.Kill()
 }
 
-// Recover calls a function and returns its panic as an error. Handlers report a violation with a panic.
+// Recover calls a function and converts any panic into an error. Handlers report invariant
+// violations by panicking.
 func Recover(call func()) (err error) {
 	defer func() {
 		switch p := recover().(type) {
@@ -117,7 +119,8 @@ func Recover(call func()) (err error) {
 	return nil
 }
 
-// panicked is a panic that is no report of a violation, so its place in the source matters.
+// panicked wraps an unexpected panic, as opposed to a reported violation, together with the stack
+// trace that locates it.
 type panicked struct {
 	error
 	stack []byte

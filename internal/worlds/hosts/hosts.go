@@ -1,5 +1,6 @@
-// Package hosts translates the simulator's names of servers, S1, S2 and so on, into the user's, such as db2
-// or n0. Texts for people have the user's names. Files that programs read keep those of the simulator.
+// Package hosts translates the simulator's server names, such as S1 and S2, into user-defined
+// names, such as db2 or n0. Human-readable output uses the user's names, whereas machine-readable
+// files keep the simulator's names.
 package hosts
 
 import (
@@ -12,11 +13,11 @@ import (
 	"quorumlab/sim"
 )
 
-// Names are the user's names of the servers, from S1 on. Other machines keep the names of the simulator, and
-// so do all if Names is nil.
+// Names lists the user-defined server names, starting with the name for S1. Machines that are not
+// in the list keep their simulator names, so a nil Names changes nothing.
 type Names []string
 
-// Of returns the name of a machine.
+// Of returns the display name of a machine.
 func (n Names) Of(id node.ID) string {
 	if id < 1 || int(id) > len(n) {
 		return sim.Name(id)
@@ -24,22 +25,23 @@ func (n Names) Of(id node.ID) string {
 	return n[id-1]
 }
 
-// simulatorName matches what the simulator calls a server.
+// simulatorName matches the simulator's server names, such as S1.
 var simulatorName = regexp.MustCompile(`\bS[1-9]\d{0,2}\b`)
 
-// Replace returns a text of the simulator with the user's names. What programs print must not pass through
-// it, because they may have names like S1 of their own.
+// Replace replaces the simulator's server names in text with the user's names. Don't use it on a
+// program's output, which may contain unrelated names such as S1.
 func (n Names) Replace(text string) string {
 	if n == nil {
 		return text
 	}
 	return simulatorName.ReplaceAllStringFunc(text, func(name string) string {
-		number, _ := strconv.Atoi(name[1:]) // the pattern has only digits
+		number, _ := strconv.Atoi(name[1:]) // cannot fail, because the pattern matches only digits here
 		return n.Of(node.ID(number))
 	})
 }
 
-// Note returns the text of an event's note. A string is a line that a program has printed, and stays as it is.
+// Note formats an event's note with the user's names. A note of type string is a line of program
+// output, and is returned unchanged.
 func (n Names) Note(note any) string {
 	if printed, ok := note.(string); ok {
 		return printed
@@ -47,7 +49,7 @@ func (n Names) Note(note any) string {
 	return n.Replace(fmt.Sprint(note))
 }
 
-// Event is [sim.Event.String] with the user's names.
+// Event is like [sim.Event.String], but uses the user's names.
 func (n Names) Event(e *sim.Event) string {
 	printed, _ := e.Note.(string)
 	return n.Replace(strings.TrimSuffix(e.String(), printed)) + printed

@@ -1,6 +1,8 @@
-// Package narrator tells a run in words. The player, the reports of failures and the grader share it.
+// Package narrator describes the events of a run in plain English. It is shared by the player,
+// failure reports and the grader.
 //
-// A [Marker] finds the moments that matter in any run: faults, crashes, elections and commits. A [Narrator] follows a
-// run that fails, and chooses the few moments that led to the failure. Both know only what servers and messages tell
-// about themselves, see [quorumlab/node.StatusReporter].
+// A [Marker] identifies the significant events in any run, such as faults, crashes, elections and
+// commits. A [Narrator] observes a failing run and builds a timeline of the few events that led to
+// the failure. Both are protocol-independent, and rely only on what servers and messages report
+// about themselves; see [quorumlab/node.StatusReporter].
 package narrator

@@ -23,7 +23,8 @@ func (n *Narrator) beginFault(f sim.Fault) {
 	n.mayBeCut = sim.TraitsOf(f).Affects == sim.PartLinks && !sim.TraitsOf(f).Triggered
 }
 
-// nameLeader returns a further sentence if one of some machines leads.
+// nameLeader returns an additional sentence for each of the given machines that is a leader, or ""
+// if none is.
 func (n *Narrator) nameLeader(machines []node.ID) (sentence string) {
 	for _, id := range machines {
 		if s := n.server(id); s != nil && s.leads() {
@@ -33,10 +34,11 @@ func (n *Narrator) nameLeader(machines []node.ID) (sentence string) {
 	return sentence
 }
 
-// link is one direction.
+// link is a one-way connection between two servers.
 type link struct{ from, to node.ID }
 
-// NoteLinks has to be called when links change, see sim.World.WatchLinks. What a partition cuts says more than its name.
+// NoteLinks must be called whenever connectivity changes; see sim.World.WatchLinks. It describes
+// which links are down, which is more informative than the name of the partition.
 func (n *Narrator) NoteLinks(now time.Duration, connected func(from, to node.ID) bool) {
 	n.now = now
 	var cut []link
@@ -62,7 +64,7 @@ func (n *Narrator) NoteLinks(now time.Duration, connected func(from, to node.ID)
 	n.add(Fault, 0, "%s", n.describeCut())
 }
 
-// describeCut describes all links between servers that don't work.
+// describeCut returns a sentence that describes all broken links between servers.
 func (n *Narrator) describeCut() string {
 	if len(n.cut) == 0 {
 		return "The links between all servers work again."
@@ -91,12 +93,12 @@ func (n *Narrator) describeCut() string {
 	return strings.Join(parts, "; ") + "."
 }
 
-// byRank returns the servers with the leaders last.
+// byRank returns the servers sorted by role, with leaders last.
 func (n *Narrator) byRank() []*server {
 	return slices.SortedStableFunc(slices.Values(n.servers), func(a, b *server) int { return cmp.Compare(a.status.Role, b.status.Role) })
 }
 
-// cutFrom returns the servers that the messages of one don't reach.
+// cutFrom returns the servers that can't receive messages from id.
 func (n *Narrator) cutFrom(id node.ID) (peers []node.ID) {
 	for _, l := range n.cut {
 		if l.from == id {
@@ -106,7 +108,7 @@ func (n *Narrator) cutFrom(id node.ID) (peers []node.ID) {
 	return peers
 }
 
-// cutTo returns the servers whose messages don't reach one.
+// cutTo returns the servers that can't send messages to id.
 func (n *Narrator) cutTo(id node.ID) (peers []node.ID) {
 	for _, l := range n.cut {
 		if l.to == id {
@@ -116,7 +118,7 @@ func (n *Narrator) cutTo(id node.ID) (peers []node.ID) {
 	return peers
 }
 
-// sides returns the servers that S1 reaches, and the others.
+// sides splits the servers into those that S1 can reach and those that it can't.
 func (n *Narrator) sides() (near, far []node.ID) {
 	far = n.cutFrom(1)
 	for _, s := range n.servers {

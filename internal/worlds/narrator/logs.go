@@ -11,10 +11,11 @@ import (
 	"quorumlab/sim"
 )
 
-// maxComparedEntries limits how many entries that are not committed are compared after each call.
+// maxComparedEntries limits how many uncommitted log entries are checked for changes after each
+// handler call.
 const maxComparedEntries = 64
 
-// noteLog records what a call has changed in a server's log.
+// noteLog records the changes that a handler call made to a server's log.
 func (n *Narrator) noteLog(s *server, log node.LogReporter) {
 	before, after := s.step.before, s.status
 	first := max(after.First, 1)
@@ -41,7 +42,7 @@ func (n *Narrator) noteEntry(s *server, index uint64, old, entry node.LogEntry) 
 	name, cause := n.name(s.id), &s.step.cause
 	var text, change string
 	switch {
-	case cause.Kind == sim.Started: // the restart says what is lost
+	case cause.Kind == sim.Started: // the restart's own timeline item reports lost entries
 		return
 	case isEmpty(entry):
 		text = fmt.Sprintf("%s deletes entry %d from its log.", name, index)
@@ -86,10 +87,11 @@ func (n *Narrator) noteCommit(s *server, index uint64) {
 
 func isEmpty(e node.LogEntry) bool { return e == node.LogEntry{} }
 
-// isSame ignores the terms, because Paxos proposes a value again with a new ballot.
+// isSame reports whether two entries have the same content. It ignores their terms, because Paxos
+// proposes the same value again with a new ballot.
 func isSame(a, b node.LogEntry) bool { return a.Command == b.Command && a.Name == b.Name }
 
-// entry describes an entry with its term.
+// entry describes a log entry, including its term.
 func (n *Narrator) entry(e node.LogEntry) string {
 	return shortened(cmp.Or(n.Describe(e), "an entry"), 32) + termOfEntry(e)
 }
@@ -104,7 +106,8 @@ func termOfEntry(e node.LogEntry) string {
 	return ""
 }
 
-// entryConcerned returns the index of the entry that a failure of safety is about, or zero.
+// entryConcerned returns the index of the log entry involved in a safety violation, or zero if it
+// is unknown.
 func (n *Narrator) entryConcerned() uint64 {
 	var ofStep uint64
 	if s := n.last; n.IsStep && s != nil {
@@ -116,7 +119,8 @@ func (n *Narrator) entryConcerned() uint64 {
 	return cmp.Or(n.conflict, n.entryOfRequests(), n.entryThatLeaderLacks(), ofStep)
 }
 
-// entryThatLeaderLacks returns the first committed entry that the newest leader doesn't have, or zero.
+// entryThatLeaderLacks returns the index of the first committed entry that is missing from the
+// newest leader's log, or zero if there is none.
 func (n *Narrator) entryThatLeaderLacks() uint64 {
 	newest := slices.MaxFunc(n.atFailure, func(a, b server) int {
 		return cmp.Or(cmp.Compare(a.status.Term, b.status.Term), cmp.Compare(a.status.Role, b.status.Role))
@@ -132,7 +136,8 @@ func (n *Narrator) entryThatLeaderLacks() uint64 {
 	return 0
 }
 
-// entryOfRequests returns where a server has stored the last write that the failure is about, or zero.
+// entryOfRequests returns the log index of the last write involved in the failure, or zero if no
+// server has stored one.
 func (n *Narrator) entryOfRequests() (index uint64) {
 	for _, x := range n.exchanges {
 		index = cmp.Or(x.index, index)
@@ -140,7 +145,9 @@ func (n *Narrator) entryOfRequests() (index uint64) {
 	return index
 }
 
-// describeLogs returns the logs at the failure as a table, around an entry. Zero means where they begin to differ.
+// describeLogs returns a table of the servers' logs at the time of the failure, centred on the
+// given index. If index is zero, the table is centred on the first entry that may differ between
+// servers.
 func (n *Narrator) describeLogs(index uint64) string {
 	var last uint64
 	for _, s := range n.atFailure {
@@ -172,7 +179,7 @@ func (n *Narrator) describeLogs(index uint64) string {
 		}
 		fmt.Fprintln(table)
 	}
-	_ = table.Flush() // a strings.Builder has no errors
+	_ = table.Flush() // writing to a strings.Builder cannot fail
 	var lines []string
 	for line := range strings.Lines(b.String()) {
 		lines = append(lines, strings.TrimRight(line, " \n"))
@@ -180,7 +187,8 @@ func (n *Narrator) describeLogs(index uint64) string {
 	return strings.Join(lines, "\n")
 }
 
-// firstDifference returns the first entry that not all servers have committed, or else the last one.
+// firstDifference returns the index of the first entry that some running server has not committed,
+// or last if there is none.
 func (n *Narrator) firstDifference(last uint64) uint64 {
 	for _, s := range n.atFailure {
 		if s.up {

@@ -10,10 +10,10 @@ import (
 	"quorumlab/sim"
 )
 
-// Kind is the kind of a moment. Links of the player have these names.
+// Kind classifies a significant event. The values appear in the player's URLs.
 type Kind string
 
-// The kinds of marks.
+// The kinds of significant events that a Marker reports.
 const (
 	Fault     Kind = "fault"
 	Crash     Kind = "crash"
@@ -25,13 +25,14 @@ const (
 	Note      Kind = "note"
 )
 
-// Mark is a moment that matters. The zero value is none.
+// Mark describes a significant event. The zero value indicates that an event is not significant.
 type Mark struct {
 	Kind Kind
-	Text string // what the machine does, such as "crashes"; for a fault, its label
+	Text string // a verb phrase for the machine, such as "crashes", or the label of a fault
 }
 
-// Marker finds the marks of a run. It must see its events in order, and likewise its states.
+// Marker identifies the significant events in a run. Events must be passed to it in order, and so
+// must server states.
 type Marker struct {
 	names     hosts.Names
 	roles     map[node.ID]node.Role
@@ -39,19 +40,21 @@ type Marker struct {
 	committed uint64
 }
 
-// NewMarker returns the marker of a run that has not begun.
+// NewMarker returns a Marker for a run that has not started yet.
 func NewMarker(names hosts.Names) *Marker {
 	return &Marker{names: names, roles: make(map[node.ID]node.Role), booted: make(map[node.ID]bool)}
 }
 
-// Resume gives a server its state, for a part of a run that begins later.
+// Resume initialises a server's role and commit index, so that marking can start in the middle of a
+// run.
 func (m *Marker) Resume(id node.ID, role node.Role, committed uint64) {
 	m.roles[id] = role
 	m.booted[id] = true
 	m.committed = max(m.committed, committed)
 }
 
-// OfRole returns the mark of a server that has a role after a call.
+// OfRole records a server's role after a handler call. It returns a mark if the server has just
+// become a candidate or a leader.
 func (m *Marker) OfRole(id node.ID, role node.Role) Mark {
 	before := m.roles[id]
 	m.roles[id] = role
@@ -65,14 +68,15 @@ func (m *Marker) OfRole(id node.ID, role node.Role) Mark {
 	return Mark{}
 }
 
-// Commits reports whether a server is the first to know that an entry is committed.
+// Commits records a server's commit index, and reports whether it is the highest that any server
+// has reached so far.
 func (m *Marker) Commits(index uint64) bool {
 	isNew := index > m.committed
 	m.committed = max(m.committed, index)
 	return isNew
 }
 
-// OfEvent returns the mark of an event.
+// OfEvent returns the mark for a trace event, or the zero Mark if the event is not significant.
 func (m *Marker) OfEvent(e *sim.Event) Mark {
 	switch e.Kind {
 	case sim.FaultBegan:
@@ -93,7 +97,7 @@ func (m *Marker) OfEvent(e *sim.Event) Mark {
 		}
 	case sim.Noted:
 		if mark, ok := e.Note.(node.Mark); ok {
-			protocol, text, _ := strings.Cut(string(mark), ": ") // the reader knows the protocol
+			protocol, text, _ := strings.Cut(string(mark), ": ") // strip the protocol prefix, which the reader doesn't need
 			return Mark{Note, cmp.Or(text, protocol)}
 		}
 	}

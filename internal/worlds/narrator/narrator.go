@@ -10,72 +10,77 @@ import (
 	"quorumlab/sim"
 )
 
-// Case is what is known about a failure before its run is repeated.
+// Case contains what is already known about a failure before the run is repeated to build its
+// timeline.
 type Case struct {
 	Topic    Topic
-	At       time.Duration // when the failure shows
-	Until    time.Duration // to where the story may go on after that
-	IsStep   bool          // the last call of a server by that time has broken a rule
-	Requests []Request     // that the failure is about
+	At       time.Duration // time at which the failure became visible
+	Until    time.Duration // time up to which the timeline may continue after At
+	IsStep   bool          // whether the last server handler call up to At violated an invariant
+	Requests []Request     // client requests involved in the failure
 
 	Servers  int
 	Names    hosts.Names
-	Describe func(node.LogEntry) string // what an entry does
-	// Fault describes one that begins, and returns the machines that it hits. The sentence is empty if it is not worth telling.
+	Describe func(node.LogEntry) string // describes the operation in a log entry
+	// Fault describes a fault that is beginning, and returns the machines that it affects. It
+	// returns an empty sentence if the fault should be omitted from the timeline.
 	Fault func(sim.Fault) (sentence string, hit []node.ID)
-	// Note, if set, describes what a machine has noted, or returns nothing. Of the notes that are no faults, only
-	// the last few are told.
+	// Note, if not nil, describes a note from a machine, or returns "" to omit it. The timeline
+	// includes only the last few notes that don't represent faults.
 	Note func(*sim.Event) (sentence string, isFault bool)
 }
 
-// Topic says what a reader has to see.
+// Topic classifies a failure, and determines which events are relevant to its timeline.
 type Topic uint8
 
-// The topics.
+// The kinds of failure.
 const (
-	Safety  Topic = iota // something wrong has happened: entries, votes and logs matter
-	Outage               // nothing happens any more: faults, elections and the state of the servers matter
-	Waiting              // something has come too late: faults and elections matter
+	Safety  Topic = iota // a safety violation: show log entries, votes and the final logs
+	Outage               // a loss of progress: show faults, elections and the servers' state
+	Waiting              // a missed deadline: show faults and elections
 )
 
-// Narrator follows a run that fails. It is a sim.Observer, and also has to see each server after its calls.
+// Narrator builds the timeline of a failing run. It must be registered as a sim.Observer, and
+// AfterCall must be called after every handler call.
 type Narrator struct {
 	Case
 	marker   *Marker
-	servers  []*server // from S1 on
+	servers  []*server // indexed by ID - 1
 	clients  []node.ID
 	items    []*item
-	notes    []*item // the last ones
+	notes    []*item // the most recent notes
 	now      time.Duration
-	event    uint64             // the number of the current one
-	inFlight map[uint64]sending // by the ID of the message
-	delays   []time.Duration    // of the first messages
-	cut      []link             // between servers
-	mayBeCut bool               // the last fault affects links
-	hasVotes bool               // some message is a node.Voter
+	event    uint64             // number of the current trace event
+	inFlight map[uint64]sending // keyed by message ID
+	delays   []time.Duration    // sorted latencies of the first few messages
+	cut      []link             // currently broken links between servers
+	// mayBeCut indicates that the most recent fault affects links, so its item may be replaced by
+	// a description of the resulting partition.
+	mayBeCut bool
+	hasVotes bool // whether a vote has been seen in a message that implements node.Voter
 
 	exchanges []*exchange
-	committed map[uint64]node.LogEntry // as the first server has committed it
-	conflict  uint64                   // the first index at which a server has committed something else
-	last      *step                    // of a server, up to Case.At
-	atFailure []server                 // nil until then
+	committed map[uint64]node.LogEntry // the first entry that any server committed at each index
+	conflict  uint64                   // the first index at which a server committed a different entry
+	last      *step                    // the last server handler call up to Case.At
+	atFailure []server                 // copy of the servers' state at Case.At; nil before then
 }
 
-// item is a sentence that a story may have.
+// item is a candidate line for the timeline.
 type item struct {
 	at     time.Duration
-	event  uint64 // its number, which orders the moments of one time
+	event  uint64 // trace event number, which orders simultaneous items
 	kind   Kind
 	server node.ID
 	text   string
-	plural string // what several machines do, if the sentence can be about all that do it at once
+	plural string // plural verb, if simultaneous items can be merged into one sentence
 	term   uint64
-	index  uint64    // of the entry that it is about
-	cause  *item     // the late message that has led to it, or nil
-	ballot *election // of a candidacy
+	index  uint64    // index of the log entry that the item refers to
+	cause  *item     // the delayed message that caused this item, or nil
+	ballot *election // for a candidacy, the outcome of the election
 }
 
-// Stories have these kinds besides those of marks.
+// Timeline items can have these kinds in addition to the kinds of marks.
 const (
 	stepDown      Kind = "abdication"
 	storing       Kind = "storing"
@@ -88,10 +93,10 @@ const (
 
 type sending struct {
 	at   time.Duration
-	step *step // of the server that has sent it, or nil
+	step *step // the server handler call that sent the message, or nil
 }
 
-// New returns the narrator of a run that has not begun.
+// New returns a Narrator for a run that has not started yet.
 func New(c Case) *Narrator {
 	n := &Narrator{Case: c, marker: NewMarker(c.Names), inFlight: make(map[uint64]sending), committed: make(map[uint64]node.LogEntry)}
 	n.Until = max(c.Until, c.At)
@@ -101,7 +106,8 @@ func New(c Case) *Narrator {
 	return n
 }
 
-// server returns nil for a client.
+// server returns the state of the server with the given ID, or nil if the ID is not that of a
+// server.
 func (n *Narrator) server(id node.ID) *server {
 	if id < 1 || int(id) > len(n.servers) {
 		return nil
@@ -162,7 +168,7 @@ func (n *Narrator) note(e *sim.Event) {
 	}
 }
 
-// maxNotes keeps a talkative program from filling the story.
+// maxNotes limits the number of notes, so that a verbose program can't flood the timeline.
 const maxNotes = 4
 
 func (n *Narrator) start(s *server, e *sim.Event, mark Mark) {
@@ -192,7 +198,8 @@ func (n *Narrator) send(s *server, e *sim.Event, mark Mark) {
 	n.inFlight[e.MessageID] = sent
 }
 
-// lose tells the messages of an election that the network loses. Cuts and crashes are told once, as faults.
+// lose adds a timeline item for an election message that the network dropped. Messages lost to
+// partitions and crashes are skipped, because the fault itself is already reported.
 func (n *Narrator) lose(e *sim.Event) {
 	content := contentOf(e.Message)
 	if isLoss(e.Reason) && (content.Candidacy || content.Vote) {
@@ -202,7 +209,8 @@ func (n *Narrator) lose(e *sim.Event) {
 
 func isLoss(r sim.Reason) bool { return r != sim.Cut && r != sim.MachineDown }
 
-// lateness returns a moment for a delivered message that is a copy, or has taken far longer than others.
+// lateness returns a timeline item for a delivered message that is a duplicate, took far longer
+// than usual, or was sent before the receiver started. For any other message, it returns nil.
 func (n *Narrator) lateness(s *server, e *sim.Event) *item {
 	const sampled, factor, minDelay = 25, 10, 5 * time.Millisecond
 	sent, known := n.inFlight[e.MessageID]

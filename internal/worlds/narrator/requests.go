@@ -13,28 +13,29 @@ import (
 	"quorumlab/sim"
 )
 
-// Request is an operation of a client, with all its tries.
+// Request describes a client operation, including all of its retries.
 type Request struct {
 	Client        node.ID
-	What          string // such as write("v1") on k0
+	What          string // description of the operation, such as write("v1") on k0
 	Called, Ended time.Duration
-	Answer        string // empty if there is none
-	// Its client has called Together operations at that time, of which this one has the index Place.
+	Answer        string // the response, or empty if there was none
+	// Together is the number of operations that the client invoked at time Called, and Place is the
+	// index of this operation among them.
 	Together, Place int
 }
 
-// exchange has the messages of a request that may be one of the Case.
+// exchange tracks the messages of a client request that may be one of Case.Requests.
 type exchange struct {
 	client      node.ID
 	request     rsm.Request
 	began       time.Duration
-	first, last uint64                // the numbers of its first event, and of that of its answer
-	contacted   []node.ID             // in the order of their first try
-	attempts    int                   // in all
-	replies     map[node.ID]rsm.Reply // the last one of each server
-	retries     map[node.ID]int       // the tries since that reply
-	lost        map[node.ID]bool      // the network has lost the request or the reply
-	index       uint64                // of its entry, if it is a write
+	first, last uint64                // trace event numbers of the first attempt and of the response
+	contacted   []node.ID             // servers contacted, in order of first contact
+	attempts    int                   // total number of attempts
+	replies     map[node.ID]rsm.Reply // the latest reply from each server
+	retries     map[node.ID]int       // number of attempts sent to each server since its latest reply
+	lost        map[node.ID]bool      // servers for which the network dropped a request or reply
+	index       uint64                // log index, if the request is a write
 
 	endedAt   time.Duration
 	responder *step
@@ -77,7 +78,7 @@ func (n *Narrator) followRequests(e *sim.Event) {
 func (n *Narrator) noteAttempt(e *sim.Event, m rsm.Request) {
 	x := n.exchangeOf(e.Machine, m.Client, m.Sequence)
 	if x == nil {
-		if e.Peer == e.Machine { // the client of a program hands the request to a part of itself
+		if e.Peer == e.Machine { // a program's client sends the request to itself first
 			return
 		}
 		if !slices.ContainsFunc(n.Requests, func(r Request) bool { return r.Client == e.Machine && r.Called == e.At }) {
@@ -96,7 +97,7 @@ func (n *Narrator) noteAttempt(e *sim.Event, m rsm.Request) {
 	}
 }
 
-// noteStored records where the command of a write is first stored.
+// noteStored records the log index at which a tracked write is first stored.
 func (n *Narrator) noteStored(index uint64, entry node.LogEntry) {
 	for _, x := range n.exchanges {
 		if x.index == 0 && !x.request.ReadOnly && entry.Command == string(x.request.Command) {
@@ -105,7 +106,8 @@ func (n *Narrator) noteStored(index uint64, entry node.LogEntry) {
 	}
 }
 
-// exchangeFor returns the messages of a request, or nil if its client has begun several at once that can't be told apart.
+// exchangeFor returns the exchange that corresponds to a request. It returns nil if there is none,
+// or if the client started multiple requests at the same time that can't be distinguished.
 func (n *Narrator) exchangeFor(r Request) *exchange {
 	candidates := slices.DeleteFunc(slices.Clone(n.exchanges), func(x *exchange) bool { return x.client != r.Client || x.began != r.Called })
 	if len(candidates) == r.Together && r.Place < r.Together {
@@ -120,7 +122,7 @@ func (n *Narrator) exchangeFor(r Request) *exchange {
 	return candidates[0]
 }
 
-// itemsOf returns the call of a request, and its end.
+// itemsOf returns the timeline items for the invocation and the end of a request.
 func (n *Narrator) itemsOf(r Request) (called, ended *item) {
 	client, x := n.name(r.Client), n.exchangeFor(r)
 	called = &item{at: r.Called, kind: call}
@@ -153,7 +155,8 @@ func (n *Narrator) describeResponder(s *step) string {
 	return fmt.Sprintf("%s (%s%s)", name, RoleOf(s.after), inTerm(s.after))
 }
 
-// describeAttempts returns a line that says what the servers have replied.
+// describeAttempts returns a continuation line that summarises how each server responded to a
+// request.
 func (n *Narrator) describeAttempts(x *exchange) string {
 	var texts []string
 	servers := make(map[string][]node.ID)
@@ -176,7 +179,7 @@ func (n *Narrator) describeReply(x *exchange, id node.ID) string {
 		return "did not reply, or the network lost it"
 	case !replied:
 		return "did not reply"
-	case reply.Status == rsm.NotLeader && x.retries[id] > 1: // one may still be under way
+	case reply.Status == rsm.NotLeader && x.retries[id] > 1: // a single attempt may still be in flight
 		return fmt.Sprintf("did not reply to the last %d tries", x.retries[id])
 	case reply.Status != rsm.NotLeader:
 		return "answered too late"

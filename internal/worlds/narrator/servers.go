@@ -12,7 +12,8 @@ import (
 	"quorumlab/sim"
 )
 
-// server is what is known of one after its last call. It stays so while the server is down.
+// server is the narrator's view of a server after its last handler call. The view is retained while
+// the server is down.
 type server struct {
 	id        node.ID
 	up        bool
@@ -21,25 +22,25 @@ type server struct {
 	hasStatus bool
 	hasLog    bool
 
-	step      *step         // its current or last call
-	restart   *item         // until the call that follows it
-	startedAt time.Duration // of its process
-	heardAt   time.Duration // when a message of a leader last arrived, or zero
-	ballot    *election     // its last candidacy, or nil
+	step      *step         // the current or most recent handler call
+	restart   *item         // the timeline item for a restart, until the first handler call has returned
+	startedAt time.Duration // time at which the current process started
+	heardAt   time.Duration // time at which a message from a leader last arrived, or zero
+	ballot    *election     // the server's most recent election attempt, or nil
 }
 
-// step is a call of a server's handler.
+// step records a single call to a server's handler.
 type step struct {
 	cause         sim.Event
-	late          *item // if the cause is a late message
+	late          *item // set if the call was triggered by a delayed message
 	before, after node.Status
 	sent          []sim.Event
-	vote          string   // that it has given
-	changes       []string // of its log
-	index         uint64   // the first entry that it has changed
+	vote          string   // describes the vote granted during the call, if any
+	changes       []string // describes the changes to the log
+	index         uint64   // index of the first log entry that changed
 }
 
-// election has the answers that a candidate has got.
+// election records the responses that a candidate has received.
 type election struct {
 	voters, rejecters []node.ID
 	late              *item
@@ -96,7 +97,7 @@ func (n *Narrator) stop(s *server) {
 	}
 }
 
-// AfterCall looks at a machine whose handler has been called.
+// AfterCall records the state of a machine. It must be called after every handler call.
 func (n *Narrator) AfterCall(id node.ID, h node.Handler) {
 	s := n.server(id)
 	if s == nil || !s.up || s.step == nil || n.now > n.Until {
@@ -119,7 +120,9 @@ func (n *Narrator) AfterCall(id node.ID, h node.Handler) {
 		s.restart = nil
 	}
 	for _, m := range n.items[first:] {
-		if m.kind != stepDown || n.Topic == Safety { // any message of the new leader would have done that
+		// Don't blame a step-down on a delayed message, because any message from the new leader
+		// would have triggered it.
+		if m.kind != stepDown || n.Topic == Safety {
 			m.cause = cmp.Or(m.cause, s.step.late)
 		}
 	}
@@ -128,7 +131,7 @@ func (n *Narrator) AfterCall(id node.ID, h node.Handler) {
 func (n *Narrator) noteRole(s *server) {
 	before, after, name := s.step.before, s.status, n.name(s.id)
 	if after.Role == node.LeaderRole {
-		s.heardAt = 0 // its next timeout doesn't count from the leader before it
+		s.heardAt = 0 // its next election timeout is not measured from the previous leader's last message
 	}
 	switch mark := n.marker.OfRole(s.id, after.Role); {
 	case mark.Kind == Election:
@@ -163,7 +166,7 @@ func (n *Narrator) elect(s *server, mark Mark) {
 	s.ballot = nil
 }
 
-// noteForgotten adds to a restart what the server has lost.
+// noteForgotten extends the timeline item for a restart with the state that the server has lost.
 func (n *Narrator) noteForgotten(s *server) {
 	before, after := s.step.before, s.status
 	var lost []string
@@ -179,7 +182,8 @@ func (n *Narrator) noteForgotten(s *server) {
 	}
 }
 
-// keepServers keeps their state at the failure.
+// keepServers saves a copy of the servers' state at the time of the failure. Only the first call
+// has any effect.
 func (n *Narrator) keepServers() {
 	if n.atFailure != nil {
 		return
@@ -191,7 +195,7 @@ func (n *Narrator) keepServers() {
 	}
 }
 
-// describeStep tells a call: its cause, what it has changed, and what it has sent.
+// describeStep describes a handler call: what triggered it, what it changed and what it sent.
 func (n *Narrator) describeStep(s *step) string {
 	e, name := &s.cause, n.name(s.cause.Machine)
 	var cause string
@@ -219,10 +223,11 @@ func (n *Narrator) describeStep(s *step) string {
 	return fmt.Sprintf("%s\n%s %s.", cause, name, and(effects))
 }
 
-// effects lists what a step has changed on its server.
+// effects returns verb phrases that describe how the handler call changed the server's state.
 func (s *step) effects() []string { return describeChanges(s.before, s.after, s.changes) }
 
-// describeChanges returns predicates in the words of the player. Those about the log are given.
+// describeChanges returns verb phrases that describe a change in a server's status, using the same
+// wording as the player. The caller supplies the phrases for log changes in ofLog.
 func describeChanges(before, after node.Status, ofLog []string) (all []string) {
 	switch {
 	case RoleOf(after) != RoleOf(before) && before.Role != node.NoRole:
@@ -237,7 +242,8 @@ func describeChanges(before, after node.Status, ofLog []string) (all []string) {
 	return all
 }
 
-// Changes says what has changed on some servers, from S1 on. It is empty if they tell of no change.
+// Changes describes how the statuses of the servers changed. Both slices are indexed by server ID -
+// 1. It returns "" if no server reports a change.
 func Changes(before, after []node.Status) string {
 	var texts []string
 	servers := make(map[string][]string)

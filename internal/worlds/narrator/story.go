@@ -10,22 +10,26 @@ import (
 	"quorumlab/node"
 )
 
-// Story is how a failure came about.
+// Story is the timeline of the events that led to a failure.
 type Story struct {
-	Lines []string // in order, each with its time; a long sentence goes on in a line without one
-	Logs  string   // of the servers at the failure, with a heading; empty if they don't matter or are unknown
-	// LastStep is the call that has broken a rule, as the last Lines tell it. It is empty unless [Case.IsStep].
+	Lines []string // Lines lists the events in order, each prefixed with its time. Continuation lines are indented instead.
+	// Logs is a table of the servers' logs at the time of the failure, preceded by a heading line.
+	// It is empty if the logs are irrelevant or unknown.
+	Logs string
+	// LastStep describes the handler call that violated an invariant, and repeats the end of Lines.
+	// It is empty unless [Case.IsStep] is set.
 	LastStep string
-	// Lacks names the methods that the servers would need for a better story, or is empty.
+	// Lacks names the methods that the servers should implement to get a more detailed timeline. It
+	// is empty if none are missing.
 	Lacks     string
-	HasLeader bool // some server was elected
-	IsCut     bool // at its end, a link between two servers doesn't work
+	HasLeader bool // whether any server was elected leader
+	IsCut     bool // whether any link between servers is down at the end of the timeline
 }
 
-// maxItems keeps a report on one screen.
+// maxItems limits the length of the timeline, so that a report fits on one screen.
 const maxItems = 14
 
-// Tell returns the story. The run must have ended.
+// Tell returns the timeline. It must be called only after the run has ended.
 func (n *Narrator) Tell() Story {
 	n.keepServers()
 	var index uint64
@@ -53,7 +57,8 @@ func (n *Narrator) Tell() Story {
 	return story
 }
 
-// choose returns the moments that can matter for the failure.
+// choose returns the items that may be relevant to the failure. The index identifies the log entry
+// involved, if any.
 func (n *Narrator) choose(index uint64) (chosen []*item) {
 	items := n.items
 	if n.Topic != Safety {
@@ -64,13 +69,13 @@ func (n *Narrator) choose(index uint64) (chosen []*item) {
 			chosen = append(chosen, m)
 		}
 		if m.at > n.At && m.kind == Election && len(n.Requests) == 0 {
-			break // that ends the wait
+			break // this election ends the outage
 		}
 	}
 	return chosen
 }
 
-// withoutStart leaves out the first election if it was over before any fault.
+// withoutStart omits the initial election if it completed before the first fault.
 func withoutStart(items []*item) []*item {
 	elected := slices.IndexFunc(items, func(m *item) bool { return m.kind == Election })
 	fault := slices.IndexFunc(items, func(m *item) bool { return m.kind == Fault || m.kind == Crash })
@@ -85,7 +90,7 @@ func (n *Narrator) matters(m *item, index uint64) bool {
 	switch m.kind {
 	case storing, Commit:
 		return m.index == index && (!inViolatingStep || m.kind == Commit)
-	case Vote: // those of an election that the wrong step belongs to
+	case Vote: // include only the votes from the term of the violating step
 		return n.IsStep && n.last != nil && m.term == n.last.after.Term && index == 0 && !inViolatingStep
 	case Candidacy, loss:
 		return n.Topic != Safety
@@ -97,7 +102,8 @@ func (n *Narrator) matters(m *item, index uint64) bool {
 
 func inOrder(a, b *item) int { return cmp.Or(cmp.Compare(a.at, b.at), cmp.Compare(a.event, b.event)) }
 
-// joined makes one sentence of machines that do the same at the same time.
+// joined merges simultaneous items in which different machines do the same thing into a single
+// sentence.
 func (n *Narrator) joined(items []*item) (all []*item) {
 	for len(items) > 0 {
 		first := items[0]
@@ -117,7 +123,8 @@ func (n *Narrator) joined(items []*item) (all []*item) {
 	return all
 }
 
-// withRequests adds the calls and the answers.
+// withRequests adds the invocations and responses of the client requests involved in the failure,
+// and sorts the items by time.
 func (n *Narrator) withRequests(items []*item) []*item {
 	for _, r := range n.Requests {
 		called, ended := n.itemsOf(r)
@@ -127,7 +134,8 @@ func (n *Narrator) withRequests(items []*item) []*item {
 	return items
 }
 
-// withoutRepetitions counts a long series of failed elections.
+// withoutRepetitions collapses the middle of a long series of failed elections into a single
+// summary item.
 func (n *Narrator) withoutRepetitions(items []*item) (kept []*item) {
 	const shown = 2
 	for len(items) > 0 {
@@ -154,7 +162,8 @@ func (n *Narrator) withoutRepetitions(items []*item) (kept []*item) {
 	return kept
 }
 
-// withCauses puts each late message before the first moment that it has led to.
+// withCauses inserts the item for each delayed message before the first item that the message
+// caused.
 func withCauses(items []*item) (all []*item) {
 	for _, m := range items {
 		if m.cause != nil && !slices.Contains(all, m.cause) {
@@ -166,9 +175,10 @@ func withCauses(items []*item) (all []*item) {
 	return all
 }
 
-// limited leaves out the least important moments, and among equal ones the oldest.
+// limited reduces the timeline to maxItems by omitting the least important items, oldest first. It
+// also returns the number omitted.
 func (n *Narrator) limited(items []*item) (kept []*item, omitted int) {
-	if n.IsStep && n.last != nil { // the step itself names its late message
+	if n.IsStep && n.last != nil { // the description of the violating step already mentions its delayed message
 		items = slices.DeleteFunc(items, func(m *item) bool { return m == n.last.late })
 	}
 	omitted = max(0, len(items)-maxItems)
@@ -199,7 +209,8 @@ func (n *Narrator) importance(m *item) int {
 	return 0
 }
 
-// sentence completes that of a candidacy, whose outcome is known only now.
+// sentence returns the final text of an item. For a candidacy, it adds the outcome, which was not
+// known when the item was created.
 func (n *Narrator) sentence(m *item) string {
 	switch b := m.ballot; {
 	case b == nil:

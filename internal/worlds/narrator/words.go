@@ -11,8 +11,8 @@ import (
 	"quorumlab/rsm"
 )
 
-// StatusOf returns what a handler reports about itself. For handlers that only implement
-// node.Leader, that is role and term.
+// StatusOf returns the status that a handler reports. If the handler implements node.Leader but not
+// node.StatusReporter, the result contains only the role and, for a leader, the term.
 func StatusOf(h node.Handler) node.Status {
 	switch s := h.(type) {
 	case node.StatusReporter:
@@ -26,7 +26,7 @@ func StatusOf(h node.Handler) node.Status {
 	return node.Status{}
 }
 
-// roleNames are for protocols that don't name their roles.
+// roleNames contains the default role names, for protocols that don't provide their own.
 var roleNames = [...]string{node.NoRole: "up", node.FollowerRole: "follower", node.CandidateRole: "candidate", node.LeaderRole: "leader"}
 
 // RoleOf returns the name of a server's role.
@@ -34,7 +34,7 @@ func RoleOf(s node.Status) string {
 	return cmp.Or(s.RoleName, roleNames[min(int(s.Role), len(roleNames)-1)])
 }
 
-// TermOf returns the name of a server's term, such as "term 5", or nothing.
+// TermOf returns the display name of a server's term, such as "term 5", or "" if it has none.
 func TermOf(s node.Status) string {
 	if s.TermName == "" && s.Term > 0 {
 		return fmt.Sprintf("term %d", s.Term)
@@ -42,7 +42,7 @@ func TermOf(s node.Status) string {
 	return s.TermName
 }
 
-// inTerm returns " in term 5", or nothing.
+// inTerm returns a suffix such as " in term 5", or "" if the server has no term.
 func inTerm(s node.Status) string {
 	if term := TermOf(s); term != "" {
 		return " in " + term
@@ -50,15 +50,17 @@ func inTerm(s node.Status) string {
 	return ""
 }
 
-// Line returns a sentence of a story after its time. The sentences of a story then begin in one column.
+// Line formats a timeline line by prefixing a sentence with its time. The time is padded so that
+// the sentences line up.
 func Line(at time.Duration, sentence string) string {
 	return fmt.Sprintf("%6.3f s  %s", at.Seconds(), sentence)
 }
 
-// clock formats a time as a line has it.
+// clock formats a time in seconds, with the same precision as Line.
 func clock(at time.Duration) string { return fmt.Sprintf("%.3f s", at.Seconds()) }
 
-// length formats a duration. It rounds up, so that a time above a limit doesn't look equal to it.
+// length formats a duration. It rounds up to a whole millisecond, so that a duration that exceeds a
+// limit never appears equal to it.
 func length(d time.Duration) string {
 	milliseconds := (d + time.Millisecond - 1).Milliseconds()
 	if milliseconds < 1000 {
@@ -67,7 +69,7 @@ func length(d time.Duration) string {
 	return fmt.Sprintf("%g s", float64(milliseconds)/1000)
 }
 
-// and joins some words: "a, b and c".
+// and joins words into an English list, such as "a, b and c".
 func and(words []string) string {
 	last := len(words) - 1
 	if last <= 0 {
@@ -76,7 +78,7 @@ func and(words []string) string {
 	return strings.Join(words[:last], ", ") + " and " + words[last]
 }
 
-// byNumber chooses the form of a word for one thing, or for several.
+// byNumber returns singular if things has exactly one element, and plural otherwise.
 func byNumber[T any](things []T, singular, plural string) string {
 	if len(things) == 1 {
 		return singular
@@ -84,7 +86,7 @@ func byNumber[T any](things []T, singular, plural string) string {
 	return plural
 }
 
-// shortened returns a single line of at most so many characters.
+// shortened collapses text into a single line and truncates it to at most limit characters.
 func shortened(text string, limit int) string {
 	runes := []rune(strings.Join(strings.Fields(text), " "))
 	if len(runes) > limit {
@@ -103,7 +105,8 @@ func (n *Narrator) list(machines []node.ID) string {
 	return and(all)
 }
 
-// subject is the name of a machine, with its role if it leads.
+// subject returns a machine's name for use as the subject of a sentence, noting if the machine is
+// the leader.
 func (n *Narrator) subject(id node.ID) string {
 	if s := n.server(id); s != nil && s.leads() {
 		return n.name(id) + ", the leader,"
@@ -111,7 +114,7 @@ func (n *Narrator) subject(id node.ID) string {
 	return n.name(id)
 }
 
-// message describes a message with its content.
+// message describes a message, including its contents.
 func (n *Narrator) message(m node.Message) string {
 	const maxLength = 110
 	command := func(c []byte) string { return n.Describe(node.LogEntry{Command: string(c)}) }

@@ -11,34 +11,36 @@ import (
 	"quorumlab/sim"
 )
 
-// Action is something that a user can do to a machine now.
+// Action is an operation that the user can currently perform on a machine.
 type Action struct {
 	Target string `json:"target"`
 	*Verb
 }
 
-// Offer returns an action.
+// Offer returns the action of performing v on the target machine.
 func Offer(target node.ID, v *Verb) Action { return Action{sim.Name(target), v} }
 
-// Verb is a kind of action. A link has its name and the values of its fields, see sim.Action.
+// Verb is a type of action. A link to a run encodes an action as the verb's name followed by the
+// values of its fields; see sim.Action.
 type Verb struct {
 	Name   string  `json:"verb"`
 	Label  string  `json:"label"`
 	Fields []Field `json:"fields,omitempty"`
-	// Rank sorts the buttons below the picture. Verbs without one are only offered at their machine.
+	// Rank orders the buttons below the diagram. If zero, the verb is offered only on its machine.
 	Rank int `json:"rank,omitempty"`
 }
 
-// Field is a value of an action: one of the choices, or without choices a short word.
+// Field is a parameter of an action. Its value must be one of Choices or, if Choices is nil, a
+// short word.
 type Field struct {
 	Label   string   `json:"label"`
-	Value   string   `json:"value"` // the default
+	Value   string   `json:"value"` // default value
 	Choices []string `json:"choices,omitempty"`
 }
 
-// These verbs become the usual faults.
+// These verbs are translated into standard faults rather than into a sim.Action.
 var (
-	// KillLeader crashes the server that it is offered for.
+	// KillLeader crashes the server on which it is offered, which should be the current leader.
 	KillLeader = &Verb{Name: "crash", Label: "Crash the leader", Rank: 9}
 
 	crash   = &Verb{Name: "crash", Label: "Crash"}
@@ -47,7 +49,8 @@ var (
 	resume  = &Verb{Name: "restart", Label: "Resume"}
 )
 
-// Fault returns the fault that does an action: a verb and its values.
+// Fault returns the fault that performs an action. The words are the verb's name followed by its
+// field values.
 func Fault(at time.Duration, target sim.Target, words []string) sim.Fault {
 	switch do := strings.Join(words, "+"); do {
 	case crash.Name:
@@ -61,10 +64,10 @@ func Fault(at time.Duration, target sim.Target, words []string) sim.Fault {
 	}
 }
 
-// Verbs lists what the clients of a playground can do, by their names.
+// Verbs maps the name of each playground client to the verbs that it supports.
 type Verbs map[sim.Target][]*Verb
 
-// Check returns an error for the first action that its target can't do.
+// Check returns an error for the first action in the schedule that its target does not support.
 func (vs Verbs) Check(faults sim.Schedule) error {
 	for i, f := range faults {
 		if a := sim.TraitsOf(f); a.Does != "" {
@@ -76,8 +79,8 @@ func (vs Verbs) Check(faults sim.Schedule) error {
 	return nil
 }
 
-// Read returns the verb and the values of a message to a client. The verb is nil unless the message
-// is an action that this client can do.
+// Read parses a message received by a client into a verb and its field values. The verb is nil
+// unless the message is an action that this client supports.
 func (vs Verbs) Read(client node.ID, m node.Message) (*Verb, []string) {
 	f, ok := m.(sim.Fault)
 	if !ok {

@@ -10,41 +10,42 @@ import (
 	"quorumlab/sim"
 )
 
-// Board records a picture through a run. It shows crashes, pauses and other faults by itself.
+// Board records how a service's diagram changes over the course of a run. It displays crashes,
+// pauses and other faults automatically.
 type Board struct {
 	Steps []Step
-	Parts []Shown // in the order in which they appear
-	// Ladder asks the page for a sequence diagram of the current message.
+	Parts []Shown // in order of appearance
+	// Ladder specifies whether the page shows a sequence diagram for the current message.
 	Ladder bool
-	// Until is when the picture stops changing. Zero means never.
+	// Until is the time after which changes are no longer recorded. If zero, there is no limit.
 	Until time.Duration
-	// Opening is the step at which the page opens the run.
+	// Opening is the index of the step that the page shows initially.
 	Opening int
 
-	invitation string // until it is said
+	invitation string // text passed to Invite that has not been added as a step yet
 	world      *sim.World
 	names      hosts.Names
 	narrator   Narrator
 	event      uint64
 	at         time.Duration
-	groups     map[string][]int // indices in Parts of what is shown now
+	groups     map[string][]int // indexes in Parts of the currently visible parts, by group
 	machines   []node.ID
 	states     map[node.ID]string
-	faulted    bool   // the last event was a fault, whose effect was not known yet
-	noted      []Step // by the handler that is running
+	faulted    bool   // the previous event was a fault, whose effect has not been checked yet
+	noted      []Step // steps reported by the current handler call
 	done       map[string]int
 }
 
-// Shown is a part that is in the picture from a step up to, but not including, another one.
+// Shown is a diagram element that is visible from step From up to, but not including, step To.
 type Shown struct {
 	From int    `json:"from"`
-	To   int    `json:"to,omitempty"` // zero while it stays
+	To   int    `json:"to,omitempty"` // zero if the element has not been removed
 	Name string `json:"name"`
 	Part Part   `json:"part"`
 }
 
-// Watch returns the board of a run that has not begun. The caller passes calls of handlers to
-// [Board.Look].
+// Watch returns a board that observes a run that has not started yet, along with the service's
+// narrator. The caller must call [Board.Look] after every handler call.
 func Watch(w *sim.World, service Narrated, names hosts.Names) (*Board, Narrator) {
 	b := &Board{world: w, names: names, groups: make(map[string][]int), states: make(map[node.ID]string), done: make(map[string]int)}
 	b.narrator = service.Narrate(b)
@@ -52,7 +53,8 @@ func Watch(w *sim.World, service Narrated, names hosts.Names) (*Board, Narrator)
 	return b, b.narrator
 }
 
-// Name returns the name of a machine, which is also the ID of its box. It is the user's, if the run has such names.
+// Name returns a machine's display name, which is also the ID of its box. If the run has
+// user-defined names, they are used.
 func (b *Board) Name(id node.ID) string { return b.names.Of(id) }
 
 // Now returns the time of the current event.
@@ -60,7 +62,8 @@ func (b *Board) Now() time.Duration { return b.at }
 
 func (b *Board) over() bool { return b.Until > 0 && b.at >= b.Until }
 
-// Show replaces the parts of a group, from the next step on. Without parts, it removes the group.
+// Show replaces the diagram elements in a group, starting at the next step. If no elements are
+// given, it removes the group.
 func (b *Board) Show(group string, parts ...Part) {
 	if b.over() {
 		return
@@ -83,8 +86,8 @@ func (b *Board) Show(group string, parts ...Part) {
 	}
 }
 
-// Say adds a step. The first one describes the picture before the run, whose parts must not have
-// been replaced yet.
+// Say adds a step. The first step describes the initial diagram, so it must be added before any of
+// the initial elements are replaced.
 func (b *Board) Say(s Step) {
 	if !b.over() && b.invitation == "" {
 		s.Event, s.At = b.event, b.at
@@ -92,16 +95,17 @@ func (b *Board) Say(s Step) {
 	}
 }
 
-// readyTime is when the servers of a playground have a leader.
+// readyTime is the time by which a playground's servers are expected to have elected a leader.
 const readyTime = 900 * time.Millisecond
 
-// Invite begins a playground. Its start takes a single step, which ends with the invitation.
+// Invite starts a playground. The whole start-up phase is collapsed into a single step, which is
+// followed by a step that shows the given invitation text.
 func (b *Board) Invite(text string) {
 	b.Say(Step{Text: "The servers start."})
 	b.invitation, b.Opening = text, 1
 }
 
-// Machine shows the box of a machine that users may crash and pause.
+// Machine shows the box for a machine, and lets the user crash and pause that machine.
 func (b *Board) Machine(id node.ID, box Box) {
 	name := b.Name(id)
 	box.ID = name
@@ -111,7 +115,7 @@ func (b *Board) Machine(id node.ID, box Box) {
 	b.Control(id)
 }
 
-// Control lets users crash and pause a machine.
+// Control lets the user crash and pause a machine.
 func (b *Board) Control(id node.ID) {
 	if !slices.Contains(b.machines, id) {
 		b.machines = append(b.machines, id)
@@ -122,11 +126,11 @@ func (b *Board) Control(id node.ID) {
 // Up reports whether a machine is neither down nor paused.
 func (b *Board) Up(id node.ID) bool { return b.states[id] == "" }
 
-// maxShownDone is the number of processed messages that a box shows.
+// maxShownDone is the maximum number of processed messages that a box shows.
 const maxShownDone = 6
 
-// Process adds the step in which a box has processed a message. It counts as a repetition if the
-// message was processed before in the same scope, such as a queue.
+// Process adds a step in which a box processes a message. The step is reported as duplicate work if
+// the message has already been processed in the same scope, such as the same queue.
 func (b *Board) Process(box, scope, message string) {
 	b.done[box]++
 	b.done[scope+"\x00"+message]++
@@ -179,7 +183,7 @@ func (b *Board) Observe(e *sim.Event) {
 	}
 }
 
-// Look is called after each call of a handler. The handler is nil if the process has exited.
+// Look must be called after every handler call. The handler is nil if the process has exited.
 func (b *Board) Look(id node.ID, h node.Handler) {
 	b.narrator.Look(id, h)
 	for _, s := range b.noted {
@@ -222,11 +226,11 @@ func (b *Board) showState(id node.ID) {
 	}
 }
 
-// Window is the number of places at the end of a Log that have items.
+// Window is the number of positions at the end of a Log box for which items are shown.
 const Window = 24
 
-// Record shows a message at a place of a Log or of one of its rows. Without a message, it empties the
-// place.
+// Record shows a message at the given position in a Log box or one of its rows. If message is
+// empty, it clears that position.
 func (b *Board) Record(box string, place int64, message string) {
 	if group := fmt.Sprint(box, " place ", place%Window); message == "" {
 		b.Show(group)

@@ -1,9 +1,10 @@
-// Package picture is how a service describes itself to the player: boxes with items, links between
-// them, one sentence for each step, and the actions that a user is offered. The page draws any such
-// picture, and knows no service.
+// Package picture defines how a service describes its diagram to the player. A diagram consists of
+// boxes that contain items, links between the boxes, a caption for each step, and the actions
+// available to the user. The player's page can render any such diagram without knowing about the
+// service.
 //
-// A driver of package workload implements [Narrated]. Its [Narrator] watches the run and writes on a
-// [Board]. It has no effect on the run.
+// To provide a diagram, a driver from package workload implements [Narrated]. Its [Narrator]
+// observes the run and updates a [Board], without affecting the run.
 package picture
 
 import (
@@ -14,62 +15,63 @@ import (
 	"quorumlab/sim"
 )
 
-// Narrated is a driver whose runs have a picture.
+// Narrated is implemented by drivers that provide a diagram of their runs.
 type Narrated interface {
-	// Narrate shows the picture before the first event, and returns what keeps it current.
+	// Narrate draws the initial diagram, and returns a Narrator that keeps it up to date.
 	Narrate(b *Board) Narrator
 }
 
-// Narrator watches a run. Look is called after each call of a handler.
+// Narrator observes a run and updates its diagram. Look is called after every handler call.
 type Narrator interface {
 	sim.Observer
 	Look(id node.ID, h node.Handler)
 }
 
-// Part is a [Box], an [Item], a [Link], a [Mark], a [Status] or an [Action].
+// Part is a diagram element: a [Box], [Item], [Link], [Mark], [Status] or [Action].
 type Part interface{ partName() string }
 
-// Box is a machine, an exchange, a queue, a partition, or a replica inside a partition.
+// Box represents a machine, an exchange, a queue, a log partition, or a replica of a partition.
 type Box struct {
-	ID    string `json:"id"` // for a machine, its name
+	ID    string `json:"id"` // for a machine, the machine's name
 	Title string `json:"title"`
 	Note  string `json:"note,omitempty"`
 	Shape Shape  `json:"shape"`
-	// Column counts from the producers to the consumers. Order sorts the boxes of a column.
+	// Column is the box's horizontal position, increasing from the producers to the consumers.
+	// Order sorts the boxes within a column.
 	Column  int    `json:"column"`
 	Order   int    `json:"order"`
-	Parent  string `json:"parent,omitempty"`  // the Log of which this is a row
-	Machine string `json:"machine,omitempty"` // whose Status and actions it shows
-	Leads   bool   `json:"leads,omitempty"`   // among the rows of its Log
-	Empty   string `json:"empty,omitempty"`   // stands in the place of items, if there are none
+	Parent  string `json:"parent,omitempty"`  // ID of the Log box in which this box is a row
+	Machine string `json:"machine,omitempty"` // the machine whose Status and actions this box shows
+	Leads   bool   `json:"leads,omitempty"`   // whether this row is the leader among the rows of its Log
+	Empty   string `json:"empty,omitempty"`   // placeholder text to show if the box has no items
 }
 
-// Shape is how a box is drawn.
+// Shape determines how a box is drawn.
 type Shape string
 
-// The shapes.
+// The shapes of boxes.
 const (
-	Process Shape = "process" // has a line for each item
+	Process Shape = "process" // shows one line per item
 	Router  Shape = "router"  // lists the labels of its links
-	Queue   Shape = "queue"   // its items wait in a row
-	Log     Shape = "log"     // its items, and those of its rows, stand at their places
-	Below   Shape = "below"   // messages don't pass it: it stands below the picture
+	Queue   Shape = "queue"   // shows its items waiting in a line
+	Log     Shape = "log"     // shows its items, and those of its rows, at their log positions
+	Below   Shape = "below"   // is drawn below the diagram, because no messages pass through it
 )
 
-// Item is a message in a box.
+// Item is a message that is shown inside a box.
 type Item struct {
 	Box     string `json:"box"`
 	Message string `json:"message"`
 	Place   int64  `json:"place"`
 	Note    string `json:"note,omitempty"`
-	Count   int    `json:"count,omitempty"` // of deliveries
-	Done    bool   `json:"done,omitempty"`  // the box has processed it
-	// A gauge runs out between these times, if Until is not zero.
+	Count   int    `json:"count,omitempty"` // number of deliveries
+	Done    bool   `json:"done,omitempty"`  // whether the box has processed the message
+	// If Until is not zero, the item shows a gauge that counts down from Since to Until.
 	Since time.Duration `json:"since,omitempty"`
 	Until time.Duration `json:"until,omitempty"`
 }
 
-// Link is a way that messages can take.
+// Link is a route between two boxes along which messages can travel.
 type Link struct {
 	From   string `json:"from"`
 	To     string `json:"to"`
@@ -77,15 +79,15 @@ type Link struct {
 	Dashed bool   `json:"dashed,omitempty"`
 }
 
-// Mark is a position in a Log, before a place.
+// Mark is a labelled marker in a Log box, drawn just before the position Place.
 type Mark struct {
 	Box   string `json:"box"`
 	Place int64  `json:"place"`
 	Label string `json:"label"`
-	Limit bool   `json:"limit,omitempty"` // the items behind it are not safe yet
+	Limit bool   `json:"limit,omitempty"` // the items after the marker are not yet safe from loss
 }
 
-// Status says that a machine is "down" or "paused".
+// Status indicates that a machine is "down" or "paused".
 type Status struct {
 	Machine string `json:"machine"`
 	State   string `json:"state"`
@@ -98,37 +100,40 @@ func (Mark) partName() string   { return "mark" }
 func (Status) partName() string { return "status" }
 func (Action) partName() string { return "action" }
 
-// Step is one thing that happens. A handler can report one with node.Env.Note.
+// Step is a single captioned event in the diagram. A handler can report a step by passing it to
+// node.Env.Note.
 type Step struct {
-	Event     uint64        `json:"-"`
-	At        time.Duration `json:"at"`
-	Kind      Kind          `json:"kind,omitempty"`
-	Text      string        `json:"text"`
-	Message   string        `json:"message,omitempty"`
-	Route     []string      `json:"route,omitempty"` // the boxes that take part, in order
-	Label     string        `json:"label,omitempty"` // of what travels, if that is not the message
-	Partition string        `json:"-"`               // if the first box is one of its replicas
+	Event   uint64        `json:"-"`
+	At      time.Duration `json:"at"`
+	Kind    Kind          `json:"kind,omitempty"`
+	Text    string        `json:"text"`
+	Message string        `json:"message,omitempty"`
+	Route   []string      `json:"route,omitempty"` // IDs of the boxes involved, in order
+	// Label names the packet that travels along the route, if it is not the message itself.
+	Label     string `json:"label,omitempty"`
+	Partition string `json:"-"` // the log partition, if the first box is one of its replicas
 }
 
-// Kind says what a step means for its message. Other steps have none.
+// Kind identifies the stage in a message's lifecycle that a step represents. It is empty for other
+// steps.
 type Kind string
 
-// The kinds.
+// The stages in a message's lifecycle.
 const (
-	Published    Kind = "published"    // a producer sends it
-	Stored       Kind = "stored"       // a queue, partition or broker has it
-	Delivered    Kind = "delivered"    // a consumer gets it
-	Processed    Kind = "processed"    // a consumer has done its work
-	Acknowledged Kind = "acknowledged" // its sender knows that it need not send it again
-	Expired      Kind = "expired"      // its lease has ended
-	DeadLettered Kind = "dead"         // it moves to a queue of dead letters
-	Dropped      Kind = "dropped"      // a packet, an acknowledgement or a commit is lost or refused
-	Lost         Kind = "lost"         // it is gone
+	Published    Kind = "published"    // a producer sent the message
+	Stored       Kind = "stored"       // a queue, partition or broker stored the message
+	Delivered    Kind = "delivered"    // a consumer received the message
+	Processed    Kind = "processed"    // a consumer finished processing the message
+	Acknowledged Kind = "acknowledged" // the sender learned that it need not resend the message
+	Expired      Kind = "expired"      // the lease on the message expired
+	DeadLettered Kind = "dead"         // the message moved to a dead-letter queue
+	Dropped      Kind = "dropped"      // a packet, acknowledgement or commit was lost or rejected
+	Lost         Kind = "lost"         // the message was permanently lost
 )
 
 func (s Step) String() string { return s.Text }
 
-// From returns the first box of the route, or nothing.
+// From returns the first box in the route, or "" if the route is empty.
 func (s Step) From() string {
 	if len(s.Route) == 0 {
 		return ""
@@ -136,7 +141,7 @@ func (s Step) From() string {
 	return s.Route[0]
 }
 
-// To returns the last box of the route, or nothing.
+// To returns the last box in the route, or "" if the route is empty.
 func (s Step) To() string {
 	if len(s.Route) == 0 {
 		return ""
@@ -144,18 +149,18 @@ func (s Step) To() string {
 	return s.Route[len(s.Route)-1]
 }
 
-// Via returns a step of a message along a route. Its text is added with [Step.Says].
+// Via returns a step in which a message travels along a route. Use [Step.Says] to add its caption.
 func Via(kind Kind, message string, route ...string) Step {
 	return Step{Kind: kind, Message: message, Route: route}
 }
 
-// As returns the step with a label.
+// As returns a copy of the step with the given label.
 func (s Step) As(label string) Step {
 	s.Label = label
 	return s
 }
 
-// Says returns the step with a text.
+// Says returns a copy of the step with a caption formatted as by fmt.Sprintf.
 func (s Step) Says(format string, arguments ...any) Step {
 	s.Text = fmt.Sprintf(format, arguments...)
 	return s
