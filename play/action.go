@@ -18,7 +18,7 @@ type Action struct {
 	Target string  `json:"target"` // server, link, client, message or cluster
 	Fields []Field `json:"fields"`
 
-	fault func(d operands) sim.Fault
+	fault func(o operands) sim.Fault
 }
 
 // Field is a value of an action that the user can change.
@@ -41,7 +41,7 @@ type operands struct {
 }
 
 // untilEnd is from the time of the action until the end of the run, or until a recovery.
-func (d operands) untilEnd() sim.Span { return sim.Between(d.at, 0) }
+func (o operands) untilEnd() sim.Span { return sim.Between(o.at, 0) }
 
 // durationField is the field for a duration.
 func durationField(label, value string) []Field { return []Field{{"by", label, "duration", value}} }
@@ -50,61 +50,61 @@ func durationField(label, value string) []Field { return []Field{{"by", label, "
 const wipeDuration = 500 * time.Millisecond
 
 var actions = []Action{
-	{"ask", "Send it a request", "server", []Field{}, func(d operands) sim.Fault {
-		return sim.Request{Instant: sim.At(d.at), From: sim.Machine(firstClient), To: d.side}
+	{"ask", "Send it a request", "server", []Field{}, func(o operands) sim.Fault {
+		return sim.Request{Instant: sim.At(o.at), From: sim.Machine(firstClient), To: o.side}
 	}},
-	{"crash", "Crash", "server", []Field{}, func(d operands) sim.Fault { return sim.Crash{Span: d.untilEnd(), Target: d.side} }},
-	{"pause", "Pause", "server", []Field{}, func(d operands) sim.Fault { return sim.Pause{Span: d.untilEnd(), Target: d.side} }},
-	{"restart", "Restart", "server", []Field{}, func(d operands) sim.Fault { return d.recovery(sim.PartPower) }},
-	{"wipe", "Wipe its disk", "server", []Field{}, func(d operands) sim.Fault {
-		return sim.Wipe{Span: sim.Between(d.at, d.at+wipeDuration), Target: d.side}
+	{"crash", "Crash", "server", []Field{}, func(o operands) sim.Fault { return sim.Crash{Span: o.untilEnd(), Target: o.side} }},
+	{"pause", "Pause", "server", []Field{}, func(o operands) sim.Fault { return sim.Pause{Span: o.untilEnd(), Target: o.side} }},
+	{"restart", "Restart", "server", []Field{}, func(o operands) sim.Fault { return o.recovery(sim.PartPower) }},
+	{"wipe", "Wipe its disk", "server", []Field{}, func(o operands) sim.Fault {
+		return sim.Wipe{Span: sim.Between(o.at, o.at+wipeDuration), Target: o.side}
 	}},
-	{"isolate", "Cut off", "server", []Field{}, func(d operands) sim.Fault { return sim.Partition{Span: d.untilEnd(), Side: d.side} }},
-	{"reconnect", "Reconnect", "server", []Field{}, func(d operands) sim.Fault { return d.recovery(sim.PartLinks) }},
-	{"expire", "Expire its next timer", "server", []Field{}, func(d operands) sim.Fault {
-		return sim.Expiry{Instant: sim.At(d.at), Target: d.side}
+	{"isolate", "Cut off", "server", []Field{}, func(o operands) sim.Fault { return sim.Partition{Span: o.untilEnd(), Side: o.side} }},
+	{"reconnect", "Reconnect", "server", []Field{}, func(o operands) sim.Fault { return o.recovery(sim.PartLinks) }},
+	{"expire", "Expire its next timer", "server", []Field{}, func(o operands) sim.Fault {
+		return sim.Expiry{Instant: sim.At(o.at), Target: o.side}
 	}},
-	{"slow-disk", "Slow its disk down", "server", durationField("Each sync takes longer by", "50ms"), func(d operands) sim.Fault {
-		return sim.SlowDisk{Span: d.untilEnd(), Target: d.side, PerSync: sim.Constant(d.by)}
+	{"slow-disk", "Slow its disk down", "server", durationField("Each sync takes longer by", "50ms"), func(o operands) sim.Fault {
+		return sim.SlowDisk{Span: o.untilEnd(), Target: o.side, PerSync: sim.Constant(o.by)}
 	}},
-	{"full-disk", "Fill its disk", "server", []Field{}, func(d operands) sim.Fault { return sim.FullDisk{Span: d.untilEnd(), Target: d.side} }},
-	{"disk-errors", "Fail its disk", "server", []Field{}, func(d operands) sim.Fault {
-		return sim.DiskErrors{Span: d.untilEnd(), Target: d.side, Write: 1, Sync: 1}
+	{"full-disk", "Fill its disk", "server", []Field{}, func(o operands) sim.Fault { return sim.FullDisk{Span: o.untilEnd(), Target: o.side} }},
+	{"disk-errors", "Fail its disk", "server", []Field{}, func(o operands) sim.Fault {
+		return sim.DiskErrors{Span: o.untilEnd(), Target: o.side, Write: 1, Sync: 1}
 	}},
-	{"repair-disk", "Repair its disk", "server", []Field{}, func(d operands) sim.Fault { return d.recovery(sim.PartDisk) }},
-	{"clock-jump", "Shift its clock", "server", durationField("By", "1s"), func(d operands) sim.Fault {
-		return sim.ClockJump{Instant: sim.At(d.at), Target: d.side, By: sim.Duration(d.by)}
+	{"repair-disk", "Repair its disk", "server", []Field{}, func(o operands) sim.Fault { return o.recovery(sim.PartDisk) }},
+	{"clock-jump", "Shift its clock", "server", durationField("By", "1s"), func(o operands) sim.Fault {
+		return sim.ClockJump{Instant: sim.At(o.at), Target: o.side, By: sim.Duration(o.by)}
 	}},
-	{"cut", "Cut", "link", []Field{}, func(d operands) sim.Fault {
-		cut := sim.Partition{Span: d.untilEnd(), Side: d.side, Other: d.peer}
-		if d.oneWay {
+	{"cut", "Cut", "link", []Field{}, func(o operands) sim.Fault {
+		cut := sim.Partition{Span: o.untilEnd(), Side: o.side, Other: o.peer}
+		if o.oneWay {
 			cut.Direction = sim.Outward
 		}
 		return cut
 	}},
-	{"slow", "Slow down", "link", durationField("Each message takes longer by", "50ms"), func(d operands) sim.Fault {
-		return sim.Filter{Span: d.untilEnd(), From: d.from, To: d.to, Delay: sim.Constant(d.by)}
+	{"slow", "Slow down", "link", durationField("Each message takes longer by", "50ms"), func(o operands) sim.Fault {
+		return sim.Filter{Span: o.untilEnd(), From: o.from, To: o.to, Delay: sim.Constant(o.by)}
 	}},
-	{"heal", "Heal", "link", []Field{}, func(d operands) sim.Fault {
-		return sim.Recovery{Instant: sim.At(d.at), Target: d.from, Of: sim.PartLinks, To: d.to}
+	{"heal", "Heal", "link", []Field{}, func(o operands) sim.Fault {
+		return sim.Recovery{Instant: sim.At(o.at), Target: o.from, Of: sim.PartLinks, To: o.to}
 	}},
-	{"request", "Send a request", "client", []Field{}, func(d operands) sim.Fault {
-		if d.requests {
-			return sim.Request{Instant: sim.At(d.at), From: d.side}
+	{"request", "Send a request", "client", []Field{}, func(o operands) sim.Fault {
+		if o.requests {
+			return sim.Request{Instant: sim.At(o.at), From: o.side}
 		}
-		return sim.Expiry{Instant: sim.At(d.at), Target: d.side}
+		return sim.Expiry{Instant: sim.At(o.at), Target: o.side}
 	}},
-	{"drop", "Lose the message", "message", []Field{}, func(d operands) sim.Fault {
-		return sim.Drop{Instant: sim.At(d.at), From: d.side, To: d.peer, Nth: d.nth}
+	{"drop", "Lose the message", "message", []Field{}, func(o operands) sim.Fault {
+		return sim.Drop{Instant: sim.At(o.at), From: o.side, To: o.peer, Nth: o.nth}
 	}},
-	{"split", "Split the network", "cluster", []Field{}, func(d operands) sim.Fault { return sim.Partition{Span: d.untilEnd(), Side: d.side} }},
-	{"heal-all", "Heal the network", "cluster", []Field{}, func(d operands) sim.Fault {
-		return sim.Recovery{Instant: sim.At(d.at), Target: sim.All, Of: sim.PartLinks}
+	{"split", "Split the network", "cluster", []Field{}, func(o operands) sim.Fault { return sim.Partition{Span: o.untilEnd(), Side: o.side} }},
+	{"heal-all", "Heal the network", "cluster", []Field{}, func(o operands) sim.Fault {
+		return sim.Recovery{Instant: sim.At(o.at), Target: sim.All, Of: sim.PartLinks}
 	}},
 }
 
-func (d operands) recovery(of sim.Part) sim.Fault {
-	return sim.Recovery{Instant: sim.At(d.at), Target: d.side, Of: of}
+func (o operands) recovery(of sim.Part) sim.Fault {
+	return sim.Recovery{Instant: sim.At(o.at), Target: o.side, Of: of}
 }
 
 // request is an action as the page sends it. Machines are indices, see [Recording].
@@ -133,9 +133,9 @@ func (r *Run) fault(q request, at time.Duration) (sim.Fault, error) {
 		return nil, fmt.Errorf("action: kind: %q is unknown", q.Kind)
 	}
 	a := actions[i]
-	d := operands{at: r.timeAfter(at), oneWay: q.OneWay, nth: q.Nth, requests: r.Requests}
+	o := operands{at: r.timeAfter(at), oneWay: q.OneWay, nth: q.Nth, requests: r.Requests}
 	var err error
-	if d.side, err = r.target(q.Server); err != nil {
+	if o.side, err = r.target(q.Server); err != nil {
 		return nil, fmt.Errorf("action: server: %w", err)
 	}
 	for _, server := range q.With {
@@ -143,29 +143,29 @@ func (r *Run) fault(q request, at time.Duration) (sim.Fault, error) {
 		if err != nil {
 			return nil, fmt.Errorf("action: with: %w", err)
 		}
-		d.side += "+" + other
+		o.side += "+" + other
 	}
 	if a.Target == "link" || a.Target == "message" {
-		if d.peer, err = r.target(q.Peer); err == nil && q.Peer == q.Server {
-			err = fmt.Errorf("%s has no link to itself", d.peer)
+		if o.peer, err = r.target(q.Peer); err == nil && q.Peer == q.Server {
+			err = fmt.Errorf("%s has no link to itself", o.peer)
 		}
 		if err != nil {
 			return nil, fmt.Errorf("action: peer: %w", err)
 		}
-		d.from, d.to = d.side, d.peer
+		o.from, o.to = o.side, o.peer
 		if !q.OneWay {
-			d.from, d.to = d.side+"+"+d.peer, d.side+"+"+d.peer
+			o.from, o.to = o.side+"+"+o.peer, o.side+"+"+o.peer
 		}
 	}
 	for _, f := range a.Fields {
 		if q.By == "" {
 			q.By = f.Value
 		}
-		if d.by, err = time.ParseDuration(q.By); err != nil {
+		if o.by, err = time.ParseDuration(q.By); err != nil {
 			return nil, fmt.Errorf("%s: %.40q is not a duration such as 50ms or 1.5s", f.Label, q.By)
 		}
 	}
-	fault := a.fault(d)
+	fault := a.fault(o)
 	return fault, sim.Schedule{fault}.Validate()
 }
 

@@ -68,9 +68,9 @@ func checkActionsKeepThePast(t *testing.T, inAll bool) {
 func (e *Engine) kept(t *testing.T, link string) *Run {
 	l, err := ParseLink(link)
 	require.NoError(t, err)
-	k, err := e.run(l)
+	cached, err := e.run(l)
 	require.NoError(t, err)
-	return k.recordAll()
+	return cached.recordAll()
 }
 
 func TestSavedRunsAreTheSame(t *testing.T) {

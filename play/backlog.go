@@ -42,7 +42,7 @@ type backlogWait struct {
 
 func (b *backlog) end() backlogSample { return b.Samples[len(b.Samples)-1] }
 
-func (b *backlog) longestWait() (seconds float64) {
+func (b *backlog) maxWait() (seconds float64) {
 	for _, w := range b.Waits {
 		seconds = max(seconds, w.Waited)
 	}
@@ -50,11 +50,11 @@ func (b *backlog) longestWait() (seconds float64) {
 }
 
 const (
-	backlogInterval = 50 * time.Millisecond
-	longestBacklog  = 2 * time.Minute
+	backlogInterval    = 50 * time.Millisecond
+	maxBacklogDuration = 2 * time.Minute
 )
 
-func answerBacklog(name string, input []byte) (any, error) {
+func handleBacklog(name string, input []byte) (any, error) {
 	var a arguments
 	if err := json.Unmarshal(input, &a); err != nil {
 		return nil, fmt.Errorf("%s: %w", name, err)
@@ -72,8 +72,8 @@ func backlogOf(link string) (*backlog, error) {
 	if err != nil {
 		return nil, err
 	}
-	if l.Scenario != "queue-simple" || s.Duration > longestBacklog {
-		return nil, fmt.Errorf("link: want a run of queue-simple that lasts at most %v", longestBacklog)
+	if l.Scenario != "queue-simple" || s.Duration > maxBacklogDuration {
+		return nil, fmt.Errorf("link: want a run of queue-simple that lasts at most %v", maxBacklogDuration)
 	}
 	r := lab.Run(s, p, l.Seed)
 	switch {
@@ -83,14 +83,14 @@ func backlogOf(link string) (*backlog, error) {
 		return nil, fmt.Errorf("the run has a violation: %s", r.Violation)
 	}
 	b := &backlog{Duration: s.Duration.Seconds(), Waits: []backlogWait{}}
-	lives := livesOf(r.Messages, queueLimit(l))
+	messages := messageTimesOf(r.Messages, queueLimit(l))
 	for at := time.Duration(0); at <= s.Duration; at += backlogInterval {
-		b.Samples = append(b.Samples, sampleAt(at, lives))
+		b.Samples = append(b.Samples, sampleAt(at, messages))
 	}
-	slices.SortStableFunc(lives, func(a, b messageLife) int { return cmp.Compare(a.left, b.left) })
-	for _, m := range lives {
+	slices.SortStableFunc(messages, func(a, b messageTimes) int { return cmp.Compare(a.left, b.left) })
+	for _, m := range messages {
 		if m.consumer != 0 && m.left < s.Duration {
-			b.Waits = append(b.Waits, backlogWait{m.left.Seconds(), (m.left - m.made).Seconds()})
+			b.Waits = append(b.Waits, backlogWait{m.left.Seconds(), (m.left - m.created).Seconds()})
 		}
 	}
 	for _, w := range b.Waits {
@@ -109,33 +109,33 @@ func queueLimit(l Link) (limit int) {
 	return limit
 }
 
-// messageLife has the times at which a message moves on. It leaves the queue when a consumer begins
+// messageTimes has the times at which a message moves on. It leaves the queue when a consumer begins
 // to work on it, or when the queue drops it.
-type messageLife struct {
-	made, stored, left, done time.Duration
+type messageTimes struct {
+	created, stored, left, done time.Duration
 
 	refused  bool // instead of being stored
 	consumer int  // the number of the client that works on it; zero if there is none
 }
 
-// livesOf returns the lives of all messages.
-func livesOf(record *mqjudge.Record, limit int) []messageLife {
+// messageTimesOf returns the lives of all messages.
+func messageTimesOf(record *mqjudge.Record, limit int) []messageTimes {
 	work := make(map[string]mqjudge.Work)
 	for _, w := range slices.Backward(record.Worked) { // the first work on a message counts
 		work[w.Value] = w
 	}
-	var stored, refused []messageLife
+	var stored, refused []messageTimes
 	for _, t := range record.Messages {
 		if t.Confirmed == 0 {
-			refused = append(refused, messageLife{made: t.Made, stored: t.Sent, refused: true})
+			refused = append(refused, messageTimes{created: t.Made, stored: t.Sent, refused: true})
 			continue
 		}
 		w := work[t.Value]
-		stored = append(stored, messageLife{made: t.Made, stored: t.Confirmed, left: w.Began, done: w.Ended, consumer: w.Machine})
+		stored = append(stored, messageTimes{created: t.Made, stored: t.Confirmed, left: w.Began, done: w.Ended, consumer: w.Machine})
 	}
 	// No client sees when a full queue drops a message. That is when as many younger ones have
 	// arrived as the queue can hold.
-	slices.SortStableFunc(stored, func(a, b messageLife) int { return cmp.Compare(a.stored, b.stored) })
+	slices.SortStableFunc(stored, func(a, b messageTimes) int { return cmp.Compare(a.stored, b.stored) })
 	for i := range stored {
 		if stored[i].consumer == 0 {
 			stored[i].left = stored[min(i+limit, len(stored)-1)].stored
@@ -144,11 +144,11 @@ func livesOf(record *mqjudge.Record, limit int) []messageLife {
 	return append(stored, refused...)
 }
 
-func sampleAt(at time.Duration, lives []messageLife) backlogSample {
+func sampleAt(at time.Duration, messages []messageTimes) backlogSample {
 	s := backlogSample{Busy: []int{}}
-	for _, m := range lives {
+	for _, m := range messages {
 		switch {
-		case at < m.made:
+		case at < m.created:
 		case at < m.stored:
 			s.Blocked++
 		case m.refused:

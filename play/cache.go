@@ -23,63 +23,63 @@ const maxCachedRuns = 4
 const eventsAfterPosition = 2000
 
 // describe describes what is recorded.
-func (k *cachedRun) describe() *Run {
-	now := k.tape.Now()
-	if k.tape.Over() {
+func (c *cachedRun) describe() *Run {
+	now := c.tape.Now()
+	if c.tape.Over() {
 		now = 0
 	}
-	if k.run == nil || k.run.Recorded != now || len(k.run.times) != len(k.tape.Events) {
-		k.run = newRun(k.tape.Result(), k.tape.CloseUp, len(k.link.Faults))
-		k.run.Recorded = now
+	if c.run == nil || c.run.Recorded != now || len(c.run.times) != len(c.tape.Events) {
+		c.run = newRun(c.tape.Result(), c.tape.CloseUp, len(c.link.Faults))
+		c.run.Recorded = now
 	}
-	return k.run
+	return c.run
 }
 
 // recordAll records the rest of the run.
-func (k *cachedRun) recordAll() *Run {
-	k.tape.Record(math.MaxInt64, math.MaxInt)
-	return k.describe()
+func (c *cachedRun) recordAll() *Run {
+	c.tape.Record(math.MaxInt64, math.MaxInt)
+	return c.describe()
 }
 
 // recordEvents records at least the events up to a number.
-func (k *cachedRun) recordEvents(event uint64) *Run {
-	if missing := int64(event) - int64(len(k.tape.Events)); missing > 0 {
-		k.tape.Record(math.MaxInt64, int(missing))
+func (c *cachedRun) recordEvents(event uint64) *Run {
+	if missing := int64(event) - int64(len(c.tape.Events)); missing > 0 {
+		c.tape.Record(math.MaxInt64, int(missing))
 	}
-	return k.describe()
+	return c.describe()
 }
 
 // recordPast records at least one event after a time.
-func (k *cachedRun) recordPast(at time.Duration) *Run {
-	k.tape.Record(at, math.MaxInt)
-	k.tape.Record(math.MaxInt64, 1)
-	return k.describe()
+func (c *cachedRun) recordPast(at time.Duration) *Run {
+	c.tape.Record(at, math.MaxInt)
+	c.tape.Record(math.MaxInt64, 1)
+	return c.describe()
 }
 
 // recordingAt returns the recording with the position of a link. If the page wants it soon, the recording may end
 // somewhere behind that position.
-func (k *cachedRun) recordingAt(l Link, early bool) (Recording, error) {
+func (c *cachedRun) recordingAt(l Link, early bool) (Recording, error) {
 	if kind, _, at, err := parsePosition(l.At); early && err == nil && kind == "" {
-		k.tape.Record(at, math.MaxInt)
+		c.tape.Record(at, math.MaxInt)
 	}
-	for events := eventsAfterPosition; early && !k.tape.Over(); events *= 2 { // each description takes time, too
-		k.tape.Record(math.MaxInt64, events)
-		if p, err := k.describe().Find(l.At); err == nil && p.At < k.tape.Now() {
+	for events := eventsAfterPosition; early && !c.tape.Over(); events *= 2 { // each description takes time, too
+		c.tape.Record(math.MaxInt64, events)
+		if p, err := c.describe().Find(l.At); err == nil && p.At < c.tape.Now() {
 			break
 		}
 	}
 	if !early {
-		k.recordAll()
+		c.recordAll()
 	}
-	if k.tape.Over() && k.tape.Result().Err != nil {
-		return Recording{}, k.tape.Result().Err
+	if c.tape.Over() && c.tape.Result().Err != nil {
+		return Recording{}, c.tape.Result().Err
 	}
-	r := k.describe().Recording
+	r := c.describe().Recording
 	r.Link = l.String()
 	r.Live = true
 	r.Play = l.Command()
 	var err error
-	if r.Position, err = k.run.Find(l.At); early {
+	if r.Position, err = c.run.Find(l.At); early {
 		err = nil // the page says so, and begins at the start
 	}
 	return r, err

@@ -15,23 +15,23 @@ import (
 
 // challenges has the challenge of each lesson in docs/course, by the name of its file.
 var challenges = map[string]challenge{
-	"one-message":     {within: "sandbox/raft/", reached: answeredByThree, missing: missingForThree, solved: "Three of five servers are enough."},
-	"a-bad-network":   {within: "sandbox/raft/", reached: sentThreeTimes, missing: missingRepetition, solved: "The request arrived three times, and was applied once."},
-	"what-is-correct": {within: "sandbox-reads/backup/", reached: lostWrite, missing: missingLostWrite, solved: "A write was confirmed, and a later read found nothing."},
-	"one-value":       {within: "step/synod/", shown: chosenDespiteA, unshown: missingChoice, solved: "B is chosen. A was accepted, but never by a majority."},
-	"a-leader":        {within: "sandbox/raft/", reached: twoLeaders, missing: missingSecondLeader, solved: "Two servers believe that they lead, in different terms."},
-	"raft":            {within: "sandbox/raft/", reached: overwritten, missing: missingOverwrite, solved: "A leader replaced an entry that was never committed."},
-	"paxos":           {within: "sandbox/paxos/", reached: electedWithoutValue, missing: missingElection, solved: "The new leader learns the command from the acceptors."},
-	"cut-off":         {within: "sandbox-reads/raft/", reached: readWaits, missing: missingWaitingRead, solved: "The old leader can't confirm that it leads, so it doesn't answer."},
-	"snapshots":       {within: "step/raft/", shown: firstLeaderInstallsSnapshot, unshown: missingSnapshot, solved: "S1 has the result of commands whose entries it never got."},
-	"members":         {within: "step/raft/", shown: committedWithoutOldMembers, unshown: missingCommit, solved: "The cluster works without any of its first three servers."},
+	"one-message":     {linkPrefix: "sandbox/raft/", reached: answeredByThree, hint: missingForThree, solved: "Three of five servers are enough."},
+	"a-bad-network":   {linkPrefix: "sandbox/raft/", reached: sentThreeTimes, hint: missingRepetition, solved: "The request arrived three times, and was applied once."},
+	"what-is-correct": {linkPrefix: "sandbox-reads/backup/", reached: lostWrite, hint: missingLostWrite, solved: "A write was confirmed, and a later read found nothing."},
+	"one-value":       {linkPrefix: "step/synod/", stepsSolved: chosenDespiteA, stepHint: missingChoice, solved: "B is chosen. A was accepted, but never by a majority."},
+	"a-leader":        {linkPrefix: "sandbox/raft/", reached: twoLeaders, hint: missingSecondLeader, solved: "Two servers believe that they lead, in different terms."},
+	"raft":            {linkPrefix: "sandbox/raft/", reached: overwritten, hint: missingOverwrite, solved: "A leader replaced an entry that was never committed."},
+	"paxos":           {linkPrefix: "sandbox/paxos/", reached: electedWithoutValue, hint: missingElection, solved: "The new leader learns the command from the acceptors."},
+	"cut-off":         {linkPrefix: "sandbox-reads/raft/", reached: readWaits, hint: missingWaitingRead, solved: "The old leader can't confirm that it leads, so it doesn't answer."},
+	"snapshots":       {linkPrefix: "step/raft/", stepsSolved: firstLeaderInstallsSnapshot, stepHint: missingSnapshot, solved: "S1 has the result of commands whose entries it never got."},
+	"members":         {linkPrefix: "step/raft/", stepsSolved: committedWithoutOldMembers, stepHint: missingCommit, solved: "The cluster works without any of its first three servers."},
 
-	"why-queues":         {within: "queue-simple/", lacks: overloadIsHandled, solved: "A short queue keeps the wait short, and the producer knows which orders were refused."},
-	"a-queue":            {within: "queue-", reached: processedTwice, missing: missingSecondProcessing, solved: "One message was processed twice: at least once, not exactly once."},
-	"a-replicated-queue": {within: "queue-", reached: outlivesLeader, missing: missingSurvivor, solved: "The message outlived the leader that confirmed it."},
-	"routing":            {within: "queue-playground/", reached: copiedByDirect, missing: missingCopy, solved: "Two bindings with the same key made two copies."},
-	"mqtt":               {within: "mqtt-playground/", reached: processedTwice, missing: missingSecondProcessing, solved: "The subscriber got one message twice, as QoS 1 allows."},
-	"a-log":              {within: "log-playground/", reached: processedTwice, missing: missingSecondProcessing, solved: "The group went back to its last commit."},
+	"why-queues":         {linkPrefix: "queue-simple/", backlogHint: overloadIsHandled, solved: "A short queue keeps the wait short, and the producer knows which orders were refused."},
+	"a-queue":            {linkPrefix: "queue-", reached: processedTwice, hint: missingSecondProcessing, solved: "One message was processed twice: at least once, not exactly once."},
+	"a-replicated-queue": {linkPrefix: "queue-", reached: outlivesLeader, hint: missingSurvivor, solved: "The message outlived the leader that confirmed it."},
+	"routing":            {linkPrefix: "queue-playground/", reached: copiedByDirect, hint: missingCopy, solved: "Two bindings with the same key made two copies."},
+	"mqtt":               {linkPrefix: "mqtt-playground/", reached: processedTwice, hint: missingSecondProcessing, solved: "The subscriber got one message twice, as QoS 1 allows."},
+	"a-log":              {linkPrefix: "log-playground/", reached: processedTwice, hint: missingSecondProcessing, solved: "The group went back to its last commit."},
 }
 
 // turnAt returns the role of a server at a time.

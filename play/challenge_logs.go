@@ -12,20 +12,20 @@ import (
 	"quorumlab/trace"
 )
 
-// logPlace is an index or slot in the log of one server.
-type logPlace struct {
+// logPosition is an index or slot in the log of one server.
+type logPosition struct {
 	server int
 	index  uint64
 }
 
 // overwritten looks for an entry that a server replaces. The new one may have a lower term.
 func overwritten(r *Run) (time.Duration, bool) {
-	terms := make(map[logPlace]uint64)
+	terms := make(map[logPosition]uint64)
 	for _, change := range r.closeUp.Entries {
 		if change.Entry.Mark == 0 {
 			continue
 		}
-		at := logPlace{change.Server, change.Place}
+		at := logPosition{change.Server, change.Place}
 		if terms[at] != 0 && terms[at] != change.Entry.Mark {
 			return r.closeUp.Events[change.Event].At, true
 		}
@@ -37,7 +37,7 @@ func overwritten(r *Run) (time.Duration, bool) {
 // slots follows the logs of Paxos through a run.
 type slots struct {
 	majority int
-	entries  map[logPlace]lab.Entry
+	entries  map[logPosition]lab.Entry
 	accepted map[slotBallot]map[int]bool // by which servers
 	chosen   map[uint64]string
 }
@@ -46,7 +46,7 @@ type slotBallot struct{ slot, ballot uint64 }
 
 // apply takes a change of a log. A value is chosen once a majority has accepted it, whether or not a server knows.
 func (s *slots) apply(change lab.EntryChange) {
-	s.entries[logPlace{change.Server, change.Place}] = change.Entry
+	s.entries[logPosition{change.Server, change.Place}] = change.Entry
 	if change.Entry.Mark == 0 {
 		return
 	}
@@ -63,7 +63,7 @@ func (s *slots) apply(change lab.EntryChange) {
 // lacksChosen reports whether a server lacks a chosen value.
 func (s *slots) lacksChosen(server int) bool {
 	for slot, value := range s.chosen {
-		if s.entries[logPlace{server, slot}].Text != value {
+		if s.entries[logPosition{server, slot}].Text != value {
 			return true
 		}
 	}
@@ -91,7 +91,7 @@ type candidacies struct {
 func (r *Run) candidacies() (c candidacies) {
 	logs := slots{
 		majority: len(r.Servers)/2 + 1,
-		entries:  make(map[logPlace]lab.Entry),
+		entries:  make(map[logPosition]lab.Entry),
 		accepted: make(map[slotBallot]map[int]bool),
 		chosen:   make(map[uint64]string),
 	}

@@ -32,14 +32,14 @@ func (r *Run) hasStep(kind picture.Kind) bool {
 }
 
 func missingForThree(r *Run) string {
-	most := 0
+	maxDown := 0
 	for _, t := range slices.Concat(r.Roles...) {
 		if t.At > 0 {
-			most = max(most, r.count(t.At, isDown))
+			maxDown = max(maxDown, r.count(t.At, isDown))
 		}
 	}
 	switch {
-	case most < 2:
+	case maxDown < 2:
 		return "Two servers have to be down at once."
 	case len(r.result.Operations) == 0:
 		return noRequest

@@ -10,13 +10,13 @@ import (
 )
 
 // overloadIsHandled wants short waits, and no message that disappears without the producer's knowledge.
-func overloadIsHandled(b *backlog) (lack string) {
-	const patience = 2 // seconds
+func overloadIsHandled(b *backlog) (hint string) {
+	const maxWaitSeconds = 2 // seconds
 	switch {
 	case b.end().Dropped > 0:
 		return "Orders disappear, and the producer isn't told."
-	case b.longestWait() > patience:
-		return fmt.Sprintf("An order waits for %.1f s.", b.longestWait())
+	case b.maxWait() > maxWaitSeconds:
+		return fmt.Sprintf("An order waits for %.1f s.", b.maxWait())
 	}
 	return ""
 }

@@ -154,12 +154,12 @@ func (r *Run) addInsights(d *Detail, begin, end int) {
 const shownEntries = 48
 
 // nearAnEnd reports whether a place is near the end of any log. The page shows these places of all logs.
-func nearAnEnd(place uint64, ends []uint64) bool {
-	return slices.ContainsFunc(ends, func(last uint64) bool { return place+shownEntries > last && place < last+shownEntries/4 })
+func nearAnEnd(position uint64, ends []uint64) bool {
+	return slices.ContainsFunc(ends, func(last uint64) bool { return position+shownEntries > last && position < last+shownEntries/4 })
 }
 
 func (r *Run) addEntries(d *Detail, begin, end int) {
-	type place struct {
+	type position struct {
 		server int
 		index  uint64
 	}
@@ -170,14 +170,14 @@ func (r *Run) addEntries(d *Detail, begin, end int) {
 			ends[i] = d.Insights[i].Disk.Last
 		}
 	}
-	before := make(map[place]lab.EntryChange)
+	before := make(map[position]lab.EntryChange)
 	for _, e := range r.closeUp.Entries {
 		if e.Event >= begin {
 			break
 		}
 		if nearAnEnd(e.Place, ends) {
 			e.Event = -1
-			before[place{e.Server, e.Place}] = e
+			before[position{e.Server, e.Place}] = e
 		}
 	}
 	for _, e := range before {

@@ -36,26 +36,26 @@ type arguments struct {
 
 // Call answers one call. Arguments and result are JSON.
 func (e *Engine) Call(name string, input []byte) ([]byte, error) {
-	answer := e.answerRun
+	handler := e.handleRun
 	switch {
 	case strings.HasPrefix(name, "step"):
-		answer = e.answerStep
+		handler = e.handleStep
 	case strings.HasPrefix(name, "study"):
-		answer = e.answerStudy
+		handler = e.handleStudy
 	case name == "challenge":
-		answer = e.answerChallenge
+		handler = e.handleChallenge
 	case name == "backlog":
-		answer = answerBacklog
+		handler = handleBacklog
 	}
-	result, err := answer(name, input)
+	result, err := handler(name, input)
 	if err != nil {
 		return nil, err
 	}
 	return json.Marshal(result)
 }
 
-// answerRun answers the calls about simulated runs.
-func (e *Engine) answerRun(name string, input []byte) (any, error) {
+// handleRun answers the calls about simulated runs.
+func (e *Engine) handleRun(name string, input []byte) (any, error) {
 	var a arguments
 	if len(input) > 0 {
 		if err := json.Unmarshal(input, &a); err != nil {
@@ -71,27 +71,27 @@ func (e *Engine) answerRun(name string, input []byte) (any, error) {
 	}
 	path := l.Path
 	l.Path = "" // it doesn't change the run
-	k, err := e.run(l)
+	cached, err := e.run(l)
 	if err != nil {
 		return nil, err
 	}
 	switch name {
 	case "path":
-		return k.recordAll().CriticalPath(path), nil
+		return cached.recordAll().CriticalPath(path), nil
 	case "run":
-		return k.recordingAt(l, a.Soon)
+		return cached.recordingAt(l, a.Soon)
 	case "detail":
-		return k.recordEvents(a.Last).Detail(a.First, a.Last), nil
+		return cached.recordEvents(a.Last).Detail(a.First, a.Last), nil
 	case "fields":
-		return k.recordPast(a.At).fields(a.ID), nil
+		return cached.recordPast(a.At).fields(a.ID), nil
 	case "work":
-		return e.work(k, a.At, a.Soon)
+		return e.work(cached, a.At, a.Soon)
 	case "act":
-		return e.act(l, k.recordPast(a.At), a)
+		return e.act(l, cached.recordPast(a.At), a)
 	case "remove":
-		return e.remove(l, k.describe(), a)
+		return e.remove(l, cached.describe(), a)
 	case "save":
-		return k.save(l, a.As)
+		return cached.save(l, a.As)
 	}
 	return nil, fmt.Errorf("%q is no call", name)
 }
@@ -118,14 +118,14 @@ func (e *Engine) remove(l Link, run *Run, a arguments) (any, error) {
 }
 
 func (e *Engine) changedRecording(l Link, soon bool) (any, error) {
-	k, err := e.run(l)
+	cached, err := e.run(l)
 	if err != nil {
 		return nil, err
 	}
-	recording, err := k.recordingAt(l, soon)
+	recording, err := cached.recordingAt(l, soon)
 	if err != nil { // the position was that of the fault
 		l.At = ""
-		return k.recordingAt(l, soon)
+		return cached.recordingAt(l, soon)
 	}
 	return recording, nil
 }
@@ -133,19 +133,19 @@ func (e *Engine) changedRecording(l Link, soon bool) (any, error) {
 // run returns the run of a link from memory, or begins it.
 func (e *Engine) run(l Link) (*cachedRun, error) {
 	l.At = ""
-	for _, k := range e.runs {
-		if k.link.String() == l.String() {
-			return k, nil
+	for _, cached := range e.runs {
+		if cached.link.String() == l.String() {
+			return cached, nil
 		}
 	}
 	tape, err := e.tape(l)
 	if err != nil {
 		return nil, err
 	}
-	k := &cachedRun{link: l, tape: tape}
+	cached := &cachedRun{link: l, tape: tape}
 	if len(e.runs) == maxCachedRuns {
 		e.runs = e.runs[1:]
 	}
-	e.runs = append(e.runs, k)
-	return k, nil
+	e.runs = append(e.runs, cached)
+	return cached, nil
 }

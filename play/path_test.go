@@ -20,7 +20,7 @@ func pathOfLink(t *testing.T, engine *Engine, link string) *Path {
 	t.Helper()
 	input, err := json.Marshal(map[string]string{"link": link})
 	require.NoError(t, err)
-	answer, err := engine.answerRun("path", input)
+	answer, err := engine.handleRun("path", input)
 	require.NoError(t, err)
 	return answer.(*Path)
 }

@@ -43,18 +43,18 @@ type Progress struct {
 
 // work does a piece of the work that can be done before the user asks for it. The page may still wait for
 // the whole recording.
-func (e *Engine) work(k *cachedRun, at time.Duration, waits bool) (Progress, error) {
-	if !k.tape.Over() {
-		k.tape.Record(math.MaxInt64, eventsPerCall())
+func (e *Engine) work(cached *cachedRun, at time.Duration, waits bool) (Progress, error) {
+	if !cached.tape.Over() {
+		cached.tape.Record(math.MaxInt64, eventsPerCall())
 	}
 	switch {
-	case !k.tape.Over():
+	case !cached.tape.Over():
 		return Progress{More: true}, nil
 	case waits:
-		r, err := k.recordingAt(k.link, false)
+		r, err := cached.recordingAt(cached.link, false)
 		return Progress{&r, true}, err
 	}
-	more, err := e.prepare(k.link, min(at, k.tape.Now()-1, k.tape.Result().Scenario.Duration-1))
+	more, err := e.prepare(cached.link, min(at, cached.tape.Now()-1, cached.tape.Result().Scenario.Duration-1))
 	return Progress{More: more}, err
 }
 

@@ -19,9 +19,9 @@ func beginning(t *testing.T, link string, until time.Duration) (*Run, Detail) {
 	t.Helper()
 	l, err := ParseLink(link)
 	require.NoError(t, err)
-	k, err := new(Engine).run(l)
+	cached, err := new(Engine).run(l)
 	require.NoError(t, err)
-	r := k.recordPast(until)
+	r := cached.recordPast(until)
 	return r, r.Detail(1, r.eventAt(until))
 }
 

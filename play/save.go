@@ -17,8 +17,8 @@ type Saved struct {
 }
 
 // save returns the run as a file: a schedule of its faults, or a replay file with everything.
-func (k *cachedRun) save(l Link, as string) (Saved, error) {
-	r := k.recordAll()
+func (c *cachedRun) save(l Link, as string) (Saved, error) {
+	r := c.recordAll()
 	var content any
 	s := Saved{Name: strings.Join([]string{l.Scenario, l.Protocol, r.Seed, as}, "-") + ".json"}
 	switch as {

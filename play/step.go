@@ -59,8 +59,8 @@ func (e *Engine) protocols() []trace.Protocol {
 	return append([]trace.Protocol{trace.Raft, trace.Paxos, trace.Synod}, e.Protocols...)
 }
 
-// answerStep answers the calls of step mode. They keep nothing between them.
-func (e *Engine) answerStep(name string, input []byte) (any, error) {
+// handleStep answers the calls of step mode. They keep nothing between them.
+func (e *Engine) handleStep(name string, input []byte) (any, error) {
 	if name == "step.catalogue" {
 		c := stepCatalogue{Examples: trace.Examples()}
 		for _, p := range e.protocols() {

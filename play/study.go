@@ -104,8 +104,8 @@ type studyFile struct {
 	Text  string `json:"text"`
 }
 
-// firstPictureSeeds is the number of seeds from which a mean has an interval.
-const firstPictureSeeds = 2
+// minChartSeeds is the number of seeds from which a mean has an interval.
+const minChartSeeds = 2
 
 // studyArguments are those of the calls about a study.
 type studyArguments struct {
@@ -118,9 +118,9 @@ type studyArguments struct {
 	Seed  uint64 `json:"seed"`
 }
 
-// answerStudy makes one more run of a study. The page calls it until all have ended. So it can show each
+// handleStudy makes one more run of a study. The page calls it until all have ended. So it can show each
 // seed as it arrives, and begin another study at any time.
-func (e *Engine) answerStudy(name string, input []byte) (any, error) {
+func (e *Engine) handleStudy(name string, input []byte) (any, error) {
 	if name == "study-choices" {
 		return offeredStudies(), nil
 	}
@@ -149,7 +149,7 @@ func (e *Engine) answerStudy(name string, input []byte) (any, error) {
 	if s.complete == nil {
 		progress.Done = min(s.done, s.plan.Runs()-1)
 	}
-	if seeds := progress.Done / s.plan.RunsPerSeed(); seeds > a.Known && seeds >= firstPictureSeeds {
+	if seeds := progress.Done / s.plan.RunsPerSeed(); seeds > a.Known && seeds >= minChartSeeds {
 		s.table = s.complete
 		if s.table == nil {
 			s.table = s.plan.Table()

@@ -20,7 +20,7 @@ func askStudy(t *testing.T, r study.Request) (progress studyProgress, updates in
 	for known := 0; ; {
 		input, err := json.Marshal(map[string]any{"request": r, "known": known})
 		require.NoError(t, err)
-		answer, err := engine.answerStudy("study", input)
+		answer, err := engine.handleStudy("study", input)
 		require.NoError(t, err)
 		progress = answer.(studyProgress)
 		if progress.Results != nil {

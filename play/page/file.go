@@ -20,8 +20,8 @@ type Recording struct {
 	Data []byte // JSON, see recorded.js
 }
 
-// place is where recordings belong in a Player.
-const place = `<template id="recordings"></template>`
+// placeholder is where recordings belong in a Player.
+const placeholder = `<template id="recordings"></template>`
 
 // File returns the player as a single HTML file with recordings inside. It needs neither a network nor
 // another file. Report is HTML that the page shows below the player, or nothing.
@@ -37,7 +37,7 @@ func File(title string, report template.HTML, recordings ...Recording) ([]byte, 
 	}
 	page, _ := Player()
 	page = strings.Replace(page, "<title>Quorumlab</title>", "<title>"+html.EscapeString(title)+"</title>", 1)
-	return []byte(strings.Replace(page, place, inside.String(), 1)), nil
+	return []byte(strings.Replace(page, placeholder, inside.String(), 1)), nil
 }
 
 // Report returns the part of a page below the player.
@@ -65,8 +65,8 @@ func Pack(data []byte) (string, error) {
 }
 
 var (
-	elsewhere = regexp.MustCompile(`<(script src|link rel="stylesheet" href|link rel="icon" href)="([^"]*)">(</script>)?\n`)
-	siteLink  = regexp.MustCompile(`<a href="(course/|docs/|study\.html).*\n`) // these pages exist only on the site
+	externalRef = regexp.MustCompile(`<(script src|link rel="stylesheet" href|link rel="icon" href)="([^"]*)">(</script>)?\n`)
+	siteLink    = regexp.MustCompile(`<a href="(course/|docs/|study\.html).*\n`) // these pages exist only on the site
 	// omitted are the files that only a page with an engine needs.
 	omitted = map[string]bool{"engine.js": true, "step.js": true, "step-scene.js": true, "step-chosen.js": true, "step-answer.js": true, "lesson.js": true, "lesson-steps.js": true, "step.css": true}
 )
@@ -82,7 +82,7 @@ func History(data any) ([]byte, error) {
 		return nil, err
 	}
 	page, _ := single("history/index.html")
-	return []byte(strings.Replace(page, place, `<script type="application/json" id="data">`+string(text)+"</script>", 1)), nil
+	return []byte(strings.Replace(page, placeholder, `<script type="application/json" id="data">`+string(text)+"</script>", 1)), nil
 }
 
 // single returns a page with everything that it needs inside, and the sources of its scripts.
@@ -90,8 +90,8 @@ func single(index string) (page, scripts string) {
 	// The scripts in the head become one, and so do those in the body.
 	join := func(part string) string {
 		var script strings.Builder
-		part = elsewhere.ReplaceAllStringFunc(part, func(element string) string {
-			found := elsewhere.FindStringSubmatch(element)
+		part = externalRef.ReplaceAllStringFunc(part, func(element string) string {
+			found := externalRef.FindStringSubmatch(element)
 			kind, name := found[1], found[2]
 			switch {
 			case omitted[name]:
@@ -115,7 +115,7 @@ func single(index string) (page, scripts string) {
 	policy := `<meta http-equiv="Content-Security-Policy" content="default-src 'none'; img-src data: blob:; style-src 'unsafe-inline'; script-src ` + scripts + "\">\n"
 	head = strings.Replace(head, "<title>", policy+"<title>", 1)
 	last := strings.LastIndex(body, "<script>")
-	return head + "</head>" + body[:last] + place + "\n" + body[last:] + "</body>" + end, scripts
+	return head + "</head>" + body[:last] + placeholder + "\n" + body[last:] + "</body>" + end, scripts
 }
 
 func read(name string) string {

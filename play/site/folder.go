@@ -90,31 +90,31 @@ func replaceable(dir string) error {
 	return nil
 }
 
-// firstAnswers returns the answers to the first calls of a page without a link, as JSON. With them, the page
+// initialResponses returns the answers to the first calls of a page without a link, as JSON. With them, the page
 // can be used before the engine has been loaded.
-func firstAnswers() ([]byte, error) {
+func initialResponses() ([]byte, error) {
 	var engine play.Engine
-	answers := make(map[string]json.RawMessage)
-	ask := func(result any, name, arguments string) error {
-		answer, err := engine.Call(name, []byte(arguments))
-		answers[name+" "+arguments] = answer
-		return errors.Join(err, json.Unmarshal(answer, result))
+	responses := make(map[string]json.RawMessage)
+	call := func(result any, name, arguments string) error {
+		response, err := engine.Call(name, []byte(arguments))
+		responses[name+" "+arguments] = response
+		return errors.Join(err, json.Unmarshal(response, result))
 	}
 	var c play.Catalogue
-	if err := ask(&c, "catalogue", "{}"); err != nil {
+	if err := call(&c, "catalogue", "{}"); err != nil {
 		return nil, err
 	}
 	first := fmt.Sprintf(`"link":"%s"`, play.NewLink(c.Scenarios[0].Name, c.Scenarios[0].Protocols[0], 1))
 	var r play.Recording
-	if err := ask(&r, "run", "{"+first+`,"soon":true}`); err != nil {
+	if err := call(&r, "run", "{"+first+`,"soon":true}`); err != nil {
 		return nil, err
 	}
 	var d play.Detail
-	err := ask(&d, "detail", fmt.Sprintf(`{%s,"first":1,"last":%d}`, first, min(r.Chunk, r.Events)))
+	err := call(&d, "detail", fmt.Sprintf(`{%s,"first":1,"last":%d}`, first, min(r.Chunk, r.Events)))
 	if err != nil {
 		return nil, err
 	}
-	return json.Marshal(answers)
+	return json.Marshal(responses)
 }
 
 // contents returns the files of the folder.
@@ -129,7 +129,7 @@ func contents(ctx context.Context) (map[string][]byte, error) {
 	}
 	files := maps.Clone(pages)
 	files["engine-program.js"] = program
-	known, err := firstAnswers()
+	known, err := initialResponses()
 	if err != nil {
 		return nil, err
 	}

@@ -21,7 +21,7 @@ func Handler(protocols ...trace.Protocol) http.Handler {
 // HandlerOf is Handler with the page in another folder, for its development.
 func HandlerOf(files fs.FS, protocols ...trace.Protocol) http.Handler {
 	engine := play.Engine{Protocols: protocols}
-	var one sync.Mutex
+	var mu sync.Mutex
 	mux := http.NewServeMux()
 	mux.Handle("GET /", http.FileServerFS(files))
 	mux.HandleFunc("GET /course/", serveCourse)
@@ -36,8 +36,8 @@ func HandlerOf(files fs.FS, protocols ...trace.Protocol) http.Handler {
 			http.Error(w, err.Error(), http.StatusBadRequest)
 			return
 		}
-		one.Lock()
-		defer one.Unlock()
+		mu.Lock()
+		defer mu.Unlock()
 		result, err := engine.Call(r.PathValue("name"), input)
 		if err != nil {
 			http.Error(w, err.Error(), http.StatusUnprocessableEntity)

@@ -22,12 +22,12 @@ func TestHandler(t *testing.T) {
 		if origin != "" {
 			request.Header.Set("Origin", origin)
 		}
-		answer, err := http.DefaultClient.Do(request)
+		response, err := http.DefaultClient.Do(request)
 		require.NoError(t, err)
-		defer answer.Body.Close()
-		text, err := io.ReadAll(answer.Body)
+		defer response.Body.Close()
+		text, err := io.ReadAll(response.Body)
 		require.NoError(t, err)
-		return answer.StatusCode, string(text)
+		return response.StatusCode, string(text)
 	}
 	status, text := post("run", `{"link":"playground/raft/1?v=2"}`, server.URL)
 	assert.Equal(t, http.StatusOK, status)

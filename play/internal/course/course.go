@@ -110,8 +110,8 @@ func write(layout *template.Template, docs sources, name string, markdown []byte
 }
 
 // trackOf returns the heading under which the contents list a lesson.
-func (docs sources) trackOf(lesson string) string {
-	sections := strings.Split(string(docs["docs/course/README.md"]), "\n## ")
+func (s sources) trackOf(lesson string) string {
+	sections := strings.Split(string(s["docs/course/README.md"]), "\n## ")
 	for _, section := range sections[1:] {
 		heading, text, _ := strings.Cut(section, "\n")
 		if strings.Contains(text, "("+path.Base(lesson)+") |") {

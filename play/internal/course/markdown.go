@@ -107,12 +107,12 @@ func (p *page) resolve(docs sources, from string, link []byte) []byte {
 }
 
 // linkToItself lets a click on a picture open it in its full size.
-func linkToItself(picture *ast.Image) {
-	link, parent := ast.NewLink(), picture.Parent()
-	link.Destination = picture.Destination
+func linkToItself(image *ast.Image) {
+	link, parent := ast.NewLink(), image.Parent()
+	link.Destination = image.Destination
 	link.SetAttributeString("class", []byte("figure"))
-	parent.ReplaceChild(parent, picture, link)
-	link.AppendChild(link, picture)
+	parent.ReplaceChild(parent, image, link)
+	link.AppendChild(link, image)
 }
 
 // unlink replaces a link by its text.

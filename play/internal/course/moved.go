@@ -62,9 +62,9 @@ var headingID = regexp.MustCompile(`<h\d id="([^"]+)"`)
 
 // addOldAddresses adds a redirect for each page that has moved, and a copy of each such picture.
 func addOldAddresses(files map[string][]byte) error {
-	for folder, names := range moved {
+	for dir, names := range moved {
 		for _, name := range names {
-			target := path.Join(folder, name)
+			target := path.Join(dir, name)
 			if err := keepAddress(files, "docs", name, redirectTo(files, target)); err != nil {
 				return err
 			}
@@ -78,8 +78,8 @@ func addOldAddresses(files map[string][]byte) error {
 	return nil
 }
 
-func keepAddress(files map[string][]byte, folder, old string, to redirect) error {
-	content := files[path.Join(folder, to.Page)]
+func keepAddress(files map[string][]byte, dir, old string, to redirect) error {
+	content := files[path.Join(dir, to.Page)]
 	if content == nil {
 		return nil // the site has only a part of the manual
 	}
@@ -90,7 +90,7 @@ func keepAddress(files map[string][]byte, folder, old string, to redirect) error
 		}
 		content = b.Bytes()
 	}
-	files[path.Join(folder, old)] = content
+	files[path.Join(dir, old)] = content
 	return nil
 }
 
