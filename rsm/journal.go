@@ -78,7 +78,7 @@ func (j *Journal) open() (records [][]byte, err error) {
 			records = append(records, d.Bytes())
 		}
 		if d.Failed() {
-			return nil, fmt.Errorf("the file %s is not a snapshot of a journal", snapshotName)
+			return nil, fmt.Errorf("file %s is not a valid journal snapshot", snapshotName)
 		}
 	}
 	j.highest = j.generation
@@ -103,7 +103,7 @@ func (j *Journal) Append(record []byte) {
 		return
 	}
 	if len(record) > maxRecordBytes { // panic rather than exit, because a restarted server would fail in the same way
-		panic(fmt.Sprintf("rsm: Journal.Append got a record of %d bytes; split it into records of at most %d", len(record), maxRecordBytes))
+		panic(fmt.Sprintf("rsm: Journal.Append: record of %d bytes is too long; split it into records of at most %d bytes", len(record), maxRecordBytes))
 	}
 	encoded := binary.AppendUvarint(j.buffer[:0], j.generation)
 	encoded = append(encoded, record...)

@@ -11,7 +11,7 @@ import (
 var ErrMalformed = errors.New("malformed command")
 
 var (
-	errResult   = errors.New("malformed answer")
+	errResult   = errors.New("malformed result")
 	errKeyValue = errors.New("key-value store: malformed snapshot")
 )
 

@@ -85,11 +85,11 @@ func (r Reply) String() string {
 func (r Reply) Explain() string {
 	switch {
 	case r.Status == OK:
-		return "the answer"
+		return "the response"
 	case r.Status == Refused:
-		return "a refusal"
+		return "a rejection"
 	case r.Leader == 0:
-		return `the answer "no leader"`
+		return `a "no leader" response`
 	}
 	return fmt.Sprintf("a redirect to S%d", r.Leader)
 }
