@@ -19,7 +19,7 @@ type ClusterError struct {
 }
 
 func (e *ClusterError) Error() string {
-	return fmt.Sprintf("%s belongs to cluster %q, this server to %q", e.What, e.Other, e.Server)
+	return fmt.Sprintf("%s belongs to cluster %q, but this server belongs to %q", e.What, e.Other, e.Server)
 }
 
 // OpenCluster checks that the disk belongs to the named cluster, and returns a *ClusterError if it
@@ -37,7 +37,7 @@ func (l *Log) OpenCluster(name string) error {
 		}
 		return l.ReplaceCopies(file, []byte(name))
 	case err != nil && !errors.Is(err, fs.ErrNotExist):
-		return fmt.Errorf("name of the cluster: %w", err)
+		return fmt.Errorf("cluster name: %w", err)
 	case string(found) != name:
 		return &ClusterError{What: "the disk", Server: name, Other: string(found)}
 	}
@@ -49,7 +49,7 @@ func (l *Log) OpenCluster(name string) error {
 func CheckCluster(disk node.Disk, log, cluster string) error {
 	found, err := ReadCopies(disk, log+"-cluster")
 	if IsDiskError(err) {
-		return fmt.Errorf("name of the cluster: %w", err)
+		return fmt.Errorf("cluster name: %w", err)
 	}
 	if err == nil && string(found) != cluster {
 		return &ClusterError{What: "the disk", Server: cluster, Other: string(found)}

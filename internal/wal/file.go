@@ -118,7 +118,7 @@ func ReadFile(disk node.Disk, name string) ([]byte, error) {
 		return nil, fmt.Errorf("file %s: %w", name, err)
 	}
 	if len(encoded) < 4 || binary.LittleEndian.Uint32(encoded) != crc32.Checksum(encoded[4:], castagnoli) {
-		return nil, fmt.Errorf("%w: file %s, %d bytes long", ErrCorrupt, name, len(encoded))
+		return nil, fmt.Errorf("%w: checksum mismatch in file %s (%d bytes)", ErrCorrupt, name, len(encoded))
 	}
 	return encoded[4:len(encoded):len(encoded)], nil
 }
@@ -180,7 +180,7 @@ func readCopy(disk node.Disk, file string) (numbered, error) {
 	case err != nil:
 		return numbered{}, err
 	case len(b) < numberLength:
-		return numbered{}, fmt.Errorf("%w: copy %s has no number", ErrCorrupt, file)
+		return numbered{}, fmt.Errorf("%w: copy %s has no version number", ErrCorrupt, file)
 	}
 	return numbered{binary.LittleEndian.Uint64(b), b[numberLength:]}, nil
 }

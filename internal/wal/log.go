@@ -175,7 +175,7 @@ func (l *Log) Append(record []byte) error {
 		return l.failed
 	}
 	if len(record) > MaxRecordBytes {
-		return fmt.Errorf("write-ahead log %s: a record of %d bytes is longer than the limit of %d bytes", l.name, len(record), MaxRecordBytes)
+		return fmt.Errorf("write-ahead log %s: record of %d bytes exceeds the limit of %d bytes", l.name, len(record), MaxRecordBytes)
 	}
 	n := frameNumbers{number: l.written.records + 1, mark: l.durable.records, dropped: l.dropped()}
 	if l.file == "" {

@@ -109,7 +109,7 @@ func (f *partsFile) scan() error {
 	case err != nil:
 		return fmt.Errorf("file %s: %w", name, err)
 	case f.length == 0 || binary.LittleEndian.Uint32(front) != f.checksum:
-		return fmt.Errorf("%w: file %s, %d bytes long", ErrCorrupt, name, len(front)+f.length)
+		return fmt.Errorf("%w: checksum mismatch in file %s (%d bytes)", ErrCorrupt, name, len(front)+f.length)
 	}
 	return nil
 }

@@ -55,7 +55,7 @@ func decodeList(name string, list []byte) (entries []listEntry, err error) {
 			checksum, err = binary.ReadUvarint(r)
 		}
 		if err != nil {
-			return nil, fmt.Errorf("%w: list of parts %s", ErrCorrupt, name)
+			return nil, fmt.Errorf("%w: malformed list of parts in %s", ErrCorrupt, name)
 		}
 		entries = append(entries, listEntry{number, uint32(checksum), checked})
 	}
@@ -66,7 +66,7 @@ func decodeList(name string, list []byte) (entries []listEntry, err error) {
 // checksum.
 func (e listEntry) check(name string, checksum uint32) error {
 	if e.checked && e.checksum != checksum {
-		return fmt.Errorf("%w: %s has the content of another file", ErrCorrupt, partFile(name, e.number))
+		return fmt.Errorf("%w: %s contains the data of a different file", ErrCorrupt, partFile(name, e.number))
 	}
 	return nil
 }

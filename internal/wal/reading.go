@@ -22,7 +22,7 @@ type CorruptError struct {
 }
 
 func (e *CorruptError) Error() string {
-	return fmt.Sprintf("%v: %s: record %d was durable and is unreadable, after %d whole ones; %d more can be read behind it",
+	return fmt.Sprintf("%v: %s: durable record %d is unreadable (intact records: %d before it, %d after it)",
 		ErrCorrupt, e.Name, e.Record, len(e.Before), len(e.After))
 }
 
