@@ -109,7 +109,7 @@ func openDisk(dir string, owner node.ID, done func(number node.Sync, more bool, 
 	case err != nil:
 		return nil, err
 	case !locked:
-		return nil, fmt.Errorf("another server uses the folder %s; stop it, or choose another folder", dir)
+		return nil, fmt.Errorf("data directory %s is in use by another server; stop that server, or choose a different directory", dir)
 	}
 	d := &disk{dir: dir, lock: lock, files: make(map[string]*file), next: syncJob{number: 1}}
 	d.numbers = numbers{dir: dir, values: make(map[string]uint64), files: make(map[string]*os.File)}
@@ -137,7 +137,8 @@ func (d *disk) claim(owner node.ID) error {
 	case err != nil || !strings.HasSuffix(string(found), "\n"): // the directory is new, or the owner file is corrupt
 		return os.WriteFile(path, fmt.Appendln(nil, owner), 0o600)
 	default:
-		return fmt.Errorf("the folder %s belongs to server %d, this is server %d; use its own folder. If that is this one, remove %s", d.dir, other, owner, path)
+		return fmt.Errorf("data directory %s belongs to server %d, not server %d; use the correct directory or, if this one is correct, remove %s",
+			d.dir, other, owner, path)
 	}
 }
 

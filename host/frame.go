@@ -70,7 +70,7 @@ func (w *frameWriter) write(m node.Message) error {
 		return err
 	}
 	if len(payload) > maxPayload {
-		return fmt.Errorf("%w: %T has %d bytes, the limit is %d", errTooLong, m, len(payload), maxPayload)
+		return fmt.Errorf("%w: %T is %d bytes, but the limit is %d", errTooLong, m, len(payload), maxPayload)
 	}
 	var header [headerLength]byte
 	copy(header[:], frameMagic)
@@ -109,10 +109,10 @@ func (r *frameReader) read() (frame, error) {
 		return frame{}, err
 	}
 	if string(header[:3]) != frameMagic {
-		return frame{}, errors.New("the peer speaks another protocol")
+		return frame{}, errors.New("the peer is using a different protocol")
 	}
 	if header[3] != frameVersion {
-		return frame{}, fmt.Errorf("the peer uses version %d of the message format, this server %d; run the same release on both", header[3], frameVersion)
+		return frame{}, fmt.Errorf("the peer uses message format version %d, but this server uses version %d; run the same release on both", header[3], frameVersion)
 	}
 	length := binary.LittleEndian.Uint32(header[8:])
 	if length > maxPayload {
@@ -124,7 +124,7 @@ func (r *frameReader) read() (frame, error) {
 	}
 	checksum := crc32.Update(crc32.Checksum(header[8:], castagnoli), castagnoli, payload)
 	if checksum != binary.LittleEndian.Uint32(header[4:]) {
-		return frame{}, errors.New("a message has the wrong checksum")
+		return frame{}, errors.New("message checksum mismatch")
 	}
 	m, err := r.decoder.decode(binary.LittleEndian.Uint32(header[20:]), payload)
 	if len(payload) > sharedPayload {

@@ -48,7 +48,7 @@ type Config struct {
 func Listen(address string) (net.Listener, error) {
 	host, port, err := net.SplitHostPort(cmp.Or(address, ":0"))
 	if err != nil {
-		return nil, fmt.Errorf("address %q: write it as HOST:PORT, such as 127.0.0.1:7001", address)
+		return nil, fmt.Errorf("invalid address %q; want HOST:PORT, such as 127.0.0.1:7001", address)
 	}
 	return net.Listen("tcp", net.JoinHostPort(cmp.Or(host, "127.0.0.1"), port))
 }
@@ -78,7 +78,7 @@ func Start(c Config) (*Server, error) {
 
 func start(c Config) (*Server, error) {
 	if c.ID <= 0 {
-		return nil, errors.New("Config.ID has to be 1 or more")
+		return nil, errors.New("Config.ID must be at least 1")
 	}
 	types, err := newMessageTypes(c)
 	if err != nil {

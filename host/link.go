@@ -110,7 +110,7 @@ func (l *link) send() error {
 	}
 	for _, m := range l.messages {
 		if err := l.frames.write(m); err != nil {
-			l.log.Error("message lost", "to", l.to, "error", err)
+			l.log.Error("message dropped", "to", l.to, "error", err)
 		}
 	}
 	return l.frames.Flush()

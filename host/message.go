@@ -110,7 +110,7 @@ func hashOfName(t reflect.Type) uint32 {
 
 func (t *messageTypes) add(number uint32, added reflect.Type) error {
 	if added == nil {
-		return fmt.Errorf("the message is nil; use a value of its type")
+		return fmt.Errorf("message is nil; use a value of the message type")
 	}
 	if added.Kind() == reflect.Struct {
 		for i := range added.NumField() {
@@ -120,7 +120,7 @@ func (t *messageTypes) add(number uint32, added reflect.Type) error {
 		}
 	}
 	if other, used := t.types[number]; used {
-		return fmt.Errorf("%v has the same number as %v; rename it", added, other)
+		return fmt.Errorf("%v has the same wire number as %v; rename one of them", added, other)
 	}
 	t.types[number], t.numbers[added] = added, number
 	return nil
@@ -180,7 +180,7 @@ func (d *decoder) decode(number uint32, payload []byte) (node.Message, error) {
 		return nil, fmt.Errorf("%v: %w", messageType, err)
 	}
 	if read := d.decoder.NumBytesRead(); read != len(payload) {
-		return nil, fmt.Errorf("%v: %d bytes too many", messageType, len(payload)-read)
+		return nil, fmt.Errorf("%v: %d trailing bytes", messageType, len(payload)-read)
 	}
 	return m.Elem().Interface(), nil
 }

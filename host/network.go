@@ -199,7 +199,7 @@ func (n *network) accept() {
 			}
 			return
 		case err != nil: // for example, too many open files
-			n.log.Error("can't accept a connection", "error", err)
+			n.log.Error("failed to accept a connection", "error", err)
 			time.Sleep(minBackoff)
 		default:
 			n.running.Go(func() { n.serve(n.secureServer(conn)) })
@@ -323,11 +323,11 @@ func (n *network) read(r *frameReader, from node.ID) error {
 func (n *network) deliver(f frame, from node.ID) error {
 	switch {
 	case f.to != n.id:
-		return fmt.Errorf("machine %d sends to machine %d, but this is machine %d; check the addresses", f.from, f.to, n.id)
+		return fmt.Errorf("machine %d sent a message for machine %d, but this is machine %d; check the peer addresses", f.from, f.to, n.id)
 	case f.from != from:
-		return fmt.Errorf("machine %d has answered instead of machine %d; check the addresses", f.from, from)
+		return fmt.Errorf("received a message from machine %d on the connection to machine %d; check the peer addresses", f.from, from)
 	case from == n.id:
-		return fmt.Errorf("another machine has the ID %d too; give each its own", from)
+		return fmt.Errorf("another machine also has ID %d; give each machine a unique ID", from)
 	}
 	if _, empty := f.message.(hello); empty {
 		return nil

@@ -24,7 +24,7 @@ func MutualTLS(certificate tls.Certificate, authority *x509.CertPool) *tls.Confi
 func rejectClientOnly(c tls.ConnectionState) error {
 	uses := c.PeerCertificates[0].ExtKeyUsage // with mutual TLS, the peer always presents a certificate
 	if len(uses) > 0 && !slices.Contains(uses, x509.ExtKeyUsageServerAuth) && !slices.Contains(uses, x509.ExtKeyUsageAny) {
-		return errors.New("the peer's certificate is only for clients; give it the extended key usages serverAuth and clientAuth")
+		return errors.New("the peer's certificate is valid only for clients; issue it with the extended key usages serverAuth and clientAuth")
 	}
 	return nil
 }
