@@ -28,7 +28,7 @@ func (n *Narrator) beginFault(f sim.Fault) {
 func (n *Narrator) nameLeader(machines []node.ID) (sentence string) {
 	for _, id := range machines {
 		if s := n.server(id); s != nil && s.leads() {
-			sentence += " " + n.name(id) + " leads."
+			sentence += " " + n.name(id) + " is the leader."
 		}
 	}
 	return sentence
@@ -67,14 +67,14 @@ func (n *Narrator) NoteLinks(now time.Duration, connected func(from, to node.ID)
 // describeCut returns a sentence that describes all broken links between servers.
 func (n *Narrator) describeCut() string {
 	if len(n.cut) == 0 {
-		return "The links between all servers work again."
+		return "All links between servers are restored."
 	}
 	for _, s := range slices.Backward(n.byRank()) {
 		from, to := n.cutFrom(s.id), n.cutTo(s.id)
 		switch others := len(n.servers) - 1; {
 		case len(from)+len(to) < len(n.cut):
 		case len(from) == others && len(to) == others:
-			return fmt.Sprintf("%s is cut off from %s.", n.subject(s.id), n.list(to))
+			return fmt.Sprintf("%s is partitioned from %s.", n.subject(s.id), n.list(to))
 		case len(from) == 0:
 			return fmt.Sprintf("%s can send, but receives nothing from %s.", n.subject(s.id), n.list(to))
 		case len(to) == 0:
@@ -82,7 +82,7 @@ func (n *Narrator) describeCut() string {
 		}
 	}
 	if near, far := n.sides(); len(n.cut) == 2*len(near)*len(far) && n.separates(near, far) {
-		return fmt.Sprintf("A wall separates %s from %s.%s", n.list(near), n.list(far), n.nameLeader(slices.Concat(near, far)))
+		return fmt.Sprintf("A network partition separates %s from %s.%s", n.list(near), n.list(far), n.nameLeader(slices.Concat(near, far)))
 	}
 	var parts []string
 	for _, s := range n.servers {

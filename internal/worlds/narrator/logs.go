@@ -46,15 +46,15 @@ func (n *Narrator) noteEntry(s *server, index uint64, old, entry node.LogEntry) 
 		return
 	case isEmpty(entry):
 		text = fmt.Sprintf("%s deletes entry %d from its log.", name, index)
-		change = fmt.Sprintf("deletes its log from entry %d on", index)
+		change = fmt.Sprintf("truncates its log from entry %d", index)
 	case !isEmpty(old) && isSame(old, entry) && old.Term == entry.Term:
 		return
 	case !isEmpty(old):
 		text = fmt.Sprintf("%s overwrites entry %d with %s.", name, index, n.entry(entry))
 		change = fmt.Sprintf("overwrites entry %d", index)
 	default:
-		text = fmt.Sprintf("%s adds entry %d to its log: %s.", name, index, n.entry(entry))
-		change = fmt.Sprintf("adds entry %d to its log", index)
+		text = fmt.Sprintf("%s appends entry %d to its log: %s.", name, index, n.entry(entry))
+		change = fmt.Sprintf("appends entry %d to its log", index)
 	}
 	n.noteStored(index, entry)
 	n.add(storing, s.id, "%s", text).index = index
@@ -81,7 +81,7 @@ func (n *Narrator) noteCommit(s *server, index uint64) {
 			holders = append(holders, other.id)
 		}
 	}
-	const text = "%s marks entry %d as committed%s. It is in the %s of %s."
+	const text = "%s marks entry %d as committed%s. The entry is in the %s of %s."
 	n.add(Commit, s.id, text, n.name(s.id), index, inTerm(s.status), byNumber(holders, "log", "logs"), n.list(holders)).index = index
 }
 

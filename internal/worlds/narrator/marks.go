@@ -61,7 +61,7 @@ func (m *Marker) OfRole(id node.ID, role node.Role) Mark {
 	switch role {
 	case before:
 	case node.CandidateRole:
-		return Mark{Candidacy, "runs for election"}
+		return Mark{Candidacy, "starts an election"}
 	case node.LeaderRole:
 		return Mark{Election, "is elected"}
 	}

@@ -203,7 +203,7 @@ func (n *Narrator) send(s *server, e *sim.Event, mark Mark) {
 func (n *Narrator) lose(e *sim.Event) {
 	content := contentOf(e.Message)
 	if isLoss(e.Reason) && (content.Candidacy || content.Vote) {
-		n.add(loss, e.Machine, "%s never gets %s from %s.", n.name(e.Peer), n.message(e.Message), n.name(e.Machine))
+		n.add(loss, e.Machine, "%s never receives %s from %s.", n.name(e.Peer), n.message(e.Message), n.name(e.Machine))
 	}
 }
 
@@ -228,8 +228,8 @@ func (n *Narrator) lateness(s *server, e *sim.Event) *item {
 	}
 	what := n.message(e.Message)
 	if e.Duplicate {
-		what = "a copy of " + what
+		what = "a duplicate of " + what
 	}
-	text := fmt.Sprintf("%s receives %s, which %s has sent at %s.", n.name(s.id), what, n.name(e.Peer), clock(sent.at))
+	text := fmt.Sprintf("%s receives %s, which %s sent at %s.", n.name(s.id), what, n.name(e.Peer), clock(sent.at))
 	return &item{at: e.At, event: e.Number, kind: lateness, server: s.id, text: text}
 }

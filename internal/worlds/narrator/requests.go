@@ -130,19 +130,19 @@ func (n *Narrator) itemsOf(r Request) (called, ended *item) {
 	contacted, responder, attempts := "", "", ""
 	if x != nil {
 		called.event = x.first
-		contacted = " " + n.name(x.contacted[0])
+		contacted = " to " + n.name(x.contacted[0])
 		attempts = n.describeAttempts(x)
 	}
 	if x != nil && x.responder != nil && x.endedAt == r.Ended {
 		ended.event = x.last
 		responder = " from " + n.describeResponder(x.responder)
 	}
-	called.text = fmt.Sprintf("%s asks%s for %s.", client, contacted, r.What)
+	called.text = fmt.Sprintf("%s sends %s%s.", client, r.What, contacted)
 	waited := length(r.Ended - r.Called)
 	if r.Answer == "" {
-		ended.text = fmt.Sprintf("%s has no answer to %s after %s.%s", client, r.What, waited, attempts)
+		ended.text = fmt.Sprintf("%s still has no response to %s after %s.%s", client, r.What, waited, attempts)
 	} else {
-		ended.text = fmt.Sprintf("%s gets the answer %s%s, after %s.", client, r.Answer, responder, waited)
+		ended.text = fmt.Sprintf("%s receives the response %s%s after %s.", client, r.Answer, responder, waited)
 	}
 	return called, ended
 }
@@ -170,22 +170,22 @@ func (n *Narrator) describeAttempts(x *exchange) string {
 	for i, text := range texts {
 		texts[i] = n.list(servers[text]) + " " + text
 	}
-	return fmt.Sprintf("\nIt has asked %s: %s.", names.Count(x.attempts, "time"), strings.Join(texts, "; "))
+	return fmt.Sprintf("\nIt made %s: %s.", names.Count(x.attempts, "attempt"), strings.Join(texts, "; "))
 }
 
 func (n *Narrator) describeReply(x *exchange, id node.ID) string {
 	switch reply, replied := x.replies[id]; {
 	case !replied && x.lost[id]:
-		return "did not reply, or the network lost it"
+		return "did not reply, or a message was lost"
 	case !replied:
 		return "did not reply"
 	case reply.Status == rsm.NotLeader && x.retries[id] > 1: // a single attempt may still be in flight
-		return fmt.Sprintf("did not reply to the last %d tries", x.retries[id])
+		return fmt.Sprintf("did not reply to the last %d attempts", x.retries[id])
 	case reply.Status != rsm.NotLeader:
-		return "answered too late"
+		return "replied too late"
 	case reply.Leader == 0:
-		return "knew no leader"
+		return "did not know the leader"
 	default:
-		return "named " + n.name(reply.Leader) + " as the leader"
+		return "redirected it to " + n.name(reply.Leader)
 	}
 }

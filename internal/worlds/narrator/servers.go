@@ -137,11 +137,11 @@ func (n *Narrator) noteRole(s *server) {
 	case mark.Kind == Election:
 		n.elect(s, mark)
 	case mark.Kind == Candidacy && s.step.cause.Kind == sim.Expired && s.heardAt > 0 && before.Role != node.LeaderRole:
-		n.beginElection(s, "%s has heard from no leader for %s, and %s", name, length(n.now-s.heardAt), mark.Text)
+		n.beginElection(s, "%s has not heard from a leader for %s, so it %s", name, length(n.now-s.heardAt), mark.Text)
 	case mark.Kind == Candidacy:
 		n.beginElection(s, "%s %s", name, mark.Text)
 	case after.Role == node.CandidateRole && after.Term != before.Term && (after.RoleName == before.RoleName || s.ballot == nil):
-		n.beginElection(s, "%s runs for election again", name)
+		n.beginElection(s, "%s starts another election", name)
 	case before.Role == node.LeaderRole && after.Role != node.LeaderRole && s.restart == nil:
 		n.add(stepDown, s.id, "%s steps down.", name)
 	}
@@ -158,9 +158,9 @@ func (n *Narrator) elect(s *server, mark Mark) {
 	votes := ""
 	switch {
 	case len(b.voters) > 0:
-		votes = fmt.Sprintf(", with the %s of %s", byNumber(b.voters, "vote", "votes"), n.list(b.voters))
+		votes = fmt.Sprintf(", with %s from %s", byNumber(b.voters, "a vote", "votes"), n.list(b.voters))
 	case n.hasVotes && s.ballot != nil:
-		votes = ", without the vote of another server"
+		votes = ", without a vote from any other server"
 	}
 	n.add(Election, s.id, "%s %s%s%s.", n.name(s.id), mark.Text, inTerm(s.status), votes).cause = b.late
 	s.ballot = nil
@@ -171,10 +171,10 @@ func (n *Narrator) noteForgotten(s *server) {
 	before, after := s.step.before, s.status
 	var lost []string
 	if s.hasStatus && after.Term < before.Term {
-		lost = append(lost, fmt.Sprintf("it is back in %s from %s", cmp.Or(TermOf(after), "term 0"), TermOf(before)))
+		lost = append(lost, fmt.Sprintf("it has reverted from %s to %s", TermOf(before), cmp.Or(TermOf(after), "term 0")))
 	}
 	if after.Last < before.Last {
-		lost = append(lost, fmt.Sprintf("its log ends at entry %d instead of %d", after.Last, before.Last))
+		lost = append(lost, fmt.Sprintf("its log now ends at entry %d instead of %d", after.Last, before.Last))
 	}
 	if lost != nil {
 		s.restart.text = fmt.Sprintf("%s restarts: %s.", n.name(s.id), and(lost))
@@ -205,17 +205,17 @@ func (n *Narrator) describeStep(s *step) string {
 	case e.Kind == sim.Delivered:
 		cause = fmt.Sprintf("%s receives %s from %s.", name, n.message(e.Message), n.name(e.Peer))
 	case e.Kind == sim.Expired:
-		cause = fmt.Sprintf("The %s of %s runs out.", cmp.Or(e.TimerName, fmt.Sprintf("timer %d", e.Timer)), name)
+		cause = fmt.Sprintf("%s's %s expires.", name, cmp.Or(e.TimerName, fmt.Sprintf("timer %d", e.Timer)))
 	case e.Kind == sim.Synced && e.Err != nil:
 		cause = name + " fails to sync its disk."
 	case e.Kind == sim.Synced:
-		cause = name + " has synced its disk."
+		cause = name + " completes a disk sync."
 	default:
 		cause = name + " starts."
 	}
 	effects := s.effects()
 	if len(s.sent) > 0 && len(effects) < 2 {
-		effects = append(effects, fmt.Sprintf("sends %s %s", n.name(s.sent[0].Peer), n.message(s.sent[0].Message)))
+		effects = append(effects, fmt.Sprintf("sends %s to %s", n.message(s.sent[0].Message), n.name(s.sent[0].Peer)))
 	}
 	if effects == nil {
 		return cause
@@ -253,7 +253,7 @@ func Changes(before, after []node.Status) string {
 		case last > before[i].Last:
 			ofLog = []string{fmt.Sprintf("extends its log to entry %d", last)}
 		case last < before[i].Last:
-			ofLog = []string{fmt.Sprintf("loses its log from entry %d on", last+1)}
+			ofLog = []string{fmt.Sprintf("loses its log from entry %d onwards", last+1)}
 		}
 		text := and(describeChanges(before[i], after[i], ofLog))
 		if text != "" && servers[text] == nil {

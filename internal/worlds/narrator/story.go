@@ -45,7 +45,7 @@ func (n *Narrator) Tell() Story {
 		items = append(items, &item{at: n.last.cause.At, kind: violatingStep, text: story.LastStep})
 	}
 	if omitted > 0 {
-		story.Lines = append(story.Lines, fmt.Sprintf("(%s left out.)", names.Count(omitted, "other event")))
+		story.Lines = append(story.Lines, fmt.Sprintf("(%s omitted.)", names.Count(omitted, "other event")))
 	}
 	for _, m := range items {
 		first, rest, continues := strings.Cut(n.sentence(m), "\n")
@@ -155,7 +155,7 @@ func (n *Narrator) withoutRepetitions(items []*item) (kept []*item) {
 		for _, m := range between {
 			candidates = withServer(candidates, m.server)
 		}
-		text := fmt.Sprintf("%s %s for election %d more times", n.list(candidates), byNumber(candidates, "runs", "run"), len(between))
+		text := fmt.Sprintf("%s %s %d more elections", n.list(candidates), byNumber(candidates, "starts", "start"), len(between))
 		kept = append(kept, candidacies[:shown]...)
 		kept = append(kept, &item{at: between[0].at, event: between[0].event, kind: Candidacy, text: text, ballot: new(election)}, candidacies[len(candidacies)-1])
 	}
@@ -218,7 +218,7 @@ func (n *Narrator) sentence(m *item) string {
 	case b.won || len(b.rejecters) == 0:
 		return m.text + "."
 	default:
-		return fmt.Sprintf("%s. %s %s.", m.text, n.list(b.rejecters), byNumber(b.rejecters, "refuses", "refuse"))
+		return fmt.Sprintf("%s. %s %s.", m.text, n.list(b.rejecters), byNumber(b.rejecters, "rejects its request", "reject its request"))
 	}
 }
 
@@ -227,18 +227,18 @@ func (n *Narrator) formatLogs(index uint64) string {
 	if n.Topic == Waiting || !hasEntries {
 		return ""
 	}
-	return fmt.Sprintf("The logs at %s, with * for committed:\n%s", clock(n.At), n.describeLogs(index))
+	return fmt.Sprintf("Logs at %s (* = committed):\n%s", clock(n.At), n.describeLogs(index))
 }
 
 func (n *Narrator) missingMethods() string {
 	some := func(has func(*server) bool) bool { return slices.ContainsFunc(n.servers, has) }
 	switch {
 	case !some(func(s *server) bool { return s.hasStatus }) && n.Topic == Waiting:
-		return "the method Status"
+		return "the Status method"
 	case !some(func(s *server) bool { return s.hasStatus }):
-		return "the methods Status and LogEntry"
+		return "the Status and LogEntry methods"
 	case !some(func(s *server) bool { return s.hasLog }) && n.Topic != Waiting:
-		return "the method LogEntry"
+		return "the LogEntry method"
 	}
 	return ""
 }

@@ -122,7 +122,7 @@ func (n *Narrator) message(m node.Message) string {
 	case rsm.Request:
 		return "the request " + shortened(command(m.Command), maxLength)
 	case rsm.Reply:
-		return "its answer"
+		return "a response"
 	case fmt.Stringer:
 		return shortened(m.String(), maxLength)
 	}

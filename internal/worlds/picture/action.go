@@ -96,7 +96,7 @@ func parse(a sim.Traits, verbs []*Verb) (*Verb, []string, error) {
 	words := strings.Split(a.Does, "+")
 	i := slices.IndexFunc(verbs, func(v *Verb) bool { return v.Name == words[0] && len(v.Fields) == len(words)-1 })
 	if len(verbs) == 0 {
-		return nil, nil, fmt.Errorf("target: %s takes no actions in this scenario", a.Doer)
+		return nil, nil, fmt.Errorf("target: %s does not support actions in this scenario", a.Doer)
 	}
 	if i < 0 {
 		var forms []string
@@ -107,14 +107,14 @@ func parse(a sim.Traits, verbs []*Verb) (*Verb, []string, error) {
 			}
 			forms = append(forms, form)
 		}
-		return nil, nil, fmt.Errorf("do: %s can't do %.40q; type something like %s", a.Doer, a.Does, strings.Join(forms, " or "))
+		return nil, nil, fmt.Errorf("do: %s does not support %.40q; want an action such as %s", a.Doer, a.Does, strings.Join(forms, " or "))
 	}
 	for n, f := range verbs[i].Fields {
 		switch value := words[n+1]; {
 		case f.Choices != nil && !slices.Contains(f.Choices, value):
 			return nil, nil, fmt.Errorf("%s: %.40q is not one of %s", f.Label, value, strings.Join(f.Choices, ", "))
 		case !word.MatchString(value):
-			return nil, nil, fmt.Errorf("%s: %.40q is not allowed; type 1 to 24 letters, digits or . * # _ / -", f.Label, value)
+			return nil, nil, fmt.Errorf("%s: invalid value %.40q; want 1 to 24 letters, digits or . * # _ / -", f.Label, value)
 		}
 	}
 	return verbs[i], words[1:], nil

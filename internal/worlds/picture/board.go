@@ -140,9 +140,9 @@ func (b *Board) Process(box, scope, message string) {
 	case 1:
 		b.Say(s.Says("%s has processed %s.", box, message))
 	case 2:
-		b.Say(s.Says("%s has processed %s, so this work has been done twice.", box, message))
+		b.Say(s.Says("%s has processed %s again, so the work has been done twice.", box, message))
 	default:
-		b.Say(s.Says("%s has processed %s, so this work has been done %d times.", box, message, count))
+		b.Say(s.Says("%s has processed %s again, so the work has been done %d times.", box, message, count))
 	}
 }
 
@@ -198,7 +198,7 @@ func (b *Board) notePauses() {
 		case paused && b.states[id] == "":
 			b.change(id, "paused", "%s is paused, and doesn't notice that time passes.")
 		case !paused && b.states[id] == "paused":
-			b.change(id, "", "%s continues where it was paused.")
+			b.change(id, "", "%s resumes where it left off.")
 		}
 	}
 }
