@@ -205,7 +205,7 @@ func (n *Narrator) describeStep(s *step) string {
 	case e.Kind == sim.Delivered:
 		cause = fmt.Sprintf("%s receives %s from %s.", name, n.message(e.Message), n.name(e.Peer))
 	case e.Kind == sim.Expired:
-		cause = fmt.Sprintf("%s's %s expires.", name, cmp.Or(e.TimerName, fmt.Sprintf("timer %d", e.Timer)))
+		cause = fmt.Sprintf("The %s on %s expires.", cmp.Or(e.TimerName, fmt.Sprintf("timer %d", e.Timer)), name)
 	case e.Kind == sim.Synced && e.Err != nil:
 		cause = name + " fails to sync its disk."
 	case e.Kind == sim.Synced:
