@@ -47,7 +47,7 @@ func (c *queueClock) now() time.Time {
 // followQueueTime keeps the clock right, because the queue doesn't count every outage.
 func (g *gateway) followQueueTime() {
 	for g.sleep(clockInterval) {
-		g.answerCalls() // the answer has the time
+		g.handleTakeovers() // the answer has the time
 	}
 }
 

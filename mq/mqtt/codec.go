@@ -59,7 +59,7 @@ var (
 )
 
 // peekPacket returns the type of the next packet of either version, and its length with the header.
-func peekPacket(r *bufio.Reader, longest int) (kind byte, length int, err error) {
+func peekPacket(r *bufio.Reader, limit int) (kind byte, length int, err error) {
 	if _, err := r.Peek(2); err != nil {
 		return 0, 0, err
 	}
@@ -79,7 +79,7 @@ func peekPacket(r *bufio.Reader, longest int) (kind byte, length int, err error)
 	}
 	first, _ := r.Peek(1)
 	kind = first[0] >> 4
-	if n > longest || n > maxRequest && kind != packets.PUBLISH {
+	if n > limit || n > maxRequest && kind != packets.PUBLISH {
 		return 0, 0, errTooLong
 	}
 	return kind, header + n, nil

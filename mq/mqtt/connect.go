@@ -13,10 +13,10 @@ import (
 	"quorumlab/mq"
 )
 
-// greet reads the first packet and checks it. It returns nil if the client may not connect.
-func (c *connection) greet(g *gateway) *packets.Connect {
-	c.patience = greetingTimeout
-	c.limitReading()
+// readConnect reads the first packet and checks it. It returns nil if the client may not connect.
+func (c *connection) readConnect(g *gateway) *packets.Connect {
+	c.readTimeout = connectTimeout
+	c.extendReadDeadline()
 	_, length, err := peekPacket(c.in, maxConnect)
 	if err != nil {
 		return nil
@@ -27,7 +27,7 @@ func (c *connection) greet(g *gateway) *packets.Connect {
 	}
 	defer c.share.In.Release(counted)
 	if c.codec, err = codecOf(packet); errors.Is(err, errVersion) {
-		return c.refuse(packets.ConnackUnsupportedProtocolVersion)
+		return c.reject(packets.ConnackUnsupportedProtocolVersion)
 	} else if err != nil {
 		return nil // it is another protocol
 	}
@@ -35,21 +35,21 @@ func (c *connection) greet(g *gateway) *packets.Connect {
 	p, ok := first.(*packets.Connect)
 	switch {
 	case err != nil || !ok || p.WillQOS > 2 || !p.WillFlag && (p.WillQOS > 0 || p.WillRetain) || !validText(p.ClientID):
-		return c.refuse(packets.ConnackMalformedPacket)
+		return c.reject(packets.ConnackMalformedPacket)
 	case valueOr(p.Properties.ReceiveMaximum, 1) == 0 || valueOr(p.Properties.MaximumPacketSize, 1) == 0:
-		return c.refuse(packets.ConnackProtocolError)
+		return c.reject(packets.ConnackProtocolError)
 	case p.Properties.AuthMethod != "":
-		return c.refuse(packets.ConnackBadAuthenticationMethod)
+		return c.reject(packets.ConnackBadAuthenticationMethod)
 	case !g.admits(c.conn.RemoteAddr(), p):
-		return c.refuse(packets.ConnackBadUsernameOrPassword)
+		return c.reject(packets.ConnackBadUsernameOrPassword)
 	case c.share.Refusal != nil:
-		return c.refuse(packets.ConnackQuotaExceeded)
+		return c.reject(packets.ConnackQuotaExceeded)
 	case p.ClientID == "" && !p.CleanStart && p.ProtocolVersion < 5:
-		return c.refuse(packets.ConnackInvalidClientID)
+		return c.reject(packets.ConnackInvalidClientID)
 	case p.WillFlag && !validTopic(p.WillTopic):
-		return c.refuse(packets.ConnackTopicNameInvalid)
+		return c.reject(packets.ConnackTopicNameInvalid)
 	case p.WillFlag && !validProperties(p.WillProperties):
-		return c.refuse(packets.ConnackProtocolError)
+		return c.reject(packets.ConnackProtocolError)
 	}
 	return p
 }
@@ -64,7 +64,7 @@ func (g *gateway) admits(client net.Addr, p *packets.Connect) bool {
 	return false
 }
 
-func (c *connection) refuse(reason byte) *packets.Connect {
+func (c *connection) reject(reason byte) *packets.Connect {
 	c.send(&packets.Connack{ReasonCode: reason})
 	_ = c.out.Flush() // the client may be gone
 	return nil
@@ -80,7 +80,7 @@ func clientOf(p *packets.Connect) string {
 // begin opens the session and answers the first packet.
 func (c *connection) begin(p *packets.Connect) bool {
 	if err := c.gateway.Admit(mq.DeclareQueue{Queue: c.queue}); err != nil {
-		c.refuse(packets.ConnackQuotaExceeded)
+		c.reject(packets.ConnackQuotaExceeded)
 		c.gateway.report("can't open a session", c.client, err)
 		return false
 	}
@@ -89,19 +89,19 @@ func (c *connection) begin(p *packets.Connect) bool {
 		return false
 	}
 	if err != nil {
-		c.refuse(packets.ConnackServerUnavailable)
+		c.reject(packets.ConnackServerUnavailable)
 		c.gateway.report("can't open a session", c.client, errors.Join(err, c.unlock()))
 		return false
 	}
 	c.failed = func(error) { c.end(packets.DisconnectUnspecifiedError) }
-	c.longest = valueOr(p.Properties.MaximumPacketSize, 0)
-	answer := &packets.Connack{SessionPresent: present, Properties: &packets.Properties{
+	c.maxPacketSize = valueOr(p.Properties.MaximumPacketSize, 0)
+	response := &packets.Connack{SessionPresent: present, Properties: &packets.Properties{
 		TopicAliasMaximum: new(uint16(maxAliases)), MaximumPacketSize: new(uint32(maxPacket)), ReceiveMaximum: new(uint16(maxReceived)),
 	}}
 	if p.ClientID == "" {
-		answer.Properties.AssignedClientID = c.client
+		response.Properties.AssignedClientID = c.client
 	}
-	c.send(answer)
+	c.send(response)
 	c.startDeliveries(valueOr(p.Properties.ReceiveMaximum, math.MaxUint16))
 	return true
 }
@@ -127,15 +127,15 @@ func (c *connection) finish() {
 	if err := except(c.reset(), mq.ErrUnknownGateway); err != nil {
 		c.gateway.Log.Warn("MQTT: a command has failed; closing the connection", "client", c.client, "error", err)
 	}
-	var refused error
-	c.do(c.lock(&refused))
+	var lockErr error
+	c.do(c.lock(&lockErr))
 	c.stopDeliveries()
 	err := c.wait()
 	switch {
-	case errors.Is(refused, mq.ErrUnknownQueue): // an AMQP client has deleted it
+	case errors.Is(lockErr, mq.ErrUnknownQueue): // an AMQP client has deleted it
 		c.Expiry = 0
-	case refused != nil: // another server may have the session by now
-		c.gateway.report("can't close a session", c.client, refused)
+	case lockErr != nil: // another server may have the session by now
+		c.gateway.report("can't close a session", c.client, lockErr)
 		return
 	}
 	if err == nil {

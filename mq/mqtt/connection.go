@@ -14,12 +14,12 @@ import (
 )
 
 const (
-	greetingTimeout = 10 * time.Second // for the first packet
-	writeTimeout    = 30 * time.Second // for a client that doesn't read
-	closeTimeout    = time.Second      // for the queue, before the socket is closed
+	connectTimeout = 10 * time.Second // for the first packet
+	writeTimeout   = 30 * time.Second // for a client that doesn't read
+	closeTimeout   = time.Second      // for the queue, before the socket is closed
 	// A connection that has to end may still read and write for these times.
-	lastRead  = 50 * time.Millisecond
-	lastWrite = 250 * time.Millisecond
+	drainReadTimeout  = 50 * time.Millisecond
+	drainWriteTimeout = 250 * time.Millisecond
 
 	maxWaiting = 100 // packets that were read and not yet handled
 	maxAliases = 100 // topic aliases of a client
@@ -30,15 +30,15 @@ const lost = 0xff
 
 // connection is the connection of a client.
 type connection struct {
-	*session // nil before the first packet
-	conn     net.Conn
-	share    *budget.Client
-	in       *bufio.Reader
-	patience time.Duration // for a packet; only the reader uses it
-	out      *bufio.Writer
-	codec    codec
-	inbox    inbox
-	held     held
+	*session    // nil before the first packet
+	conn        net.Conn
+	share       *budget.Client
+	in          *bufio.Reader
+	readTimeout time.Duration // for a packet; only the reader uses it
+	out         *bufio.Writer
+	codec       codec
+	inbox       inbox
+	held        held
 
 	deadlines sync.Mutex
 	cause     atomic.Uint32 // the first reason given to hurry, or zero
@@ -47,9 +47,9 @@ type connection struct {
 	ended     chan struct{} // closed by end
 	done      chan struct{} // closed when the session is free for the client's next connection
 
-	aliases    map[uint16]string
-	longest    uint32      // packet that the client accepts; zero means no limit
-	unanswered []*numbered // oldest first
+	aliases        map[uint16]string
+	maxPacketSize  uint32      // packet that the client accepts; zero means no limit
+	unacknowledged []*numbered // oldest first
 	deliveries
 }
 
@@ -58,7 +58,7 @@ func serve(g *gateway, conn net.Conn, share *budget.Client) {
 		conn: conn, share: share, in: bufio.NewReader(conn), out: bufio.NewWriter(share.Out.Writer(conn)), inbox: newInbox(),
 		ended: make(chan struct{}), done: make(chan struct{}), aliases: make(map[uint16]string),
 	}
-	share.In.Resumed = c.limitReading
+	share.In.Resumed = c.extendReadDeadline
 	share.In.Disconnect = func() { c.end(packets.DisconnectQuotaExceeded) }
 	if g == nil || !g.Await() || !g.Register(c) { // nil after Shutdown
 		_ = conn.Close()
@@ -66,7 +66,7 @@ func serve(g *gateway, conn net.Conn, share *budget.Client) {
 	}
 	defer g.Unregister(c)
 	defer conn.Close()
-	connect := c.greet(g)
+	connect := c.readConnect(g)
 	if connect == nil {
 		return
 	}
@@ -78,7 +78,7 @@ func serve(g *gateway, conn net.Conn, share *budget.Client) {
 	}
 	go c.read(time.Duration(connect.KeepAlive) * time.Second * 3 / 2)
 	c.run()
-	_ = conn.SetWriteDeadline(time.Now().Add(lastWrite))
+	_ = conn.SetWriteDeadline(time.Now().Add(drainWriteTimeout))
 	if c.reason != lost {
 		c.send(&packets.Disconnect{ReasonCode: c.reason})
 	}
@@ -86,21 +86,21 @@ func serve(g *gateway, conn net.Conn, share *budget.Client) {
 	c.finish()
 }
 
-// hurry ends the connection once the packets that have arrived are handled. They may include
+// drain ends the connection once the packets that have arrived are handled. They may include
 // acknowledgements or a DISCONNECT. Any goroutine may call it.
-func (c *connection) hurry(reason byte) {
+func (c *connection) drain(reason byte) {
 	c.deadlines.Lock()
 	defer c.deadlines.Unlock()
 	if c.cause.CompareAndSwap(0, uint32(reason)) {
-		_ = c.conn.SetReadDeadline(time.Now().Add(lastRead))
-		_ = c.conn.SetWriteDeadline(time.Now().Add(lastWrite))
+		_ = c.conn.SetReadDeadline(time.Now().Add(drainReadTimeout))
+		_ = c.conn.SetWriteDeadline(time.Now().Add(drainWriteTimeout))
 	}
 }
 
 // takenOver ends the connection for a newer one, also if it has stopped reading (see hold).
 func (c *connection) takenOver() {
-	c.hurry(packets.DisconnectSessionTakenOver)
-	time.AfterFunc(2*lastWrite, func() { c.end(packets.DisconnectSessionTakenOver) })
+	c.drain(packets.DisconnectSessionTakenOver)
+	time.AfterFunc(2*drainWriteTimeout, func() { c.end(packets.DisconnectSessionTakenOver) })
 }
 
 // extend sets a deadline of the socket, unless the connection is ending. Zero means none.
@@ -121,7 +121,7 @@ func (c *connection) end(reason byte) {
 	c.ending.Do(func() {
 		c.reason = reason
 		close(c.ended)
-		c.hurry(reason)
+		c.drain(reason)
 		c.share.In.Close() // the reader may be waiting for memory
 		c.share.Work.Close()
 	})
@@ -136,12 +136,12 @@ func (c *connection) hasEnded() bool {
 	}
 }
 
-func (c *connection) End(why frontend.Reason) {
-	c.end(endings[why])
+func (c *connection) End(reason frontend.Reason) {
+	c.end(closeReasons[reason])
 	time.AfterFunc(closeTimeout, func() { _ = c.conn.Close() }) // it may be waiting for the queue
 }
 
-var endings = [...]byte{frontend.ShuttingDown: packets.DisconnectServerShuttingDown, frontend.CutOff: packets.DisconnectServerBusy, frontend.Closed: lost}
+var closeReasons = [...]byte{frontend.ShuttingDown: packets.DisconnectServerShuttingDown, frontend.CutOff: packets.DisconnectServerBusy, frontend.Closed: lost}
 
 // SetBlocked does nothing, because MQTT has no such packet.
 func (c *connection) SetBlocked(bool) {}
@@ -155,7 +155,7 @@ func (c *connection) run() {
 		}
 		c.memory.Cancel()
 		if c.out.Flush() != nil {
-			c.hurry(lost)
+			c.drain(lost)
 		}
 		select {
 		case <-c.ended:

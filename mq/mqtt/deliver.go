@@ -18,17 +18,17 @@ const maxInFlight = 1000
 // deliveries passes messages from queues to a client. A message is asked for, fetched, in flight
 // and settled, in this order.
 type deliveries struct {
-	filters filters
-	feeds   map[string]*feed // by queue
-	turns   []*feed          // those that are ready and have no Receive in progress
-	leases  *frontend.Leases
-	window  int // limit of asked, fetched and inFlight together
-	memory  *budget.Fetcher
+	filters    filters
+	feeds      map[string]*feed // by queue
+	readyFeeds []*feed          // those that are ready and have no Receive in progress
+	leases     *frontend.Leases
+	window     int // limit of asked, fetched and inFlight together
+	memory     *budget.Fetcher
 
-	asked    int
-	fetched  []fetched
-	inFlight map[uint16]*delivery
-	settled  map[string][]mq.Lease // by queue
+	requested int
+	fetched   []fetched
+	inFlight  map[uint16]*delivery
+	settled   map[string][]mq.Lease // by queue
 
 	resumed  []uint64 // the numbers in state.Sent that have not been fetched again, sorted
 	deferred int      // groups of packets that wait for the queue
@@ -89,8 +89,8 @@ func (c *connection) subscribes(f *feed, topic string) (matches bool) {
 	if !validTopicName(topic) {
 		return false
 	}
-	if f.text != "" {
-		_, filter := splitShared(f.text)
+	if f.sharedFilter != "" {
+		_, filter := splitShared(f.sharedFilter)
 		return mq.MQTT.Matches(filter, topic)
 	}
 	c.filters.match(topic, func(subscription) { matches = true })
@@ -99,8 +99,8 @@ func (c *connection) subscribes(f *feed, topic string) (matches bool) {
 
 // optionsFor returns the options with which the client gets a message, if it still wants it.
 func (c *connection) optionsFor(d fetched, m message) (o options, wanted bool) {
-	if d.feed.text != "" {
-		o.add(c.Subscriptions[d.feed.text], m)
+	if d.feed.sharedFilter != "" {
+		o.add(c.Subscriptions[d.feed.sharedFilter], m)
 		return o, true
 	}
 	if before, known := c.Sent[d.Message]; known {
@@ -148,12 +148,12 @@ func (c *connection) deliver() {
 		switch {
 		case again: // the lease had run out
 			previous.lease = d.Lease
-		case !wanted || arrived || c.longest > 0 && int64(len(head)+len(p.Payload)) > int64(c.longest): // [MQTT-3.1.2-25]
+		case !wanted || arrived || c.maxPacketSize > 0 && int64(len(head)+len(p.Payload)) > int64(c.maxPacketSize): // [MQTT-3.1.2-25]
 			c.settle(d.feed, d.Lease)
 		case o.QoS == 0:
 			c.settle(d.feed, d.Lease)
 			out, deferred = append(out, head, p.Payload), true
-		case o.QoS == 2 && d.feed.text != "" && c.gateway.Upgraded(): // release 0.2 would drop the copy
+		case o.QoS == 2 && d.feed.sharedFilter != "" && c.gateway.Upgraded(): // release 0.2 would drop the copy
 			m.options = &o
 			c.claim(d.feed, d.Lease, m)
 		default:
@@ -183,7 +183,7 @@ const ownIdentifiers = 1 << 15
 // has the same one, also after the client has connected to another server. So the client
 // recognises a message with QoS 2 that comes again.
 func (c *connection) identifierFor(d fetched) uint16 {
-	if d.feed.text == "" {
+	if d.feed.sharedFilter == "" {
 		return uint16(1 + d.Message%ownIdentifiers)
 	}
 	for {
@@ -214,13 +214,13 @@ func (c *connection) confirmed(id uint16, qos byte) {
 // received handles the first acknowledgement of a message with QoS 2. The session remembers
 // it before the queue forgets the message.
 func (c *connection) received(id uint16, reason byte) {
-	d, answer := c.inFlight[id], &packets.Pubrel{PacketID: id}
+	d, response := c.inFlight[id], &packets.Pubrel{PacketID: id}
 	switch {
 	case reason >= 0x80: // the client doesn't want it
 		c.confirmed(id, 2)
 		return
 	case d == nil:
-		answer.ReasonCode = packets.PubcompPacketIdentifierNotFound
+		response.ReasonCode = packets.PubcompPacketIdentifierNotFound
 	case d.released:
 	case d.QoS != 2:
 		c.end(packets.DisconnectProtocolError)
@@ -229,7 +229,7 @@ func (c *connection) received(id uint16, reason byte) {
 		d.released = true
 		c.dropCopy(d)
 		released := change{Released: map[uint16]*uint64{id: new(d.lease.Message)}}
-		if d.feed.text == "" {
+		if d.feed.sharedFilter == "" {
 			released.Sent = map[uint64]*sent{d.lease.Message: nil}
 		}
 		operations := []operation{c.update(released)}
@@ -239,7 +239,7 @@ func (c *connection) received(id uint16, reason byte) {
 		}
 		c.do(operations...)
 	}
-	c.sendWhenStored(answer)
+	c.sendWhenStored(response)
 }
 
 // completed handles the last acknowledgement of a message with QoS 2.

@@ -18,13 +18,13 @@ const maxShare = 16
 
 // feed is a queue whose messages the client gets.
 type feed struct {
-	queue  string
-	text   string // the shared subscription, or empty for the session's queue
-	stop   func() // ends the watch
-	ready  bool   // there may be messages
-	asked  int    // messages, by the Receive that is in progress
-	wanted int    // bytes for the messages that had no room in the last answer
-	answer mq.Received
+	queue        string
+	sharedFilter string // the shared subscription, or empty for the session's queue
+	stop         func() // ends the watch
+	ready        bool   // there may be messages
+	requested    int    // messages, by the Receive that is in progress
+	wanted       int    // bytes for the messages that had no room in the last answer
+	response     mq.Received
 }
 
 // fetched is a leased message that waits for its turn.
@@ -42,8 +42,8 @@ func bytesOf(d mq.Delivery) int {
 	return len(d.Properties) + len(d.Body)
 }
 
-func (c *connection) watch(queue, text string) {
-	f := &feed{queue: queue, text: text}
+func (c *connection) watch(queue, sharedFilter string) {
+	f := &feed{queue: queue, sharedFilter: sharedFilter}
 	c.feeds[queue] = f
 	f.stop = c.gateway.Watch(queue, func() { c.inbox.add(func() { c.wake(f) }) })
 	c.wake(f)
@@ -51,46 +51,46 @@ func (c *connection) watch(queue, text string) {
 
 // wake notes that a feed may have messages.
 func (c *connection) wake(f *feed) {
-	if !f.ready && f.asked == 0 {
-		c.turns = append(c.turns, f)
+	if !f.ready && f.requested == 0 {
+		c.readyFeeds = append(c.readyFeeds, f)
 	}
 	f.ready = true
 }
 
 // fetch asks the feeds for as many messages as the client can take.
 func (c *connection) fetch() {
-	for len(c.turns) > 0 {
-		held := len(c.inFlight) + len(c.fetched) + c.asked
+	for len(c.readyFeeds) > 0 {
+		held := len(c.inFlight) + len(c.fetched) + c.requested
 		if held >= c.window || len(c.fetched) > 0 { // those wait for an acknowledgement, and further ones would too
 			return
 		}
-		room := min(c.window-held, c.leases.Room(held))
-		if room == 0 {
+		capacity := min(c.window-held, c.leases.Room(held))
+		if capacity == 0 {
 			return
 		}
-		f := c.turns[0]
+		f := c.readyFeeds[0]
 		if c.feeds[f.queue] != f {
-			c.turns = c.turns[1:]
+			c.readyFeeds = c.readyFeeds[1:]
 			continue
 		}
 		taken := c.memory.Begin(c.gateway.AnswerBytes(f.wanted))
 		if taken == 0 {
 			return
 		}
-		c.turns = c.turns[1:]
-		room = min(room, c.gateway.MessagesWithin(taken))
-		if f.text != "" {
-			room = min(room, maxShare)
+		c.readyFeeds = c.readyFeeds[1:]
+		capacity = min(capacity, c.gateway.MessagesWithin(taken))
+		if f.sharedFilter != "" {
+			capacity = min(capacity, maxShare)
 		}
-		f.ready, f.asked = false, room
-		c.asked += room
-		receive := c.gateway.LimitReceive(mq.Receive{Queue: f.queue, Consumer: c.consumer, Max: room, Lease: mq.MaxLease}, taken)
+		f.ready, f.requested = false, capacity
+		c.requested += capacity
+		receive := c.gateway.LimitReceive(mq.Receive{Queue: f.queue, Consumer: c.consumer, Max: capacity, Lease: mq.MaxLease}, taken)
 		more := false
-		c.do(operation{receive, func(answer []byte) (err error) {
-			f.answer, err = receive.Result(answer)
-			f.wanted = frontend.Wanted(receive, answer)
-			more = len(f.answer.Deliveries) == room || f.wanted > 0
-			c.count(f.answer.Deliveries)
+		c.do(operation{receive, func(response []byte) (err error) {
+			f.response, err = receive.Result(response)
+			f.wanted = frontend.Wanted(receive, response)
+			more = len(f.response.Deliveries) == capacity || f.wanted > 0
+			c.count(f.response.Deliveries)
 			c.memory.End(taken)
 			return err
 		}})
@@ -98,13 +98,13 @@ func (c *connection) fetch() {
 			if c.feeds[f.queue] != f {
 				return
 			}
-			if f.text == "" {
-				f.answer.Deliveries = c.withResumed(f.answer.Deliveries, more)
+			if f.sharedFilter == "" {
+				f.response.Deliveries = c.withResumed(f.response.Deliveries, more)
 			}
 			c.collect(f)
 			f.ready = f.ready || more
 			if f.ready {
-				c.turns = append(c.turns, f)
+				c.readyFeeds = append(c.readyFeeds, f)
 			}
 		})
 	}
@@ -121,18 +121,18 @@ func (c *connection) count(all []mq.Delivery) {
 
 // collect takes the answer to a feed's Receive.
 func (c *connection) collect(f *feed) {
-	for _, d := range f.answer.Deliveries {
-		c.fetched = append(c.fetched, fetched{d, f, f.answer.Now - d.Published})
+	for _, d := range f.response.Deliveries {
+		c.fetched = append(c.fetched, fetched{d, f, f.response.Now - d.Published})
 	}
-	c.asked -= f.asked
-	f.asked, f.answer = 0, mq.Received{}
+	c.requested -= f.requested
+	f.requested, f.response = 0, mq.Received{}
 }
 
 // stopFeed ends a feed, and returns the messages that have not been sent.
 func (c *connection) stopFeed(f *feed) {
 	f.stop()
 	delete(c.feeds, f.queue)
-	if f.asked > 0 {
+	if f.requested > 0 {
 		_ = c.wait() // after a failure, there is no answer
 		c.collect(f)
 	}
@@ -144,21 +144,21 @@ func (c *connection) stopFeed(f *feed) {
 		}
 		return d.feed == f
 	})
-	c.giveBack(f.queue, leases)
-	if f.text != "" {
+	c.requeue(f.queue, leases)
+	if f.sharedFilter != "" {
 		c.do(must(mq.Unsubscribe{Queue: f.queue, Consumer: c.consumer}, mq.ErrUnknownQueue, mq.ErrWrongType))
 	}
 }
 
-// giveBack returns messages to their queue.
-func (c *connection) giveBack(queue string, leases []mq.Lease) {
+// requeue returns messages to their queue.
+func (c *connection) requeue(queue string, leases []mq.Lease) {
 	c.endLeases(leases, func(l []mq.Lease) mq.Command { return mq.Return{Queue: queue, Consumer: c.consumer, Leases: l} })
 }
 
 // settle removes a message from its queue, together with others (acknowledge).
 func (c *connection) settle(f *feed, l mq.Lease) {
 	c.settled[f.queue] = append(c.settled[f.queue], l)
-	if _, known := c.Sent[l.Message]; known && f.text == "" {
+	if _, known := c.Sent[l.Message]; known && f.sharedFilter == "" {
 		c.acknowledge() // or the message could come again with other options
 		c.do(c.update(change{Sent: map[uint64]*sent{l.Message: nil}}))
 	}
@@ -176,8 +176,8 @@ func (c *connection) acknowledge() {
 func (c *connection) endLeases(leases []mq.Lease, command func([]mq.Lease) mq.Command) {
 	leases = slices.DeleteFunc(leases, func(l mq.Lease) bool { return l.Attempt == 0 }) // copies, see withResumed
 	for chunk := range slices.Chunk(leases, mq.MaxBatch) {
-		c.do(operation{command(chunk), func(answer []byte) error {
-			err := except(refusal(answer), mq.ErrUnknownQueue)
+		c.do(operation{command(chunk), func(response []byte) error {
+			err := except(responseError(response), mq.ErrUnknownQueue)
 			if err == nil || except(err, mq.ErrLeaseExpired, mq.ErrSettled) != nil {
 				return err
 			}
@@ -224,7 +224,7 @@ func (c *connection) stopDeliveries() {
 	}
 	for queue, l := range leases {
 		slices.SortFunc(l, func(a, b mq.Lease) int { return cmp.Compare(a.Message, b.Message) })
-		c.giveBack(queue, l)
+		c.requeue(queue, l)
 	}
 	for _, f := range c.feeds {
 		c.stopFeed(f)

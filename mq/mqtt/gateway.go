@@ -22,7 +22,7 @@ type gateway struct {
 
 	queueClock queueClock
 
-	subscribing atomic.Pointer[unpassed] // the newest; see keepOrder
+	subscribing atomic.Pointer[pendingSubscribe] // the newest; see keepOrder
 
 	mu      sync.Mutex
 	clients map[string]*connection
@@ -33,11 +33,11 @@ func (g *gateway) Prepare() error {
 	if _, err := front.Ask(g, mq.DeclareExchange{Exchange: exchange, Type: mq.MQTT}); err != nil {
 		return fmt.Errorf("can't declare the exchange mqtt: %w", err)
 	}
-	if _, err := front.Ask(g, mq.DeclareQueue{Queue: callsOf(g.ID), Options: mq.QueueOptions{Owner: g.ID.Consumer(0)}}); err != nil {
+	if _, err := front.Ask(g, mq.DeclareQueue{Queue: takeoverQueue(g.ID), Options: mq.QueueOptions{Owner: g.ID.Consumer(0)}}); err != nil {
 		return err
 	}
 	g.clients, g.timers = make(map[string]*connection), make(map[string]*time.Timer)
-	stop := g.Watch(callsOf(g.ID), g.answerCalls)
+	stop := g.Watch(takeoverQueue(g.ID), g.handleTakeovers)
 	go func() {
 		<-g.Stopped
 		stop()
@@ -58,14 +58,14 @@ func (g *gateway) report(what, client string, err error) {
 		return // another server takes on the session
 	}
 	g.Log.Warn("MQTT: "+what, "client", client, "error", err)
-	if errors.Is(err, errNoAnswer) {
-		g.giveUp()
+	if errors.Is(err, errNoResponse) {
+		g.expire()
 	}
 }
 
-// giveUp ends the gateway in the queue, which frees all its locks and leases. The server notices
+// expire ends the gateway in the queue, which frees all its locks and leases. The server notices
 // this, and begins a new gateway.
-func (g *gateway) giveUp() { g.Do(mq.KeepAlive{Gateway: g.ID}, ignore) }
+func (g *gateway) expire() { g.Do(mq.KeepAlive{Gateway: g.ID}, ignore) }
 
 // sleep returns false if the gateway stops before the time has passed.
 func (g *gateway) sleep(d time.Duration) bool {

@@ -12,11 +12,11 @@ type inbox struct {
 
 func newInbox() inbox { return inbox{wake: make(chan struct{}, 1)} }
 
-func (b *inbox) add(f func()) {
-	b.mu.Lock()
-	b.waiting = append(b.waiting, f)
-	b.mu.Unlock()
-	signal(b.wake)
+func (in *inbox) add(f func()) {
+	in.mu.Lock()
+	in.waiting = append(in.waiting, f)
+	in.mu.Unlock()
+	signal(in.wake)
 }
 
 // signal fills a channel with room for one element, unless it is full.
@@ -27,10 +27,10 @@ func signal(c chan struct{}) {
 	}
 }
 
-func (b *inbox) take() []func() {
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	waiting := b.waiting
-	b.waiting = nil
+func (in *inbox) take() []func() {
+	in.mu.Lock()
+	defer in.mu.Unlock()
+	waiting := in.waiting
+	in.waiting = nil
 	return waiting
 }

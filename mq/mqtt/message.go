@@ -31,13 +31,13 @@ type message struct {
 func (m message) command(exchange, key string) mq.Publish {
 	c := mq.Publish{Exchange: exchange, Key: key, Messages: [][]byte{m.Payload}, Properties: m.properties()}
 	if expiry := m.Properties.MessageExpiry; expiry != nil {
-		c.TTL = min(max(1, seconds(*expiry)), longestTTL) // zero means no limit
+		c.TTL = min(max(1, seconds(*expiry)), maxTTL) // zero means no limit
 	}
 	return c
 }
 
-// longestTTL is the longest that the queue accepts.
-const longestTTL = 10 * 365 * 24 * time.Hour
+// maxTTL is the longest that the queue accepts.
+const maxTTL = 10 * 365 * 24 * time.Hour
 
 // properties encodes everything except the payload, as properties of AMQP that contain only
 // headers.

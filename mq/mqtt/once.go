@@ -20,7 +20,7 @@ type numbered struct {
 // syncProducer forgets the packet identifiers of messages that the queue has not stored.
 func (s *session) syncProducer() error {
 	var producer mq.ProducerState
-	s.do(ask(mq.DescribeProducer{Producer: s.Producer}, &producer))
+	s.do(query(mq.DescribeProducer{Producer: s.Producer}, &producer))
 	if err := s.wait(); err != nil {
 		return err
 	}
@@ -40,7 +40,7 @@ func (c *connection) publishOnce(m message) {
 	if _, again := c.Received[m.PacketID]; again {
 		c.whenStored(func() {
 			if _, stored := c.Received[m.PacketID]; stored {
-				c.answer(2, m.PacketID, outcome{})
+				c.sendAck(2, m.PacketID, outcome{})
 			}
 		})
 		return
@@ -51,17 +51,17 @@ func (c *connection) publishOnce(m message) {
 	}
 	n := &numbered{message: m}
 	c.publishNumbered(n)
-	c.unanswered = append(c.unanswered, n)
+	c.unacknowledged = append(c.unacknowledged, n)
 	c.whenStored(func() {
 		switch {
-		case len(c.unanswered) == 0 || c.unanswered[0] != n: // republish has answered
+		case len(c.unacknowledged) == 0 || c.unacknowledged[0] != n: // republish has answered
 		case n.err != nil:
 			c.republish()
 		default:
-			c.unanswered[0] = nil
-			c.unanswered = c.unanswered[1:]
+			c.unacknowledged[0] = nil
+			c.unacknowledged = c.unacknowledged[1:]
 			c.Published = n.sequence
-			c.answer(2, n.PacketID, n.outcome)
+			c.sendAck(2, n.PacketID, n.outcome)
 		}
 	})
 }
@@ -76,8 +76,8 @@ func (c *connection) publishNumbered(n *numbered) {
 // republish answers the messages from a refused one on. Its number is still free, so the queue has
 // refused the later ones too. They get new numbers, one at a time.
 func (c *connection) republish() {
-	rest := c.unanswered
-	c.unanswered = nil
+	rest := c.unacknowledged
+	c.unacknowledged = nil
 	if c.wait() != nil {
 		return
 	}
@@ -102,7 +102,7 @@ func (c *connection) republish() {
 			c.do(c.update(change{Received: map[uint16]*uint64{n.PacketID: nil}}))
 		}
 		c.Published = c.Sequence
-		c.answer(2, n.PacketID, n.outcome)
+		c.sendAck(2, n.PacketID, n.outcome)
 		if c.hasEnded() {
 			return
 		}
@@ -111,11 +111,11 @@ func (c *connection) republish() {
 
 // release forgets a packet identifier with QoS 2, so that the client can use it again.
 func (c *connection) release(id uint16) {
-	answer := &packets.Pubcomp{PacketID: id}
+	response := &packets.Pubcomp{PacketID: id}
 	if _, known := c.Received[id]; known {
 		c.do(c.update(change{Received: map[uint16]*uint64{id: nil}}))
 	} else {
-		answer.ReasonCode = packets.PubcompPacketIdentifierNotFound
+		response.ReasonCode = packets.PubcompPacketIdentifierNotFound
 	}
-	c.sendWhenStored(answer)
+	c.sendWhenStored(response)
 }

@@ -13,38 +13,38 @@ import (
 // operation is a command with a check of its answer. The check runs on the queue's goroutine.
 type operation struct {
 	command mq.Command
-	check   func(answer []byte) error
+	check   func(response []byte) error
 }
 
 // must returns an operation that fails if the command is refused, unless the reason is harmless.
 func must(c mq.Command, harmless ...error) operation {
-	return operation{c, func(answer []byte) error { return except(refusal(answer), harmless...) }}
+	return operation{c, func(response []byte) error { return except(responseError(response), harmless...) }}
 }
 
 // try returns an operation that stores the first refusal in err, instead of failing.
 func try(c mq.Command, err *error) operation {
-	return operation{c, func(answer []byte) error {
+	return operation{c, func(response []byte) error {
 		if *err == nil {
-			*err = refusal(answer)
+			*err = responseError(response)
 		}
 		return nil
 	}}
 }
 
-// ask is like must, and stores the result.
-func ask[R any](c front.Question[R], result *R, harmless ...error) operation {
-	return operation{c, func(answer []byte) (err error) {
-		*result, err = c.Result(answer)
+// query is like must, and stores the result.
+func query[R any](c front.Question[R], result *R, harmless ...error) operation {
+	return operation{c, func(response []byte) (err error) {
+		*result, err = c.Result(response)
 		return except(err, harmless...)
 	}}
 }
 
-// refusal returns the error in the answer to any command.
-func refusal(answer []byte) error {
-	if len(answer) > 0 && answer[0] == 0 {
+// responseError returns the error in the answer to any command.
+func responseError(response []byte) error {
+	if len(response) > 0 && response[0] == 0 {
 		return nil
 	}
-	return mq.SetValue{}.Result(answer)
+	return mq.SetValue{}.Result(response)
 }
 
 func except(err error, harmless ...error) error {
@@ -54,8 +54,8 @@ func except(err error, harmless ...error) error {
 	return err
 }
 
-// errNoAnswer means that a command may or may not have been applied.
-var errNoAnswer = errors.New("no answer from the queue")
+// errNoResponse means that a command may or may not have been applied.
+var errNoResponse = errors.New("no answer from the queue")
 
 // pipeline sends commands without waiting for their answers. Whatever a client is told goes
 // through then or wait, so it is never told of something that has not been stored.
@@ -70,9 +70,9 @@ type pipeline struct {
 
 // pending is a command without an answer, or one that follows such a command.
 type pending struct {
-	answered bool
-	err      error
-	after    []func(error)
+	completed bool
+	err       error
+	after     []func(error)
 }
 
 // do sends operations. They are applied in one step, up to the first that is refused, and not
@@ -94,10 +94,10 @@ func (p *pipeline) do(operations ...operation) {
 		fenced.Batch.Add(o.command)
 		checks[i] = o.check
 	}
-	p.send(operation{fenced, func(answer []byte) error {
-		answers, err := fenced.Result(answer)
-		for i, answer := range answers {
-			err = errors.Join(err, checks[i](answer))
+	p.send(operation{fenced, func(response []byte) error {
+		responses, err := fenced.Result(response)
+		for i, response := range responses {
+			err = errors.Join(err, checks[i](response))
 		}
 		return err
 	}}, slices.ContainsFunc(operations, usesLeases))
@@ -116,19 +116,19 @@ func (p *pipeline) send(o operation, leases bool) {
 	p.mu.Lock()
 	p.pending = append(p.pending, sent)
 	p.mu.Unlock()
-	p.gateway.Do(o.command, func(answer []byte, err error) {
+	p.gateway.Do(o.command, func(response []byte, err error) {
 		if err != nil {
-			err = fmt.Errorf("%w: %w", errNoAnswer, err)
+			err = fmt.Errorf("%w: %w", errNoResponse, err)
 			if leases { // the server no longer knows which it has
-				p.gateway.giveUp()
+				p.gateway.expire()
 			}
 		} else {
-			err = o.check(answer)
+			err = o.check(response)
 		}
 		p.mu.Lock()
 		defer p.mu.Unlock()
-		sent.answered, sent.err = true, err
-		for len(p.pending) > 0 && p.pending[0].answered {
+		sent.completed, sent.err = true, err
+		for len(p.pending) > 0 && p.pending[0].completed {
 			first := p.pending[0]
 			p.pending[0], p.pending = nil, p.pending[1:]
 			if p.err == nil && first.err != nil {
@@ -177,7 +177,7 @@ func (p *pipeline) reset() error {
 func (p *pipeline) findValues(filter string, visit func(mq.NamedValue)) error {
 	for find := (mq.FindValues{Filter: filter}); ; {
 		var found mq.FoundValues
-		p.do(ask(find, &found))
+		p.do(query(find, &found))
 		if err := p.wait(); err != nil {
 			return err
 		}

@@ -70,7 +70,7 @@ func (c *connection) publish(p *packets.Publish) {
 		c.do(c.publication(m, 0, result)...)
 		if p.QoS == 1 {
 			id := p.PacketID // p would keep the payload in memory
-			c.whenStored(func() { c.answer(1, id, *result) })
+			c.whenStored(func() { c.sendAck(1, id, *result) })
 		}
 	}
 }
@@ -96,8 +96,8 @@ func (s *session) publication(m message, sequence uint64, result *outcome) []ope
 		result.err = mq.ErrTooLarge
 		return nil
 	}
-	operations := []operation{{publish, func(answer []byte) error {
-		published, err := mq.Publish{}.Result(answer)
+	operations := []operation{{publish, func(response []byte) error {
+		published, err := mq.Publish{}.Result(response)
 		*result = outcome{unrouted: published.Copies == 0 && !published.Duplicate, err: err}
 		return nil
 	}}}
@@ -111,9 +111,9 @@ func (s *session) publication(m message, sequence uint64, result *outcome) []ope
 	return operations
 }
 
-// answer sends the PUBACK or PUBREC for a message. Version 3 has no way to refuse one, and a
+// sendAck sends the PUBACK or PUBREC for a message. Version 3 has no way to refuse one, and a
 // client keeps its message if the connection ends instead.
-func (c *connection) answer(qos byte, id uint16, result outcome) {
+func (c *connection) sendAck(qos byte, id uint16, result outcome) {
 	var reason byte
 	switch {
 	case errors.Is(result.err, mq.ErrQueueFull), errors.Is(result.err, mq.ErrTooLarge):

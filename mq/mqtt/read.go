@@ -27,17 +27,17 @@ const (
 	// A packet above longPacket also counts with the copies that decoding and its commands make.
 	longPacket   = 16 << 10
 	packetCopies = 5
-	// placeBytes is how much of a packet takes one of the maxWaiting places.
-	placeBytes = 64 << 10
+	// slotBytes is how much of a packet takes one of the maxWaiting places.
+	slotBytes = 64 << 10
 )
 
 // read passes packets to the inbox. If the client is silent for too long, the connection is
 // lost. Zero means that it may be.
-func (c *connection) read(patience time.Duration) {
+func (c *connection) read(timeout time.Duration) {
 	waiting := make(chan struct{}, maxWaiting)
 	pass := func(a arrival) {
-		places := min(1+a.length/placeBytes, maxWaiting)
-		for range places {
+		slots := min(1+a.length/slotBytes, maxWaiting)
+		for range slots {
 			select {
 			case waiting <- struct{}{}:
 			case <-c.ended:
@@ -47,17 +47,17 @@ func (c *connection) read(patience time.Duration) {
 		c.inbox.add(func() {
 			c.handle(a.Packet)
 			c.releasePacket(a.length, a.counted)
-			for range places {
+			for range slots {
 				<-waiting
 			}
 		})
 	}
-	c.patience = patience
+	c.readTimeout = timeout
 	for !c.hasEnded() {
-		c.limitReading()
+		c.extendReadDeadline()
 		a, err := c.next()
 		if err != nil {
-			c.hurry(reasonFor(err))
+			c.drain(reasonFor(err))
 			c.inbox.add(func() { c.end(byte(c.cause.Load())) })
 			return
 		}
@@ -77,8 +77,8 @@ func (c *connection) releasePacket(length, counted int) {
 	c.then(func(error) { c.share.In.Release(counted) })
 }
 
-// limitReading begins the time in which the client has to send the rest of a packet.
-func (c *connection) limitReading() { c.extend(c.conn.SetReadDeadline, c.patience) }
+// extendReadDeadline begins the time in which the client has to send the rest of a packet.
+func (c *connection) extendReadDeadline() { c.extend(c.conn.SetReadDeadline, c.readTimeout) }
 
 // next reads and decodes a packet.
 func (c *connection) next() (a arrival, err error) {
@@ -90,7 +90,7 @@ func (c *connection) next() (a arrival, err error) {
 		if !c.awaitUnblocked() {
 			return a, net.ErrClosed
 		}
-		c.limitReading()
+		c.extendReadDeadline()
 	}
 	packet, counted, err := c.readPacket(kind, length)
 	if err != nil {

@@ -20,7 +20,7 @@ import (
 
 const (
 	endedGateways = "mqtt-ended"
-	retryPause    = time.Second
+	retryDelay    = time.Second
 	maxRecoveries = 100 // sessions that are closed at the same time
 )
 
@@ -36,7 +36,7 @@ func (g *gateway) recoverOthers() error {
 	renew := func() error { // no lease can be extended beyond mq.MaxLease
 		old := held.Deliveries
 		p.do(must(mq.Publish{Key: own, Messages: [][]byte{fmt.Append(nil, g.ID)}}),
-			ask(mq.Receive{Queue: own, Consumer: holder, Max: 1, Lease: mq.MaxLease}, &held))
+			query(mq.Receive{Queue: own, Consumer: holder, Max: 1, Lease: mq.MaxLease}, &held))
 		for _, d := range old {
 			p.do(must(mq.Acknowledge{Queue: own, Consumer: holder, Leases: []mq.Lease{d.Lease}}))
 		}
@@ -50,7 +50,7 @@ func (g *gateway) recoverOthers() error {
 	go func() {
 		for g.sleep(mq.MaxLease / 2) {
 			if renew() != nil {
-				g.giveUp()
+				g.expire()
 			}
 		}
 	}()
@@ -65,13 +65,13 @@ func (g *gateway) watchEnded() {
 		receive := mq.Receive{Queue: endedGateways, Consumer: g.ID.Consumer(0), Max: 1, Lease: mq.MaxLease}
 		received, err := front.Ask(g, receive)
 		if err != nil {
-			g.giveUp()
+			g.expire()
 			return
 		}
 		for _, d := range received.Deliveries {
 			id, _ := strconv.ParseUint(string(d.Body), 10, 32) // other messages match no session
 			for id != 0 && !g.recoverGateway(mq.GatewayID(id)) {
-				if !g.sleep(retryPause) {
+				if !g.sleep(retryDelay) {
 					return
 				}
 			}
@@ -117,13 +117,13 @@ func (g *gateway) closeSession(client string, owner mq.GatewayID) (done bool) {
 		return false
 	}
 	defer g.Unregister(background{s})
-	var refused error
-	s.do(s.lock(&refused))
+	var lockErr error
+	s.do(s.lock(&lockErr))
 	exists, err := s.load()
 	switch {
 	case err != nil || !exists || s.Gateway != owner || owner == g.ID && s.Closed.IsZero():
 		err = errors.Join(err, s.unlock())
-	case refused != nil && !errors.Is(refused, mq.ErrUnknownQueue):
+	case lockErr != nil && !errors.Is(lockErr, mq.ErrUnknownQueue):
 		return false // the client is connecting, which may still fail
 	default:
 		err = s.close()
@@ -153,7 +153,7 @@ func (g *gateway) setTimer(client string, d time.Duration) {
 			delete(g.timers, client)
 		}
 		g.mu.Unlock()
-		for !g.closeSession(client, g.ID) && g.sleep(retryPause) {
+		for !g.closeSession(client, g.ID) && g.sleep(retryDelay) {
 		}
 	})
 	g.timers[client] = timer

@@ -25,7 +25,7 @@ const maxCopyBytes = 4 << 20
 // the session and the budget have room for it.
 func (c *connection) newDelivery(d fetched, m message, o options) *delivery {
 	made := &delivery{sent: sent{options: o}, feed: d.feed, lease: d.Lease}
-	if m.Properties.MessageExpiry == nil || d.feed.text != "" {
+	if m.Properties.MessageExpiry == nil || d.feed.sharedFilter != "" {
 		return made
 	}
 	if before := c.Sent[d.Message]; before.Properties != nil {
@@ -49,7 +49,7 @@ func (c *connection) dropCopy(d *delivery) {
 // rememberSent adds the messages in flight to the state.
 func (c *connection) rememberSent() {
 	for _, d := range c.inFlight {
-		if !d.released && d.feed.text == "" {
+		if !d.released && d.feed.sharedFilter == "" {
 			c.apply(change{Sent: map[uint64]*sent{d.lease.Message: &d.sent}})
 		}
 	}

@@ -138,7 +138,7 @@ func (s *retainedSearch) eachHead(visit func(mq.NamedValue)) error {
 			return err
 		}
 		var found mq.FoundValues
-		s.c.do(ask(mq.FindHeads{FindValues: find, Bytes: s.page}, &found))
+		s.c.do(query(mq.FindHeads{FindValues: find, Bytes: s.page}, &found))
 		if err := s.c.wait(); err != nil {
 			return err
 		}

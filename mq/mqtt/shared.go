@@ -29,7 +29,7 @@ func splitShared(text string) (group, filter string) {
 func (s *session) memberQueue(text string) string { return nameFor("member", s.client+"\x00"+text) }
 
 // joinGroup makes the client a member of a shared subscription. It returns why it can't.
-func (c *connection) joinGroup(text string) (refused error) {
+func (c *connection) joinGroup(text string) (rejection error) {
 	queue := nameFor("share", text)
 	if c.feeds[queue] != nil {
 		return nil
@@ -38,25 +38,25 @@ func (c *connection) joinGroup(text string) (refused error) {
 	declare := mq.DeclareQueue{Queue: queue, Options: mq.QueueOptions{DeliveryLimit: mq.NoDeliveryLimit, Expires: sharedExpiry}}
 	var declared mq.Declared
 	operations := []operation{
-		{declare, func(answer []byte) error {
-			declared, refused = declare.Result(answer)
+		{declare, func(response []byte) error {
+			declared, rejection = declare.Result(response)
 			return nil
 		}},
-		try(mq.Bind{Exchange: exchange, Queue: queue, Pattern: filter}, &refused),
-		try(mq.Subscribe{Queue: queue, Consumer: c.consumer}, &refused),
-		try(mq.DeclareQueue{Queue: c.memberQueue(text), Options: mq.QueueOptions{DeadLetters: queue}}, &refused),
+		try(mq.Bind{Exchange: exchange, Queue: queue, Pattern: filter}, &rejection),
+		try(mq.Subscribe{Queue: queue, Consumer: c.consumer}, &rejection),
+		try(mq.DeclareQueue{Queue: c.memberQueue(text), Options: mq.QueueOptions{DeadLetters: queue}}, &rejection),
 	}
 	c.do(operations...)
 	c.watch(queue, text) // also after a failure, so that the end of the connection unsubscribes
 	if err := c.wait(); err != nil {
 		return err
 	}
-	if refused != nil {
+	if rejection != nil {
 		c.stopFeed(c.feeds[queue])
 	} else if declared.Created && c.gateway.Upgraded() {
 		c.do(must(mq.SetValue{Name: queue, Value: []byte("counted")}))
 	}
-	return refused
+	return rejection
 }
 
 // leaveGroup ends a membership. The last member deletes the shared subscription with its
@@ -65,7 +65,7 @@ func (s *session) leaveGroup(text string) {
 	queue := nameFor("share", text)
 	var counted mq.FoundValues
 	s.do(must(mq.DeleteQueue{Queue: s.memberQueue(text)}, mq.ErrUnknownQueue))
-	s.do(ask(mq.FindValues{Filter: queue}, &counted))
+	s.do(query(mq.FindValues{Filter: queue}, &counted))
 	if s.wait() == nil && len(counted.Values) > 0 {
 		s.do(must(mq.DeleteQueue{Queue: queue, IfUnused: true}, mq.ErrInUse, mq.ErrUnknownQueue))
 	}

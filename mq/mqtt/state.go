@@ -105,8 +105,8 @@ func (s *session) checkpoint() operation {
 func (s *session) replaceState(value []byte) operation {
 	obsolete := s.journal.names
 	s.journal.names, s.journal.budget = nil, len(value)
-	return operation{mq.SetValue{Name: s.queue, Value: value}, func(answer []byte) error {
-		if err := refusal(answer); err != nil {
+	return operation{mq.SetValue{Name: s.queue, Value: value}, func(response []byte) error {
+		if err := responseError(response); err != nil {
 			return err
 		}
 		for _, name := range obsolete {
@@ -120,7 +120,7 @@ func (s *session) replaceState(value []byte) operation {
 func (s *session) load() (exists bool, err error) {
 	var found mq.FoundValues
 	var changes []mq.NamedValue
-	s.do(ask(mq.FindValues{Filter: s.queue}, &found))
+	s.do(query(mq.FindValues{Filter: s.queue}, &found))
 	if err := s.findValues(s.journal.prefix+"/#", func(v mq.NamedValue) { changes = append(changes, v) }); err != nil {
 		return false, err
 	}

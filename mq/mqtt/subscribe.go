@@ -62,7 +62,7 @@ func (c *connection) keepOrder(p packets.Packet) {
 	switch p.(type) {
 	case *packets.Subscribe:
 		if last := c.gateway.subscribing.Load(); last == nil || last.from != c {
-			last = c.gateway.subscribing.Swap(&unpassed{c, make(chan struct{})})
+			last = c.gateway.subscribing.Swap(&pendingSubscribe{c, make(chan struct{})})
 			if last != nil {
 				close(last.passed)
 			}
@@ -81,8 +81,8 @@ func (c *connection) keepOrder(p packets.Packet) {
 	}
 }
 
-// unpassed is a SUBSCRIBE that is not yet passed to the queue.
-type unpassed struct {
+// pendingSubscribe is a SUBSCRIBE that is not yet passed to the queue.
+type pendingSubscribe struct {
 	from   *connection
 	passed chan struct{} // closed by the goroutine that removes it from the gateway
 }
@@ -108,8 +108,8 @@ func (c *connection) subscribe(p *packets.Subscribe) {
 		c.end(packets.DisconnectProtocolError)
 		return
 	}
-	answer := &packets.Suback{PacketID: p.PacketID, Reasons: make([]byte, len(p.Subscriptions))}
-	refused := make([]error, len(p.Subscriptions))
+	response := &packets.Suback{PacketID: p.PacketID, Reasons: make([]byte, len(p.Subscriptions))}
+	rejections := make([]error, len(p.Subscriptions))
 	known := make([]bool, len(p.Subscriptions))
 	subscriptions := make([]subscription, len(p.Subscriptions))
 	for i, o := range p.Subscriptions {
@@ -118,19 +118,19 @@ func (c *connection) subscribe(p *packets.Subscribe) {
 		}
 		_, known[i] = c.Subscriptions[o.Topic]
 		if !known[i] && len(c.Subscriptions) >= maxSubscriptions {
-			refused[i] = errTooMany
+			rejections[i] = errTooMany
 			continue
 		}
 		if !known[i] && c.admitSubscription(o.Topic) != nil {
-			refused[i] = errTooMany
+			rejections[i] = errTooMany
 			continue
 		}
 		subscriptions[i] = subscription{QoS: o.QoS, NoLocal: o.NoLocal, RetainAsPublished: o.RetainAsPublished, Identifier: valueOr(identifier, 0)}
 		c.setSubscription(o.Topic, &subscriptions[i]) // first, so that the end of the session removes what follows
 		if isShared(o.Topic) {
-			refused[i] = c.joinGroup(o.Topic)
+			rejections[i] = c.joinGroup(o.Topic)
 		} else {
-			c.do(try(mq.Bind{Exchange: exchange, Queue: c.queue, Pattern: o.Topic}, &refused[i]))
+			c.do(try(mq.Bind{Exchange: exchange, Queue: c.queue, Pattern: o.Topic}, &rejections[i]))
 		}
 	}
 	c.releasePublishers()
@@ -138,15 +138,15 @@ func (c *connection) subscribe(p *packets.Subscribe) {
 		return
 	}
 	for i, o := range p.Subscriptions {
-		answer.Reasons[i] = o.QoS
+		response.Reasons[i] = o.QoS
 		switch {
 		case tooLong(o.Topic):
-			answer.Reasons[i] = packets.SubackTopicFilterinvalid
-		case refused[i] == errTooMany:
-			answer.Reasons[i] = packets.SubackQuotaexceeded
-		case refused[i] != nil:
-			c.gateway.Log.Warn("MQTT: the queue refuses a subscription", "client", c.client, "filter", o.Topic, "error", refused[i])
-			answer.Reasons[i] = packets.SubackUnspecifiederror
+			response.Reasons[i] = packets.SubackTopicFilterinvalid
+		case rejections[i] == errTooMany:
+			response.Reasons[i] = packets.SubackQuotaexceeded
+		case rejections[i] != nil:
+			c.gateway.Log.Warn("MQTT: the queue refuses a subscription", "client", c.client, "filter", o.Topic, "error", rejections[i])
+			response.Reasons[i] = packets.SubackUnspecifiederror
 			c.setSubscription(o.Topic, nil)
 		case isShared(o.Topic):
 		case o.RetainHandling == sendRetained, o.RetainHandling == sendRetainedIfNew && !known[i]:
@@ -154,7 +154,7 @@ func (c *connection) subscribe(p *packets.Subscribe) {
 		}
 	}
 	if c.wait() == nil && !c.hasEnded() { // the end may have interrupted queueRetained
-		c.send(answer)
+		c.send(response)
 	}
 }
 
@@ -184,10 +184,10 @@ func (c *connection) unsubscribe(p *packets.Unsubscribe) {
 		c.end(packets.DisconnectMalformedPacket)
 		return
 	}
-	answer := &packets.Unsuback{PacketID: p.PacketID}
+	response := &packets.Unsuback{PacketID: p.PacketID}
 	for _, filter := range p.Topics {
 		if _, known := c.Subscriptions[filter]; !known {
-			answer.Reasons = append(answer.Reasons, packets.UnsubackNoSubscriptionFound)
+			response.Reasons = append(response.Reasons, packets.UnsubackNoSubscriptionFound)
 			continue
 		}
 		if !isShared(filter) {
@@ -199,7 +199,7 @@ func (c *connection) unsubscribe(p *packets.Unsubscribe) {
 			c.leaveGroup(filter)
 		}
 		c.setSubscription(filter, nil)
-		answer.Reasons = append(answer.Reasons, packets.UnsubackSuccess)
+		response.Reasons = append(response.Reasons, packets.UnsubackSuccess)
 	}
-	c.sendWhenStored(answer)
+	c.sendWhenStored(response)
 }

@@ -19,43 +19,43 @@ const (
 	// lock, which take 0.7 s. Each attempt needs answers from the queue, so the time in which
 	// the whole cluster stands still doesn't count. See also mayHaveDied.
 	silentAttempts = 19
-	longestPause   = 50 * time.Millisecond
+	maxRetryDelay  = 50 * time.Millisecond
 )
 
 var errElsewhere = errors.New("the client is connected to another server, which doesn't end that connection")
 
 var errAbandoned = errors.New("the client has given up its connection")
 
-func callsOf(g mq.GatewayID) string { return fmt.Sprintf("mqtt-server/%d", g) }
+func takeoverQueue(g mq.GatewayID) string { return fmt.Sprintf("mqtt-server/%d", g) }
 
 // takeOver takes the lock and loads the state. It reports whether there is one.
 func (s *session) takeOver() (exists bool, err error) {
-	var called mq.GatewayID
+	var notified mq.GatewayID
 	silent := 0
-	for waited, pause := time.Duration(0), time.Millisecond; waited < takeOverTimeout; pause = min(2*pause, longestPause) {
-		var refused error
+	for waited, pause := time.Duration(0), time.Millisecond; waited < takeOverTimeout; pause = min(2*pause, maxRetryDelay) {
+		var lockErr error
 		// Queues of release 0.2 have other options.
 		s.do(must(mq.DeclareQueue{Queue: s.queue, Options: mq.QueueOptions{DeliveryLimit: mq.NoDeliveryLimit}}, mq.ErrMismatch))
-		s.do(s.lock(&refused))
-		if exists, err = s.load(); err != nil || refused == nil {
+		s.do(s.lock(&lockErr))
+		if exists, err = s.load(); err != nil || lockErr == nil {
 			return exists, err
 		}
-		if err := except(refused, mq.ErrInUse, mq.ErrUnknownQueue); err != nil {
+		if err := except(lockErr, mq.ErrInUse, mq.ErrUnknownQueue); err != nil {
 			return false, err
 		}
 		if s.abandoned() {
 			return false, errAbandoned
 		}
 		if other := s.Gateway; other != 0 && other != s.gateway.ID {
-			var calls mq.QueueStatistics
-			s.do(ask(mq.Statistics{Queue: callsOf(other)}, &calls, mq.ErrUnknownQueue))
+			var requests mq.QueueStatistics
+			s.do(query(mq.Statistics{Queue: takeoverQueue(other)}, &requests, mq.ErrUnknownQueue))
 			if err := s.wait(); err != nil {
 				return false, err
 			}
 			silent++
-			if other != called || calls.Ready == 0 {
-				called, silent = other, 0
-				s.do(must(mq.Publish{Key: callsOf(other), Messages: [][]byte{[]byte(s.client)}}, mq.ErrUnknownQueue))
+			if other != notified || requests.Ready == 0 {
+				notified, silent = other, 0
+				s.do(must(mq.Publish{Key: takeoverQueue(other), Messages: [][]byte{[]byte(s.client)}}, mq.ErrUnknownQueue))
 			} else if silent >= silentAttempts && s.gateway.mayHaveDied() {
 				s.gateway.Log.Warn("MQTT: a client's previous server doesn't answer; ending its connections", "client", s.client, "gateway", other)
 				s.do(must(mq.KeepAlive{Gateway: other}, mq.ErrUnknownGateway))
@@ -77,17 +77,17 @@ func (g *gateway) mayHaveDied() bool {
 	return !ok || q.ExitedWithin(takeOverTimeout)
 }
 
-// answerCalls ends the connections of clients that have connected to other servers.
-func (g *gateway) answerCalls() {
-	receive := mq.Receive{Queue: callsOf(g.ID), Consumer: g.ID.Consumer(0), Max: mq.MaxBatch, Remove: true}
-	g.Do(receive, func(answer []byte, _ error) {
-		received, err := receive.Result(answer)
+// handleTakeovers ends the connections of clients that have connected to other servers.
+func (g *gateway) handleTakeovers() {
+	receive := mq.Receive{Queue: takeoverQueue(g.ID), Consumer: g.ID.Consumer(0), Max: mq.MaxBatch, Remove: true}
+	g.Do(receive, func(response []byte, _ error) {
+		received, err := receive.Result(response)
 		if err != nil {
 			return // a lost call is repeated
 		}
 		g.queueClock.set(received.Now)
 		if len(received.Deliveries) > 0 {
-			g.answerCalls() // there may be more
+			g.handleTakeovers() // there may be more
 		}
 		g.mu.Lock()
 		defer g.mu.Unlock()
@@ -149,6 +149,6 @@ func (c *connection) isAbandoned() bool {
 	}
 	c.extend(c.conn.SetReadDeadline, endOfStreamWait)
 	_, err := c.in.Peek(1)
-	c.limitReading()
+	c.extendReadDeadline()
 	return err != nil && !errors.Is(err, os.ErrDeadlineExceeded)
 }
