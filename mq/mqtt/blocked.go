@@ -8,26 +8,27 @@ import (
 	"quorumlab/mq"
 )
 
-// MQTT has no packet that blocks a publisher. A server withholds its acknowledgements instead, and
-// must still answer all other packets (MQTT 5 §4.9). So publishes wait here while the queue is short of
-// memory or disk space. If too many wait, the connection isn't read, and TCP stops the client.
+// MQTT has no packet for blocking a publisher. A server withholds its acknowledgements instead, but
+// must keep responding to all other packets (MQTT 5 §4.9). PUBLISH packets are therefore held here
+// while the queue is low on memory or disk space. If too many are held, the server stops reading
+// from the connection, and TCP flow control blocks the client.
 
-// Limits of the packets that wait.
+// These constants limit the packets that a connection may hold while publishers are blocked.
 const (
 	maxHeldPackets = 1000
 	maxHeldBytes   = 256 << 10
 )
 
-// held are the packets of a connection that wait.
+// held contains the packets that a connection is holding back while publishers are blocked.
 type held struct {
 	mu      sync.Mutex
 	packets []arrival
 	bytes   int
-	passed  chan struct{} // closed when all have been passed on; nil if none wait
+	passed  chan struct{} // closed when all held packets have been released; nil if there are none
 }
 
-// hold keeps a packet if it has to wait, and later calls pass with it. It returns when the next packet
-// may be read.
+// hold holds back a packet if necessary, and reports whether it did. A held packet is later given
+// to pass. The call blocks until the next packet may be read.
 func (c *connection) hold(a arrival, pass func(arrival)) (kept bool) {
 	_, publishes := a.Packet.(*packets.Publish)
 	_, disconnects := a.Packet.(*packets.Disconnect)
@@ -36,7 +37,7 @@ func (c *connection) hold(a arrival, pass func(arrival)) (kept bool) {
 	mustWait := publishes && blocked && !a.deletesRetained() // deleting a retained message may free memory
 	h := &c.held
 	h.mu.Lock()
-	mustKeepOrder := (publishes || disconnects) && h.passed != nil // earlier packets are waiting
+	mustKeepOrder := (publishes || disconnects) && h.passed != nil // earlier packets are already being held
 	if !mustWait && !mustKeepOrder {
 		h.mu.Unlock()
 		return false
@@ -52,32 +53,34 @@ func (c *connection) hold(a arrival, pass func(arrival)) (kept bool) {
 	if a.deletesRetained() {
 		c.deleteEarly(a.Packet.(*packets.Publish))
 	}
-	if full || disconnects { // the end of the connection must not overtake a DISCONNECT
+	if full || disconnects { // a DISCONNECT must be handled before the reader sees the socket close
 		<-passed
 	}
 	return true
 }
 
-// maxDeletion is the length of the longest packet that may delete a retained message while publishers
-// are blocked. Subscribers get it too, so it must not carry much.
+// maxDeletion is the maximum size of a packet that may delete a retained message while publishers
+// are blocked. The packet is also forwarded to subscribers, so it must be small.
 const maxDeletion = 1 << 10
 
-// deletesRetained reports whether the packet may be what ends a lack of memory.
+// deletesRetained reports whether the packet is a small PUBLISH that deletes a retained message,
+// and so may free memory.
 func (a arrival) deletesRetained() bool {
 	p, ok := a.Packet.(*packets.Publish)
 	return ok && p.Retain && len(p.Payload) == 0 && a.length <= maxDeletion
 }
 
-// deleteEarly deletes a retained message for a packet that waits behind others. The packet does so
-// again in its turn, so the result is the same.
+// deleteEarly immediately deletes the retained message for a packet that is being held behind other
+// packets. The packet repeats the deletion when it is handled, so the final result is the same.
 func (c *connection) deleteEarly(p *packets.Publish) {
-	repeated := p.QoS == 2 && p.Duplicate // it may have had its effect long ago
+	repeated := p.QoS == 2 && p.Duplicate // the original may have been applied long ago
 	if topic := p.Topic; validTopic(topic) && !repeated {
 		c.inbox.add(func() { c.do(must(mq.SetValue{Name: retainedPrefix + topic})) })
 	}
 }
 
-// awaitUnblocked returns false if the connection ends while publishers are blocked.
+// awaitUnblocked waits until publishers are no longer blocked. It returns false if the connection
+// ends first.
 func (c *connection) awaitUnblocked() bool {
 	for _, changed := c.gateway.Blocked(); changed != nil; _, changed = c.gateway.Blocked() {
 		select {
@@ -89,9 +92,9 @@ func (c *connection) awaitUnblocked() bool {
 	return true
 }
 
-// passHeld passes the packets on when publishers are no longer blocked.
+// passHeld waits until publishers are unblocked, and then calls pass for each held packet.
 func (c *connection) passHeld(pass func(arrival)) {
-	unblocked := c.awaitUnblocked() // otherwise, none of them was acknowledged
+	unblocked := c.awaitUnblocked() // if the connection ended, drop the packets; none was acknowledged
 	h := &c.held
 	h.mu.Lock()
 	defer h.mu.Unlock()

@@ -7,25 +7,28 @@ import (
 	"quorumlab/internal/server/upgrade"
 )
 
-// Deadlines are dates in the queue's own time, which no single server's clock can advance. Releases up
-// to 0.3 store dates of the wall clock instead, and so does a cluster until all its servers are newer.
+// Deadlines are stored in the queue's logical time, which no single server's clock can advance.
+// Releases up to 0.3 store wall clock times instead, as does any cluster until all of its servers
+// have been upgraded.
 
-// queueEpoch is the date at which the queue's time is zero. It is long before any date of a wall clock.
+// queueEpoch is the date that represents time zero on the queue's clock. It is so far in the past
+// that queue times cannot be confused with wall clock times.
 var queueEpoch = time.Date(2, 1, 1, 0, 0, 0, 0, time.UTC)
 
 func isQueueDate(t time.Time) bool { return t.Year() < 1000 }
 
-// clockInterval is how often a gateway asks the queue for its time.
+// clockInterval is how often a gateway fetches the queue's current time.
 const clockInterval = 5 * time.Second
 
-// clock replaces the time of sessions, wills and retained messages. The queue of package mqtest is one, so
-// that a test can skip time.
+// clock is implemented by queues that provide their own time source for sessions, wills and
+// retained messages. Package mqtest uses it to let tests advance time.
 type clock interface {
 	Now() time.Time
 	AfterFunc(d time.Duration, f func()) *time.Timer
 }
 
-// queueClock continues the last time that the queue has reported, with the monotonic clock.
+// queueClock estimates the queue's time by adding the elapsed monotonic time to the last reported
+// value.
 type queueClock struct {
 	mu       sync.Mutex
 	reported time.Duration
@@ -44,14 +47,15 @@ func (c *queueClock) now() time.Time {
 	return queueEpoch.Add(c.reported + time.Since(c.at))
 }
 
-// followQueueTime keeps the clock right, because the queue doesn't count every outage.
+// followQueueTime periodically resynchronises the local estimate, because the queue's clock does
+// not advance during every outage.
 func (g *gateway) followQueueTime() {
 	for g.sleep(clockInterval) {
-		g.handleTakeovers() // the answer has the time
+		g.handleTakeovers() // the response includes the queue's time
 	}
 }
 
-// now returns the date from which a new deadline counts.
+// now returns the current time to use as the base for new deadlines.
 func (g *gateway) now() time.Time {
 	if _, replaced := g.Queue.(clock); !replaced && g.Reached(upgrade.Release04) {
 		return g.queueClock.now()
@@ -59,7 +63,7 @@ func (g *gateway) now() time.Time {
 	return g.wallTime()
 }
 
-// nowFor returns the present on the clock of a stored date.
+// nowFor returns the current time on whichever clock produced the stored date.
 func (g *gateway) nowFor(date time.Time) time.Time {
 	if isQueueDate(date) {
 		return g.queueClock.now()

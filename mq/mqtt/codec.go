@@ -13,15 +13,18 @@ import (
 	"quorumlab/mq"
 )
 
-// codec reads and writes packets. In this program, all packets have the form of version 5.
+// codec encodes and decodes the packets of one MQTT version. Internally, all packets use the MQTT 5
+// representation.
 type codec interface {
 	decode(packet []byte) (packets.Packet, error)
 	write(w io.Writer, p packets.Packet) error
-	// head encodes a PUBLISH packet up to its payload, with any number of subscription identifiers.
+	// head encodes everything in a PUBLISH packet except the payload. It supports any number of
+	// subscription identifiers.
 	head(p *packets.Publish, identifiers []int) []byte
 }
 
-// publishHead implements head. The properties include their length.
+// publishHead implements codec.head for both versions. The properties must already include their
+// length prefix.
 func publishHead(p *packets.Publish, properties []byte) []byte {
 	length := 2 + len(p.Topic) + len(properties) + 2*int(min(p.QoS, 1))
 	b := append(make([]byte, 0, 5+length), packets.PUBLISH<<4|p.ToControlPacket().Flags)
@@ -33,7 +36,8 @@ func publishHead(p *packets.Publish, properties []byte) []byte {
 	return append(b, properties...)
 }
 
-// validFlags checks the first byte of a packet (MQTT 5 §2.1.3). The libraries don't.
+// validFlags checks the flags in a packet's first byte (MQTT 5 §2.1.3), which the packet libraries
+// do not validate.
 func validFlags(first byte) bool {
 	switch first >> 4 {
 	case packets.PUBLISH:
@@ -45,11 +49,13 @@ func validFlags(first byte) bool {
 }
 
 const (
-	// maxPacket is the length of the longest packet that clients may send.
+	// maxPacket is the maximum size of a packet that a client may send.
 	maxPacket = mq.MaxMessageBytes + 64<<10
-	// maxConnect is the same for the first packet, before the client has given a password.
+	// maxConnect is the maximum size of a CONNECT packet, which is read before the client has
+	// authenticated.
 	maxConnect = 128 << 10
-	// maxRequest is the same for other packets than PUBLISH, which may list many filters.
+	// maxRequest is the maximum size of packets other than PUBLISH. It leaves space for long lists
+	// of topic filters.
 	maxRequest = 1 << 20
 )
 
@@ -58,13 +64,14 @@ var (
 	errMalformed = errors.New("malformed packet")
 )
 
-// peekPacket returns the type of the next packet of either version, and its length with the header.
+// peekPacket returns the type and total size of the next packet without consuming it. It works for
+// all protocol versions.
 func peekPacket(r *bufio.Reader, limit int) (kind byte, length int, err error) {
 	if _, err := r.Peek(2); err != nil {
 		return 0, 0, err
 	}
 	header, n := 2, 0
-	for ; ; header++ { // the length has one to four bytes
+	for ; ; header++ { // the remaining length field takes one to four bytes
 		start, err := r.Peek(header)
 		if err != nil {
 			return 0, 0, err
@@ -85,8 +92,8 @@ func peekPacket(r *bufio.Reader, limit int) (kind byte, length int, err error) {
 	return kind, header + n, nil
 }
 
-// codecOf finds out which version a client speaks, from its first packet. Version 3.1 differs
-// from 3.1.1 only in its name.
+// codecOf selects the codec for a client from its CONNECT packet. MQTT 3.1 shares a codec with
+// 3.1.1, from which it differs only in the protocol name and level.
 func codecOf(connect []byte) (codec, error) {
 	if connect[0] != packets.CONNECT<<4 {
 		return nil, errMalformed
@@ -106,14 +113,14 @@ func codecOf(connect []byte) (codec, error) {
 
 var errVersion = errors.New("unsupported version")
 
-// version5 is the codec of MQTT 5.
+// version5 is the codec for MQTT 5.
 type version5 struct{}
 
 func (version5) decode(packet []byte) (packets.Packet, error) {
 	if !validFlags(packet[0]) {
 		return nil, errMalformed
 	}
-	if packet[0]>>4 == packets.DISCONNECT && packet[1] == 0 { // the library needs a reason code
+	if packet[0]>>4 == packets.DISCONNECT && packet[1] == 0 { // the library cannot parse a DISCONNECT without a reason code
 		return &packets.Disconnect{Properties: &packets.Properties{}}, nil
 	}
 	p, err := packets.ReadPacket(bytes.NewReader(packet))
@@ -131,14 +138,15 @@ func (version5) head(p *packets.Publish, identifiers []int) []byte {
 	return publishHead(p, append(binary.AppendUvarint(nil, uint64(len(properties))), properties...))
 }
 
-// packProperties encodes the properties of a PUBLISH packet. Users of mqtest choose the release of the
-// library, and since 0.24 its method returns an error too.
+// packProperties encodes the properties of a PUBLISH packet. It supports two signatures of the
+// library's Pack method, because users of mqtest choose the library version, and version 0.24 added
+// an error result.
 func packProperties(properties any) []byte {
 	if old, ok := properties.(interface{ Pack(byte) []byte }); ok {
 		return old.Pack(packets.PUBLISH)
 	}
 	recent := properties.(interface{ Pack(byte) ([]byte, error) })
-	packed, _ := recent.Pack(packets.PUBLISH) // only a subscription identifier can fail
+	packed, _ := recent.Pack(packets.PUBLISH) // only a subscription identifier can cause an error
 	return packed
 }
 

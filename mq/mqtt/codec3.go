@@ -9,7 +9,7 @@ import (
 	"github.com/eclipse/paho.golang/packets"
 )
 
-// version3 is the codec of MQTT 3.1.1. It translates to and from the packets of version 5.
+// version3 is the codec for MQTT 3.1 and 3.1.1. It translates to and from the MQTT 5 packet types.
 type version3 struct{}
 
 func (version3) decode(packet []byte) (packets.Packet, error) {
@@ -64,8 +64,9 @@ func (version3) decode(packet []byte) (packets.Packet, error) {
 
 func (version3) head(p *packets.Publish, _ []int) []byte { return publishHead(p, nil) }
 
-// connectCodes translates the reasons for which a server refuses a connection. For others, it
-// only closes the connection ([MQTT-3.2.2-6] of version 3.1.1).
+// connectCodes maps MQTT 5 CONNACK reason codes to MQTT 3 return codes. If a reason has no
+// equivalent, the server closes the connection without sending a CONNACK ([MQTT-3.2.2-6] in version
+// 3.1.1).
 var connectCodes = map[byte]byte{
 	packets.ConnackSuccess:                    v3.Accepted,
 	packets.ConnackUnsupportedProtocolVersion: v3.ErrRefusedBadProtocolVersion,
@@ -115,5 +116,5 @@ func (version3) write(w io.Writer, p packets.Packet) error {
 	case *packets.Pingresp:
 		return v3.NewControlPacket(v3.Pingresp).Write(w)
 	}
-	return nil // this version has no such packet, and the connection is closed without it
+	return nil // MQTT 3 servers cannot send this packet, so the connection closes silently
 }

@@ -13,7 +13,8 @@ import (
 	"quorumlab/mq"
 )
 
-// readConnect reads the first packet and checks it. It returns nil if the client may not connect.
+// readConnect reads and validates the CONNECT packet. It returns nil if the connection must be
+// rejected.
 func (c *connection) readConnect(g *gateway) *packets.Connect {
 	c.readTimeout = connectTimeout
 	c.extendReadDeadline()
@@ -29,7 +30,7 @@ func (c *connection) readConnect(g *gateway) *packets.Connect {
 	if c.codec, err = codecOf(packet); errors.Is(err, errVersion) {
 		return c.reject(packets.ConnackUnsupportedProtocolVersion)
 	} else if err != nil {
-		return nil // it is another protocol
+		return nil // the client is not speaking MQTT
 	}
 	first, err := c.codec.decode(packet)
 	p, ok := first.(*packets.Connect)
@@ -54,7 +55,8 @@ func (c *connection) readConnect(g *gateway) *packets.Connect {
 	return p
 }
 
-// admits checks a user's password, and logs if it is wrong. A server without users admits any client.
+// admits reports whether a client's password is correct, and logs a warning if it is not. If no
+// users are configured, every client is admitted.
 func (g *gateway) admits(client net.Addr, p *packets.Connect) bool {
 	login := refusals.Login{Protocol: "MQTT", Client: client.String(), User: p.Username, Password: string(p.Password)}
 	if g.users == nil || login.IsValid(g.users) {
@@ -66,7 +68,7 @@ func (g *gateway) admits(client net.Addr, p *packets.Connect) bool {
 
 func (c *connection) reject(reason byte) *packets.Connect {
 	c.send(&packets.Connack{ReasonCode: reason})
-	_ = c.out.Flush() // the client may be gone
+	_ = c.out.Flush() // the client may already have disconnected
 	return nil
 }
 
@@ -77,7 +79,8 @@ func clientOf(p *packets.Connect) string {
 	return p.ClientID
 }
 
-// begin opens the session and answers the first packet.
+// begin opens the client's session and sends the CONNACK. It reports whether the connection was
+// accepted.
 func (c *connection) begin(p *packets.Connect) bool {
 	if err := c.gateway.Admit(mq.DeclareQueue{Queue: c.queue}); err != nil {
 		c.reject(packets.ConnackQuotaExceeded)
@@ -120,8 +123,8 @@ func (c *connection) disconnect(p *packets.Disconnect) {
 	c.end(lost)
 }
 
-// finish closes the session after the connection has ended. The socket stays open meanwhile,
-// so that a client can wait until all this is stored.
+// finish closes the session after the connection has ended. The socket stays open in the meantime,
+// so that a client can wait for it to close to know that the session has been stored.
 func (c *connection) finish() {
 	defer time.AfterFunc(closeTimeout, func() { _ = c.conn.Close() }).Stop()
 	if err := except(c.reset(), mq.ErrUnknownGateway); err != nil {
@@ -132,9 +135,9 @@ func (c *connection) finish() {
 	c.stopDeliveries()
 	err := c.wait()
 	switch {
-	case errors.Is(lockErr, mq.ErrUnknownQueue): // an AMQP client has deleted it
+	case errors.Is(lockErr, mq.ErrUnknownQueue): // an AMQP client has deleted the session's queue
 		c.Expiry = 0
-	case lockErr != nil: // another server may have the session by now
+	case lockErr != nil: // another server may have taken over the session
 		c.gateway.report("can't close a session", c.client, lockErr)
 		return
 	}
@@ -147,7 +150,7 @@ func (c *connection) finish() {
 	c.gateway.report("can't close a session", c.client, err)
 }
 
-// valueOr returns the value of a property, or its default.
+// valueOr returns the value of an optional property, or otherwise if the property is absent.
 func valueOr[T any](property *T, otherwise T) T {
 	if property == nil {
 		return otherwise

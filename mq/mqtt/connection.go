@@ -14,42 +14,43 @@ import (
 )
 
 const (
-	connectTimeout = 10 * time.Second // for the first packet
-	writeTimeout   = 30 * time.Second // for a client that doesn't read
-	closeTimeout   = time.Second      // for the queue, before the socket is closed
-	// A connection that has to end may still read and write for these times.
+	connectTimeout = 10 * time.Second // time limit for receiving the CONNECT packet
+	writeTimeout   = 30 * time.Second // time limit for writing to a client that has stopped reading
+	closeTimeout   = time.Second      // how long to wait for the queue before closing the socket
+	// These are the grace periods in which a closing connection may still read and write.
 	drainReadTimeout  = 50 * time.Millisecond
 	drainWriteTimeout = 250 * time.Millisecond
 
-	maxWaiting = 100 // packets that were read and not yet handled
-	maxAliases = 100 // topic aliases of a client
+	maxWaiting = 100 // maximum number of packets read but not yet handled
+	maxAliases = 100 // maximum number of topic aliases per client
 )
 
-// lost is the reason to end a connection without a DISCONNECT packet. It is not in the protocol.
+// lost is a pseudo reason code, not defined by MQTT, that closes a connection without sending a
+// DISCONNECT packet.
 const lost = 0xff
 
-// connection is the connection of a client.
+// connection is an MQTT client connection.
 type connection struct {
-	*session    // nil before the first packet
+	*session    // nil until the CONNECT packet has been read
 	conn        net.Conn
 	share       *budget.Client
 	in          *bufio.Reader
-	readTimeout time.Duration // for a packet; only the reader uses it
+	readTimeout time.Duration // time limit for reading a packet; used only by the reader
 	out         *bufio.Writer
 	codec       codec
 	inbox       inbox
 	held        held
 
 	deadlines sync.Mutex
-	cause     atomic.Uint32 // the first reason given to hurry, or zero
+	cause     atomic.Uint32 // first reason code passed to drain, or zero
 	ending    sync.Once
-	reason    byte          // the first reason given to end
-	ended     chan struct{} // closed by end
-	done      chan struct{} // closed when the session is free for the client's next connection
+	reason    byte          // first reason code passed to end
+	ended     chan struct{} // closed by the end method
+	done      chan struct{} // closed when the client's next connection may take the session
 
 	aliases        map[uint16]string
-	maxPacketSize  uint32      // packet that the client accepts; zero means no limit
-	unacknowledged []*numbered // oldest first
+	maxPacketSize  uint32      // largest packet that the client accepts; zero means unlimited
+	unacknowledged []*numbered // QoS 2 publishes awaiting a PUBREC, oldest first
 	deliveries
 }
 
@@ -60,7 +61,7 @@ func serve(g *gateway, conn net.Conn, share *budget.Client) {
 	}
 	share.In.Resumed = c.extendReadDeadline
 	share.In.Disconnect = func() { c.end(packets.DisconnectQuotaExceeded) }
-	if g == nil || !g.Await() || !g.Register(c) { // nil after Shutdown
+	if g == nil || !g.Await() || !g.Register(c) { // g is nil after Shutdown
 		_ = conn.Close()
 		return
 	}
@@ -82,12 +83,12 @@ func serve(g *gateway, conn net.Conn, share *budget.Client) {
 	if c.reason != lost {
 		c.send(&packets.Disconnect{ReasonCode: c.reason})
 	}
-	_ = c.out.Flush() // the client may be gone
+	_ = c.out.Flush() // the client may already have disconnected
 	c.finish()
 }
 
-// drain ends the connection once the packets that have arrived are handled. They may include
-// acknowledgements or a DISCONNECT. Any goroutine may call it.
+// drain ends the connection after handling the packets that have already arrived, which may include
+// acknowledgements or a DISCONNECT. It is safe to call from any goroutine.
 func (c *connection) drain(reason byte) {
 	c.deadlines.Lock()
 	defer c.deadlines.Unlock()
@@ -97,13 +98,15 @@ func (c *connection) drain(reason byte) {
 	}
 }
 
-// takenOver ends the connection for a newer one, also if it has stopped reading (see hold).
+// takenOver ends the connection because a newer connection has claimed its session. It works even
+// if the connection has stopped reading (see hold).
 func (c *connection) takenOver() {
 	c.drain(packets.DisconnectSessionTakenOver)
 	time.AfterFunc(2*drainWriteTimeout, func() { c.end(packets.DisconnectSessionTakenOver) })
 }
 
-// extend sets a deadline of the socket, unless the connection is ending. Zero means none.
+// extend sets a socket deadline to d from now, or clears the deadline if d is zero. It does nothing
+// once the connection is draining.
 func (c *connection) extend(set func(time.Time) error, d time.Duration) {
 	c.deadlines.Lock()
 	defer c.deadlines.Unlock()
@@ -116,13 +119,13 @@ func (c *connection) extend(set func(time.Time) error, d time.Duration) {
 	}
 }
 
-// end ends the connection now. Any goroutine may call it.
+// end ends the connection immediately. It is safe to call from any goroutine.
 func (c *connection) end(reason byte) {
 	c.ending.Do(func() {
 		c.reason = reason
 		close(c.ended)
 		c.drain(reason)
-		c.share.In.Close() // the reader may be waiting for memory
+		c.share.In.Close() // unblock the reader if it is waiting for memory
 		c.share.Work.Close()
 	})
 }
@@ -138,15 +141,16 @@ func (c *connection) hasEnded() bool {
 
 func (c *connection) End(reason frontend.Reason) {
 	c.end(closeReasons[reason])
-	time.AfterFunc(closeTimeout, func() { _ = c.conn.Close() }) // it may be waiting for the queue
+	time.AfterFunc(closeTimeout, func() { _ = c.conn.Close() }) // the connection may be blocked on the queue
 }
 
 var closeReasons = [...]byte{frontend.ShuttingDown: packets.DisconnectServerShuttingDown, frontend.CutOff: packets.DisconnectServerBusy, frontend.Closed: lost}
 
-// SetBlocked does nothing, because MQTT has no such packet.
+// SetBlocked does nothing, because MQTT has no packet that tells a client to stop publishing.
 func (c *connection) SetBlocked(bool) {}
 
-// run does what is in the inbox until the connection ends.
+// run is the connection's event loop. It executes the functions in the inbox until the connection
+// ends.
 func (c *connection) run() {
 	for !c.hasEnded() {
 		if c.cause.Load() == 0 {
@@ -169,8 +173,8 @@ func (c *connection) run() {
 	}
 }
 
-// whenStored calls f on the connection's goroutine, once all commands so far have succeeded.
-// If one fails, the connection ends instead.
+// whenStored calls f on the connection's goroutine once all commands submitted so far have
+// succeeded. If any command fails, the connection ends and f is not called.
 func (c *connection) whenStored(f func()) {
 	c.then(func(err error) {
 		if err == nil {
@@ -181,13 +185,13 @@ func (c *connection) whenStored(f func()) {
 
 func (c *connection) sendWhenStored(p packets.Packet) { c.whenStored(func() { c.send(p) }) }
 
-// send writes a packet to the buffer. Flush returns any error.
+// send writes a packet to the output buffer. Write errors are reported by the next Flush.
 func (c *connection) send(p packets.Packet) {
 	c.extend(c.conn.SetWriteDeadline, writeTimeout)
 	_ = c.codec.write(c.out, p)
 }
 
-// write is like send, for encoded packets.
+// write is like send, but for packets that are already encoded.
 func (c *connection) write(parts [][]byte) {
 	for _, part := range parts {
 		if len(part) > c.out.Available() || c.out.Buffered() == 0 {

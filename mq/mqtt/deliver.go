@@ -11,47 +11,49 @@ import (
 	"quorumlab/mq/internal/frontend"
 )
 
-// maxInFlight limits the messages that a client has not acknowledged, if it doesn't set a
-// lower limit itself.
+// maxInFlight is the maximum number of unacknowledged messages per client. A client may set a lower
+// limit with Receive Maximum.
 const maxInFlight = 1000
 
-// deliveries passes messages from queues to a client. A message is asked for, fetched, in flight
-// and settled, in this order.
+// deliveries holds the state for delivering messages from queues to a client. Each message passes
+// through four stages: requested, fetched, in flight and settled.
 type deliveries struct {
 	filters    filters
-	feeds      map[string]*feed // by queue
-	readyFeeds []*feed          // those that are ready and have no Receive in progress
+	feeds      map[string]*feed // keyed by queue name
+	readyFeeds []*feed          // feeds that may have messages and have no Receive in flight
 	leases     *frontend.Leases
-	window     int // limit of asked, fetched and inFlight together
+	window     int // limit on the total of requested, fetched and in-flight messages
 	memory     *budget.Fetcher
 
 	requested int
 	fetched   []fetched
 	inFlight  map[uint16]*delivery
-	settled   map[string][]mq.Lease // by queue
+	settled   map[string][]mq.Lease // leases waiting to be acknowledged, by queue name
 
-	resumed  []uint64 // the numbers in state.Sent that have not been fetched again, sorted
-	deferred int      // groups of packets that wait for the queue
-	sharedID uint16   // the last identifier of a message from a shared subscription
+	resumed  []uint64 // sorted message numbers from state.Sent that have not been refetched yet
+	deferred int      // number of packet groups waiting for the queue before being written
+	sharedID uint16   // last packet identifier used for a shared subscription
 }
 
-// delivery is a message with QoS 1 or 2 that the client has not acknowledged.
+// delivery is a QoS 1 or QoS 2 message that the client has not fully acknowledged.
 type delivery struct {
 	sent
 	feed     *feed
 	lease    mq.Lease
-	copied   int  // bytes of sent that the budget counts
-	released bool // the client has received it, and the lease has ended
+	copied   int  // size of the copy in sent, as charged to the budget
+	released bool // the client has sent PUBREC, and the lease has been settled
 }
 
-// options is what the subscriptions of a client decide about a message.
+// options contains the delivery options that a client's matching subscriptions determine for a
+// message.
 type options struct {
 	QoS         byte  `json:"qos"`
 	Retain      bool  `json:"retain,omitempty"`
 	Identifiers []int `json:"identifiers,omitempty"`
 }
 
-// add adds a subscription that matches a message ([MQTT-3.3.4-2], [MQTT-3.3.4-4]).
+// add merges in the options of a subscription that matches the message ([MQTT-3.3.4-2],
+// [MQTT-3.3.4-4]).
 func (o *options) add(s subscription, m message) {
 	o.QoS = max(o.QoS, min(s.QoS, m.QoS))
 	o.Retain = o.Retain || m.retained || m.Retain && s.RetainAsPublished
@@ -60,12 +62,12 @@ func (o *options) add(s subscription, m message) {
 	}
 }
 
-// messageFor decodes a fetched message. If an exchange has routed it, the key that has led it to this
-// client is its topic. Its headers may have another one, because AMQP clients can forward a message,
-// and queues can make it a dead letter.
+// messageFor decodes a fetched message. If the message was routed by an exchange, its topic is the
+// routing key that matched this client's subscription. That may differ from the topic in its
+// headers, because the message may have been forwarded by an AMQP client or dead-lettered.
 func (c *connection) messageFor(d fetched) message {
 	m := messageOf(d.Key, d.Properties, d.Body)
-	if d.Exchange == "" { // the server has put it into the queue itself, or it has no properties
+	if d.Exchange == "" { // the server enqueued the message directly, or the message has no properties
 		return m
 	}
 	m.retained = false
@@ -76,7 +78,7 @@ func (c *connection) messageFor(d fetched) message {
 			topic = others[i]
 		}
 	}
-	if topic != m.Topic { // no MQTT client has published or retained it under this topic
+	if topic != m.Topic { // no MQTT client published or retained the message under this topic
 		m.Topic = topic
 		m.sender = ""
 		m.Retain = false
@@ -84,7 +86,7 @@ func (c *connection) messageFor(d fetched) message {
 	return m
 }
 
-// subscribes reports whether a subscription that a feed serves matches a topic.
+// subscribes reports whether the topic matches any subscription served by the feed.
 func (c *connection) subscribes(f *feed, topic string) (matches bool) {
 	if !validTopicName(topic) {
 		return false
@@ -97,7 +99,8 @@ func (c *connection) subscribes(f *feed, topic string) (matches bool) {
 	return matches
 }
 
-// optionsFor returns the options with which the client gets a message, if it still wants it.
+// optionsFor returns the options with which to deliver a message, and reports whether the client
+// still wants the message.
 func (c *connection) optionsFor(d fetched, m message) (o options, wanted bool) {
 	if d.feed.sharedFilter != "" {
 		o.add(c.Subscriptions[d.feed.sharedFilter], m)
@@ -118,8 +121,8 @@ func (c *connection) optionsFor(d fetched, m message) (o options, wanted bool) {
 	return o, wanted
 }
 
-// deliver sends the fetched messages, as far as the client can take them. A message with QoS 0
-// leaves its queue before it is sent, so that it never comes twice.
+// deliver sends as many fetched messages as the client can accept. A QoS 0 message is removed from
+// its queue before it is sent, so that it is never delivered twice.
 func (c *connection) deliver() {
 	var out [][]byte
 	deferred, bytes := c.deferred > 0, 0
@@ -146,7 +149,7 @@ func (c *connection) deliver() {
 		p.Duplicate = o.QoS > 0 && d.Attempt != 1
 		head := c.codec.head(&p, o.Identifiers)
 		switch {
-		case again: // the lease had run out
+		case again: // the previous lease expired while the message was in flight
 			previous.lease = d.Lease
 		case !wanted || arrived || c.maxPacketSize > 0 && int64(len(head)+len(p.Payload)) > int64(c.maxPacketSize): // [MQTT-3.1.2-25]
 			c.settle(d.feed, d.Lease)
@@ -175,13 +178,13 @@ func (c *connection) deliver() {
 	})
 }
 
-// ownIdentifiers is the number of identifiers for messages from the session's queue. The
-// others are for shared subscriptions.
+// ownIdentifiers is the number of packet identifiers reserved for messages from the session's
+// queue. The remaining identifiers are used for shared subscriptions.
 const ownIdentifiers = 1 << 15
 
-// identifierFor returns the packet identifier for a message. A message of the session always
-// has the same one, also after the client has connected to another server. So the client
-// recognises a message with QoS 2 that comes again.
+// identifierFor returns the packet identifier for a message. A message from the session's queue
+// always has the same identifier, even after the client reconnects to another server, so that the
+// client can recognise a redelivered QoS 2 message.
 func (c *connection) identifierFor(d fetched) uint16 {
 	if d.feed.sharedFilter == "" {
 		return uint16(1 + d.Message%ownIdentifiers)
@@ -191,13 +194,14 @@ func (c *connection) identifierFor(d fetched) uint16 {
 		if c.sharedID <= ownIdentifiers {
 			c.sharedID = ownIdentifiers + 1
 		}
-		if c.inFlight[c.sharedID] == nil { // there are far more than maxInFlight
+		if c.inFlight[c.sharedID] == nil { // a free identifier always exists, because there are far more than maxInFlight
 			return c.sharedID
 		}
 	}
 }
 
-// confirmed handles the acknowledgement that ends a delivery: a PUBACK, or a PUBREC that refuses.
+// confirmed handles an acknowledgement that completes a delivery: a PUBACK, or a PUBREC with an
+// error code.
 func (c *connection) confirmed(id uint16, qos byte) {
 	switch d := c.inFlight[id]; {
 	case d == nil || d.released:
@@ -211,12 +215,12 @@ func (c *connection) confirmed(id uint16, qos byte) {
 	}
 }
 
-// received handles the first acknowledgement of a message with QoS 2. The session remembers
-// it before the queue forgets the message.
+// received handles PUBREC, the first acknowledgement of a QoS 2 message. The acknowledgement is
+// recorded in the session before the message is removed from the queue.
 func (c *connection) received(id uint16, reason byte) {
 	d, response := c.inFlight[id], &packets.Pubrel{PacketID: id}
 	switch {
-	case reason >= 0x80: // the client doesn't want it
+	case reason >= 0x80: // the client rejected the message
 		c.confirmed(id, 2)
 		return
 	case d == nil:
@@ -242,7 +246,7 @@ func (c *connection) received(id uint16, reason byte) {
 	c.sendWhenStored(response)
 }
 
-// completed handles the last acknowledgement of a message with QoS 2.
+// completed handles PUBCOMP, the final acknowledgement of a QoS 2 message.
 func (c *connection) completed(id uint16) {
 	if d := c.inFlight[id]; d != nil && d.released {
 		c.leases.EndTurn()

@@ -12,31 +12,32 @@ import (
 	"quorumlab/mq/internal/frontend"
 )
 
-// maxShare is how many messages of a shared subscription a client asks for at a time, so that the
-// others get some, too.
+// maxShare is the maximum number of messages that a client requests from a shared subscription at a
+// time, so that the other subscribers also receive some.
 const maxShare = 16
 
-// feed is a queue whose messages the client gets.
+// feed is a queue from which the client receives messages.
 type feed struct {
 	queue        string
-	sharedFilter string // the shared subscription, or empty for the session's queue
-	stop         func() // ends the watch
-	ready        bool   // there may be messages
-	requested    int    // messages, by the Receive that is in progress
-	wanted       int    // bytes for the messages that had no room in the last answer
+	sharedFilter string // the shared subscription's filter, or "" for the session's queue
+	stop         func() // stops watching the queue
+	ready        bool   // the queue may contain messages
+	requested    int    // number of messages requested by the Receive in flight
+	wanted       int    // bytes needed for messages that did not fit in the last response
 	response     mq.Received
 }
 
-// fetched is a leased message that waits for its turn.
+// fetched is a leased message that is waiting to be sent to the client.
 type fetched struct {
 	mq.Delivery
 	feed *feed
 	age  time.Duration
 }
 
-// bytesOf returns what the connection's account counts for a message, until it is written or dropped.
+// bytesOf returns the number of bytes charged to the connection for a message until the message is
+// written or dropped.
 func bytesOf(d mq.Delivery) int {
-	if d.Attempt == 0 { // a copy, which the session has anyway
+	if d.Attempt == 0 { // this is the session's copy, which is already in memory
 		return 0
 	}
 	return len(d.Properties) + len(d.Body)
@@ -49,7 +50,7 @@ func (c *connection) watch(queue, sharedFilter string) {
 	c.wake(f)
 }
 
-// wake notes that a feed may have messages.
+// wake records that a feed may have messages available.
 func (c *connection) wake(f *feed) {
 	if !f.ready && f.requested == 0 {
 		c.readyFeeds = append(c.readyFeeds, f)
@@ -57,11 +58,12 @@ func (c *connection) wake(f *feed) {
 	f.ready = true
 }
 
-// fetch asks the feeds for as many messages as the client can take.
+// fetch requests as many messages from the ready feeds as the client can accept.
 func (c *connection) fetch() {
 	for len(c.readyFeeds) > 0 {
 		held := len(c.inFlight) + len(c.fetched) + c.requested
-		if held >= c.window || len(c.fetched) > 0 { // those wait for an acknowledgement, and further ones would too
+		// fetched messages are waiting for an acknowledgement, and new ones would wait too
+		if held >= c.window || len(c.fetched) > 0 {
 			return
 		}
 		capacity := min(c.window-held, c.leases.Room(held))
@@ -110,7 +112,7 @@ func (c *connection) fetch() {
 	}
 }
 
-// count adds messages to the connection's account. Any goroutine may call it.
+// count charges messages to the connection's memory account. It is safe to call from any goroutine.
 func (c *connection) count(all []mq.Delivery) {
 	bytes := 0
 	for _, d := range all {
@@ -119,7 +121,7 @@ func (c *connection) count(all []mq.Delivery) {
 	c.share.Out.Add(bytes)
 }
 
-// collect takes the answer to a feed's Receive.
+// collect moves the messages from a feed's Receive response to the fetched list.
 func (c *connection) collect(f *feed) {
 	for _, d := range f.response.Deliveries {
 		c.fetched = append(c.fetched, fetched{d, f, f.response.Now - d.Published})
@@ -128,12 +130,12 @@ func (c *connection) collect(f *feed) {
 	f.requested, f.response = 0, mq.Received{}
 }
 
-// stopFeed ends a feed, and returns the messages that have not been sent.
+// stopFeed stops a feed and requeues its messages that have not been sent yet.
 func (c *connection) stopFeed(f *feed) {
 	f.stop()
 	delete(c.feeds, f.queue)
 	if f.requested > 0 {
-		_ = c.wait() // after a failure, there is no answer
+		_ = c.wait() // after a failure, the response is simply empty
 		c.collect(f)
 	}
 	var leases []mq.Lease
@@ -150,16 +152,17 @@ func (c *connection) stopFeed(f *feed) {
 	}
 }
 
-// requeue returns messages to their queue.
+// requeue returns leased messages to their queue.
 func (c *connection) requeue(queue string, leases []mq.Lease) {
 	c.endLeases(leases, func(l []mq.Lease) mq.Command { return mq.Return{Queue: queue, Consumer: c.consumer, Leases: l} })
 }
 
-// settle removes a message from its queue, together with others (acknowledge).
+// settle marks a message for removal from its queue. The removals are sent in batches by
+// acknowledge.
 func (c *connection) settle(f *feed, l mq.Lease) {
 	c.settled[f.queue] = append(c.settled[f.queue], l)
 	if _, known := c.Sent[l.Message]; known && f.sharedFilter == "" {
-		c.acknowledge() // or the message could come again with other options
+		c.acknowledge() // acknowledge first, or the message could be redelivered with different options
 		c.do(c.update(change{Sent: map[uint64]*sent{l.Message: nil}}))
 	}
 }
@@ -171,10 +174,11 @@ func (c *connection) acknowledge() {
 	clear(c.settled)
 }
 
-// endLeases sends commands for leases. A lease that has run out makes the queue refuse the whole
-// command, so the leases are then ended one by one.
+// endLeases submits the commands that settle the given leases. A single expired lease makes the
+// queue reject the whole command, in which case the leases are retried individually.
 func (c *connection) endLeases(leases []mq.Lease, command func([]mq.Lease) mq.Command) {
-	leases = slices.DeleteFunc(leases, func(l mq.Lease) bool { return l.Attempt == 0 }) // copies, see withResumed
+	// session copies have no lease; see withResumed
+	leases = slices.DeleteFunc(leases, func(l mq.Lease) bool { return l.Attempt == 0 })
 	for chunk := range slices.Chunk(leases, mq.MaxBatch) {
 		c.do(operation{command(chunk), func(response []byte) error {
 			err := except(responseError(response), mq.ErrUnknownQueue)

@@ -2,14 +2,14 @@ package mqtt
 
 import "strings"
 
-// filters is a trie of the subscriptions of a client, apart from shared ones. It finds those that
-// match a topic without looking at the others.
+// filters is a trie of a client's non-shared subscriptions. It finds the subscriptions that match a
+// topic without examining the rest.
 type filters struct {
-	subscription *subscription // of the filter that ends here
+	subscription *subscription // subscription whose filter ends at this node, if any
 	next         map[string]*filters
 }
 
-// set adds a subscription. Nil removes one.
+// set adds or replaces the subscription for a filter. If s is nil, it removes the subscription.
 func (f *filters) set(filter string, s *subscription) {
 	level, rest, more := strings.Cut(filter, "/")
 	if f.next == nil {

@@ -12,21 +12,22 @@ import (
 	"quorumlab/mq/internal/frontend"
 )
 
-// exchange gets all published messages. Their keys are topics.
+// exchange is the exchange to which all MQTT messages are published, with the topic as the routing
+// key.
 const exchange = "mqtt"
 
-// gateway is the server as the queue sees it.
+// gateway is the MQTT server's session with the queue.
 type gateway struct {
 	*frontend.Gateway
-	users map[string]string // nil admits everyone
+	users map[string]string // if nil, any client may connect
 
 	queueClock queueClock
 
-	subscribing atomic.Pointer[pendingSubscribe] // the newest; see keepOrder
+	subscribing atomic.Pointer[pendingSubscribe] // the most recent pending SUBSCRIBE; see keepOrder
 
 	mu      sync.Mutex
 	clients map[string]*connection
-	timers  map[string]*time.Timer // by client; nil once the gateway has stopped
+	timers  map[string]*time.Timer // session timers by client ID; nil once the gateway has stopped
 }
 
 func (g *gateway) Prepare() error {
@@ -51,11 +52,11 @@ func (g *gateway) Prepare() error {
 	return g.recoverOthers()
 }
 
-// report logs a failure to open or close a session. If the queue has not answered, the session
-// may still be locked or have leases.
+// report logs a failure to open or close a session. If the queue did not respond, the session may
+// still hold its lock or leases, so report also expires the gateway.
 func (g *gateway) report(what, client string, err error) {
 	if err == nil || errors.Is(err, mq.ErrUnknownGateway) || errors.Is(err, front.ErrClosed) {
-		return // another server takes on the session
+		return // after these errors, another server takes over the session
 	}
 	g.Log.Warn("MQTT: "+what, "client", client, "error", err)
 	if errors.Is(err, errNoResponse) {
@@ -63,11 +64,11 @@ func (g *gateway) report(what, client string, err error) {
 	}
 }
 
-// expire ends the gateway in the queue, which frees all its locks and leases. The server notices
-// this, and begins a new gateway.
+// expire terminates the gateway's registration with the queue, which releases all of its locks and
+// leases. The server then notices the expiry and starts a new gateway.
 func (g *gateway) expire() { g.Do(mq.KeepAlive{Gateway: g.ID}, ignore) }
 
-// sleep returns false if the gateway stops before the time has passed.
+// sleep waits for d. It returns false early if the gateway stops.
 func (g *gateway) sleep(d time.Duration) bool {
 	select {
 	case <-time.After(d):

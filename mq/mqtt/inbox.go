@@ -2,12 +2,12 @@ package mqtt
 
 import "sync"
 
-// inbox contains what a connection has to do. Adding never waits, so that callbacks of the
-// queue can use it.
+// inbox is a connection's queue of pending work. Adding to it never blocks, so it is safe to use
+// from queue callbacks.
 type inbox struct {
 	mu      sync.Mutex
 	waiting []func()
-	wake    chan struct{} // has an element if something waits
+	wake    chan struct{} // signalled when work is pending
 }
 
 func newInbox() inbox { return inbox{wake: make(chan struct{}, 1)} }
@@ -19,7 +19,7 @@ func (in *inbox) add(f func()) {
 	signal(in.wake)
 }
 
-// signal fills a channel with room for one element, unless it is full.
+// signal performs a non-blocking send on a channel with a buffer of one.
 func signal(c chan struct{}) {
 	select {
 	case c <- struct{}{}:

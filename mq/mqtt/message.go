@@ -11,35 +11,35 @@ import (
 	"quorumlab/mq/table"
 )
 
-// The headers of a message in the queue. AMQP clients see them, too.
+// These headers store the MQTT metadata of a queued message. They are also visible to AMQP clients.
 const (
-	headerPacket   = "x-mqtt-publish"  // the packet without its payload
-	headerSender   = "x-mqtt-client"   // the client that has published it
-	headerRetained = "x-mqtt-retained" // it was published before the subscription
-	headerOptions  = "x-mqtt-options"  // of a copy for one subscription, in JSON
+	headerPacket   = "x-mqtt-publish"  // the PUBLISH packet without its payload
+	headerSender   = "x-mqtt-client"   // client ID of the publisher
+	headerRetained = "x-mqtt-retained" // marks a retained message sent to a new subscription
+	headerOptions  = "x-mqtt-options"  // delivery options, in JSON, of a copy made for one subscription
 )
 
-// message is a published message.
+// message is a published MQTT message.
 type message struct {
 	packets.Publish
 	sender   string
 	retained bool
-	options  *options // nil if the client's subscriptions decide
+	options  *options // if nil, derived from the client's subscriptions
 }
 
-// command returns the command that stores the message.
+// command returns the command that publishes the message to the given exchange.
 func (m message) command(exchange, key string) mq.Publish {
 	c := mq.Publish{Exchange: exchange, Key: key, Messages: [][]byte{m.Payload}, Properties: m.properties()}
 	if expiry := m.Properties.MessageExpiry; expiry != nil {
-		c.TTL = min(max(1, seconds(*expiry)), maxTTL) // zero means no limit
+		c.TTL = min(max(1, seconds(*expiry)), maxTTL) // at least 1, because a zero TTL would mean no expiry
 	}
 	return c
 }
 
-// maxTTL is the longest that the queue accepts.
+// maxTTL is the maximum TTL that the queue accepts.
 const maxTTL = 10 * 365 * 24 * time.Hour
 
-// properties encodes everything except the payload, as properties of AMQP that contain only
+// properties encodes everything except the payload as an AMQP property list that contains only
 // headers.
 func (m message) properties() []byte {
 	head := m.Publish
@@ -47,9 +47,9 @@ func (m message) properties() []byte {
 	head.PacketID = 0
 	head.Duplicate = false
 	var packet bytes.Buffer
-	_, _ = head.WriteTo(&packet) // what was read can be written
+	_, _ = head.WriteTo(&packet) // a packet that was decoded can always be encoded again
 	binary := table.Text(packet.String())
-	binary.Type = 'x' // bytes instead of text
+	binary.Type = 'x' // AMQP type tag for a byte array
 	fields := []table.Field{
 		{Name: headerPacket, Value: binary},
 		{Name: headerSender, Value: table.Text(m.sender)},
@@ -64,7 +64,8 @@ func (m message) properties() []byte {
 	return table.Append([]byte{onlyHeaders >> 8, onlyHeaders & 0xff}, fields...)
 }
 
-// messageOf decodes a message. One of an AMQP client has only a key and a body.
+// messageOf decodes a queued message. For a message published by an AMQP client, only the routing
+// key and body are used.
 func messageOf(key string, properties, body []byte) message {
 	m := message{Publish: packets.Publish{Topic: key, QoS: 1, Properties: &packets.Properties{}}}
 	headers := mq.HeadersOf(properties)
@@ -84,9 +85,10 @@ func messageOf(key string, properties, body []byte) message {
 	return m
 }
 
-// otherKeys returns the routing keys that an AMQP client has given a message in the headers CC and BCC.
+// otherKeys returns the additional routing keys that an AMQP client listed in a message's CC and
+// BCC headers.
 func otherKeys(properties []byte) (keys []string) {
-	if !bytes.Contains(properties, []byte(mq.HeaderCC)) { // usually nothing has to be decoded
+	if !bytes.Contains(properties, []byte(mq.HeaderCC)) { // cheap check that avoids decoding the headers in the common case
 		return nil
 	}
 	headers := mq.HeadersOf(properties)

@@ -6,18 +6,20 @@ import (
 	"quorumlab/mq"
 )
 
-// A message with QoS 2 gets the next number of the session's producer. The session stores that
-// number with the packet identifier, and then publishes the message. After a crash, the
-// producer's highest number in the queue tells which of these messages were stored.
+// Each incoming QoS 2 message is assigned the next sequence number of the session's producer. The
+// session stores that number with the packet identifier before it publishes the message. After a
+// crash, the producer's highest sequence number in the queue shows which of these messages were
+// stored.
 
-// numbered is a message with QoS 2 that has no PUBREC yet.
+// numbered is an incoming QoS 2 message for which no PUBREC has been sent yet.
 type numbered struct {
 	message
 	sequence uint64
 	outcome
 }
 
-// syncProducer forgets the packet identifiers of messages that the queue has not stored.
+// syncProducer reconciles the session with the producer's state in the queue, discarding the packet
+// identifiers of messages that were never stored.
 func (s *session) syncProducer() error {
 	var producer mq.ProducerState
 	s.do(query(mq.DescribeProducer{Producer: s.Producer}, &producer))
@@ -27,7 +29,7 @@ func (s *session) syncProducer() error {
 	for id, sequence := range s.Received {
 		if sequence > max(producer.Highest, s.Published) {
 			delete(s.Received, id)
-		} else if producer.Highest < s.Published { // the producer has expired, and its numbers begin again
+		} else if producer.Highest < s.Published { // the producer has expired, so its sequence numbers start over
 			s.Received[id] = 0
 		}
 	}
@@ -35,7 +37,7 @@ func (s *session) syncProducer() error {
 	return nil
 }
 
-// publishOnce publishes a message with QoS 2, unless it has come before.
+// publishOnce publishes a QoS 2 message, unless it is a duplicate.
 func (c *connection) publishOnce(m message) {
 	if _, again := c.Received[m.PacketID]; again {
 		c.whenStored(func() {
@@ -54,7 +56,7 @@ func (c *connection) publishOnce(m message) {
 	c.unacknowledged = append(c.unacknowledged, n)
 	c.whenStored(func() {
 		switch {
-		case len(c.unacknowledged) == 0 || c.unacknowledged[0] != n: // republish has answered
+		case len(c.unacknowledged) == 0 || c.unacknowledged[0] != n: // republish has already sent the PUBREC
 		case n.err != nil:
 			c.republish()
 		default:
@@ -73,8 +75,9 @@ func (c *connection) publishNumbered(n *numbered) {
 	c.do(c.publication(n.message, n.sequence, &n.outcome)...)
 }
 
-// republish answers the messages from a refused one on. Its number is still free, so the queue has
-// refused the later ones too. They get new numbers, one at a time.
+// republish handles the pending QoS 2 messages after the queue has rejected the first of them. The
+// rejection leaves a gap in the sequence numbers, so the queue has rejected the later messages too.
+// They are renumbered and published again one at a time.
 func (c *connection) republish() {
 	rest := c.unacknowledged
 	c.unacknowledged = nil
@@ -109,7 +112,7 @@ func (c *connection) republish() {
 	}
 }
 
-// release forgets a packet identifier with QoS 2, so that the client can use it again.
+// release handles PUBREL by discarding a QoS 2 packet identifier, so that the client can reuse it.
 func (c *connection) release(id uint16) {
 	response := &packets.Pubcomp{PacketID: id}
 	if _, known := c.Received[id]; known {

@@ -10,18 +10,21 @@ import (
 	"quorumlab/mq/front"
 )
 
-// operation is a command with a check of its answer. The check runs on the queue's goroutine.
+// operation pairs a command with a function that checks its response. The check runs on the queue's
+// callback goroutine.
 type operation struct {
 	command mq.Command
 	check   func(response []byte) error
 }
 
-// must returns an operation that fails if the command is refused, unless the reason is harmless.
+// must returns an operation that fails if the command is rejected with any error not listed in
+// harmless.
 func must(c mq.Command, harmless ...error) operation {
 	return operation{c, func(response []byte) error { return except(responseError(response), harmless...) }}
 }
 
-// try returns an operation that stores the first refusal in err, instead of failing.
+// try returns an operation that never fails. If the command is rejected and *err is nil, the error
+// is stored in *err.
 func try(c mq.Command, err *error) operation {
 	return operation{c, func(response []byte) error {
 		if *err == nil {
@@ -31,7 +34,7 @@ func try(c mq.Command, err *error) operation {
 	}}
 }
 
-// query is like must, and stores the result.
+// query is like must, but also stores the command's decoded result in *result.
 func query[R any](c front.Question[R], result *R, harmless ...error) operation {
 	return operation{c, func(response []byte) (err error) {
 		*result, err = c.Result(response)
@@ -39,7 +42,7 @@ func query[R any](c front.Question[R], result *R, harmless ...error) operation {
 	}}
 }
 
-// responseError returns the error in the answer to any command.
+// responseError extracts the error, if any, from the response to any command.
 func responseError(response []byte) error {
 	if len(response) > 0 && response[0] == 0 {
 		return nil
@@ -54,30 +57,31 @@ func except(err error, harmless ...error) error {
 	return err
 }
 
-// errNoResponse means that a command may or may not have been applied.
+// errNoResponse indicates that a command's outcome is unknown: it may or may not have been applied.
 var errNoResponse = errors.New("no answer from the queue")
 
-// pipeline sends commands without waiting for their answers. Whatever a client is told goes
-// through then or wait, so it is never told of something that has not been stored.
+// pipeline submits commands without waiting for their responses. Acknowledgements to the client are
+// sequenced through its then or wait methods, so nothing is acknowledged before it has been stored.
 type pipeline struct {
 	gateway *gateway
-	failed  func(error) // optional; called after the first failure
+	failed  func(error) // if not nil, called on the first failure
 
 	mu      sync.Mutex
 	pending []*pending // oldest first
 	err     error      // the first failure
 }
 
-// pending is a command without an answer, or one that follows such a command.
+// pending is a command that is waiting for its own response or for the response to an earlier
+// command.
 type pending struct {
 	completed bool
 	err       error
 	after     []func(error)
 }
 
-// do sends operations. They are applied in one step, up to the first that is refused, and not
-// at all if the gateway has ended. While the cluster has servers without [mq.Fenced], they
-// are only applied in order.
+// do submits operations to the queue. They are applied in a single step, stopping at the first
+// rejection, and are not applied at all if the gateway has expired. While any server lacks support
+// for [mq.Fenced], the only guarantee is that they are applied in order.
 func (p *pipeline) do(operations ...operation) {
 	if len(operations) == 0 {
 		return
@@ -89,7 +93,7 @@ func (p *pipeline) do(operations ...operation) {
 		return
 	}
 	fenced := mq.Fenced{Gateway: p.gateway.ID}
-	checks := make([]func([]byte) error, len(operations)) // the commands may be long, and must not wait with them
+	checks := make([]func([]byte) error, len(operations)) // retain only the checks, because the commands may be large
 	for i, o := range operations {
 		fenced.Batch.Add(o.command)
 		checks[i] = o.check
@@ -119,7 +123,7 @@ func (p *pipeline) send(o operation, leases bool) {
 	p.gateway.Do(o.command, func(response []byte, err error) {
 		if err != nil {
 			err = fmt.Errorf("%w: %w", errNoResponse, err)
-			if leases { // the server no longer knows which it has
+			if leases { // the server no longer knows which leases it holds
 				p.gateway.expire()
 			}
 		} else {
@@ -144,8 +148,8 @@ func (p *pipeline) send(o operation, leases bool) {
 	})
 }
 
-// then calls f with the first failure so far, once all commands so far are answered. f must
-// neither wait nor use the pipeline.
+// then calls f once all commands submitted so far have completed, passing the first failure or nil.
+// The function f must not block or use the pipeline.
 func (p *pipeline) then(f func(error)) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -157,14 +161,14 @@ func (p *pipeline) then(f func(error)) {
 	last.after = append(last.after, f)
 }
 
-// wait is like then, but returns the failure.
+// wait blocks until all commands submitted so far have completed, and returns the first failure.
 func (p *pipeline) wait() error {
 	done := make(chan error, 1)
 	p.then(func(err error) { done <- err })
 	return <-done
 }
 
-// reset waits for all answers and forgets a failure, which it returns.
+// reset waits for all pending commands, and then clears and returns the pipeline's error.
 func (p *pipeline) reset() error {
 	err := p.wait()
 	p.mu.Lock()
@@ -191,5 +195,5 @@ func (p *pipeline) findValues(filter string, visit func(mq.NamedValue)) error {
 	}
 }
 
-// ignore is for commands whose outcome makes no difference.
+// ignore is the callback for commands whose outcome does not matter.
 func ignore([]byte, error) {}

@@ -11,18 +11,20 @@ import (
 )
 
 const (
-	// maxTopic is the length of the longest topic in bytes. With the prefix of retained
-	// messages, it is the longest name that the queue accepts.
+	// maxTopic is the maximum length of a topic in bytes. It leaves enough space for retainedPrefix
+	// within the queue's limit on name length.
 	maxTopic = mq.MaxNameBytes - len(retainedPrefix)
-	// maxProperties leaves room for the headers that a copy of a message gets.
+	// maxProperties is the maximum size of a message's properties. It leaves space for the headers
+	// that are added when the message is copied.
 	maxProperties = mq.MaxPropertyBytes - 1<<10
 	// maxReceived is the server's Receive Maximum.
 	maxReceived = 10_000
-	// maxAtomicPayload is the longest payload of which two fit into one log entry.
+	// maxAtomicPayload is the largest payload that can be both published and retained in a single
+	// log entry.
 	maxAtomicPayload = mq.MaxMessageBytes / 4
 )
 
-// validText reports whether a string is allowed in packets (MQTT 5 §1.5.4).
+// validText reports whether text is a valid MQTT string (MQTT 5 §1.5.4).
 func validText(text string) bool { return utf8.ValidString(text) && !strings.Contains(text, "\x00") }
 
 func validTopicName(topic string) bool {
@@ -32,7 +34,8 @@ func validTopicName(topic string) bool {
 // validTopic reports whether clients may publish to a topic.
 func validTopic(topic string) bool { return validTopicName(topic) && len(topic) <= maxTopic }
 
-// validProperties reports whether subscribers will accept the properties of a message.
+// validProperties reports whether a message's properties are valid, so that subscribers will not
+// reject the message.
 func validProperties(p *packets.Properties) bool {
 	for _, u := range p.User {
 		if !validText(u.Key) || !validText(u.Value) {
@@ -42,7 +45,7 @@ func validProperties(p *packets.Properties) bool {
 	return validText(p.ContentType) && (p.ResponseTopic == "" || validTopicName(p.ResponseTopic)) && valueOr(p.PayloadFormat, 0) <= 1
 }
 
-// publish passes a client's message to the queue.
+// publish validates a PUBLISH packet and submits its message to the queue.
 func (c *connection) publish(p *packets.Publish) {
 	if alias := p.Properties.TopicAlias; alias != nil {
 		if *alias == 0 || *alias > maxAliases {
@@ -69,20 +72,21 @@ func (c *connection) publish(p *packets.Publish) {
 		result := new(outcome)
 		c.do(c.publication(m, 0, result)...)
 		if p.QoS == 1 {
-			id := p.PacketID // p would keep the payload in memory
+			id := p.PacketID // capturing p in the closure would keep the payload in memory
 			c.whenStored(func() { c.sendAck(1, id, *result) })
 		}
 	}
 }
 
-// outcome is the queue's answer to a message.
+// outcome is the result of publishing a message to the queue.
 type outcome struct {
 	unrouted bool
 	err      error
 }
 
-// publication returns the operations that publish and perhaps retain a message. They store a
-// refusal in the outcome. The sequence number is zero unless the message has QoS 2.
+// publication returns the operations that publish a message and, if its retain flag is set, retain
+// it. If the publish is rejected, the error is stored in result. The sequence number is zero unless
+// the message has QoS 2.
 func (s *session) publication(m message, sequence uint64, result *outcome) []operation {
 	publish := m.command(exchange, m.Topic)
 	if sequence > 0 {
@@ -105,14 +109,14 @@ func (s *session) publication(m message, sequence uint64, result *outcome) []ope
 	case !m.Retain:
 	case s.gateway.Upgraded() && len(m.Payload) <= maxAtomicPayload:
 		operations = append(operations, must(retain))
-	default: // first, or a subscription that begins in between would get neither
+	default: // retain first, or a subscription created in between would miss the message entirely
 		s.do(must(retain))
 	}
 	return operations
 }
 
-// sendAck sends the PUBACK or PUBREC for a message. Version 3 has no way to refuse one, and a
-// client keeps its message if the connection ends instead.
+// sendAck sends the PUBACK or PUBREC for a message. MQTT 3 has no way to reject a message, so on
+// failure the connection is closed instead, which makes the client keep the message.
 func (c *connection) sendAck(qos byte, id uint16, result outcome) {
 	var reason byte
 	switch {

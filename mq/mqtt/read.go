@@ -11,28 +11,30 @@ import (
 	"quorumlab/internal/server/budget"
 )
 
-// arrival is a packet that has been read and not yet handled.
+// arrival is a packet that has been read but not yet handled.
 type arrival struct {
 	packets.Packet
 	length  int
-	counted int // bytes in the connection's account
+	counted int // bytes charged to the connection's memory account
 }
 
 const (
-	// freePacket is the length up to which other packets than PUBLISH never wait for memory. So
-	// subscribers can always acknowledge.
+	// freePacket is the size up to which packets other than PUBLISH are exempt from the memory
+	// budget, so that subscribers can always send acknowledgements.
 	freePacket = 256
-	// decodedOverhead is about the memory that a decoded packet needs beyond its length.
+	// decodedOverhead is the approximate memory that a decoded packet uses in addition to its
+	// encoded size.
 	decodedOverhead = 512
-	// A packet above longPacket also counts with the copies that decoding and its commands make.
+	// A packet larger than longPacket is also charged for the copies made while decoding it and
+	// building its commands.
 	longPacket   = 16 << 10
 	packetCopies = 5
-	// slotBytes is how much of a packet takes one of the maxWaiting places.
+	// slotBytes is the amount of packet data that occupies one of the maxWaiting slots.
 	slotBytes = 64 << 10
 )
 
-// read passes packets to the inbox. If the client is silent for too long, the connection is
-// lost. Zero means that it may be.
+// read reads packets and passes them to the inbox. It ends the connection if no packet arrives
+// within the timeout. A zero timeout means no limit.
 func (c *connection) read(timeout time.Duration) {
 	waiting := make(chan struct{}, maxWaiting)
 	pass := func(a arrival) {
@@ -68,7 +70,8 @@ func (c *connection) read(timeout time.Duration) {
 	}
 }
 
-// releasePacket gives back the memory of a packet that has been handled.
+// releasePacket releases the memory charged for a packet that has been handled. A large packet
+// stays charged until its commands have completed.
 func (c *connection) releasePacket(length, counted int) {
 	if length < budget.LongRequest {
 		c.share.In.Release(counted)
@@ -77,7 +80,7 @@ func (c *connection) releasePacket(length, counted int) {
 	c.then(func(error) { c.share.In.Release(counted) })
 }
 
-// extendReadDeadline begins the time in which the client has to send the rest of a packet.
+// extendReadDeadline restarts the timeout within which the client must send a complete packet.
 func (c *connection) extendReadDeadline() { c.extend(c.conn.SetReadDeadline, c.readTimeout) }
 
 // next reads and decodes a packet.
@@ -86,7 +89,7 @@ func (c *connection) next() (a arrival, err error) {
 	if err != nil {
 		return a, err
 	}
-	if kind == packets.PUBLISH && length > maxHeldBytes { // it could be what keeps the memory full
+	if kind == packets.PUBLISH && length > maxHeldBytes { // holding such a large packet could itself keep memory full
 		if !c.awaitUnblocked() {
 			return a, net.ErrClosed
 		}
@@ -105,7 +108,8 @@ func (c *connection) next() (a arrival, err error) {
 	return a, nil
 }
 
-// readPacket reads the packet that peekPacket has found, and returns how many bytes the account counts for it.
+// readPacket reads the packet that peekPacket found, and returns the number of bytes charged to the
+// memory account for it.
 func (c *connection) readPacket(kind byte, length int) (packet []byte, counted int, err error) {
 	if kind != packets.PUBLISH && length <= freePacket {
 		packet = make([]byte, length)

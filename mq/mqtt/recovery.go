@@ -14,17 +14,18 @@ import (
 	"quorumlab/mq/internal/frontend"
 )
 
-// Each gateway holds the lease of a message with its ID. When the gateway ends, the message
-// becomes a dead letter in endedGateways. The server that receives it closes the sessions of
-// that gateway, and takes on their deadlines.
+// To detect failed servers, each gateway holds the lease on a message that contains its ID. When
+// the gateway expires, the message is dead-lettered to the endedGateways queue. Whichever server
+// receives the message closes that gateway's sessions and takes over their timers.
 
 const (
 	endedGateways = "mqtt-ended"
 	retryDelay    = time.Second
-	maxRecoveries = 100 // sessions that are closed at the same time
+	maxRecoveries = 100 // maximum number of sessions to close concurrently
 )
 
-// recoverOthers leases this gateway's message, and begins to handle those of others.
+// recoverOthers leases this gateway's liveness message, and starts watching for other gateways that
+// expire.
 func (g *gateway) recoverOthers() error {
 	own, holder := fmt.Sprintf("mqtt-alive/%d", g.ID), g.ID.Consumer(0)
 	p := pipeline{gateway: g}
@@ -33,7 +34,7 @@ func (g *gateway) recoverOthers() error {
 		DeliveryLimit: 1, DeadLetterExchange: mq.DefaultExchange, DeadLetterKey: endedGateways, Owner: holder,
 	}}))
 	var held mq.Received
-	renew := func() error { // no lease can be extended beyond mq.MaxLease
+	renew := func() error { // replace the message periodically, because a lease cannot outlast mq.MaxLease
 		old := held.Deliveries
 		p.do(must(mq.Publish{Key: own, Messages: [][]byte{fmt.Append(nil, g.ID)}}),
 			query(mq.Receive{Queue: own, Consumer: holder, Max: 1, Lease: mq.MaxLease}, &held))
@@ -69,13 +70,14 @@ func (g *gateway) watchEnded() {
 			return
 		}
 		for _, d := range received.Deliveries {
-			id, _ := strconv.ParseUint(string(d.Body), 10, 32) // other messages match no session
+			id, _ := strconv.ParseUint(string(d.Body), 10, 32) // an unrelated message matches no session
 			for id != 0 && !g.recoverGateway(mq.GatewayID(id)) {
 				if !g.sleep(retryDelay) {
 					return
 				}
 			}
-			g.Do(mq.Acknowledge{Queue: endedGateways, Consumer: receive.Consumer, Leases: []mq.Lease{d.Lease}}, ignore) // or it is done again
+			// if this acknowledgement is lost, the recovery is just repeated
+			g.Do(mq.Acknowledge{Queue: endedGateways, Consumer: receive.Consumer, Leases: []mq.Lease{d.Lease}}, ignore)
 			signal(ready)
 		}
 		select {
@@ -86,7 +88,8 @@ func (g *gateway) watchEnded() {
 	}
 }
 
-// recoverGateway closes the sessions of a gateway that has ended, and reports whether none is left.
+// recoverGateway closes the sessions of an expired gateway, and reports whether all of them were
+// closed.
 func (g *gateway) recoverGateway(ended mq.GatewayID) bool {
 	var all sync.WaitGroup
 	var left atomic.Bool
@@ -109,11 +112,11 @@ func (g *gateway) recoverGateway(ended mq.GatewayID) bool {
 	return err == nil && !left.Load()
 }
 
-// closeSession calls [session.close] if the session still belongs to a gateway and has no
-// connection. It returns false if it has to be called again.
+// closeSession calls [session.close] if the session still belongs to the given gateway and has no
+// connection. It returns false if the caller must retry.
 func (g *gateway) closeSession(client string, owner mq.GatewayID) (done bool) {
 	s := newSession(g, client)
-	if !g.Register(background{s}) { // so that a shutdown waits
+	if !g.Register(background{s}) { // makes Shutdown wait for this work
 		return false
 	}
 	defer g.Unregister(background{s})
@@ -124,7 +127,7 @@ func (g *gateway) closeSession(client string, owner mq.GatewayID) (done bool) {
 	case err != nil || !exists || s.Gateway != owner || owner == g.ID && s.Closed.IsZero():
 		err = errors.Join(err, s.unlock())
 	case lockErr != nil && !errors.Is(lockErr, mq.ErrUnknownQueue):
-		return false // the client is connecting, which may still fail
+		return false // the client is reconnecting, but the attempt may still fail
 	default:
 		err = s.close()
 	}
@@ -132,13 +135,13 @@ func (g *gateway) closeSession(client string, owner mq.GatewayID) (done bool) {
 	return err == nil
 }
 
-// background is work on a session without a connection.
+// background is a frontend.Connection that represents work on a session with no client connection.
 type background struct{ session *session }
 
 func (background) End(frontend.Reason) {}
 func (background) SetBlocked(bool)     {}
 
-// setTimer closes a session again after some time.
+// setTimer schedules a call to closeSession after d, replacing any existing timer for the client.
 func (g *gateway) setTimer(client string, d time.Duration) {
 	g.cancelTimer(client)
 	g.mu.Lock()

@@ -8,21 +8,22 @@ import (
 	"quorumlab/mq"
 )
 
-// sent is what a session keeps of a message that the client has not acknowledged. It must get
-// the message again ([MQTT-4.4.0-1]), even if it has ended the subscription ([MQTT-3.10.4-3]) or
-// the message has expired ([MQTT-4.3.3-7]). The queue drops expired messages, so the session has
-// a copy of those that can expire.
+// sent is the session's record of a message that the client has not acknowledged. The message must
+// be resent ([MQTT-4.4.0-1]), even if the client has unsubscribed ([MQTT-3.10.4-3]) or the message
+// has expired ([MQTT-4.3.3-7]). The queue drops expired messages, so the session keeps a copy of
+// any message that can expire.
 type sent struct {
 	options
-	Properties []byte `json:"properties,omitempty"` // nil without a copy
+	Properties []byte `json:"properties,omitempty"` // nil if the session keeps no copy
 	Payload    []byte `json:"payload,omitempty"`
 }
 
-// maxCopyBytes limits the copies in a session.
+// maxCopyBytes is the maximum total size of the message copies in one session.
 const maxCopyBytes = 4 << 20
 
-// newDelivery returns the delivery of a message that is being sent. It has a copy if it needs one, and
-// the session and the budget have room for it.
+// newDelivery returns the delivery record for a message that is about to be sent. The record
+// includes a copy of the message if the message can expire and the copy fits within the session's
+// limit and the memory budget.
 func (c *connection) newDelivery(d fetched, m message, o options) *delivery {
 	made := &delivery{sent: sent{options: o}, feed: d.feed, lease: d.Lease}
 	if m.Properties.MessageExpiry == nil || d.feed.sharedFilter != "" {
@@ -32,9 +33,9 @@ func (c *connection) newDelivery(d fetched, m message, o options) *delivery {
 		made.sent = before
 		return made
 	}
-	properties := m.properties() // with the topic under which the client gets it
+	properties := m.properties() // includes the topic under which the client receives the message
 	if bytes := len(properties) + len(d.Body); c.share.TakeCopy(bytes, maxCopyBytes) {
-		made.sent = sent{o, properties, slices.Clone(d.Body)} // the body is a part of a longer answer
+		made.sent = sent{o, properties, slices.Clone(d.Body)} // clone the body, because it is a slice of a larger response
 		made.copied = bytes
 	}
 	return made
@@ -46,7 +47,8 @@ func (c *connection) dropCopy(d *delivery) {
 	d.copied = 0
 }
 
-// rememberSent adds the messages in flight to the state.
+// rememberSent records the in-flight messages in the session state, so that they can be resent
+// after a reconnect.
 func (c *connection) rememberSent() {
 	for _, d := range c.inFlight {
 		if !d.released && d.feed.sharedFilter == "" {
@@ -63,8 +65,8 @@ func (c *connection) rememberSent() {
 	}
 }
 
-// withResumed completes messages from the session's queue with the sent ones that the queue no
-// longer has. These have no lease, and their Attempt is zero.
+// withResumed merges messages fetched from the session's queue with previously sent messages that
+// are no longer in the queue. The latter have no lease, which is indicated by an Attempt of zero.
 func (c *connection) withResumed(all []mq.Delivery, more bool) []mq.Delivery {
 	n := len(c.resumed)
 	if n == 0 || more && len(all) == 0 {

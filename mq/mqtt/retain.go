@@ -11,12 +11,13 @@ import (
 	"quorumlab/mq"
 )
 
-// retainedPrefix comes before the topic in the name of a retained message.
+// retainedPrefix is prepended to a topic to form the name of the value that stores its retained
+// message.
 const retainedPrefix = "mqtt-retained/"
 
-// retained is the retained message of a topic, as a value of the queue, in JSON. A long payload
-// follows the JSON after a zero byte instead, because it would grow by a third. The JSON is then
-// the head of the value, and the payload its body (mq.FindHeads).
+// retained is the JSON representation of a topic's retained message. Base64 would make a large
+// payload a third bigger, so a large payload is instead appended to the JSON after a zero byte. The
+// JSON is then the value's head and the payload is its body (see mq.FindHeads).
 type retained struct {
 	Properties []byte    `json:"properties"`
 	Payload    []byte    `json:"payload"`
@@ -25,8 +26,8 @@ type retained struct {
 
 const longPayload = 4 << 10
 
-// retain returns the command that replaces the retained message of a topic. A message without
-// a payload removes it.
+// retain returns the command that replaces a topic's retained message. An empty payload deletes the
+// retained message.
 func (g *gateway) retain(m message) mq.SetValue {
 	set := mq.SetValue{Name: retainedPrefix + m.Topic}
 	if len(m.Payload) == 0 {
@@ -45,8 +46,9 @@ func (g *gateway) retain(m message) mq.SetValue {
 	return set
 }
 
-// retainedMessage decodes a value. ok is false if the message has expired. Its value stays,
-// because another server may be replacing it at this moment.
+// retainedMessage decodes a stored retained message, and reports false if it is invalid or has
+// expired. An expired value is not deleted, because another server may be replacing it
+// concurrently.
 func retainedMessage(v mq.NamedValue, nowFor func(time.Time) time.Time) (m message, ok bool) {
 	text, payload, _ := bytes.Cut(v.Value, []byte{0})
 	var r retained
@@ -65,26 +67,28 @@ func retainedMessage(v mq.NamedValue, nowFor func(time.Time) time.Time) (m messa
 	return m, left > 0
 }
 
-// maxRetainedRounds limits queueRetained for topics that change all the time. Their next
-// message is not far away.
+// maxRetainedRounds limits how often queueRetained rescans topics that change constantly. Stopping
+// early is harmless, because such a topic will soon have a new message anyway.
 const maxRetainedRounds = 4
 
-// queueRetained puts the retained messages for a new subscription into the queue of the session.
-// The subscription already gets new messages, so a copy may land behind a newer message of its
-// topic. Further rounds add what has changed, so that the client ends up with the latest.
+// queueRetained adds the retained messages that match a new subscription to the session's queue.
+// The subscription is already live, so a retained message may be queued behind a newer message for
+// the same topic. Additional rounds queue any retained messages that have changed, so that the
+// client ends up with the latest value.
 func (c *connection) queueRetained(filter string, s subscription) {
 	search := retainedSearch{c: c, filter: filter, memory: c.share.Work.Reserve()}
 	defer search.memory.Release()
 	seed, queued := maphash.MakeSeed(), make(map[string]uint64)
 	for round, changed := 0, true; changed && round < maxRetainedRounds; round++ {
 		changed = false
-		_ = search.each(func(v mq.NamedValue) { // a failure ends the connection
+		_ = search.each(func(v mq.NamedValue) { // a failure closes the connection
 			hash := maphash.Bytes(seed, v.Value)
 			if last, known := queued[v.Name]; known && last == hash || round > 0 && !known {
 				return
 			}
 			m, ok := retainedMessage(v, c.gateway.nowFor)
-			if !ok || !mq.MQTT.Matches(filter, m.Topic) || s.NoLocal && m.sender == c.client { // the filter above also matches $
+			// the search filter also matches topics that start with $, so check again
+			if !ok || !mq.MQTT.Matches(filter, m.Topic) || s.NoLocal && m.sender == c.client {
 				return
 			}
 			queued[v.Name], changed = hash, true
@@ -95,32 +99,36 @@ func (c *connection) queueRetained(filter string, s subscription) {
 	}
 }
 
-// publishRetained returns the command that puts a retained message into the queue of the session.
+// publishRetained returns the command that copies a retained message to the session's queue.
 func (c *connection) publishRetained(v mq.NamedValue, m message) mq.Command {
 	publish := m.command("", c.queue)
 	if len(m.Payload) > 0 {
 		return publish
 	}
-	// No retained message is empty, so v is only the head.
+	// A retained message never has an empty payload, so v must contain only the value's head.
 	return mq.PublishValue{Queue: c.queue, Name: v.Name, Head: v.Value, Properties: publish.Properties, TTL: publish.TTL}
 }
 
 const (
-	// shortPage has room for the retained messages of most subscriptions.
+	// shortPage is the size of the first page, which is enough for most subscriptions' retained
+	// messages.
 	shortPage = 8 << 10
-	// pageCopies is about how many times its length a page needs in memory, with the commands for it.
+	// pageCopies is the approximate memory cost of a page and its commands, as a multiple of the
+	// page size.
 	pageCopies = 4
 )
 
-// retainedSearch reads the retained messages for a filter in pages, within the budget.
+// retainedSearch pages through the retained messages that match a filter, staying within the memory
+// budget.
 type retainedSearch struct {
 	c      *connection
 	filter string
 	memory budget.Reservation
-	page   int // bytes; zero before the first
+	page   int // page size in bytes; zero before the first page
 }
 
-// each calls visit for each value or, once no server has release 0.4, for its head.
+// each calls visit for each matching value. Once every server has been upgraded to release 0.5, it
+// fetches only the values' heads.
 func (s *retainedSearch) each(visit func(mq.NamedValue)) error {
 	if s.c.gateway.Reached(upgrade.Release05) {
 		return s.eachHead(visit)
@@ -152,7 +160,7 @@ func (s *retainedSearch) eachHead(visit func(mq.NamedValue)) error {
 	}
 }
 
-// reservePage waits until there is memory for a page of at least so many bytes.
+// reservePage waits until it can reserve memory for a page of at least the given size.
 func (s *retainedSearch) reservePage(bytes int) error {
 	if bytes <= s.page {
 		return nil

@@ -10,20 +10,21 @@ import (
 	"quorumlab/mq/internal/frontend"
 )
 
-// Queue is the message queue that a [Server] offers. Package broker has one.
+// Queue is the message queue that a [Server] exposes to its clients. Package broker provides
+// implementations.
 type Queue = front.Queue
 
-// Server serves MQTT clients. Set the fields before the first call of Serve.
+// Server is an MQTT server. Its fields must be set before the first call to Serve.
 type Server struct {
 	Queue Queue
-	// Users contains the passwords of the users. Without users, everyone may connect.
+	// Users maps user names to passwords. If nil, any client may connect.
 	Users map[string]string
-	Log   *slog.Logger // the default is slog.Default()
+	Log   *slog.Logger // if nil, slog.Default() is used
 
 	frontend frontend.Server[*gateway]
 }
 
-// ErrServerClosed is what Serve returns after Shutdown.
+// ErrServerClosed is returned by [Server.Serve] after a call to Shutdown.
 var ErrServerClosed = errors.New("mqtt: server closed")
 
 // Serve accepts connections until the listener fails or the server is shut down.
@@ -37,6 +38,6 @@ func (s *Server) Serve(l net.Listener) error {
 	})
 }
 
-// Shutdown closes all connections and returns their messages to the queues. If the context
-// ends before, Shutdown returns its error.
+// Shutdown closes all connections and requeues their unacknowledged messages. If the context
+// expires first, Shutdown returns the context's error.
 func (s *Server) Shutdown(ctx context.Context) error { return s.frontend.Shutdown(ctx) }

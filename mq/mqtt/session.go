@@ -11,8 +11,9 @@ import (
 	"quorumlab/mq"
 )
 
-// session is a server's access to the session of a client. It changes the session only while
-// it has the lock, which is the exclusive subscription to the session's queue.
+// session is a server's handle on a client's MQTT session. The server modifies the session only
+// while it holds the session lock, which is implemented as an exclusive subscription to the
+// session's queue.
 type session struct {
 	pipeline
 	client   string
@@ -20,7 +21,8 @@ type session struct {
 	consumer mq.ConsumerID
 	state
 	journal journal
-	// abandoned reports whether the client has given up the connection that opens the session.
+	// abandoned reports whether the client has abandoned the connection that is trying to open the
+	// session.
 	abandoned func() bool
 }
 
@@ -31,13 +33,13 @@ func newSession(g *gateway, client string) *session {
 	}
 }
 
-// noExpiry is the Session Expiry Interval of a session that stays for ever.
+// noExpiry is the Session Expiry Interval of a session that never expires.
 const noExpiry = 0xffffffff
 
 var simpleName = regexp.MustCompile(`^[\w.:@-]{1,200}$`)
 
-// nameFor returns the name of a queue for a client, or for something else that clients
-// name. Such names may be too long, or have characters that are wildcards in filters.
+// nameFor derives a queue or value name from a client ID or another client-chosen name. Names that
+// are too long or contain special characters, such as wildcards, are replaced with a hash.
 func nameFor(kind, name string) string {
 	if !simpleName.MatchString(name) {
 		name = fmt.Sprintf("~%x", sha256.Sum256([]byte(name)))
@@ -45,7 +47,8 @@ func nameFor(kind, name string) string {
 	return "mqtt-" + kind + "/" + name
 }
 
-// lock returns the operation that takes or confirms the lock. It stores a refusal in err.
+// lock returns an operation that acquires the session lock, or confirms that it is still held. If
+// the operation is rejected, the error is stored in *err.
 func (s *session) lock(err *error) operation {
 	return try(mq.Subscribe{Queue: s.queue, Consumer: s.consumer, Exclusive: true}, err)
 }
@@ -55,7 +58,8 @@ func (s *session) unlock() error {
 	return s.wait()
 }
 
-// open resumes the session for a new connection, or begins a new one.
+// open resumes the client's session for a new connection, or starts a new session. It reports
+// whether an existing session was resumed.
 func (s *session) open(clean bool, expiry uint32, w *will) (present bool, err error) {
 	for {
 		if present, err = s.takeOver(); err != nil {
@@ -65,7 +69,7 @@ func (s *session) open(clean bool, expiry uint32, w *will) (present bool, err er
 		if !present {
 			break
 		}
-		if s.Client == "" { // release 0.2 keeps a delayed will in a queue
+		if s.Client == "" { // release 0.2 stored a delayed will in a separate queue
 			s.Expiry = noExpiry
 			s.do(must(mq.DeleteQueue{Queue: nameFor("will", s.client)}, mq.ErrUnknownQueue))
 		}
@@ -90,8 +94,8 @@ func (s *session) open(clean bool, expiry uint32, w *will) (present bool, err er
 	return present, s.wait()
 }
 
-// close does what is due for a session without a connection, and gives up the lock. If
-// something will be due later, this server calls close again.
+// close publishes the will and expires the session if they are due, and then releases the lock. The
+// session must have no connection. If a deadline is still pending, close sets a timer to run again.
 func (s *session) close() error {
 	if len(s.Received) > 0 {
 		if err := s.syncProducer(); err != nil {
@@ -114,14 +118,16 @@ func (s *session) close() error {
 	return s.unlock()
 }
 
-// advance publishes the will if it is due. It ends the session if that has expired or must be
-// discarded, and reports whether it did. The lock ends with the session.
+// advance publishes the will if its delay has elapsed. It deletes the session if the session has
+// expired or discard is true, and reports whether it did so. Deleting the session also releases the
+// lock.
 func (s *session) advance(discard bool) (ended bool) {
-	// A wall clock may be wrong, so a session from before the upgrade begins its wait again.
+	// Wall clock times may be wrong, so the timers of a session that was closed before the upgrade
+	// start over.
 	if now := s.gateway.now(); s.Closed.IsZero() || isQueueDate(now) && !isQueueDate(s.Closed) {
 		s.Closed = now
 	}
-	passed := max(0, s.gateway.nowFor(s.Closed).Sub(s.Closed)) // another server may be a little ahead
+	passed := max(0, s.gateway.nowFor(s.Closed).Sub(s.Closed)) // another server's clock may be slightly ahead
 	ended = discard || s.Expiry != noExpiry && passed >= seconds(s.Expiry)
 	if s.Will != nil && (ended || passed >= seconds(s.Will.Delay)) {
 		s.publishWill()

@@ -7,20 +7,23 @@ import (
 	"quorumlab/mq"
 )
 
-// A shared subscription is a queue. Each of its sessions has an empty queue that names it for
-// dead letters, because a queue is neither deleted nor expires while another names it.
+// A shared subscription is implemented as a queue. To keep that queue alive, each member session
+// declares an empty queue that uses it as a dead-letter queue, because a queue cannot expire or be
+// deleted while another queue refers to it.
 //
-// Release 0.2 doesn't declare these queues. So a shared subscription is deleted at once only
-// if it began when all servers were newer, which a value under its name tells.
+// Release 0.2 does not declare these member queues. A shared subscription is therefore deleted as
+// soon as its last member leaves only if it was created after all servers had been upgraded. A
+// value with the same name as the queue records that fact.
 
-// sharedExpiry is how long an older shared subscription stays without counted or connected members.
+// sharedExpiry is how long a shared subscription from before the upgrade survives with no member
+// queues and no connected members.
 const sharedExpiry = time.Hour
 
 const sharePrefix = "$share/"
 
 func isShared(text string) bool { return strings.HasPrefix(text, sharePrefix) }
 
-// splitShared splits the filter of a shared subscription, $share/GROUP/FILTER.
+// splitShared splits a shared subscription filter of the form $share/GROUP/FILTER.
 func splitShared(text string) (group, filter string) {
 	group, filter, _ = strings.Cut(text[len(sharePrefix):], "/")
 	return group, filter
@@ -28,7 +31,7 @@ func splitShared(text string) (group, filter string) {
 
 func (s *session) memberQueue(text string) string { return nameFor("member", s.client+"\x00"+text) }
 
-// joinGroup makes the client a member of a shared subscription. It returns why it can't.
+// joinGroup adds the client to a shared subscription, creating the subscription if necessary.
 func (c *connection) joinGroup(text string) (rejection error) {
 	queue := nameFor("share", text)
 	if c.feeds[queue] != nil {
@@ -47,7 +50,7 @@ func (c *connection) joinGroup(text string) (rejection error) {
 		try(mq.DeclareQueue{Queue: c.memberQueue(text), Options: mq.QueueOptions{DeadLetters: queue}}, &rejection),
 	}
 	c.do(operations...)
-	c.watch(queue, text) // also after a failure, so that the end of the connection unsubscribes
+	c.watch(queue, text) // watch even after a failure, so that closing the connection unsubscribes
 	if err := c.wait(); err != nil {
 		return err
 	}
@@ -59,8 +62,8 @@ func (c *connection) joinGroup(text string) (rejection error) {
 	return rejection
 }
 
-// leaveGroup ends a membership. The last member deletes the shared subscription with its
-// messages (MQTT 5 §4.8.2).
+// leaveGroup removes the session from a shared subscription. When the last member leaves, the
+// subscription and its messages are deleted (MQTT 5 §4.8.2).
 func (s *session) leaveGroup(text string) {
 	queue := nameFor("share", text)
 	var counted mq.FoundValues
@@ -71,8 +74,9 @@ func (s *session) leaveGroup(text string) {
 	}
 }
 
-// claim moves a message of a shared subscription to the session's queue. A message with QoS 2 must
-// stay with the member that it was sent to ([MQTT-4.8.2-4], [MQTT-4.8.2-5]).
+// claim moves a message from a shared subscription to the session's queue. This is needed because a
+// QoS 2 message must stay with the member to which it was first sent ([MQTT-4.8.2-4],
+// [MQTT-4.8.2-5]).
 func (c *connection) claim(f *feed, l mq.Lease, m message) {
 	c.do(must(m.command("", c.queue)), must(mq.Acknowledge{Queue: f.queue, Consumer: c.consumer, Leases: []mq.Lease{l}}))
 	c.wake(c.feeds[c.queue])

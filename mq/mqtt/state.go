@@ -11,38 +11,43 @@ import (
 	"quorumlab/mq"
 )
 
-// state is what a session has apart from its messages. The queue keeps it as a value under the
-// name of the session's queue, in JSON. Servers of release 0.2 read and write it too, and
-// drop the fields that they don't know.
+// state is the persistent state of a session, excluding its queued messages. It is stored as JSON
+// in a value with the same name as the session's queue. Servers running release 0.2 also read and
+// write it, and drop any fields that they do not recognise.
 type state struct {
-	// Gateway is the server that has the client's connection or waits for a deadline, or zero.
+	// Gateway identifies the server that holds the client's connection or the session's timer. It
+	// is zero if there is no such server.
 	Gateway mq.GatewayID `json:"gateway,omitempty"`
-	// Checkpoint is drawn each time the state is written. It is in the names of later changes.
+	// Checkpoint is a random ID that is regenerated whenever the full state is written. The names
+	// of subsequent journal entries include it.
 	Checkpoint uint64 `json:"connection"`
 
-	Client string    `json:"client,omitempty"` // empty if release 0.2 has written the state
-	Expiry uint32    `json:"expiry,omitempty"` // seconds after Closed
+	Client string    `json:"client,omitempty"` // empty if the state was written by release 0.2
+	Expiry uint32    `json:"expiry,omitempty"` // session expiry interval, in seconds after Closed
 	Closed time.Time `json:"closed,omitzero"`  // when the last connection ended
 	Will   *will     `json:"will,omitempty"`
 
-	Subscriptions map[string]subscription `json:"subscriptions"` // by filter
+	Subscriptions map[string]subscription `json:"subscriptions"` // keyed by topic filter
 
-	// Messages that the client publishes with QoS 2 have numbers of a producer, so that the
-	// queue can tell which it has stored. Received has the numbers of those that the client has
-	// not released, by packet identifier.
-	Producer  mq.ProducerID     `json:"producer,omitempty"`
-	Sequence  uint64            `json:"sequence,omitempty"`  // the last number that was given out
-	Published uint64            `json:"published,omitempty"` // the queue has stored at least these
+	// QoS 2 messages from the client are published with the sequence numbers of an idempotent
+	// producer, so that the queue can report which of them it has stored. Received maps packet
+	// identifiers to the sequence numbers of messages that the client has not yet released with
+	// PUBREL.
+	Producer mq.ProducerID `json:"producer,omitempty"`
+	Sequence uint64        `json:"sequence,omitempty"` // last sequence number assigned
+	// all messages up to this sequence number are known to be stored
+	Published uint64            `json:"published,omitempty"`
 	Received  map[uint16]uint64 `json:"received,omitempty"`
 
-	// Sent has the messages that an earlier connection has sent without an answer, by number.
+	// Sent contains the messages that were sent on an earlier connection but never acknowledged,
+	// keyed by message number.
 	Sent map[uint64]sent `json:"sent,omitempty"`
-	// Released has the messages with QoS 2 that the client has received and whose release it
-	// has not confirmed, by packet identifier.
+	// Released contains the QoS 2 messages for which the client has sent PUBREC but not PUBCOMP,
+	// keyed by packet identifier.
 	Released map[uint16]uint64 `json:"released,omitempty"`
 }
 
-// change is a change of the state. Nil removes an entry.
+// change is an incremental update to a session's state. A nil map value deletes the entry.
 type change struct {
 	Subscriptions map[string]*subscription `json:"subscriptions,omitempty"`
 	Received      map[uint16]*uint64       `json:"received,omitempty"`
@@ -70,24 +75,25 @@ func merge[K comparable, V any](m *map[K]V, changes map[K]*V) {
 	}
 }
 
-// journal has the changes since a state was written, each of which is a value in the queue.
-// So the cost of a change doesn't depend on the size of the state.
+// journal tracks the changes made since the full state was last written. Each change is stored as a
+// separate value, so that the cost of an update does not depend on the size of the state.
 type journal struct {
-	prefix string   // of the names
-	names  []string // may include those of earlier checkpoints
-	budget int      // bytes that changes may take before it is cheaper to write the state
+	prefix string   // prefix of the journal entries' names
+	names  []string // journal entries, possibly including some from earlier checkpoints
+	budget int      // bytes of changes that may be added before a checkpoint becomes cheaper
 }
 
-// smallState is the length up to which a state is always written as a whole.
+// smallState is the size up to which a session's state is always rewritten in full instead of being
+// journalled.
 const smallState = 512
 
 func (s *session) changePrefix() string { return fmt.Sprintf("%s/%x/", s.journal.prefix, s.Checkpoint) }
 
-// update changes the state, and returns the operation that stores the change.
+// update applies a change to the in-memory state, and returns the operation that persists it.
 func (s *session) update(c change) operation {
 	s.apply(c)
 	j := &s.journal
-	if j.budget <= smallState || !s.gateway.Upgraded() { // release 0.2 doesn't read changes
+	if j.budget <= smallState || !s.gateway.Upgraded() { // release 0.2 does not read the journal
 		return s.checkpoint()
 	}
 	set := mq.SetValue{Name: fmt.Sprintf("%s%08d", s.changePrefix(), len(j.names)), Value: encode(c)}
@@ -95,13 +101,14 @@ func (s *session) update(c change) operation {
 	return must(set)
 }
 
-// checkpoint returns the operation that stores the whole state.
+// checkpoint returns an operation that stores the full state.
 func (s *session) checkpoint() operation {
 	s.Checkpoint = rand.Uint64()
 	return s.replaceState(encode(s.state))
 }
 
-// replaceState returns an operation that sets the state's value, and then deletes the journal.
+// replaceState returns an operation that overwrites the stored state and then deletes the journal
+// entries.
 func (s *session) replaceState(value []byte) operation {
 	obsolete := s.journal.names
 	s.journal.names, s.journal.budget = nil, len(value)
@@ -110,13 +117,13 @@ func (s *session) replaceState(value []byte) operation {
 			return err
 		}
 		for _, name := range obsolete {
-			s.gateway.Do(mq.SetValue{Name: name}, ignore) // load finds what is left
+			s.gateway.Do(mq.SetValue{Name: name}, ignore) // the next load finds any entries that are left behind
 		}
 		return nil
 	}}
 }
 
-// load reads the state, and reports whether there is one.
+// load reads the session's state and replays its journal. It reports whether the session exists.
 func (s *session) load() (exists bool, err error) {
 	var found mq.FoundValues
 	var changes []mq.NamedValue
@@ -143,7 +150,7 @@ func (s *session) load() (exists bool, err error) {
 func encode(v any) []byte {
 	text, err := json.Marshal(v)
 	if err != nil {
-		panic(err) // our types have only numbers, text and times
+		panic(err) // unreachable, because our types contain only numbers, strings and times
 	}
 	return text
 }

@@ -12,13 +12,14 @@ import (
 	"quorumlab/mq"
 )
 
-// Values of the option Retain Handling (MQTT 5, section 3.8.3.1). The library names them only since 0.23.
+// These are values of the Retain Handling option (MQTT 5 §3.8.3.1). The packet library has defined
+// constants for them only since version 0.23.
 const (
 	sendRetained      = 0
 	sendRetainedIfNew = 1
 )
 
-// subscription has the options of a subscription.
+// subscription holds the options of one MQTT subscription.
 type subscription struct {
 	QoS               byte `json:"qos"`
 	NoLocal           bool `json:"noLocal,omitempty"`
@@ -26,7 +27,7 @@ type subscription struct {
 	Identifier        int  `json:"identifier,omitempty"`
 }
 
-// maxSubscriptions limits the subscriptions of a session.
+// maxSubscriptions is the maximum number of subscriptions per session.
 const maxSubscriptions = 100_000
 
 var errTooMany = errors.New("too many subscriptions")
@@ -55,9 +56,10 @@ func tooLong(filter string) bool {
 	return len(filter) > maxTopic
 }
 
-// keepOrder lets a SUBSCRIBE reach the queue before a PUBLISH that arrived after it on another
-// connection. MQTT promises this only after the SUBACK, but brokers with one thread always do it, and
-// programs come to rely on that. The connection's reader calls it with each packet.
+// keepOrder tries to ensure that a SUBSCRIBE reaches the queue before a PUBLISH that arrives later
+// on another connection. MQTT guarantees this order only after the SUBACK, but single-threaded
+// brokers always provide it, and programs come to rely on it. The connection's reader calls
+// keepOrder for every packet.
 func (c *connection) keepOrder(p packets.Packet) {
 	switch p.(type) {
 	case *packets.Subscribe:
@@ -68,33 +70,34 @@ func (c *connection) keepOrder(p packets.Packet) {
 			}
 		}
 	case *packets.Publish:
-		if c.in.Buffered() == 0 { // a burst is not slowed down
-			runtime.Gosched() // readers whose sockets became ready together run in reverse order
+		if c.in.Buffered() == 0 { // avoids slowing down a burst of publishes
+			runtime.Gosched() // readers whose sockets became ready together are scheduled in reverse order
 		}
 		if other := c.gateway.subscribing.Load(); other != nil && other.from != c {
 			select {
 			case <-other.passed:
-			case <-time.After(50 * time.Millisecond): // its client may be stuck
+			case <-time.After(50 * time.Millisecond): // the subscribing client may be stuck
 				other.from.releasePublishers()
 			}
 		}
 	}
 }
 
-// pendingSubscribe is a SUBSCRIBE that is not yet passed to the queue.
+// pendingSubscribe represents a SUBSCRIBE packet that has not yet been submitted to the queue.
 type pendingSubscribe struct {
 	from   *connection
 	passed chan struct{} // closed by the goroutine that removes it from the gateway
 }
 
-// releasePublishers ends the wait for this connection's SUBSCRIBE.
+// releasePublishers unblocks the publishers that are waiting for this connection's SUBSCRIBE.
 func (c *connection) releasePublishers() {
 	if s := c.gateway.subscribing.Load(); s != nil && s.from == c && c.gateway.subscribing.CompareAndSwap(s, nil) {
 		close(s.passed)
 	}
 }
 
-// subscribe waits for the queue, so that the SUBACK comes before the messages.
+// subscribe handles a SUBSCRIBE packet. It blocks until the queue responds, so that the SUBACK
+// precedes any matching messages.
 func (c *connection) subscribe(p *packets.Subscribe) {
 	defer c.releasePublishers()
 	identifier := p.Properties.SubscriptionIdentifier
@@ -126,7 +129,8 @@ func (c *connection) subscribe(p *packets.Subscribe) {
 			continue
 		}
 		subscriptions[i] = subscription{QoS: o.QoS, NoLocal: o.NoLocal, RetainAsPublished: o.RetainAsPublished, Identifier: valueOr(identifier, 0)}
-		c.setSubscription(o.Topic, &subscriptions[i]) // first, so that the end of the session removes what follows
+		// record it first, so that session cleanup removes whatever is created below
+		c.setSubscription(o.Topic, &subscriptions[i])
 		if isShared(o.Topic) {
 			rejections[i] = c.joinGroup(o.Topic)
 		} else {
@@ -153,13 +157,13 @@ func (c *connection) subscribe(p *packets.Subscribe) {
 			c.queueRetained(o.Topic, subscriptions[i])
 		}
 	}
-	if c.wait() == nil && !c.hasEnded() { // the end may have interrupted queueRetained
+	if c.wait() == nil && !c.hasEnded() { // closing the connection may have interrupted queueRetained
 		c.send(response)
 	}
 }
 
-// admitSubscription returns an error if a new subscription needs more bindings or queues than the
-// server admits.
+// admitSubscription returns an error if a new subscription would exceed the server's limit on
+// bindings or queues.
 func (c *connection) admitSubscription(filter string) error {
 	if !isShared(filter) {
 		return c.gateway.Admit(mq.Bind{Exchange: exchange, Queue: c.queue, Pattern: filter})
@@ -171,7 +175,8 @@ func (c *connection) admitSubscription(filter string) error {
 	return c.gateway.Admit(mq.Bind{Exchange: exchange, Queue: nameFor("share", filter), Pattern: pattern})
 }
 
-// setSubscription changes and stores a subscription. Nil removes it.
+// setSubscription updates and persists the subscription for a filter. If s is nil, it removes the
+// subscription.
 func (c *connection) setSubscription(filter string, s *subscription) {
 	if !isShared(filter) {
 		c.filters.set(filter, s)

@@ -10,14 +10,15 @@ import (
 	"quorumlab/mq/front"
 )
 
-// A client that connects again may still have a connection, to any server. That server gets a
-// call: a message with the client's name in the server's own queue.
+// When a client reconnects, its previous connection may still be open on any server. That server is
+// sent a takeover request: a message that contains the client ID, published to the server's private
+// queue.
 
 const (
 	takeOverTimeout = front.GatewayTimeout + 5*time.Second
-	// A server counts as dead if it has left a call in its queue for so many attempts to get the
-	// lock, which take 0.7 s. Each attempt needs answers from the queue, so the time in which
-	// the whole cluster stands still doesn't count. See also mayHaveDied.
+	// A server is presumed dead if it leaves a takeover request unread for silentAttempts attempts
+	// to acquire the lock, which take about 0.7 s. Each attempt requires responses from the queue,
+	// so time in which the whole cluster is stalled is not counted. See also mayHaveDied.
 	silentAttempts = 19
 	maxRetryDelay  = 50 * time.Millisecond
 )
@@ -28,13 +29,14 @@ var errAbandoned = errors.New("the client has given up its connection")
 
 func takeoverQueue(g mq.GatewayID) string { return fmt.Sprintf("mqtt-server/%d", g) }
 
-// takeOver takes the lock and loads the state. It reports whether there is one.
+// takeOver acquires the session lock, evicting any other connection, and loads the session's state.
+// It reports whether the session exists.
 func (s *session) takeOver() (exists bool, err error) {
 	var notified mq.GatewayID
 	silent := 0
 	for waited, pause := time.Duration(0), time.Millisecond; waited < takeOverTimeout; pause = min(2*pause, maxRetryDelay) {
 		var lockErr error
-		// Queues of release 0.2 have other options.
+		// Queues created by release 0.2 have different options, so tolerate a mismatch.
 		s.do(must(mq.DeclareQueue{Queue: s.queue, Options: mq.QueueOptions{DeliveryLimit: mq.NoDeliveryLimit}}, mq.ErrMismatch))
 		s.do(s.lock(&lockErr))
 		if exists, err = s.load(); err != nil || lockErr == nil {
@@ -70,24 +72,25 @@ func (s *session) takeOver() (exists bool, err error) {
 	return false, errElsewhere
 }
 
-// mayHaveDied reports whether there is a sign that a silent server is dead. A slow one keeps its other
-// clients, until its gateway expires.
+// mayHaveDied reports whether there is evidence that an unresponsive server has died. A server that
+// is merely slow keeps its other clients until its gateway expires.
 func (g *gateway) mayHaveDied() bool {
 	q, ok := g.Queue.(interface{ ExitedWithin(time.Duration) bool })
 	return !ok || q.ExitedWithin(takeOverTimeout)
 }
 
-// handleTakeovers ends the connections of clients that have connected to other servers.
+// handleTakeovers reads this server's takeover requests, and closes the connections of clients that
+// have reconnected to other servers.
 func (g *gateway) handleTakeovers() {
 	receive := mq.Receive{Queue: takeoverQueue(g.ID), Consumer: g.ID.Consumer(0), Max: mq.MaxBatch, Remove: true}
 	g.Do(receive, func(response []byte, _ error) {
 		received, err := receive.Result(response)
 		if err != nil {
-			return // a lost call is repeated
+			return // the sender repeats a lost request
 		}
 		g.queueClock.set(received.Now)
 		if len(received.Deliveries) > 0 {
-			g.handleTakeovers() // there may be more
+			g.handleTakeovers() // more requests may be waiting
 		}
 		g.mu.Lock()
 		defer g.mu.Unlock()
@@ -99,9 +102,10 @@ func (g *gateway) handleTakeovers() {
 	})
 }
 
-// admit makes a connection that of its client. It ends an earlier one to this server, and waits for
-// that. So the connections of a client take turns in the order in which they came, and the newest
-// stays. admit returns false if this one has been given up.
+// admit registers c as its client's current connection. If the client has an earlier connection to
+// this server, admit closes it and waits for it to finish. A client's connections therefore take
+// over the session in order of arrival, and the newest one wins. It returns false if c has been
+// abandoned or replaced.
 func (g *gateway) admit(c *connection) bool {
 	g.mu.Lock()
 	contested := g.clients[c.client] != nil
@@ -121,7 +125,8 @@ func (g *gateway) admit(c *connection) bool {
 	return !c.isReplaced()
 }
 
-// forget undoes admit.
+// forget unregisters a connection that was passed to admit, allowing the client's next connection
+// to proceed.
 func (g *gateway) forget(c *connection) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
@@ -131,18 +136,21 @@ func (g *gateway) forget(c *connection) {
 	close(c.done)
 }
 
-// A client that gets no CONNACK in time closes its connection and opens another, perhaps to another
-// server. When the server goes on, these old CONNECTs must not take the session from the live one.
-// Packets behind a CONNECT are still handled, because a client need not wait for the CONNACK.
+// A client that does not receive a CONNACK in time closes its connection and opens another, perhaps
+// to a different server. When the stalled server resumes, these stale CONNECT packets must not take
+// the session away from the live connection. Any packets that follow a CONNECT are still handled,
+// because a client is not required to wait for the CONNACK.
 
-// isReplaced reports whether a newer connection is waiting, and this one has nothing to do.
+// isReplaced reports whether a newer connection is waiting for the session and this connection has
+// no buffered packets.
 func (c *connection) isReplaced() bool { return c.cause.Load() != 0 && c.in.Buffered() == 0 }
 
-// endOfStreamWait is how long isAbandoned reads. The end has usually arrived before.
+// endOfStreamWait is how long isAbandoned waits for EOF. If the client has closed the connection,
+// the EOF has usually arrived already.
 const endOfStreamWait = 5 * time.Millisecond
 
-// isAbandoned reports whether the client has sent only a CONNECT, and has closed or replaced the
-// connection. It must not be called once the reader runs.
+// isAbandoned reports whether the client sent nothing but a CONNECT packet and then closed or
+// replaced the connection. It must not be called after the reader goroutine has started.
 func (c *connection) isAbandoned() bool {
 	if c.cause.Load() != 0 {
 		return c.isReplaced()

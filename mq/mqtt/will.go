@@ -4,15 +4,15 @@ import (
 	"github.com/eclipse/paho.golang/packets"
 )
 
-// will is the message that is published if a connection ends without a DISCONNECT packet. It
-// is part of the session's state, so any server can publish it.
+// will is the message to publish if a connection ends without a normal DISCONNECT. It is stored in
+// the session's state, so that any server can publish it.
 type will struct {
 	Properties []byte `json:"properties"`
 	Payload    []byte `json:"payload"`
-	Delay      uint32 `json:"delay,omitempty"` // seconds
+	Delay      uint32 `json:"delay,omitempty"` // will delay interval, in seconds
 }
 
-// willOf returns the will of a new connection, or nil.
+// willOf returns the will specified in a CONNECT packet, or nil if there is none.
 func willOf(p *packets.Connect, client string) *will {
 	if !p.WillFlag {
 		return nil
@@ -21,7 +21,7 @@ func willOf(p *packets.Connect, client string) *will {
 	return &will{Properties: m.properties(), Payload: p.WillMessage, Delay: valueOr(p.WillProperties.WillDelayInterval, 0)}
 }
 
-// publishWill publishes the will and removes it from the state, in one step.
+// publishWill publishes the will and removes it from the session's state in a single step.
 func (s *session) publishWill() {
 	m := messageOf("", s.Will.Properties, s.Will.Payload)
 	s.Will = nil
