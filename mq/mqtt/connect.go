@@ -84,7 +84,7 @@ func clientOf(p *packets.Connect) string {
 func (c *connection) begin(p *packets.Connect) bool {
 	if err := c.gateway.Admit(mq.DeclareQueue{Queue: c.queue}); err != nil {
 		c.reject(packets.ConnackQuotaExceeded)
-		c.gateway.report("can't open a session", c.client, err)
+		c.gateway.report("cannot open a session", c.client, err)
 		return false
 	}
 	present, err := c.open(p.CleanStart, valueOr(p.Properties.SessionExpiryInterval, 0), willOf(p, c.client))
@@ -93,7 +93,7 @@ func (c *connection) begin(p *packets.Connect) bool {
 	}
 	if err != nil {
 		c.reject(packets.ConnackServerUnavailable)
-		c.gateway.report("can't open a session", c.client, errors.Join(err, c.unlock()))
+		c.gateway.report("cannot open a session", c.client, errors.Join(err, c.unlock()))
 		return false
 	}
 	c.failed = func(error) { c.end(packets.DisconnectUnspecifiedError) }
@@ -128,7 +128,7 @@ func (c *connection) disconnect(p *packets.Disconnect) {
 func (c *connection) finish() {
 	defer time.AfterFunc(closeTimeout, func() { _ = c.conn.Close() }).Stop()
 	if err := except(c.reset(), mq.ErrUnknownGateway); err != nil {
-		c.gateway.Log.Warn("MQTT: a command has failed; closing the connection", "client", c.client, "error", err)
+		c.gateway.Log.Warn("MQTT: closing a connection because a queue command failed", "client", c.client, "error", err)
 	}
 	var lockErr error
 	c.do(c.lock(&lockErr))
@@ -138,7 +138,7 @@ func (c *connection) finish() {
 	case errors.Is(lockErr, mq.ErrUnknownQueue): // an AMQP client has deleted the session's queue
 		c.Expiry = 0
 	case lockErr != nil: // another server may have taken over the session
-		c.gateway.report("can't close a session", c.client, lockErr)
+		c.gateway.report("cannot close a session", c.client, lockErr)
 		return
 	}
 	if err == nil {
@@ -147,7 +147,7 @@ func (c *connection) finish() {
 	} else {
 		err = errors.Join(err, c.unlock())
 	}
-	c.gateway.report("can't close a session", c.client, err)
+	c.gateway.report("cannot close a session", c.client, err)
 }
 
 // valueOr returns the value of an optional property, or otherwise if the property is absent.

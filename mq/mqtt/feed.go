@@ -211,7 +211,7 @@ func (c *connection) startDeliveries(receiveMaximum uint16) {
 		if !isShared(filter) {
 			c.filters.set(filter, &s)
 		} else if err := c.joinGroup(filter); err != nil {
-			c.gateway.Log.Warn("MQTT: can't resume a shared subscription", "client", c.client, "filter", filter, "error", err)
+			c.gateway.Log.Warn("MQTT: cannot resume a shared subscription", "client", c.client, "filter", filter, "error", err)
 		}
 	}
 }

@@ -32,7 +32,7 @@ type gateway struct {
 
 func (g *gateway) Prepare() error {
 	if _, err := front.Ask(g, mq.DeclareExchange{Exchange: exchange, Type: mq.MQTT}); err != nil {
-		return fmt.Errorf("can't declare the exchange mqtt: %w", err)
+		return fmt.Errorf("cannot declare the \"mqtt\" exchange: %w", err)
 	}
 	if _, err := front.Ask(g, mq.DeclareQueue{Queue: takeoverQueue(g.ID), Options: mq.QueueOptions{Owner: g.ID.Consumer(0)}}); err != nil {
 		return err

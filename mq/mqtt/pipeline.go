@@ -58,7 +58,7 @@ func except(err error, harmless ...error) error {
 }
 
 // errNoResponse indicates that a command's outcome is unknown: it may or may not have been applied.
-var errNoResponse = errors.New("no answer from the queue")
+var errNoResponse = errors.New("no response from the queue")
 
 // pipeline submits commands without waiting for their responses. Acknowledgements to the client are
 // sequenced through its then or wait methods, so nothing is acknowledged before it has been stored.

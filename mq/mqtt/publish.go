@@ -129,7 +129,7 @@ func (c *connection) sendAck(qos byte, id uint16, result outcome) {
 	}
 	switch {
 	case result.err != nil && c.codec != (version5{}):
-		c.gateway.Log.Warn("MQTT: the queue refuses a message; closing the connection", "client", c.client, "error", result.err)
+		c.gateway.Log.Warn("MQTT: closing a connection because the queue rejected its message", "client", c.client, "error", result.err)
 		c.end(lost)
 	case qos == 1:
 		c.send(&packets.Puback{PacketID: id, ReasonCode: reason})

@@ -131,7 +131,7 @@ func (g *gateway) closeSession(client string, owner mq.GatewayID) (done bool) {
 	default:
 		err = s.close()
 	}
-	g.report("can't close a session", client, err)
+	g.report("cannot close a session", client, err)
 	return err == nil
 }
 

@@ -149,7 +149,7 @@ func (c *connection) subscribe(p *packets.Subscribe) {
 		case rejections[i] == errTooMany:
 			response.Reasons[i] = packets.SubackQuotaexceeded
 		case rejections[i] != nil:
-			c.gateway.Log.Warn("MQTT: the queue refuses a subscription", "client", c.client, "filter", o.Topic, "error", rejections[i])
+			c.gateway.Log.Warn("MQTT: the queue rejected a subscription", "client", c.client, "filter", o.Topic, "error", rejections[i])
 			response.Reasons[i] = packets.SubackUnspecifiederror
 			c.setSubscription(o.Topic, nil)
 		case isShared(o.Topic):

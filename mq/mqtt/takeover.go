@@ -23,9 +23,9 @@ const (
 	maxRetryDelay  = 50 * time.Millisecond
 )
 
-var errElsewhere = errors.New("the client is connected to another server, which doesn't end that connection")
+var errElsewhere = errors.New("timed out waiting for another server to close the client's previous connection")
 
-var errAbandoned = errors.New("the client has given up its connection")
+var errAbandoned = errors.New("the client abandoned the connection")
 
 func takeoverQueue(g mq.GatewayID) string { return fmt.Sprintf("mqtt-server/%d", g) }
 
@@ -59,7 +59,7 @@ func (s *session) takeOver() (exists bool, err error) {
 				notified, silent = other, 0
 				s.do(must(mq.Publish{Key: takeoverQueue(other), Messages: [][]byte{[]byte(s.client)}}, mq.ErrUnknownQueue))
 			} else if silent >= silentAttempts && s.gateway.mayHaveDied() {
-				s.gateway.Log.Warn("MQTT: a client's previous server doesn't answer; ending its connections", "client", s.client, "gateway", other)
+				s.gateway.Log.Warn("MQTT: a client's previous server is not responding; closing all of that server's connections", "client", s.client, "gateway", other)
 				s.do(must(mq.KeepAlive{Gateway: other}, mq.ErrUnknownGateway))
 				continue
 			}

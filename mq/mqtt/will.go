@@ -30,7 +30,7 @@ func (s *session) publishWill() {
 	s.do(append(operations, s.checkpoint())...)
 	s.then(func(error) {
 		if result.err != nil {
-			s.gateway.Log.Warn("MQTT: the queue refuses a will", "client", s.client, "error", result.err)
+			s.gateway.Log.Warn("MQTT: the queue rejected a will message", "client", s.client, "error", result.err)
 		}
 	})
 }
