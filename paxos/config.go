@@ -247,16 +247,16 @@ func (c Config) Validate() error {
 func (c Config) validateTimes() error {
 	switch {
 	case c.HeartbeatInterval <= 0:
-		return invalid("HeartbeatInterval", "is %v: it has to be more than 0", c.HeartbeatInterval)
+		return invalid("HeartbeatInterval", "is %v: it must be positive", c.HeartbeatInterval)
 	case c.LeaderTimeoutMin <= c.HeartbeatInterval:
-		return invalid("LeaderTimeoutMin", "is %v: it has to be more than HeartbeatInterval, %v",
+		return invalid("LeaderTimeoutMin", "is %v: it must be greater than HeartbeatInterval (%v)",
 			c.LeaderTimeoutMin, c.HeartbeatInterval)
 	case c.QuorumTimeout < 0:
 		return invalid("QuorumTimeout", "is %v: it must not be negative", c.QuorumTimeout)
 	case c.MaxPatience < 1 || c.MaxPatience > 1000:
-		return invalid("MaxPatience", "is %d: it has to be from 1 to 1000", c.MaxPatience)
+		return invalid("MaxPatience", "is %d: it must be between 1 and 1000", c.MaxPatience)
 	case c.LeaderTimeoutMax < c.LeaderTimeoutMin:
-		return invalid("LeaderTimeoutMax", "is %v: it has to be at least LeaderTimeoutMin, %v",
+		return invalid("LeaderTimeoutMax", "is %v: it must be at least LeaderTimeoutMin (%v)",
 			c.LeaderTimeoutMax, c.LeaderTimeoutMin)
 	}
 	return nil
@@ -265,11 +265,11 @@ func (c Config) validateTimes() error {
 func (c Config) validateReads() error {
 	switch {
 	case c.Reads > ReadLease:
-		return invalid("Reads", "is %d: it has to be ReadLog, ReadQuorum or ReadLease", c.Reads)
+		return invalid("Reads", "is %d: it must be ReadLog, ReadQuorum or ReadLease", c.Reads)
 	case c.Reads == ReadLease && !c.KeepLeader:
-		return invalid("Reads", "is ReadLease: it needs KeepLeader, or another server may become leader during a lease")
+		return invalid("Reads", "is ReadLease: this requires KeepLeader, which prevents elections while the leader holds a lease")
 	case c.Reads == ReadLease && !(c.ClockDriftBound >= 1):
-		return invalid("ClockDriftBound", "is %v: it has to be at least 1", c.ClockDriftBound)
+		return invalid("ClockDriftBound", "is %v: it must be at least 1", c.ClockDriftBound)
 	}
 	return nil
 }
@@ -280,13 +280,13 @@ const maxCommand = wal.MaxRecordBytes / 2
 func (c Config) validateLimits() error {
 	switch {
 	case c.Window < 1:
-		return invalid("Window", "is %d: it has to be at least 1", c.Window)
+		return invalid("Window", "is %d: it must be at least 1", c.Window)
 	case c.MaxInFlightSlots < c.Window:
-		return invalid("MaxInFlightSlots", "is %d: it has to be at least Window, %d", c.MaxInFlightSlots, c.Window)
+		return invalid("MaxInFlightSlots", "is %d: it must be at least Window (%d)", c.MaxInFlightSlots, c.Window)
 	case c.MaxCommandBytes < 1 || c.MaxCommandBytes > maxCommand:
-		return invalid("MaxCommandBytes", "is %d: it has to be from 1 to %d", c.MaxCommandBytes, maxCommand)
+		return invalid("MaxCommandBytes", "is %d: it must be between 1 and %d", c.MaxCommandBytes, maxCommand)
 	case c.Reconfiguration > ByStop:
-		return invalid("Reconfiguration", "is %d: it has to be ByWindow or ByStop", c.Reconfiguration)
+		return invalid("Reconfiguration", "is %d: it must be ByWindow or ByStop", c.Reconfiguration)
 	case c.LearningRounds < 0:
 		return invalid("LearningRounds", "is %d: it must not be negative", c.LearningRounds)
 	}
@@ -306,7 +306,7 @@ func (c Config) validateSnapshots() error {
 	case c.SnapshotFileBytes < 0:
 		return invalid("SnapshotFileBytes", "is %d: it must not be negative", c.SnapshotFileBytes)
 	case c.SnapshotChunkBytes <= 0:
-		return invalid("SnapshotChunkBytes", "is %d: it has to be more than 0", c.SnapshotChunkBytes)
+		return invalid("SnapshotChunkBytes", "is %d: it must be positive", c.SnapshotChunkBytes)
 	}
 	return nil
 }

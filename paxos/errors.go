@@ -15,4 +15,4 @@ type ClusterError = wal.ClusterError
 // ErrCorrupt.
 var ErrCorrupt = wal.ErrCorrupt
 
-var errAlone = fmt.Errorf("paxos: a part of the log or the snapshot is lost, and there is no other server to bring it back: %w", ErrCorrupt)
+var errAlone = fmt.Errorf("paxos: part of the log or snapshot is lost, and there is no other server to recover it from: %w", ErrCorrupt)

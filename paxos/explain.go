@@ -21,7 +21,7 @@ func (s *Server) Insight() node.Insight {
 	case preparing:
 		in.Role, in.Needed = "preparing "+s.ballot.String(), s.config.phase1Quorum(len(m.Servers))
 		if s.trial {
-			in.Vote = "trial promise"
+			in.Vote = "pre-vote"
 		}
 		for i, p := range s.promises {
 			if m.members.has(i) && s.counts(p) {
@@ -35,16 +35,16 @@ func (s *Server) Insight() node.Insight {
 // Explain implements node.Explainer.
 func (m Prepare) Explain() string {
 	if m.Trial {
-		return fmt.Sprintf("a trial request for ballot %v", m.Ballot)
+		return fmt.Sprintf("a pre-vote request for ballot %v", m.Ballot)
 	}
-	return fmt.Sprintf("a request to promise ballot %v", m.Ballot)
+	return fmt.Sprintf("a prepare request for ballot %v", m.Ballot)
 }
 
 // Explain implements node.Explainer.
 func (m Promise) Explain() string {
 	switch {
 	case m.Trial:
-		return fmt.Sprintf("a trial promise for ballot %v", m.Ballot)
+		return fmt.Sprintf("a pre-vote for ballot %v", m.Ballot)
 	case len(m.Accepted) > 0:
 		return fmt.Sprintf("a promise for ballot %v with accepted values", m.Ballot)
 	}
@@ -66,7 +66,7 @@ func (m Nack) Explain() string { return fmt.Sprintf("a rejection of ballot %v", 
 func (m Heartbeat) Explain() string { return "a heartbeat" }
 
 // Explain implements node.Explainer.
-func (m HeartbeatReply) Explain() string { return "an answer to a heartbeat" }
+func (m HeartbeatReply) Explain() string { return "a heartbeat response" }
 
 // Explain implements node.Explainer.
 func (m CatchUp) Explain() string { return "chosen values" }

@@ -201,7 +201,7 @@ func (inv *Invariants) checkRestart(m *machine, s *Server) error {
 	*m = machine{id: m.id, position: m.position, server: s, durablePromise: m.durablePromise}
 	m.authority.boots, m.authority.heardAt = true, heardAt
 	if s.Promised() < m.durablePromise {
-		return violation(promiseNeverDown, m, "%v was promised and durable, after a restart it is %v",
+		return violation(promiseNeverDown, m, "durably promised ballot %v, but has promised only %v after a restart",
 			m.durablePromise, s.Promised())
 	}
 	m.damaged = s.Damaged()
@@ -233,10 +233,10 @@ func (inv *Invariants) checkLeader(m *machine) error {
 	}
 	m.leads = ballot
 	if ballot.Server() != m.id {
-		return violation(oneLeader, m, "it leads %v, which is not its own", ballot)
+		return violation(oneLeader, m, "became leader of ballot %v, which belongs to another server", ballot)
 	}
 	if other, ok := inv.leaders[ballot]; ok {
-		return violation(oneLeader, m, "%v was led by server %d before", ballot, other)
+		return violation(oneLeader, m, "became leader of ballot %v, which server %d has already led", ballot, other)
 	}
 	inv.leaders[ballot] = m.id
 	if err := inv.checkUnleased(m, ballot); err != nil {

@@ -7,7 +7,7 @@ import "slices"
 func (inv *Invariants) checkPromise(m *machine) error {
 	promised := m.server.Promised()
 	if promised < m.promised {
-		return violation(promiseNeverDown, m, "from %v to %v", m.promised, promised)
+		return violation(promiseNeverDown, m, "promised ballot decreased from %v to %v", m.promised, promised)
 	}
 	if promised > m.promised {
 		m.await(change{ballot: promised})
@@ -40,7 +40,7 @@ func (inv *Invariants) checkHeld(m *machine, slot Slot) error {
 	m.held[slot-1] = p.Ballot
 	if p.Ballot == 0 {
 		if before != 0 && slot > m.server.Chosen() && !inv.void(slot, inv.at(slot).find(before)) {
-			return violation(acceptanceStands, m, "slot %d was accepted in %v, is not chosen, and is forgotten", slot, before)
+			return violation(acceptanceStands, m, "lost the value that it accepted for slot %d in ballot %v before learning the chosen value", slot, before)
 		}
 		return nil
 	}
@@ -50,16 +50,16 @@ func (inv *Invariants) checkHeld(m *machine, slot Slot) error {
 	if !m.boots && slot <= m.chosen {
 		// This is a violation even if the values are equal. They could match only by chance,
 		// because the new ballot's proposer did not check which value was chosen.
-		return violation(agreement, m, "%v is written over what it knows to be chosen there", p)
+		return violation(agreement, m, "accepted %v in a slot that it already knew to be chosen", p)
 	}
 	if p.Ballot < m.before || p.Ballot > m.server.Promised() {
-		return violation(acceptedBelow, m, "slot %d is accepted in %v: promised was %v, and is %v",
+		return violation(acceptedBelow, m, "accepted a value for slot %d in ballot %v, but its promised ballot was %v before this event and is now %v",
 			slot, p.Ballot, m.before, m.server.Promised())
 	}
 	// The ceiling must be raised before a value is accepted above it. After a restart, the ceiling
 	// is also derived from the log records.
 	if ceiling := m.server.ceiling; slot > ceiling {
-		return violation(acceptedAbove, m, "slot %d is accepted in %v, and the ceiling is %d", slot, p.Ballot, ceiling)
+		return violation(acceptedAbove, m, "accepted a value for slot %d in ballot %v, but its recorded upper bound on accepted slots is %d", slot, p.Ballot, ceiling)
 	}
 	m.await(change{ballot: p.Ballot, slot: slot})
 	if m.boots || p.Ballot.Server() != m.id {

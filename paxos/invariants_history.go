@@ -46,10 +46,10 @@ func (inv *Invariants) compare(m *machine, p Proposal) error {
 			proposed{ballot: p.Ballot, request: p.Request, value: value, since: m.server.since()})
 		known = &h.proposals[len(h.proposals)-1]
 	case known.value != value:
-		return violation(oneValue, m, "%v is accepted; another value was, in the same slot and ballot", p)
+		return violation(oneValue, m, "accepted %v, but a different value was already accepted for the same slot and ballot", p)
 	}
 	if h.chosen && p.Ballot > h.ballot && value != h.value && !inv.void(p.Slot, known) {
-		return violation(chosenStands, m, "%v is accepted; another value was chosen in ballot %v", p, h.ballot)
+		return violation(chosenStands, m, "accepted %v, but a different value was already chosen in ballot %v", p, h.ballot)
 	}
 	return nil
 }
@@ -65,7 +65,7 @@ func (inv *Invariants) accepted(m *machine, slot Slot, ballot Ballot) error {
 		return nil
 	}
 	if h.chosen && p.value != h.value {
-		return violation(chosenStands, m, "slot %d: different values are chosen in %v and %v", slot, h.ballot, ballot)
+		return violation(chosenStands, m, "slot %d has different chosen values in ballots %v and %v", slot, h.ballot, ballot)
 	}
 	if h.chosen && ballot >= h.ballot {
 		return nil
@@ -75,7 +75,7 @@ func (inv *Invariants) accepted(m *machine, slot Slot, ballot Ballot) error {
 	h.ballot = ballot
 	for i := range h.proposals {
 		if other := &h.proposals[i]; other.ballot > ballot && other.value != p.value && !inv.void(slot, other) {
-			return violation(chosenStands, m, "slot %d: a value is chosen in ballot %v, another is proposed in %v",
+			return violation(chosenStands, m, "slot %d was chosen in ballot %v, but a different value was proposed in ballot %v",
 				slot, ballot, other.ballot)
 		}
 	}
@@ -112,7 +112,7 @@ func (inv *Invariants) lost(m *machine) error {
 			case m.damaged:
 				p.forgotBy = p.forgotBy.with(m.position)
 			default:
-				return violation(acceptanceStands, m, "slot %d was durably accepted in %v, after a restart there is %v",
+				return violation(acceptanceStands, m, "durably accepted a value for slot %d in ballot %v, but holds %v after a restart",
 					slot, p.ballot, m.server.At(slot))
 			}
 		}
@@ -142,7 +142,7 @@ func (inv *Invariants) checkForgotten(m *machine) error {
 		for j := range inv.history[i].proposals {
 			p := &inv.history[i].proposals[j]
 			if p.forgotBy.has(m.position) && held < p.ballot && !inv.void(slot, p) && inv.open(m, slot, p) {
-				return violation(acceptanceStands, m, "it takes itself for repaired; what it has forgotten of slot %d may be chosen in %v",
+				return violation(acceptanceStands, m, "considers itself repaired, but the value that it lost for slot %d could still be chosen in ballot %v",
 					slot, p.ballot)
 			}
 		}

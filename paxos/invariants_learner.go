@@ -6,7 +6,7 @@ import "quorumlab/rsm"
 func (inv *Invariants) checkChosen(m *machine) error {
 	chosen := m.server.Chosen()
 	if chosen < m.chosen {
-		return violation(chosenNeverDown, m, "from %d to %d", m.chosen, chosen)
+		return violation(chosenNeverDown, m, "highest chosen slot decreased from %d to %d", m.chosen, chosen)
 	}
 	for m.chosen < chosen {
 		m.chosen++
@@ -15,12 +15,12 @@ func (inv *Invariants) checkChosen(m *machine) error {
 		}
 		p := m.server.At(m.chosen)
 		if p.Slot == 0 {
-			return violation(noHole, m, "slot %d is taken for chosen and is a hole", m.chosen)
+			return violation(noHole, m, "considers slot %d chosen, but has no value for it", m.chosen)
 		}
 		if h := inv.at(m.chosen); !h.chosen {
-			return violation(chosenByQuorum, m, "%v is taken for chosen, but no quorum has accepted it in one ballot", p)
+			return violation(chosenByQuorum, m, "considers %v chosen, but no quorum has accepted that value in a single ballot", p)
 		} else if digest(0, 0, p.Request) != h.value {
-			return violation(agreement, m, "%v is taken for chosen, but another value is, in ballot %v", p, h.ballot)
+			return violation(agreement, m, "considers %v chosen, but a different value was chosen in ballot %v", p, h.ballot)
 		}
 	}
 	return nil
@@ -30,14 +30,14 @@ func (inv *Invariants) checkChosen(m *machine) error {
 func (inv *Invariants) checkApplied(m *machine) error {
 	applied, total := m.server.Applied()
 	if applied < m.applied {
-		return violation(appliedNeverDown, m, "from %d to %d", m.applied, applied)
+		return violation(appliedNeverDown, m, "highest applied slot decreased from %d to %d", m.applied, applied)
 	}
 	m.applied = applied
 	if applied > m.chosen {
-		return violation(noHole, m, "slot %d is applied, but only slots up to %d are known to be chosen", applied, m.chosen)
+		return violation(noHole, m, "applied slot %d, but knows the chosen values only up to slot %d", applied, m.chosen)
 	}
 	if right, ok := inv.totalAt(applied); !ok || total != right {
-		return violation(agreement, m, "what was applied up to slot %d is not what was chosen", applied)
+		return violation(agreement, m, "the commands applied up to slot %d differ from the chosen values", applied)
 	}
 	return nil
 }
@@ -52,7 +52,7 @@ func (inv *Invariants) checkSnapshot(m *machine) error {
 	m.snapshot = at
 	value := digest(0, at, rsm.Request{Command: content})
 	if known, ok := inv.snapshots[at]; ok && known != value {
-		return violation(snapshotsAgree, m, "the snapshot of slot %d differs from another server's", at)
+		return violation(snapshotsAgree, m, "its snapshot at slot %d differs from another server's snapshot at that slot", at)
 	}
 	inv.snapshots[at] = value
 	return nil

@@ -88,7 +88,7 @@ func (inv *Invariants) totalAt(slot Slot) (total uint64, ok bool) {
 // one window earlier are chosen. It also needs promises from a quorum of those acceptors.
 func (inv *Invariants) checkProposal(m *machine, p Proposal) error {
 	if p.Slot > inv.prefix+Slot(m.server.config.Window) {
-		return violation(beyondWindow, m, "slot %d is proposed, and chosen are those up to %d", p.Slot, inv.prefix)
+		return violation(beyondWindow, m, "proposed a value for slot %d, which is beyond the window because values are chosen only up to slot %d", p.Slot, inv.prefix)
 	}
 	if err := inv.checkStops(m, p); err != nil {
 		return err
@@ -117,7 +117,7 @@ func (inv *Invariants) checkProposal(m *machine, p Proposal) error {
 // ballot.
 func (inv *Invariants) checkPrepared(m *machine, e *electorate, ballot Ballot, slot Slot) error {
 	if n := inv.promised(e, ballot).size(); n < quorum(m.server.config.Phase1Quorum, len(e.Servers)) {
-		return violation(preparedByQuorum, m, "%v has, for slot %d, the durable promises of %d of %v",
+		return violation(preparedByQuorum, m, "is using ballot %v for slot %d with durable promises from only %d of %v",
 			ballot, slot, n, e.Servers)
 	}
 	return nil
@@ -146,7 +146,7 @@ func (inv *Invariants) checkMeeting(m *machine, ballot Ballot) error {
 			return nil
 		}
 		if h.chosen && h.find(h.ballot).durableAt&promised == 0 {
-			return violation(quorumsMeet, m, "the servers that promised %v include none of those that chose a value in slot %d, in %v",
+			return violation(quorumsMeet, m, "the acceptors that promised ballot %v do not intersect the quorum that chose slot %d in ballot %v",
 				ballot, slot, h.ballot)
 		}
 	}
@@ -159,7 +159,7 @@ func (inv *Invariants) checkAdopted(m *machine, p Proposal) error {
 	h, e := inv.at(p.Slot), inv.governing(m, p.Slot)
 	value := digest(0, 0, p.Request)
 	if p.Slot <= m.server.inheritedTo && !inv.inherits(value, p) {
-		return violation(adoptsHighest, m, "%v is proposed where the proposer must inherit, but no acceptor had accepted it there, and it is no no-op", p)
+		return violation(adoptsHighest, m, "proposed %v in a slot recovered in phase 1, but the value is neither a no-op nor previously accepted in that slot", p)
 	}
 	if h.chosen || len(h.proposals) == 1 {
 		return nil // the slot is already chosen, or there is no other proposal to conflict with
@@ -175,7 +175,7 @@ func (inv *Invariants) checkAdopted(m *machine, p Proposal) error {
 			return nil
 		}
 	}
-	return violation(adoptsHighest, m, "%v is proposed, though others were accepted in lower ballots", p)
+	return violation(adoptsHighest, m, "proposed %v instead of adopting the value accepted in a lower ballot", p)
 }
 
 // inherits reports whether a new leader may propose value in an inherited slot. The value must

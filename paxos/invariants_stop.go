@@ -11,7 +11,7 @@ func (inv *Invariants) checkStopped(m *machine) error {
 	}
 	for i := int(inv.prefix); i < len(inv.history); i++ {
 		if h := &inv.history[i]; h.chosen {
-			return violation(beyondStop, m, "a stop is chosen in slot %d; a value had been in slot %d, in %v", inv.prefix, i+1, h.ballot)
+			return violation(beyondStop, m, "a stop command was chosen in slot %d, but slot %d had already been chosen in ballot %v", inv.prefix, i+1, h.ballot)
 		}
 	}
 	return nil
@@ -22,7 +22,7 @@ func (inv *Invariants) checkStopped(m *machine) error {
 func (inv *Invariants) checkStops(m *machine, p Proposal) error {
 	for _, stop := range inv.stops {
 		if stop.Ballot == p.Ballot && stop.Slot < p.Slot && stop.Slot > inv.prefix {
-			return violation(beyondStop, m, "slot %d is proposed in %v, after a stop in slot %d", p.Slot, p.Ballot, stop.Slot)
+			return violation(beyondStop, m, "proposed a value for slot %d in ballot %v before its stop command in slot %d was chosen", p.Slot, p.Ballot, stop.Slot)
 		}
 	}
 	if m.server.config.Reconfiguration == ByStop && isStop(p) {
@@ -44,7 +44,7 @@ func (inv *Invariants) checkOpenStops(m *machine, p Proposal) error {
 			continue
 		}
 		if known := inv.at(stop.Slot).find(stop.Ballot); !inv.void(stop.Slot, known) && inv.open(m, stop.Slot, known) {
-			return violation(beyondStop, m, "%v is proposed, after a stop in slot %d that may yet be chosen, in %v",
+			return violation(beyondStop, m, "proposed %v, although the stop command in slot %d could still be chosen in ballot %v",
 				p, stop.Slot, stop.Ballot)
 		}
 	}
@@ -56,7 +56,7 @@ func (inv *Invariants) checkOpenStops(m *machine, p Proposal) error {
 		for j := range inv.history[i].proposals {
 			after := &inv.history[i].proposals[j]
 			if after.ballot < p.Ballot && !inv.void(slot, after) && inv.open(m, slot, after) {
-				return violation(beyondStop, m, "%v, a stop, is proposed before slot %d, where a value may yet be chosen, in %v",
+				return violation(beyondStop, m, "proposed the stop command %v, although a value for the later slot %d could still be chosen in ballot %v",
 					p, slot, after.ballot)
 			}
 		}
@@ -85,7 +85,7 @@ func (inv *Invariants) checkVoided(m *machine) error {
 			continue
 		}
 		if known := inv.at(slot).find(p.Ballot); known.since != m.since {
-			return violation(heldInForce, m, "the configuration that it knows begins in slot %d, and it holds %v, which was accepted in that of slot %d",
+			return violation(heldInForce, m, "is in the configuration that starts at slot %d, but still holds %v, which it accepted in the configuration that starts at slot %d",
 				m.since, p, known.since)
 		}
 	}

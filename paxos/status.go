@@ -87,12 +87,12 @@ func (s *Server) Legend() node.Legend {
 	return node.Legend{
 		Replies: []string{"Accepted", "Promise", "HeartbeatReply"},
 		Fields: []node.Field{
-			{Name: "follower of", Title: "leader", Server: true}, {Name: "leader of", Title: "leads ballot"}, {Name: "promised", Title: "promised ballot"},
+			{Name: "follower of", Title: "leader", Server: true}, {Name: "leader of", Title: "leader of ballot"}, {Name: "promised", Title: "promised ballot"},
 			{Name: "chosen", Title: "chosen up to slot"}, {Name: "last", Title: "last slot"},
 		},
 		Words: node.Words{
-			Vote: "promise", Entry: "slot", Committed: "chosen", Timer: "leader timer", Match: "last answered slot",
-			Term: "ballot 2.3: round 2 of S3",
+			Vote: "promise", Entry: "slot", Committed: "chosen", Timer: "leader timer", Match: "last acknowledged slot",
+			Term: "ballot 2.3: round 2, server 3",
 		},
 	}
 }

@@ -111,9 +111,9 @@ func (s *Server) loadPromise() error {
 	case errors.Is(err, fs.ErrNotExist):
 		return nil
 	case err != nil:
-		return fmt.Errorf("paxos: what this acceptor has promised cannot be read, and it must not vote without: %w", err)
+		return fmt.Errorf("paxos: cannot read the promised ballot, so this acceptor must not rejoin the cluster: %w", err)
 	case len(b) != promiseSize:
-		return fmt.Errorf("paxos: the promise is %d bytes long, not %d", len(b), promiseSize)
+		return fmt.Errorf("paxos: promise file has %d bytes, want %d", len(b), promiseSize)
 	}
 	s.promised = Ballot(binary.LittleEndian.Uint64(b))
 	s.ceiling = Slot(binary.LittleEndian.Uint64(b[8:]))

@@ -33,7 +33,7 @@ func WriteLogAndPromise(env node.Env, promised Ballot, chosen Slot, accepted ...
 	var before Slot
 	for i, p := range accepted {
 		if p.Slot <= before {
-			return fmt.Errorf("paxos: accepted[%d] is of slot %d: it has to be more than %d", i, p.Slot, before)
+			return fmt.Errorf("paxos: accepted[%d] has slot %d: it must be greater than %d", i, p.Slot, before)
 		}
 		if p.Ballot == 0 {
 			return fmt.Errorf("paxos: accepted[%d] has no ballot", i)
@@ -41,7 +41,7 @@ func WriteLogAndPromise(env node.Env, promised Ballot, chosen Slot, accepted ...
 		before, promised = p.Slot, max(promised, p.Ballot)
 	}
 	if chosen > before {
-		return fmt.Errorf("paxos: chosen is %d: the last slot is %d", chosen, before)
+		return fmt.Errorf("paxos: chosen is %d: it must not exceed the last accepted slot (%d)", chosen, before)
 	}
 	if _, err := wal.ReadCopies(env.Disk(), promiseName); !errors.Is(err, fs.ErrNotExist) {
 		return nil // the disk already has a log

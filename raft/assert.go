@@ -15,7 +15,7 @@ func (s *Server) assertNotLeader(leader node.ID) {
 	if s.role == Leader {
 		panic(&node.Violation{
 			Invariant: "Election Safety",
-			Detail:    fmt.Sprintf("servers %d and %d both lead term %d", s.env.ID(), leader, s.currentTerm),
+			Detail:    fmt.Sprintf("servers %d and %d are both leaders in term %d", s.env.ID(), leader, s.currentTerm),
 		})
 	}
 }
@@ -25,7 +25,7 @@ func (s *Server) assertUncommitted(index Index, replacement Entry) {
 	if index <= s.commitIndex {
 		panic(&node.Violation{
 			Invariant: "State Machine Safety",
-			Detail:    fmt.Sprintf("the new entry %v would replace the committed entry at index %d, which is of term %d", replacement, index, s.log.term(index)),
+			Detail:    fmt.Sprintf("new entry %v would overwrite the committed entry at index %d (term %d)", replacement, index, s.log.term(index)),
 		})
 	}
 }

@@ -219,7 +219,7 @@ func invalid(field, format string, args ...any) error {
 // Validate returns a *ConfigError for the first invalid field, or nil.
 func (c Config) Validate() error {
 	if err := validateServers(c.Servers); err != nil {
-		return invalid("Servers", "are wrong: %v", err)
+		return invalid("Servers", "is invalid: %v", err)
 	}
 	for _, check := range []func() error{c.validateTimes, c.validateReads, c.validateSnapshots, c.validateLimits} {
 		if err := check(); err != nil {
@@ -253,12 +253,12 @@ func validateServers(servers []node.ID) error {
 func (c Config) validateTimes() error {
 	switch {
 	case c.HeartbeatInterval <= 0:
-		return invalid("HeartbeatInterval", "is %v: it has to be more than 0", c.HeartbeatInterval)
+		return invalid("HeartbeatInterval", "is %v: it must be positive", c.HeartbeatInterval)
 	case c.ElectionTimeoutMin <= c.HeartbeatInterval:
-		return invalid("ElectionTimeoutMin", "is %v: it has to be more than HeartbeatInterval, %v",
+		return invalid("ElectionTimeoutMin", "is %v: it must be greater than HeartbeatInterval (%v)",
 			c.ElectionTimeoutMin, c.HeartbeatInterval)
 	case c.ElectionTimeoutMax < c.ElectionTimeoutMin:
-		return invalid("ElectionTimeoutMax", "is %v: it has to be at least ElectionTimeoutMin, %v",
+		return invalid("ElectionTimeoutMax", "is %v: it must be at least ElectionTimeoutMin (%v)",
 			c.ElectionTimeoutMax, c.ElectionTimeoutMin)
 	case c.QuorumTimeout < 0:
 		return invalid("QuorumTimeout", "is %v: it must not be negative", c.QuorumTimeout)
@@ -267,10 +267,10 @@ func (c Config) validateTimes() error {
 	case c.CandidateTimeoutMin < 0:
 		return invalid("CandidateTimeoutMin", "is %v: it must not be negative", c.CandidateTimeoutMin)
 	case c.CandidateTimeoutMax < c.CandidateTimeoutMin:
-		return invalid("CandidateTimeoutMax", "is %v: it has to be at least CandidateTimeoutMin, %v",
+		return invalid("CandidateTimeoutMax", "is %v: it must be at least CandidateTimeoutMin (%v)",
 			c.CandidateTimeoutMax, c.CandidateTimeoutMin)
 	case c.CandidateTimeoutMin == 0 && c.CandidateTimeoutMax != 0:
-		return invalid("CandidateTimeoutMin", "is 0: it has to be given along with CandidateTimeoutMax")
+		return invalid("CandidateTimeoutMin", "is 0: it must be positive if CandidateTimeoutMax is set")
 	}
 	return nil
 }
@@ -278,13 +278,13 @@ func (c Config) validateTimes() error {
 func (c Config) validateReads() error {
 	switch {
 	case c.Reads > ReadLease:
-		return invalid("Reads", "is %d: it has to be ReadLog, ReadIndex or ReadLease", c.Reads)
+		return invalid("Reads", "is %d: it must be ReadLog, ReadIndex or ReadLease", c.Reads)
 	case c.Reads == ReadLease && !c.CheckQuorum:
-		return invalid("Reads", "is ReadLease: it needs CheckQuorum, without which others may elect a leader during a lease")
+		return invalid("Reads", "is ReadLease: this requires CheckQuorum, which prevents elections while the leader holds a lease")
 	case c.Reads != ReadLog && c.SkipNoOp:
-		return invalid("SkipNoOp", "is set: with it reads have to be ReadLog, or they may wait for an entry for ever")
+		return invalid("SkipNoOp", "is set: this requires ReadLog, because other read modes could wait forever for the leader's first commit")
 	case c.Reads == ReadLease && !(c.ClockDriftBound >= 1):
-		return invalid("ClockDriftBound", "is %v: it has to be at least 1", c.ClockDriftBound)
+		return invalid("ClockDriftBound", "is %v: it must be at least 1", c.ClockDriftBound)
 	}
 	return nil
 }
@@ -302,7 +302,7 @@ func (c Config) validateSnapshots() error {
 	case c.SnapshotFileBytes < 0:
 		return invalid("SnapshotFileBytes", "is %d: it must not be negative", c.SnapshotFileBytes)
 	case c.SnapshotChunkBytes <= 0:
-		return invalid("SnapshotChunkBytes", "is %d: it has to be more than 0", c.SnapshotChunkBytes)
+		return invalid("SnapshotChunkBytes", "is %d: it must be positive", c.SnapshotChunkBytes)
 	}
 	return nil
 }
@@ -313,9 +313,9 @@ const maxCommand = wal.MaxRecordBytes / 2
 func (c Config) validateLimits() error {
 	switch {
 	case c.MaxInFlightEntries <= 0:
-		return invalid("MaxInFlightEntries", "is %d: it has to be more than 0", c.MaxInFlightEntries)
+		return invalid("MaxInFlightEntries", "is %d: it must be positive", c.MaxInFlightEntries)
 	case c.MaxCommandBytes <= 0 || c.MaxCommandBytes > maxCommand:
-		return invalid("MaxCommandBytes", "is %d: it has to be from 1 to %d", c.MaxCommandBytes, maxCommand)
+		return invalid("MaxCommandBytes", "is %d: it must be between 1 and %d", c.MaxCommandBytes, maxCommand)
 	case c.LearningRounds < 0:
 		return invalid("LearningRounds", "is %d: it must not be negative", c.LearningRounds)
 	}

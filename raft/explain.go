@@ -41,14 +41,14 @@ func (s *Server) Insight() node.Insight {
 }
 
 // Explain implements node.Explainer.
-func (m RequestVote) Explain() string { return fmt.Sprintf("a request to vote in term %d", m.Term) }
+func (m RequestVote) Explain() string { return fmt.Sprintf("a vote request for term %d", m.Term) }
 
 // Explain implements node.Explainer.
 func (m RequestVoteReply) Explain() string {
 	if m.Granted {
 		return fmt.Sprintf("a vote for term %d", m.Term)
 	}
-	return "a refusal to vote"
+	return "a vote rejection"
 }
 
 // Explain implements node.Explainer.
@@ -59,7 +59,7 @@ func (m PreVoteReply) Explain() string {
 	if m.Granted {
 		return "a pre-vote"
 	}
-	return "a refusal to pre-vote"
+	return "a pre-vote rejection"
 }
 
 // Explain implements node.Explainer.
@@ -76,13 +76,13 @@ func (m AppendEntries) Explain() string {
 // Explain implements node.Explainer.
 func (m AppendEntriesReply) Explain() string {
 	if m.Success {
-		return fmt.Sprintf("a confirmation up to entry %d", m.MatchIndex)
+		return fmt.Sprintf("an acknowledgement up to entry %d", m.MatchIndex)
 	}
 	return "a rejection"
 }
 
 // Explain implements node.Explainer.
-func (m InstallSnapshot) Explain() string { return "a part of a snapshot" }
+func (m InstallSnapshot) Explain() string { return "a snapshot chunk" }
 
 // Refuses implements node.Refuser.
 func (m RequestVoteReply) Refuses() bool { return !m.Granted }

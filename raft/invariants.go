@@ -255,11 +255,11 @@ func (inv *Invariants) CheckAll() error {
 			continue // the server has never run; only its vote has been recorded
 		}
 		if h.server.LastIndex() != h.last() || h.server.FirstIndex() != h.base+1 {
-			return violation(leaderAppendOnly, "server %d: its log changed without an event", h.id)
+			return violation(leaderAppendOnly, "the log of server %d changed outside a handler call", h.id)
 		}
 		for i := h.base + 1; i <= h.server.LastIndex(); i++ {
 			if !inv.holds(h, i, h.server.Entry(i)) {
-				return violation(logMatching, "server %d: the entry at index %d was changed in place to %v",
+				return violation(logMatching, "server %d modified the entry at index %d in place; it is now %v",
 					h.id, i, h.server.Entry(i))
 			}
 		}

@@ -19,7 +19,7 @@ type candidacy struct {
 // not increase any term (dissertation §9.6).
 func (inv *Invariants) checkCandidacy(h *recorded, s *Server, restarted bool) error {
 	if s.currentTerm > inv.newest && !restarted && s.votedFor != h.id {
-		return violation(termsBegin, "server %d is in term %d, for which no server was a candidate: before that, no server was beyond term %d",
+		return violation(termsBegin, "server %d has currentTerm=%d, but no server has been a candidate in that term (the highest term so far was %d)",
 			h.id, s.currentTerm, inv.newest)
 	}
 	inv.newest = max(inv.newest, s.currentTerm)
@@ -54,7 +54,7 @@ func (inv *Invariants) checkPreVotes(h *recorded, s *Server, restarted bool) err
 			}
 		}
 		if len(group) > 0 && could < majority(len(group)) {
-			return violation(preVotes, "server %d is a candidate in term %d, though since it first asked for pre-votes only %d of %v, including itself, did not hear from a leader",
+			return violation(preVotes, "server %d became a candidate in term %d, but only %d of %v (including itself) could have granted a pre-vote; the rest were unreachable or still heard from a leader",
 				h.id, s.currentTerm, could, group)
 		}
 	}

@@ -23,24 +23,24 @@ func (inv *Invariants) holdsCommitted(h *recorded, i Index) bool {
 func (inv *Invariants) checkCommit(h *recorded, s *Server, restarted bool) error {
 	index := s.CommitIndex()
 	if !restarted && index < h.commitIndex {
-		return violation(commitNeverDown, "server %d went from commit index %d to %d", h.id, h.commitIndex, index)
+		return violation(commitNeverDown, "server %d decreased its commitIndex from %d to %d", h.id, h.commitIndex, index)
 	}
 	if index > s.LastIndex() {
-		return violation(stateMachineSafety, "server %d: commit index %d is beyond the log, which ends at %d", h.id, index, s.LastIndex())
+		return violation(stateMachineSafety, "server %d has commitIndex=%d, but its last log index is %d", h.id, index, s.LastIndex())
 	}
 	before := inv.lastCommitted()
 	switch {
 	case index <= before:
 	case s.role != Leader && h.role != Leader: // a leader may have stepped down in the event in which it committed
-		return violation(stateMachineSafety, "server %d, which is no leader, commits index %d before any leader does", h.id, index)
+		return violation(stateMachineSafety, "server %d is not the leader, but advanced commitIndex to %d before any leader committed that index", h.id, index)
 	case s.log.term(index) != s.currentTerm:
 		// A later leader might not have this entry (Figure 8).
-		return violation(stateMachineSafety, "server %d commits index %d in term %d, though the entry is of term %d and may yet be replaced",
+		return violation(stateMachineSafety, "server %d advanced commitIndex to %d in term %d, but that entry is from term %d and could still be overwritten",
 			h.id, index, s.currentTerm, s.log.term(index))
 	}
 	if known := min(index, before); known > h.agrees {
 		if !inv.holdsCommitted(h, known) {
-			return violation(stateMachineSafety, "server %d: the entry of term %d at index %d, or one before it, differs from the committed one",
+			return violation(stateMachineSafety, "server %d committed a log that differs from the committed entries at or before its term %d entry at index %d",
 				h.id, s.log.term(known), known)
 		}
 		h.agrees = known
@@ -71,7 +71,7 @@ func (inv *Invariants) checkCommit(h *recorded, s *Server, restarted bool) error
 		return nil
 	}
 	if !inv.holdMajority(inv.quorum) {
-		return violation(committedMajority, "the entry at index %d is committed, but the disks of no majority of %v hold it (seen at server %d)",
+		return violation(committedMajority, "the entry at index %d is committed, but is not durable on a majority of %v (detected at server %d)",
 			inv.committed.length, inv.quorum, h.id)
 	}
 	return nil
@@ -105,11 +105,11 @@ func (inv *Invariants) checkApplied(h *recorded, s *Server, restarted bool) erro
 	index := s.LastApplied()
 	switch {
 	case !restarted && index < h.lastApplied:
-		return violation(stateMachineSafety, "server %d: lastApplied went from %d to %d", h.id, h.lastApplied, index)
+		return violation(stateMachineSafety, "server %d decreased its lastApplied from %d to %d", h.id, h.lastApplied, index)
 	case index > s.CommitIndex():
-		return violation(stateMachineSafety, "server %d applied index %d, which it does not know to be committed", h.id, index)
+		return violation(stateMachineSafety, "server %d has lastApplied=%d, which is beyond its commitIndex", h.id, index)
 	case index > 0 && s.appliedHash != inv.commitment(index).hash:
-		return violation(stateMachineSafety, "server %d: the entries that it applied up to index %d are not the committed ones", h.id, index)
+		return violation(stateMachineSafety, "the entries that server %d applied up to index %d differ from the committed entries", h.id, index)
 	}
 	h.lastApplied, h.appliedHash = index, s.appliedHash
 	return nil

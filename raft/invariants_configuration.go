@@ -16,15 +16,15 @@ func (rec *recorded) checkConfiguration(s *Server) error {
 	index := s.configuration().index
 	switch {
 	case index > rec.last():
-		return violation(configurationInLog, "server %d uses the configuration at index %d, though its log ends at %d",
+		return violation(configurationInLog, "server %d uses the configuration from index %d, but its last log index is %d",
 			rec.id, index, rec.last())
 	case rec.configured() > max(index, s.snapshot.index), index > rec.base && index != rec.configured():
-		return violation(configurationInLog, "server %d uses the configuration at index %d, though the newest in its log is at %d",
+		return violation(configurationInLog, "server %d uses the configuration from index %d, but the latest configuration in its log is at index %d",
 			rec.id, index, rec.configured())
 	case s.change != nil && len(s.change.learners) == 0 && s.configuration().change != s.change.request.ID:
 		// The pending change would complete when a different change is committed, and the
 		// administrator would wrongly be told that it had succeeded.
-		return violation(configurationChange, "server %d has membership change %d under way, which has no learners and is not in the log",
+		return violation(configurationChange, "server %d is still tracking membership change %d, which is neither in its log nor waiting for learners",
 			rec.id, s.change.request.ID)
 	}
 	return nil
@@ -53,11 +53,11 @@ func (rec *recorded) checkChange(s *Server, i Index) error {
 		return nil // the entry was read from disk or received from the leader
 	}
 	if s.log.term(s.commitIndex) != s.currentTerm {
-		return violation(stateMachineSafety, "server %d changes the configuration at index %d before an entry of its term %d is committed",
+		return violation(stateMachineSafety, "server %d appended a configuration at index %d before committing an entry from its current term %d",
 			rec.id, i, s.currentTerm)
 	}
 	if before := rec.configured(); before > s.commitIndex {
-		return violation(configurationChange, "server %d changes the configuration at index %d before the one at index %d is committed",
+		return violation(configurationChange, "server %d appended a configuration at index %d before the previous configuration at index %d was committed",
 			rec.id, i, before)
 	}
 	return nil
@@ -79,7 +79,7 @@ func (rec *recorded) checkStep(i Index, next *Configuration) error {
 		ok = difference(next.Voters, before.Voters) <= 1
 	}
 	if !ok {
-		return violation(configurationChange, "server %d: configuration %v at index %d after %v", rec.id, next, i, before)
+		return violation(configurationChange, "server %d has configuration %v at index %d, which is not a valid successor of %v", rec.id, next, i, before)
 	}
 	return nil
 }
@@ -97,7 +97,7 @@ func (inv *Invariants) checkAlone(h *recorded, s *Server) error {
 			older, newer = h, other
 		}
 		if inv.followed(older) {
-			return violation(oneLeaderCommits, "servers %d and %d are leaders of terms %d and %d, each with a majority that follows it",
+			return violation(oneLeaderCommits, "servers %d and %d are the leaders of terms %d and %d, and a majority would still accept entries from the older leader",
 				older.id, newer.id, older.server.currentTerm, newer.server.currentTerm)
 		}
 	}
@@ -134,10 +134,10 @@ func (inv *Invariants) checkSnapshot(h *recorded, s *Server, restarted bool) err
 	}
 	h.snapshot = snap.index
 	if snap.index > inv.lastCommitted() || snap.hash != inv.commitment(snap.index).hash {
-		return violation(snapshotSafety, "server %d: its snapshot at index %d does not hold the committed entries", h.id, snap.index)
+		return violation(snapshotSafety, "server %d has a snapshot at index %d that does not match the committed entries", h.id, snap.index)
 	}
 	if of := inv.commitment(snap.index).of; snap.term != of {
-		return violation(logMatching, "server %d: its snapshot ends in an entry of term %d at index %d, where one of term %d was committed",
+		return violation(logMatching, "server %d has a snapshot with lastIncludedTerm=%d and lastIncludedIndex=%d, but the committed entry at that index is from term %d",
 			h.id, snap.term, snap.index, of)
 	}
 	if err := inv.checkMembers(h, snap); err != nil {
@@ -148,7 +148,7 @@ func (inv *Invariants) checkSnapshot(h *recorded, s *Server, restarted bool) err
 	}
 	hash := rsm.HashBytes(0, snap.state.Whole())
 	if known, found := inv.states[snap.index]; found && known != hash {
-		return violation(snapshotSafety, "server %d: the state in its snapshot at index %d differs from another server's", h.id, snap.index)
+		return violation(snapshotSafety, "server %d has a snapshot at index %d whose state differs from another server's snapshot at that index", h.id, snap.index)
 	}
 	inv.states[snap.index] = hash
 	return nil
@@ -164,7 +164,7 @@ func (inv *Invariants) checkMembers(h *recorded, snap *snapshot) error {
 		}
 	}
 	if snap.configuration.index != index {
-		return violation(snapshotSafety, "server %d: its snapshot at index %d holds the configuration of index %d, not that of %d",
+		return violation(snapshotSafety, "server %d has a snapshot at index %d that contains the configuration from index %d instead of index %d",
 			h.id, snap.index, snap.configuration.index, index)
 	}
 	return nil

@@ -24,7 +24,7 @@ type leaderRecord struct {
 // crash, which may lose a term that was not yet synced.
 func (rec *recorded) checkTerm(s *Server, restarted bool) error {
 	if !restarted && s.currentTerm < rec.term {
-		return violation(termsNeverGoDown, "server %d went from term %d to %d", rec.id, rec.term, s.currentTerm)
+		return violation(termsNeverGoDown, "server %d decreased its currentTerm from %d to %d", rec.id, rec.term, s.currentTerm)
 	}
 	return nil
 }
@@ -39,8 +39,8 @@ func (rec *recorded) checkVote(s *Server, restarted bool) error {
 	if before.votedFor == 0 || s.currentTerm > before.term || s.currentTerm == before.term && s.votedFor == before.votedFor {
 		return nil
 	}
-	return violation(electionSafety, "server %d, now in term %d with its vote for %d, had already voted for %d in term %d",
-		rec.id, s.currentTerm, s.votedFor, before.votedFor, before.term)
+	return violation(electionSafety, "server %d lost or changed its vote: it voted for server %d in term %d, but now has currentTerm=%d, votedFor=%d",
+		rec.id, before.votedFor, before.term, s.currentTerm, s.votedFor)
 }
 
 // checkLeader checks that "at most one leader can be elected in a given term" (Figure 3). A server
@@ -55,7 +55,7 @@ func (inv *Invariants) checkLeader(h *recorded, s *Server) error {
 		return violation(electionSafety, "servers %d and %d were both elected in term %d", r.leader, h.id, s.currentTerm)
 	}
 	if s.Repairing() {
-		return violation(leaderCompleteness, "server %d is leader of term %d, though it may have lost entries", h.id, s.currentTerm)
+		return violation(leaderCompleteness, "server %d became leader of term %d while it may still be missing entries lost to disk corruption", h.id, s.currentTerm)
 	}
 	inv.leaders[s.currentTerm] = leaderRecord{leader: h.id, server: s}
 	h.pledged = own
@@ -123,7 +123,7 @@ func (inv *Invariants) checkVotes(h *recorded, s *Server) error {
 			}
 		}
 		if len(group) > 0 && votes < majority(len(group)) {
-			return violation(electionSafety, "server %d was elected in term %d by %d of %v", h.id, s.currentTerm, votes, group)
+			return violation(electionSafety, "server %d became leader of term %d with durable votes from only %d of %v", h.id, s.currentTerm, votes, group)
 		}
 	}
 	return nil
@@ -135,7 +135,7 @@ func (inv *Invariants) checkComplete(h *recorded, t Term, i Index) error {
 	if inv.holdsCommitted(h, i) {
 		return nil
 	}
-	return violation(leaderCompleteness, "server %d is leader of term %d without the entry at index %d, committed in term %d",
+	return violation(leaderCompleteness, "server %d is the leader of term %d, but is missing the entry at index %d, which was committed in term %d",
 		h.id, t, i, inv.commitment(i).term)
 }
 

@@ -35,7 +35,7 @@ func (inv *Invariants) checkSuccession(h *recorded, s *Server) error {
 	}
 	inv.noteOffer(made)
 	if s.votes.any() || s.configuration().index > s.commitIndex {
-		return violation(configurationChange, "server %d, leader of term %d, hands over to %d, though its removal is not committed",
+		return violation(configurationChange, "server %d, the leader of term %d, transferred leadership to server %d before its own removal was committed",
 			h.id, made.term, made.to)
 	}
 	return nil
@@ -74,18 +74,18 @@ func (inv *Invariants) checkSticks(h *recorded, s *Server, restarted bool, heard
 		return nil
 	}
 	if s.Repairing() {
-		return violation(leaderCompleteness, "server %d votes for %d in term %d, though it may have lost entries", h.id, s.votedFor, s.currentTerm)
+		return violation(leaderCompleteness, "server %d voted for server %d in term %d while it may still be missing entries lost to disk corruption", h.id, s.votedFor, s.currentTerm)
 	}
 	c := inv.recorded(s.votedFor)
 	if own := c.voteOnDisk(); c.server != nil && own != (voteRecord{s.currentTerm, c.id}) && own.term <= s.currentTerm {
-		return violation(electionSafety, "server %d votes in term %d for %d, whose own vote is not on its disk yet", h.id, s.currentTerm, c.id)
+		return violation(electionSafety, "server %d voted in term %d for server %d, whose vote for itself is not yet durable", h.id, s.currentTerm, c.id)
 	}
 	if !s.config.CheckQuorum || inv.offers[offer{s.currentTerm - 1, s.votedFor}] {
 		return nil
 	}
 	since := max(0, s.env.Now()-heard) // the clock may have jumped backwards
 	if h.role == Leader || since < s.config.ElectionTimeoutMin {
-		return violation(sticks, "server %d votes for %d in term %d, though it heard from the leader of term %d only %v before",
+		return violation(sticks, "server %d voted for server %d in term %d, although it heard from the leader of term %d only %v earlier",
 			h.id, s.votedFor, s.currentTerm, h.term, since)
 	}
 	return nil
@@ -113,12 +113,12 @@ func (inv *Invariants) checkReads(h *recorded, s *Server, restarted bool) error 
 		}
 	}
 	if early > own.assigned {
-		return violation(readsOwnRound, "server %d, leader of term %d: a new read waits for round %d, which began before the read arrived",
+		return violation(readsOwnRound, "server %d, the leader of term %d, assigned a new read to heartbeat round %d, which started before the read arrived",
 			h.id, s.currentTerm, own.round)
 	}
 	own.assigned = assigned
 	if was := own.first; was.round > s.reads.acked && (assigned == 0 || !same(was, s.reads.waiting[0])) {
-		return violation(readsOwnRound, "server %d, leader of term %d: a read no longer waits for round %d, though a majority has answered only round %d",
+		return violation(readsOwnRound, "server %d, the leader of term %d, released a read that was waiting for heartbeat round %d, but a majority has acknowledged only round %d",
 			h.id, s.currentTerm, was.round, s.reads.acked)
 	}
 	own.first = waitingRead{}
@@ -156,7 +156,7 @@ func (inv *Invariants) checkConfirmed(h *recorded, s *Server) error {
 			}
 		}
 		if len(group) > 0 && answered < majority(len(group)) {
-			return violation(readsOwnRound, "server %d, leader of term %d, considers round %d answered, but only %d of %v have answered it", h.id, s.currentTerm, acked, answered, group)
+			return violation(readsOwnRound, "server %d, the leader of term %d, considers heartbeat round %d confirmed, but only %d of %v have acknowledged it", h.id, s.currentTerm, acked, answered, group)
 		}
 	}
 	return nil
@@ -175,7 +175,7 @@ func (inv *Invariants) checkAnswered(h *recorded, s *Server) error {
 		for i := range s.peers {
 			p := &s.peers[i]
 			if calls, known := own.calls[p.id]; known && p.round == own.round && inv.recorded(p.id).calls == calls {
-				return violation(readsOwnRound, "server %d, leader of term %d, considers round %d answered by server %d, which has not run since the round began",
+				return violation(readsOwnRound, "server %d, the leader of term %d, considers heartbeat round %d acknowledged by server %d, which has handled no event since the round started",
 					h.id, s.currentTerm, own.round, p.id)
 			}
 		}
@@ -207,15 +207,15 @@ func (inv *Invariants) checkLease(h *recorded, s *Server) error {
 		return nil
 	}
 	if len(own.begun) == 0 || own.begun[0].round > s.reads.acked {
-		return violation(leaseInTime, "server %d, leader of term %d, holds a lease, though none of its rounds was answered", h.id, s.currentTerm)
+		return violation(leaseInTime, "server %d, the leader of term %d, holds a lease although no majority has acknowledged any of its heartbeat rounds", h.id, s.currentTerm)
 	}
 	lasts := time.Duration(float64(s.config.ElectionTimeoutMin) / s.config.ClockDriftBound)
 	if held := now - own.begun[0].at; held > lasts {
-		return violation(leaseInTime, "server %d, leader of term %d, holds a lease %v after the answered round began, though leases last for %v",
+		return violation(leaseInTime, "server %d, the leader of term %d, still holds a lease %v after the last acknowledged heartbeat round started, but leases expire after %v",
 			h.id, s.currentTerm, held, lasts)
 	}
 	if inv.offers[offer{s.currentTerm, 0}] {
-		return violation(leaseInTime, "server %d, leader of term %d, holds a lease, though it has told another server to run for election", h.id, s.currentTerm)
+		return violation(leaseInTime, "server %d, the leader of term %d, still holds a lease after starting a leadership transfer", h.id, s.currentTerm)
 	}
 	return nil
 }
@@ -224,7 +224,7 @@ func (inv *Invariants) checkLease(h *recorded, s *Server) error {
 func (inv *Invariants) checkUnleased(h *recorded, s *Server) error {
 	for _, other := range inv.servers {
 		if o := other.server; other != h && o != nil && o.role == Leader && o.currentTerm < s.currentTerm && o.config.Reads == ReadLease && o.holdsLease() {
-			return violation(leaseAlone, "server %d was elected in term %d, while server %d, leader of term %d, holds a lease",
+			return violation(leaseAlone, "server %d was elected in term %d while server %d, the leader of term %d, still held a lease",
 				h.id, s.currentTerm, other.id, o.currentTerm)
 		}
 	}

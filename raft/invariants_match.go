@@ -32,7 +32,7 @@ func (inv *Invariants) checkMatch(h *recorded, s *Server, elected bool) error {
 			return err
 		}
 		if p.matchIndex < before.index && !inv.recorded(p.id).damaged && p.matchIndex > 0 {
-			return violation(matchNeverDown, "server %d, leader of term %d: matchIndex of server %d went from %d to %d",
+			return violation(matchNeverDown, "server %d, the leader of term %d, decreased matchIndex[%d] from %d to %d",
 				h.id, s.currentTerm, p.id, before.index, p.matchIndex)
 		}
 		before.index = p.matchIndex
@@ -49,11 +49,11 @@ func (inv *Invariants) checkReplicated(h *recorded, s *Server, p *peer) error {
 		return nil
 	}
 	if term := other.voteOnDisk().term; other.server != nil && term < s.currentTerm {
-		return violation(matchIsTrue, "server %d, leader of term %d, has matchIndex %d for server %d, which is still in term %d",
+		return violation(matchIsTrue, "server %d, the leader of term %d, has matchIndex=%d for server %d, whose durable currentTerm is only %d",
 			h.id, s.currentTerm, p.matchIndex, p.id, term)
 	}
 	if p.matchIndex > h.last() || p.matchIndex > other.onDisk() || p.matchIndex > other.last() || inv.hash(other, p.matchIndex) != inv.hash(h, p.matchIndex) {
-		return violation(matchIsTrue, "server %d, leader of term %d, has matchIndex %d for server %d, whose log ends at %d and is on its disk up to %d",
+		return violation(matchIsTrue, "server %d, the leader of term %d, has matchIndex=%d for server %d, which does not durably store those entries (its last index is %d, synced up to %d)",
 			h.id, s.currentTerm, p.matchIndex, p.id, other.last(), other.onDisk())
 	}
 	return nil

@@ -39,11 +39,11 @@ func (inv *Invariants) checkRepairing(h *recorded, s *Server, restarted bool) er
 	case h.repairing && h.repaired == 0:
 		h.repaired = s.journal.wal.Written()
 		if s.CommitIndex() < h.lost.index && s.log.lastTerm() <= h.lost.term {
-			return violation(repairedTruly, "server %d considers itself repaired, with commitIndex %d and a last entry of term %d, but it may have stored entries up to index %d and term %d",
+			return violation(repairedTruly, "server %d considers itself repaired with commitIndex=%d and lastLogTerm=%d, but it may have lost entries up to index %d and term %d",
 				h.id, s.CommitIndex(), s.log.lastTerm(), h.lost.index, h.lost.term)
 		}
 		if i := inv.needed(h); i > 0 && (s.LastIndex() < i || s.log.base < i && s.log.term(i) != inv.commitment(i).of) {
-			return violation(repairedTruly, "server %d considers itself repaired, but lacks the committed entry at index %d, which its disk had held: its log ends at %d, and its commitIndex is %d",
+			return violation(repairedTruly, "server %d considers itself repaired, but is missing the committed entry at index %d, which it had stored (lastLogIndex=%d, commitIndex=%d)",
 				h.id, i, s.LastIndex(), s.CommitIndex())
 		}
 	// checked in a later event, because the write that records the repair may fail

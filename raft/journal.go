@@ -80,7 +80,7 @@ func openJournal(env node.Env, j *journal, config Config) (state persistent, err
 	}
 	if found.found || state.log.base > state.snapshot.index {
 		if voters := state.voters(config); len(voters) == 1 && voters[0] == env.ID() {
-			return state, fmt.Errorf("raft: a part of the log or the snapshot is lost, and there is no other server to bring it back: %w", ErrDamaged)
+			return state, fmt.Errorf("raft: part of the log or snapshot is lost, and there is no other server to recover it from: %w", ErrDamaged)
 		}
 		env.Note(MarkDamaged)
 		state.lose(found.behind)
@@ -116,7 +116,7 @@ func (p *persistent) readVote(env node.Env, expected bool) error {
 	case wal.IsDiskError(err):
 		return fmt.Errorf("raft: reading term and vote: %w", err)
 	case err != nil:
-		return fmt.Errorf("raft: term and vote are lost; this server must not take part any more: %w", err)
+		return fmt.Errorf("raft: currentTerm and votedFor are lost, so this server must not rejoin the cluster: %w", err)
 	default:
 		vote, ok := decodeVote(content)
 		if !ok {

@@ -168,7 +168,7 @@ func (p *persistent) replay(record []byte) error {
 	switch r := decoded.(type) {
 	case entriesRecord:
 		if r.first <= p.log.base || r.first > p.log.lastIndex()+1 {
-			return fmt.Errorf("%w: entries from index %d for a log from %d to %d",
+			return fmt.Errorf("%w: journal record starts at index %d, but the log spans indexes %d to %d",
 				wal.ErrCorrupt, r.first, p.log.base+1, p.log.lastIndex())
 		}
 		p.log.truncate(r.first)

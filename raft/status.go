@@ -99,9 +99,9 @@ func (s *Server) Legend() node.Legend {
 		Replies: []string{"AppendEntriesReply", "RequestVoteReply", "PreVoteReply", "InstallSnapshotReply"},
 		Fields: []node.Field{
 			{Name: "term", Title: "currentTerm"}, {Name: "vote", Title: "votedFor", Server: true}, {Name: "leader", Title: "leader", Server: true},
-			{Name: "log", Title: "last entry's index/term"}, {Name: "commit", Title: "commitIndex"}, {Name: "applied", Title: "lastApplied"},
+			{Name: "log", Title: "last log index/term"}, {Name: "commit", Title: "commitIndex"}, {Name: "applied", Title: "lastApplied"},
 		},
-		Words: node.Words{Timer: "election timer", Match: "matchIndex", Next: "nextIndex", Term: "number: term of the entry"},
+		Words: node.Words{Timer: "election timer", Match: "matchIndex", Next: "nextIndex", Term: "number: the entry's term"},
 	}
 }
 

@@ -24,12 +24,12 @@ func WriteLogAndVote(env node.Env, term Term, votedFor node.ID, entries ...Entry
 	before := Term(1)
 	for i := range entries {
 		if entries[i].Term < before {
-			return fmt.Errorf("raft: entries[%d] is of term %d: it has to be at least %d", i, entries[i].Term, before)
+			return fmt.Errorf("raft: entries[%d] has term %d: it must be at least %d", i, entries[i].Term, before)
 		}
 		before = entries[i].Term
 	}
 	if len(entries) > 0 && term < before {
-		return fmt.Errorf("raft: term is %d: the last entry is of term %d", term, before)
+		return fmt.Errorf("raft: term is %d: it must be at least the last entry's term (%d)", term, before)
 	}
 	if _, err := wal.ReadCopies(env.Disk(), voteName); !errors.Is(err, fs.ErrNotExist) {
 		return nil // the disk already has a log

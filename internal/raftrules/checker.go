@@ -108,7 +108,7 @@ func (c *Checker) Exited(id node.ID) []Violation {
 func (c *Checker) Check(id node.ID, h node.Handler) []Violation {
 	reporter, ok := h.(node.StatusReporter)
 	if !ok {
-		c.reported.setMissing("%T has no method Status. Add Status() node.Status", h)
+		c.reported.setMissing("%T has no Status method; add Status() node.Status", h)
 		return nil
 	}
 	return c.CheckStatus(id, h, reporter.Status())

@@ -17,13 +17,13 @@ type voteKey struct {
 func (c *Checker) checkTerm(s *step, h node.Handler) {
 	term := s.status.Term
 	if term < s.before.Term {
-		c.violate(TermsNeverGoBack, advice{}, "%s goes back from term %d to term %d", s.id, s.before.Term, term)
+		c.violate(TermsNeverGoBack, advice{}, "%s decreases currentTerm from %d to %d", s.id, s.before.Term, term)
 	}
 	if !s.restarted || term >= s.sentTerm {
 		return
 	}
 	if disk, ok := h.(node.DamageReporter); !ok || !disk.Damaged() {
-		c.violate(TermsNeverGoBack, advice{}, "%s restarts in term %d, but has sent a message of term %d", s.id, term, s.sentTerm)
+		c.violate(TermsNeverGoBack, advice{}, "%s restarts with currentTerm=%d, but has already sent a message with term %d", s.id, term, s.sentTerm)
 	}
 }
 
@@ -31,7 +31,7 @@ func (c *Checker) checkTerm(s *step, h node.Handler) {
 func (c *Checker) checkElection(s *step) {
 	term := s.status.Term
 	if other := cmp.Or(c.leaders[term], s.id); other != s.id {
-		c.violate(ElectionSafety, advice{}, "%s and %s are both leader of term %d", other, s.id, term)
+		c.violate(ElectionSafety, advice{}, "%s and %s are both leaders in term %d", other, s.id, term)
 	}
 	c.leaders[term] = s.id
 	if !c.config.SeesMessages || c.isAlone(s.server) {
@@ -49,7 +49,7 @@ func (c *Checker) checkElection(s *step) {
 		}
 	}
 	if !c.isMajority(voters) {
-		c.violate(ElectionSafety, countVotes, "%s becomes leader of term %d, but only %s of %d servers voted for it in this term", s.id, term, voters, c.config.Members)
+		c.violate(ElectionSafety, countVotes, "%s becomes leader of term %d with votes from only %s in a cluster of %d", s.id, term, voters, c.config.Members)
 	}
 }
 
@@ -58,10 +58,10 @@ func (c *Checker) checkElection(s *step) {
 func (c *Checker) vote(voter node.ID, term uint64, candidate node.ID) {
 	b := voteKey{voter, term}
 	if other := cmp.Or(c.votes[b], candidate); other != candidate {
-		c.violate(OneVote, advice{}, "%s votes for %s in term %d, but has already voted for %s in this term", voter, candidate, term, other)
+		c.violate(OneVote, advice{}, "%s votes for %s in term %d, but has already voted for %s in that term", voter, candidate, term, other)
 	}
 	if candidate != voter && c.votes[voteKey{candidate, term}] == 0 && c.seesAll(messageType.asksForVotes) {
-		c.violate(OneVote, rejectOldTerm, "%s votes for %s in term %d, but %s has not asked for votes in this term", voter, candidate, term, candidate)
+		c.violate(OneVote, rejectOldTerm, "%s votes for %s in term %d, but %s has not requested votes in that term", voter, candidate, term, candidate)
 	}
 	c.votes[b] = candidate
 }

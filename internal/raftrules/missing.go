@@ -37,17 +37,17 @@ func (c *Checker) canRead(s *server, h node.Handler, status node.Status) bool {
 	if c.config.Rules&logRules != 0 && s.reader == nil {
 		s.reader, _ = h.(node.LogReporter)
 		if s.reader == nil {
-			reported.setMissing("%T has no method LogEntry. Add LogEntry(index uint64) node.LogEntry", h)
+			reported.setMissing("%T has no LogEntry method; add LogEntry(index uint64) node.LogEntry", h)
 		}
 	}
 	if c.config.Complete {
 		return reported.missing == nil
 	}
 	if !reported.term && (reported.leader || reported.committed) {
-		reported.setMissing("the method Status of %T returns no Term. Set it to the server's current term", h)
+		reported.setMissing("the Status method of %T does not set Term; set it to currentTerm", h)
 	}
 	if !reported.last && (reported.committed || status.Applied > 0) {
-		reported.setMissing("the method Status of %T returns no Last. Set it to the index of the last entry", h)
+		reported.setMissing("the Status method of %T does not set Last; set it to the index of the last log entry", h)
 	}
 	return reported.missing == nil
 }
@@ -58,7 +58,7 @@ func (c *Checker) noteEntry(h node.LogReporter, e node.LogEntry) {
 	reported.entryTerm = reported.entryTerm || e.Term > 0
 	reported.command = reported.command || e.Command != "" || e.Text != ""
 	if !reported.entryTerm && e.Name == "" && !c.config.Complete {
-		reported.setMissing("the method LogEntry of %T returns no Term. Set it to the term of the entry", h)
+		reported.setMissing("the LogEntry method of %T does not set Term; set it to the entry's term", h)
 	}
 }
 
@@ -70,18 +70,18 @@ func (c *Checker) Missing(hasWritten bool) error {
 	case reported.missing != nil:
 		return reported.missing
 	case hasWritten && !reported.leader:
-		return errors.New("the method Status never returns the Role of a leader. Set Role to node.LeaderRole while the server leads")
+		return errors.New("the Status method never reports a leader; set Role to node.LeaderRole while the server is the leader")
 	case hasWritten && !reported.committed:
-		return errors.New("the method Status returns no Committed. Set it to the commit index")
+		return errors.New("the Status method does not set Committed; set it to commitIndex")
 	case hasWritten && !reported.command && len(c.entries) > 0 && c.hasSeenAllEntries():
-		return errors.New("the method LogEntry returns no Command. Set it to string(request.Command)")
+		return errors.New("the LogEntry method does not set Command; set it to string(request.Command)")
 	case !reported.election || c.config.Rules&Promises == 0:
 		return nil
 	}
-	if err := c.missingMessage(messageType.grantsVotes, "grants a vote. Add Votes() bool to the answer to RequestVote"); err != nil {
+	if err := c.missingMessage(messageType.grantsVotes, "granting a vote; add a Votes() bool method to the RequestVote reply"); err != nil {
 		return err
 	}
-	return c.missingMessage(messageType.asksForVotes, "asks for a vote. Add Content() node.Content to RequestVote, and return Candidacy: true")
+	return c.missingMessage(messageType.asksForVotes, "requesting a vote; add a Content() node.Content method to RequestVote that returns Candidacy: true")
 }
 
 // hasSeenAllEntries reports whether the checker has seen every committed entry in a log, rather
@@ -93,14 +93,14 @@ func (c *Checker) hasSeenAllEntries() bool {
 // missingMessage returns an error unless some message type satisfies hasPurpose and carries a
 // reliable term.
 func (c *Checker) missingMessage(hasPurpose func(messageType) bool, purpose string) error {
-	err := errors.New("no message says that it " + purpose)
+	err := errors.New("no message type is marked as " + purpose)
 	for _, t := range c.messageTypes {
 		switch {
 		case !hasPurpose(t):
 		case t.termField == nil:
-			err = fmt.Errorf("%v has no field Term. Add it, with the term of the sender", t.Type)
+			err = fmt.Errorf("%v has no Term field; add one and set it to the sender's term", t.Type)
 		case t.ahead:
-			err = fmt.Errorf("%v has had a Term above that of its sender. For a pre-vote and its answer, return PreVote: true from Content() node.Content", t.Type)
+			err = fmt.Errorf("%v carried a Term higher than its sender's currentTerm; for pre-vote requests and replies, add a Content() node.Content method that returns PreVote: true", t.Type)
 		default:
 			return nil
 		}

@@ -57,15 +57,15 @@ type description struct {
 
 var descriptions = []description{
 	{ElectionSafety, "Election Safety", "§5.2", "at most one leader is elected in a term"},
-	{LeaderAppendOnly, "Leader Append-Only", "§5.3", "a leader never changes or removes entries of its log"},
-	{LogMatching, "Log Matching", "§5.3", "two logs that have an entry with the same index and term are equal up to this entry"},
+	{LeaderAppendOnly, "Leader Append-Only", "§5.3", "a leader never overwrites or deletes entries in its log"},
+	{LogMatching, "Log Matching", "§5.3", "two logs that contain an entry with the same index and term are identical up to that entry"},
 	{LeaderCompleteness, "Leader Completeness", "§5.4", "a committed entry is in the logs of all later leaders"},
 	{StateMachineSafety, "State Machine Safety", "§5.4.3", "no two servers commit or apply different entries at the same index"},
-	{CommittedNeverChange, "Committed Entries Never Change", "§5.3", "a server never changes or removes an entry that it has committed"},
+	{CommittedNeverChange, "Committed Entries Never Change", "§5.3", "a server never overwrites or deletes an entry that it has committed"},
 	{CommittedOnMajority, "Committed Entries Are on a Majority", "§5.3", "a majority of the servers stores each committed entry"},
-	{NoWinnerLacksCommitted, "No Server Can Win Without a Committed Entry", "§5.4.1", "a server that lacks a committed entry can't get a majority of the votes"},
-	{TermsNeverGoBack, "Terms Never Go Back", "§5.1 and Figure 2", "a server's term only rises, and is on its disk before the server sends it"},
-	{OneVote, "One Vote in Each Term", "§5.2 and Figure 2", "a server votes for at most one candidate in a term, even if it restarts"},
+	{NoWinnerLacksCommitted, "No Server Can Win Without a Committed Entry", "§5.4.1", "a server that is missing a committed entry cannot win a majority of the votes"},
+	{TermsNeverGoBack, "Terms Never Go Back", "§5.1 and Figure 2", "a server's currentTerm never decreases, and is durable before the server sends it in a message"},
+	{OneVote, "One Vote in Each Term", "§5.2 and Figure 2", "a server votes for at most one candidate per term, even across restarts"},
 }
 
 // List returns the name and description of each rule in the set.
@@ -100,14 +100,14 @@ type Violation struct {
 type advice struct{ section, text string }
 
 var (
-	countOwnTerm   = advice{"§5.4.2 and Figure 8", "a leader counts replicas only for an entry of its own term"}
-	countVotes     = advice{"§5.2", "a candidate needs the votes of a majority, all in its current term"}
-	rejectOldTerm  = advice{"§5.1 and Figure 2", "a server refuses a request of an earlier term"}
-	saveEntries    = advice{"Figure 2", "a server's disk holds an entry before the server confirms or counts it"}
-	keepMatching   = advice{"§5.3", "a follower removes entries only from the first one that conflicts with the leader's"}
-	limitCommit    = advice{"Figure 2", "a follower commits only up to the last new entry of the leader's message"}
-	discardSuffix  = advice{"§7 and Figure 13", "the entries after a snapshot stay only if the log has the snapshot's last entry"}
-	followerCommit = advice{"§5.3", "a follower commits only what a leader has committed"}
+	countOwnTerm   = advice{"§5.4.2 and Figure 8", "a leader commits by counting replicas only for entries from its current term"}
+	countVotes     = advice{"§5.2", "a candidate needs votes from a majority, all in its current term"}
+	rejectOldTerm  = advice{"§5.1 and Figure 2", "a server rejects requests with a stale term"}
+	saveEntries    = advice{"Figure 2", "a server must store an entry durably before it acknowledges or counts that entry"}
+	keepMatching   = advice{"§5.3", "a follower truncates its log only at the first entry that conflicts with the leader's log"}
+	limitCommit    = advice{"Figure 2", "a follower sets commitIndex to min(leaderCommit, index of last new entry)"}
+	discardSuffix  = advice{"§7 and Figure 13", "a server keeps the entries that follow a snapshot only if its log contains the snapshot's last entry"}
+	followerCommit = advice{"§5.3", "a follower commits only entries that a leader has committed"}
 )
 
 // Name returns the name of the violated rule.
@@ -118,5 +118,5 @@ func (v Violation) Name() string { return describe(v.Rule).name }
 func (v Violation) Explained() *node.Violation {
 	d := describe(v.Rule)
 	requirement := cmp.Or(v.advice, advice{d.section, d.text})
-	return &node.Violation{Invariant: d.name, Detail: fmt.Sprintf("%s. By %s of the Raft paper, %s", v.Fact, requirement.section, requirement.text)}
+	return &node.Violation{Invariant: d.name, Detail: fmt.Sprintf("%s. According to %s of the Raft paper, %s", v.Fact, requirement.section, requirement.text)}
 }

@@ -27,7 +27,7 @@ type Config struct {
 // Validate returns an error that names the first invalid field, or nil.
 func (c Config) Validate() error {
 	if len(c.Acceptors) == 0 {
-		return errors.New("synod: Acceptors is empty: there must be at least one")
+		return errors.New("synod: Acceptors is empty: at least one acceptor is required")
 	}
 	for _, role := range []struct {
 		field    string
@@ -35,20 +35,20 @@ func (c Config) Validate() error {
 	}{{"Acceptors", c.Acceptors}, {"Proposers", c.Proposers}, {"Learners", c.Learners}} {
 		for i, id := range role.machines {
 			if id == 0 {
-				return fmt.Errorf("synod: %s[%d] is 0, which stands for no machine", role.field, i)
+				return fmt.Errorf("synod: %s[%d] is 0, which is not a valid machine ID", role.field, i)
 			}
 			if slices.Contains(role.machines[:i], id) {
-				return fmt.Errorf("synod: %s[%d] names machine %d again", role.field, i, id)
+				return fmt.Errorf("synod: %s[%d] is a duplicate of machine %d", role.field, i, id)
 			}
 		}
 	}
 	for i, id := range c.Proposers {
 		if id < 1 || id >= numbersPerRound {
-			return fmt.Errorf("synod: Proposers[%d] is %d: it must be from 1 to %d", i, id, numbersPerRound-1)
+			return fmt.Errorf("synod: Proposers[%d] is %d: it must be between 1 and %d", i, id, numbersPerRound-1)
 		}
 	}
 	if c.Patience <= 0 {
-		return fmt.Errorf("synod: Patience is %v: it must be more than 0", c.Patience)
+		return fmt.Errorf("synod: Patience is %v: it must be positive", c.Patience)
 	}
 	if c.Backoff < 0 {
 		return fmt.Errorf("synod: Backoff is %v: it must not be negative", c.Backoff)

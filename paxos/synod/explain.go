@@ -24,9 +24,9 @@ func (p *Proposer) Insight() node.Insight {
 	in := node.Insight{Role: "proposer of " + string(p.value), Timer: AttemptTimer, Timeout: max(p.config.Patience, p.config.Backoff)}
 	switch p.phase {
 	case pausing:
-		in.Summary = fmt.Sprintf("gave up %v", p.number)
+		in.Summary = fmt.Sprintf("abandoned %v", p.number)
 	case preparing:
-		in.Summary, in.Needed = fmt.Sprintf("prepares %v", p.number), p.config.majority()
+		in.Summary, in.Needed = fmt.Sprintf("preparing %v", p.number), p.config.majority()
 		for _, acceptor := range p.config.Acceptors {
 			if _, promised := p.promises[acceptor]; promised {
 				in.Votes = append(in.Votes, acceptor)
@@ -34,7 +34,7 @@ func (p *Proposer) Insight() node.Insight {
 		}
 	case proposing:
 		// More acceptors may have accepted than the proposer has heard from.
-		in.Summary = fmt.Sprintf("proposes %v, answers: %d", p.proposal, len(p.accepted))
+		in.Summary = fmt.Sprintf("proposing %v, responses: %d", p.proposal, len(p.accepted))
 	case done:
 		in.Summary = fmt.Sprintf("has learned %s", p.proposal.Value)
 	}
@@ -59,7 +59,7 @@ func (p *Proposer) MessageTypes() []string {
 }
 
 // Explain implements node.Explainer.
-func (m Prepare) Explain() string { return fmt.Sprintf("a request to promise %v", m.Number) }
+func (m Prepare) Explain() string { return fmt.Sprintf("a prepare request for %v", m.Number) }
 
 // Explain implements node.Explainer.
 func (m Promise) Explain() string {

@@ -69,7 +69,7 @@ func (inv *Invariants) Check(id node.ID, h node.Handler) error {
 		}
 	}
 	if believed != "" && believed != inv.chosen.Value {
-		return violation("Chosen by a Majority", id, "considers %s chosen; chosen is %v", believed, inv.chosen)
+		return violation("Chosen by a Majority", id, "wrongly considers %s chosen (actually chosen: %v)", believed, inv.chosen)
 	}
 	return nil
 }
@@ -80,22 +80,22 @@ func (inv *Invariants) Chosen() Proposal { return inv.chosen }
 
 func (inv *Invariants) sentPromise(from node.ID, m Promise) error {
 	if m.Number < inv.promised[from] {
-		return violation("Promise Never Goes Down", from, "%v after %v", m.Number, inv.promised[from])
+		return violation("Promise Never Goes Down", from, "promised %v after promising the higher number %v", m.Number, inv.promised[from])
 	}
 	inv.promised[from] = m.Number
 	if m.Accepted.Number < inv.accepted[from].Number {
-		return violation("Acceptance Stands", from, "reports %v, but has accepted %v", m.Accepted, inv.accepted[from])
+		return violation("Acceptance Stands", from, "reported %v in a promise, but had accepted %v", m.Accepted, inv.accepted[from])
 	}
 	return nil
 }
 
 func (inv *Invariants) sentAccept(from node.ID, p Proposal) error {
 	if !slices.Contains(inv.values, p.Value) {
-		return violation("Nontriviality", from, "proposes %v, which is no proposer's own value", p)
+		return violation("Nontriviality", from, "proposed %v, but that value did not originate from any proposer", p)
 	}
 	if known := inv.proposed[p.Number]; known != nil {
 		if known.value != p.Value {
-			return violation("One Value per Number", from, "%v, and also %s", p, known.value)
+			return violation("One Value per Number", from, "proposed %v, but that number was already used for the value %s", p, known.value)
 		}
 		return nil
 	}
@@ -108,14 +108,14 @@ func (inv *Invariants) sentAccept(from node.ID, p Proposal) error {
 // every higher-numbered proposal issued by any proposer has value v."
 func (inv *Invariants) chosenStands(from node.ID, p Proposal) error {
 	if inv.chosen.Number != 0 && p.Number > inv.chosen.Number && p.Value != inv.chosen.Value {
-		return violation("Chosen Value Stands", from, "%v is proposed, %v is chosen", p, inv.chosen)
+		return violation("Chosen Value Stands", from, "%v was proposed, although %v is chosen", p, inv.chosen)
 	}
 	return nil
 }
 
 func (inv *Invariants) sentAccepted(from node.ID, p Proposal) error {
 	if p.Number < inv.promised[from] {
-		return violation("Accepted Below Promise", from, "%v, promised is %v", p, inv.promised[from])
+		return violation("Accepted Below Promise", from, "accepted %v after promising the higher number %v", p, inv.promised[from])
 	}
 	inv.promised[from], inv.accepted[from] = p.Number, p
 	known := inv.proposed[p.Number]

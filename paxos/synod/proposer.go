@@ -42,7 +42,7 @@ const (
 func NewProposer(env node.Env, config Config, value Value) *Proposer {
 	config.must()
 	if value == "" {
-		panic("synod: there is no value to propose")
+		panic("synod: the proposed value must not be empty")
 	}
 	return &Proposer{env: env, config: config, value: value}
 }

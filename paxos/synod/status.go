@@ -23,7 +23,7 @@ func timerName(t node.Timer) string {
 func Legend() node.Legend {
 	return node.Legend{
 		Replies: []string{"Promise", "Accepted"},
-		Words:   node.Words{Vote: "promise", Timer: "attempt timer", Term: "2.1: attempt 2 of S1"},
+		Words:   node.Words{Vote: "promise", Timer: "attempt timer", Term: "2.1: attempt 2, proposer 1"},
 	}
 }
 
