@@ -34,7 +34,7 @@ func parseCommand(text string) (name string, a *arguments, err error) {
 	a = &arguments{command: strings.Join(strings.Fields(text), " ")}
 	name, rest, _ := strings.Cut(strings.TrimSpace(strings.Map(toSpace, text)), " ")
 	if name == "" {
-		return "", nil, errors.New("type a command")
+		return "", nil, errors.New("empty command")
 	}
 	for rest = strings.TrimSpace(rest); rest != ""; rest = strings.TrimSpace(rest) {
 		end := strings.IndexAny(rest, " =")
@@ -51,7 +51,7 @@ func parseCommand(text string) (name string, a *arguments, err error) {
 			}
 			text, after, found := strings.Cut(value, stop)
 			if stop == ")" && !found {
-				return "", nil, fmt.Errorf("%s=( has no end; type for example: %s=(1,2)", arg.name, arg.name)
+				return "", nil, fmt.Errorf("%s=( is missing its closing parenthesis; for example, use %s=(1,2)", arg.name, arg.name)
 			}
 			for _, v := range strings.Split(text, ",") {
 				v = strings.TrimSpace(v)
@@ -62,7 +62,7 @@ func parseCommand(text string) (name string, a *arguments, err error) {
 			rest = after
 		}
 		if arg.name == "" || slices.ContainsFunc(a.all, func(b argument) bool { return b.name == arg.name }) {
-			return "", nil, fmt.Errorf("%q: type each argument once, as name=value", oneLine(text))
+			return "", nil, fmt.Errorf("%q: arguments must have the form name=value and must not be repeated", oneLine(text))
 		}
 		a.all = append(a.all, arg)
 	}
@@ -88,7 +88,7 @@ func (a *arguments) fail(format string, arguments ...any) {
 func (a *arguments) end() error {
 	for _, arg := range a.all {
 		if !arg.read {
-			a.fail("there is no argument %q here; type: %s", arg.name, a.usage)
+			a.fail("unknown argument %q; usage: %s", arg.name, a.usage)
 		}
 	}
 	return a.err
@@ -117,7 +117,7 @@ func (a *arguments) oneOf(names ...string) (found string) {
 			continue
 		}
 		if found != "" {
-			a.fail("type either %s or %s", found, name)
+			a.fail("%s and %s cannot be used together", found, name)
 		}
 		found = name
 	}
@@ -135,7 +135,7 @@ func (a *arguments) warnIgnored(name, why string) {
 func (a *arguments) list(name string) []string {
 	arg := a.find(name)
 	if arg == nil {
-		a.fail("%s is missing; type: %s", name, a.usage)
+		a.fail("missing argument %s; usage: %s", name, a.usage)
 		return nil
 	}
 	return arg.values
@@ -145,7 +145,7 @@ func (a *arguments) list(name string) []string {
 func (a *arguments) text(name string) string {
 	values := a.list(name)
 	if len(values) != 1 {
-		a.fail("%s needs one value; type: %s", name, a.usage)
+		a.fail("%s takes exactly one value; usage: %s", name, a.usage)
 		return ""
 	}
 	return values[0]
@@ -160,7 +160,7 @@ func (a *arguments) number(name string, fallback, minValue, limit int) int {
 	text := a.text(name)
 	n, err := strconv.Atoi(serverNumber(text))
 	if a.err == nil && (err != nil || n < minValue || n > limit) {
-		a.fail("%s is %q; type a number from %d to %d", name, text, minValue, limit)
+		a.fail("%s: invalid value %q; want a number between %d and %d", name, text, minValue, limit)
 	}
 	return n
 }
@@ -181,7 +181,7 @@ func (a *arguments) machine(name string) *machine {
 func (a *arguments) running(name string) *machine {
 	m := a.machine(name)
 	if m != nil && m.Handler == nil {
-		a.fail("server %d is down; type first: start server=%d", m.ID(), m.ID())
+		a.fail("server %d is down; start it first with: start server=%d", m.ID(), m.ID())
 	}
 	return m
 }
@@ -192,12 +192,12 @@ func (a *arguments) servers(name string) []node.ID {
 	for _, text := range a.list(name) {
 		n, err := strconv.Atoi(serverNumber(text))
 		if err != nil || n < 1 || n > maxServers {
-			a.fail("%s has the value %q; type the numbers of servers, for example: %s=(1,2)", name, text, name)
+			a.fail("%s: invalid value %q; want a list of server IDs, such as %s=(1,2)", name, text, name)
 		}
 		ids = append(ids, node.ID(n))
 	}
 	if len(ids) == 0 {
-		a.fail("%s is empty; type the numbers of servers, for example: %s=(1,2)", name, name)
+		a.fail("%s is empty; want a list of server IDs, such as %s=(1,2)", name, name)
 	}
 	return ids
 }
@@ -207,7 +207,7 @@ func (a *arguments) machines(name string) []node.ID {
 	ids := a.servers(name)
 	for _, id := range ids {
 		if int(id) > len(a.world.machines) {
-			a.warnings = append(a.warnings, fmt.Sprintf("the %d in %s has no effect: there is no S%[1]d", id, name))
+			a.warnings = append(a.warnings, fmt.Sprintf("the value %d in %s= has no effect: there is no S%[1]d", id, name))
 		}
 	}
 	return ids
@@ -231,9 +231,9 @@ func (a *arguments) message() int {
 		}
 	}
 	if count == 0 {
-		a.fail("no message is under way from S%d to S%d", from.ID(), to.ID())
+		a.fail("no message is in flight from S%d to S%d", from.ID(), to.ID())
 	}
-	a.fail("from S%d to S%d, nth can be at most %d: that is the number of messages under way", from.ID(), to.ID(), count)
+	a.fail("nth is too large: the number of messages in flight from S%d to S%d is %d", from.ID(), to.ID(), count)
 	return -1
 }
 
@@ -248,7 +248,7 @@ func (a *arguments) settings(known []Setting) map[string]string {
 		}
 		switch {
 		case !hasValue && len(a.find(name).values) > 0:
-			a.fail("%s has no value; type just: %s", name, name)
+			a.fail("%s does not take a value; use just %s", name, name)
 		case !hasValue:
 			settings[name] = ""
 		case values == "NUMBER":
@@ -256,7 +256,7 @@ func (a *arguments) settings(known []Setting) map[string]string {
 		default:
 			value := strings.ToLower(a.text(name))
 			if !slices.Contains(strings.Split(values, "|"), value) {
-				a.fail("%s is %q; type %s=%s", name, value, name, strings.ReplaceAll(values, "|", " or "+name+"="))
+				a.fail("%s: invalid value %q; want %s=%s", name, value, name, strings.ReplaceAll(values, "|", " or "+name+"="))
 			}
 			settings[name] = value
 		}

@@ -37,54 +37,54 @@ type form struct{ arguments, about string }
 // before it acts, so that an invalid command leaves the world unchanged.
 func (p Protocol) commands() []command {
 	all := []command{{"cluster", (*World).runCluster, []form{
-		{"n=3 [machines=4]", "starts servers 1 to n; other machines can be added later"},
+		{"n=3 [machines=4]", "start servers 1 to n, plus spare machines that can join later"},
 	}}}
 	for _, setting := range p.Settings {
 		all[0].forms = append(all[0].forms, form{"n=3 " + setting.Form, setting.About})
 	}
 	if p.WriteLog != nil {
-		all = append(all, command{"log", (*World).runLog, []form{{"server=1 " + p.Log, "replaces what a server's disk holds, and restarts it"}}})
+		all = append(all, command{"log", (*World).runLog, []form{{"server=1 " + p.Log, "replace a server's disk contents and restart it"}}})
 	}
 	for _, t := range p.Timers {
 		name := describe.Timer(p.TimerNames, t.Timer)
 		all = append(all, command{t.Command, func(w *World, a *arguments) error {
 			return w.fire(a, func(_ *machine, timer node.Timer) bool { return timer == t.Timer }, name)
-		}, []form{{"server=1", "its " + name + " fires"}}})
+		}, []form{{"server=1", "fire the server's " + name}}})
 	}
 	all = append(all,
-		command{"fire", (*World).runFire, []form{{"server=1 timer=NAME", "another timer fires, given its name or number"}}},
-		command{"request", (*World).runRequest, []form{{"server=1 [value=A]", "a client's request arrives"}}},
-		command{"read", (*World).runRead, []form{{"server=1", "a client's read-only request arrives"}}},
-		command{"change", (*World).runChange, []form{{"server=1 servers=(1,2,3)", "a request to change the members arrives"}}},
+		command{"fire", (*World).runFire, []form{{"server=1 timer=NAME", "fire any timer, by name or number"}}},
+		command{"request", (*World).runRequest, []form{{"server=1 [value=A]", "send a client request to a server"}}},
+		command{"read", (*World).runRead, []form{{"server=1", "send a read-only client request to a server"}}},
+		command{"change", (*World).runChange, []form{{"server=1 servers=(1,2,3)", "request a membership change"}}},
 	)
 	if p.Force != nil {
-		all = append(all, command{"force", (*World).runForce, []form{{"server=1 servers=(1,2,3)", "the same without checking whether it is allowed, to show the consequences"}}})
+		all = append(all, command{"force", (*World).runForce, []form{{"server=1 servers=(1,2,3)", "like change, but skip the safety checks to show the consequences"}}})
 	}
 	deliveries := []form{
-		{"[max=2] [only=(1,2)]", "messages and their answers arrive, oldest first; at most max, or only among these servers"},
-		{"from=1 to=2 [nth=2]", "one message arrives, the oldest or nth from S1 to S2"},
+		{"[max=2] [only=(1,2)]", "deliver messages and responses, oldest first, up to max and only among the given servers"},
+		{"from=1 to=2 [nth=2]", "deliver the oldest (or nth) message from S1 to S2"},
 	}
 	if p.shortensMessages() {
-		deliveries = append(deliveries, form{"from=1 to=2 upto=4", "the same, as if the leader had sent no entry after this index"})
+		deliveries = append(deliveries, form{"from=1 to=2 upto=4", "deliver a message, omitting the entries after the given index"})
 	}
 	if p.dialect != nil {
-		deliveries = append(deliveries, form{"from=1 to=2 " + p.dialect.lateForm, "a late message of a former leader arrives in a typed state"})
+		deliveries = append(deliveries, form{"from=1 to=2 " + p.dialect.lateForm, "deliver a late message from a former leader in the initial state"})
 	}
 	all = append(all,
-		command{"transfer", (*World).runTransfer, []form{{"server=1 to=2", "a request to transfer the leadership arrives"}}},
+		command{"transfer", (*World).runTransfer, []form{{"server=1 to=2", "request a leadership transfer"}}},
 		command{"deliver", (*World).runDeliver, deliveries},
-		command{"duplicate", (*World).runDuplicate, []form{{"from=1 to=2 [nth=2]", "the same, and the message stays under way"}}},
+		command{"duplicate", (*World).runDuplicate, []form{{"from=1 to=2 [nth=2]", "deliver a copy of a message and leave the original in flight"}}},
 		command{"drop", (*World).runDrop, []form{
-			{"", "all messages under way are lost"},
-			{"from=1 to=2 [nth=2]", "one message is lost"},
+			{"", "drop all in-flight messages"},
+			{"from=1 to=2 [nth=2]", "drop one message"},
 		}},
-		command{"wait", (*World).runWait, []form{{"ms=200", "all clocks advance; no timer fires"}}},
-		command{"cut", (*World).runCut, []form{{"servers=(1,2)", "only these servers are cut off from the others"}}},
-		command{"heal", (*World).runHeal, []form{{"", "no server is cut off any more"}}},
-		command{"crash", (*World).runCrash, []form{{"server=1", "a server restarts at once, with what its disk holds"}}},
-		command{"stop", (*World).runStop, []form{{"server=1", "a server crashes and stays down"}}},
-		command{"start", (*World).runStart, []form{{"server=1", "a stopped server restarts"}}},
-		command{"state", (*World).runState, []form{{"", "prints one line for each server"}}},
+		command{"wait", (*World).runWait, []form{{"ms=200", "advance all clocks without firing any timers"}}},
+		command{"cut", (*World).runCut, []form{{"servers=(1,2)", "partition these servers from the rest, replacing any earlier partition"}}},
+		command{"heal", (*World).runHeal, []form{{"", "heal the network partition"}}},
+		command{"crash", (*World).runCrash, []form{{"server=1", "crash a server and immediately restart it from its disk"}}},
+		command{"stop", (*World).runStop, []form{{"server=1", "crash a server and leave it down"}}},
+		command{"start", (*World).runStart, []form{{"server=1", "restart a stopped server"}}},
+		command{"state", (*World).runState, []form{{"", "print the state of each server"}}},
 	)
 	if p.dialect != nil {
 		all = append(all, command{"find", (*World).runFind, p.dialect.questions})
@@ -129,13 +129,13 @@ func (w *World) Do(text string) (results string, err error) {
 		for i, c := range all {
 			names[i] = c.name
 		}
-		return "", fmt.Errorf("there is no command %q; type one of: %s", name, strings.Join(names, " "))
+		return "", fmt.Errorf("unknown command %q; want one of: %s", name, strings.Join(names, " "))
 	}
 	if name != "cluster" && len(w.machines) == 0 {
-		return "", errors.New("there are no servers yet; type first: cluster n=3")
+		return "", errors.New("there is no cluster yet; create one first with: cluster n=3")
 	}
 	if w.earlier+w.lastNumber > maxSent {
-		return "", fmt.Errorf("the servers have sent more than %d messages; type fewer commands", maxSent)
+		return "", fmt.Errorf("the servers have sent more than %d messages; shorten the trace", maxSent)
 	}
 	a.world, a.usage = w, all[i].usage()
 	w.output.Reset()
@@ -221,7 +221,7 @@ func (w *World) fire(a *arguments, matches func(m *machine, t node.Timer) bool, 
 	}
 	i := slices.IndexFunc(m.Timers, func(t fakemachine.Timer) bool { return matches(m, t.ID) })
 	if i < 0 {
-		return fmt.Errorf("the %s of S%d is not set; it has %s", name, m.ID(), m.timerList())
+		return fmt.Errorf("the %s of S%d is not set; pending timers: %s", name, m.ID(), m.timerList())
 	}
 	m.event(false, func() { m.Fire(m.Timers[i].ID) })
 	return nil
@@ -236,7 +236,7 @@ func (w *World) runClientRequest(a *arguments, readOnly bool) error {
 	if !readOnly && a.has("value") {
 		value, ok := parseValue(a.text("value"))
 		if !ok {
-			a.fail("value is %q; type a letter, for example: value=A", a.text("value"))
+			a.fail("value: invalid value %q; want a single letter, such as value=A", a.text("value"))
 		}
 		command = []byte(value)
 	}
@@ -313,7 +313,7 @@ func (w *World) runDeliverOne(a *arguments) error {
 	if upTo > 0 {
 		shorter, ok := w.protocol.dialect.shorten(m.Message, upTo)
 		if !ok {
-			a.warnIgnored("upto", "the message has no entry after that index")
+			a.warnIgnored("upto", "the message has no entries after that index")
 		}
 		m.Message = shorter
 	}
@@ -406,7 +406,7 @@ func (w *World) runStart(a *arguments) error {
 		return err
 	}
 	if m.Handler != nil {
-		return fmt.Errorf("server %d is running; to restart it, type: crash server=%d", m.ID(), m.ID())
+		return fmt.Errorf("server %d is already running; to restart it, use: crash server=%d", m.ID(), m.ID())
 	}
 	m.boot()
 	return nil

@@ -81,8 +81,8 @@ func (q *question) read(a *arguments) (ask func()) {
 	s := q.solver(q)
 	raft, isRaft := s.(raftSolver)
 	if !isRaft {
-		a.warnIgnored("elections", "in Paxos, one election reaches all that several can")
-		a.warnIgnored("states", "in Paxos, every majority is tried")
+		a.warnIgnored("elections", "in Paxos, a single election covers all possible outcomes")
+		a.warnIgnored("states", "in Paxos, the search always tries every majority")
 	}
 	switch {
 	case a.isBare("leader"):
@@ -95,7 +95,7 @@ func (q *question) read(a *arguments) (ask func()) {
 	case a.has("index") || a.has("slot"):
 		return q.readIndexQuery(a, s)
 	}
-	a.fail("find needs one of its questions; type: %s", a.usage)
+	a.fail("find requires a question; usage: %s", a.usage)
 	return nil
 }
 
@@ -112,13 +112,13 @@ func (q *question) readIndexQuery(a *arguments, s solver) (ask func()) {
 	value, ok := s.readValue(text, held)
 	switch {
 	case name == "lost" && len(held) == 0:
-		a.fail("no server has anything at %s %d; type another %[1]s", q.indexName, index)
+		a.fail("no server has a value at %s %d; choose another %[1]s", q.indexName, index)
 	case name == "lost" && !slices.Contains(held, value):
-		a.fail("lost is %q, which no server has at %s %d; type lost=%s", text, q.indexName, index, strings.Join(held, " or lost="))
+		a.fail("lost: no server has the value %q at %s %d; want lost=%s", text, q.indexName, index, strings.Join(held, " or lost="))
 	case name == "lost":
 		return func() { q.report(s.lose(index, value).about(q.entryName(s, index, value), "be lost")) }
 	case !ok:
-		a.fail("%s is %q; type %[1]s=%[3]s", name, text, strings.Join(append(held, newValue), " or "+name+"="))
+		a.fail("%s: invalid value %q; want %[1]s=%[3]s", name, text, strings.Join(append(held, newValue), " or "+name+"="))
 	}
 	return func() { q.report(q.askValue(s, index, value).about(q.entryName(s, index, value), "be "+q.decided)) }
 }
@@ -158,7 +158,7 @@ func (q *question) askValue(s solver, index int, value string) finding {
 		return f.because("it is already %s", q.decided)
 	case f.outcome() == yes:
 	case len(q.state.Present()) < q.state.Majority() && len(holders) >= q.state.Majority():
-		return finding{verdict: unknown, reasons: f.reasons}.because("%s have it, so it may already be %s; ask before stop or cut", exam.Names(holders...), q.decided)
+		return finding{verdict: unknown, reasons: f.reasons}.because("%s store it, so it may already be %s; to find out, run find before the stop or cut command", exam.Names(holders...), q.decided)
 	}
 	return f
 }
@@ -203,5 +203,5 @@ func (q *question) isAssumed(server int) bool {
 
 func (q *question) withoutMajority() finding {
 	f := finding{verdict: no, searched: "every majority"}
-	return f.because("a leader needs %d of %d servers, but only %d can take part", q.state.Majority(), len(q.state), len(q.state.Present()))
+	return f.because("a leader needs %d of %d servers, but only %d can participate", q.state.Majority(), len(q.state), len(q.state.Present()))
 }

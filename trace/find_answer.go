@@ -104,7 +104,7 @@ func (q *question) reportAll(all []finding, none, predicate string) {
 			w.printLine("  with a late message, so can %s", exam.Join(late, "or"))
 		}
 	case len(late) > 0:
-		w.printLine("yes: %s can %s with a late message, but %s can without", exam.Join(late, "or"), predicate, none)
+		w.printLine("yes: %s can %s with a late message, but %s can otherwise", exam.Join(late, "or"), predicate, none)
 	case doubt >= 0:
 		w.printLine("unknown: %s may or may not %s with a late message", all[doubt].subject, predicate)
 	default:
@@ -126,9 +126,9 @@ func (q *question) printFinding(f finding, indent string) {
 	}
 	contrast := map[verdict]string{no: ", but not without"}[f.verdict]
 	w.printLine("%s%s: %s%s", indent, f.outcome(), claim, contrast)
-	w.printLine("%s  %s without it", indent, f.verdict)
+	w.printLine("%s  %s without late messages", indent, f.verdict)
 	q.printReasons(f, claim, indent+"    ")
-	w.printLine("%s  %s with it", indent, f.outcome())
+	w.printLine("%s  %s with a late message", indent, f.outcome())
 	q.printReasons(*f.late, claim, indent+"    ")
 }
 
@@ -156,7 +156,7 @@ func (q *question) condition() string {
 	if assumed == nil {
 		return ""
 	}
-	return ", with the assumed contents of " + exam.Names(assumed...)
+	return ", given the assumed disk contents of " + exam.Names(assumed...)
 }
 
 // printScope prints the assumptions behind the answers, and which runs were and were not searched.
@@ -182,19 +182,19 @@ func (q *question) printScope(all []finding) {
 	}
 	hasNo := q.atInitialState && slices.ContainsFunc(all, func(f finding) bool { return f.outcome() == no })
 	if open := w.initial.disks.Where(func(v exam.Server) bool { return v.Term == exam.AnyTerm }); hasNo && len(open) > 0 {
-		omitted = append(omitted, fmt.Sprintf("other contents for what you left out of %s; to ask about those, type them with log", exam.Names(open...)))
+		omitted = append(omitted, fmt.Sprintf("other values for the unspecified state of %s; to search those, specify them with the log command", exam.Names(open...)))
 	}
 	if q.busy {
-		omitted = append(omitted, "runs in which a message that is under way arrives, or a current leader or candidate goes on")
+		omitted = append(omitted, "runs in which an in-flight message is delivered, or a current leader or candidate continues")
 	}
 	if w.initial.begun && w.initial.start != nil {
-		omitted = append(omitted, "late messages from before the typed state; for those, ask before the first step")
+		omitted = append(omitted, "late messages sent before the initial state; to search those, run find before the first step")
 	}
 	for _, text := range searched {
 		w.printLine("  searched: %s", text)
 	}
 	if hasNo {
-		w.printLine("  searched: late messages of former leaders and candidates")
+		w.printLine("  searched: late messages from former leaders and candidates")
 	}
 	for _, text := range omitted {
 		w.printLine("  not searched: %s", text)

@@ -35,7 +35,7 @@ func TestServersLeftOut(t *testing.T) {
 			state = strings.TrimSuffix(state, ";")
 
 			answer := ask(t, p, state, "leader") + ask(t, p, state, "index=1")
-			require.NotContains(t, answer, "didn't follow", state)
+			require.NotContains(t, answer, "did not reproduce", state)
 			if _, assumed, ok := strings.Cut(answer, "assumed: "); ok {
 				assumed, _, _ = strings.Cut(assumed, "\n")
 				require.NotContains(t, ask(t, p, state+";"+assumed, "leader"), "assumed", state)
@@ -72,7 +72,7 @@ func TestTheFutureOfRealRuns(t *testing.T) {
 				first, _, _ := strings.Cut(answer, "\n")
 				verdict, _, _ := strings.Cut(first, ":")
 				assert.NotEqual(t, "no", verdict, "%s;find %s\n%s\n%s", state, question, answer, run.commands)
-				assert.NotContains(t, answer, "didn't follow", "%s;find %s", state, question)
+				assert.NotContains(t, answer, "did not reproduce", "%s;find %s", state, question)
 				counts[verdict]++
 				counts["all"]++
 				counts["late"] += strings.Count(first, "late message")

@@ -138,11 +138,11 @@ func TestStatesOfRealRuns(t *testing.T) {
 			}
 			for _, question := range []string{"leader", fmt.Sprintf("index=%d", 1+r.IntN(3))} {
 				answer := ask(t, p, run.commands, question)
-				require.NotContains(t, answer, "didn't follow", run.commands)
+				require.NotContains(t, answer, "did not reproduce", run.commands)
 				var summaries []string
 				for _, state := range states {
 					answer := ask(t, p, state, question)
-					require.NotRegexp(t, "^unknown|didn't follow", answer, state)
+					require.NotRegexp(t, "^unknown|did not reproduce", answer, state)
 					summaries = append(summaries, strings.Split(answer, "\n")[0])
 				}
 				require.Len(t, slices.Compact(summaries), 1, states[0])
@@ -172,7 +172,7 @@ func TestInventedStates(t *testing.T) {
 			switch {
 			case len(disks) == 2 && strings.Contains(state, "stop"): // without a majority, the past may be unknown
 			case strings.Contains(answers, "  unknown"):
-				require.Contains(t, answers, "the search can't tell whether a candidate", state)
+				require.Contains(t, answers, "the search cannot determine whether the proposer", state)
 				givenUp++
 			}
 		}

@@ -39,7 +39,7 @@ func (s paxosSolver) withCandidate(f finding, slot int, values []string, quorums
 				continue
 			}
 			if c.Unsure {
-				f = f.orLate(finding{verdict: unknown}.because("the search can't tell whether a candidate of ballot %v may still win, and propose %s", paxos.Ballot(c.Last().Ballot), value))
+				f = f.orLate(finding{verdict: unknown}.because("the search cannot determine whether the proposer of ballot %v could still complete phase 1 and propose %s", paxos.Ballot(c.Last().Ballot), value))
 				continue
 			}
 			r := s.rehearse()
@@ -86,7 +86,7 @@ func (s paxosSolver) chooseInOldBallot(r *rehearsal, accept exam.Accept, holders
 	narrative := s.deliverAccept(r, accept, receivers...)
 	refused := slices.ContainsFunc(receivers, func(i int) bool { return r.disk(i).Log.At(accept.Slot) != accept.Ballot })
 	majority := slices.Sorted(slices.Values(slices.Concat(holders, receivers)))
-	return r.finish(!refused).because("%s", narrative).because("then %s have accepted that ballot, and they are a majority", exam.Names(majority...))
+	return r.finish(!refused).because("%s", narrative).because("%s have then accepted that ballot, and form a majority", exam.Names(majority...))
 }
 
 // deliverAccept delivers a late Accept to the receivers, and returns a sentence that describes the
@@ -105,7 +105,7 @@ func (s paxosSolver) deliverAccept(r *rehearsal, accept exam.Accept, receivers .
 		r.do("deliver from=%d to=%d entries=%s", sender+1, receiver+1, entries)
 	}
 	if !s.state.MayHaveSent(accept) {
-		return fmt.Sprintf("a candidate of ballot %v may hold old promises. It now gets the missing ones, and its Accept for %s reaches %s", ballot, accept.Value, exam.Names(receivers...))
+		return fmt.Sprintf("the proposer of ballot %v may hold earlier promises; it now collects the rest, and its Accept for %s reaches %s", ballot, accept.Value, exam.Names(receivers...))
 	}
 	sent := "has sent"
 	if !slices.ContainsFunc(s.state, func(v exam.Server) bool { return v.Log.At(accept.Slot) == accept.Ballot }) {
@@ -153,7 +153,7 @@ func (s raftSolver) withLateEntries(f finding, elections int, wanted func(int, e
 		guess := slices.IndexFunc(plan, func(r exam.Round) bool { return r.Former != nil && r.Former.Guessed })
 		switch {
 		case guess >= 0 && s.hasOpenTerms(): // the guess would depend on terms that the user did not specify
-			f.omitted = "late messages of a leader that has left no entry; for those, type the term of each server"
+			f.omitted = "late messages from a leader that left no entries; to search those, specify each server's term"
 			return f
 		case guess >= 0:
 			return f.orLate(s.guessed(plan, *plan[guess].Former))
@@ -162,7 +162,7 @@ func (s raftSolver) withLateEntries(f finding, elections int, wanted func(int, e
 		case search.GaveUp() && n == 1:
 			return f.orLate(s.gaveUp())
 		case search.GaveUp():
-			f.omitted = lateLimit(n-1) + "; to search longer, type a higher number for states="
+			f.omitted = lateLimit(n-1) + "; to extend the search, increase states="
 			return f
 		}
 	}
@@ -177,15 +177,15 @@ func (s raftSolver) hasOpenTerms() bool {
 // number of elections.
 func lateLimit(elections int) string {
 	if elections == 1 {
-		return "late messages that are followed by more than one election"
+		return "late messages followed by more than one election"
 	}
-	return fmt.Sprintf("late messages that are followed by more than %d elections", elections)
+	return fmt.Sprintf("late messages followed by more than %d elections", elections)
 }
 
 func (s raftSolver) guessed(plan exam.Plan, f exam.Former) finding {
 	return finding{verdict: unknown}.
-		because("the disks don't show whether %s has won term %d", exam.Names(f.Servers[0]), f.Term).
-		because("if it has, %s", s.leaders(plan))
+		because("the disks do not show whether %s won term %d", exam.Names(f.Servers[0]), f.Term).
+		because("if it did, %s", s.leaders(plan))
 }
 
 // withLateResponses handles a cluster that has too few available servers to elect a leader. An
@@ -200,7 +200,7 @@ func (s raftSolver) withLateResponses(f finding, index int, wanted func(term uin
 		leader := slices.IndexFunc(former.Servers, func(i int) bool { return s.state[i].Absent == "" && s.state[i].Term == former.Term })
 		able := s.state.Where(func(v exam.Server) bool { return v.Log.At(index) == term || v.Absent == "" && v.Term <= former.Term })
 		if term != 0 && wanted(term) && leader >= 0 && len(able) >= s.state.Majority() {
-			return f.orLate(finding{verdict: unknown}.because("%s may still lead term %d, and count the answers of servers that are absent now",
+			return f.orLate(finding{verdict: unknown}.because("%s may still be the leader of term %d, and could count responses from servers that are now unavailable",
 				exam.Names(former.Servers[leader]), former.Term))
 		}
 	}
@@ -225,12 +225,12 @@ func (s raftSolver) withLateLogs(f finding, goal exam.State) finding {
 		return f.orLate(late)
 	}
 	if s.state.MayBeUnderWay(goal) {
-		return f.orLate(finding{verdict: unknown}.because("they need entries that no disk holds, and the disks don't show whether a leader of their term has written those, or still will"))
+		return f.orLate(finding{verdict: unknown}.because("these logs contain entries that are on no disk, and the disks do not show whether the leader of their term has created them or still could"))
 	}
 	_, found := s.search.Reach(s.state, goal, s.search.WithGuesses(s.state, s.search.Formers(s.state))...)
 	switch {
 	case found:
-		return f.orLate(finding{verdict: unknown}.because("they need a former leader that has left no entry, and the disks don't show whether there was one"))
+		return f.orLate(finding{verdict: unknown}.because("these logs require a former leader that left no entries, and the disks do not show whether such a leader existed"))
 	case s.search.GaveUp():
 		return f.orLate(s.gaveUp())
 	}
@@ -243,7 +243,7 @@ func (s raftSolver) withLateLogs(f finding, goal exam.State) finding {
 func (s raftSolver) extendLeaderLogs(r *rehearsal, after exam.State) (narrative []string) {
 	for i, disk := range after {
 		if len(disk.Log) > len(s.state[i].Log) {
-			narrative = append(narrative, fmt.Sprintf("%s leads term %d, and appends entries up to index %d", exam.Names(i), disk.Term, len(disk.Log)))
+			narrative = append(narrative, fmt.Sprintf("%s is the leader of term %d and appends entries up to index %d", exam.Names(i), disk.Term, len(disk.Log)))
 		}
 	}
 	if narrative == nil {
@@ -266,7 +266,7 @@ func (s raftSolver) extendLeaderLogs(r *rehearsal, after exam.State) (narrative 
 func lateMessages(round exam.Round) (all []string) {
 	for server, length := range round.Copies {
 		if length > 0 {
-			all = append(all, fmt.Sprintf("%s gets the log of the leader of term %d, up to index %d", exam.Names(server), round.Term, length))
+			all = append(all, fmt.Sprintf("%s receives the entries of the term %d leader up to index %d", exam.Names(server), round.Term, length))
 		}
 	}
 	return all

@@ -11,12 +11,12 @@ import (
 // the current state. If no logs are given, it asks whether a new cluster can produce the current
 // logs.
 func (s raftSolver) readLogs(a *arguments) (ask func()) {
-	a.warnIgnored("elections", "the terms of the logs limit the elections")
+	a.warnIgnored("elections", "the terms in the logs determine the number of elections")
 	fromScratch := a.isBare("logs")
 	goal := make(exam.State, len(s.state))
 	texts := a.list("logs")
 	if !fromScratch && len(texts) != len(goal) {
-		a.fail("logs has %d values; type one for each of the %d servers, and - for an empty log, as in: logs=(1-1-2,1,-)", len(texts), len(goal))
+		a.fail("logs has %d values; want one for each of the %d servers, with - for an empty log, such as logs=(1-1-2,1,-)", len(texts), len(goal))
 		return nil
 	}
 	for i := range goal {
@@ -29,7 +29,7 @@ func (s raftSolver) readLogs(a *arguments) (ask func()) {
 		}
 		log, err := parseTerms(strings.Fields(strings.ReplaceAll(texts[i], "-", " ")))
 		if err != nil || len(log) > maxFindEntries {
-			a.fail("logs has the value %.40q; type up to %d terms from 1 to 255 with - between them, as in: logs=(1-1-2,1,-)", texts[i], maxFindEntries)
+			a.fail("logs: invalid value %.40q; want up to %d terms between 1 and 255, separated by -, such as logs=(1-1-2,1,-)", texts[i], maxFindEntries)
 		}
 		goal[i].Log = log
 	}
@@ -78,11 +78,11 @@ func (s raftSolver) notReached(goal exam.State) finding {
 	case s.search.GaveUp():
 		return s.gaveUp()
 	case s.busy:
-		return finding{verdict: unknown}.because("new leaders can't produce them, but a current leader or a message under way may; ask before the first step")
+		return finding{verdict: unknown}.because("new leaders cannot produce these logs, but a current leader or an in-flight message might; run find before the first step")
 	case !s.search.NoOp:
-		return s.noAmong("every order of leaders up to the newest term, and %d more. %s", exam.LateLeaders, s.moves())
+		return s.noAmong("every sequence of leaders up to the highest term, plus %d more. %s", exam.LateLeaders, s.moves())
 	}
-	return s.noAmong("every order of leaders, with any requests. %s", s.moves())
+	return s.noAmong("every sequence of leaders, with any client requests. %s", s.moves())
 }
 
 // withAdvice adds a hint to a no that may be caused only by the new leader's no-op entry, which
@@ -95,9 +95,9 @@ func (s raftSolver) withAdvice(f finding, goal exam.State) finding {
 	_, found := s.search.Reach(s.state, goal)
 	switch {
 	case found:
-		return f.because("new leaders can produce them only if they append no no-op, as in Figure 2; to see that, type: cluster n=%d skipnoop", len(goal))
+		return f.because("new leaders can produce these logs only if they do not append a no-op, as in Figure 2; to see this, use: cluster n=%d skipnoop", len(goal))
 	case s.search.GaveUp():
-		return f.because("they may arise if leaders append no no-op, as in Figure 2; to ask that, type: cluster n=%d skipnoop", len(goal))
+		return f.because("these logs may be possible if leaders do not append a no-op, as in Figure 2; to check, use: cluster n=%d skipnoop", len(goal))
 	}
 	return f
 }

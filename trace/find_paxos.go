@@ -23,13 +23,13 @@ func (s paxosSolver) leader(candidate int) finding {
 	voters := append(others[:s.state.Majority()-1], candidate)
 	r := s.rehearse()
 	r.follow(exam.Plan{{Leader: candidate, Voters: voters}})
-	return r.finish(r.leads(candidate)).because("it needs only a ballot that is high enough, whatever its log")
+	return r.finish(r.leads(candidate)).because("it only needs a high enough ballot, regardless of its log")
 }
 
 func (s paxosSolver) rejection(voter, candidate int) string {
 	ballot := s.nextTermOf(candidate, s.state[candidate].Term)
 	if promised := s.state[voter].Term; promised > ballot && !s.isAssumed(voter) {
-		return fmt.Sprintf("refuses at first, in ballot %s: it has promised %s", s.termText(ballot), s.termText(promised))
+		return fmt.Sprintf("initially rejects ballot %s: it has promised %s", s.termText(ballot), s.termText(promised))
 	}
 	return ""
 }
@@ -84,9 +84,9 @@ func (s paxosSolver) decideInNewBallots(slot int, value string) finding {
 	case value == newValue:
 		return s.choose(s.rehearse(), free[max(i, 0)], slot, "", nil)
 	case i >= 0 && canBeSent:
-		return s.choose(s.rehearse(), free[i], slot, value, nil).because("no promise reports %s, so a client has to send it", value)
+		return s.choose(s.rehearse(), free[i], slot, value, nil).because("no promise reports %s, so a client must submit it", value)
 	}
-	return finding{verdict: unknown}.because("%s report nothing, so Paxos allows any value, but these servers would propose a no-op or a new command", exam.Names(free[0].Servers...))
+	return finding{verdict: unknown}.because("%s report no value, so Paxos allows any value, but this implementation would propose a no-op or a new command", exam.Names(free[0].Servers...))
 }
 
 func (s paxosSolver) loseInNewBallots(slot int, value string) finding {
@@ -96,7 +96,7 @@ func (s paxosSolver) loseInNewBallots(slot int, value string) finding {
 	for _, q := range quorums {
 		switch {
 		case q.Value == "" && q.Gap && value == noOp:
-			f = finding{verdict: unknown}.because("%s report nothing, so Paxos allows any value, but these servers would propose a no-op again", exam.Names(q.Servers...))
+			f = finding{verdict: unknown}.because("%s report no value, so Paxos allows any value, but this implementation would propose a no-op again", exam.Names(q.Servers...))
 		case q.Value != value:
 			return s.choose(s.rehearse(), q, slot, q.Value, holders)
 		}
@@ -113,9 +113,9 @@ func (s paxosSolver) choose(r *rehearsal, q exam.Quorum, slot int, value string,
 	isNew := got == noOp || !slices.Contains(s.valuesAt(s, slot), got)
 	f := r.finish(chosen && (got == value || value == "" && isNew))
 	if q.Value == "" {
-		return f.because("%s gets the promises of %s, which report nothing there, so it may propose any value", exam.Names(leader), exam.Names(q.Servers...))
+		return f.because("%s receives promises from %s, which report no value for that slot, so it may propose any value", exam.Names(leader), exam.Names(q.Servers...))
 	}
-	return f.because("%s gets the promises of %s, where %s has the highest ballot", exam.Names(leader), exam.Names(q.Servers...), value)
+	return f.because("%s receives promises from %s, among which %s has the highest ballot", exam.Names(leader), exam.Names(q.Servers...), value)
 }
 
 func (s paxosSolver) notFound(quorums []exam.Quorum) finding {
@@ -127,6 +127,6 @@ func (s paxosSolver) notFound(quorums []exam.Quorum) finding {
 		values = append(values, q.Value)
 	}
 	slices.Sort(values)
-	f := finding{verdict: no, searched: "the promises of every majority, which covers any number of new ballots"}
-	return f.because("in every majority, the highest ballot has the value %s", exam.Join(slices.Compact(values), "or"))
+	f := finding{verdict: no, searched: "the promises from every majority, which covers any number of new ballots"}
+	return f.because("in every majority, the value with the highest ballot is %s", exam.Join(slices.Compact(values), "or"))
 }

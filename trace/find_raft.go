@@ -39,10 +39,10 @@ func (s raftSolver) leader(candidate int) finding {
 		})
 	}
 	if f.outcome() == no && s.atInitialState && s.state.AwaitsAbsentVotes(candidate) {
-		f = f.orLate(finding{verdict: unknown}.because("it has run for election in term %d, and the vote of an absent server may still be under way", s.state[candidate].Term))
+		f = f.orLate(finding{verdict: unknown}.because("it is a candidate in term %d, and a vote from an unavailable server may still be in flight", s.state[candidate].Term))
 	}
 	if len(plan) > 1 {
-		f = f.because("%s. But as the logs are now:", s.leaders(plan))
+		f = f.because("%s. With the current logs, however:", s.leaders(plan))
 	}
 	voters := s.state.Where(func(v exam.Server) bool { return v.Absent == "" && !v.Log.Beats(s.state[candidate].Log) })
 	return f.because("it needs %d of %d votes, and can get %d: %s", s.state.Majority(), len(s.state), len(voters), exam.Names(voters...))
@@ -52,16 +52,16 @@ func (s raftSolver) rejection(voter, candidate int) string {
 	v, c := s.state[voter], s.state[candidate]
 	switch {
 	case v.Log.Beats(c.Log) && len(c.Log) == 0:
-		return fmt.Sprintf("refuses: it has entries, and %s has none", exam.Names(candidate))
+		return fmt.Sprintf("denies its vote: its log has entries, and the log of %s is empty", exam.Names(candidate))
 	case v.Log.LastTerm() > c.Log.LastTerm():
-		return fmt.Sprintf("refuses: its last entry has a higher term (%d > %d)", v.Log.LastTerm(), c.Log.LastTerm())
+		return fmt.Sprintf("denies its vote: its last entry has a higher term (%d > %d)", v.Log.LastTerm(), c.Log.LastTerm())
 	case v.Log.Beats(c.Log):
-		return fmt.Sprintf("refuses: its log ends in the same term, and is longer (%d > %d)", len(v.Log), len(c.Log))
+		return fmt.Sprintf("denies its vote: its log ends in the same term and is longer (%d > %d)", len(v.Log), len(c.Log))
 	case s.isAssumed(voter): // do not cite a term that the user did not specify
 	case v.Term > c.Term+1:
-		return fmt.Sprintf("refuses at first, in term %d: it is already in term %d", c.Term+1, v.Term)
+		return fmt.Sprintf("initially denies its vote in term %d: it is already in term %d", c.Term+1, v.Term)
 	case v.Term == c.Term+1 && v.Vote > 0:
-		return fmt.Sprintf("refuses at first, in term %d: it has voted for S%d", v.Term, v.Vote)
+		return fmt.Sprintf("initially denies its vote in term %d: it has already voted for S%d", v.Term, v.Vote)
 	}
 	return ""
 }
@@ -82,7 +82,7 @@ func (raftSolver) valueName(value string) string {
 	if value == newValue {
 		return "a new entry"
 	}
-	return "the entry of term " + value
+	return "the entry from term " + value
 }
 
 // isDecided consults the running servers, because commitIndex is not stored on disk.
@@ -126,7 +126,7 @@ func (s raftSolver) commit(index int, wanted func(term uint64) bool, others []in
 			continue
 		}
 		f := finding{verdict: no, searched: "every run, with any number of elections"}
-		f = f.because("every majority has a server with the entry of term %d, which refuses each candidate without it", term)
+		f = f.because("every majority includes a server that has the entry from term %d and rejects any candidate without it", term)
 		if s.state.Safe(index, term, s.search.WithGuesses(s.state, s.search.Formers(s.state))...) {
 			return f
 		}
@@ -140,7 +140,7 @@ func (s raftSolver) commit(index int, wanted func(term uint64) bool, others []in
 	case s.search.GaveUp():
 		return s.gaveUp()
 	}
-	f := s.notFound(elections).because("no server with the log for that gets the votes of a majority")
+	f := s.notFound(elections).because("no server with a suitable log can win a majority of the votes")
 	return s.withLateEntries(f, elections, hasEntry, follow)
 }
 
@@ -153,7 +153,7 @@ func (s raftSolver) commitAfter(plan exam.Plan, index int, wanted func(term uint
 	if f.verdict != yes {
 		return f
 	}
-	return f.because("%s, and commits an entry of term %d there", s.leaders(plan), term)
+	return f.because("%s, and commits an entry from term %d at that index", s.leaders(plan), term)
 }
 
 // leaders describes the late messages and elections in a plan.
@@ -172,7 +172,7 @@ func (raftSolver) leaders(plan exam.Plan) string {
 
 func (s raftSolver) notFound(elections int) finding {
 	if elections == 1 {
-		return s.noAmong("every next leader (elections=1), in any term and with any majority")
+		return s.noAmong("every possible next leader (elections=1), in any term and with any majority")
 	}
 	return s.noAmong("every run with up to %d new leaders (elections=%[1]d). %s", elections, s.moves())
 }
@@ -184,11 +184,11 @@ func (s raftSolver) noAmong(format string, arguments ...any) finding {
 
 func (s raftSolver) moves() string {
 	if s.search.NoOp {
-		return "Each appends a no-op, and copies its log up to any index to any servers"
+		return "Each leader appends a no-op and replicates any prefix of its log to any servers"
 	}
-	return "Each may append entries, and copies its log up to any index to any servers"
+	return "Each leader may append entries and replicate any prefix of its log to any servers"
 }
 
 func (raftSolver) gaveUp() finding {
-	return finding{verdict: unknown}.because("the search has run out of states; to search longer, type a higher number, up to states=%d", maxStates)
+	return finding{verdict: unknown}.because("the search reached its state limit; to extend it, increase the limit, up to states=%d", maxStates)
 }

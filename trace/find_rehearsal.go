@@ -61,10 +61,10 @@ func (r *rehearsal) do(format string, arguments ...any) {
 func (r *rehearsal) finish(reached bool) finding {
 	err := cmp.Or(r.err, r.world.broken, r.world.impossibleStateError())
 	if err == nil && !reached {
-		err = errors.New("they act differently with these settings")
+		err = errors.New("they behave differently with these settings")
 	}
 	if err != nil {
-		return finding{verdict: unknown}.because("the rules of the paper allow a run, but the servers didn't follow it: %v", err)
+		return finding{verdict: unknown}.because("the paper's rules allow such a run, but the servers did not reproduce it: %v", err)
 	}
 	if len(r.commands) == 0 {
 		r.do("state")

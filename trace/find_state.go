@@ -15,21 +15,21 @@ func (q *question) readState() error {
 	w := q.world
 	switch {
 	case w.initial.flaw != nil:
-		return fmt.Errorf("%w. Correct it with the command log, before the first step", w.initial.impossible())
+		return fmt.Errorf("%w. Correct it with the log command before the first step", w.initial.impossible())
 	case w.initial.replaced:
-		return errors.New("find can't tell whether a disk that was replaced during the run is possible; type each log before the first step")
+		return errors.New("find does not support replacing a disk during the run; put all log commands before the first step")
 	case w.broken != nil:
-		return errors.New("an invariant is broken; type find before that step")
+		return errors.New("an invariant has been violated; run find before the step that violates it")
 	case w.spent.questions == maxQuestions:
-		return fmt.Errorf("the trace has more than %d questions; type the others into another one", maxQuestions)
+		return fmt.Errorf("the trace has more than %d find commands; move the rest to another trace", maxQuestions)
 	case len(w.machines) > maxFindServers:
-		return fmt.Errorf("find works with at most %d servers; type: cluster n=%[1]d", maxFindServers)
+		return fmt.Errorf("find supports at most %d servers; use: cluster n=%[1]d", maxFindServers)
 	case len(w.machines) > len(w.members) || w.reconfigured:
-		return errors.New("find needs members that don't change; type the trace without machines=, change and force")
+		return errors.New("find does not support membership changes; remove the machines= option and any change or force commands from the trace")
 	case w.hasSetting("draft"):
-		return errors.New("find needs all rules of Paxos; type the command cluster without draft=")
+		return errors.New("find does not support draft protocols; remove draft= from the cluster command")
 	case w.settings["snapshot"] != "" && w.settings["snapshot"] != "0":
-		return errors.New("find needs whole logs; type the command cluster without snapshot=")
+		return errors.New("find does not support snapshots; remove snapshot= from the cluster command")
 	}
 	q.atInitialState = w.initial.start != nil && !w.initial.begun
 	r := q.rehearse()
@@ -39,7 +39,7 @@ func (q *question) readState() error {
 		}
 		disk := r.disk(i)
 		if len(disk.Log) > maxFindEntries {
-			return fmt.Errorf("the log of S%d has %d entries; for find, type at most %d", m.ID(), len(disk.Log), maxFindEntries)
+			return fmt.Errorf("the log of S%d has %d entries, but find supports at most %d", m.ID(), len(disk.Log), maxFindEntries)
 		}
 		if q.atInitialState {
 			disk.Vote = w.initial.start[i].Vote // the disk does not distinguish vote=none from an unspecified vote
@@ -62,7 +62,7 @@ func (w *World) absence(m *machine) string {
 	case m.Handler == nil:
 		return "down"
 	case side <= len(w.machines)/2:
-		return "cut off"
+		return "partitioned from the majority"
 	}
 	return ""
 }

@@ -1,6 +1,7 @@
 package trace
 
 import (
+	"errors"
 	"fmt"
 	"math/rand/v2"
 	"slices"
@@ -69,6 +70,9 @@ func (m *machine) boot() {
 // assumed to be stuck in a loop.
 const maxCalls = 10_000
 
+// errStuck describes a server that exceeds maxCalls. Its text follows the server's name.
+var errStuck = errors.New("is stuck in a loop of syncs and zero-delay timers")
+
 // event calls a handler method, and then completes all syncs and fires all zero-delay timers.
 // Timers listed in Protocol.Held fire only if fromClient is set. Finally, it reports the handler's
 // notes and messages.
@@ -80,7 +84,7 @@ func (m *machine) event(fromClient bool, method func()) {
 		})
 		switch {
 		case calls == maxCalls:
-			m.world.fail(fmt.Errorf("server %d makes no end of syncs and timers without a delay", m.ID()))
+			m.world.fail(fmt.Errorf("server %d %w", m.ID(), errStuck))
 			m.Kill()
 		case m.Storage.Syncs() > 0:
 			m.call(m.EndSync)

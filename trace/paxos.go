@@ -16,14 +16,14 @@ var Paxos = Protocol{
 	Name:  "paxos",
 	Title: "Multi-Paxos",
 	Settings: []Setting{
-		{"keepleader", "servers that hear from a leader promise nothing to others"},
-		{"askfirst", "servers ask whether they could win before they prepare a ballot"},
-		{"checkquorum", "leaders that don't hear from a quorum step down"},
-		{"reads=quorum|lease", "reads don't go through the log"},
-		{"snapshot=NUMBER", "servers take a snapshot after this number of slots"},
-		{"window=NUMBER", "the number of open slots, and of slots until new members decide"},
-		{"stop", "a change of the members stops the configuration before it"},
-		{"draft=" + draft.MultiNames, "a protocol of the course that lacks a rule for chosen values"},
+		{"keepleader", "acceptors reject other proposers while they hear from a leader"},
+		{"askfirst", "servers run a pre-vote before they prepare a ballot (requires keepleader)"},
+		{"checkquorum", "a leader steps down if it loses contact with a quorum"},
+		{"reads=quorum|lease", "reads bypass the log"},
+		{"snapshot=NUMBER", "servers take a snapshot after this many slots"},
+		{"window=NUMBER", "maximum number of open slots, and the delay in slots for membership changes"},
+		{"stop", "membership changes use Stoppable Paxos"},
+		{"draft=" + draft.MultiNames, "a flawed protocol from the course that omits a rule for chosen values"},
 	},
 	Cluster: func(members []node.ID, settings map[string]string) (Cluster, error) {
 		config := paxos.DefaultConfig(members)
@@ -44,7 +44,7 @@ var Paxos = Protocol{
 			config.Reconfiguration = paxos.ByStop
 		}
 		if config.Reads == paxos.ReadLease && !config.KeepLeader {
-			return Cluster{}, errors.New("lease reads need servers that keep their leader; type: cluster keepleader reads=lease")
+			return Cluster{}, errors.New("lease reads require the keepleader setting; use: cluster keepleader reads=lease")
 		}
 		if rules := draft.Draft(settings["draft"]); rules != "" {
 			correct := func(env node.Env) *paxos.Server { return paxos.New(env, config, &commandList{}) }

@@ -15,13 +15,13 @@ import (
 var paxosDialect = &dialect{
 	term:         "ballot",
 	termArgument: "promised",
-	electionHint: "the promises of that leader and its majority, with promised=",
+	electionHint: "the promises of that leader and its majority with promised=",
 	indexName:    "slot",
 	decided:      "chosen",
 	questions: []form{
-		{"leader[=2]", "who can be elected, or can this server? Who refuses, and why?"},
-		{"slot=1 lost=A", "can another value than A be chosen in this slot?"},
-		{"slot=1 [chosen=A]", "which value can be chosen there, or can A?"},
+		{"leader[=2]", "which servers can be elected (or can S2)? Which servers reject them, and why?"},
+		{"slot=1 lost=A", "can a value other than A be chosen in this slot?"},
+		{"slot=1 [chosen=A]", "which values can be chosen in this slot (or can A)?"},
 	},
 	termText: func(ballot uint64) string { return paxos.Ballot(ballot).String() },
 	nextTerm: func(promised uint64, server int) uint64 {
@@ -40,7 +40,7 @@ var paxosDialect = &dialect{
 
 func readPaxosDisk(a *arguments, entries []string) (exam.Server, func(node.Env) error) {
 	term := a.number("term", 0, 0, maxNumber)
-	a.warnIgnored("term", "Paxos has ballots; for a promise, type for example: promised=3.2")
+	a.warnIgnored("term", "Paxos uses ballots; to specify a promise, use an argument such as promised=3.2")
 	accepted, err := parseProposals(entries)
 	disk := exam.Server{Term: exam.AnyTerm, Log: make(exam.Log, len(entries)), Values: make([]string, len(entries))}
 	for _, p := range accepted {
@@ -53,7 +53,7 @@ func readPaxosDisk(a *arguments, entries []string) (exam.Server, func(node.Env) 
 	text := a.text("promised")
 	promised, ok := parseBallot(text)
 	if !ok && !isNone(text) {
-		a.fail("promised is %q; type a ballot, for example promised=5 or promised=3.2, or promised=none", text)
+		a.fail("promised: invalid value %q; want a ballot, such as promised=5 or promised=3.2, or promised=none", text)
 	}
 	disk.Term = uint64(promised)
 	return disk, func(env node.Env) error { return paxos.WriteLogAndPromise(env, promised, 0, accepted...) }
@@ -89,13 +89,13 @@ func ballotReminder(s exam.State, server int) (node.Message, uint64) {
 func readLateAccept(a *arguments, _ *machine) node.Message {
 	proposals, err := parseProposals(a.list("entries"))
 	if err != nil || len(proposals) != 1 {
-		a.fail("entries needs one ballot with its value; type - for each slot before it, as in: entries=(-,2.3:B)")
+		a.fail("entries must contain exactly one ballot and value, preceded by a - for each earlier slot, such as entries=(-,2.3:B)")
 		return nil
 	}
 	p := proposals[0]
 	m := paxos.Accept{Ballot: p.Ballot, First: p.Slot, Requests: []rsm.Request{p.Request}}
 	if late := lateAccept(m); !a.world.initial.start.MayHaveSent(late) && !a.world.lateDisks().MayYetSend(late) {
-		a.fail("no leader of the typed state can have proposed %s in ballot %v for slot %d; type a value that a disk holds there, with its ballot", p.Request.Command, p.Ballot, p.Slot)
+		a.fail("no leader in the initial state could have proposed %s in ballot %v for slot %d; use a ballot and value that some disk contains for that slot", p.Request.Command, p.Ballot, p.Slot)
 	}
 	if a.world.hasSetting("stop") {
 		m.Since = 1
@@ -156,7 +156,7 @@ func parseProposals(texts []string) (accepted []paxos.Proposal, err error) {
 		ballot, isBallot := parseBallot(before)
 		value, isValue := parseValue(after)
 		if !isBallot || !isValue {
-			return nil, fmt.Errorf("entries has the value %q; type ballots with values, or - for none, for example: entries=(1:A,-,2:B) or entries=(1.1:A,-,2.3:B)", text)
+			return nil, fmt.Errorf("entries: invalid value %q; want ballot:value pairs, with - for an empty slot, such as entries=(1:A,-,2:B) or entries=(1.1:A,-,2.3:B)", text)
 		}
 		accepted = append(accepted, paxos.Proposal{
 			Slot: paxos.Slot(i + 1), Ballot: ballot,

@@ -96,7 +96,7 @@ func timerArgument(name string) string {
 // timerList returns the names of the pending timers, for use in error messages.
 func (m *machine) timerList() string {
 	if len(m.Timers) == 0 {
-		return "no timers"
+		return "none"
 	}
 	var names []string
 	for _, a := range m.Timers {

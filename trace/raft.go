@@ -16,11 +16,11 @@ var Raft = Protocol{
 	Name:  "raft",
 	Title: "Raft",
 	Settings: []Setting{
-		{"prevote", "servers ask whether they could win before they run for election"},
-		{"checkquorum", "leaders that don't hear from a majority step down"},
-		{"reads=index|lease", "reads don't go through the log"},
-		{"snapshot=NUMBER", "servers take a snapshot after this number of entries"},
-		{"skipnoop", "a new leader appends no entry of its own, as in Figure 2"},
+		{"prevote", "servers run a pre-vote before they start an election"},
+		{"checkquorum", "a leader steps down if it loses contact with a majority"},
+		{"reads=index|lease", "reads bypass the log"},
+		{"snapshot=NUMBER", "servers take a snapshot after this many entries"},
+		{"skipnoop", "a new leader does not append a no-op, as in Figure 2"},
 	},
 	Cluster: func(members []node.ID, settings map[string]string) (Cluster, error) {
 		config := raft.DefaultConfig(members)
@@ -35,10 +35,10 @@ var Raft = Protocol{
 		config.SnapshotEntries, _ = strconv.Atoi(settings["snapshot"])
 		config.SnapshotKeep, config.SnapshotChunkBytes = 0, 20
 		if config.Reads == raft.ReadLease && !config.CheckQuorum {
-			return Cluster{}, errors.New("lease reads need a leader that checks its quorum; type: cluster checkquorum reads=lease")
+			return Cluster{}, errors.New("lease reads require the checkquorum setting; use: cluster checkquorum reads=lease")
 		}
 		if config.Reads != raft.ReadLog && config.SkipNoOp {
-			return Cluster{}, errors.New("reads without the log need the leader's no-op; type either reads or skipnoop")
+			return Cluster{}, errors.New("reads= cannot be used with skipnoop, because reads that bypass the log require the leader's no-op")
 		}
 		invariants := raft.NewInvariants()
 		return Cluster{

@@ -15,14 +15,14 @@ import (
 var raftDialect = &dialect{
 	term:         "term",
 	termArgument: "term",
-	electionHint: "the terms and votes that elected it, with term= and vote=",
+	electionHint: "the terms and votes that elected that leader with term= and vote=",
 	indexName:    "index",
 	decided:      "committed",
 	questions: []form{
-		{"leader[=2] [elections=1]", "who can be elected, or can this server? Who refuses, and why?"},
-		{"index=3 lost=2 [elections=2]", "can the entry of term 2 at this index be lost?"},
-		{"index=3 [committed=2] [elections=2]", "which entry can be committed there, or can that of term 2?"},
-		{"logs[=(1,1-1-2,-)] [states=200000]", "can the current logs arise in a new cluster, or these from now on?"},
+		{"leader[=2] [elections=1]", "which servers can be elected (or can S2)? Which servers reject them, and why?"},
+		{"index=3 lost=2 [elections=2]", "can the entry from term 2 at this index be lost?"},
+		{"index=3 [committed=2] [elections=2]", "which entries can be committed at this index (or can the entry from term 2)?"},
+		{"logs[=(1,1-1-2,-)] [states=200000]", "can a new cluster produce the current logs (or this cluster the given logs)?"},
 	},
 	termText: func(term uint64) string { return fmt.Sprint(term) },
 	nextTerm: func(term uint64, _ int) uint64 { return term + 1 },
@@ -81,7 +81,7 @@ func readLateEntries(a *arguments, to *machine) node.Message {
 	term := uint64(a.number("term", int(log.LastTerm()), 1, maxNumber))
 	search := exam.Search{NoOp: !a.world.hasSetting("skipnoop")}
 	if !slices.ContainsFunc(search.Formers(a.world.initial.start), func(f exam.Former) bool { return f.Term == term && f.Log.HasPrefix(log) }) {
-		a.fail("no server would accept these entries from a leader of term %d; type the beginning of a typed log, and the term of its last entry", term)
+		a.fail("no server would accept these entries from a leader of term %d; use a prefix of a log in the initial state, and the term of its last entry", term)
 	}
 	held := to.disk().Log
 	previous := 0
@@ -95,7 +95,7 @@ func parseTerms(texts []string) (log exam.Log, err error) {
 	for _, text := range texts {
 		term, err := strconv.ParseUint(text, 10, 8)
 		if err != nil || term == 0 {
-			return nil, fmt.Errorf("entries has the value %q; type the terms of the entries, for example: entries=(1,1,2)", text)
+			return nil, fmt.Errorf("entries: invalid value %q; want the term of each entry, such as entries=(1,1,2)", text)
 		}
 		log = append(log, term)
 	}
@@ -124,7 +124,7 @@ func writeRaftDisk(env node.Env, term uint64, vote node.ID, terms []string) erro
 	}
 	err = raft.WriteLogAndVote(env, raft.Term(term), vote, entriesOf(log)...)
 	if err != nil && !slices.IsSorted(append(log, term)) {
-		return fmt.Errorf("%w. This state is impossible. The rule: %s", err, exam.TermsInOrder)
+		return fmt.Errorf("%w. This state is impossible. Rule: %s", err, exam.TermsInOrder)
 	}
 	return err
 }

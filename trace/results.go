@@ -2,9 +2,12 @@ package trace
 
 import (
 	"cmp"
+	"errors"
 	"regexp"
 	"slices"
 	"strings"
+
+	"quorumlab/node"
 )
 
 // noResults is the output of a command that prints nothing else.
@@ -33,12 +36,21 @@ func (w *World) Warnings() (all []string) {
 	return all
 }
 
-// Matches reports whether the last command has had the results that a file has saved. An answer of find matches
-// if its verdicts do. A file without warnings still matches, and so does one that blames the protocol for an
-// impossible state.
+// Matches reports whether the output of the last command matches the results saved in a trace file.
+// Messages, notes and server states must be identical, but explanations may be worded differently,
+// so that traces saved by earlier releases still match:
 //
-// Before release 0.7, steps assumed nothing about a typed state. If only such steps have the saved results, the
-// world continues from those.
+//   - The output of find matches if its verdicts are the same.
+//   - A VIOLATION line for a *node.Violation matches if it names the same invariant.
+//   - A WARNING line matches any warning that names the same violated invariant, if any.
+//   - Lines that list the assumed initial state are ignored.
+//
+// Results saved without any warnings also match, even if they report a violation that is now
+// attributed to an impossible initial state.
+//
+// Before release 0.7, steps did not fill in the unspecified parts of the initial state. If the
+// saved results match only without those assumptions, Matches replays the trace without them, and
+// the world continues from that state.
 func (w *World) Matches(saved string) bool {
 	if w.asked {
 		return sameVerdicts(verdictsOf(saved), verdictsOf(w.results()))
@@ -64,12 +76,55 @@ func (w *World) sameResults(saved string) bool {
 	saved = withoutLines(saved, assumedLine)
 	results := withoutLines(w.results(), assumedLine)
 	if strings.Contains(saved, warningLine) {
-		return saved == results
+		return w.sameLines(saved, results)
 	}
 	if w.broken == nil && (w.suppressed != nil || w.initial.respecified) {
 		saved = withoutLines(saved, violationLine)
 	}
-	return saved == withoutLines(results, warningLine)
+	return w.sameLines(saved, withoutLines(results, warningLine))
+}
+
+// sameLines compares saved results with the current results line by line, ignoring the wording of
+// violations and warnings.
+func (w *World) sameLines(saved, results string) bool {
+	return slices.EqualFunc(strings.Split(saved, "\n"), strings.Split(results, "\n"), w.sameLine)
+}
+
+func (w *World) sameLine(saved, current string) bool {
+	switch {
+	case saved == current:
+		return true
+	case strings.HasPrefix(current, violationLine):
+		prefix, ok := stablePrefix(w.broken)
+		return ok && strings.HasPrefix(saved, violationLine+prefix)
+	case strings.HasPrefix(current, warningLine):
+		return strings.HasPrefix(saved, warningLine) && w.invariantIn(saved) == w.invariantIn(current)
+	}
+	return false
+}
+
+// stablePrefix returns the text of err up to the explanation, whose wording may change between
+// releases. It returns false for other errors, such as a panic, whose whole text must match.
+func stablePrefix(err error) (prefix string, ok bool) {
+	if v, isViolation := errors.AsType[*node.Violation](err); isViolation {
+		context, _, found := strings.Cut(err.Error(), v.Error())
+		return context + v.Invariant + ":", found
+	}
+	if errors.Is(err, errStuck) {
+		return strings.CutSuffix(err.Error(), errStuck.Error())
+	}
+	return "", false
+}
+
+// invariantIn returns the name of the invariant whose violation a warning quotes, or "" if it
+// quotes no violation.
+func (w *World) invariantIn(warning string) string {
+	for _, invariant := range w.cluster.Invariants {
+		if strings.Contains(warning, ": "+invariant.Name+":") {
+			return invariant.Name
+		}
+	}
+	return ""
 }
 
 // repeatLiterally replays the commands in history without filling in the unspecified parts of the

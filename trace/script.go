@@ -33,7 +33,7 @@ const separator = "----"
 // are optional. It does not validate the commands.
 func Parse(text string) (Script, error) {
 	if len(text) > maxBytes {
-		return Script{}, fmt.Errorf("the trace has %d bytes; the most is %d", len(text), maxBytes)
+		return Script{}, fmt.Errorf("the trace has %d bytes; the maximum is %d", len(text), maxBytes)
 	}
 	text = strings.TrimPrefix(text, "\ufeff")
 	text = strings.ReplaceAll(strings.ReplaceAll(text, "\r\n", "\n"), "\r", "\n")
@@ -50,7 +50,7 @@ func Parse(text string) (Script, error) {
 			before.WriteString(line + "\n")
 			continue
 		case trimmed == separator:
-			return Script{}, fmt.Errorf("line %d: %s has no command before it; type one there, or remove the line", r.at, separator)
+			return Script{}, fmt.Errorf("line %d: %s is not preceded by a command; add a command or remove the line", r.at, separator)
 		}
 		if len(s.Steps) == maxSteps {
 			return Script{}, fmt.Errorf("line %d: the trace has more than %d commands", r.at, maxSteps)

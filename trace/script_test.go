@@ -56,26 +56,26 @@ func TestScriptsStayAsTheyAre(t *testing.T) {
 // TestWrongScripts checks that errors name the line and say what to type.
 func TestWrongScripts(t *testing.T) {
 	for text, want := range map[string]string{
-		"timeout server=1": `line 1: there are no servers yet; type first: cluster n=3`,
-		"# a\ncluster n=3\n----\nok\n\ntiemout server=1": `line 6: there is no command "tiemout"; type one of: cluster log timeout heartbeat check fire`,
-		"----\nok":                     `line 1: ---- has no command before it`,
-		"cluster n=0":                  `line 1: n is "0"; type a number from 1 to 50`,
-		"cluster n=3 prevoting":        `line 1: there is no argument "prevoting" here; type: cluster n=3 [machines=4], or cluster n=3 prevote, or`,
-		"cluster n=3 reads=lease":      `line 1: lease reads need a leader that checks its quorum; type: cluster checkquorum reads=lease`,
-		"cluster n=3 reads=fast":       `line 1: reads is "fast"; type reads=index or reads=lease`,
-		"cluster n=3 prevote=1":        `line 1: prevote has no value; type just: prevote`,
-		"cluster n=3 n=4":              `line 1: "cluster n=3 n=4": type each argument once, as name=value`,
-		"cluster\ntimeout":             `line 2: server is missing; type: timeout server=1`,
-		"cluster\ntimeout server=4":    `line 2: server is "4"; type a number from 1 to 3`,
-		"cluster\nheartbeat server=1":  `line 2: the heartbeat timer of S1 is not set; it has election timer`,
-		"cluster\ndeliver from=1 to=2": `line 2: no message is under way from S1 to S2`,
-		"cluster\ntimeout server=1\ndeliver from=1 to=2 nth=2": `line 3: from S1 to S2, nth can be at most 1`,
-		"cluster\ncut servers=(1":                              `line 2: servers=( has no end; type for example: servers=(1,2)`,
+		"timeout server=1": `line 1: there is no cluster yet; create one first with: cluster n=3`,
+		"# a\ncluster n=3\n----\nok\n\ntiemout server=1": `line 6: unknown command "tiemout"; want one of: cluster log timeout heartbeat check fire`,
+		"----\nok":                     `line 1: ---- is not preceded by a command`,
+		"cluster n=0":                  `line 1: n: invalid value "0"; want a number between 1 and 50`,
+		"cluster n=3 prevoting":        `line 1: unknown argument "prevoting"; usage: cluster n=3 [machines=4], or cluster n=3 prevote, or`,
+		"cluster n=3 reads=lease":      `line 1: lease reads require the checkquorum setting; use: cluster checkquorum reads=lease`,
+		"cluster n=3 reads=fast":       `line 1: reads: invalid value "fast"; want reads=index or reads=lease`,
+		"cluster n=3 prevote=1":        `line 1: prevote does not take a value; use just prevote`,
+		"cluster n=3 n=4":              `line 1: "cluster n=3 n=4": arguments must have the form name=value and must not be repeated`,
+		"cluster\ntimeout":             `line 2: missing argument server; usage: timeout server=1`,
+		"cluster\ntimeout server=4":    `line 2: server: invalid value "4"; want a number between 1 and 3`,
+		"cluster\nheartbeat server=1":  `line 2: the heartbeat timer of S1 is not set; pending timers: election timer`,
+		"cluster\ndeliver from=1 to=2": `line 2: no message is in flight from S1 to S2`,
+		"cluster\ntimeout server=1\ndeliver from=1 to=2 nth=2": `line 3: nth is too large: the number of messages in flight from S1 to S2 is 1`,
+		"cluster\ncut servers=(1":                              `line 2: servers=( is missing its closing parenthesis; for example, use servers=(1,2)`,
 		"cluster\ncut servers=()":                              `line 2: servers is empty`,
-		"cluster\nlog server=1 term=1 entries=(x)":             `line 2: entries has the value "x"; type the terms of the entries, for example: entries=(1,1,2)`,
-		"cluster\nlog server=1 term=1 entries=(2)":             `line 2: raft: term is 1: the last entry is of term 2`,
-		"cluster\nstop server=1\nrequest server=1":             `line 3: server 1 is down; type first: start server=1`,
-		"cluster\nstart server=1":                              `line 2: server 1 is running`,
+		"cluster\nlog server=1 term=1 entries=(x)":             `line 2: entries: invalid value "x"; want the term of each entry, such as entries=(1,1,2)`,
+		"cluster\nlog server=1 term=1 entries=(2)":             `line 2: raft: term is 1: it must be at least the last entry's term (2)`,
+		"cluster\nstop server=1\nrequest server=1":             `line 3: server 1 is down; start it first with: start server=1`,
+		"cluster\nstart server=1":                              `line 2: server 1 is already running`,
 	} {
 		script, err := trace.Parse(text)
 		if err == nil {
@@ -84,7 +84,7 @@ func TestWrongScripts(t *testing.T) {
 		require.ErrorContains(t, err, want, "%q", text)
 	}
 	_, err := trace.Parse(strings.Repeat("x", 2<<20))
-	require.ErrorContains(t, err, "the most is")
+	require.ErrorContains(t, err, "the maximum is")
 	_, err = trace.Parse(strings.Repeat("x\n", 20_000))
 	require.ErrorContains(t, err, "line 10001: the trace has more than 10000 commands")
 }

@@ -16,13 +16,13 @@ import (
 // servers are acceptors.
 var Synod = Protocol{
 	Name:      "synod",
-	Title:     "Paxos for one value",
+	Title:     "Single-decree Paxos",
 	Servers:   5,
 	NoClients: true,
 	Settings: []Setting{
-		{"proposers=NUMBER", "the first servers propose a value, by default two"},
-		{"learners=NUMBER", "the next servers learn the chosen value, by default none"},
-		{"draft=" + draft.Names, "a protocol of the course that lacks a rule of Paxos"},
+		{"proposers=NUMBER", "number of proposers, which are the first servers (default 2)"},
+		{"learners=NUMBER", "number of learners, which follow the proposers (default 0)"},
+		{"draft=" + draft.Names, "a flawed protocol from the course that omits a rule of Paxos"},
 	},
 	Cluster:    synodCluster,
 	TimerNames: (*synod.Proposer)(nil),
@@ -66,11 +66,11 @@ func synodRoles(members []node.ID, settings map[string]string) (synod.Config, er
 		proposers, _ = strconv.Atoi(n)
 	}
 	if proposers < 1 || proposers > 26 || proposers >= len(members) {
-		return synod.Config{}, fmt.Errorf("%d of %d servers are proposers; type for example: cluster n=5 proposers=2", proposers, len(members))
+		return synod.Config{}, fmt.Errorf("cannot have %d proposers in a cluster of %d: want 1 to 26 proposers and at least one acceptor, such as cluster n=5 proposers=2", proposers, len(members))
 	}
 	learners, _ := strconv.Atoi(settings["learners"])
 	if learners < 0 || proposers+learners >= len(members) {
-		return synod.Config{}, fmt.Errorf("learners is %d; type a number from 0 to %d, so that an acceptor is left", learners, len(members)-proposers-1)
+		return synod.Config{}, fmt.Errorf("learners is %d; want a number between 0 and %d, so that at least one server is an acceptor", learners, len(members)-proposers-1)
 	}
 	return synod.Config{
 		Proposers: members[:proposers],

@@ -61,7 +61,7 @@ func TestDraftsUnderRandomSteps(t *testing.T) {
 
 func TestWrongSettingsOfSynod(t *testing.T) {
 	_, err := trace.New(trace.Synod).Do("cluster n=5 learners=3")
-	assert.ErrorContains(t, err, "learners is 3; type a number from 0 to 2")
+	assert.ErrorContains(t, err, "learners is 3; want a number between 0 and 2")
 	_, err = trace.New(trace.Synod).Do("cluster draft=first")
-	assert.ErrorContains(t, err, "type draft=keep-first or")
+	assert.ErrorContains(t, err, "want draft=keep-first or")
 }

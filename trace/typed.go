@@ -68,7 +68,7 @@ func (w *World) writeDisk(a *arguments) (*machine, exam.Server, error) {
 		entries = a.list("entries")
 	}
 	if len(entries) > maxEntries {
-		a.fail("entries has %d values; type at most %d", len(entries), maxEntries)
+		a.fail("entries has %d values; the maximum is %d", len(entries), maxEntries)
 	}
 	read := readCustomDisk
 	if d != nil {
@@ -151,7 +151,7 @@ func (w *World) checkInitialState() {
 }
 
 func (s *initialState) impossible() error {
-	return fmt.Errorf("the typed state is impossible: %w", s.flaw)
+	return fmt.Errorf("the initial state is impossible: %w", s.flaw)
 }
 
 // checkTermIsNew warns if a server wins a term that, according to the initial logs, must already
@@ -164,7 +164,7 @@ func (w *World) checkTermIsNew(m *machine) {
 	}
 	if status := m.status(); status.Role == node.LeaderRole && status.Term <= t.newest {
 		d := w.protocol.dialect
-		t.flaw = fmt.Errorf("server S%d wins %s %s, although the logs show that %[2]s %[4]s has had a leader. Type %s",
+		t.flaw = fmt.Errorf("server S%d wins %s %s, although the logs show that %[2]s %[4]s already had a leader. Specify %s",
 			m.ID(), d.term, d.termText(status.Term), d.termText(t.newest), d.electionHint)
 		w.warn("%v", t.impossible())
 	}
@@ -178,7 +178,7 @@ func (w *World) impossibleStateError() error {
 	case w.initial.flaw != nil:
 		return w.initial.impossible()
 	case w.initial.replaced:
-		return errors.New("the typed state is impossible: log has replaced a disk during the run. The rule: a server keeps what it has saved")
+		return errors.New("the state is impossible: a log command replaced a disk during the run. Rule: a server never loses durable state")
 	}
 	return nil
 }

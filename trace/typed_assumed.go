@@ -124,14 +124,14 @@ func (w *World) isLateMessage(a *arguments) bool {
 // partitions do not block it, because it was sent before they began.
 func (w *World) runDeliverLate(a *arguments) error {
 	if w.initial.start == nil || w.initial.stepped || w.initial.replaced {
-		return errors.New("a late message needs a legal typed state; type it after the commands log, and before all other steps")
+		return errors.New("a late message requires a legal initial state; deliver it after the log commands and before all other steps")
 	}
 	from, to := a.machine("from"), a.running("to")
 	if a.err != nil {
 		return a.err
 	}
 	if from == to {
-		a.fail("from and to are both S%d; type two different servers", to.ID())
+		a.fail("from and to are both S%d; specify two different servers", to.ID())
 	}
 	m := Message{From: from.ID(), To: to.ID(), Message: w.protocol.dialect.readLate(a, to)}
 	if err := a.end(); err != nil {

@@ -24,24 +24,24 @@ func TestImpossibleStates(t *testing.T) {
 		{trace.Raft, raftLogs("term=3", "12", "112", "1"), "term 2 begins at index 2 on S1"},
 		{trace.Raft, raftLogs("term=3", "12", "12", "13"), "Leader Completeness"},
 		{trace.Raft, raftLogs("term=9", "12", "13", "14"), "Leader Completeness"},
-		{trace.Raft, typed("term=1 vote=1 entries=(1)", "term=1 vote=2", "term=1 vote=none"), "give no server a majority"},
-		{trace.Raft, typed("term=2 vote=2", "term=1", "term=1"), "S2 was no candidate"},
+		{trace.Raft, typed("term=1 vote=1 entries=(1)", "term=1 vote=2", "term=1 vote=none"), "no server can have won a majority"},
+		{trace.Raft, typed("term=2 vote=2", "term=1", "term=1"), "S2 was not a candidate"},
 		{trace.Raft, typed("term=2 vote=2 entries=(1)", "term=2 vote=2", "term=1"), "its own log was more up-to-date"},
 		{trace.Paxos, typed("entries=(3.1:A)", "promised=none", "promised=2"), "only S1 promised"},
 		{trace.Paxos, "cluster n=5;log server=1 entries=(1:A);log server=2 entries=(1:A);log server=3 entries=(1:A);log server=4 entries=(2:B)", "P2b"},
 		{trace.Paxos, typed("promised=1.1 entries=(2.1:A)", "entries=()", "entries=()"), "but promised only 1.1"},
-		{trace.Paxos, typed("entries=(1.1:A)", "entries=(1.1:B)", "entries=()"), "one value in each slot"},
+		{trace.Paxos, typed("entries=(1.1:A)", "entries=(1.1:B)", "entries=()"), "at most one value per slot"},
 		{trace.Paxos, typed("entries=(1.1:A)", "entries=(1.1:A)", "entries=(2.3:B)"), "P2b"},
 		{trace.Paxos, typed("promised=none", "promised=2.3 entries=(1.1:A)", "entries=(2.3:B)"), "P2c"},
-		{trace.Paxos, typed("entries=(1.1:A)", "entries=(2.2:B)", "entries=(3.3:C)"), "slot 1 has A, B and C"},
-		{trace.Paxos, typed("entries=(5.1:A)", "entries=(5.1:A)", "entries=(6.3:B)", "entries=(7.4:C)", "entries=()"), "slot 1 has A, B and C"},
+		{trace.Paxos, typed("entries=(1.1:A)", "entries=(2.2:B)", "entries=(3.3:C)"), "slot 1 contains A, B and C"},
+		{trace.Paxos, typed("entries=(5.1:A)", "entries=(5.1:A)", "entries=(6.3:B)", "entries=(7.4:C)", "entries=()"), "slot 1 contains A, B and C"},
 	} {
 		w, _ := worldAfter(t, c.p, c.state)
 		_, err := w.Do("find leader")
 		assert.ErrorContains(t, err, c.why, c.state)
 
 		w, results := worldAfter(t, c.p, c.state+";timeout server=2;deliver;timeout server=3;deliver")
-		assert.Equal(t, 1, strings.Count(results, "WARNING the typed state is impossible"), results)
+		assert.Equal(t, 1, strings.Count(results, "WARNING the initial state is impossible"), results)
 		assert.Contains(t, results, c.why)
 		assert.NotContains(t, results, "VIOLATION")
 		assert.Contains(t, w.View().Impossible, c.why)
@@ -130,13 +130,13 @@ func TestWrongLateMessages(t *testing.T) {
 		p                   trace.Protocol
 		state, command, why string
 	}{
-		{trace.Raft, "cluster", "from=1 to=2 entries=(1)", "needs a legal typed state"},
+		{trace.Raft, "cluster", "from=1 to=2 entries=(1)", "requires a legal initial state"},
 		{trace.Raft, raftLogs("", "1", "1", "") + ";timeout server=1", "from=1 to=3 entries=(1)", "before all other steps"},
-		{trace.Raft, raftLogs("", "1", "1", ""), "from=1 to=3 entries=(1,2)", "beginning of a typed log"},
-		{trace.Raft, raftLogs("", "1", "1", ""), "from=1 to=3 entries=(x)", `entries has the value "x"`},
+		{trace.Raft, raftLogs("", "1", "1", ""), "from=1 to=3 entries=(1,2)", "prefix of a log in the initial state"},
+		{trace.Raft, raftLogs("", "1", "1", ""), "from=1 to=3 entries=(x)", `entries: invalid value "x"`},
 		{trace.Raft, raftLogs("", "1", "1", ""), "from=1 to=1 entries=(1)", "two different servers"},
-		{trace.Paxos, chosen, "from=1 to=3 entries=(2:B)", "no leader of the typed state"},
-		{trace.Paxos, chosen, "from=1 to=3 entries=()", "needs one ballot"},
+		{trace.Paxos, chosen, "from=1 to=3 entries=(2:B)", "no leader in the initial state"},
+		{trace.Paxos, chosen, "from=1 to=3 entries=()", "exactly one ballot"},
 	} {
 		w, _ := worldAfter(t, c.p, c.state)
 		_, err := w.Do("deliver " + c.command)

@@ -129,7 +129,7 @@ func (w *World) fail(err error) {
 	if w.initial.flaw == nil {
 		w.warn("%v", w.suppressed)
 	}
-	w.warn("the invariants are no longer checked, because the typed state breaks one: %v", err)
+	w.warn("invariant checking is disabled, because the impossible state caused a violation: %v", err)
 }
 
 // hasSetting reports whether the cluster was created with any of the named settings.

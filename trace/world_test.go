@@ -144,7 +144,7 @@ func TestAnyHandler(t *testing.T) {
 	_, err := w.Do("fire server=1 timer=timer-3")
 	require.NoError(t, err)
 	_, err = w.Do("force server=1 servers=(1)")
-	require.ErrorContains(t, err, `there is no command "force"`)
+	require.ErrorContains(t, err, `unknown command "force"`)
 }
 
 // TestHarmlessForcedChanges: a single change in a quiet cluster is safe, and a follower refuses it.

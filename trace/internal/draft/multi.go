@@ -118,7 +118,7 @@ func (slots Slots) Check(id node.ID, h node.Handler) error {
 		case !known:
 			slots[slot] = now
 		case first.command != now.command:
-			detail := fmt.Sprintf("S%d takes %s for chosen in slot %d, but S%d has applied %s there", id, now.command, slot, first.server, first.command)
+			detail := fmt.Sprintf("S%d considers %s chosen in slot %d, but S%d has applied %s in that slot", id, now.command, slot, first.server, first.command)
 			return &node.Violation{Invariant: OneValue.Name, Detail: detail}
 		}
 	}

@@ -56,7 +56,7 @@ func (t *Tally) Check() error {
 	if len(t.Chosen) < 2 {
 		return nil
 	}
-	detail := fmt.Sprintf("%s is chosen, although %s was chosen before", t.Chosen[1].Value, t.Chosen[0].Value)
+	detail := fmt.Sprintf("%s is chosen, although %s was already chosen", t.Chosen[1].Value, t.Chosen[0].Value)
 	return &node.Violation{Invariant: OneValue.Name, Detail: detail}
 }
 

@@ -86,7 +86,7 @@ type Round struct {
 // Impossible is the error for a state that violates a rule of the protocol.
 type Impossible struct{ Rule, Detail string }
 
-func (e *Impossible) Error() string { return e.Detail + ". The rule: " + e.Rule }
+func (e *Impossible) Error() string { return e.Detail + ". Rule: " + e.Rule }
 
 func impossible(rule, format string, arguments ...any) error {
 	return &Impossible{rule, fmt.Sprintf(format, arguments...)}

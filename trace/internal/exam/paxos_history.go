@@ -31,7 +31,7 @@ func (s State) checkHistories(all []proposal) error {
 		// the other values must have been on some other disk.
 		tooMany := s.Majority()+len(values)-1 > len(s)
 		if tooMany || !h.exists(proposals) {
-			return impossible(adoptsHighest, "slot %d has %s, but the proposer of one of them must have heard of another", i+1, Join(values, "and"))
+			return impossible(adoptsHighest, "slot %d contains %s, but the proposer of one of these values must have learned of another in phase 1", i+1, Join(values, "and"))
 		}
 	}
 	return nil

@@ -8,11 +8,11 @@ import (
 
 // Rules that every reachable Paxos state satisfies, assuming a fixed membership.
 const (
-	acceptingPromises = "accepting a ballot also promises it"
-	oneValue          = "a ballot has one value in each slot (Paxos Made Simple §2.2)"
-	chosenStays       = "once a value is chosen, every higher ballot has that value (P2b, Paxos Made Simple §2.2)"
-	promisedFirst     = "a proposer needs the promises of a majority before it proposes (Paxos Made Simple §2.2)"
-	adoptsHighest     = "a proposer takes the reported value with the highest ballot (P2c, Paxos Made Simple §2.2)"
+	acceptingPromises = "accepting a value in a ballot also promises that ballot"
+	oneValue          = "a ballot proposes at most one value per slot (Paxos Made Simple §2.2)"
+	chosenStays       = "once a value is chosen, every higher ballot proposes that value (P2b, Paxos Made Simple §2.2)"
+	promisedFirst     = "a proposer needs promises from a majority before it proposes (Paxos Made Simple §2.2)"
+	adoptsHighest     = "a proposer adopts the reported value with the highest ballot (P2c, Paxos Made Simple §2.2)"
 )
 
 // proposal is a value that a server has accepted.
@@ -61,7 +61,7 @@ func (s State) checkConflicts(p proposal) error {
 		switch {
 		case ballot < p.ballot || other.Values[p.slot-1] == p.value:
 		case ballot == p.ballot:
-			return impossible(oneValue, "%s have different values of ballot %v in slot %d", Names(p.server, i), paxos.Ballot(ballot), p.slot)
+			return impossible(oneValue, "%s have different values for ballot %v in slot %d", Names(p.server, i), paxos.Ballot(ballot), p.slot)
 		case len(holders) >= s.Majority():
 			return impossible(chosenStays, "%s have chosen %s in slot %d with ballot %v, but %s has %s with ballot %v",
 				Names(holders...), p.value, p.slot, paxos.Ballot(p.ballot), Names(i), other.Values[p.slot-1], paxos.Ballot(ballot))
@@ -77,7 +77,7 @@ func (s State) checkPromises(p proposal) error {
 	}
 	promised := s.Where(func(v Server) bool { return v.Term >= p.ballot })
 	if len(promised) < s.Majority() {
-		return impossible(promisedFirst, "%s has accepted ballot %v, but only %s promised that much", Names(p.server), ballot, Names(promised...))
+		return impossible(promisedFirst, "%s has accepted ballot %v, but only %s promised that ballot or a higher one", Names(p.server), ballot, Names(promised...))
 	}
 	return nil
 }
@@ -111,7 +111,7 @@ func (s State) checkAdopted(p proposal) error {
 		}
 	}
 	if highest != p.ballot {
-		return impossible(adoptsHighest, "%s has %s with ballot %v in slot %d, but every majority that promised this ballot reported another value",
+		return impossible(adoptsHighest, "%s has %s with ballot %v in slot %d, but every majority that promised this ballot would have reported a different value",
 			Names(p.server), p.value, paxos.Ballot(p.ballot), p.slot)
 	}
 	return nil

@@ -4,12 +4,12 @@ import "slices"
 
 // Rules that every reachable Raft state satisfies, assuming a fixed membership.
 const (
-	TermsInOrder     = "the terms in a log never decrease, and none is above the server's own term (Raft §5.3)"
-	logMatching      = "two logs with an entry of the same index and term are the same up to there (Log Matching, Raft §5.3)"
-	oneLeader        = "a term has one leader, which only appends to its log (Election Safety, Raft §5.2)"
-	electedInTerm    = "a leader needs the votes of a majority in its term (Raft §5.2)"
-	votesForItself   = "a candidate moves to its term and votes for itself before it asks for votes (Raft §5.2)"
-	votesForUpToDate = "a server votes only for a log that is at least as up-to-date as its own (Leader Completeness, Raft §5.4.1)"
+	TermsInOrder     = "terms never decrease along a log, and never exceed the server's currentTerm (Raft §5.3)"
+	logMatching      = "two logs that contain an entry with the same index and term are identical up to that entry (Log Matching, Raft §5.3)"
+	oneLeader        = "a term has at most one leader, which only appends to its log (Election Safety, Raft §5.2)"
+	electedInTerm    = "a leader needs votes from a majority in its term (Raft §5.2)"
+	votesForItself   = "a candidate increments its term and votes for itself before it requests votes (Raft §5.2)"
+	votesForUpToDate = "a server votes only for a candidate whose log is at least as up-to-date as its own (Leader Completeness, Raft §5.4.1)"
 )
 
 // CheckRaft returns an *Impossible error if s violates a rule of Raft. A state that passes the
@@ -38,7 +38,7 @@ func (s State) checkMatching() error {
 			common := a.Log.common(b.Log)
 			for index := common + 1; index <= len(a.Log); index++ {
 				if term := a.Log.At(index); term == b.Log.At(index) {
-					return impossible(logMatching, "%s both have an entry of term %d at index %d, but differ at index %d", Names(i, j), term, index, common+1)
+					return impossible(logMatching, "%s both have an entry from term %d at index %d, but differ at index %d", Names(i, j), term, index, common+1)
 				}
 			}
 			for _, term := range a.Log[common:] {
@@ -59,10 +59,10 @@ func (s State) checkElections() error {
 		term := log.LastTerm()
 		reached := s.Where(func(v Server) bool { return v.Term >= term })
 		if len(reached) < s.Majority() {
-			return impossible(electedInTerm, "there is an entry of term %d, but only %s reached that term", term, Names(reached...))
+			return impossible(electedInTerm, "there is an entry from term %d, but only %s reached that term", term, Names(reached...))
 		}
 		if len(s.winners(term, func(Server) bool { return true }, 0)) == 0 {
-			return impossible(electedInTerm, "there is an entry of term %d, but the votes of that term give no server a majority", term)
+			return impossible(electedInTerm, "there is an entry from term %d, but no server can have won a majority of the votes in that term", term)
 		}
 		elected := log.before(term)
 		willing := func(v Server) bool { return !v.Log.before(term).Beats(elected) }
@@ -71,7 +71,7 @@ func (s State) checkElections() error {
 		withLater := s.mayHaveLeaderAfter(term) && len(s.winners(term, willingThen, s.hiddenRejections(term, elected))) > 0
 		if !withLater && len(s.winners(term, willing, 0)) == 0 {
 			better := s.Where(func(v Server) bool { return v.Log.before(term).Beats(elected) })
-			return impossible(votesForUpToDate, "the leader of term %d was elected with the log %v, but the entries on %s leave it no majority", term, elected, Names(better...))
+			return impossible(votesForUpToDate, "the leader of term %d would have been elected with the log %v, but the more up-to-date logs on %s deny it a majority", term, elected, Names(better...))
 		}
 	}
 	return nil
@@ -127,7 +127,7 @@ func (s State) checkVotes() error {
 		}
 		c := voter.Vote - 1
 		if voter.Term == 0 || !s[c].mayHaveVoted(voter.Term, c) {
-			return impossible(votesForItself, "%s has voted for %s in term %d, but %[2]s was no candidate in that term", Names(i), Names(c), voter.Term)
+			return impossible(votesForItself, "%s voted for %s in term %d, but %[2]s was not a candidate in that term", Names(i), Names(c), voter.Term)
 		}
 		if s[c].LeftOut && s[c].Term == AnyTerm && len(s[c].Log) == 0 {
 			continue // the candidate's log is still unspecified
@@ -136,7 +136,7 @@ func (s State) checkVotes() error {
 		winners := s.winners(voter.Term, func(Server) bool { return true }, 0)
 		changed := s[c].Term > voter.Term && s.mayHaveLeaderAfter(voter.Term) || slices.ContainsFunc(winners, func(w int) bool { return w != c })
 		if !changed && voter.Log.before(voter.Term).Beats(s[c].Log.before(voter.Term)) {
-			return impossible(votesForUpToDate, "%s has voted for %s in term %d, although its own log was more up-to-date", Names(i), Names(c), voter.Term)
+			return impossible(votesForUpToDate, "%s voted for %s in term %d, although its own log was more up-to-date", Names(i), Names(c), voter.Term)
 		}
 	}
 	return nil
