@@ -6,7 +6,8 @@ import (
 	"runtime/debug"
 )
 
-// CallbackError is the error for a user's function that has panicked, or has stopped its test.
+// CallbackError reports that a user-supplied function panicked, stopped its test, or kept state
+// between runs. Seed identifies the run in which this happened.
 type CallbackError struct {
 	Seed uint64
 	text string
@@ -14,8 +15,9 @@ type CallbackError struct {
 
 func (e *CallbackError) Error() string { return e.text }
 
-// callUser calls a user's function, and returns an error unless it returns. It needs a goroutine, because
-// nothing can stop the runtime.Goexit of t.FailNow.
+// callUser calls a user-supplied function, and returns an error if the function panics or exits its
+// goroutine. The call runs in a separate goroutine, because the runtime.Goexit in t.FailNow cannot
+// be recovered.
 func callUser(name string, call func()) error {
 	ended := make(chan error)
 	go func() {

@@ -12,7 +12,9 @@ import (
 	"quorumlab/sim"
 )
 
-// checkerOf lets Porcupine check the first seed of each point, and then one in each DefaultSeeds.
+// checkerOf selects the linearizability checker for a seed. Every run uses the fast checker.
+// Porcupine also checks the first seed of each data point, and one in every DefaultSeeds after
+// that.
 func checkerOf(seedIndex int) linearizability.Checker {
 	if seedIndex%DefaultSeeds == 0 {
 		return linearizability.CheckerBoth
@@ -20,7 +22,8 @@ func checkerOf(seedIndex int) linearizability.Checker {
 	return linearizability.CheckerFast
 }
 
-// takesChecker reports whether the checker of a drawn scenario can be chosen. Other workloads have their own checks.
+// takesChecker reports whether the scenario's workload supports choosing a linearizability checker.
+// Other workloads provide their own checks.
 func takesChecker(s lab.Scenario) bool {
 	return s.Workload.Driver == nil || s.Workload.Name == lab.Messaging{}.Workload().Name
 }
@@ -30,22 +33,25 @@ func isEndless(f sim.Fault) bool {
 	return end == 0
 }
 
-// isUndecided reports whether a run was only too large to be made or checked. That says nothing about the
-// other points of the study, unlike a violation, an invalid scenario, or checkers that disagree.
+// isUndecided reports whether a run has no verdict merely because it was too large to complete or
+// check. Unlike a violation, an invalid scenario or a disagreement between checkers, this does not
+// invalidate the study's other data points.
 func isUndecided(r *lab.Result) bool {
 	return r.Verdict == linearizability.VerdictUnknown && r.Length > 0 && !errors.Is(r.Err, linearizability.ErrCertificate)
 }
 
-// judged is what the runs of one protocol have shown.
+// judged records whether the runs of one protocol provide enough evidence to pass.
 type judged struct {
 	Protocol string `json:"protocol"`
 	evidence.Judgement
-	// faultsMiss means that a fault can't hit the protocol, so that its numbers are not those of the scenario.
+	// faultsMiss indicates that a fault had no effect on this protocol, so its measurements do not
+	// reflect the intended scenario.
 	faultsMiss bool
-	runs       int // with a verdict
+	runs       int // number of runs with a verdict
 }
 
-// checkEvidence judges each protocol. It returns nil before the last run, and for files that have no evidence.
+// checkEvidence evaluates the evidence for each protocol. It returns nil if some runs have not
+// finished, or if the results were loaded from files that contain no evidence.
 func (p *Plan) checkEvidence() (all []judged) {
 	sums := make([]evidence.Evidence, len(p.names))
 	for i, o := range p.outcomes {
@@ -72,8 +78,9 @@ func (s Study) waiver() string {
 	return evidence.InGo
 }
 
-// servesWithoutFaults reports whether a protocol serves its clients without faults, in the default world. If it
-// does, then an outage in all runs of a study is a measurement.
+// servesWithoutFaults reports whether the protocol responds to clients when the scenario runs with
+// no faults and default settings. If it does, a total outage in every run of the study is a valid
+// measurement, rather than a sign of a broken protocol.
 func (p *Plan) servesWithoutFaults(protocol lab.Protocol) bool {
 	s := scenarioForSeed(p.study.Scenario, p.study.FirstSeed)
 	s.Schedule = nil
@@ -85,7 +92,8 @@ func (p *Plan) servesWithoutFaults(protocol lab.Protocol) bool {
 	return r.Err == nil && !r.Evidence().Idle()
 }
 
-// NoVerdict lists the reasons why the study as a whole doesn't pass. The numbers that it has are valid anyway.
+// NoVerdict returns the reasons why the study as a whole does not pass, or nil if it passes. Any
+// values in the table are valid regardless.
 func (t *Table) NoVerdict() (reasons []string) {
 	for position, at := range t.plan.withoutGroups().positions {
 		for protocol := range t.Protocols {
@@ -107,7 +115,8 @@ func (t *Table) NoVerdict() (reasons []string) {
 	return reasons
 }
 
-// Checks says what the runs of each protocol did and checked. Notes that all protocols have come last, once.
+// Checks returns a line for each protocol that summarises what its runs exercised and checked.
+// Notes that apply to every protocol are listed once, at the end.
 func (t *Table) Checks() (lines []string) {
 	var shared []string
 	for i, j := range t.judged {
@@ -127,7 +136,8 @@ func (t *Table) Checks() (lines []string) {
 	return append(lines, shared...)
 }
 
-// evidenceNotes returns only the notes of Checks, such as that a fault has hit nothing.
+// evidenceNotes is like Checks, but returns only the notes, such as a warning that a fault had no
+// effect.
 func (t *Table) evidenceNotes() (notes []string) {
 	for i, j := range t.judged {
 		for _, note := range j.Notes {

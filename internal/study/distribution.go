@@ -12,20 +12,22 @@ import (
 	"quorumlab/lab"
 )
 
-// A distribution is drawn as its quantile function: the percentile is on the x axis, and the measure on the y axis.
-// So a lower bound has the same arrow as in the figure of the means.
+// A distribution is represented by its quantile function, with the percentile on the x axis and the
+// metric on the y axis. Lower bounds can then be marked with the same arrows as in the main figure.
 
-// distribution has the values of a measure at one point: one for each run, or for latency, one for each operation.
+// distribution holds the samples of a metric at one data point. There is one sample per run or, for
+// latency, one per operation.
 type distribution struct {
 	sorted []float64
-	// exactBelow is the lowest value that is only a lower bound. Its true value may lie above any other, so all
-	// quantiles from there on are lower bounds.
+	// exactBelow is the smallest sample that is only a lower bound. Its true value could exceed any
+	// other sample, so every quantile at or above it is also a lower bound.
 	exactBelow float64
-	seeds      []uint64    // of each value, if these are of runs
-	bySeed     []latencies // if they are of operations
+	seeds      []uint64    // the seed of each sample; set only for per-run samples
+	bySeed     []latencies // the samples grouped by seed; set only for per-operation samples
 }
 
-// distributionOfRuns returns the distribution of one number for each run. Runs without a number are left out.
+// distributionOfRuns returns the distribution of a per-run metric, omitting runs whose value is
+// NaN.
 func distributionOfRuns(readings []reading, seeds []uint64) distribution {
 	var order []int
 	d := distribution{exactBelow: math.Inf(1)}
@@ -56,7 +58,8 @@ func distributionOfOperations(bySeed []latencies) distribution {
 	return d
 }
 
-// distributionAt returns the distribution of a measure at a point. It is empty if the table leaves the point out.
+// distributionAt returns the distribution of metric m at a data point. It is empty if the point is
+// excluded from the table.
 func (t *Table) distributionAt(m Measure, position, protocol int) distribution {
 	valid, seeds := t.validRuns(position, protocol)
 	if m.isLatency {
@@ -66,7 +69,8 @@ func (t *Table) distributionAt(m Measure, position, protocol int) distribution {
 	return distributionOfRuns(collect(valid, func(o *outcome) reading { return o.reading(m, index) }), seeds)
 }
 
-// quantile returns a quantile with its interval. An end that the runs can't give is infinite.
+// quantile returns the q-quantile with its confidence interval. A bound is infinite if there are
+// too few runs to determine it.
 func (d distribution) quantile(q float64) Estimate {
 	n := len(d.sorted)
 	switch {
@@ -80,7 +84,8 @@ func (d distribution) quantile(q float64) Estimate {
 	if q <= 0 || q >= 1 {
 		return e
 	}
-	// The number of runs below the true quantile is binomial, whatever their distribution.
+	// The number of runs below the true quantile follows a binomial distribution, regardless of how
+	// the metric itself is distributed.
 	const tail = (1 - confidence) / 2
 	if below := stats.BinomialQuantile(n, q, tail); below > 0 {
 		e.Low = d.sorted[below-1]
@@ -91,8 +96,8 @@ func (d distribution) quantile(q float64) Estimate {
 	return e
 }
 
-// Percentile returns a percentile of a measure over the runs, at values as for At. For a measure of latency, it
-// is over the operations of all runs.
+// Percentile is like At, but returns a percentile of the metric across runs. For a latency metric,
+// the percentile is taken across the operations of all runs.
 func (t *Table) Percentile(p lab.Protocol, m Measure, percent float64, values ...any) Estimate {
 	if !(percent >= 0 && percent <= 100) {
 		panic(fmt.Sprintf("%v is no percentile; want a number from 0 to 100", percent))
@@ -106,7 +111,8 @@ func (t *Table) Percentile(p lab.Protocol, m Measure, percent float64, values ..
 	return e
 }
 
-// distributed returns the measures that have a distribution. Those of latency share one.
+// distributed returns the metrics whose distributions are plotted. All latency metrics share a
+// single distribution.
 func (s Study) distributed() (measures []Measure) {
 	hasLatency := false
 	for _, m := range s.Measure {
@@ -122,7 +128,7 @@ func (s Study) distributed() (measures []Measure) {
 	return measures
 }
 
-// distributionPanels lays out the distributions of all measures.
+// distributionPanels returns the panels that show the distribution of every metric.
 func (t *Table) distributionPanels() []Panel {
 	var byMeasure [][]Panel
 	for _, m := range t.plan.study.distributed() {
@@ -152,12 +158,13 @@ func (t *Table) addDistributionAxes(panels []Panel, m Measure) {
 	}
 }
 
-// RunsAxis returns the x axis of a distribution over runs.
+// RunsAxis returns the percentile axis for a distribution across runs.
 func RunsAxis() Axis {
 	return Axis{Label: "percentile of the runs", Max: 100, Ticks: []float64{0, 25, 50, 75, 100}}
 }
 
-// jobs names what has a latency.
+// jobs returns the plural noun for the things whose latency is measured: "messages" for a queue,
+// and "operations" otherwise.
 func (t *Table) jobs() string {
 	if t.plan.isQueue {
 		return "messages"
@@ -165,10 +172,11 @@ func (t *Table) jobs() string {
 	return "operations"
 }
 
-// maxSteps limits the points of a distribution. Each is a few pixels wide.
+// maxSteps limits the number of steps in a distribution curve. At this limit, each step is only a
+// few pixels wide.
 const maxSteps = 200
 
-// points returns the curve of a distribution.
+// points returns the points of the distribution's curve.
 func (d distribution) points() (points []Point) {
 	if d.bySeed != nil {
 		return d.tailPoints()
@@ -177,7 +185,8 @@ func (d distribution) points() (points []Point) {
 	steps := min(n, maxSteps)
 	for step := range steps {
 		first, last := step*n/steps, (step+1)*n/steps
-		// Where a step has several runs, it shows the most extreme one, so that the curve reaches both ends.
+		// If a step covers multiple runs, plot the run furthest from the median, so that the curve
+		// includes both the minimum and the maximum.
 		run := first
 		if 2*step >= steps {
 			run = last - 1
@@ -192,7 +201,8 @@ func (d distribution) points() (points []Point) {
 	return points
 }
 
-// tailPoints returns the quantiles of operations, as far as enough operations lie beyond them.
+// tailPoints returns the curve of a latency distribution, up to the highest quantile that can be
+// estimated from the available samples.
 func (d distribution) tailPoints() (points []Point) {
 	const perNine = 20
 	for step := 1; ; step++ {
@@ -207,10 +217,11 @@ func (d distribution) tailPoints() (points []Point) {
 	}
 }
 
-// fractionOfNines returns 0.9 for 1, and 0.99 for 2.
+// fractionOfNines converts a number of nines to a fraction: 1 becomes 0.9, and 2 becomes 0.99.
 func fractionOfNines(nines float64) float64 { return 1 - math.Pow(10, -nines) }
 
-// ninesAxis returns an axis on which 90, 99 and 99.9 % are at 1, 2 and 3, as in HdrHistogram's plots.
+// ninesAxis returns a percentile axis that places 90%, 99% and 99.9% at 1, 2 and 3, as
+// HdrHistogram's plots do.
 func ninesAxis(label string, panels []Panel) Axis {
 	axis := Axis{Label: label, Max: 1, Ticks: []float64{0, math.Log10(2)}, Labels: []string{"0", "50"}}
 	for p := range pointsOf(panels) {
@@ -223,7 +234,7 @@ func ninesAxis(label string, panels []Panel) Axis {
 	return axis
 }
 
-// distributionCaption says how to read the figure of the distributions.
+// distributionCaption returns the sentences that explain how to read the distribution figure.
 func (t *Table) distributionCaption() (sentences []string) {
 	measures := t.plan.study.distributed()
 	if slices.ContainsFunc(measures, func(m Measure) bool { return !m.isLatency }) {

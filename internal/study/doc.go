@@ -1,22 +1,25 @@
-// Package study varies a setting of a scenario, and measures protocols with several seeds at each value.
+// Package study varies a scenario's settings, and measures each protocol with multiple seeds at
+// every value. Package comparison provides the public API. This package does no drawing, so the
+// player can use it too and obtain identical results.
 //
-// Package comparison presents it to users and draws the figures. This package draws nothing, so the
-// player can use it too, and gets the same numbers.
+// A position is one combination of the variables' values, and a data point is one protocol at one
+// position. A job is a request or queued message whose latency is measured. A finding is a
+// conclusion about one metric, and a view is an additional figure, such as a timeline.
 //
-//	study.go     the question; variable.go has what it varies
-//	group.go     latency by kind of operation or by region, as one more variable
-//	plan.go      one run for each point, protocol and seed
-//	checks.go    whether the runs have tested anything
-//	run.go       what is kept of a run; traffic.go, leadership.go, elections.go and followers.go watch its events
-//	measure.go   the measures; reading.go takes them from one run, with package served
-//	point.go     from the runs of a point to its estimate; growth.go finds an overload
-//	estimate.go  confidence intervals, and when two are alike or different; rare.go has those of counts
-//	table.go     the results; sentence.go, notes.go, text.go and panels.go present them
-//	views.go     the figures beyond the means: distribution.go, and timeline.go with its bins and panels
-//	why.go       where the time of a run goes, with package critical; the other why_*.go compare and present that
-//	finding.go   what there is to say about each measure; finding_text.go says it
-//	experiment.go  the same seeds with one thing changed: a rule (experiment_causes.go, with package control),
-//	             or a fault (experiment_faults.go); experiment_text.go presents the results
-//	trials.go    the same parts and distributions for the aspects of package comparison
-//	request.go   a study in words, as the command and the player have it
+//	study.go       the study definition; variable.go defines its variables
+//	group.go       latency grouped by operation type or client region
+//	plan.go        schedules one run for each position, protocol and seed
+//	checks.go      checks that the runs exercised the scenario
+//	run.go         the data retained from each run; package watch observes its events
+//	measure.go     the metrics; reading.go computes them for one run, using package served
+//	point.go       combines a data point's runs into an estimate; growth.go detects overload
+//	estimate.go    confidence intervals and equivalence tests; rare.go handles rare events
+//	table.go       the results; sentence.go, notes.go, text.go and panels.go present them
+//	views.go       additional figures: distribution.go, and timeline.go with its bins and panels
+//	why.go         latency components, using package critical; why_*.go compare and present them
+//	finding.go     selects the findings for each metric; finding_text.go describes them
+//	experiment.go  control experiments that change a rule (experiment_causes.go, using package
+//	               control) or remove a fault (experiment_faults.go); experiment_text.go presents them
+//	trials.go      components and distributions for the built-in comparisons
+//	request.go     the textual form of a study, used by the command and the player
 package study

@@ -12,7 +12,7 @@ import (
 	"quorumlab/sim"
 )
 
-// effectNotes names the settings that make no difference to a protocol's runs.
+// effectNotes returns a note for each setting that has no effect on the protocol's runs.
 func (t *Table) effectNotes(protocol int) (notes []string) {
 	s, name := t.plan.study, t.Protocols[protocol]
 	values := len(s.Vary.orOne())
@@ -35,7 +35,8 @@ func (t *Table) effectNotes(protocol int) (notes []string) {
 	return notes
 }
 
-// hasSameRuns reports whether a protocol's runs at each position equal those at another one.
+// hasSameRuns reports whether, at every position i, the protocol's runs are identical to its runs
+// at position other(i).
 func (t *Table) hasSameRuns(protocol int, other func(position int) int) bool {
 	sameRun := func(a, b *outcome) bool { return a.fingerprint == b.fingerprint }
 	for i := range t.plan.positions {
@@ -46,8 +47,9 @@ func (t *Table) hasSameRuns(protocol int, other func(position int) int) bool {
 	return t.Seeds > 0
 }
 
-// findIdleSettings returns for each protocol the fixed settings of a named scenario without which
-// its first runs are the same. Most settings are ruled out by a single run.
+// findIdleSettings returns, for each protocol, the fixed settings that can be removed without
+// changing its first few runs. It applies only to built-in scenarios. A single run is usually
+// enough to show that a setting has an effect.
 func (p *Plan) findIdleSettings() [][]string {
 	idle := make([][]string, len(p.names))
 	named, err := lab.ByName(p.study.Scenario.Name)
@@ -71,13 +73,14 @@ func (p *Plan) findIdleSettings() [][]string {
 	return idle
 }
 
-// restatesDefault reports whether a setting without an effect only says what holds anyway. Either the scenario's fields
-// show that, or another value does have an effect.
+// restatesDefault reports whether a setting has no effect merely because it is set to its default
+// value. This is assumed if another value of the setting changes the run, or if other values change
+// the scenario's fields but this value does not.
 func (p *Plan) restatesDefault(setting string, named lab.Scenario, protocol lab.Protocol) bool {
 	name, _, _ := strings.Cut(setting, "=")
 	known, _ := settingNamed(name)
 	at, seed := p.positions[0], p.study.FirstSeed
-	without, _ := p.study.scenarioWithout(setting, named, at) // it has been run
+	without, _ := p.study.scenarioWithout(setting, named, at) // cannot fail, because this scenario has already been run
 	isSame := sameRunAs(at.scenario, protocol, seed)
 	defaults := fieldsOfRun(without, protocol, seed)
 	isShown := false
@@ -94,7 +97,8 @@ func (p *Plan) restatesDefault(setting string, named lab.Scenario, protocol lab.
 	return isShown && reflect.DeepEqual(defaults, fieldsOfRun(at.scenario, protocol, seed))
 }
 
-// fieldsOfRun returns the final values of the fields that settings change.
+// fieldsOfRun runs the scenario, and returns the resolved values of the fields that settings can
+// change.
 func fieldsOfRun(s lab.Scenario, p lab.Protocol, seed uint64) []any {
 	r, err := lab.Measure(s, p, seed, func(*sim.World) {})
 	if err != nil {
@@ -103,7 +107,8 @@ func fieldsOfRun(s lab.Scenario, p lab.Protocol, seed uint64) []any {
 	return []any{r.Scenario.Servers, r.Scenario.Duration, r.Scenario.World, r.Scenario.Clients, r.Scenario.Settings}
 }
 
-// scenarioWithout returns the scenario of a position without one of its fixed settings, and with others instead.
+// scenarioWithout returns the scenario for a position with one fixed setting removed, and any
+// replacement settings added.
 func (s Study) scenarioWithout(setting string, named lab.Scenario, at position, instead ...string) (without lab.Scenario, err error) {
 	set, _ := s.Scenario.Changed()
 	others := slices.DeleteFunc(set, func(other string) bool { return other == setting })
@@ -115,13 +120,16 @@ func (s Study) scenarioWithout(setting string, named lab.Scenario, at position, 
 
 var errLonger = errors.New("the run has more events than the one that it is compared with")
 
-// sameRunAs returns a function that reports whether another scenario and protocol give the same run. Without a
-// setting a run may be far more expensive, so it is stopped when it has more events.
+// sameRunAs returns a function that reports whether another scenario and protocol produce the same
+// run as s and p. Removing a setting can make a run far more expensive, so the other run is aborted
+// once it has more events than the original.
 func sameRunAs(s lab.Scenario, p lab.Protocol, seed uint64) func(lab.Scenario, lab.Protocol) bool {
 	var original *sim.World
 	want, err := lab.Measure(s, p, seed, func(w *sim.World) {
 		original = w
-		w.Watch(func(node.ID, node.Handler) error { return nil }) // the lab's own function can lengthen a run
+		// Replace the lab's default watcher, as the other run does, because it can make a run
+		// longer.
+		w.Watch(func(node.ID, node.Handler) error { return nil })
 	})
 	if err != nil {
 		return func(lab.Scenario, lab.Protocol) bool { return false }

@@ -9,14 +9,15 @@ import (
 	"quorumlab/rsm"
 )
 
-// ignoredVariable is one whose values a protocol gets in its Settings, and doesn't use. Its runs may still differ,
-// because clients and faults follow the settings too.
+// ignoredVariable identifies a varied setting that a protocol receives in lab.Settings but does not
+// use. The protocol's runs may still differ, because the settings also affect clients and faults.
 type ignoredVariable struct {
 	name     string
 	protocol int
 }
 
-// ignoredWarnings come first in the answer, because the numbers are then not about what the user has asked.
+// ignoredWarnings returns a warning for each varied setting that a protocol ignores. These warnings
+// are printed first, because the results then do not answer the user's question.
 func (t *Table) ignoredWarnings() (all []warning) {
 	for _, v := range t.ignored() {
 		name := t.Protocols[v.protocol]
@@ -51,8 +52,9 @@ func usesBuiltInServers(p lab.Protocol) bool {
 	return code(p) == code(lab.Raft) || code(p) == code(lab.Paxos)
 }
 
-// serversIgnore reports whether the servers get other settings at some position than at another one, and do the same
-// with both. It repeats the first seeds whose runs differ.
+// serversIgnore reports whether the protocol's servers receive different settings at positions i
+// and other(i), yet behave identically. To find out, it reruns the first few seeds whose runs
+// differ, changing only the servers' settings.
 func (t *Table) serversIgnore(protocol int, other func(position int) int) bool {
 	p := t.plan.study.Protocols[protocol]
 	getsOthers := false
@@ -77,14 +79,15 @@ func (t *Table) serversIgnore(protocol int, other func(position int) int) bool {
 	return getsOthers
 }
 
-// ofServers leaves out the settings that are meant for clients.
+// ofServers returns s without the settings that affect only clients.
 func ofServers(s lab.Settings) lab.Settings {
 	s.Polling = false
 	s.EarlyRequests = false
 	return s
 }
 
-// withSettingsOf returns a protocol whose servers get the fields of other settings than the run has.
+// withSettingsOf returns a copy of p whose servers use the exported fields of other instead of the
+// run's settings.
 func withSettingsOf(p lab.Protocol, other lab.Settings) lab.Protocol {
 	server := p.Server
 	p.Server = func(servers []node.ID, machine func() rsm.StateMachine, s lab.Settings) node.Factory {

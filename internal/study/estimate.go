@@ -8,36 +8,41 @@ import (
 	"quorumlab/internal/text/latency"
 )
 
-// Estimate is a measured value with its 95 % confidence interval. All three numbers are NaN if the runs
-// don't give one, for example if too few operations lie beyond a percentile.
+// Estimate is a measured value with its 95% confidence interval. Value, Low and High are NaN if
+// there is not enough data, for example if there are too few operations to estimate a percentile.
 type Estimate struct {
 	Value, Low, High float64
-	// AtLeast means that the true value is higher, because the runs have ended before what is measured.
+	// AtLeast indicates that Value is only a lower bound, because some runs ended before the
+	// measured interval did.
 	AtLeast bool
-	// Overloaded means that the backlog was still growing when the runs ended. A mean is infinite then.
+	// Overloaded indicates that the backlog was still growing when the runs ended. A mean is then
+	// infinite.
 	Overloaded bool
 
-	boundText  string // how a lower bound was printed before WithoutUpperLimit
-	missing    string // why the numbers are NaN
-	unsettled  bool   // the runs are too short for the backlog to reach its steady state
-	discarded  bool   // some run has no times, because its queue has discarded the messages
-	recovering bool   // they end while the backlog of a fault shrinks
+	boundText  string // the formatted lower bound, saved by WithoutUpperLimit
+	missing    string // the reason why there is no value
+	unsettled  bool   // the runs were too short for the backlog to reach a steady state
+	discarded  bool   // some run has no latencies, because its queue discarded the messages
+	recovering bool   // the runs ended while the backlog caused by a fault was still draining
 
-	// bounds returns the interval for a level of confidence.
+	// bounds returns the confidence interval at the given confidence level.
 	bounds func(level float64) (low, high float64)
-	// quantileAt returns the value of a quantile whose rank is off by some standard errors. It is nil for a mean.
+	// quantileAt returns the quantile obtained by shifting the rank by the given number of standard
+	// errors. It is nil if the estimate is a mean.
 	quantileAt func(errors float64) float64
-	// bySeed has a number for each seed that rises with its effect on the value. Protocols get the same
-	// faults from the same seed, so these numbers are correlated, which makes their difference more certain.
+	// bySeed holds each seed's contribution to the estimate. A given seed injects the same faults
+	// into every protocol, so these values are correlated across protocols, and a paired comparison
+	// yields a narrower interval.
 	bySeed []float64
-	// standardError is in the unit of bySeed. It may be larger than what those numbers show.
+	// standardError uses the same unit as bySeed. It may be larger than the standard error computed
+	// from bySeed alone.
 	standardError float64
-	// partial means that some seeds gave no number.
+	// partial indicates that some seeds produced no value.
 	partial bool
 }
 
-// WithoutUpperLimit makes the value of a lower bound infinite, so that it exceeds every limit. Low and the
-// text stay.
+// WithoutUpperLimit sets Value to infinity if e is only a lower bound, so that it exceeds any limit
+// in an assertion. Low and the result of String are unchanged.
 func WithoutUpperLimit(e Estimate) Estimate {
 	if e.AtLeast {
 		e.boundText = valueText(e)
@@ -46,25 +51,26 @@ func WithoutUpperLimit(e Estimate) Estimate {
 	return e
 }
 
-// confidence is that of each interval, and of all verdicts of a study together.
+// confidence is the confidence level of each interval, and the joint confidence level of all
+// verdicts in a study.
 const confidence = 0.95
 
 func noEstimate() Estimate { return missingEstimate(tooLittleData) }
 
-// lacksData reports whether some runs, or all, have given no number.
+// lacksData reports whether some or all of the runs produced no value.
 func (e Estimate) lacksData() bool { return e.partial || e.missing == tooLittleData }
 
 func missingEstimate(why string) Estimate {
 	return Estimate{Value: math.NaN(), Low: math.NaN(), High: math.NaN(), missing: why}
 }
 
-// MeanOf estimates a mean from one number for each seed. Numbers that are not finite are left out.
+// MeanOf estimates a mean from one sample per seed, ignoring samples that are not finite.
 func MeanOf(bySeed []float64) Estimate { return meanOfEvents(bySeed, 0) }
 
-// CountOf is MeanOf for numbers of events.
+// CountOf is like MeanOf, but for event counts.
 func CountOf(bySeed []float64) Estimate { return meanOfEvents(bySeed, 1).between(0, math.Inf(1)) }
 
-// studentMean estimates a mean with Student's t.
+// studentMean estimates a mean, with a confidence interval based on Student's t distribution.
 func studentMean(bySeed []float64) Estimate {
 	values := stats.Finite(bySeed)
 	if len(values) < 2 {
@@ -79,18 +85,19 @@ func studentMean(bySeed []float64) Estimate {
 	return e.withInterval()
 }
 
-// between limits the interval to the values that are possible.
+// between clamps the confidence interval to the range from low to high.
 func (e Estimate) between(low, high float64) Estimate {
 	e.Low = max(e.Low, low)
 	e.High = min(e.High, high)
 	return e
 }
 
-// quantileOf estimates a quantile of the latencies of all seeds together.
+// quantileOf estimates a quantile of the pooled latencies of all seeds.
 //
-// Operations of one run are not independent: one outage delays many. So the interval comes from how much
-// the share of operations above the quantile differs between seeds (Woodruff, "Confidence Intervals for
-// Medians and Other Position Measures", 1952).
+// The operations in a run are not independent, because one outage delays many of them. The
+// confidence interval is therefore derived from how the fraction of operations above the quantile
+// varies between seeds (Woodruff, "Confidence Intervals for Medians and Other Position Measures",
+// 1952).
 func quantileOf(bySeed []latencies, q float64) Estimate {
 	return distributionOfOperations(bySeed).quantileOfOperations(q)
 }
@@ -103,10 +110,12 @@ func (d distribution) quantileOfOperations(q float64) Estimate {
 	}
 	value := latency.Quantile(all, q)
 
-	// If many operations take exactly this time, the uncertainty may be on either side of them.
+	// If many operations have exactly this latency, the variation between seeds may lie on either
+	// side of the tie, so consider both sides.
 	above := tailResiduals(bySeed, math.Nextafter(value, math.Inf(1)))
 	notBelow := tailResiduals(bySeed, value)
-	// A few seeds may agree by chance. Independent operations would still vary by this much.
+	// A few seeds may agree by chance, so the standard error is never less than it would be for
+	// independent operations.
 	independent := math.Sqrt(q * (1 - q) / count)
 	standardError := max(stats.StandardError(above), stats.StandardError(notBelow), independent)
 
@@ -119,8 +128,9 @@ func (d distribution) quantileOfOperations(q float64) Estimate {
 	return e.withInterval()
 }
 
-// tailResiduals returns by how much each seed raises the share of latencies from a value on. The standard
-// error of these numbers is that of the share, also if the seeds have different numbers of operations.
+// tailResiduals returns each seed's contribution to the fraction of latencies that are at least
+// value. The standard error of these residuals is the standard error of that fraction, even if the
+// seeds have different numbers of operations.
 func tailResiduals(bySeed []latencies, value float64) []float64 {
 	var counts, sizes []float64
 	for _, l := range bySeed {
@@ -141,7 +151,8 @@ func (e Estimate) withInterval() Estimate {
 	return e
 }
 
-// correlation returns that of the errors of two estimates, or zero if one of them has no error.
+// correlation returns the correlation between the sampling errors of a and b, or zero if either
+// standard error is zero.
 func correlation(a, b Estimate) float64 {
 	if a.standardError == 0 || b.standardError == 0 {
 		return 0
@@ -149,36 +160,40 @@ func correlation(a, b Estimate) float64 {
 	return stats.Covariance(a.bySeed, b.bySeed) / float64(len(a.bySeed)) / (a.standardError * b.standardError)
 }
 
-// Verdict says how two protocols compare in one measure.
+// Verdict is the result of statistically comparing two protocols on one metric.
 type Verdict string
 
-// The verdicts.
+// The possible verdicts.
 const (
-	Alike     Verdict = "alike"     // the interval of the difference lies within the margin
-	Different Verdict = "different" // it doesn't, and it doesn't contain zero
-	Undecided Verdict = "undecided" // neither; more seeds may decide
+	Alike     Verdict = "alike"     // the confidence interval of the difference lies within the margin
+	Different Verdict = "different" // the interval excludes zero and extends beyond the margin
+	Undecided Verdict = "undecided" // inconclusive; more seeds may resolve it
 )
 
-// Difference is the second of two estimates minus the first.
+// Difference is the second of two estimates minus the first, with a confidence interval and a
+// verdict.
 type Difference struct {
 	Value, Low, High float64
 	Verdict          Verdict
 
-	// noEvents means that both values are zero, so that no number of seeds brings them within a share of each other.
+	// noEvents indicates that both values are zero. The relative margin is then also zero, so no
+	// number of seeds could show equivalence.
 	noEvents bool
 }
 
-// isCertain reports whether the interval excludes zero.
+// isCertain reports whether the difference is statistically significant, that is, whether its
+// confidence interval excludes zero.
 func (d Difference) isCertain() bool { return d.Low > 0 || d.High < 0 }
 
-// needsSeeds reports whether the verdict is undecided only because the interval is too wide.
+// needsSeeds reports whether the verdict is inconclusive only because the confidence interval is
+// too wide.
 func (d Difference) needsSeeds() bool {
 	return d.Verdict == Undecided && !d.noEvents && !math.IsInf(d.High-d.Low, 0) && !math.IsNaN(d.Low)
 }
 
-// Compare compares two estimates from the same seeds. The margin is the largest difference that counts as
-// alike. The verdict is one of a number of comparisons, all of which must be right together with 95 %
-// confidence (Bonferroni's correction).
+// Compare performs a paired comparison of two estimates from the same seeds. The margin is the
+// largest difference that is considered equivalent. Compare applies a Bonferroni correction for the
+// given number of comparisons, so that all their verdicts hold simultaneously with 95% confidence.
 func Compare(a, b Estimate, margin float64, comparisons int) Difference {
 	d := Difference{Value: b.Value - a.Value, Low: math.NaN(), High: math.NaN(), Verdict: Undecided}
 	if math.IsNaN(d.Value) || a.partial || b.partial || len(a.bySeed) != len(b.bySeed) || len(a.bySeed) < FewestSeeds {
@@ -191,7 +206,8 @@ func Compare(a, b Estimate, margin float64, comparisons int) Difference {
 	} else {
 		d.Low, d.High = intervalOfMeans(a, b, level)
 	}
-	// Without this, rounding alone could make a certain difference of two equal numbers.
+	// Widen the interval slightly, so that rounding errors cannot make two equal values
+	// significantly different.
 	rounding := 1e-6 * max(math.Abs(a.Value), math.Abs(b.Value))
 	d.Low -= rounding
 	d.High += rounding
@@ -210,9 +226,9 @@ func Compare(a, b Estimate, margin float64, comparisons int) Difference {
 	return d
 }
 
-// intervalOfMeans returns that of b - a. It is put together from those of the two estimates, which need not be
-// symmetric (Zou and Donner, "Construction of confidence limits about effect measures", 2008). If they are, it is
-// that of the paired t-test.
+// intervalOfMeans returns the confidence interval for b - a. It combines the intervals of the two
+// estimates, which need not be symmetric (Zou and Donner, "Construction of confidence limits about
+// effect measures", 2008). For symmetric intervals, the result matches the paired t-test.
 func intervalOfMeans(a, b Estimate, level float64) (low, high float64) {
 	lowA, highA := a.bounds(level)
 	lowB, highB := b.bounds(level)
@@ -222,8 +238,10 @@ func intervalOfMeans(a, b Estimate, level float64) (low, high float64) {
 	return difference - combined(b.Value-lowB, highA-a.Value), difference + combined(highB-b.Value, a.Value-lowA)
 }
 
-// intervalOfQuantiles returns that of b - a. A distribution may have a cliff, where a slightly higher rank has a
-// tenfold value. So only the errors of the two ranks are taken to be normal, and this follows the ellipse of those.
+// intervalOfQuantiles returns the confidence interval for b - a. A latency distribution can be
+// discontinuous, so that a slightly higher rank has ten times the latency. We therefore assume only
+// that the errors in the two ranks are normally distributed, and search their joint confidence
+// ellipse for the extreme differences.
 func intervalOfQuantiles(a, b Estimate, level float64) (low, high float64) {
 	const steps = 120
 	errors := stats.StudentT(level, len(a.bySeed)-1)
@@ -236,7 +254,8 @@ func intervalOfQuantiles(a, b Estimate, level float64) (low, high float64) {
 		low = min(low, difference)
 		high = max(high, difference)
 	}
-	// The correlation was measured at the two values, and need not hold on the other side of a cliff.
+	// The correlation was measured at the two estimates, and may not hold across a discontinuity.
+	// If either estimate lies within the other's interval, extend the result to include zero.
 	contains := func(e Estimate, value float64) bool {
 		return e.quantileAt(-errors) <= value && value <= e.quantileAt(errors)
 	}

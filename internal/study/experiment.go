@@ -13,15 +13,16 @@ import (
 	"quorumlab/sim"
 )
 
-// experiment repeats the seeds of a point with one thing changed.
+// experiment describes a control experiment, which reruns the seeds of a data point with one factor
+// changed.
 type experiment struct {
-	cause   string // what it removes: "split votes"
-	control string // how: "with one candidate at a time"
+	cause   string // the suspected cause that the experiment removes, such as "split votes"
+	control string // describes the change, such as "with one candidate at a time"
 
 	rules control.Rules
-	// removes selects the faults to leave out, each with its place in the schedule. It may be nil.
+	// removes, if not nil, reports whether to omit the fault at the given index in the schedule.
 	removes    func(index int, f sim.Fault) bool
-	noLoss     bool // of the network itself
+	noLoss     bool // whether to disable the network's background loss and corruption
 	isOneFault bool
 }
 
@@ -43,7 +44,7 @@ func (e experiment) apply(world *sim.Config, faults *sim.Schedule) {
 	*faults = kept
 }
 
-// controlled is what an experiment has made of one point.
+// controlled is the result of a control experiment at one data point.
 type controlled struct {
 	experiment
 	original  side
@@ -51,22 +52,24 @@ type controlled struct {
 	breakdown breakdown
 }
 
-// shift returns how far the experiment has moved the number.
+// shift returns the experiment's estimate minus the original estimate.
 func (c controlled) shift() float64 { return c.estimate.Value - c.original.estimate().Value }
 
-// maxRepeats limits how often a study repeats the seeds of one protocol at one point.
+// maxRepeats limits the number of control experiments in a study. Each reruns all seeds of one
+// protocol at one position.
 const maxRepeats = 24
 
-// Runner calls run with 0 to n-1, and returns the first error.
+// Runner calls run for each index from 0 to n-1, and returns the first error.
 type Runner func(n int, run func(i int) error) error
 
-// investigation makes the experiments of a table. Their runs never enter its plan.
+// investigation runs the control experiments for a table. Their runs are never added to the table's
+// plan.
 type investigation struct {
 	*Table
 	runner   Runner
 	measures []Measure
-	repeats  map[repeatKey][]*outcome // nil if a run has failed
-	err      error                    // of the runner
+	repeats  map[repeatKey][]*outcome // cached results; an entry is nil if any of its runs failed
+	err      error                    // error returned by the runner
 }
 
 type repeatKey struct {
@@ -74,13 +77,14 @@ type repeatKey struct {
 	position, protocol int
 }
 
-// Investigate makes the control experiments of a complete study with Why. Without them, the table names no cause.
+// Investigate runs the control experiments for a completed study. It does nothing unless Study.Why
+// is set. The table reports causes only after Investigate has been called.
 func (t *Table) Investigate(runner Runner) error {
 	if !t.plan.study.Why {
 		return nil
 	}
 	in := t.newInvestigation(runner)
-	// Differences come first, because the number of experiments is limited.
+	// The number of experiments is limited, so investigate the differences between protocols first.
 	for _, search := range []func(*finding){in.findKnownCause, in.findFaults} {
 		for _, f := range t.findings() {
 			if !f.subject.row.Measure.isCustom {
@@ -95,7 +99,7 @@ func (t *Table) Investigate(runner Runner) error {
 func (t *Table) newInvestigation(runner Runner) *investigation {
 	in := &investigation{Table: t, runner: runner, repeats: make(map[repeatKey][]*outcome)}
 	for _, m := range t.plan.study.Measure {
-		if m.isCustom { // a user's function may count its calls, or rely on the faults
+		if m.isCustom { // skip custom metrics, which may count their calls or depend on the faults
 			m.of = nil
 		}
 		in.measures = append(in.measures, m)
@@ -103,7 +107,8 @@ func (t *Table) newInvestigation(runner Runner) *investigation {
 	return in
 }
 
-// try makes an experiment for a finding. If that is impossible, the result has no number, and so shows nothing.
+// try runs experiment e at data point s, on behalf of finding f. If the experiment cannot be run,
+// the resulting estimate is NaN, which supports no conclusion.
 func (in *investigation) try(f *finding, e experiment, s side) controlled {
 	c := controlled{e, s, s.estimate(), s.breakdown()}
 	if !e.changes(in.plan.study.Protocols[s.protocol]) {
@@ -124,7 +129,8 @@ func (in *investigation) try(f *finding, e experiment, s side) controlled {
 
 var errControlFailed = errors.New("a run of a control has failed")
 
-// repeat returns the outcomes of a point in an experiment, or nil. They serve all measures.
+// repeat reruns a data point under experiment e, and returns the outcome of each seed, or nil on
+// failure. The outcomes are cached and shared by all metrics.
 func (in *investigation) repeat(e experiment, position, protocol int) []*outcome {
 	key := repeatKey{e.control, position, protocol}
 	if known, ok := in.repeats[key]; ok || in.err != nil {
@@ -157,7 +163,8 @@ func (t *Table) noteObstacle(sentence string) {
 	}
 }
 
-// runControl makes one run of an experiment. It is only measured: Bites and Expect describe the original.
+// runControl performs one run of a control experiment. The run is measured but not checked, because
+// the scenario's Bites and Expect fields apply only to the unmodified run.
 func (in *investigation) runControl(e experiment, at position, protocol int, seed uint64, original *outcome) (*outcome, error) {
 	s, p := at.scenario, in.plan.study.Protocols[protocol]
 	if takesChecker(scenarioForSeed(s, seed)) {
@@ -171,44 +178,45 @@ func (in *investigation) runControl(e experiment, at position, protocol int, see
 	if err != nil {
 		return nil, fmt.Errorf("%w: %s %s, seed %d: %v", errControlFailed, in.Protocols[protocol], e.control, seed, err)
 	}
-	result.Faults = original.Causes.faults // they decide where the measurement begins
+	result.Faults = original.Causes.faults // the original faults determine the start of the measurement window
 	return newRun(result, seen).inGroup(in.plan.study.GroupBy, at).outcome(in.measures), nil
 }
 
-// pair is what an experiment has made of both sides of a difference.
+// pair holds the results of applying one experiment to both sides of a difference.
 type pair struct{ subject, other controlled }
 
 func (in *investigation) tryBoth(f *finding, e experiment) pair {
 	return pair{in.try(f, e, f.subject), in.try(f, e, f.other)}
 }
 
-// halfOfOriginal returns half of the difference without the experiment.
+// halfOfOriginal returns half the magnitude of the original difference.
 func (p pair) halfOfOriginal() float64 {
 	return math.Abs(p.subject.original.estimate().Value-p.other.original.estimate().Value) / 2
 }
 
-// remainder returns the difference in the experiment.
+// remainder returns the difference that remains in the control experiment.
 func (t *Table) remainder(p pair) Difference {
 	return t.plan.compare(p.subject.original.row.Measure, p.other.estimate, p.subject.estimate, 1)
 }
 
-// support says how far an experiment explains a difference.
+// support grades the evidence that a cause explains a difference.
 type support int
 
 const (
 	unsupported support = iota
-	suggested           // the values nearly fit, but their intervals are too wide
+	suggested           // the estimates roughly agree with the cause, but their intervals are too wide
 	shown
 )
 
-// supportOf judges an experiment. It has to remove most of the difference, and to leave one protocol about where
-// it was. Otherwise it may just have made both useless, or both trivial.
+// supportOf grades the evidence from a control experiment. The experiment must remove most of the
+// difference while leaving one protocol's result roughly unchanged. Otherwise, it may simply have
+// broken both protocols, or made the scenario trivial for both.
 func (t *Table) supportOf(p pair) support {
 	half := p.halfOfOriginal()
 	return min(supportWithin(t.remainder(p), half), max(t.supportOfStaying(p.subject, half), t.supportOfStaying(p.other, half)))
 }
 
-// supportWithin judges the claim that a difference is no larger than a limit, in either direction.
+// supportWithin grades the evidence that the magnitude of d is at most limit.
 func supportWithin(d Difference, limit float64) support {
 	switch {
 	case d.Low >= -limit && d.High <= limit:
@@ -227,7 +235,8 @@ func (t *Table) supportOfStaying(c controlled, halfOfDifference float64) support
 	margin := t.plan.marginOf(m, before, c.estimate)
 	moved := Compare(before, c.estimate, margin, 1)
 	limit := min(margin, halfOfDifference)
-	// A count near zero moves by a large share of itself, and the margin of a percentage is narrow.
+	// Allow more movement in these cases, because a count near zero has large relative
+	// fluctuations, and the margin for a percentage is narrow.
 	if !moved.isCertain() || m.margin > 0 {
 		limit = max(limit, halfOfDifference/5)
 	}

@@ -9,29 +9,35 @@ import (
 	"quorumlab/lab"
 )
 
-// knownCause is a reason why Raft and Paxos differ. It has an experiment that removes it, and predicts what the
-// original runs of the worse protocol show.
+// knownCause is a known reason for a performance difference between Raft and Paxos. It combines a
+// control experiment that removes the cause with predictions about the original runs of the worse
+// protocol.
 type knownCause struct {
 	experiment
-	// harms is the family of the only protocol that it can make worse, or empty.
+	// harms is the only protocol family that the cause can make worse, or "" if it can affect both.
 	harms string
-	// events counts those of a run. They are more frequent.
+	// events measures how strongly the cause occurs in a run. The worse protocol is predicted to
+	// have the higher value.
 	events func(o *outcome) float64
-	// slowsWithEvents means that the same events cost one protocol more time, so a time needs only some.
+	// slowsWithEvents indicates that each event costs one protocol more time than the other. To
+	// explain a longer duration, the events then only need to occur, rather than be more frequent.
 	slowsWithEvents bool
-	// One of these lists has the parts that are larger: that of an outage, or that of an operation or a message.
+	// outageParts and jobParts list the components that the cause is predicted to increase, for
+	// outage metrics and latency metrics respectively.
 	outageParts, jobParts []critical.Part
-	// leaderless returns the time that it has added to those without a leader. It is nil if it is not about elections.
+	// leaderless returns how much of a run's leaderless time is due to the cause. It is nil for
+	// causes that make no such prediction.
 	leaderless func(o *outcome) float64
 }
 
 var (
-	// behindOutage are the parts in which a job waits for the end of an outage, or for those that have.
+	// behindOutage lists the components in which a job waits for an outage to end, or queues behind
+	// other jobs that the outage delayed.
 	behindOutage = []critical.Part{
 		critical.NoLeader, critical.ClientTimeouts, critical.LostMessages, critical.Finding, critical.OtherWork,
 		critical.InPublisher, critical.Blocked, critical.InQueue, critical.Redelivery,
 	}
-	// replicating are those in which it waits for a quorum.
+	// replicating lists the components in which a job waits for replication to a quorum.
 	replicating = []critical.Part{
 		critical.Network, critical.Disk, critical.Processor, critical.OtherWork, critical.LostMessages, critical.Timers,
 		critical.Replication, critical.InPublisher, critical.InQueue, critical.FirstWork,
@@ -47,7 +53,7 @@ const (
 	upToDateLeaders = "with only up-to-date leaders in Paxos too"
 )
 
-// The known causes. docs/teaching/why.md lists the same.
+// The known causes. Keep this list in sync with docs/teaching/why.md.
 var (
 	splitVotes = knownCause{
 		experiment:  experiment{cause: "split votes", control: oneCandidate, rules: control.OneCandidate},
@@ -64,7 +70,8 @@ var (
 		jobParts:    behindOutage,
 		leaderless:  timeOfElections(electionParts...),
 	}
-	// In Raft, the first candidate that reaches a majority wins. In Paxos, a remote one can still outbid it.
+	// In Raft, the first candidate to reach a majority wins. In Paxos, a distant candidate can
+	// still pre-empt it with a higher ballot.
 	placement = knownCause{
 		experiment:  experiment{cause: "where the leader is", control: oneCandidate, rules: control.OneCandidate},
 		events:      func(o *outcome) float64 { return o.Remoteness },
@@ -135,7 +142,8 @@ func (o *outcome) usesBandwidth() bool {
 	return o.Causes != nil && o.Causes.Load != nil && o.Causes.Load.Busy[critical.Link] > 0
 }
 
-// findKnownCause tries the causes that the runs show, and stops at one whose control explains the difference.
+// findKnownCause runs a control experiment for each known cause that the original runs support, and
+// stops at the first cause that explains the difference.
 func (in *investigation) findKnownCause(f *finding) {
 	if f.kind != ofProtocols || !in.areRaftAndPaxos(f.subject, f.other) {
 		return
@@ -154,9 +162,11 @@ func (in *investigation) findKnownCause(f *finding) {
 	}
 }
 
-// explains judges an experiment on a difference, and adds it to the finding. The original runs give it some support.
+// explains reports whether experiment p explains the difference in f, and records the result in f.
+// The argument inRuns is the support that the original runs provide for the cause.
 func (in *investigation) explains(f *finding, p pair, inRuns support) bool {
-	// Taking something away from both explains a difference only by helping the worse one.
+	// If the experiment changes the worse protocol, it must move that protocol's result more than
+	// the other's. Closing the gap by degrading the better protocol explains nothing.
 	changesWorse := p.subject.changes(in.plan.study.Protocols[f.subject.protocol])
 	if changesWorse && math.Abs(p.other.shift()) > math.Abs(p.subject.shift()) {
 		return false
@@ -173,13 +183,14 @@ func (in *investigation) explains(f *finding, p pair, inRuns support) bool {
 
 func (t *Table) familyOf(s side) string { return t.plan.study.Protocols[s.protocol].Family }
 
-// areRaftAndPaxos reports whether one point is of our Raft, and the other of our Paxos.
+// areRaftAndPaxos reports whether one of the data points belongs to Raft and the other to Paxos.
 func (t *Table) areRaftAndPaxos(a, b side) bool {
 	families := []string{t.familyOf(a), t.familyOf(b)}
 	return slices.Contains(families, lab.Raft.Family) && slices.Contains(families, lab.Paxos.Family)
 }
 
-// possibleCauses returns those that can make a point the worse one, the likeliest first.
+// possibleCauses returns the known causes that could explain why the given data point is worse,
+// most likely first.
 func (t *Table) possibleCauses(worse side) []knownCause {
 	all := []knownCause{splitVotes, transfers, whoCanLead, placement, competingCandidates, outdatedLeaders, noOps, snapshots, holes}
 	isLimited := scenarioForSeed(worse.row.at.scenario, t.plan.study.FirstSeed).World.Network.Bandwidth > 0

@@ -11,10 +11,12 @@ import (
 	"quorumlab/sim"
 )
 
-// maxSuspects limits the faults that are left out one by one. More are grouped by their kind.
+// maxSuspects limits the number of faults that are tested individually. If there are more, they are
+// grouped by kind.
 const maxSuspects = 6
 
-// findFaults repeats the subject of a finding without its faults, and blames those that change its number.
+// findFaults reruns the subject of a finding with faults removed, and records the faults whose
+// removal changes the result.
 func (in *investigation) findFaults(f *finding) {
 	s := in.suspectsAt(in.positionOf(f.subject.row))
 	isAnswered := f.explained != nil || f.kind == ofCurve && !f.isFlat && len(s.singles) == 1
@@ -23,7 +25,8 @@ func (in *investigation) findFaults(f *finding) {
 	}
 	all := in.try(f, s.all, f.subject)
 	f.withoutFaults = &all
-	// The subject is the worst of all points, so chance has had that many tries.
+	// The subject was selected as the worst of all data points, so correct for that many
+	// comparisons.
 	if !in.hasEffect(all, len(in.Rows)) {
 		return
 	}
@@ -47,7 +50,8 @@ func (in *investigation) findFaults(f *finding) {
 	}
 }
 
-// blame adds the suspects that move a number the way that all faults together do.
+// blame tests each suspect, and adds it to f.blamed if removing it significantly changes the result
+// in the same direction as removing all faults.
 func (in *investigation) blame(f *finding, suspects []experiment, comparisons int) {
 	for _, e := range suspects[:min(len(suspects), maxSuspects)] {
 		c := in.try(f, e, f.subject)
@@ -57,24 +61,26 @@ func (in *investigation) blame(f *finding, suspects []experiment, comparisons in
 	}
 }
 
-// effectOf compares a point with and without an experiment.
+// effectOf compares the result of a control experiment with the original result.
 func (t *Table) effectOf(c controlled, comparisons int) Difference {
 	return t.plan.compare(c.original.row.Measure, c.original.estimate(), c.estimate, comparisons)
 }
 
-// hasEffect reports whether an experiment has moved a number beyond chance, and by more than the margin.
+// hasEffect reports whether an experiment changed the result significantly, and by more than the
+// equivalence margin.
 func (t *Table) hasEffect(c controlled, comparisons int) bool {
 	margin := t.plan.marginOf(c.original.row.Measure, c.original.estimate(), c.estimate)
 	return t.effectOf(c, comparisons).isCertain() && math.Abs(c.shift()) > margin
 }
 
-// blamesFault reports whether the name of a part already accuses a fault.
+// blamesFault reports whether the claim's component implies a fault, as "lost messages" does.
 func (c claim) blamesFault() bool {
 	return slices.Contains([]critical.Part{critical.LostMessages, critical.CutOff, critical.Paused, critical.NoQuorum, critical.NoConsumer}, c.part)
 }
 
-// confirms reports whether most of a claim's time goes away without a fault that is blamed. It isn't enough that
-// the same time gets another name.
+// confirms reports whether removing one of the blamed faults eliminates at least half of the
+// claimed time. The total must fall too, because otherwise the time has merely moved to another
+// component.
 func (f *finding) confirms(c claim) bool {
 	removes := func(without controlled) bool {
 		before, after := f.subject.breakdown().mean, without.breakdown.mean
@@ -83,16 +89,18 @@ func (f *finding) confirms(c claim) bool {
 	return c.Value > 0 && slices.ContainsFunc(f.blamed, removes)
 }
 
-// isHarmful is false for the entries of a schedule that repair something, or only tell clients what to do.
+// isHarmful reports whether f is an actual fault, rather than a schedule entry that repairs
+// something or instructs the clients.
 func isHarmful(f sim.Fault) bool {
 	t := sim.TraitsOf(f)
 	return t.Heals == "" && t.Repairs == "" && t.Does == "" && !t.Marker
 }
 
-// suspects are the experiments that leave out faults.
+// suspects holds the control experiments that remove faults.
 type suspects struct {
 	singles []experiment
-	// groups are faults with one name. Of two crashes of the leader, neither alone decides the longest gap.
+	// groups removes all faults with the same name together. For example, if the leader crashes
+	// twice, removing either crash alone may not change the longest response gap.
 	groups []experiment
 	all    experiment
 }
@@ -109,7 +117,8 @@ func omitting(name string, removes func(index int, f sim.Fault) bool) experiment
 	return experiment{cause: name, control: "without " + name, removes: removes}
 }
 
-// suspectsAt returns those of a position, from the faults that its runs really had.
+// suspectsAt returns the fault-removal experiments for a position, based on the fault schedules
+// that its runs actually used.
 func (t *Table) suspectsAt(position int) (s suspects) {
 	runs := t.runsAt(position)
 	schedules := collect(runs, func(o *outcome) sim.Schedule { return o.Causes.faults })
@@ -138,7 +147,8 @@ func (e experiment) removesAll(faults sim.Schedule) bool {
 	return !slices.ContainsFunc(faults, isHarmful)
 }
 
-// suspectsByIndex returns nothing unless all schedules have the same kinds in the same order.
+// suspectsByIndex returns experiments that remove faults by their index in the schedule. It returns
+// nil unless every schedule has the same kinds of fault in the same order.
 func suspectsByIndex(schedules []sim.Schedule) (singles, groups []experiment) {
 	first := schedules[0]
 	sameKind := func(a, b sim.Fault) bool { return a.Kind() == b.Kind() }
@@ -167,7 +177,8 @@ func suspectsByIndex(schedules []sim.Schedule) (singles, groups []experiment) {
 	return singles, groups
 }
 
-// faultName returns the kind of the fault at a place, and its label if all seeds have the same.
+// faultName returns a quoted name for the fault at the given index. The name includes the fault's
+// label if it is the same for all seeds, and otherwise only its kind.
 func faultName(schedules []sim.Schedule, index int) string {
 	f := schedules[0][index]
 	labelLacks := func(word string) bool { return !strings.Contains(f.Label(), word) }
@@ -180,7 +191,8 @@ func faultName(schedules []sim.Schedule, index int) string {
 	return fmt.Sprintf("“%s: %s”", f.Kind(), f.Label())
 }
 
-// suspectsByKind returns the most frequent kinds first.
+// suspectsByKind returns one experiment for each kind of fault, starting with the most frequent
+// kind.
 func suspectsByKind(schedules []sim.Schedule) (all []experiment) {
 	var kinds []string
 	counts := make(map[string]int)

@@ -10,11 +10,13 @@ import (
 	"quorumlab/lab"
 )
 
-// minFraction is how much of a difference the original runs must show where a cause predicts it. A control has to
-// remove half, but the same wait can have other names in two protocols.
+// minFraction is the minimum fraction of a difference that must appear where a cause predicts it in
+// the original runs. It is lower than the one half that a control experiment must remove, because
+// two protocols may attribute the same wait to different components.
 const minFraction = 1.0 / 3
 
-// supportInRuns says how far the original runs show what a cause predicts for a difference.
+// supportInRuns grades how well the original runs match the predictions that cause c makes about
+// the difference in f.
 func (t *Table) supportInRuns(f *finding, c knownCause) support {
 	isChecked := func(o *outcome) bool { return o.Causes != nil }
 	difference := func(of func(*outcome) float64) Difference { return t.excess(f.subject, f.other, isChecked, of) }
@@ -45,7 +47,7 @@ func (t *Table) supportInRuns(f *finding, c knownCause) support {
 	return min(supportOfMore(inParts), supportOfMore(events))
 }
 
-// supportOfMore judges the claim that a difference is positive.
+// supportOfMore grades the evidence that d is positive.
 func supportOfMore(d Difference) support {
 	switch {
 	case d.Low > 0:
@@ -56,7 +58,8 @@ func supportOfMore(d Difference) support {
 	return unsupported
 }
 
-// excess returns how much more of something the runs of one point have than those of another, seed by seed.
+// excess returns the paired difference in a per-run quantity between two data points. It uses only
+// the seeds for which counts accepts both runs.
 func (t *Table) excess(more, less side, counts func(*outcome) bool, of func(*outcome) float64) Difference {
 	ours, theirs := t.outcomesAt(t.positionOf(more.row), more.protocol), t.outcomesAt(t.positionOf(less.row), less.protocol)
 	var a, b []float64
@@ -69,8 +72,9 @@ func (t *Table) excess(more, less side, counts func(*outcome) bool, of func(*out
 	return Compare(studentMean(a), studentMean(b), 0, 1)
 }
 
-// timeAfterRejections returns how long Raft was without a leader after a candidate had met a longer log than its own.
-// Paxos would have elected that candidate. The successful election doesn't count, because it may be that very one.
+// timeAfterRejections returns the time, in milliseconds, that Raft remained leaderless after a
+// candidate contacted a server with a longer log. Paxos would have elected that candidate. The
+// successful election is excluded, because that same candidate may have won it.
 func (r *run) timeAfterRejections() (ms float64) {
 	if r.Protocol.Family != lab.Raft.Family {
 		return 0
@@ -87,7 +91,8 @@ func (r *run) timeAfterRejections() (ms float64) {
 	return ms
 }
 
-// outdatedLeaders returns the number of leaders of Paxos whose election has met a longer log than the candidate's.
+// outdatedLeaders returns the number of Paxos leader changes during which a candidate contacted a
+// server with a longer log.
 func (r *run) outdatedLeaders() (n int) {
 	if r.Protocol.Family != lab.Paxos.Family {
 		return 0
@@ -101,8 +106,9 @@ func (r *run) outdatedLeaders() (n int) {
 	return n
 }
 
-// remoteness returns the round trips between regions that an operation needs because of where the leader is, in
-// milliseconds. It is the mean over the client machines, and over the time with a leader.
+// remoteness returns the inter-region network delay, in milliseconds, that the leader's location
+// adds to an operation. It is averaged over the client machines and over the time since the first
+// election.
 func (r *run) remoteness() float64 {
 	if len(r.Scenario.World.Network.Regions.RoundTrips) == 0 {
 		return 0
@@ -123,7 +129,8 @@ func (r *run) remoteness() float64 {
 	return sum / total
 }
 
-// roundTripsVia returns the mean round trip from the clients to a leader, plus that to its nearest majority.
+// roundTripsVia returns the mean round-trip time from the clients to the leader, plus the
+// round-trip time from the leader to its nearest majority.
 func roundTripsVia(leader int, s lab.Scenario) time.Duration {
 	regions := s.World.Network.Regions
 	home := regions.Servers[(leader-1)%len(regions.Servers)]

@@ -5,17 +5,21 @@ import (
 	"slices"
 )
 
-// Control is an experiment that has shown a cause. A figure has it beside the point that it repeats.
+// Control is a control experiment that confirmed a cause. Figures show it next to the original data
+// point.
 type Control struct {
 	Label string `json:"label"`
-	// Curves have one point each, at the X of the original.
+	// Curves contains one single-point curve per protocol, at the same X as the original data
+	// point.
 	Curves []Curve `json:"curves"`
 }
 
-// maxBlamed limits the faults in a paragraph and its figure. The table of experiments has all.
+// maxBlamed limits the number of faults named in a finding's paragraph and figure. The table of
+// experiments lists them all.
 const maxBlamed = 3
 
-// proofs returns the experiments that a finding's paragraph names, each with its points.
+// proofs returns the control experiments cited in the finding's paragraph. Each element holds the
+// results of one experiment.
 func (f *finding) proofs() (all [][]controlled) {
 	if p := f.explained; p != nil {
 		return [][]controlled{p.inOrder()}
@@ -26,7 +30,7 @@ func (f *finding) proofs() (all [][]controlled) {
 	return all
 }
 
-// inOrder returns the two points in the order of their protocols.
+// inOrder returns the two results, ordered by protocol index.
 func (p pair) inOrder() []controlled {
 	if p.other.original.protocol < p.subject.original.protocol {
 		return []controlled{p.other, p.subject}
@@ -34,7 +38,8 @@ func (p pair) inOrder() []controlled {
 	return []controlled{p.subject, p.other}
 }
 
-// addControls adds those of some rows to their panel. By is the suffix of the names of their curves.
+// addControls adds the control experiments for the given rows to panel. The argument by is appended
+// to the name of each curve.
 func (t *Table) addControls(panel *Panel, rows []Row, by string) {
 	if !t.investigated {
 		return
@@ -59,14 +64,16 @@ func (t *Table) addControls(panel *Panel, rows []Row, by string) {
 func (t *Table) controlPoint(c controlled, place int) Point {
 	row := c.original.row
 	point := t.pointAt(row, place, c.estimate.asShown(row.Measure))
-	// With parts, a very short bar would get a scale of its own, and look as long as the original.
+	// Omit the components of a very short bar. Otherwise, it would be drawn on its own scale and
+	// look as long as the original.
 	if row.Measure.hasBars() && c.estimate.Value > c.original.estimate().Value/10 {
 		point.Parts = c.breakdown.timeParts()
 	}
 	return point
 }
 
-// experimentRecord is one point of an experiment, as JSON has it. Fields are added over time and never renamed.
+// experimentRecord is the JSON representation of a control experiment at one data point. Fields may
+// be added, but never renamed.
 type experimentRecord struct {
 	pointName
 	Measure string `json:"measure"`
@@ -75,7 +82,7 @@ type experimentRecord struct {
 	Low     Number `json:"low"`
 	High    Number `json:"high"`
 	AtLeast bool   `json:"atLeast"`
-	// Cause is what the experiment has shown to be one, or empty.
+	// Cause is the cause that the experiment confirmed, or "" if it confirmed none.
 	Cause string `json:"cause"`
 
 	before, after Estimate
@@ -109,7 +116,8 @@ func (f *finding) causeShownBy(c controlled) string {
 	return ""
 }
 
-// tablesOfExperiments returns the table of all that were made for a measure, if there are any.
+// tablesOfExperiments returns a table of all control experiments for metric m, or nil if there were
+// none.
 func (t *Table) tablesOfExperiments(m Measure) []string {
 	records := slices.DeleteFunc(t.experimentRecords(), func(r experimentRecord) bool { return r.Measure != m.name })
 	if len(records) == 0 {

@@ -13,13 +13,14 @@ import (
 	"quorumlab/internal/history/evidence"
 )
 
-// variesFaults reports whether a variable is the setting "faults".
+// variesFaults reports whether the study varies the "faults" setting.
 func (s Study) variesFaults() bool {
 	return s.Vary.setting && s.Vary.name == faultsName || s.By.setting && s.By.name == faultsName
 }
 
-// withOneDuration gives all points the duration that the longest faults need. Otherwise a longer fault would
-// get a longer run, and measures such as availability could not be compared.
+// withOneDuration makes every run as long as the longest fault schedule requires. Otherwise, a
+// longer fault would result in a longer run, and metrics such as availability would not be
+// comparable.
 func (s Study) withOneDuration() Study {
 	if !s.variesFaults() || s.Scenario.Vary != nil || s.Vary.name == "duration" || s.By.name == "duration" {
 		return s
@@ -30,7 +31,7 @@ func (s Study) withOneDuration() Study {
 		for _, vary := range s.Vary.orOne() {
 			scenario, err := s.Scenario.With(s.settingsAt(vary, by)...)
 			if err != nil {
-				return s // New reports it
+				return s // New reports the error
 			}
 			differs = differs || longest != 0 && longest != scenario.Duration
 			longest = max(longest, scenario.Duration)
@@ -42,8 +43,8 @@ func (s Study) withOneDuration() Study {
 	return s
 }
 
-// faultsSetup says what the labels of varied faults leave out, and how long the runs are. Faults may have
-// made them longer than the scenario's.
+// faultsSetup returns caption fragments for the fault parameters that the axis labels omit, and for
+// the run length, which the faults may have extended.
 func (t *Table) faultsSetup() (parts []string) {
 	for _, v := range t.variables() {
 		if v.shared != "" {
@@ -60,8 +61,9 @@ func (t *Table) faultsSetup() (parts []string) {
 	return parts
 }
 
-// missedFaults returns why the faults of one point can't hit a protocol. If the faults are varied, each point
-// needs its own evidence.
+// missedFaults returns the reasons why the faults at a position did not take effect on the
+// protocol. It applies only if the study varies the faults, in which case each position needs
+// separate evidence.
 func (t *Table) missedFaults(position, protocol int) []string {
 	if t.judged == nil || !t.plan.study.variesFaults() {
 		return nil
@@ -74,7 +76,8 @@ func (t *Table) missedFaults(position, protocol int) []string {
 	}
 	own := sums[protocol]
 	missing := evidence.Judge(own, evidence.Options{Waiver: t.plan.study.waiver(), Others: sums, OutageExpected: true, Study: true}).Missing
-	// A test passes with milder faults than it asked for, but a point would then have the wrong label.
+	// A test may pass with milder faults than it requested, but in a study the data point would
+	// then be mislabelled.
 	i := slices.IndexFunc(own.Faults, func(f evidence.Fault) bool { return f.Obstacle == evidence.InGuarantees })
 	if len(missing) == 0 && i >= 0 && !own.Waived {
 		return []string{fmt.Sprintf("The fault %q goes beyond the protocol's promises. %s", own.Faults[i].Name, own.Faults[i].Why)}
@@ -82,7 +85,7 @@ func (t *Table) missedFaults(position, protocol int) []string {
 	return missing
 }
 
-// faultsMiss reports whether the numbers of a point are not those of its faults.
+// faultsMiss reports whether a data point is invalid because its faults did not take effect.
 func (t *Table) faultsMiss(position, protocol int) bool {
 	if t.plan.study.variesFaults() {
 		return len(t.missedFaults(position, protocol)) > 0
@@ -90,8 +93,9 @@ func (t *Table) faultsMiss(position, protocol int) bool {
 	return t.judged != nil && t.judged[protocol].faultsMiss
 }
 
-// splitsClients reports whether a side of a partition has some of the clients, as a region does. A queue's clients
-// have different jobs, and its own parts tell them apart.
+// splitsClients reports whether a network partition separates some clients from the others, as when
+// a region is isolated. It returns false for queues, whose clients have distinct roles that the
+// latency components already account for.
 func (r *run) splitsClients() bool {
 	hasSome := func(side sim.Target) bool {
 		machines, _ := side.Machines()

@@ -8,25 +8,27 @@ import (
 	"quorumlab/internal/study/stats"
 )
 
-// finding is what a study has to say about a measure.
+// finding is a conclusion that the study draws about one metric.
 type finding struct {
 	kind findingKind
-	// subject is the worse of two points, and other the better one. A finding of one point has no other.
+	// subject is the worse of the two data points being compared, and other is the better. For a
+	// finding of kind ofPoint, other is unset.
 	subject, other side
-	claims         []claim // where the time goes, the largest part first
-	isFlat         bool    // the variable hardly matters
+	claims         []claim // latency components that account for the result, largest first
+	isFlat         bool    // the variable has a negligible effect
 
-	// The rest comes from experiments.
-	explained     *pair        // has removed the difference between two protocols, or is nil
-	blamed        []controlled // faults without which the subject is different, the largest effect first
-	withoutFaults *controlled  // the subject without any, or nil
+	// The remaining fields are set by control experiments.
+	explained     *pair        // the experiment that removed the difference between protocols, or nil
+	blamed        []controlled // faults whose removal changes the subject, largest effect first
+	withoutFaults *controlled  // the subject rerun with no faults, or nil
 	tried         []controlled
-	isShared      bool // faults of several names explain most only together
-	needsSeeds    bool // an experiment may explain the difference, but doesn't show that
-	isIncomplete  bool // an experiment could not be made
+	isShared      bool // no single fault or group of faults explains most of the effect
+	needsSeeds    bool // an experiment suggests a cause, but is inconclusive
+	isIncomplete  bool // some experiment could not be run
 }
 
-// hasOneCause reports whether the first blamed fault makes most of a point's number, and no other comes close.
+// hasOneCause reports whether the first blamed fault accounts for most of the data point's value,
+// and no other fault has a comparable effect.
 func (f *finding) hasOneCause() bool {
 	if f.kind != ofPoint || len(f.blamed) == 0 || f.isShared {
 		return false
@@ -34,7 +36,7 @@ func (f *finding) hasOneCause() bool {
 	first := f.blamed[0]
 	isClose := func(c controlled) bool { return c.shift()/first.shift() >= 0.5 }
 	makesMost := first.estimate.Value <= f.subject.estimate().Value/2
-	if f.subject.row.Measure.moreIsBetter { // what needs a cause is then the loss
+	if f.subject.row.Measure.moreIsBetter { // here, the fault must explain a shortfall rather than the value itself
 		makesMost = first.shift() > 0
 	}
 	return makesMost && !slices.ContainsFunc(f.blamed[1:], isClose)
@@ -43,12 +45,12 @@ func (f *finding) hasOneCause() bool {
 type findingKind int
 
 const (
-	ofProtocols findingKind = iota // they differ
-	ofCurve                        // they don't, but the variable matters
-	ofPoint                        // nothing differs
+	ofProtocols findingKind = iota // two protocols differ
+	ofCurve                        // no protocols differ, but a variable has a significant effect
+	ofPoint                        // there are no significant differences
 )
 
-// newFindings returns those of all measures that have a number.
+// newFindings computes the findings for every metric that has a value.
 func (t *Table) newFindings() (all []*finding) {
 	for _, m := range t.plan.study.Measure {
 		found := t.largestDifferences(m)
@@ -63,7 +65,7 @@ func (t *Table) newFindings() (all []*finding) {
 	return all
 }
 
-// mainFinding returns the one that stands above the figure, or nil.
+// mainFinding returns the finding to show above the figure, or nil if there are no findings.
 func (t *Table) mainFinding() *finding {
 	rank := func(f *finding) int {
 		rank := 2 * int(f.kind)
@@ -73,7 +75,7 @@ func (t *Table) mainFinding() *finding {
 		return rank
 	}
 	all := slices.DeleteFunc(slices.Clone(t.findings()), func(f *finding) bool { return !f.subject.row.Measure.hasBars() })
-	if len(all) == 0 { // else the bars come first in the figure
+	if len(all) == 0 { // prefer metrics with stacked bars, because the figure shows them first
 		all = t.findings()
 	}
 	if len(all) == 0 {
@@ -82,7 +84,7 @@ func (t *Table) mainFinding() *finding {
 	return slices.MinFunc(all, func(a, b *finding) int { return rank(a) - rank(b) })
 }
 
-// byBadness orders the points of a measure from the best to the worst.
+// byBadness orders the data points of a metric from best to worst.
 func byBadness(a, b side) int {
 	if a.row.Measure.moreIsBetter {
 		a, b = b, a
@@ -90,7 +92,8 @@ func byBadness(a, b side) int {
 	return cmp.Compare(a.estimate().Value, b.estimate().Value)
 }
 
-// newFinding returns the finding that two points differ, as one of a number of comparisons.
+// newFinding returns a finding that data points a and b differ. Its claims are corrected for the
+// given number of comparisons.
 func (t *Table) newFinding(kind findingKind, a, b side, comparisons int) *finding {
 	if byBadness(a, b) < 0 {
 		a, b = b, a
@@ -98,7 +101,8 @@ func (t *Table) newFinding(kind findingKind, a, b side, comparisons int) *findin
 	return &finding{kind: kind, subject: a, other: b, claims: claimsOf(a.breakdown(), b.breakdown(), comparisons)}
 }
 
-// largestDifferences returns a finding for each protocol that differs from the first.
+// largestDifferences returns a finding for each protocol that differs from the first protocol, at
+// the position where the difference is largest.
 func (t *Table) largestDifferences(m Measure) (all []*finding) {
 	for other := 1; other < len(t.Protocols); other++ {
 		if rows := t.rowsWith(Different, m, other); len(rows) > 0 {
@@ -109,8 +113,9 @@ func (t *Table) largestDifferences(m Measure) (all []*finding) {
 	return all
 }
 
-// differencesInParts returns a finding for each point at which two protocols differ beyond chance, in all and in
-// some part. They may still be alike.
+// differencesInParts returns a finding for each position at which two protocols differ
+// significantly, both in total and in at least one component. The difference may still be within
+// the equivalence margin.
 func (t *Table) differencesInParts() (all []*finding) {
 	for _, row := range t.Rows {
 		for i, d := range row.Differences {
@@ -125,7 +130,8 @@ func (t *Table) differencesInParts() (all []*finding) {
 	return all
 }
 
-// rowsWith returns the rows of a measure in which a protocol has a verdict.
+// rowsWith returns the rows of metric m in which comparing the given protocol with the first yields
+// verdict v.
 func (t *Table) rowsWith(v Verdict, m Measure, other int) []Row {
 	return slices.DeleteFunc(withOperations(t.rowsOf(m)), func(r Row) bool { return r.Differences[other-1].Verdict != v })
 }
@@ -135,17 +141,20 @@ func largestDifference(rows []Row, other int) Row {
 	return slices.MaxFunc(rows, func(a, b Row) int { return cmp.Compare(size(a), size(b)) })
 }
 
-// steepestCurve returns the two points of a protocol that are furthest apart, and differ in only one variable.
+// steepestCurve returns a finding for the largest significant difference between two data points
+// that share a protocol and differ in only one variable. It returns nil if there is no such
+// difference.
 func (t *Table) steepestCurve(m Measure) (found []*finding) {
 	curves := t.rowsByCurve(m)
 	comparisons := 0
-	for _, rows := range curves { // any two points could be the extremes
+	for _, rows := range curves { // any pair of points could have been selected as the extremes
 		comparisons += len(t.plan.study.Measure) * len(t.Protocols) * len(rows) * (len(rows) - 1) / 2
 	}
 	largest := 0.0
 	for protocol := 0; protocol < len(t.Protocols) && found == nil; protocol++ {
 		for i, rows := range curves {
-			if i == len(t.plan.study.By.orOne()) && found != nil && !found[0].isFlat { // the question is about Vary
+			// prefer an effect of Vary to an effect of By
+			if i == len(t.plan.study.By.orOne()) && found != nil && !found[0].isFlat {
 				break
 			}
 			points := pointsToCompare(rows, protocol)
@@ -163,8 +172,8 @@ func (t *Table) steepestCurve(m Measure) (found []*finding) {
 	return found
 }
 
-// endsOfCurve returns the best and the worst point. If one is too noisy to show a difference, it returns the two
-// that are furthest apart among those that are different.
+// endsOfCurve returns the best and worst of the points. If their difference is inconclusive because
+// of noise, it instead returns the most distant pair whose verdict is Different, if there is one.
 func (t *Table) endsOfCurve(m Measure, points []side, comparisons int) (best, worst side, d Difference) {
 	best, worst = slices.MinFunc(points, byBadness), slices.MaxFunc(points, byBadness)
 	d = t.plan.compare(m, best.estimate(), worst.estimate(), comparisons)
@@ -183,7 +192,8 @@ func (t *Table) endsOfCurve(m Measure, points []side, comparisons int) (best, wo
 	return best, worst, d
 }
 
-// rowsByCurve returns the rows of a measure along Vary for each value of By, and then along By.
+// rowsByCurve groups the rows of metric m into curves: first a curve along Vary for each value of
+// By, and then a curve along By for each value of Vary.
 func (t *Table) rowsByCurve(m Measure) [][]Row {
 	values := len(t.plan.study.Vary.orOne())
 	alongBy := make([][]Row, values)
@@ -193,8 +203,9 @@ func (t *Table) rowsByCurve(m Measure) [][]Row {
 	return append(slices.Collect(slices.Chunk(t.rowsOf(m), values)), alongBy...)
 }
 
-// pointsToCompare returns those of a protocol that have a number. Overloaded ones have no parts, so they count
-// only if the others are too few for a curve.
+// pointsToCompare returns the protocol's data points that have a finite value. If the rows are
+// split into components, it omits overloaded points, which have no components, unless fewer than
+// two points would remain.
 func pointsToCompare(rows []Row, protocol int) []side {
 	var all, steady []side
 	for _, row := range rows {
@@ -213,7 +224,7 @@ func pointsToCompare(rows []Row, protocol int) []side {
 	return steady
 }
 
-// worstPoint returns that of the first protocol with a number.
+// worstPoint returns a finding for the worst data point of the first protocol that has any values.
 func (t *Table) worstPoint(m Measure) []*finding {
 	for protocol := range t.Protocols {
 		if points := pointsToCompare(t.rowsOf(m), protocol); len(points) > 0 {

@@ -9,8 +9,9 @@ import (
 	"quorumlab/internal/text/digits"
 )
 
-// Answer returns the paragraphs that come before the tables. Their numbers are those of the figure, so they state
-// two values, and never their difference.
+// Answer returns the paragraphs that summarise the findings, which are printed before the tables.
+// They quote only numbers that appear in the figure, so they state two values rather than their
+// difference.
 func (t *Table) Answer() (paragraphs []string) {
 	var differences, others []string
 	for _, f := range t.findings() {
@@ -26,13 +27,13 @@ func (t *Table) Answer() (paragraphs []string) {
 	}
 	paragraphs = slices.Concat(differences, []string{strings.Join(agreements, " ")}, others, t.limitSentences())
 	paragraphs = slices.DeleteFunc(paragraphs, func(p string) bool { return p == "" })
-	if !t.plan.study.Why && len(paragraphs) > 0 { // each is a single sentence
+	if !t.plan.study.Why && len(paragraphs) > 0 { // without Why, each finding is a single sentence
 		paragraphs = []string{strings.Join(paragraphs, " ")}
 	}
 	return append(textsOf(t.ignoredWarnings()), paragraphs...)
 }
 
-// Explanations returns the paragraphs that only a study with Why has.
+// Explanations returns the paragraphs of root-cause analysis, or nil if Study.Why is not set.
 func (t *Table) Explanations() (paragraphs []string) {
 	if !t.plan.study.Why {
 		return nil
@@ -43,7 +44,8 @@ func (t *Table) Explanations() (paragraphs []string) {
 	return slices.Concat(paragraphs, t.limitSentences(), t.smallerDifferences())
 }
 
-// smallerDifferences says where the time goes at the points that the answer leaves out. They get no experiments.
+// smallerDifferences describes the latency components of the differences that Answer omits. No
+// control experiments are run for these differences.
 func (t *Table) smallerDifferences() (paragraphs []string) {
 	for _, f := range t.differencesInParts() {
 		isSame := func(other *finding) bool {
@@ -56,7 +58,8 @@ func (t *Table) smallerDifferences() (paragraphs []string) {
 	return paragraphs
 }
 
-// Explanation returns the one of these paragraphs that a figure has room for.
+// Explanation returns the root-cause analysis for the main finding only, which is short enough to
+// accompany a figure. It returns "" if Study.Why is not set.
 func (t *Table) Explanation() string {
 	if !t.plan.study.Why || t.mainFinding() == nil {
 		return ""
@@ -68,7 +71,8 @@ func (t *Table) Explanation() string {
 	return t.explain(f)
 }
 
-// explain returns the paragraph of a finding: its cause, its numbers, where the time goes, and the proof.
+// explain returns the paragraph for a finding, which states its cause, its values, its main latency
+// components and the supporting experiments.
 func (t *Table) explain(f *finding) string {
 	var sentences []string
 	switch {
@@ -84,7 +88,7 @@ func (t *Table) explain(f *finding) string {
 	return strings.Join(slices.Concat(sentences, t.lackOfCause(f), t.faultSentences(f), t.otherPoints(f)), " ")
 }
 
-// opening states the numbers of a finding.
+// opening returns the sentence that states a finding's values.
 func (t *Table) opening(f *finding) string {
 	m := f.subject.row.Measure
 	name, value := t.Protocols[f.subject.protocol], t.quantity(m, f.subject.estimate())
@@ -111,7 +115,8 @@ func (t *Table) opening(f *finding) string {
 	return fmt.Sprintf("For %s, the %s %s.", withSettings(name, where), t.labelAndVerb(m), value)
 }
 
-// otherPoints says whether the finding of one point holds for the others too.
+// otherPoints returns a sentence that states whether a finding about one data point also holds at
+// the other positions.
 func (t *Table) otherPoints(f *finding) []string {
 	if f.kind != ofPoint || len(t.plan.positions) == 1 {
 		return nil
@@ -122,7 +127,7 @@ func (t *Table) otherPoints(f *finding) []string {
 	}
 	label := t.labelOf(f.subject.row.Measure)
 	switch {
-	case t.omittedOverload(f) != "": // the variable does matter
+	case t.omittedOverload(f) != "": // an overloaded point shows that the variable does have an effect
 		return nil
 	case f.isFlat:
 		return []string{fmt.Sprintf("Varying %s hardly changes the %s%s.", list(names), label, t.overWholeRun())}
@@ -130,7 +135,8 @@ func (t *Table) otherPoints(f *finding) []string {
 	return []string{fmt.Sprintf("It is undecided whether varying %s changes the %s%s.", list(names), label, t.overWholeRun())}
 }
 
-// overWholeRun ends a clause that denies an effect, because a timeline beside it may show one during the fault.
+// overWholeRun returns a qualifier for statements that a variable has no effect. It is needed if
+// the study has a timeline, which may show a temporary effect during the fault.
 func (t *Table) overWholeRun() string {
 	if t.plan.study.Timeline {
 		return " over the whole run"
@@ -138,8 +144,9 @@ func (t *Table) overWholeRun() string {
 	return ""
 }
 
-// omittedOverload returns a sentence to append to a finding that has passed over overloaded points, or nothing.
-// Such points have no parts to explain, but they are the worst.
+// omittedOverload returns a sentence that mentions the overloaded data points that finding f
+// skipped, or "" if there are none. Such points have no components to explain, but they are the
+// worst results.
 func (t *Table) omittedOverload(f *finding) string {
 	protocol := f.subject.protocol
 	isSteady := func(r Row) bool { return !r.measured[protocol].Overloaded }
@@ -154,7 +161,7 @@ func (t *Table) omittedOverload(f *finding) string {
 	return fmt.Sprintf(" The service is overloaded at %d points, such as %s.", len(rows), where)
 }
 
-// verdictSentence says where two protocols differ most.
+// verdictSentence returns a sentence that states where two protocols differ most.
 func (t *Table) verdictSentence(f *finding) string {
 	m, other := f.subject.row.Measure, max(f.subject.protocol, f.other.protocol)
 	lead := t.Protocols[0] + " and " + t.Protocols[other] + " are different in " + t.labelOf(m)
@@ -164,7 +171,7 @@ func (t *Table) verdictSentence(f *finding) string {
 	return fmt.Sprintf("%s: %s.", withSettings(lead, t.plan.describe(f.subject.row.at)), t.bothValues(f))
 }
 
-// bothValues returns those of two protocols: "434 ms for Raft and 358 ms for Paxos".
+// bothValues formats the values of both protocols, as in "434 ms for Raft and 358 ms for Paxos".
 func (t *Table) bothValues(f *finding) string {
 	row := f.subject.row
 	of := func(protocol int) string {
@@ -190,7 +197,8 @@ func (t *Table) labelAndVerb(m Measure) string {
 	return t.labelOf(m) + " is"
 }
 
-// settingsOfCurve returns the setting of each end of a curve, and the one that they share.
+// settingsOfCurve returns the variable assignment at each of the finding's two data points, and the
+// assignment that they share, if any.
 func (t *Table) settingsOfCurve(f *finding) (subject, other, shared string) {
 	s, a, b := t.plan.study, f.subject.row.at, f.other.row.at
 	if a.vary.text == b.vary.text {
@@ -202,7 +210,7 @@ func (t *Table) settingsOfCurve(f *finding) (subject, other, shared string) {
 	return s.Vary.assignment(a.vary), s.Vary.assignment(b.vary), shared
 }
 
-// variableOfCurve returns the variable in which the two points of a finding differ.
+// variableOfCurve returns the variable in which the finding's two data points differ.
 func (t *Table) variableOfCurve(f *finding) Variable {
 	if f.subject.row.at.vary.text == f.other.row.at.vary.text {
 		return t.plan.study.By
@@ -210,7 +218,8 @@ func (t *Table) variableOfCurve(f *finding) Variable {
 	return t.plan.study.Vary
 }
 
-// quantity returns a value with its unit. It is rounded as on its bar, or else as in the table.
+// quantity formats an estimate with its unit. It uses the same precision as the stacked bars if
+// there are any, and otherwise the same precision as the table.
 func (t *Table) quantity(m Measure, e Estimate) string {
 	if math.IsInf(e.asShown(m).Value, 0) {
 		return "unbounded (overloaded)"
@@ -225,7 +234,7 @@ func (t *Table) quantity(m Measure, e Estimate) string {
 	return strings.TrimSpace(text + " " + t.unitOf(m))
 }
 
-// quantities returns two values: "362 and 361 ms".
+// quantities formats two estimates with their unit, as in "362 and 361 ms".
 func (t *Table) quantities(m Measure, a, b Estimate) string {
 	if a.AtLeast || b.AtLeast {
 		return t.quantity(m, a) + ", and " + t.quantity(m, b)
@@ -233,7 +242,7 @@ func (t *Table) quantities(m Measure, a, b Estimate) string {
 	return strings.TrimSuffix(t.quantity(m, a), " "+t.unitOf(m)) + " and " + t.quantity(m, b)
 }
 
-// proof states the experiment that explains a difference.
+// proof returns a sentence that describes the control experiment that explains a difference.
 func (t *Table) proof(p pair) string {
 	outcome := "most of the difference is gone"
 	if t.remainder(p).Verdict == Alike {
@@ -244,7 +253,8 @@ func (t *Table) proof(p pair) string {
 	return fmt.Sprintf("%s, %s: %s.", capitalised(p.subject.control), outcome, values)
 }
 
-// lackOfCause says that the experiments have not explained a difference.
+// lackOfCause returns a sentence stating that no control experiment explained the difference in f.
+// It returns nil if no experiments applied.
 func (t *Table) lackOfCause(f *finding) []string {
 	switch {
 	case f.kind != ofProtocols || !t.investigated || f.subject.row.Measure.isCustom:
@@ -257,7 +267,8 @@ func (t *Table) lackOfCause(f *finding) []string {
 	return []string{"No known cause explains the difference."}
 }
 
-// faultSentences say what becomes of the subject without faults. They name no fault that has not been blamed.
+// faultSentences describes how the finding's subject changes when faults are removed. It names only
+// the faults that an experiment has implicated.
 func (t *Table) faultSentences(f *finding) (sentences []string) {
 	m, subject := f.subject.row.Measure, "it"
 	switch f.kind {
@@ -265,7 +276,7 @@ func (t *Table) faultSentences(f *finding) (sentences []string) {
 		subject = t.Protocols[f.subject.protocol] + "'s number"
 	case ofCurve:
 		subject = "the result"
-		if t.variableOfCurve(f).name != faultsName { // the sentence would name the fault twice
+		if t.variableOfCurve(f).name != faultsName { // if the faults are varied, the sentence would name the fault twice
 			own, _, _ := t.settingsOfCurve(f)
 			subject += " with " + own
 		}
@@ -276,7 +287,7 @@ func (t *Table) faultSentences(f *finding) (sentences []string) {
 	}
 	for i, points := range f.proofs() {
 		control := points[0].control
-		if i == 0 && f.hasOneCause() && points[0].isOneFault { // the paragraph begins with its name
+		if i == 0 && f.hasOneCause() && points[0].isOneFault { // the paragraph has already named the fault
 			control = "without that fault"
 		}
 		sentences = append(sentences, fmt.Sprintf("%s, %s is %s.", capitalised(control), subject, t.quantity(m, points[0].estimate)))

@@ -14,29 +14,30 @@ import (
 	"quorumlab/sim"
 )
 
-// Groups are known only after the runs, because a workload doesn't list its operations. A table then has them as
-// the values of one more variable, so that findings, files and figures need no code of their own for groups. The
-// points of this variable share their runs.
+// Workloads do not declare their operation types, so the groups are known only after the runs. The
+// table then treats the groups as the values of an additional variable, which lets findings, files
+// and figures handle them without special cases. All values of this variable share the same runs.
 
-// Grouping says how a study splits its latencies. The zero value doesn't.
+// Grouping specifies how a study breaks down its latencies. The zero value disables grouping.
 type Grouping string
 
-// The groupings, as --group-by takes them.
+// The available groupings. Their values are the arguments of the --group-by flag.
 const (
 	OperationKind Grouping = "operation"
 	ClientRegion  Grouping = "region"
 )
 
-// maxGroups leaves room for a region for each server of the largest cluster.
+// maxGroups limits the number of groups. It is large enough for every server in the largest cluster
+// to be in a different region.
 const maxGroups = 20
 
-// The names of the groups for jobs that belong to no other.
+// Names of the fallback groups, for jobs that do not belong to any other group.
 const (
 	otherGroup = "other"
-	noRegion   = "none" // as the setting "regions" has it
+	noRegion   = "none" // matches the value of the "regions" setting
 )
 
-// groupOf returns the name of a job's group.
+// groupOf returns the name of the group that job j belongs to.
 func (g Grouping) groupOf(r *run, j served.Job) string {
 	regions := clientRegions(r.Scenario.World.Network.Regions)
 	switch {
@@ -46,13 +47,13 @@ func (g Grouping) groupOf(r *run, j served.Job) string {
 		return kindOf(fmt.Sprint(r.Operations[j.Operation()].Input))
 	case len(regions) == 0:
 		return noRegion
-	case j.Machine() < 1: // a user's driver has not said which client it was
+	case j.Machine() < 1: // a custom driver did not identify the client
 		return otherGroup
 	}
 	return regions[(j.Machine()-1)%len(regions)]
 }
 
-// kindOf returns the first word of an operation, without its arguments: "write" for "write(7)".
+// kindOf returns the first word of an operation's description, such as "write" for "write(7)".
 func kindOf(operation string) string {
 	operation = strings.TrimSpace(operation)
 	endsWord := func(r rune) bool { return !unicode.IsLetter(r) && r != '_' && r != '-' }
@@ -69,7 +70,8 @@ func clientRegions(r sim.Regions) []string {
 	return r.Servers
 }
 
-// groups returns a run for each group, which has only the jobs of that group. The one without a name has no jobs.
+// groups returns a copy of the run for each group, containing only that group's jobs. The entry for
+// "" contains no jobs.
 func (r *run) groups(g Grouping) map[string]*run {
 	all := make(map[string]*run)
 	for name, part := range r.served.Split(func(j served.Job) string { return g.groupOf(r, j) }) {
@@ -80,7 +82,8 @@ func (r *run) groups(g Grouping) map[string]*run {
 	return all
 }
 
-// inGroup returns the run with only the jobs of a position's group, if the position has one.
+// inGroup returns the run restricted to the jobs in the position's group, or r itself if the
+// position has no group.
 func (r *run) inGroup(g Grouping, at position) *run {
 	if at.group == "" {
 		return r
@@ -89,7 +92,7 @@ func (r *run) inGroup(g Grouping, at position) *run {
 	return cmp.Or(all[at.group], all[""])
 }
 
-// addGroups replaces the latencies of a run's outcome with those of each group.
+// addGroups replaces the latencies in outcome o with a separate outcome for each group.
 func (p *Plan) addGroups(o *outcome, r *run) error {
 	if p.study.GroupBy == "" {
 		return nil
@@ -104,14 +107,14 @@ func (p *Plan) addGroups(o *outcome, r *run) error {
 		o.groups[name].Timeline = group.timeline(p.study)
 	}
 	o.latencies = latencies{}
-	o.Timeline = o.groups[""].Timeline // it still says that the run has the fault
+	o.Timeline = o.groups[""].Timeline // contains no jobs, but still records that the run has the fault
 	if o.Causes != nil {
 		o.Causes.Jobs = nil
 	}
 	return nil
 }
 
-// inGroup returns the outcome of a position's group, or the whole one if the position has no group.
+// inGroup returns the outcome for the position's group, or o itself if the position has no group.
 func (o *outcome) inGroup(at position) *outcome {
 	if at.group == "" {
 		return o
@@ -119,7 +122,7 @@ func (o *outcome) inGroup(at position) *outcome {
 	return cmp.Or(o.groups[at.group], o.groups[""], o) // a run without a verdict has no groups
 }
 
-// validateGrouping checks what is known before the first run.
+// validateGrouping performs the checks on Study.GroupBy that are possible before the first run.
 func (p *Plan) validateGrouping() error {
 	const field = "group-by"
 	s := p.study
@@ -146,7 +149,7 @@ func (p *Plan) validateGrouping() error {
 	return nil
 }
 
-// validateGroups checks the groups that all runs together have.
+// validateGroups checks the groups that were found across all runs.
 func (p *Plan) validateGroups() error {
 	groups := p.groupNames()
 	if p.study.GroupBy == OperationKind && slices.Equal(groups, []string{otherGroup}) {
@@ -158,7 +161,7 @@ func (p *Plan) validateGroups() error {
 	return p.validateGroupCount(len(groups))
 }
 
-// validateGroupCount checks that the figures have room for a number of groups.
+// validateGroupCount returns an error if there are too many groups for the figures to show.
 func (p *Plan) validateGroupCount(groups int) error {
 	if groups > maxGroups {
 		return names.Errorf("group-by", "the runs have at least %d groups; want at most %d", groups, maxGroups)
@@ -166,8 +169,8 @@ func (p *Plan) validateGroupCount(groups int) error {
 	return p.study.validatePanels(groups * len(p.positions))
 }
 
-// groupNames returns the groups of all runs that have ended. Regions are in the order of their list, and reads
-// and writes come before other operations.
+// groupNames returns the names of the groups found in the completed runs. Regions are listed in
+// their configured order. Reads and writes are listed before other operations.
 func (p *Plan) groupNames() []string {
 	found := make(map[string]bool)
 	for _, o := range p.outcomes {
@@ -195,7 +198,8 @@ func (p *Plan) groupNames() []string {
 	return ordered
 }
 
-// withGroups returns a plan with the same runs, whose last variable has the groups as its values.
+// withGroups returns a plan that shares p's runs, but has an additional variable whose values are
+// the groups.
 func (p *Plan) withGroups() *Plan {
 	grouped := &Plan{
 		study:        p.study,
@@ -228,7 +232,7 @@ func (p *Plan) withGroups() *Plan {
 	return grouped
 }
 
-// withoutGroups returns the plan in which each position has its own runs.
+// withoutGroups returns the original plan, in which every position has separate runs.
 func (p *Plan) withoutGroups() *Plan { return cmp.Or(p.ungrouped, p) }
 
 func (g Grouping) variable(groups []string) Variable {
@@ -237,7 +241,7 @@ func (g Grouping) variable(groups []string) Variable {
 		v.label = "client's region"
 	}
 	v.read = func(raw any) value { return value{text: fmt.Sprint(raw), number: math.NaN()} }
-	if len(groups) == 0 { // the table needs a row that says why it has no number
+	if len(groups) == 0 { // the table needs at least one row to report the missing data
 		groups = []string{otherGroup}
 	}
 	for _, name := range groups {
@@ -246,7 +250,7 @@ func (g Grouping) variable(groups []string) Variable {
 	return v
 }
 
-// phrase names the jobs of a group in a figure: "clients in JP".
+// phrase describes a group in a figure, as in "clients in JP".
 func (g Grouping) phrase(group string) string {
 	switch {
 	case g == OperationKind:
@@ -257,7 +261,7 @@ func (g Grouping) phrase(group string) string {
 	return "clients in " + group
 }
 
-// lacksGroup reports whether no run of a point has an operation of the point's group.
+// lacksGroup reports whether none of a data point's runs contains an operation in its group.
 func (t *Table) lacksGroup(position, protocol int) bool {
 	if t.plan.positions[position].group == "" {
 		return false
@@ -266,7 +270,8 @@ func (t *Table) lacksGroup(position, protocol int) bool {
 	return len(valid) > 0 && !slices.ContainsFunc(valid, func(o *outcome) bool { return len(o.latencies.sorted) > 0 })
 }
 
-// withOperations leaves out the rows of groups that no protocol has. There is nothing to decide about these.
+// withOperations removes the rows for groups in which no protocol has any operations, because there
+// is nothing to compare in them.
 func withOperations(rows []Row) []Row {
 	return slices.DeleteFunc(slices.Clone(rows), func(r Row) bool {
 		return !slices.ContainsFunc(r.Estimates, func(e Estimate) bool { return e.missing != noOperations })

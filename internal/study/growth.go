@@ -11,33 +11,38 @@ import (
 	"quorumlab/sim"
 )
 
-// A mean latency or backlog describes a steady state. This file finds out whether the runs have reached one.
+// A mean latency or backlog is meaningful only in a steady state. This file determines whether the
+// runs reached a steady state.
 
-// growth says how the backlog of a point's runs develops.
+// growth classifies how the backlog develops during the runs of a data point.
 type growth int
 
 const (
 	steady     growth = iota
-	unsettled         // it changes so slowly that the runs still show their empty start
-	overloaded        // it grows up to the end
+	unsettled         // the backlog changes so slowly that its initial empty state biases the result
+	overloaded        // the backlog is still growing at the end of the runs
 )
 
-// batches is the number of equal parts of a run whose backlogs are compared.
+// batches is the number of equal intervals into which a run is divided to detect a trend in its
+// backlog.
 const batches = 8
 
-// backlogTrend is the mean backlog in each batch of a run.
+// backlogTrend records the mean backlog in each of a run's consecutive intervals.
 type backlogTrend struct {
 	Means [batches]float64 `json:"means"`
-	// Disturbed means that a fault began or ended in the window, which also changes the backlog.
+	// Disturbed indicates that a fault started or ended during the measurement window, which also
+	// affects the backlog.
 	Disturbed bool `json:"disturbed,omitempty"`
-	// Recovering means that the run ends while the backlog of a fault shrinks.
+	// Recovering indicates that the run ended while the backlog caused by a fault was still
+	// draining.
 	Recovering bool `json:"recovering,omitempty"`
 }
 
-// backlogTrend returns the zero value for a run whose backlog can't show an overload.
+// backlogTrend computes the run's backlog trend. The means are all zero if the backlog cannot
+// indicate overload, as with closed-loop clients or during a total outage.
 func (r *run) backlogTrend() (trend backlogTrend) {
 	if r.Messages == nil && !slices.ContainsFunc(r.Scenario.Clients, func(l lab.Load) bool { return l.Rate > 0 }) {
-		return trend // clients that wait for each answer slow down with the cluster
+		return trend // closed-loop clients slow down with the cluster, so no backlog builds up
 	}
 	flow := r.served.Flow()
 	phases := phasesOf(r.Faults, flow)
@@ -62,13 +67,13 @@ func (r *run) backlogTrend() (trend backlogTrend) {
 	return trend
 }
 
-// phase is a time in which no fault begins or ends.
+// phase is an interval during which the set of active faults does not change.
 type phase struct {
 	served.Span
 	active sim.Schedule
 }
 
-// phasesOf cuts a span at each start and end of a fault.
+// phasesOf splits a span into phases at the start and end of every fault.
 func phasesOf(faults sim.Schedule, whole served.Span) (phases []phase) {
 	ends := []time.Duration{whole.End}
 	for _, f := range faults {
@@ -93,9 +98,10 @@ func phasesOf(faults sim.Schedule, whole served.Span) (phases []phase) {
 	return phases
 }
 
-// lastingStretch returns the time that shows best whether the backlog would grow for ever, and whether it has
-// faults. That is the longest phase with the same faults as the last one, because the backlog of an outage that is
-// over says nothing about that. But if faults come and go in each batch, they are part of the steady state.
+// lastingStretch returns the interval that best shows whether the backlog would grow without bound,
+// and reports whether any faults are active in it. It chooses the longest phase with the same
+// faults as the final phase, because the backlog of a past outage is irrelevant. If every phase is
+// shorter than a batch, the faults are part of the steady state, and it returns the whole span.
 func lastingStretch(phases []phase, whole served.Span) (stretch served.Span, faulty bool) {
 	if !slices.ContainsFunc(phases, func(p phase) bool { return p.Length() > whole.Length()/batches }) {
 		return whole, true
@@ -109,7 +115,8 @@ func lastingStretch(phases []phase, whole served.Span) (stretch served.Span, fau
 	return longest.Span, len(longest.active) > 0
 }
 
-// endsRecovering reports whether the backlog has shrunk in the last phase, but is still far above that of the first.
+// endsRecovering reports whether the backlog shrank during the final phase, but is still far larger
+// than it was in the first phase.
 func (r *run) endsRecovering(phases []phase) bool {
 	const far = 5
 	jobs, last := r.served.Waiting(), phases[len(phases)-1]
@@ -119,14 +126,15 @@ func (r *run) endsRecovering(phases []phase) bool {
 	return len(phases) > 1 && at(last.End) < at(last.Start) && at(last.End) > far*max(1, served.Backlog(jobs, phases[0].Span))
 }
 
-// isRecovering reports whether most runs of a point are.
+// isRecovering reports whether most of a data point's runs ended while recovering from a fault.
 func isRecovering(bySeed []backlogTrend) bool {
 	others := slices.DeleteFunc(slices.Clone(bySeed), func(t backlogTrend) bool { return t.Recovering })
 	return 2*len(others) < len(bySeed)
 }
 
-// withoutClientTimeouts lets the jobs without an answer wait for ever. If nothing loses requests, they are still in
-// a server's queue, and the clients' timeout would only hide that it grows.
+// withoutClientTimeouts returns a copy of jobs in which those without a response wait forever. If
+// no requests are being lost, such jobs are still queued on a server, and the client timeout would
+// hide the growth of that queue.
 func withoutClientTimeouts(jobs []served.Job) []served.Job {
 	jobs = slices.Clone(jobs)
 	for i, j := range jobs {
@@ -137,7 +145,8 @@ func withoutClientTimeouts(jobs []served.Job) []served.Job {
 	return jobs
 }
 
-// growthOf judges the runs of a point together, because one run can't tell growth from chance.
+// growthOf classifies the backlog trend of a data point. It considers all runs together, because a
+// single run cannot distinguish growth from random variation.
 func growthOf(bySeed []backlogTrend) growth {
 	if len(bySeed) < FewestSeeds {
 		return steady
@@ -151,8 +160,8 @@ func growthOf(bySeed []backlogTrend) growth {
 		rises = append(rises, stats.Mean(t.Means[batches-2:])-stats.Mean(t.Means[:2]))
 	}
 	const (
-		minRise    = 0.25 // of the last backlog; one that grows evenly from zero has 0.86
-		minStep    = 0.1  // of the rise, from each quarter to the next; even growth has 0.33
+		minRise    = 0.25 // as a fraction of the final backlog; linear growth from zero yields 0.86
+		minStep    = 0.1  // between quarters, as a fraction of the total rise; linear growth yields 0.33
 		certainty  = 0.99
 		correlated = 0.45
 	)
@@ -172,8 +181,9 @@ func growthOf(bySeed []backlogTrend) growth {
 	return steady
 }
 
-// startFactor returns how much higher the backlog is without the first batch, which began empty. The upper end of
-// an interval allows for that. It is 1 if the backlog forgets quickly, or if faults decide it.
+// startFactor returns the factor by which the mean backlog would increase if the first batch, which
+// starts empty, were excluded. It is used to widen the upper bound of a confidence interval. The
+// factor is 1 if successive batches are uncorrelated, or if faults affect the backlog.
 func startFactor(bySeed []backlogTrend) float64 {
 	const correlated = 0.1
 	later := 0.0
@@ -196,8 +206,9 @@ func meanOfFirstBatch(bySeed []backlogTrend) (first float64) {
 	return first
 }
 
-// serialCorrelation is near zero if a batch has forgotten the one before it, and near one if it hasn't. It comes
-// from von Neumann's ratio of the mean square successive difference to the variance.
+// serialCorrelation estimates the correlation between the backlogs of successive batches, from
+// about 0 for independent batches to about 1. It is based on von Neumann's ratio of the mean square
+// successive difference to the variance.
 func serialCorrelation(bySeed []backlogTrend) float64 {
 	var all, squares []float64
 	for _, t := range bySeed {

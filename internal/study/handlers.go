@@ -9,7 +9,7 @@ import (
 	"quorumlab/linearizability"
 )
 
-// handlerDriver has consumers that may run a user's function.
+// handlerDriver is implemented by workload drivers whose consumers can run a user-supplied handler.
 type handlerDriver interface{ HandlerClients() []int }
 
 func hasHandlers(s lab.Scenario) bool {
@@ -20,8 +20,10 @@ func hasHandlers(s lab.Scenario) bool {
 	return ok && len(driver.HandlerClients()) > 0
 }
 
-// requireNoState makes a run of each position twice, before any other run. Only the first one finds the variables of
-// a queue's handler empty. Later ones would repeat exactly, with wrong numbers.
+// requireNoState returns an error if a queue handler keeps state between runs. It runs each
+// position twice and compares the results. It must be called before any other run, because only the
+// very first run sees the handler's variables in their initial state. Later runs could match each
+// other exactly while producing wrong measurements.
 func (p *Plan) requireNoState() error {
 	seed := p.study.FirstSeed
 	for _, at := range p.positions {
@@ -32,7 +34,7 @@ func (p *Plan) requireNoState() error {
 		first := lab.Run(s, p.study.Protocols[0], seed)
 		second := lab.Run(s, p.study.Protocols[0], seed)
 		if first.Messages == nil || second.Messages == nil {
-			continue // the study reports why
+			continue // the run failed, which the study will report later
 		}
 		if first.Fingerprint != second.Fingerprint || !first.Messages.Journal.SameStories(second.Messages.Journal) {
 			return &CallbackError{seed, fmt.Sprintf("seed %d: %v", seed, effects.ErrOutsideState)}

@@ -14,46 +14,49 @@ import (
 	"quorumlab/lab"
 )
 
-// Measure is a number that a study reports.
+// Measure is a metric that a study reports.
 type Measure struct {
-	name  string // in flags and files
+	name  string // identifier used in flags and files
 	about string
-	label string // in sentences and on axes
+	label string // display name used in sentences and on axes
 	unit  string
-	// For a queue, these replace the label and the unit if they are not empty.
+	// queueLabel and queueUnit, if not empty, override label and unit in queue scenarios.
 	queueLabel, queueUnit string
 
-	// A measure is a quantile of the latencies of all runs together, or else the mean of a number that
-	// each run has.
+	// If quantile is non-zero, the metric is that quantile of the pooled latencies of all runs.
+	// Otherwise, it is the mean of the per-run values that the function of computes.
 	quantile float64
 	of       func(r *run) reading
-	// periods returns what a measure of time adds up, so that a study can say why. Latencies need none.
+	// periods returns the intervals that make up a duration metric, so that they can be split into
+	// components. It is nil for latency metrics, which use the jobs instead.
 	periods func(r *run) []period
 
-	// margin, if it is not zero, is the largest difference that counts as alike, in the unit of the measure.
+	// margin, if non-zero, is an absolute equivalence margin in the metric's unit. It overrides
+	// Study.Margin.
 	margin       float64
-	maxValue     float64 // the highest possible value, or zero if there is none
+	maxValue     float64 // upper limit of the metric's range, or zero if it is unbounded
 	moreIsBetter bool
 	isLatency    bool
 	isBacklog    bool
-	isCustom     bool // a user's function computes it
+	isCustom     bool // whether the metric was created by MeasureFunc
 	needs        need
 	needsQueue   bool
 }
 
-// String returns the name that --measure takes.
+// String returns the metric's name, as accepted by the --measure flag.
 func (m Measure) String() string { return m.name }
 
-// About describes a built-in measure in one line.
+// About returns a one-line description of a built-in metric.
 func (m Measure) About() string { return m.about }
 
-// ForQueues reports whether only a scenario with a queue has the measure.
+// ForQueues reports whether the metric is available only in queue and log scenarios.
 func (m Measure) ForQueues() bool { return m.needsQueue }
 
-// growsWithBacklog reports whether the measure has no steady value in an overloaded cluster.
+// growsWithBacklog reports whether the metric grows without bound when the cluster is overloaded.
 func (m Measure) growsWithBacklog() bool { return m.isLatency || m.isBacklog }
 
-// AvailabilityWith returns the measure of availability for which an outage lasts at least for a threshold.
+// AvailabilityWith returns an availability metric in which a response gap counts as an outage only
+// if it lasts at least threshold.
 func AvailabilityWith(threshold time.Duration) Measure {
 	m := Measure{
 		name: "availability", about: "the share of the time without an outage: 100 ms without any answer, or 1 s with availability-1s",
@@ -68,7 +71,7 @@ func AvailabilityWith(threshold time.Duration) Measure {
 	return m
 }
 
-// Percentile returns the measure for a percentile of latency, such as 99.9.
+// Percentile returns the metric for a latency percentile, such as 99.9.
 func Percentile(percent float64) Measure {
 	name := "p" + strconv.FormatFloat(percent, 'f', -1, 64)
 	m := Measure{
@@ -82,7 +85,7 @@ func Percentile(percent float64) Measure {
 	return m
 }
 
-// MeasureFunc returns a measure that a function computes from each run.
+// MeasureFunc returns a custom metric that is computed by calling the given function on each run.
 func MeasureFunc(label, unit string, of func(r *lab.Result) float64) Measure {
 	m := Measure{name: label, label: label, unit: unit, isCustom: true}
 	if of != nil {
@@ -95,7 +98,7 @@ func MeasureFunc(label, unit string, of func(r *lab.Result) float64) Measure {
 	return m
 }
 
-// The built-in measures, besides percentiles. Package comparison explains them.
+// The built-in metrics other than percentiles. They are documented in package comparison.
 var (
 	Mean = Measure{
 		name: "mean", about: "the mean of these times",
@@ -190,7 +193,7 @@ var (
 	}
 )
 
-// Measures lists the built-in measures, with the usual percentiles.
+// Measures returns the built-in metrics, including the p50 and p99 latencies.
 func Measures() []Measure {
 	return []Measure{
 		Percentile(50), Percentile(99), Mean, Throughput, Availability, Answered, LongestGap, Leaderless, FirstLeader,
@@ -199,8 +202,8 @@ func Measures() []Measure {
 	}
 }
 
-// MeasureNamed finds a built-in measure. A percentile has a name such as p99.9, and availability
-// may have its threshold, as in availability-1s.
+// MeasureNamed returns the built-in metric with the given name. It accepts any percentile, such as
+// p99.9, and availability with a custom outage threshold, such as availability-1s.
 func MeasureNamed(name string) (Measure, error) {
 	if text, ok := strings.CutPrefix(name, "availability-"); ok {
 		threshold, err := time.ParseDuration(text)

@@ -13,10 +13,11 @@ import (
 	"quorumlab/sim"
 )
 
-// warning says where the runs are not what the reader may assume.
+// warning alerts the reader that the runs differ from what they might expect.
 type warning struct {
 	text string
-	// brief stands on the figure. It is empty if the warning doesn't change what the figure means.
+	// brief is the short form that is printed on the figure. It is empty if the warning does not
+	// affect how the figure should be interpreted.
 	brief string
 }
 
@@ -107,7 +108,8 @@ func (t *Table) allWarnings() (all []warning) {
 	return append(all, t.configurationWarnings()...)
 }
 
-// discardedShare names the largest share of a run's messages. Old files don't have it.
+// discardedShare describes the largest percentage of messages that any run discarded. Older result
+// files do not record this percentage, so it falls back to "some messages".
 func (t *Table) discardedShare() string {
 	maxFraction := 0.0
 	for _, o := range t.plan.outcomes {
@@ -121,7 +123,8 @@ func (t *Table) discardedShare() string {
 	return fmt.Sprintf("up to %.0f %% of a run's messages", math.Ceil(100*maxFraction))
 }
 
-// hasUnevenRegions reports whether clients with different loads follow the list of the servers' regions.
+// hasUnevenRegions reports whether clients are assigned to the servers' regions in round-robin
+// order, in a way that may load the regions unequally.
 func (t *Table) hasUnevenRegions() bool {
 	return slices.ContainsFunc(t.plan.positions, func(at position) bool {
 		s := scenarioForSeed(at.scenario, t.plan.study.FirstSeed).WithDefaults()
@@ -136,7 +139,8 @@ func (t *Table) hasUnevenRegions() bool {
 	})
 }
 
-// hasFreeBytes reports whether a study sets the size of values, although that can't change what it measures.
+// hasFreeBytes reports whether the study sets value-size although bandwidth is unlimited, so that
+// the setting cannot affect metrics such as latency.
 func (t *Table) hasFreeBytes() bool {
 	seed := t.plan.study.FirstSeed
 	isSize := func(setting string) bool { return strings.HasPrefix(setting, "value-size=") }
@@ -156,7 +160,8 @@ func (t *Table) hasFreeBytes() bool {
 	return setsSize && slices.ContainsFunc(t.plan.study.Measure, func(m Measure) bool { return m.name != Bytes.name })
 }
 
-// Caption says what a reader of a figure needs who sees nothing else. It is in the description of an SVG file.
+// Caption returns a self-contained description of the setup, method and caveats, for readers who
+// see only the figure. It is stored in the SVG description.
 func (t *Table) Caption() string {
 	sentences := []string{fmt.Sprintf("Bands and error bars are 95 %% intervals from %d seeds.", t.Seeds)}
 	if t.anyRun(func(o *outcome) bool { return o.hasLeader }) {
@@ -169,7 +174,7 @@ func (t *Table) Caption() string {
 	return strings.Join(sentences, " ")
 }
 
-// reasonsForBounds says why some points are only lower bounds.
+// reasonsForBounds returns the distinct reasons why some estimates are only lower bounds.
 func (t *Table) reasonsForBounds() (reasons []string) {
 	for _, row := range t.Rows {
 		for _, e := range row.Estimates {
@@ -181,7 +186,7 @@ func (t *Table) reasonsForBounds() (reasons []string) {
 	return distinct(reasons)
 }
 
-// bounds explains the points that have no upper end.
+// bounds returns notes that explain the estimates that are lower bounds or overloaded.
 func (t *Table) bounds() (all []string) {
 	if reasons := t.reasonsForBounds(); len(reasons) > 0 {
 		all = append(all, "A point with ≥ or an arrow is a lower bound, because "+strings.Join(reasons, ", or ")+".")
@@ -204,7 +209,8 @@ func (t *Table) whyAtLeast(m Measure, e Estimate) string {
 	return "some operations got no answer"
 }
 
-// hidesFailedRequests reports whether a point has failed more than a hundredth of its requests, and no measure says so.
+// hidesFailedRequests reports whether more than 1% of the requests failed at some data point, and
+// the study does not include the Answered metric that would reveal it.
 func (t *Table) hidesFailedRequests() bool {
 	points := t.plan.RunsPerSeed()
 	excess := make([]int, points)
@@ -214,7 +220,7 @@ func (t *Table) hidesFailedRequests() bool {
 	return slices.Max(excess) > 0 && indexOf(t.plan.study.Measure, Answered) < 0
 }
 
-// Notes lists the cautions, and what explains the method further.
+// Notes returns the warnings about the results, followed by further details of the method.
 func (t *Table) Notes() []string {
 	return append(textsOf(t.ignoredWarnings()), t.notesBelowAnswer()...)
 }
@@ -227,7 +233,7 @@ func (t *Table) notesBelowAnswer() []string {
 	return notes
 }
 
-// cautions lists what a reader must know in order not to misread the numbers.
+// cautions returns the warnings that a reader needs in order to interpret the results correctly.
 func (t *Table) cautions() (notes []string) {
 	s := t.plan.study
 	notes = slices.Concat(t.NoVerdict(), t.warnings(), t.bounds(), t.timelineNotes(), t.whyWarnings())

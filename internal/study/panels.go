@@ -7,78 +7,86 @@ import (
 	"strings"
 )
 
-// Panel is a pair of axes with its curves. Package comparison and the player both draw from it, so their
-// figures agree.
+// Panel describes a single chart: a pair of axes and its curves. Package comparison and the player
+// both render panels, so their figures are consistent.
 type Panel struct {
 	Heading  string    `json:"heading"`
 	X        Axis      `json:"x"`
 	Y        Axis      `json:"y"`
 	Curves   []Curve   `json:"curves"`
 	Formulas []Curve   `json:"formulas"`
-	Shades   []Shade   `json:"shades,omitempty"` // of a timeline
+	Shades   []Shade   `json:"shades,omitempty"` // shaded fault periods, in a timeline
 	Controls []Control `json:"controls,omitempty"`
-	// HasFinding means that the finding of a Slide is about this panel.
+	// HasFinding indicates that this panel shows the data for the slide's finding.
 	HasFinding bool `json:"-"`
-	// Key says what the names of the curves of a Slide are, if these are values.
+	// Key is the title of the legend, if the curves are named after the values of a variable.
 	Key string `json:"-"`
 
-	by int // the index of its value of By
+	by int // index of the panel's value of Study.By
 }
 
-// Axis is an axis of a panel.
+// Axis describes the x or y axis of a panel.
 type Axis struct {
 	Label string `json:"label"`
-	Unit  string `json:"unit,omitempty"` // of the Ticks of a variable
+	Unit  string `json:"unit,omitempty"` // unit of Ticks, if the axis shows a variable
 	Log   bool   `json:"log"`
-	// Min and Max enclose the data.
+	// Min and Max are the range of the data.
 	Min float64 `json:"min"`
 	Max float64 `json:"max"`
-	// Ticks are the values of the variable. If these are no numbers, Names has them, for the places 0, 1, 2, ...
+	// Ticks lists the values of a numeric variable. For a categorical variable, Names lists the
+	// values instead, which are plotted at 0, 1, 2 and so on.
 	Ticks []float64 `json:"ticks"`
 	Names []string  `json:"names"`
-	// Labels replace the numbers of the Ticks, on an axis of percentiles.
+	// Labels overrides the text shown for each tick on a percentile axis.
 	Labels []string `json:"labels,omitempty"`
 }
 
-// Curve has points in ascending order of X.
+// Curve is a series of points in ascending order of X.
 type Curve struct {
 	Name     string  `json:"name"`
-	Protocol string  `json:"protocol"` // as links have it; empty for a formula
+	Protocol string  `json:"protocol"` // the protocol's name as used in URLs; empty for a formula
 	Points   []Point `json:"points"`
-	// Labelled are the points that the finding of a Slide names. Their Text is the number.
+	// Labelled lists the points that the slide's finding refers to. Each is annotated with its
+	// Text.
 	Labelled []Point `json:"-"`
 }
 
-// Point is an estimate at a place. Its numbers are NaN if there is none.
+// Point is an estimate plotted at X. Y, Low and High are NaN if there is no estimate.
 type Point struct {
 	X       float64 `json:"x"`
 	Y       Number  `json:"y"`
 	Low     Number  `json:"low"`
 	High    Number  `json:"high"`
 	AtLeast bool    `json:"atLeast"`
-	// Overloaded points have no Y if their measure is a mean.
+	// Overloaded indicates that the backlog was still growing. If the metric is a mean, Y is then
+	// NaN.
 	Overloaded bool   `json:"overloaded"`
-	Text       string `json:"text"` // as the table has it
-	// Name has the protocol and the values of the variables, in a panel of means.
+	Text       string `json:"text"` // the value, formatted as in the table
+	// Name identifies the protocol and the variables' values. It is set only in the main figure.
 	Name string `json:"name,omitempty"`
-	// Settings are the values of the variables that are settings, as lab.Scenario.With takes them.
+	// Settings lists the settings that reproduce this point, in the form accepted by
+	// lab.Scenario.With.
 	Settings []string `json:"settings"`
-	// Seed is that of the run which has this value, in a distribution over the runs.
+	// Seed identifies the run that produced this value. It is set only in a distribution across
+	// runs.
 	Seed uint64 `json:"seed,omitempty"`
 
-	// ID is for [Table.Example].
+	// ID identifies the point in calls to [Table.Example].
 	ID int `json:"id"`
-	// Parts add up to Y. Only the times of a study with Why have them.
+	// Parts lists the components of Y. It is set only for durations, and only if Study.Why is set.
 	Parts []TimePart `json:"parts,omitempty"`
-	// Limit names what limits the throughput, in a study with Why.
+	// Limit names the throughput bottleneck, if Study.Why is set.
 	Limit string `json:"limit,omitempty"`
-	// Busy has the resources of such a point.
+	// Busy lists the utilisation of each resource. It is set only for throughput, and only if
+	// Study.Why is set.
 	Busy []BusyShare `json:"busy,omitempty"`
-	// Verdict compares the point of a Slide with that of the first protocol. It may be empty.
+	// Verdict is the result of comparing this point with the first protocol. It is set only if the
+	// slide marks verdicts individually.
 	Verdict Verdict `json:"-"`
 }
 
-// Title returns the title of the study, or else says what it measures.
+// Title returns Study.Title, or a default title that names the protocols, the variable and the
+// scenario.
 func (t *Table) Title() string {
 	s := t.plan.study
 	if s.Title != "" {
@@ -88,19 +96,20 @@ func (t *Table) Title() string {
 	if s.Vary.isSet() {
 		title += ", by " + s.Vary.label
 	}
-	if s.Scenario.Name != "" { // its title may no longer be true with other settings
+	if s.Scenario.Name != "" { // use the scenario's name, because changed settings may invalidate its title
 		title += ", in " + s.Scenario.Name
 	}
 	return title
 }
 
-// maxPanels is how many panels a figure can show before their text gets too small.
+// maxPanels is the maximum number of panels that a figure can show with legible text.
 const maxPanels = 2 * panelsInRow
 
 const panelsInRow = 3
 
-// Panels lays the results out. Each measure has a panel. The values of a second variable get panels of
-// their own if there are several protocols and enough room, and otherwise curves.
+// Panels lays out the results, with one panel per metric. Each value of a second variable is shown
+// in a separate panel if there are multiple protocols and the panels fit, and as a separate curve
+// otherwise.
 func (t *Table) Panels() (panels []Panel) {
 	s := t.plan.study
 	values := len(s.Vary.orOne())
@@ -129,13 +138,14 @@ func (t *Table) Panels() (panels []Panel) {
 			panels = append(panels, together)
 		}
 	}
-	if separate && len(s.Measure) == panelsInRow { // each value of By gets a row
+	if separate && len(s.Measure) == panelsInRow { // arrange the panels in one row for each value of By
 		slices.SortStableFunc(panels, func(a, b Panel) int { return a.by - b.by })
 	}
 	return panels
 }
 
-// curves returns a curve for each protocol, through rows with all values of Vary.
+// curves returns one curve per protocol. The rows must hold one metric at successive values of
+// Vary.
 func (t *Table) curves(rows []Row, by string) (curves []Curve) {
 	for protocol := range t.Protocols {
 		c := t.newCurve(protocol, by)
@@ -152,7 +162,8 @@ func (t *Table) curves(rows []Row, by string) (curves []Curve) {
 	return curves
 }
 
-// pointAt returns the point of an estimate, in the row with a place among the values of Vary.
+// pointAt converts an estimate in the given row to a point. Its X is the value of Vary if that is
+// numeric, and the given index otherwise.
 func (t *Table) pointAt(row Row, place int, e Estimate) Point {
 	s := t.plan.study
 	point := Point{
@@ -162,7 +173,7 @@ func (t *Table) pointAt(row Row, place int, e Estimate) Point {
 	if math.IsInf(e.Value, 0) {
 		point.Y = Number(math.NaN())
 	}
-	if e.AtLeast || math.IsInf(e.Value, 0) { // an interval would promise an upper end
+	if e.AtLeast || math.IsInf(e.Value, 0) { // drawing an interval would imply an upper bound
 		point.Low, point.High = point.Y, point.Y
 	}
 	if s.Vary.isNumeric() {
@@ -183,10 +194,11 @@ func (t *Table) pointName(at position, protocol int) string {
 	return strings.Join(words, ", ")
 }
 
-// newCurve returns the curve of a protocol, without points. The suffix tells it from the protocol's other curves.
+// newCurve returns an empty curve for a protocol. The suffix distinguishes it from the protocol's
+// other curves.
 func (t *Table) newCurve(protocol int, suffix string) Curve {
 	name := t.Protocols[protocol]
-	if t.plan.isQueue && len(t.Protocols) == 1 { // the curve is about the queue, not about what replicates it
+	if t.plan.isQueue && len(t.Protocols) == 1 { // name the curve after the queue, rather than just its replication protocol
 		name = t.worded("queue on ") + name
 	}
 	return Curve{Name: strings.TrimSuffix(name+", "+suffix, ", "), Protocol: t.plan.study.Protocols[protocol].Name}
@@ -211,14 +223,15 @@ func (t *Table) xAxis() Axis {
 	return axis
 }
 
-// isGeometric reports whether ascending values span a factor of ten, and are more evenly spaced on a
-// logarithmic axis than on a linear one.
+// isGeometric reports whether a logarithmic axis suits the values, which must be in ascending
+// order. The values must span at least a factor of ten, and be more evenly spaced on a logarithmic
+// axis than on a linear one.
 func isGeometric(values []float64) bool {
 	first, last := values[0], values[len(values)-1]
 	if first <= 0 || last < 10*first || len(values) < 3 {
 		return false
 	}
-	linear, logarithmic := 0.0, 0.0 // the largest step, as a share of the axis
+	linear, logarithmic := 0.0, 0.0 // largest step on each kind of axis, as a fraction of its length
 	for i, v := range values[1:] {
 		linear = max(linear, (v-values[i])/(last-first))
 		logarithmic = max(logarithmic, math.Log(v/values[i])/math.Log(last/first))
@@ -226,11 +239,11 @@ func isGeometric(values []float64) bool {
 	return logarithmic < linear
 }
 
-// logarithmicSpan is the factor between the lowest and the highest value from which the lowest would
-// disappear on a linear axis.
+// logarithmicSpan is the ratio of the highest to the lowest value at which an axis becomes
+// logarithmic, because the lowest values would be invisible on a linear axis.
 const logarithmicSpan = 30
 
-// yAxis returns the axis that all panels of a measure share.
+// yAxis returns the y axis shared by all panels for metric m.
 func (t *Table) yAxis(m Measure) Axis {
 	var values, ends []float64
 	for _, row := range t.rowsOf(m) {
@@ -247,7 +260,8 @@ func (t *Table) yAxis(m Measure) Axis {
 		}
 	}
 	axis := Axis{Label: withUnit(t.labelOf(m), t.unitOf(m))}
-	if m.unit == "ms" && !m.isLatency && m.name != ConfirmTime.name { // "longest" could be read as the longest of all runs
+	// "longest" could be misread as the maximum across all runs
+	if m.unit == "ms" && !m.isLatency && m.name != ConfirmTime.name {
 		axis.Label = withUnit(t.labelOf(m)+", mean of the runs", m.unit)
 	}
 	if len(values) == 0 {
@@ -255,16 +269,17 @@ func (t *Table) yAxis(m Measure) Axis {
 	}
 	lowest, highest := slices.Min(values), slices.Max(values)
 	axis.Log = m.maxValue == 0 && lowest > 0 && highest >= logarithmicSpan*lowest
-	// One wide interval must not flatten the curves.
+	// Limit the range, so that a single wide confidence interval does not flatten the curves.
 	ends = append(ends, t.predictions(m)...)
 	axis.Min, axis.Max = min(lowest, slices.Min(ends)), max(highest, min(slices.Max(ends), 2*highest))
-	if lowest <= 0 || !t.plan.study.Vary.isNumeric() { // rare events, signed numbers and error bars need their whole interval
+	// Show the whole confidence interval for rare events, signed values and error bars.
+	if lowest <= 0 || !t.plan.study.Vary.isNumeric() {
 		axis.Max = max(highest, slices.Max(ends))
 	}
 	switch {
 	case axis.Log:
 		axis.Min = max(axis.Min, lowest/2)
-	case m.margin > 0: // what matters is the distance from 100
+	case m.margin > 0: // for a percentage, the distance from 100 is what matters
 		axis.Min, axis.Max = min(axis.Min, m.maxValue-m.margin), m.maxValue
 	default:
 		axis.Min = min(axis.Min, 0)
@@ -272,7 +287,7 @@ func (t *Table) yAxis(m Measure) Axis {
 	return axis
 }
 
-// predictions returns what the formulas of a measure give, where that is finite.
+// predictions returns the finite values that the formulas predict for metric m.
 func (t *Table) predictions(m Measure) (all []float64) {
 	for _, formula := range t.formulas(m) {
 		for _, p := range formula.Points {
@@ -282,7 +297,8 @@ func (t *Table) predictions(m Measure) (all []float64) {
 	return all
 }
 
-// formulas returns the lines of a measure's formulas. They are smooth, unless the variable is a count.
+// formulas returns a curve for each formula that predicts metric m. The curves are densely sampled,
+// unless the variable takes only integer values.
 func (t *Table) formulas(m Measure) (curves []Curve) {
 	for _, f := range t.plan.study.Formulas {
 		if f.Measure.name != m.name {

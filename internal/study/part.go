@@ -12,17 +12,18 @@ import (
 	"quorumlab/internal/text/shell"
 )
 
-// Part is a shard of a study. A run depends only on its settings and its seed. So the outcomes of all parts give
-// the same table as one machine.
+// Part is one shard of a study. Each run depends only on its settings and seed, so merging the
+// results of all shards produces the same table as running the study on one machine.
 type Part struct {
 	Request Request
 	Shard   shard.Shard
-	Program string // identifies the code that makes the runs
-	Path    string // of the file of results
+	Program string // identifies the build that performs the runs
+	Path    string // path of the results file
 }
 
-// Run makes the runs of a part that its file doesn't have yet, and returns how many the part has in all, and how
-// many of them have no verdict. Errors are those of [Run].
+// Run performs the shard's runs that are not yet in its results file. It returns the total number
+// of runs in the shard, and the number without a verdict. It returns the same errors as the
+// function [Run].
 func (part Part) Run(ctx context.Context, workers int, progress func(done, all int)) (runs, unchecked int, err error) {
 	err = part.Request.withPlan(func(plan *Plan) error {
 		file, saved, err := openShard(part)
@@ -49,7 +50,8 @@ func (r Request) withPlan(do func(*Plan) error) error {
 	return s.withPlan(do)
 }
 
-// shardOf returns the number of the shard that has a run. Each gets all kinds of points, because some are slower.
+// shardOf returns the number of the shard that a run belongs to. The assignment rotates with the
+// seed, so that slow data points are spread evenly across the shards.
 func (p *Plan) shardOf(number, shards int) int {
 	seed, point := number/p.RunsPerSeed(), number%p.RunsPerSeed()
 	return 1 + (seed+point)%shards
@@ -72,26 +74,28 @@ func (p *Plan) runAndSave(ctx context.Context, workers int, numbers []int, file 
 	}, func(done int) { progress(done, len(numbers)) })
 }
 
-// Incomplete is the error for a study that lacks the results of some shards.
+// Incomplete is the error that Merge returns if the results of some shards are missing.
 type Incomplete struct{ Missing []shard.Missing }
 
 func (e *Incomplete) Error() string { return fmt.Sprintf("%d parts are missing", len(e.Missing)) }
 
-// ErrNotDeterministic means that a run had different results on two machines, so the study has no verdict.
+// ErrNotDeterministic indicates that a run produced different results on two machines, so the study
+// has no verdict.
 var ErrNotDeterministic = errors.New("the program is not deterministic")
 
-// ErrOtherBuild means that a run has failed with the program that wrote the results, and passes with this one.
+// ErrOtherBuild indicates that a run failed with the build that wrote the results, but passes with
+// the current build.
 var ErrOtherBuild = errors.New("it has failed with the build of quorumlab that wrote the files; merge them with that build, or run the study again")
 
-// Origin says how the files of a study were made.
+// Origin describes how a study's result files were produced.
 type Origin struct {
 	Request Request
-	// OtherBuild means that another program has made the runs and measured them.
+	// OtherBuild indicates that the runs were performed and measured by a different build.
 	OtherBuild bool
 }
 
-// Merge reads the files of a study's parts, and returns its table. Errors are those of [Run], an *Incomplete,
-// [ErrNotDeterministic] or [ErrOtherBuild].
+// Merge reads the result files of a study's shards, and returns the combined table. In addition to
+// the errors of [Run], it may return an *Incomplete, [ErrNotDeterministic] or [ErrOtherBuild].
 func Merge(paths []string, program string) (table *Table, origin Origin, err error) {
 	head, saved, files, err := readShards(paths)
 	if err != nil {
@@ -114,7 +118,8 @@ func Merge(paths []string, program string) (table *Table, origin Origin, err err
 	return table, origin, err
 }
 
-// restore takes saved outcomes. It makes a run that has failed again, because a report needs the whole run.
+// restore loads saved outcomes into the plan. It reruns any run that failed, because the failure
+// report needs the complete run.
 func (p *Plan) restore(saved outcomes, origin Origin) (differing error) {
 	for _, number := range slices.Sorted(maps.Keys(saved)) {
 		o := saved[number]
@@ -128,14 +133,15 @@ func (p *Plan) restore(saved outcomes, origin Origin) (differing error) {
 		if err := p.Run(number); err != nil {
 			return err
 		}
-		if differing == nil && p.outcomes[number].NoVerdict == "" { // a later run may still show a failure
+		// keep going, because a later failure may still be reproducible
+		if differing == nil && p.outcomes[number].NoVerdict == "" {
 			differing = origin.passesHere(number)
 		}
 	}
 	return differing
 }
 
-// passesHere returns the error for a saved failure that this program can't repeat.
+// passesHere returns the error for a saved failure that the current build cannot reproduce.
 func (o Origin) passesHere(run int) error {
 	if o.OtherBuild {
 		return fmt.Errorf("run %d passes here, but %w", run, ErrOtherBuild)

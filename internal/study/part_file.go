@@ -14,14 +14,16 @@ import (
 	"quorumlab/lab"
 )
 
-// The file of a part has one JSON object in each line: first a shardHeader, and then a savedRun for each run that has
-// ended. A measure may mean something else in another program. So the runs of two programs are never mixed: any
-// program can merge the files, but only the one that has written them can continue them.
+// A shard's results file contains one JSON object per line: a shardHeader, followed by a savedRun
+// for each completed run. Metric definitions can change between builds, so runs from different
+// builds are never mixed. Any build can merge the files, but only the build that wrote a file can
+// append to it.
 
-// PartFormat is in the first line of the file of a part.
+// PartFormat identifies a study's shard file. It is stored in the format field of the first line.
 const PartFormat = "quorumlab study"
 
-// Only a study with groups has the later version. Earlier releases refuse it, since they would find no latencies.
+// File format versions. Only studies with groups use groupsVersion, so that earlier releases reject
+// these files rather than find no latencies in them.
 const (
 	shardVersion  = 2
 	groupsVersion = 3
@@ -36,7 +38,7 @@ type shardHeader struct {
 	Shards  int     `json:"shards"`
 }
 
-// matches returns an error unless two heads are of the same study.
+// matches returns an error unless both headers come from the same build and the same study.
 func (h shardHeader) matches(other shardHeader) error {
 	switch {
 	case h.Program != other.Program:
@@ -47,14 +49,14 @@ func (h shardHeader) matches(other shardHeader) error {
 	return nil
 }
 
-// outcomes has the outcome of each run by its number, or nil if the run has failed.
+// outcomes maps each run number to its outcome, or to nil if the run failed.
 type outcomes map[int]*outcome
 
 type savedRun struct {
 	Run    int  `json:"run"`
 	Failed bool `json:"failed,omitempty"`
 
-	// These are packed, because JSON has neither NaN nor infinity.
+	// These fields use a binary encoding, because JSON cannot represent NaN or infinity.
 	Values     []byte `json:"values,omitempty"`
 	Latencies  []byte `json:"latencies,omitempty"`
 	ExactBelow uint64 `json:"exactBelow,omitempty"`
@@ -75,7 +77,7 @@ type savedRun struct {
 	details
 }
 
-// isValid reports whether a table can be made from a run in a file.
+// isValid reports whether a run loaded from a file is consistent enough to be used in a table.
 func (r savedRun) isValid() bool {
 	for _, group := range r.Groups {
 		if group.Failed || len(group.Values) != len(r.Values) || !group.isValid() {
@@ -140,7 +142,7 @@ func (r savedRun) outcome() *outcome {
 	}
 }
 
-// packed is a list of numbers that JSON has as one short text.
+// packed is a slice of numbers that is encoded in JSON as a single base64 string.
 type packed []float64
 
 // MarshalJSON implements json.Marshaler.
@@ -170,7 +172,8 @@ func unpack(b []byte) (numbers []float64) {
 
 var errNotShardFile = fmt.Errorf("not the results of a study: want %q in the field format", PartFormat)
 
-// shardReader collects the lines of a file. If a run is in it twice, it had failed and was made again.
+// shardReader accumulates the lines of a shard file. A run appears twice if it failed and was
+// retried, in which case the later line wins.
 type shardReader struct {
 	head  shardHeader
 	saved outcomes
@@ -203,7 +206,8 @@ func (r *shardReader) readHead(line []byte) error {
 	return nil
 }
 
-// readShard reads the file of a part, and returns the length of its whole lines.
+// readShard parses the contents of a shard file. The result whole is the total length of its
+// complete lines.
 func readShard(text []byte) (head shardHeader, saved outcomes, whole int64, err error) {
 	var r shardReader
 	whole, err = shard.ReadLines(bytes.NewReader(text), r.readLine)
@@ -213,7 +217,7 @@ func readShard(text []byte) (head shardHeader, saved outcomes, whole int64, err 
 	return r.head, r.saved, whole, err
 }
 
-// readShards reads the files of one study.
+// readShards reads and merges the shard files of a single study.
 func readShards(paths []string) (first shardHeader, all outcomes, files shard.Files, err error) {
 	all = outcomes{}
 	files = shard.NewFiles()
@@ -236,7 +240,8 @@ func readShards(paths []string) (first shardHeader, all outcomes, files shard.Fi
 	return first, all, files, err
 }
 
-// add adds the outcomes of another file. A run that is in both counts once, and a failure is never left out.
+// add merges in the outcomes from another file. A run that appears in both is counted once, and a
+// failure always takes precedence.
 func (o outcomes) add(more outcomes) error {
 	for _, number := range slices.Sorted(maps.Keys(more)) {
 		next := more[number]
@@ -250,7 +255,8 @@ func (o outcomes) add(more outcomes) error {
 	return nil
 }
 
-// openShard creates the file of a part, or reads what an earlier attempt has left there.
+// openShard creates a shard's results file, or opens an existing file and returns the outcomes that
+// it already contains.
 func openShard(part Part) (*shard.Journal, outcomes, error) {
 	want := shardHeader{PartFormat, shardVersion, part.Program, part.Request, part.Shard.Number, part.Shard.Count}
 	if part.Request.GroupBy != "" {
@@ -275,7 +281,8 @@ func openShard(part Part) (*shard.Journal, outcomes, error) {
 	return journal, earlier.saved, nil
 }
 
-// checkContinues returns an error unless a part can continue the file of an earlier one.
+// checkContinues returns an error unless the shard described by h may append to a file with the
+// earlier header.
 func (h shardHeader) checkContinues(earlier shardHeader) error {
 	if earlier.Format == "" { // the file is new
 		return nil

@@ -17,8 +17,9 @@ import (
 	"quorumlab/sim"
 )
 
-// Run makes all runs of a study, on one worker for each core unless a number is given. If several runs fail,
-// it returns the error of the first one in their order. Progress may be nil.
+// Run performs all runs of a study, and returns the results. If workers is zero, it uses one worker
+// per core. If multiple runs fail, it returns the error of the lowest-numbered run. The progress
+// function may be nil.
 func Run(ctx context.Context, s Study, workers int, progress func(done, all int)) (*Table, error) {
 	var table *Table
 	err := s.withPlan(func(plan *Plan) error {
@@ -34,7 +35,8 @@ func Run(ctx context.Context, s Study, workers int, progress func(done, all int)
 	return table, nil
 }
 
-// continueProgress returns a function that adds batches of runs to those that have ended. Progress may be nil.
+// continueProgress returns a progress callback for additional batches of runs, which continues
+// counting from the number of runs that have already ended. The progress function may be nil.
 func continueProgress(ended int, progress func(done, all int)) func(done, all int) {
 	return func(done, all int) {
 		ended++
@@ -54,7 +56,8 @@ func parallelRunner(ctx context.Context, workers int, progress func(done, all in
 	}
 }
 
-// withPlan plans a study, and guards its runs against code that hangs.
+// withPlan creates a plan for the study and calls do with it, under a watchdog that detects hung
+// code.
 func (s Study) withPlan(do func(*Plan) error) (err error) {
 	stopped := s.Scenario.Guarded(lab.CallLimit, func(guarded lab.Scenario) {
 		s.Scenario = guarded
@@ -77,7 +80,7 @@ func (p *Plan) runAll(ctx context.Context, workers int, progress func(done, all 
 	return p.checkAllRuns()
 }
 
-// checkAllRuns checks what no single run shows.
+// checkAllRuns performs the checks that require the results of all runs.
 func (p *Plan) checkAllRuns() error {
 	if err := p.validateGroups(); err != nil {
 		return err
@@ -85,36 +88,36 @@ func (p *Plan) checkAllRuns() error {
 	return p.CheckSlowProtocols()
 }
 
-// Plan is a study that has begun. It has a run for each point, protocol and seed. All runs of a seed
-// come before those of the next, so that the first runs already give every curve.
+// Plan is a study in progress, with one run for each position, protocol and seed. The runs are
+// ordered by seed, so that early partial results already cover every curve.
 type Plan struct {
 	stateChecked sync.Once // see requireNoState
 	stateError   error
 
 	study     Study
-	names     []string // of the protocols, for readers
+	names     []string // display names of the protocols
 	positions []position
-	outcomes  []*outcome // of each run; nil until it has ended
-	isQueue   bool       // or a log
+	outcomes  []*outcome // indexed by run number; nil until the run has finished
+	isQueue   bool       // true for both queue and log scenarios
 	isLog     bool
-	excluded  []string // the names of the protocols that have no write quorum
+	excluded  []string // protocols that were skipped because they do not support write-quorum
 
 	idleSettings func() [][]string // see findIdleSettings
-	ungrouped    *Plan             // of a plan that withGroups has returned
+	ungrouped    *Plan             // the original plan, if this plan was returned by withGroups
 
-	// seedOffset is added to the seeds of each further protocol. Tests use it to compare a protocol
-	// with itself on other seeds.
+	// seedOffset is added to the seeds of each successive protocol. Tests use it to compare a
+	// protocol against itself with different seeds.
 	seedOffset uint64
 }
 
-// position is a combination of values, and the scenario that has them.
+// position is one combination of the variables' values, along with the resulting scenario.
 type position struct {
 	vary, by value
 	scenario lab.Scenario
-	group    string // whose jobs are measured, or empty for all
+	group    string // the group whose jobs are measured, or "" for all jobs
 }
 
-// New checks a study, and plans its runs.
+// New validates a study and returns a plan for its runs.
 func New(s Study) (*Plan, error) {
 	var err error
 	if s.Scenario, err = s.Scenario.ForStudy(); err != nil {
@@ -154,14 +157,15 @@ func New(s Study) (*Plan, error) {
 	return p, nil
 }
 
-// Runs returns the number of runs.
+// Runs returns the total number of runs in the plan.
 func (p *Plan) Runs() int { return len(p.outcomes) }
 
-// RunsPerSeed returns the number of points. Those that differ only in their group count as one.
+// RunsPerSeed returns the number of runs for each seed, which is one per data point. Data points
+// that differ only in their group share a run.
 func (p *Plan) RunsPerSeed() int { return len(p.withoutGroups().positions) * len(p.names) }
 
-// Run makes the run with a number from 0 to Runs. Several goroutines may make different runs. The error
-// is a *Failure if the run has a violation.
+// Run performs the run with the given number, which must be less than p.Runs(). It may be called
+// concurrently for different runs. If the run finds a violation, the error is a *Failure.
 func (p *Plan) Run(number int) error {
 	p.stateChecked.Do(func() { p.stateError = p.requireNoState() })
 	if p.stateError != nil {
@@ -217,7 +221,7 @@ func (p *Plan) Run(number int) error {
 	return nil
 }
 
-// observe begins to record what the study needs of a run.
+// observe attaches the observers that the study needs to w.
 func (p *Plan) observe(w *sim.World, at position, protocol lab.Protocol, seed uint64) events {
 	s := withQuorumOf(protocol, scenarioForSeed(at.scenario, seed))
 	seen := observe(w, s, p.study.Measure)
@@ -230,13 +234,14 @@ func (p *Plan) observe(w *sim.World, at position, protocol lab.Protocol, seed ui
 	return seen
 }
 
-// seedOf returns the seed with an index from zero.
+// seedOf returns the protocol's seed with the given zero-based index.
 func (p *Plan) seedOf(index, protocol int) uint64 {
 	return p.study.FirstSeed + uint64(index) + uint64(protocol)*p.seedOffset
 }
 
-// CheckSlowProtocols is called after the last run. A run that is too slow passes if its settings may
-// overload any protocol. If that excuses all runs of a protocol, the scenario runs once without them.
+// CheckSlowProtocols must be called after the last run. A run that fails the liveness check is
+// excused if its settings could overload any protocol. If every run of a protocol was excused,
+// CheckSlowProtocols runs the scenario once without the varied settings, and returns any failure.
 func (p *Plan) CheckSlowProtocols() error {
 	for i, protocol := range p.study.Protocols {
 		if p.count(i, func(o *outcome) bool { return !o.tooSlow }) > 0 {
@@ -250,7 +255,7 @@ func (p *Plan) CheckSlowProtocols() error {
 	return nil
 }
 
-// count returns how many of a protocol's runs have ended with an outcome that matches.
+// count returns the number of the protocol's completed runs whose outcome satisfies matches.
 func (p *Plan) count(protocol int, matches func(*outcome) bool) (n int) {
 	for i := protocol; i < len(p.outcomes); i += len(p.names) {
 		if p.outcomes[i] != nil && matches(p.outcomes[i]) {
@@ -260,7 +265,8 @@ func (p *Plan) count(protocol int, matches func(*outcome) bool) (n int) {
 	return n
 }
 
-// describe names a position: "servers=5, loss=1%". It is empty if nothing is varied.
+// describe formats a position, as in "servers=5, loss=1%". It returns "" if the study has no
+// variables.
 func (p *Plan) describe(at position) string {
 	var parts []string
 	if p.study.Vary.isSet() {
@@ -272,7 +278,7 @@ func (p *Plan) describe(at position) string {
 	return strings.Join(parts, ", ")
 }
 
-// Failure is the error for a run with a violation, or without a verdict.
+// Failure is the error for a run that found a violation or has no verdict.
 type Failure struct {
 	Result *lab.Result
 	where  string
@@ -295,7 +301,8 @@ func (f *Failure) Error() string {
 	return f.where + ": no verdict, because the run could not be checked completely; use a lower load or a shorter run"
 }
 
-// Details returns the operations that no order explains, if that is the violation. Each line has its end.
+// Details describes the operations that could not be linearized, ending with a newline. It returns
+// "" for other kinds of failure.
 func (f *Failure) Details() string {
 	if f.Result.Report.Verdict != linearizability.VerdictViolation {
 		return ""
@@ -311,7 +318,7 @@ func (p *Plan) nameRun(r *lab.Result, protocol int, settings string) string {
 	return fmt.Sprintf("%s, seed %d", where, r.Seed)
 }
 
-// failureOf returns an error unless a run is correct.
+// failureOf returns an error unless the run passed its checks.
 func (p *Plan) failureOf(r *lab.Result, protocol int, settings string) error {
 	where := p.nameRun(r, protocol, settings)
 	switch {

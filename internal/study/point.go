@@ -7,7 +7,8 @@ import (
 	"quorumlab/internal/study/stats"
 )
 
-// Why a point has no number. Tables show these words in its place.
+// Reasons why a data point has no value. They are shown in tables in place of the value, and also
+// appear in JSON and CSV output.
 const (
 	tooLittleData = "not enough data"
 	notChecked    = "not checked"
@@ -16,7 +17,8 @@ const (
 	infinite      = "infinite"
 )
 
-// estimate estimates a measure, which has an index among the values of each outcome.
+// estimate combines a data point's outcomes into an estimate of metric m. The index is the metric's
+// position in outcome.values.
 func estimate(bySeed []*outcome, m Measure, index int) Estimate {
 	if why := whyInvalid(bySeed); why != "" {
 		return missingEstimate(why)
@@ -45,7 +47,8 @@ func estimate(bySeed []*outcome, m Measure, index int) Estimate {
 	return e
 }
 
-// whyInvalid says why the runs of a point give no numbers. It is empty if they do.
+// whyInvalid returns the reason why a data point's runs cannot produce an estimate, or "" if they
+// can.
 func whyInvalid(bySeed []*outcome) string {
 	hasFaultsInTime := slices.ContainsFunc(bySeed, func(o *outcome) bool { return !o.OnlyLateFaults })
 	switch {
@@ -59,12 +62,14 @@ func whyInvalid(bySeed []*outcome) string {
 	return ""
 }
 
-// withLeader leaves out the runs in which a fault was aimed at the leader before there was one.
+// withLeader returns the outcomes except those in which a fault targeted the leader before the
+// first election.
 func withLeader(bySeed []*outcome) []*outcome {
 	return slices.DeleteFunc(slices.Clone(bySeed), func(o *outcome) bool { return o.missesLeader })
 }
 
-// whyExcluded says why the table leaves out a point of a protocol. It is empty if it doesn't.
+// whyExcluded returns the reason why a data point is excluded from the table, or "" if it is
+// included.
 func (t *Table) whyExcluded(position, protocol int) string {
 	if t.faultsMiss(position, protocol) {
 		return faultsMissed
@@ -72,7 +77,8 @@ func (t *Table) whyExcluded(position, protocol int) string {
 	return whyInvalid(t.outcomesAt(position, protocol))
 }
 
-// validRuns returns the runs that count at a point, and their seeds.
+// validRuns returns the outcomes that contribute to a data point's estimate, along with their
+// seeds.
 func (t *Table) validRuns(position, protocol int) (valid []*outcome, seeds []uint64) {
 	if t.whyExcluded(position, protocol) != "" {
 		return nil, nil
@@ -89,7 +95,7 @@ func (t *Table) validRuns(position, protocol int) (valid []*outcome, seeds []uin
 func meanOfReadings(bySeed []*outcome, m Measure, index int) Estimate {
 	values := collect(bySeed, func(o *outcome) float64 { return o.values[index] })
 	if m.isCustom && slices.ContainsFunc(values, func(v float64) bool { return math.IsInf(v, 0) }) {
-		value := stats.Mean(slices.DeleteFunc(values, math.IsNaN)) // NaN if there are both signs
+		value := stats.Mean(slices.DeleteFunc(values, math.IsNaN)) // NaN if both +Inf and -Inf occur
 		return Estimate{Value: value, Low: value, High: value, missing: infinite}
 	}
 	var e Estimate
@@ -112,8 +118,8 @@ func meanOfReadings(bySeed []*outcome, m Measure, index int) Estimate {
 	return e.between(low, high)
 }
 
-// proportionOf reports whether a user's function only says yes or no, and returns its number for yes. If no run
-// has said yes, that is taken to be 100 for a percentage, and else 1.
+// proportionOf reports whether m is a custom metric whose values are all either 0 or whole, so that
+// its mean is a proportion. The result whole is 100 if the unit is "%", and 1 otherwise.
 func (m Measure) proportionOf(values []float64) (whole float64, ok bool) {
 	whole = 1
 	if m.unit == "%" {
@@ -123,7 +129,8 @@ func (m Measure) proportionOf(values []float64) (whole float64, ok bool) {
 	return whole, m.isCustom && countOf(values, 0)+countOf(values, whole) == len(values)
 }
 
-// asShown makes the mean of an overloaded point infinite. Its value only says how long the runs were.
+// asShown replaces the mean of an overloaded data point with infinity, because the measured mean
+// only reflects how long the runs lasted.
 func (e Estimate) asShown(m Measure) Estimate {
 	if e.Overloaded && m.quantile == 0 {
 		e.Value = math.Inf(1)

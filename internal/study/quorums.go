@@ -8,8 +8,9 @@ import (
 	"quorumlab/lab"
 )
 
-// excludeFixedQuorums removes the protocols that have no option for a write quorum, if a point has one. Their
-// runs would ignore it, and a comparison would mislead. It returns an error if no protocol is left.
+// excludeFixedQuorums removes the protocols that do not support the write-quorum setting, if any
+// position uses it. Such protocols would ignore the setting, which would make the comparison
+// misleading. It returns an error if no protocol remains.
 func (p *Plan) excludeFixedQuorums() error {
 	hasQuorum := func(at position) bool {
 		return scenarioForSeed(at.scenario, p.study.FirstSeed).Settings.WriteQuorum != 0
@@ -32,13 +33,14 @@ func (p *Plan) excludeFixedQuorums() error {
 	return nil
 }
 
-// suits is lab.Scenario.Suits for a study, which leaves out the protocols without a write quorum later.
+// suits is like lab.Scenario.Suits, but ignores the write quorum, which excludeFixedQuorums handles
+// later.
 func suits(s lab.Scenario, p lab.Protocol) error {
 	s.Settings.WriteQuorum = 0
 	return s.Suits(p)
 }
 
-// exclusionWarnings names the protocols that the study has not run.
+// exclusionWarnings returns a warning for each protocol that excludeFixedQuorums removed.
 func (t *Table) exclusionWarnings() (all []string) {
 	for _, name := range t.plan.excluded {
 		all = append(all, fmt.Sprintf("%s has no option for write-quorum, so it is not compared.", name))
@@ -46,7 +48,8 @@ func (t *Table) exclusionWarnings() (all []string) {
 	return all
 }
 
-// withQuorumOf returns a drawn scenario whose WriteQuorum is the one that FlexibleQuorums gives a protocol.
+// withQuorumOf returns s with WriteQuorum set to the quorum size that protocol p uses if
+// FlexibleQuorums is enabled.
 func withQuorumOf(p lab.Protocol, s lab.Scenario) lab.Scenario {
 	if s.Settings.FlexibleQuorums && s.Settings.WriteQuorum == 0 && p.Family == lab.Paxos.Family {
 		s.Settings.WriteQuorum = max(1, s.Servers/2)

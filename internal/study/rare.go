@@ -7,11 +7,11 @@ import (
 	"quorumlab/internal/study/stats"
 )
 
-// Student's t fails for rare events: if no run has one, its interval is from 0 to 0. These intervals allow for
-// events that the runs have not shown.
+// Student's t interval is unsuitable for rare events: if no run contains an event, it collapses to
+// [0, 0]. The intervals in this file allow for events that were not observed.
 
-// proportionOf estimates the mean of numbers that are either zero or whole, such as 0 and 100. The interval is
-// Clopper and Pearson's.
+// proportionOf estimates the mean of samples that are either zero or whole, such as 0 and 100. It
+// uses the Clopper-Pearson interval.
 func proportionOf(bySeed []float64, whole float64) Estimate {
 	e := studentMean(bySeed)
 	if math.IsNaN(e.Value) {
@@ -25,11 +25,12 @@ func proportionOf(bySeed []float64, whole float64) Estimate {
 	return e.withInterval()
 }
 
-// meanOfEvents estimates a mean. Step is the least by which one event changes the number of a run, or zero if
-// that is unknown.
+// meanOfEvents estimates the mean of a metric that may be driven by rare events. The step is the
+// minimum amount by which one event changes a run's value, or zero if unknown.
 //
-// If many runs have exactly the lowest or the highest number, the others have had events. Their sum gets the
-// gamma interval of Fay and Feuer for weighted Poisson counts. For single events, that is Garwood's exact one.
+// If many runs share the minimum or maximum value, the deviations of the remaining runs are treated
+// as events. Their sum is assigned the gamma interval of Fay and Feuer for weighted Poisson counts,
+// which for unweighted events is Garwood's exact interval.
 func meanOfEvents(bySeed []float64, step float64) Estimate {
 	e := studentMean(bySeed)
 	if math.IsNaN(e.Value) {
@@ -40,7 +41,7 @@ func meanOfEvents(bySeed []float64, step float64) Estimate {
 	atLowest, atHighest := countOf(e.bySeed, lowest), countOf(e.bySeed, highest)
 	modeCount := max(atLowest, atHighest)
 	weight := max(highest-lowest, step) / float64(n)
-	if weight <= 1e-12*math.Abs(highest) { // only rounding
+	if weight <= 1e-12*math.Abs(highest) { // the values differ only by rounding error
 		return e
 	}
 	if modeCount < max(2, n/5) {
@@ -56,7 +57,7 @@ func meanOfEvents(bySeed []float64, step float64) Estimate {
 		variance = stats.PoissonVariance(e.bySeed, base)
 	}
 	e.bounds = func(level float64) (low, high float64) {
-		if modeCount == n { // an event may change the number in either direction
+		if modeCount == n { // all runs agree, so an event could change the value in either direction
 			_, maxShift := stats.GammaInterval(0, 0, weight, level)
 			return base - maxShift, base + maxShift
 		}
@@ -65,7 +66,7 @@ func meanOfEvents(bySeed []float64, step float64) Estimate {
 		if base == highest {
 			low, high = base-maxShift, base-minShift
 		}
-		if base != 0 || 2*modeCount < n { // the runs may agree by chance
+		if base != 0 || 2*modeCount < n { // the runs may agree by chance, so also cover Student's interval
 			studentLow, studentHigh := student(level)
 			return min(low, studentLow), max(high, studentHigh)
 		}
@@ -74,8 +75,9 @@ func meanOfEvents(bySeed []float64, step float64) Estimate {
 	return e.withInterval()
 }
 
-// withSkew widens Student's interval on the side of a long tail, by the first term of the Edgeworth expansion
-// of t. Compare doesn't need that, because the tails of two similar protocols cancel.
+// withSkew widens Student's interval on the side of the longer tail, using the first term of the
+// Edgeworth expansion of the t statistic. Compare does not need this correction, because the skews
+// of two similar protocols cancel out.
 func (e Estimate) withSkew() Estimate {
 	const z = 1.96
 	n, thirdMoment := float64(len(e.bySeed)), 0.0

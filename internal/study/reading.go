@@ -11,17 +11,18 @@ import (
 	"quorumlab/plots/data"
 )
 
-// reading is a measure of one run.
+// reading is the value of a metric in a single run.
 type reading struct {
-	value   float64 // NaN if the run has none
-	atLeast bool    // the run has ended before the time that is measured
-	// step is about how much one more event would change the value. It is zero unless the measure counts events.
+	value   float64 // NaN if the metric is undefined for this run
+	atLeast bool    // value is a lower bound, because the run ended too early
+	// step is the approximate change in value that one more event would cause. It is zero unless
+	// the metric is driven by discrete events.
 	step float64
 }
 
 func noReading() reading { return reading{value: math.NaN()} }
 
-// perHundred returns a count for each 100 of something.
+// perHundred returns count as a rate per 100, or no value if the denominator is zero.
 func perHundred(count, of int) reading {
 	if of == 0 {
 		return noReading()
@@ -41,7 +42,8 @@ func (r *run) throughput() reading {
 
 func (r *run) answered() reading { return perHundred(r.served.Answered()) }
 
-// availability has no value without requests, because nothing would show an outage.
+// availability returns the run's availability. It is undefined if there were no requests, because
+// an outage could not have been detected.
 func (r *run) availability(threshold time.Duration) reading {
 	if len(r.served.Requests) == 0 {
 		return noReading()
@@ -58,19 +60,22 @@ func (r *run) longestGap() reading {
 	return reading{value: milliseconds(gap.Length()), atLeast: atLeast}
 }
 
-// needsLeader reports whether the protocol has leaders. Others have no measure that is about them.
+// needsLeader reports whether the protocol uses a leader. Leadership metrics are undefined for
+// other protocols.
 func (r *run) needsLeader() bool {
 	return len(r.Leaders) > 0 || r.leadership.CanLead && !r.Protocol.Promises().NoLeader
 }
 
-// leaderless counts from the first election on, not from the end of the warm-up, which may be waiting for
-// a second leader. Like a gap, a time without a leader counts up to its end, also after the clients have stopped.
+// leaderless returns the total time without a leader. It counts from the first election rather than
+// from the end of the warm-up, which may itself include the wait for a second leader. Like a
+// response gap, a leaderless period is counted in full, even if it continues after the clients
+// stop.
 func (r *run) leaderless() reading {
 	if !r.needsLeader() {
 		return noReading()
 	}
 	counted := r.sinceFirstLeader()
-	read := reading{step: milliseconds(counted.Start)} // another election takes about as long as the first
+	read := reading{step: milliseconds(counted.Start)} // assume that another election would take as long as the first
 	for _, without := range r.leadership.Leaderless {
 		if without.Start < r.served.Window.End {
 			read.value += milliseconds(without.Within(counted))
@@ -80,7 +85,8 @@ func (r *run) leaderless() reading {
 	return read
 }
 
-// sinceFirstLeader returns the whole run if the clients have never had a leader.
+// sinceFirstLeader returns the span from the first election to the end of the run. If no leader was
+// elected before the clients stopped, it returns the whole run.
 func (r *run) sinceFirstLeader() served.Span {
 	if r.served.FirstLeader >= r.served.Window.End {
 		return served.Span{End: r.Length}
@@ -119,7 +125,8 @@ func (r *run) failedElections() reading {
 	return reading{value: float64(r.elections.Failed(termsWon, r.served.Window.End)), step: 1}
 }
 
-// perJob returns the cost of the messages between servers, divided by the number of completed jobs.
+// perJob returns the total cost of the messages between servers, divided by the number of completed
+// jobs.
 func (r *run) perJob(cost func(watch.Sending) int) reading {
 	flow := r.served.Flow()
 	completed := r.served.Completed(flow)
@@ -139,7 +146,8 @@ func (r *run) backlog() reading {
 	return reading{value: served.Backlog(r.served.Waiting(), r.served.Window)}
 }
 
-// redeliveries counts only until the consumers hurry. After that, they work too fast for a lease to end.
+// redeliveries returns the number of redeliveries per 100 messages. It ignores the final drain of
+// the queue, during which the consumers work too fast for a lease to expire.
 func (r *run) redeliveries() reading {
 	first, repeated := 0, r.repeatedRecords()
 	for _, m := range r.Messages.Messages {
@@ -160,27 +168,31 @@ func (r *run) losses() reading {
 		return lostEffects(handled)
 	}
 	count := perHundred(r.Messages.Lost+r.Messages.Discarded, r.Messages.Confirmed)
-	// A second delivery is how a queue avoids a loss. Only if repeating doesn't help may the consumers' hurry
-	// have saved a message from the delivery limit.
+	// A single redelivery is the queue's normal way to avoid a loss. The count is a lower bound
+	// only if redelivery was not helping, because the final drain may then have saved a message
+	// from the delivery limit.
 	count.atLeast = slices.ContainsFunc(r.served.Jobs, func(j served.Job) bool {
 		return r.isStillRepeated(j) && (r.Messages.Messages[j.Message()].Deliveries > 2 || r.Messages.Discarded > 0)
 	})
 	return count
 }
 
-// boundedIfCutShort makes a count of repetitions a lower bound if more of them may have followed.
+// boundedIfCutShort marks a count of redeliveries or duplicates as a lower bound if some message
+// was still being redelivered when measurement stopped.
 func (r *run) boundedIfCutShort(count reading) reading {
 	count.atLeast = slices.ContainsFunc(r.served.Jobs, r.isStillRepeated)
 	return count
 }
 
-// isStillRepeated reports whether a message from the window was being repeated when the consumers began to hurry.
+// isStillRepeated reports whether a message from the measurement window was still being redelivered
+// when the final drain of the queue began.
 func (r *run) isStillRepeated(j served.Job) bool {
 	times := r.Messages.Messages[j.Message()].Times
 	return j.Outcome == data.Unknown && times.Redelivery > 0 && times.Received-times.Redelivery <= r.served.Window.End
 }
 
-// followerLag has no value if the servers don't report what they have applied.
+// followerLag returns the mean lag of the slowest member. It is undefined if the servers do not
+// report their applied index.
 func (r *run) followerLag() reading {
 	lag, known := r.followers.MeanLag(r.served.Window)
 	if !known || !r.followers.HasApplied() && r.served.Completed(r.served.Window) > 0 {

@@ -8,15 +8,17 @@ import (
 	"quorumlab/scenarios/mqjudge"
 )
 
-// If the handlers of a queue's consumers have effects, then losses and duplicates are those of the effects.
+// If a queue's consumers run handlers with side effects, the loss and duplicate metrics count
+// missing and repeated effects instead of deliveries.
 
-// handledMessage is a confirmed message of a producer.
+// handledMessage is a confirmed message from a producer, along with the effects of handling it.
 type handledMessage struct {
 	*mqjudge.Trace
 	*effects.Life
 }
 
-// messagesWithEffects returns the messages of the queues in which some have led to an effect, by queue.
+// messagesWithEffects returns the producers' confirmed messages, keyed by queue. It omits queues in
+// which no message led to an effect.
 func (r *run) messagesWithEffects() map[string][]handledMessage {
 	journal := r.Messages.Journal
 	if journal == nil {
@@ -45,7 +47,8 @@ func doubledEffects(byQueue map[string][]handledMessage) reading {
 	return perHundred(doubled, all)
 }
 
-// lostEffects counts the messages that have no effect, or lack a usual one. A poisoned message needs none.
+// lostEffects returns the percentage of messages that had no effect, or that are missing one of the
+// common effects. Poison messages are never counted as lost.
 func lostEffects(byQueue map[string][]handledMessage) reading {
 	lost, all := 0, 0
 	for _, messages := range byQueue {
@@ -62,7 +65,8 @@ func lostEffects(byQueue map[string][]handledMessage) reading {
 
 func (m handledMessage) lacks(effect string) bool { return len(m.Effects[effect]) == 0 }
 
-// commonEffects returns those that all undisturbed messages have. Others belong to a branch of a handler.
+// commonEffects returns the effects shared by all messages that were handled without a fault. Any
+// other effect is assumed to come from a conditional branch in the handler.
 func commonEffects(messages []handledMessage) (common []string) {
 	for _, m := range messages {
 		switch {

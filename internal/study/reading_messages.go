@@ -13,11 +13,12 @@ import (
 	"quorumlab/sim"
 )
 
-// This file has the measures that follow single messages through a queue or a log.
+// This file computes the metrics that track individual messages through a queue or log.
 
-// whyTooShort says why a run of a queue has ended too early for some measures, and what to do. It is empty if the
-// run is long enough. Publishers wait for the first leader and for their consumers, which in a slow network takes
-// many seconds. A swarm may have no publisher.
+// whyTooShort explains why a queue run was too short for the given metrics, and suggests a fix. It
+// returns "" if the run was long enough. Publishers wait for the first leader and for their
+// consumers, which can take many seconds on a slow network. Swarm runs are exempt, because they may
+// have no publisher.
 func (r *run) whyTooShort(measures []Measure) string {
 	hasRate := slices.ContainsFunc(r.Scenario.Clients, func(l lab.Load) bool { return l.Rate > 0 })
 	if r.Messages == nil || r.Scenario.Config != nil || !hasRate {
@@ -36,8 +37,9 @@ func (r *run) whyTooShort(measures []Measure) string {
 	return ""
 }
 
-// flowsTooLate reports whether the first message could not be done before rates are measured, even with an idle
-// consumer, and no fault explains that. Its acknowledgement takes about as long as its confirmation has.
+// flowsTooLate reports whether the first message could not have completed before throughput
+// measurement starts, even with an idle consumer, and no fault explains the delay. It assumes that
+// an acknowledgement takes about as long as the publisher confirm did.
 func (r *run) flowsTooLate() bool {
 	first := slices.MinFunc(r.Messages.Messages, func(a, b mqjudge.Trace) int { return cmp.Compare(a.Made, b.Made) })
 	done := max(first.Made, 2*first.Confirmed-first.Made)
@@ -50,7 +52,8 @@ func (r *run) flowsTooLate() bool {
 		!slices.ContainsFunc(r.Faults, isEarlier)
 }
 
-// dropsMessages reports whether times leave out some messages, besides the discarded ones.
+// dropsMessages reports whether any messages other than discarded ones are excluded from the
+// latency metrics.
 func (r *run) dropsMessages() bool {
 	isJob := make([]bool, len(r.Messages.Messages))
 	for _, j := range r.served.Jobs {
@@ -64,7 +67,8 @@ func (r *run) dropsMessages() bool {
 	return false
 }
 
-// confirmTime is the mean wait of a publisher. The measure answered shows how many messages are never confirmed.
+// confirmTime returns the mean time that a publisher waits for a confirm. It ignores messages that
+// are never confirmed, which the Answered metric reports.
 func (r *run) confirmTime() reading {
 	var waits []float64
 	for _, m := range r.Messages.Messages {
@@ -78,7 +82,8 @@ func (r *run) confirmTime() reading {
 	return reading{value: stats.Mean(waits)}
 }
 
-// lag is the backlog from the confirmation on. In a log, it ends with the commit.
+// lag returns the mean number of confirmed messages that have not yet been acknowledged or, for a
+// log, committed.
 func (r *run) lag() reading {
 	var behind []served.Job
 	for _, j := range r.served.Waiting() {
@@ -89,18 +94,20 @@ func (r *run) lag() reading {
 	return reading{value: served.Backlog(behind, r.served.Window)}
 }
 
-// processing identifies the work on a message. Each group of a log does its own.
+// processing identifies the processing of one message. Each consumer group of a log processes the
+// message independently.
 type processing struct{ queue, group, value string }
 
-// workInTime returns the work that has ended before the consumers hurried, in the order of the ends. After that,
-// they work too fast to overtake each other, or to outlast a lease.
+// workInTime returns the consumer work that finished before the final drain of the queue, in order
+// of completion. During the drain, consumers work too fast to reorder messages or to outlast a
+// lease.
 func (r *run) workInTime() []mqjudge.Work {
 	work := slices.DeleteFunc(slices.Clone(r.Messages.Worked), func(w mqjudge.Work) bool { return w.Ended > r.served.FollowedUntil })
 	slices.SortStableFunc(work, func(a, b mqjudge.Work) int { return cmp.Compare(a.Ended, b.Ended) })
 	return work
 }
 
-// firstWork returns the first work on each message.
+// firstWork returns only the first processing of each message.
 func firstWork(all []mqjudge.Work) (first []mqjudge.Work) {
 	seen := make(map[processing]bool)
 	for _, w := range all {
@@ -121,7 +128,7 @@ func (r *run) duplicates() reading {
 	return r.boundedIfCutShort(perHundred(len(all)-len(first), len(first)))
 }
 
-// repeatedRecords returns how often groups have processed a record of a log again.
+// repeatedRecords returns the number of times that consumer groups reprocessed a log record.
 func (r *run) repeatedRecords() int {
 	all := slices.DeleteFunc(r.workInTime(), func(w mqjudge.Work) bool { return w.Group == "" })
 	return len(all) - len(firstWork(all))
@@ -140,7 +147,7 @@ func (r *run) outOfOrder() reading {
 	first, late := firstWork(r.workInTime()), 0
 	for _, w := range first {
 		m := traces[processing{queue: w.Queue, value: w.Value}]
-		if m == nil { // a dead letter has its trace in the queue that it came from
+		if m == nil { // a dead letter is traced in its original queue
 			continue
 		}
 		s := stream{w.Queue, w.Group, m.Machine}

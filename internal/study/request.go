@@ -12,15 +12,15 @@ import (
 	"quorumlab/lab"
 )
 
-// Request is a study of a built-in scenario, in the words of the command's flags. The player's page for
-// studies has the same words in its address.
+// Request describes a study of a built-in scenario in textual form. Its fields correspond to the
+// command-line flags, and to the URL parameters of the player's study page.
 type Request struct {
 	Scenario string   `json:"scenario"`
-	Vary     []string `json:"vary"`     // up to two of the form servers=3,5,7
-	Set      []string `json:"set"`      // each of the form latency=5ms
-	Measure  []string `json:"measure"`  // names
-	Protocol []string `json:"protocol"` // names
-	Seed     uint64   `json:"seed"`     // zero means the default, as in the next two
+	Vary     []string `json:"vary"`     // up to two variables, such as servers=3,5,7
+	Set      []string `json:"set"`      // fixed settings, such as latency=5ms
+	Measure  []string `json:"measure"`  // metric names
+	Protocol []string `json:"protocol"` // protocol names
+	Seed     uint64   `json:"seed"`     // zero selects the default, as it does for Seeds and Margin
 	Seeds    int      `json:"seeds"`
 	Margin   float64  `json:"margin"`
 	Why      bool     `json:"why,omitempty"`
@@ -33,7 +33,8 @@ type Request struct {
 	AlignAt      int  `json:"alignAt,omitempty"`
 }
 
-// Study returns the study. Errors begin with the name of the field, as do those of [New].
+// Study converts the request to a Study. As with [New], error messages start with the name of the
+// invalid field.
 func (r Request) Study() (s Study, err error) {
 	s = Study{Seeds: r.Seeds, FirstSeed: r.Seed, Margin: r.Margin, Why: r.Why, isCommand: true}
 	s.Distribution, s.Timeline, s.AlignAt = r.Distribution, r.Timeline, r.AlignAt
@@ -75,8 +76,9 @@ func (r Request) Study() (s Study, err error) {
 	return s, nil
 }
 
-// withSet returns the study with fixed settings. Some may be valid only with the values of a variable, as
-// leader=S7 is with servers=7,9. Those are applied at each point.
+// withSet returns the study with the given fixed settings applied. Some settings are valid only in
+// combination with a variable's values, such as leader=S7 with servers=7,9, so they are applied
+// separately at each position.
 func (s Study) withSet(set []string) (Study, error) {
 	named := s.Scenario
 	var err error
@@ -101,7 +103,8 @@ func (s Study) withSet(set []string) (Study, error) {
 	return s, err
 }
 
-// parseVariable reads name=value,value. A name alone stands for the examples of the setting.
+// parseVariable parses a variable of the form name=value,value. A bare name selects the setting's
+// example values.
 func (r Request) parseVariable(text string) (Variable, error) {
 	name, values, hasValues := strings.Cut(text, "=")
 	name = strings.TrimSpace(name)
@@ -121,7 +124,8 @@ func (r Request) parseVariable(text string) (Variable, error) {
 	return Vary(name, splitValues(values)...), nil
 }
 
-// splitValues splits a list at its commas, except for those inside a distribution such as uniform(1ms,3ms).
+// splitValues splits a list at its commas, except for commas inside parentheses, as in
+// uniform(1ms,3ms).
 func splitValues(list string) (values []string) {
 	depth, start := 0, 0
 	for i, c := range list {
@@ -138,7 +142,8 @@ func splitValues(list string) (values []string) {
 	return append(values, strings.TrimSpace(list[start:]))
 }
 
-// Command returns the command line that makes the study. It is for captions, so it has no path.
+// Command returns the command line that runs the study. It is intended for captions, so it omits
+// the executable's path.
 func (r Request) Command() string { return "quorumlab " + shell.Line(r.arguments()...) }
 
 func (r Request) arguments() []string {
@@ -149,7 +154,9 @@ func (r Request) arguments() []string {
 	for _, set := range r.Set {
 		line = append(line, "--set", set)
 	}
-	measure := "p50,p99" // named even if it is the default: without --vary, it makes the command a study
+	// Always pass --measure, even for the default metrics. Without --vary, this flag is what makes
+	// the command run a study.
+	measure := "p50,p99"
 	if len(r.Measure) > 0 {
 		measure = strings.Join(r.Measure, ",")
 	}

@@ -15,20 +15,21 @@ import (
 	"quorumlab/sim"
 )
 
-// run is a correct run, prepared for measuring.
+// run is a completed run, prepared for computing metrics.
 type run struct {
 	*lab.Result
 	events
 	served      *served.Run
-	paths       *critical.Run   // nil unless the causes were recorded
-	stalls      map[int][]stall // see stallsOf
-	unreachable map[int][]stall // see unreachablePeriods
-	load        *load           // once it is known; the run's groups share it
+	paths       *critical.Run   // nil unless causes were recorded
+	stalls      map[int][]stall // cache for stallsOf
+	unreachable map[int][]stall // cache for unreachablePeriods
+	load        *load           // computed lazily, and shared by the run's groups
 
-	userError error // of a MeasureFunc that has not returned
+	userError error // set if a MeasureFunc panicked or stopped the test
 }
 
-// events is what a result doesn't have. A part is nil if no measure needs it.
+// events holds the observers that collect data not available in lab.Result. Each field is nil
+// unless the study needs it.
 type events struct {
 	traffic    *watch.Traffic
 	leadership *watch.Leadership
@@ -36,10 +37,10 @@ type events struct {
 	followers  *watch.Followers
 	causes     *critical.Recorder
 	absences   *watch.Absences
-	signs      *control.Signs // only if the study compares our Raft and Paxos
+	signs      *control.Signs // set only if the study compares Raft with Paxos
 }
 
-// need is a set of the parts of events.
+// need is a bit set of the observers that a metric requires.
 type need int
 
 const (
@@ -49,7 +50,7 @@ const (
 	needsFollowers
 )
 
-// observe begins to record what some measures need, in a run of a drawn scenario.
+// observe attaches the observers that the given metrics require to w.
 func observe(w *sim.World, s lab.Scenario, measures []Measure) (e events) {
 	var needs need
 	for _, m := range measures {
@@ -83,7 +84,7 @@ func newRun(result *lab.Result, seen events) *run {
 	return r
 }
 
-// Served prepares a result for measuring, as its Summary does.
+// Served prepares a result for computing metrics, in the same way as the result's Summary does.
 func Served(r *lab.Result) *served.Run {
 	h := served.History{
 		Operations: r.Operations,
@@ -99,15 +100,16 @@ func Served(r *lab.Result) *served.Run {
 	return served.New(h)
 }
 
-// latencies are the times that the jobs of a run took, in milliseconds.
+// latencies holds the latencies of a run's jobs, in milliseconds.
 type latencies struct {
 	sorted []float64
-	// exactBelow is the lowest time of a job that was not done. Such a time is only a lower bound.
+	// exactBelow is the smallest latency of any unfinished job, or +Inf if all jobs finished. The
+	// latency of an unfinished job is only a lower bound.
 	exactBelow float64
 	unfinished int
 }
 
-// latencies returns those of the jobs that began in the window.
+// latencies returns the latencies of the jobs that started within the measurement window.
 func (r *run) latencies() latencies {
 	if r.Messages != nil {
 		return r.messageLatencies()
@@ -123,13 +125,14 @@ func (r *run) latencies() latencies {
 	return l
 }
 
-// counts reports whether the latency of a job is measured. A handler may publish after the clients have stopped.
+// counts reports whether job j is included in the latency metrics. Messages published after the
+// measurement window are included, because a handler may publish after the clients have stopped.
 func (r *run) counts(j served.Job) bool {
 	return r.served.Window.Contains(j.Start) || r.Messages != nil && j.Start > r.served.Window.End
 }
 
-// messageLatencies returns those of a queue. Unlike a request without an answer, a message that is still
-// waiting need not be slower than all others.
+// messageLatencies returns the latencies of a queue's messages. Unlike a request without a
+// response, a pending message is not assumed to be slower than all the others.
 func (r *run) messageLatencies() latencies {
 	l := latencies{exactBelow: math.Inf(1)}
 	for _, j := range r.served.Jobs {
@@ -147,8 +150,9 @@ func (r *run) messageLatencies() latencies {
 	return l
 }
 
-// missesLeader reports whether a fault was aimed at the leader before there was one. Another protocol
-// may have had one by then, and then only that one suffers. A swarm's faults hit at random anyway.
+// missesLeader reports whether a fault targeted the leader before the first election. Such a run
+// would make the comparison unfair, because another protocol may already have had a leader to lose.
+// Swarm runs are exempt, because their faults strike at random anyway.
 func (r *run) missesLeader() bool {
 	if len(r.Leaders) == 0 || r.Scenario.Config != nil {
 		return false
@@ -159,7 +163,7 @@ func (r *run) missesLeader() bool {
 	})
 }
 
-// aimsAtLeader reports whether it depends on the leader whom a fault hits.
+// aimsAtLeader reports whether the target of fault f depends on which server is the leader.
 func aimsAtLeader(f sim.Fault) bool {
 	if sim.TraitsOf(f).AroundLeader {
 		return true
@@ -174,7 +178,7 @@ func aimsAtLeader(f sim.Fault) bool {
 	return false
 }
 
-// lateFaults returns the number of faults that begin when the clients have stopped.
+// lateFaults returns the number of faults that start after the clients have stopped.
 func (r *run) lateFaults() (n int) {
 	for _, f := range r.Faults {
 		if start, _ := f.Window(); start >= r.Scenario.Duration {
@@ -184,11 +188,11 @@ func (r *run) lateFaults() (n int) {
 	return n
 }
 
-// outcome is what a study keeps of a run.
+// outcome is the data that a study retains from one run.
 type outcome struct {
-	values    []float64           // of each measure; NaN for percentiles, and where the run has none
-	latencies latencies           // only if a measure needs them
-	groups    map[string]*outcome // see run.groups; they have the latencies then
+	values    []float64           // indexed by metric; NaN for percentiles and undefined metrics
+	latencies latencies           // set only if the study has a latency metric
+	groups    map[string]*outcome // per-group outcomes, which hold the latencies if GroupBy is set
 
 	fingerprint   uint64
 	settings      lab.Settings
@@ -197,38 +201,41 @@ type outcome struct {
 	missesLeader  bool
 	hasLateFault  bool
 	dropsMessages bool
-	// unmarkedHeartbeats means that messages were counted, and no heartbeat could be told from the others.
+	// unmarkedHeartbeats indicates that messages were counted, but none could be identified as a
+	// heartbeat.
 	unmarkedHeartbeats bool
 
 	details
 }
 
-// details is the part of an outcome that files of version 1 lack. Its zero value claims nothing.
+// details holds the fields of an outcome that version 1 shard files do not contain. Its zero value
+// must therefore be a safe default.
 type details struct {
-	// AtLeast and Steps have these fields of each reading, by the index of its measure.
+	// AtLeast and Steps store the atLeast and step fields of each reading, keyed by metric index.
 	AtLeast map[int]bool    `json:"atLeast,omitempty"`
 	Steps   map[int]float64 `json:"steps,omitempty"`
 	Backlog backlogTrend    `json:"backlog,omitzero"`
 
 	Evidence evidence.Evidence `json:"evidence,omitzero"`
-	// NoVerdict says why the run could not be checked. Such a run has no values.
+	// NoVerdict, if not empty, explains why the run could not be checked. Such a run has no metric
+	// values.
 	NoVerdict      string  `json:"noVerdict,omitempty"`
 	OnlyLateFaults bool    `json:"onlyLateFaults,omitempty"`
 	LateLeader     bool    `json:"lateLeader,omitempty"` // the first election took more than half of the run
 	ChangesLeader  bool    `json:"changesLeader,omitempty"`
 	SplitsClients  bool    `json:"splitsClients,omitempty"`
 	Unsized        bool    `json:"unsized,omitempty"`
-	Discards       bool    `json:"discards,omitempty"`       // some messages, see mqjudge.Trace
-	DiscardedShare float64 `json:"discardedShare,omitempty"` // of the confirmed messages
-	CountsEffects  bool    `json:"countsEffects,omitempty"`  // as losses, instead of the discarded messages
+	Discards       bool    `json:"discards,omitempty"`       // some messages were discarded; see mqjudge.Trace
+	DiscardedShare float64 `json:"discardedShare,omitempty"` // fraction of the confirmed messages
+	CountsEffects  bool    `json:"countsEffects,omitempty"`  // losses are missing effects, not discarded messages
 	Requests       int     `json:"requests,omitempty"`
 	Answered       int     `json:"answered,omitempty"`
 
 	Signs      control.Signs `json:"signs,omitzero"`
-	Remoteness float64       `json:"remoteness,omitempty"` // of the leaders, in milliseconds
+	Remoteness float64       `json:"remoteness,omitempty"` // see run.remoteness; in milliseconds
 
 	Timeline *timeline `json:"timeline,omitempty"`
-	Causes   *causes   `json:"causes,omitempty"` // only with Why
+	Causes   *causes   `json:"causes,omitempty"` // set only if Study.Why is set
 }
 
 func (r *run) outcome(measures []Measure) *outcome {
@@ -286,7 +293,8 @@ func (r *run) outcome(measures []Measure) *outcome {
 	return o
 }
 
-// reading returns the value of a measure with an index. A percentile is that of the run's own jobs.
+// reading returns this run's value for metric m, which has the given index. A percentile is
+// computed from this run's jobs alone.
 func (o *outcome) reading(m Measure, index int) reading {
 	l := o.latencies
 	switch {
@@ -299,7 +307,7 @@ func (o *outcome) reading(m Measure, index int) reading {
 	return reading{value: value, atLeast: value >= l.exactBelow}
 }
 
-// uncheckedOutcome returns the outcome of a run without a verdict.
+// uncheckedOutcome returns the outcome for a run that has no verdict.
 func uncheckedOutcome(r *lab.Result, measures int, why string) *outcome {
 	return &outcome{
 		values:      slices.Repeat([]float64{math.NaN()}, measures),

@@ -6,7 +6,8 @@ import (
 	"strings"
 )
 
-// Sentence says where the protocols are alike, different or undecided, and which options were on.
+// Sentence summarises the verdicts for each pair of protocols, and lists the protocol options that
+// were enabled.
 func (t *Table) Sentence() string {
 	var sentences []string
 	for other := 1; other < len(t.Protocols); other++ {
@@ -20,7 +21,8 @@ func (t *Table) Sentence() string {
 	return strings.Join(append(sentences, t.options()...), " ")
 }
 
-// agreements sums up the measures in which a protocol is not different from the first.
+// agreements summarises the metrics in which the given protocol was not found to differ from the
+// first protocol.
 func (t *Table) agreements(other int) (sentences []string) {
 	pair := t.Protocols[0] + " and " + t.Protocols[other]
 	var equivalent, partly, inconclusive []string
@@ -59,7 +61,7 @@ func (t *Table) anyRun(matches func(*outcome) bool) bool {
 	return slices.ContainsFunc(t.plan.outcomes[:t.Seeds*t.plan.RunsPerSeed()], matches)
 }
 
-// Method says how the numbers were measured.
+// Method describes how the results were measured and compared.
 func (t *Table) Method() string {
 	s := t.plan.study
 	method := fmt.Sprintf("Each number comes from %d seeds, and has a 95 %% interval.", t.Seeds)
@@ -79,7 +81,7 @@ func (t *Table) Method() string {
 	return method + "."
 }
 
-// list joins words as a sentence does: "a, b and c".
+// list joins words into an English list, such as "a, b and c".
 func list(words []string) string {
 	last := len(words) - 1
 	if last == 0 {

@@ -9,7 +9,8 @@ import (
 	"quorumlab/lab"
 )
 
-// setup names the servers, the load and the faults, as far as all points have the same. A swarm has none of its own.
+// setup describes the servers, client workload and faults that all positions have in common. It
+// returns nil for a swarm, whose setup varies with the seed.
 func (t *Table) setup() []string {
 	if t.plan.study.Scenario.Vary != nil {
 		return nil
@@ -27,7 +28,8 @@ func (t *Table) setup() []string {
 	return []string{"Setup: " + strings.Join(parts, "; ") + "."}
 }
 
-// shared returns the description of the points, or nothing if they have different ones.
+// shared returns the result of describe if it is the same for every position's scenario, and ""
+// otherwise.
 func (t *Table) shared(describe func(lab.Scenario) string) string {
 	first := describe(t.plan.positions[0].scenario)
 	if slices.ContainsFunc(t.plan.positions, func(at position) bool { return describe(at.scenario) != first }) {
@@ -38,7 +40,8 @@ func (t *Table) shared(describe func(lab.Scenario) string) string {
 
 func describeServers(s lab.Scenario) string { return names.Count(s.Servers, "server") }
 
-// describedSettings are the settings that a caption describes anyway, or that a reader doesn't need.
+// describedSettings lists the settings that captions do not print as name=value, because they are
+// described elsewhere or are unimportant.
 var describedSettings = []string{
 	"servers", "clients", "rate", "publish-rate", "faults", "duration",
 	"terms", "additions", "pre-vote", "check-quorum", "backoff", "batching", "pipelining", "reorder-buffer",
@@ -48,7 +51,8 @@ func (t *Table) describeSettings(s lab.Scenario) string {
 	return strings.Join(t.fixedSettings(s, describedSettings), ", ")
 }
 
-// fixedSettings returns the fixed settings, except some. Each has the last value that it was given.
+// fixedSettings returns the settings that the study does not vary, except those named in except. If
+// a setting was assigned more than once, only its last value is returned.
 func (t *Table) fixedSettings(s lab.Scenario, except []string) []string {
 	set, _ := s.Changed()
 	skipped := slices.Clone(except)
@@ -76,7 +80,7 @@ func describeLoad(s lab.Scenario) string {
 	if IsQueue(s) && rate > 0 {
 		return fmt.Sprintf("%.6g messages a second", rate)
 	}
-	if s.Workload.Driver != nil { // its loads may mean anything
+	if s.Workload.Driver != nil { // a custom driver may interpret the loads differently
 		return ""
 	}
 	var parts []string
@@ -91,7 +95,8 @@ func describeLoad(s lab.Scenario) string {
 
 const faultsPrefix = "faults: "
 
-// describeFaults names the faults if all seeds have the same few, and else their kinds.
+// describeFaults lists the labels of the scenario's faults, or only their kinds if the seeds
+// produce more than two distinct labels.
 func (t *Table) describeFaults(s lab.Scenario) string {
 	const fewToName = 2
 	var labels, kinds []string

@@ -11,21 +11,23 @@ import (
 	"quorumlab/lab"
 )
 
-// Slide has what a figure of a study says and shows. Unlike the tables, it uses words instead of name=value.
+// Slide holds the text and panels of a study's figure. Unlike the tables, it describes settings in
+// words instead of as name=value.
 type Slide struct {
-	Title    string // the user's, or empty
-	Finding  string // one sentence
-	Verdict  string // how the protocols compare; empty if there is one, or if the Finding says it
-	Setup    string // one line, or two if the user has set too much for one
+	Title    string // user-specified title, or ""
+	Finding  string // the main finding, in one sentence
+	Verdict  string // compares the protocols; empty for a single protocol, or if Finding does so
+	Setup    string // one line that describes the setup, or two if there are many settings
 	Warnings []string
-	// Details are the answer, the method and the options, for which the picture has no room.
+	// Details contains the full findings, method and options, which do not fit in the figure
+	// itself.
 	Details string
 	Panels  []Panel
-	// Cause says where the finding's number comes from, if the Panels can't show that. It may be nil.
+	// Cause, if not nil, is an additional panel that explains the finding when Panels cannot.
 	Cause *Panel
 }
 
-// Slide returns the figure of the means.
+// Slide returns the contents of the study's main figure.
 func (t *Table) Slide() Slide {
 	f := t.headlineFinding()
 	slide := t.newSlide(t.headline(f), "95 % intervals", strings.Join(append(t.Answer(), t.Caption()), "\n"))
@@ -71,16 +73,18 @@ func lowerBoundWarning(reasons ...string) string {
 	return "“At least” (≥) is a lower bound, because " + strings.Join(reasons, ", or ") + "."
 }
 
-// isCurve reports whether the values of Vary lie on an axis. Other values get bars.
+// isCurve reports whether the results are plotted as curves over Vary, rather than as bars.
 func (t *Table) isCurve() bool {
 	s := t.plan.study
-	if len(s.Vary.values) == 2 && s.Why && len(s.Formulas) == 0 { // two points have no knee, and bars have room for parts
+	// two points show no shape, whereas bars can show components
+	if len(s.Vary.values) == 2 && s.Why && len(s.Formulas) == 0 {
 		return false
 	}
 	return s.Vary.isNumeric() && len(s.Vary.values) > 1
 }
 
-// slidePanels returns the panels of a measure: one for each value of By, or with a single protocol, one for all.
+// slidePanels returns the panels for metric m. There is one panel per value of By, or a single
+// combined panel if the study has only one protocol.
 func (t *Table) slidePanels(m Measure, f *finding) (panels []Panel) {
 	s := t.plan.study
 	for rows := range slices.Chunk(t.rowsOf(m), len(s.Vary.orOne())) {
@@ -107,7 +111,8 @@ func (t *Table) slidePanels(m Measure, f *finding) (panels []Panel) {
 	return panels
 }
 
-// labelFinding puts the numbers of a finding beside their points, if these are in some rows.
+// labelFinding annotates the finding's data points with their values, if they belong to the given
+// rows.
 func (t *Table) labelFinding(p *Panel, rows []Row, f *finding) {
 	if f == nil {
 		return
@@ -123,7 +128,7 @@ func (t *Table) labelFinding(p *Panel, rows []Row, f *finding) {
 	}
 }
 
-// label puts the number of an estimate beside the curve, at an X.
+// label annotates the curve with the value of e at x.
 func (c *Curve) label(x float64, m Measure, e Estimate, count digits.Count) {
 	text := numberOf(m, e, count)
 	if e.AtLeast {
@@ -146,7 +151,8 @@ func (t *Table) slideAxis(m Measure) Axis {
 		threshold = cmp.Or(strings.TrimPrefix(threshold, "-"), served.DefaultOutage.String())
 		axis.Label = "availability: share of the run outside outages of " + spaced(threshold) + " or more (%)"
 	}
-	// Over a linear x axis, a logarithmic one would bend a straight line, so only a very wide span gets it.
+	// With a linear x axis, a logarithmic y axis would make a linear relationship look curved, so
+	// use it only if the range is very wide.
 	const widestLinear = 300
 	if axis.Log && !t.xAxis().Log && axis.Max < widestLinear*axis.Min {
 		axis.Log = false
@@ -155,11 +161,12 @@ func (t *Table) slideAxis(m Measure) Axis {
 	return axis
 }
 
-// barPanel returns a panel with a name for each of some rows, and the controls of a finding among them.
+// barPanel returns a bar chart with one group of bars per row. If the finding's subject is among
+// the rows, the chart includes its control experiments.
 func (t *Table) barPanel(rows []Row, f *finding) Panel {
 	s, m := t.plan.study, rows[0].Measure
 	p := Panel{X: Axis{Label: s.Vary.axisLabel()}, Y: t.slideAxis(m), Curves: make([]Curve, len(t.Protocols))}
-	if s.Vary.name == faultsName && !s.Vary.isNumeric() { // the names say it all
+	if s.Vary.name == faultsName && !s.Vary.isNumeric() { // the fault names are self-explanatory
 		p.X.Label = ""
 	}
 	for place, row := range rows {
@@ -177,8 +184,8 @@ func (t *Table) barPanel(rows []Row, f *finding) Panel {
 	return p
 }
 
-// shownProofs returns the experiments that get bars. Beside the values of a variable that the finding is about, a
-// bar without a fault would be taken for one more value.
+// shownProofs returns the control experiments to draw as bars. It returns nil for a finding about a
+// variable, because a control's bar could be mistaken for another value of that variable.
 func (f *finding) shownProofs() [][]controlled {
 	if f.kind == ofCurve {
 		return nil
@@ -186,7 +193,8 @@ func (f *finding) shownProofs() [][]controlled {
 	return f.proofs()
 }
 
-// controlsAt returns the experiments that prove a finding, whose subject is at a place among bars.
+// controlsAt returns the control experiments that support a finding, positioned at the bar index of
+// the finding's subject.
 func (t *Table) controlsAt(f *finding, place int) (controls []Control) {
 	for _, points := range f.shownProofs() {
 		control := Control{Label: points[0].control}
@@ -205,8 +213,9 @@ func (t *Table) controlsAt(f *finding, place int) (controls []Control) {
 	return controls
 }
 
-// causePanel returns the bars that explain a finding: how busy the resources are at the highest throughput, or else
-// the parts and controls for which a curve has no place.
+// causePanel returns a bar chart that explains a finding, or nil if none is needed. For throughput,
+// it shows resource utilisation. Otherwise, it shows the latency components and control
+// experiments, which a line chart cannot display.
 func (t *Table) causePanel(f *finding) *Panel {
 	s, m := t.plan.study, f.subject.row.Measure
 	if m.hasLimit() && (len(f.shownProofs()) == 0 || !t.isCurve()) {
@@ -217,13 +226,13 @@ func (t *Table) causePanel(f *finding) *Panel {
 	}
 	rows := slices.DeleteFunc(slices.Clone(t.rowsOf(m)), func(r Row) bool { return r.By != f.subject.row.By })
 	slices.SortStableFunc(rows, func(a, b Row) int { return byNumber(a.at.vary, b.at.vary) })
-	contrast := rows[0] // bars for all values would only repeat the curve
+	contrast := rows[0] // show only two values, because showing all would duplicate the curve
 	if f.kind == ofCurve && f.other.row.By == contrast.By {
 		contrast = f.other.row
 	}
 	rows = slices.DeleteFunc(rows, func(r Row) bool { return r.index != f.subject.row.index && r.index != contrast.index })
 	p := t.barPanel(rows, f)
-	p.X.Label = "" // it is below the curve
+	p.X.Label = "" // the line chart already labels this axis
 	for i, row := range rows {
 		p.X.Names[i] = s.Vary.phrase(row.at.vary)
 	}
@@ -234,7 +243,7 @@ func (t *Table) causePanel(f *finding) *Panel {
 	return &p
 }
 
-// limited returns the point whose limit a finding about throughput names.
+// limited returns the data point whose bottleneck is reported in a finding about throughput.
 func (f *finding) limited() side {
 	if f.kind == ofCurve {
 		return f.other
@@ -242,9 +251,10 @@ func (f *finding) limited() side {
 	return f.subject
 }
 
-// busyPanel returns a bar for each resource that is busy at a point, or nil.
+// busyPanel returns a bar chart of resource utilisation at a position, or nil if every resource is
+// nearly idle.
 func (t *Table) busyPanel(at side) *Panel {
-	const visible = 5 // percent
+	const visible = 5 // minimum utilisation to show, in percent
 	p := Panel{Heading: t.where(at.row.at), X: Axis{Label: "resource"}, Y: Axis{Label: "time in which it is busy (%)"}, HasFinding: true}
 	for protocol := range t.Protocols {
 		for _, share := range t.busyShares(at.row, protocol) {

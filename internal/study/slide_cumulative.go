@@ -7,9 +7,9 @@ import (
 	"quorumlab/internal/study/stats"
 )
 
-// Cumulative returns a panel of distributions over runs as in Figure 16 of the Raft paper: the measure is on the
-// x axis, and the share of the runs on the y axis. A curve ends at its first lower bound, because the share is
-// not known from there on.
+// Cumulative converts a panel of per-run distributions to cumulative distribution functions, as in
+// Figure 16 of the Raft paper. The metric is on the x axis, and the percentage of runs is on the y
+// axis. Each curve stops at its first lower bound, beyond which the distribution is unknown.
 func Cumulative(p Panel) Panel {
 	p.X, p.Y = p.Y, Axis{Label: "cumulative share of the runs (%)", Max: 100, Ticks: p.X.Ticks}
 	p.Curves = slices.Clone(p.Curves)

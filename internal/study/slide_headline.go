@@ -10,8 +10,9 @@ import (
 	"quorumlab/internal/text/digits"
 )
 
-// headlineFinding returns the finding that a figure states, or nil. That is a difference with a proved cause, or
-// else the first whose effect is nearly the largest.
+// headlineFinding returns the finding to use as the figure's title, or nil if there are no
+// findings. It prefers a difference with a confirmed cause. Otherwise, it chooses the first finding
+// whose effect size is close to the largest.
 func (t *Table) headlineFinding() *finding {
 	var candidates []*finding
 	for _, f := range t.findings() {
@@ -19,7 +20,7 @@ func (t *Table) headlineFinding() *finding {
 			return f
 		}
 		candidates = append(candidates, f)
-		if f.kind == ofProtocols { // the variable may matter far more
+		if f.kind == ofProtocols { // the variable may have a much larger effect than the protocol
 			candidates = append(candidates, t.steepestCurve(f.subject.row.Measure)...)
 		}
 	}
@@ -35,7 +36,7 @@ func (t *Table) headlineFinding() *finding {
 	return nil
 }
 
-// untilPlateau returns a finding about a curve that ends where the curve levels off.
+// untilPlateau shortens a finding about a curve so that it ends where the curve levels off.
 func (t *Table) untilPlateau(f *finding) *finding {
 	plateau := t.plateau(f)
 	if plateau == nil {
@@ -50,7 +51,8 @@ func (t *Table) untilPlateau(f *finding) *finding {
 	return &shorter
 }
 
-// plateau returns the last points of a finding's curve, if there are several that are all like its far end.
+// plateau returns the trailing points of a finding's curve that are equivalent to the finding's
+// rightmost point. It returns nil unless there are at least two such points.
 func (t *Table) plateau(f *finding) (points []side) {
 	if f.kind != ofCurve || f.isFlat || !t.isCurve() || f.subject.row.By != f.other.row.By {
 		return nil
@@ -68,8 +70,8 @@ func (t *Table) plateau(f *finding) (points []side) {
 		}
 		points = slices.Insert(points, 0, point)
 	}
-	// A slow rise is no plateau, although each of its steps is small.
-	const steepest = 0.05 // of the effect
+	// A gradual rise is not a plateau, even though each step is small.
+	const steepest = 0.05 // as a fraction of the total effect
 	effect := math.Abs(far.estimate().Value - near.estimate().Value)
 	drifts := func(p side) bool { return math.Abs(p.estimate().Value-far.estimate().Value) > steepest*effect }
 	if len(points) < 2 || points[0].row.at.vary.number > far.row.at.vary.number || slices.ContainsFunc(points, drifts) {
@@ -78,21 +80,22 @@ func (t *Table) plateau(f *finding) (points []side) {
 	return points
 }
 
-// weight is the size of an effect, from 0 to 1. A difference between protocols counts more, because a study is
-// there to compare them. The effect of By counts less, because no axis shows it.
+// weight returns the effect size of a finding, from 0 to 1. Differences between protocols are
+// weighted up, because comparing protocols is the purpose of a study. Effects of By are weighted
+// down, because By is not plotted on an axis.
 func (t *Table) weight(f *finding) float64 {
 	if f.kind == ofPoint {
 		return 0
 	}
 	a, b := f.subject.estimate().Value, f.other.estimate().Value
-	if m := f.subject.row.Measure; m.margin > 0 { // what matters is the distance from 100
+	if m := f.subject.row.Measure; m.margin > 0 { // for a percentage, the distance from 100 is what matters
 		a, b = m.maxValue-a, m.maxValue-b
 	}
 	share := math.Abs(a-b) / max(math.Abs(a), math.Abs(b))
 	switch {
 	case f.isFlat:
 		return 0
-	case math.IsNaN(share): // one is infinite
+	case math.IsNaN(share): // one of the values is infinite
 		return 1
 	case f.kind == ofProtocols:
 		return min(1.5*share, 1)
@@ -102,7 +105,7 @@ func (t *Table) weight(f *finding) float64 {
 	return min(share, 1)
 }
 
-// headline states a finding in one sentence. Its numbers are those of the figure.
+// headline states a finding in one sentence, using the same numbers as the figure.
 func (t *Table) headline(f *finding) string {
 	switch {
 	case f == nil:
@@ -128,12 +131,14 @@ func (t *Table) headline(f *finding) string {
 	return t.sentenceWith("", fmt.Sprintf(format, t.measureOf(f.subject), t.amountAt(best), t.amountAt(f.subject), t.Seeds, list(varied)))
 }
 
-// sentenceAt puts the values of a position before a clause.
+// sentenceAt forms a sentence from a clause, prefixed with the variables' values at the given
+// position.
 func (t *Table) sentenceAt(at position, clause string) string {
 	return t.sentenceWith(t.where(at), clause)
 }
 
-// sentenceWith puts a condition before a clause, and the fault that all points have.
+// sentenceWith forms a sentence from a clause, prefixed with the faults that all positions share
+// and the given condition.
 func (t *Table) sentenceWith(condition, clause string) string {
 	conditions := slices.DeleteFunc([]string{t.sharedFault(), condition}, func(text string) bool { return text == "" })
 	if len(conditions) == 0 {
@@ -142,7 +147,7 @@ func (t *Table) sentenceWith(condition, clause string) string {
 	return "With " + list(conditions) + ", " + clause
 }
 
-// noun names a measure so that a singular verb can follow.
+// noun returns a singular noun phrase for metric m.
 func (t *Table) noun(m Measure) string {
 	label := inWords(m, t.labelOf(m))
 	switch {
@@ -156,7 +161,8 @@ func (t *Table) noun(m Measure) string {
 	return label
 }
 
-// measureOf names the measure of a point, with its protocol if there are several: "Raft's median latency".
+// measureOf returns a noun phrase for a data point's metric. If the study has multiple protocols,
+// it includes the protocol, as in "Raft's median latency".
 func (t *Table) measureOf(s side) string { return t.measureFor(s.row.Measure, s.protocol) }
 
 func (t *Table) measureFor(m Measure, protocol int) string {
@@ -170,7 +176,9 @@ func (t *Table) amountAt(s side) string {
 	return t.amount(s.row.Measure, s.estimate().asShown(s.row.Measure), t.digitsOf(s.row.Measure))
 }
 
-// digitsOf returns those of a measure's bars. A curve shows only the numbers of its finding, which are close if it is flat.
+// digitsOf returns the number of significant digits for the labels of metric m. Bars need enough
+// digits to distinguish all their values. A curve labels only the finding's values, so two digits
+// suffice unless the curve is flat.
 func (t *Table) digitsOf(m Measure) digits.Count {
 	var numbers []digits.Number
 	for _, row := range t.rowsOf(m) {
@@ -185,7 +193,7 @@ func (t *Table) digitsOf(m Measure) digits.Count {
 	return digits.Needed(numbers...)
 }
 
-// amount returns a value with its unit, rounded as on a bar.
+// amount formats an estimate with its unit, rounded in the same way as a bar's label.
 func (t *Table) amount(m Measure, e Estimate, count digits.Count) string {
 	text := numberOf(m, e, count)
 	switch {
@@ -200,7 +208,7 @@ func (t *Table) amount(m Measure, e Estimate, count digits.Count) string {
 	return strings.TrimSpace(text + " " + t.unitOf(m))
 }
 
-// numberOf rounds a value as on a bar.
+// numberOf formats an estimate without its unit, rounded in the same way as a bar's label.
 func numberOf(m Measure, e Estimate, count digits.Count) string {
 	if m.margin > 0 {
 		return digits.Fixed(e.Value, 1, e.AtLeast)
@@ -223,7 +231,7 @@ func (t *Table) differenceClause(f *finding) string {
 		t.Protocols[f.subject.protocol], t.amountAt(f.subject), t.Protocols[f.other.protocol], t.amountAt(f.other))
 }
 
-// because names a cause that an experiment has shown.
+// because returns a clause that names the finding's confirmed cause, or "" if there is none.
 func (t *Table) because(f *finding) string {
 	switch {
 	case f.explained != nil && f.explained.subject.rules&causesInSentences != 0:
@@ -271,7 +279,8 @@ func (t *Table) curveHeadline(f *finding) string {
 	return t.sentenceWith(shared, clause)
 }
 
-// turnsBack reports whether a curve that goes from one point to another ends clearly back towards the first.
+// turnsBack reports whether a curve reverses direction after the second point, so that its final
+// value has moved significantly back towards the first point.
 func (t *Table) turnsBack(first, second side) bool {
 	if first.row.By != second.row.By {
 		return false
@@ -281,14 +290,15 @@ func (t *Table) turnsBack(first, second side) bool {
 	return d.Verdict == Different && d.Value*(second.estimate().Value-first.estimate().Value) < 0
 }
 
-// curveFromItsEnd returns the rows of a point's curve, in descending order of Vary.
+// curveFromItsEnd returns the rows of the curve that contains point, in descending order of Vary.
 func (t *Table) curveFromItsEnd(point side) []Row {
 	rows := slices.DeleteFunc(slices.Clone(t.rowsOf(point.row.Measure)), func(r Row) bool { return r.By != point.row.By })
 	slices.SortStableFunc(rows, func(a, b Row) int { return byNumber(b.at.vary, a.at.vary) })
 	return rows
 }
 
-// span joins two amounts: "5 to 10 ms".
+// span formats a range, such as "5 to 10 ms". If both ends have the same unit, it appears only
+// once.
 func span(from, to string) string {
 	number, unit, _ := strings.Cut(from, " ")
 	if _, other, _ := strings.Cut(to, " "); other == unit {
@@ -297,7 +307,8 @@ func span(from, to string) string {
 	return from + " to " + to
 }
 
-// pointClause states the numbers of a study with a single position, in which no protocol differs from the first.
+// pointClause states the results of a study that has a single position and no differences between
+// protocols.
 func (t *Table) pointClause(f *finding) string {
 	row := f.subject.row
 	if len(t.Protocols) == 1 {
@@ -314,7 +325,8 @@ func (t *Table) pointClause(f *finding) string {
 	return fmt.Sprintf(format, list(t.Protocols), t.noun(row.Measure), list(amounts))
 }
 
-// areEquivalentIn reports whether each protocol is like the first at all points of a measure.
+// areEquivalentIn reports whether every protocol is equivalent to the first on metric m, at every
+// position.
 func (t *Table) areEquivalentIn(m Measure) bool {
 	for other := 1; other < len(t.Protocols); other++ {
 		if len(t.rowsWith(Alike, m, other)) < len(t.plan.positions) {
@@ -324,10 +336,12 @@ func (t *Table) areEquivalentIn(m Measure) bool {
 	return true
 }
 
-// qualifiers returns what a finding about a variable must add.
+// qualifiers returns the clauses about overload and bottlenecks to append to a finding about a
+// variable.
 func (t *Table) qualifiers(f *finding) string { return t.overloadClause(f) + t.limitClause(f) }
 
-// overloadClause names the first overloaded point, if the finding has passed over it.
+// overloadClause returns a clause that names the first overloaded data point, if the finding
+// skipped it.
 func (t *Table) overloadClause(f *finding) string {
 	rows := t.rowsOf(f.subject.row.Measure)
 	first := slices.IndexFunc(rows, func(r Row) bool { return r.measured[f.subject.protocol].Overloaded })
@@ -346,5 +360,6 @@ func (t *Table) limitClause(f *finding) string {
 	return "; its limit is " + l.limit()
 }
 
-// causesInSentences are the controls whose causes have a verb.
+// causesInSentences is the set of rules whose causes are phrased as clauses, which follow "because"
+// rather than "because of".
 const causesInSentences = control.UpToDateLeaders | control.NoHoles | control.PausedTransfers | control.SmallWindow

@@ -12,22 +12,24 @@ import (
 	"quorumlab/lab/workload"
 )
 
-// condition is a part of the setup line.
+// condition is one item in a slide's setup line, such as "5 servers".
 type condition struct {
 	text       string
 	importance importance
 }
 
-// importance is the order in which conditions leave a line that is too long.
+// importance ranks conditions. If the setup line is too long, the least important conditions are
+// dropped first.
 type importance int
 
 const (
 	runLength importance = iota
 	byDefault
-	decisive // what the user has set, the load, and the faults
+	decisive // user-specified settings, the client workload and the faults
 )
 
-// setupLine has the setup and the number of seeds. It takes a second line rather than lose a decisive condition.
+// setupLine returns the slide's summary of the setup and the number of seeds. It uses a second line
+// if that is necessary to keep the decisive conditions.
 func (t *Table) setupLine(intervals string) string {
 	const lineLength = 145
 	end := strings.TrimSuffix(names.Count(t.Seeds, "seed")+", "+intervals, ", ") + "."
@@ -60,7 +62,7 @@ func (t *Table) setupLine(intervals string) string {
 	return end
 }
 
-// conditions returns what all points have in common. Some texts are empty.
+// conditions returns the conditions that all positions have in common. Some may have empty text.
 func (t *Table) conditions() (all []condition) {
 	s := t.plan.study
 	add := func(i importance, texts ...string) {
@@ -112,7 +114,8 @@ func (t *Table) conditions() (all []condition) {
 		v := Vary(name, text)
 		add(decisive, v.phrase(v.values[0]))
 	}
-	// A share of the time, or a tail, depends on how much of a run its faults take.
+	// Include the run length if there are faults, because availability and tail latency depend on
+	// how much of the run the faults cover.
 	if s.variesFaults() || t.shared(t.describeFaults) != withoutFaults {
 		add(runLength, t.shared(lengthInWords))
 	}
@@ -126,7 +129,8 @@ func describeConsumers(s lab.Scenario) string {
 	return ""
 }
 
-// describeWork is empty unless all consumers need the same time for a message.
+// describeWork describes the consumers' processing time per message. It returns "" unless all
+// consumers have the same non-zero processing time.
 func describeWork(s lab.Scenario) string {
 	loads := consumerLoads(s)
 	if len(loads) == 0 || loads[0].Think <= 0 || slices.ContainsFunc(loads, func(l lab.Load) bool { return l.Think != loads[0].Think }) {
@@ -135,7 +139,7 @@ func describeWork(s lab.Scenario) string {
 	return durationText(milliseconds(loads[0].Think)) + " of work per message"
 }
 
-// consumerLoads returns the loads of the clients that receive from a work queue or a log.
+// consumerLoads returns the workloads of the clients that consume from a work queue or log.
 func consumerLoads(s lab.Scenario) (loads []lab.Load) {
 	if s.Workload.Name != (queue.Messaging{}).Workload().Name || s.Workload.Driver == nil {
 		return nil

@@ -6,17 +6,19 @@ import (
 	"strings"
 )
 
-// Two curves that lie on each other may be alike or undecided, and no reader can see which. So each figure says it.
+// If two curves overlap, a reader cannot tell whether the protocols are equivalent or the
+// comparison is inconclusive. Every figure therefore states its verdicts explicitly.
 
-// verdictOrder is that of a sentence.
+// verdictOrder is the order in which a sentence lists verdicts.
 var verdictOrder = []Verdict{Different, Alike, Undecided}
 
-// Sign returns what stands for the verdict where a figure has no room for a word.
+// Sign returns a one-character symbol for the verdict, for use where a figure has no space for a
+// word.
 func (v Verdict) Sign() string {
 	return map[Verdict]string{Different: "≠", Alike: "=", Undecided: "?"}[v]
 }
 
-// rowsByVerdict groups some rows by how a protocol compares with the first.
+// rowsByVerdict groups rows by the verdict of comparing the given protocol with the first.
 func rowsByVerdict(rows []Row, other int) map[Verdict][]Row {
 	groups := make(map[Verdict][]Row)
 	for _, row := range withOperations(rows) {
@@ -26,11 +28,11 @@ func rowsByVerdict(rows []Row, other int) map[Verdict][]Row {
 	return groups
 }
 
-// verdictLine says how each protocol compares with the first, in all measures. If that is not the same at all
-// points, markVerdicts shows where.
+// verdictLine summarises how each protocol compares with the first, across all metrics. If the
+// verdict varies between data points, markVerdicts labels them individually.
 func (t *Table) verdictLine() string {
 	rows := withOperations(t.Rows)
-	if len(rows) == 0 || len(t.Rows) == 1 && len(t.Protocols) == 2 { // the finding says it
+	if len(rows) == 0 || len(t.Rows) == 1 && len(t.Protocols) == 2 { // the finding already states the only verdict
 		return ""
 	}
 	var sentences []string
@@ -52,7 +54,8 @@ func (t *Table) verdictLine() string {
 	return strings.Join(sentences, " ")
 }
 
-// onlyMeasureOf names the measure of the rows that are different, if that is one of several.
+// onlyMeasureOf returns a clause that names the metric in which the protocols differ. It returns ""
+// unless the study has multiple metrics and exactly one of them differs.
 func (t *Table) onlyMeasureOf(different []Row) string {
 	isOther := func(r Row) bool { return r.Measure.name != different[0].Measure.name }
 	if len(t.plan.study.Measure) == 1 || len(different) == 0 || slices.ContainsFunc(different, isOther) {
@@ -63,7 +66,8 @@ func (t *Table) onlyMeasureOf(different []Row) string {
 
 func (t *Table) pairOf(other int) string { return t.Protocols[0] + " and " + t.Protocols[other] }
 
-// everywhere ends a sentence that holds for all rows.
+// everywhere returns a phrase stating that a verdict holds for all rows, or "" if there is only one
+// row.
 func (t *Table) everywhere() string {
 	switch {
 	case len(t.plan.positions) > 1:
@@ -81,8 +85,9 @@ func (t *Table) sameVerdict(v Verdict, other int, where string) string {
 	return fmt.Sprintf("%s are %s%s.", t.pairOf(other), v, where)
 }
 
-// markVerdicts gives the points of a panel their verdicts, unless verdictLine has one for all. The curves are those
-// of the protocols, through some rows.
+// markVerdicts labels each point in the panel with its verdict, unless the verdict is the same
+// everywhere and so is stated by verdictLine. The panel must contain one curve per protocol, built
+// from rows.
 func (t *Table) markVerdicts(p *Panel, rows []Row) {
 	for other := 1; other < len(t.Protocols); other++ {
 		if len(rowsByVerdict(t.Rows, other)) == 1 {
@@ -96,7 +101,7 @@ func (t *Table) markVerdicts(p *Panel, rows []Row) {
 	}
 }
 
-// xOf returns the X of a row with a place among the values of Vary.
+// xOf returns the x coordinate of a row, given its index among the values of Vary.
 func (t *Table) xOf(row Row, place int) float64 {
 	if t.isCurve() {
 		return row.at.vary.number
@@ -104,7 +109,7 @@ func (t *Table) xOf(row Row, place int) float64 {
 	return float64(place)
 }
 
-// at returns the point at an X, or nil.
+// at returns the curve's point at x, or nil if there is no such point.
 func (c Curve) at(x float64) *Point {
 	if i := slices.IndexFunc(c.Points, func(p Point) bool { return p.X == x }); i >= 0 {
 		return &c.Points[i]
@@ -112,8 +117,9 @@ func (c Curve) at(x float64) *Point {
 	return nil
 }
 
-// viewVerdictLine says how the protocols compare in the first measure. A view has no point for a sign, so the
-// sentence names the values, as far as it has room.
+// viewVerdictLine summarises how the protocols compare on the first metric. A distribution or
+// timeline has no individual points to label with verdicts, so the sentence names the positions
+// instead, if they are few enough.
 func (t *Table) viewVerdictLine(view string) string {
 	m := t.plan.study.Measure[0]
 	rows := withOperations(t.rowsOf(m))
@@ -145,7 +151,7 @@ func (t *Table) viewVerdictLine(view string) string {
 	if len(clauses) == 0 {
 		return ""
 	}
-	if view == distributionView && !m.isLatency { // the title names the measure
+	if view == distributionView && !m.isLatency { // the title already names the metric
 		return fmt.Sprintf("On average, %s.", strings.Join(clauses, "; "))
 	}
 	return fmt.Sprintf("In the %s, %s.", t.noun(m), strings.Join(clauses, "; "))

@@ -11,7 +11,7 @@ import (
 	"quorumlab/internal/text/digits"
 )
 
-// SlideOf returns the figure of one of the table's views.
+// SlideOf returns the contents of the figure for a distribution or timeline.
 func (t *Table) SlideOf(v View) Slide {
 	headline, panelsOf := t.timelineHeadline, t.timelineSlide
 	if v.Name == distributionView {
@@ -35,7 +35,8 @@ func (t *Table) SlideOf(v View) Slide {
 	return slide
 }
 
-// viewWarnings explains the arrows of some panels, and says if a band is cut off.
+// viewWarnings returns notes that explain any lower-bound arrows in the panels, and any confidence
+// band that is clipped.
 func (t *Table) viewWarnings(panels []Panel) (warnings []string) {
 	for _, panel := range panels {
 		for p := range pointsOf([]Panel{panel}) {
@@ -50,7 +51,8 @@ func (t *Table) viewWarnings(panels []Panel) (warnings []string) {
 	return distinct(warnings)
 }
 
-// fitAxisToBands extends the y axis that some panels share. A very wide band must not flatten the curves.
+// fitAxisToBands extends the panels' shared y axis to include the confidence bands. The extension
+// is limited, so that a very wide band does not flatten the curves.
 func fitAxisToBands(panels []Panel) {
 	const maxGrowth = 3
 	low, high := math.Inf(1), math.Inf(-1)
@@ -83,7 +85,8 @@ func (t *Table) hasUnfinishedRuns() bool {
 	return t.anyEstimate(func(m Measure, e Estimate) bool { return !m.isLatency && e.AtLeast })
 }
 
-// bandsInWords says what the bands of some panels are, or is empty if they have none.
+// bandsInWords returns a phrase that explains the panels' confidence bands, or "" if there are no
+// bands.
 func bandsInWords(panels []Panel) string {
 	for p := range pointsOf(panels) {
 		if p.Low < p.High {
@@ -99,14 +102,14 @@ func removeBand(points []Point) {
 	}
 }
 
-// viewFinding is the title of a view.
+// viewFinding is the finding that serves as the title of a distribution or timeline.
 type viewFinding struct {
 	sentence string
 	about    viewPoint
 	numbers  []viewNumber
 }
 
-// digitsFor returns those of the numbers in a title.
+// digitsFor returns the number of significant digits needed to distinguish the numbers in a title.
 func digitsFor(numbers ...viewNumber) digits.Count {
 	var shown []digits.Number
 	for _, n := range numbers {
@@ -115,21 +118,22 @@ func digitsFor(numbers ...viewNumber) digits.Count {
 	return digits.Needed(shown...)
 }
 
-// viewNumber is a number of a title, at its place on a curve.
+// viewNumber is a value that a title quotes, along with its location on a curve.
 type viewNumber struct {
 	viewPoint
 	x float64
 	Estimate
 }
 
-// viewPoint is a curve of a view.
+// viewPoint identifies one curve in a distribution or timeline.
 type viewPoint struct {
 	measure            Measure
 	position, protocol int
 }
 
-// overlaid returns a panel for each protocol with a curve for each position, or else the other way round. Only
-// one curve of a panel keeps its band, because several would mix into a colour of their own.
+// overlaid returns one panel per protocol with a curve for each position if byProtocol is true, and
+// one panel per position with a curve for each protocol otherwise. Only one curve in each panel
+// keeps its confidence band, because overlapping bands would blend into a misleading colour.
 func (t *Table) overlaid(m Measure, byProtocol bool, f viewFinding, points func(position, protocol int) []Point) []Panel {
 	s, about := t.plan.study, f.about
 	panels := make([]Panel, len(t.plan.positions))
@@ -168,8 +172,9 @@ func (t *Table) overlaid(m Measure, byProtocol bool, f viewFinding, points func(
 	return panels
 }
 
-// distributionSlide has a panel for each protocol. With a single position, the protocols share one. Latencies keep
-// the percentile on the x axis, because on a cumulative curve the slowest hundredth would be a few pixels high.
+// distributionSlide returns the panels of the distribution figure, with one panel per metric and
+// protocol. If there is only one position, the protocols share a panel. Latency is plotted against
+// the percentile, because the slowest 1% would be only a few pixels high on a cumulative curve.
 func (t *Table) distributionSlide(f viewFinding) (all []Panel) {
 	for _, m := range t.plan.study.distributed() {
 		panels := t.overlaid(m, len(t.plan.positions) > 1, f, func(position, protocol int) []Point {
@@ -185,7 +190,8 @@ func (t *Table) distributionSlide(f viewFinding) (all []Panel) {
 				p.X = withHalfNines(p.X)
 			} else {
 				p.X.Ticks = slices.Sorted(slices.Values(slices.Concat(p.X.Ticks, tailsOf(m))))
-				if m.maxValue == 0 && lowest > 0 && highest >= 10*lowest { // a few slow runs would squeeze all others
+				// on a linear axis, a few slow runs would compress all the others
+				if m.maxValue == 0 && lowest > 0 && highest >= 10*lowest {
 					p.Y = Axis{Label: p.Y.Label, Log: true, Min: lowest, Max: highest}
 				}
 				p = Cumulative(p)
@@ -196,7 +202,7 @@ func (t *Table) distributionSlide(f viewFinding) (all []Panel) {
 	return all
 }
 
-// withHalfNines adds the ticks of 75, 95, 98 and 99.5 % to a short axis of nines.
+// withHalfNines adds ticks at 75%, 95%, 98% and 99.5% to a percentile axis that ends before 99.9%.
 func withHalfNines(axis Axis) Axis {
 	axis.Ticks, axis.Labels = slices.Clone(axis.Ticks), slices.Clone(axis.Labels)
 	for _, percent := range []float64{75, 95, 98, 99.5} {
@@ -209,10 +215,11 @@ func withHalfNines(axis Axis) Axis {
 	return axis
 }
 
-// ninesOf returns 1 for 90, and 2 for 99.
+// ninesOf converts a percentage to a number of nines: 90 becomes 1, and 99 becomes 2.
 func ninesOf(percent float64) float64 { return math.Log10(100 / (100 - percent)) }
 
-// tailsOf returns the percentiles that may stand for the bad end of a measure, the best first.
+// tailsOf returns the percentiles that can represent the unfavourable tail of metric m, in order of
+// preference.
 func tailsOf(m Measure) []float64 {
 	switch {
 	case m.isLatency:
@@ -223,7 +230,8 @@ func tailsOf(m Measure) []float64 {
 	return []float64{90}
 }
 
-// distributionHeadline compares the worst tail of the first measure with the best. A single curve gets its median.
+// distributionHeadline returns a title that compares the worst tail of the first metric with the
+// best. If there is only one curve, it compares that curve's tail with its median.
 func (t *Table) distributionHeadline() viewFinding {
 	m := t.plan.study.distributed()[0]
 	numberAt := func(p viewPoint, percent float64) viewNumber {
@@ -266,7 +274,8 @@ func (t *Table) distributionHeadline() viewFinding {
 	return viewFinding{sentence: "There is too little data for the tail of the " + t.noun(m)}
 }
 
-// distributionsByTail returns those that have a percentile, from the best to the worst.
+// distributionsByTail ranks the curves of metric m from best to worst at the given percentile,
+// omitting curves with too little data.
 func (t *Table) distributionsByTail(m Measure, percent float64) []viewPoint {
 	return t.ranked(m, func(position, protocol int) float64 {
 		value := t.distributionAt(m, position, protocol).quantile(percent / 100).Value
@@ -277,7 +286,8 @@ func (t *Table) distributionsByTail(m Measure, percent float64) []viewPoint {
 	})
 }
 
-// ranked returns the curves in ascending order of a number, without those for which it is NaN.
+// ranked returns the curves of metric m in ascending order of numberOf, omitting curves for which
+// it returns NaN.
 func (t *Table) ranked(m Measure, numberOf func(position, protocol int) float64) (points []viewPoint) {
 	numbers := make([][]float64, len(t.plan.positions))
 	for position := range t.plan.positions {
@@ -294,8 +304,9 @@ func (t *Table) ranked(m Measure, numberOf func(position, protocol int) float64)
 	return points
 }
 
-// contrastTo returns the curve to set against the worst. That is the best other protocol at its position if the
-// protocols differ there, and else the best other position. It is the worst itself if there is no other.
+// contrastTo chooses the curve to compare with the worst curve. If the protocols differ at that
+// position, it chooses the best other protocol. Otherwise, it chooses the best other position. If
+// there is no other curve, it returns worst and false.
 func (t *Table) contrastTo(worst viewPoint, ranked []viewPoint) (viewPoint, bool) {
 	protocol := slices.IndexFunc(ranked, func(p viewPoint) bool { return p.position == worst.position && p.protocol != worst.protocol })
 	position := slices.IndexFunc(ranked, func(p viewPoint) bool { return p.position != worst.position && p.protocol == worst.protocol })
@@ -308,19 +319,21 @@ func (t *Table) contrastTo(worst viewPoint, ranked []viewPoint) (viewPoint, bool
 	return worst, false
 }
 
-// aside adds a fact about a curve to a sentence about another one. The lead makes a clause of the fact.
+// aside returns a remark about curve p, to be appended to a sentence about subject. If the remark
+// needs a full clause, lead is placed before fact.
 func (t *Table) aside(p, subject viewPoint, lead, fact string) string {
 	if p.protocol != subject.protocol {
 		return fmt.Sprintf(" (%s: %s)", t.Protocols[p.protocol], fact)
 	}
 	where, said := t.where(t.plan.positions[p.position]), t.where(t.plan.positions[subject.position])
 	if rate := rateInBrackets.FindString(where); rate != "" && strings.Replace(where, rate, rateInBrackets.FindString(said), 1) == said {
-		where = strings.Trim(rate, "()") // the rest is the same
+		where = strings.Trim(rate, "()") // the two descriptions differ only in the rate
 	}
 	return fmt.Sprintf("; with %s, %s %s", where, lead, fact)
 }
 
-// timelineSlide draws each bin as a step. A line between two bins would seem to rise before the fault begins.
+// timelineSlide returns the panels of the timeline figure. Each bin is drawn as a flat step,
+// because interpolating between bins would make a curve appear to change before the fault starts.
 func (t *Table) timelineSlide(f viewFinding) (all []Panel) {
 	lines := t.timelines()
 	positions := len(t.plan.positions)
@@ -350,7 +363,8 @@ func (t *Table) timelineSlide(f viewFinding) (all []Panel) {
 	return all
 }
 
-// timelineHeadline says how high a measure of the study rises after the fault, or else how throughput recovers.
+// timelineHeadline returns a title that states how high a metric peaks after the fault. If no
+// metric has a clear peak, it describes how throughput recovers instead.
 func (t *Table) timelineHeadline() viewFinding {
 	for i := range t.timelines().measures[1:] {
 		if f := t.peakHeadline(i + 1); f.sentence != "" {
@@ -388,7 +402,9 @@ func (t *Table) timelineHeadline() viewFinding {
 	return viewFinding{sentence: t.sentenceAt(t.plan.positions[worst.position], clause), about: worst}
 }
 
-// peakHeadline is empty unless the measure with an index at least doubles after the fault, beyond its intervals.
+// peakHeadline returns a title that describes the peak of the timeline metric with the given index.
+// It returns the zero value unless the metric at least doubles after the fault, with
+// non-overlapping confidence intervals.
 func (t *Table) peakHeadline(index int) viewFinding {
 	lines := t.timelines()
 	m, b := lines.measures[index], lines.bins[index]

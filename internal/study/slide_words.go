@@ -11,7 +11,8 @@ import (
 	"quorumlab/sim"
 )
 
-// phrases complete "with ..." for a setting. Brackets mark the ending of a plural.
+// phrases maps each setting to a format string for a phrase that can follow "with". Square brackets
+// mark plural endings.
 var phrases = map[string]string{
 	"servers":           "%s server[s]",
 	"duration":          "runs of %s",
@@ -57,7 +58,8 @@ var (
 	innerCapital = regexp.MustCompile(`[a-z][A-Z]`)
 )
 
-// nouns follow "the" for the settings whose labels can't.
+// nouns maps a setting to a noun phrase that can follow "the", if the setting's label is
+// unsuitable.
 var nouns = map[string]string{
 	"servers":          "number of servers",
 	"loss":             "share of lost messages",
@@ -73,7 +75,8 @@ var nouns = map[string]string{
 	"latency":          "network latency",
 }
 
-// distributions turn the text of a distribution into words. A mixture comes last, because it contains others.
+// distributions lists the rewrite rules that convert a distribution's syntax to words. The rule for
+// mixtures comes last, because a mixture contains other distributions.
 var distributions = []struct {
 	text  *regexp.Regexp
 	words string
@@ -94,7 +97,8 @@ var (
 	bareRole       = regexp.MustCompile(`(^|the |a |[^ ]+ )(leader|follower|majority|minority)\b`)
 )
 
-// spaced puts a space between each number and its unit, and turns distributions into words.
+// spaced formats a setting's value for display. It inserts a space between each number and its
+// unit, and describes distributions in words.
 func spaced(text string) string {
 	for _, d := range distributions {
 		text = d.text.ReplaceAllString(text, d.words)
@@ -103,7 +107,7 @@ func spaced(text string) string {
 	return strings.ReplaceAll(durationUnit.ReplaceAllString(text, "$1 $2$3"), " us", " µs")
 }
 
-// words returns a value as a figure shows it beside the label of its axis.
+// words formats a value for use as a tick label or legend entry.
 func (v Variable) words(one value) string {
 	if one.words != "" && !v.isNumeric() {
 		return one.words
@@ -120,10 +124,10 @@ func (v Variable) words(one value) string {
 	return spaced(v.show(one))
 }
 
-// faultInWords returns the label of a fault as a figure shows it.
+// faultInWords adapts a fault's label for display in a figure.
 func faultInWords(label string) string { return allDisks.ReplaceAllString(label, "all disks $1") }
 
-// regionsInWords describes a value of the setting "regions".
+// regionsInWords describes a value of the "regions" setting in words.
 func regionsInWords(text string) string {
 	places, roundTrip, hasRoundTrip := strings.Cut(text, ":")
 	servers, clients, hasClients := strings.Cut(places, "/")
@@ -143,7 +147,8 @@ func regionsInWords(text string) string {
 	return words
 }
 
-// withArticles makes the label of a fault fit a sentence: "the leader down".
+// withArticles inserts articles into a fault's label so that it can be used in a sentence. For
+// example, "leader down" becomes "the leader down".
 func withArticles(label string) string {
 	return bareRole.ReplaceAllStringFunc(label, func(match string) string {
 		parts := bareRole.FindStringSubmatch(match)
@@ -158,7 +163,8 @@ func withArticles(label string) string {
 	})
 }
 
-// phrase returns a value as it follows "with": "5 servers". It is empty if the variable is not set.
+// phrase describes a value in a form that can follow "with", such as "5 servers". It returns "" if
+// the variable is not set.
 func (v Variable) phrase(one value) string {
 	text := v.words(one)
 	switch format, known := phrases[v.name]; {
@@ -182,7 +188,7 @@ func (v Variable) phrase(one value) string {
 	return v.label + " “" + text + "”"
 }
 
-// noun names the variable so that it can follow "the".
+// noun returns a noun phrase for the variable that can follow "the".
 func (v Variable) noun() string {
 	if noun, ok := nouns[v.name]; ok && v.setting {
 		return noun
@@ -194,7 +200,7 @@ func (v Variable) noun() string {
 }
 
 func (v Variable) axisLabel() string {
-	if v.setting && v.name == "election-timeout" { // its range is a detail
+	if v.setting && v.name == "election-timeout" { // the setting's label describes its range, which is too much detail here
 		return v.noun()
 	}
 	if !v.isNumeric() {
@@ -203,7 +209,7 @@ func (v Variable) axisLabel() string {
 	return cmp.Or(v.slideLabel, v.label)
 }
 
-// where returns the values of a position as they follow "with".
+// where describes the variables' values at a position, in a form that can follow "with".
 func (t *Table) where(at position) string {
 	s := t.plan.study
 	return strings.TrimSuffix(s.Vary.phrase(at.vary)+" and "+s.By.phrase(at.by), " and ")
@@ -211,15 +217,16 @@ func (t *Table) where(at position) string {
 
 func byNumber(a, b value) int { return cmp.Compare(a.number, b.number) }
 
-// inWords replaces the name of a percentile in a label of its measure.
+// inWords replaces "p50" with "median" in a label for metric m.
 func inWords(m Measure, label string) string {
 	if m.quantile == 0.5 {
-		return strings.Replace(label, "p50", "median", 1) // the label of a distribution has no percentile
+		return strings.Replace(label, "p50", "median", 1) // no effect on a distribution's label, which names no percentile
 	}
 	return label
 }
 
-// wordFaults gives each value of the setting "faults" a name that needs no heading.
+// wordFaults assigns each value of the "faults" setting a self-explanatory name for figures, and a
+// phrase for sentences.
 func (v *Variable) wordFaults(all [][]faultFields, differing []faultField) {
 	for i, faults := range all {
 		var labels, phrases []string
@@ -248,8 +255,8 @@ func (v *Variable) wordFaults(all [][]faultFields, differing []faultField) {
 	v.sharedWords = sharedInWords(all, differing)
 }
 
-// sharedInWords returns what the names of the values leave out: the times that all faults share, and the other fields
-// of each kind.
+// sharedInWords describes the fault parameters that the values' names omit: the start time and
+// length if all faults share them, followed by the remaining fields of each kind of fault.
 func sharedInWords(all [][]faultFields, differing []faultField) (clauses []string) {
 	faults := slices.Concat(all...)
 	isShared := func(name string) bool {
@@ -298,7 +305,7 @@ func fieldInWords(name, text string) string {
 	return fieldName(name) + " " + spaced(text)
 }
 
-// fieldName turns "perSync" into "per sync".
+// fieldName converts a camel-case field name to words. For example, "perSync" becomes "per sync".
 func fieldName(name string) string {
 	return innerCapital.ReplaceAllStringFunc(name, func(pair string) string { return pair[:1] + " " + strings.ToLower(pair[1:]) })
 }
@@ -307,8 +314,9 @@ const withoutFaults = "no faults"
 
 func lengthInWords(s lab.Scenario) string { return "runs of " + durationText(milliseconds(s.Duration)) }
 
-// sharedFault returns the faults of all points for a title. It is empty if there are none or too many, and below the
-// user's own title, where a finding has only one line.
+// sharedFault describes the faults that all positions share, for use in a title. It returns "" if
+// there are no such faults or the description is too long. It also returns "" if the study has a
+// custom title, because the finding must then fit on one line.
 func (t *Table) sharedFault() string {
 	const maxLength = 45
 	s := t.plan.study
@@ -322,7 +330,7 @@ func (t *Table) sharedFault() string {
 }
 
 func (t *Table) faultsInWords(s lab.Scenario) string {
-	if t.plan.study.variesFaults() { // the axis names them
+	if t.plan.study.variesFaults() { // the axis already names the faults
 		return ""
 	}
 	const maxLength = 60
@@ -337,7 +345,8 @@ func (t *Table) faultsInWords(s lab.Scenario) string {
 	return strings.TrimPrefix(text, faultsPrefix)
 }
 
-// sameFaults names the faults of a scenario, if all seeds have the same.
+// sameFaults describes the scenario's faults if every seed produces the same description, and
+// returns "" otherwise.
 func (t *Table) sameFaults(s lab.Scenario) string {
 	var each []string
 	for i := range min(t.Seeds, DefaultSeeds) {

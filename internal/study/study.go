@@ -15,7 +15,8 @@ import (
 	"quorumlab/sim"
 )
 
-// Study is a question. comparison.Study has the same fields, and explains them.
+// Study defines what to vary and what to measure. Its exported fields are documented in
+// comparison.Study.
 type Study struct {
 	Title     string
 	Scenario  lab.Scenario
@@ -34,20 +35,21 @@ type Study struct {
 	Timeline     bool
 	AlignAt      int
 
-	isCommand     bool     // advice names flags instead of fields
-	alignsAtBurst bool     // the timeline does, because there is no fault
-	atEachPoint   []string // settings that are applied together with the values of the variables
+	isCommand     bool     // whether hints should mention command-line flags instead of Go fields
+	alignsAtBurst bool     // whether the timeline is aligned at a burst, because there are no faults
+	atEachPoint   []string // fixed settings that must be applied together with the variables' values
 }
 
-// Formula is what theory predicts for a measure. Figures show it as a thin line.
+// Formula is a theoretical prediction for a metric. Figures show it as a thin line.
 type Formula struct {
 	Name    string
 	Measure Measure
-	// At returns the prediction at a value of Vary. Both are in the units of their axes.
+	// At returns the prediction for the given value of Study.Vary. The argument and result use the
+	// units of their axes.
 	At func(x float64) float64
 }
 
-// The defaults and limits of a study.
+// Defaults and limits for the fields of a Study.
 const (
 	DefaultSeeds  = 20
 	DefaultMargin = 0.1
@@ -59,7 +61,7 @@ const (
 func (s Study) withDefaults() Study {
 	if len(s.Protocols) == 0 {
 		s.Protocols = s.Scenario.Protocols
-	} else if s.Scenario.Server != nil { // it has become the scenario's first protocol
+	} else if s.Scenario.Server != nil { // Scenario.Server has been converted to the scenario's first protocol
 		s.Protocols = slices.Concat(s.Protocols, s.Scenario.Protocols[:1])
 	}
 	if len(s.Protocols) == 0 {
@@ -75,8 +77,8 @@ func (s Study) withDefaults() Study {
 	return s
 }
 
-// scenarioSeeds returns the number of seeds that a scenario asks for, or zero. A test may be content with
-// fewer than an interval needs.
+// scenarioSeeds returns the number of seeds that the scenario specifies, or zero if it does not. It
+// raises the number to FewestSeeds, because a test may use too few seeds for a confidence interval.
 func scenarioSeeds(s lab.Scenario) int {
 	if s.Seeds <= 0 {
 		return s.Seeds
@@ -84,7 +86,8 @@ func scenarioSeeds(s lab.Scenario) int {
 	return max(s.Seeds, FewestSeeds)
 }
 
-// defaultProtocols returns Raft and Paxos, or the one service that the scenario is made for.
+// defaultProtocols returns the built-in protocols that suit the scenario: either Raft and Paxos, or
+// the service for which the scenario was written.
 func defaultProtocols(s lab.Scenario) []lab.Protocol {
 	all := slices.Concat(lab.Protocols(), lab.Services())
 	return slices.DeleteFunc(all, func(p lab.Protocol) bool { return suits(s, p) != nil })
@@ -144,8 +147,8 @@ func (s Study) validateMeasures() error {
 	return nil
 }
 
-// scenarioAt returns the scenario with one value of each variable. Settings are changed together,
-// because two may be valid only as a pair.
+// scenarioAt returns the scenario for the given values of Vary and By. It applies all settings in
+// one step, because two settings may be valid only in combination.
 func (s Study) scenarioAt(vary, by value) (lab.Scenario, error) {
 	scenario, err := s.Scenario.With(s.settingsAt(vary, by)...)
 	if err != nil {
@@ -159,7 +162,8 @@ func (s Study) scenarioAt(vary, by value) (lab.Scenario, error) {
 	return scenario, nil
 }
 
-// settingsAt returns those of two values that are settings, as name=value, and those that all points have.
+// settingsAt returns the name=value settings for the given values of Vary and By, followed by the
+// settings that apply at every position.
 func (s Study) settingsAt(vary, by value) (settings []string) {
 	if s.By.setting {
 		settings = append(settings, s.By.name+"="+by.text)
@@ -170,7 +174,8 @@ func (s Study) settingsAt(vary, by value) (settings []string) {
 	return slices.Concat(settings, s.atEachPoint, s.termsSetting())
 }
 
-// changed applies a user's function to a copy of a scenario, or of what each of its seeds draws.
+// changed applies a user-supplied function to a copy of the scenario. If the scenario is generated
+// from the seed, it applies the function to each generated scenario instead.
 func changed(s lab.Scenario, change func(*lab.Scenario)) lab.Scenario {
 	if draw := s.Vary; draw != nil {
 		s.Vary = func(seed uint64) lab.Scenario { return changed(draw(seed), change) }
@@ -183,16 +188,16 @@ func changed(s lab.Scenario, change func(*lab.Scenario)) lab.Scenario {
 	regions.RoundTrips = slices.Clone(regions.RoundTrips)
 	equal := s.Settings.EqualTerms
 	change(&s)
-	s.Settings.EqualTerms = equal // the function may have replaced all settings
+	s.Settings.EqualTerms = equal // restore this field, in case the function replaced all of Settings
 	return s
 }
 
-// IsQueue reports whether the clients of a scenario publish and consume messages.
+// IsQueue reports whether the scenario's clients publish and consume messages.
 func IsQueue(s lab.Scenario) bool {
 	return slices.Contains(queueWorkloads(), s.Workload.Name)
 }
 
-// isLog reports whether a scenario has a log with a consumer group, and no work queue.
+// isLog reports whether the scenario uses a log with a consumer group, rather than a work queue.
 func isLog(s lab.Scenario) bool {
 	settable := s.Settable()
 	takes := func(name string) bool {
@@ -208,16 +213,18 @@ var queueWorkloads = sync.OnceValue(func() (names []string) {
 	return names
 })
 
-// SimpleScenarios returns the scenarios that are made for studies of queues and logs. They are not in the catalogue.
+// SimpleScenarios returns the scenarios that are designed for studies of queues and logs. They are
+// not listed in the scenario catalogue.
 func SimpleScenarios() (all []lab.Scenario) {
 	for _, name := range []string{"queue-simple", "log-simple", "insync-simple"} {
-		s, _ := lab.ByName(name) // they are built in
+		s, _ := lab.ByName(name) // cannot fail for built-in scenarios
 		all = append(all, s)
 	}
 	return all
 }
 
-// scenarioForSeed returns the scenario of the run with a seed.
+// scenarioForSeed returns the concrete scenario that the given seed runs. It returns s itself
+// unless s.Vary generates a different scenario for each seed.
 func scenarioForSeed(s lab.Scenario, seed uint64) lab.Scenario {
 	if s.Vary == nil {
 		return s
@@ -231,7 +238,8 @@ func scenarioForSeed(s lab.Scenario, seed uint64) lab.Scenario {
 	return one
 }
 
-// faultsOf returns the faults of a drawn scenario.
+// faultsOf returns the faults that scenario s generates for the given seed, without running it. The
+// scenario must come from scenarioForSeed.
 func faultsOf(s lab.Scenario, seed uint64) sim.Schedule {
 	if s.Faults == nil {
 		return s.Schedule
@@ -239,7 +247,7 @@ func faultsOf(s lab.Scenario, seed uint64) sim.Schedule {
 	return slices.Concat(s.Faults(rand.New(rand.NewPCG(seed, 0)), s.Servers), s.Schedule)
 }
 
-// namesOf returns a different name for each protocol.
+// namesOf returns a unique display name for each protocol.
 func namesOf(protocols []lab.Protocol) (names []string) {
 	for i, p := range protocols {
 		name := cmp.Or(p.Family, p.Name, "protocol")

@@ -11,45 +11,48 @@ import (
 	"quorumlab/lab"
 )
 
-// Table has the results of a study.
+// Table holds the results of a study.
 type Table struct {
-	// Rows has one row for each measure and combination of values, in the order of the measures.
+	// Rows contains one row for each metric and position, ordered by metric.
 	Rows []Row
-	// Protocols are the names of the protocols, in the order of each row's estimates.
+	// Protocols lists the display names of the protocols, in the same order as Row.Estimates.
 	Protocols []string
-	// Seeds is the number of seeds behind each estimate.
+	// Seeds is the number of seeds on which each estimate is based.
 	Seeds int
 
 	plan   *Plan
-	judged []judged // of each protocol, or nil
-	// hidesSplitVotes means that some protocol can't tell them from other failed elections. They count as
-	// those in all protocols then, or the protocols would seem to differ.
+	judged []judged // indexed by protocol; nil if the evidence is unavailable
+	// hidesSplitVotes indicates that split votes cannot be distinguished from other failed
+	// elections in at least one protocol. They are then counted as failed elections in every
+	// protocol, to avoid a spurious difference.
 	hidesSplitVotes bool
 
-	timelines func() *timelines        // computed when they are first needed
-	findings  func() []*finding        // likewise
-	ignored   func() []ignoredVariable // likewise
+	timelines func() *timelines        // computed lazily
+	findings  func() []*finding        // computed lazily
+	ignored   func() []ignoredVariable // computed lazily
 
-	investigated bool     // the findings have their experiments
-	obstacles    []string // why some of these could not be made
+	investigated bool     // whether the control experiments have been run
+	obstacles    []string // reasons why some control experiments could not be run
 }
 
-// Row has one measure of all protocols, at one value of each variable.
+// Row holds every protocol's estimate for one metric at one position.
 type Row struct {
 	Measure Measure
-	// Vary and By are the values of the variables, as text. They are empty if the study has no such variable.
+	// Vary and By are the values of the study's variables, as strings. Each is empty if the study
+	// does not use that variable.
 	Vary, By  string
 	Estimates []Estimate
-	// Differences compares the second and each further protocol with the first.
+	// Differences compares each protocol after the first with the first protocol.
 	Differences []Difference
 
 	at         position
-	index      int         // in Table.Rows
-	measured   []Estimate  // Estimates, with the finite means of overloaded points
-	breakdowns []breakdown // of each protocol, if the study says why and the measure is a time
+	index      int         // index in Table.Rows
+	measured   []Estimate  // like Estimates, but overloaded points keep their finite means
+	breakdowns []breakdown // latency components by protocol; nil unless Why is set and the metric has them
 }
 
-// Table returns the results of the seeds whose runs have all ended. No run may be under way.
+// Table returns the results of the seeds whose runs have all finished. It must not be called while
+// a run is in progress.
 func (p *Plan) Table() *Table {
 	if p.study.GroupBy != "" {
 		p = p.withGroups()
@@ -87,7 +90,7 @@ func (p *Plan) Table() *Table {
 	return t
 }
 
-// differences compares each further protocol of a row with the first.
+// differences compares each protocol in the row with the first protocol.
 func (p *Plan) differences(row Row) (all []Difference) {
 	first := row.Estimates[0]
 	for _, other := range row.Estimates[1:] {
@@ -96,7 +99,7 @@ func (p *Plan) differences(row Row) (all []Difference) {
 	return all
 }
 
-// compare is Compare with the margin of a measure.
+// compare calls Compare with the equivalence margin for metric m.
 func (p *Plan) compare(m Measure, a, b Estimate, comparisons int) Difference {
 	return Compare(a, b, p.marginOf(m, a, b), comparisons)
 }
@@ -105,20 +108,21 @@ func (p *Plan) marginOf(m Measure, a, b Estimate) float64 {
 	return cmp.Or(m.margin, p.study.Margin*max(math.Abs(a.Value), math.Abs(b.Value)))
 }
 
-// comparisons returns the number of verdicts in the study.
+// comparisons returns the number of verdicts in the study, for the Bonferroni correction.
 func (p *Plan) comparisons() int { return len(p.study.Measure) * len(p.positions) * (len(p.names) - 1) }
 
-// outcomesAt returns the outcomes of one point, by seed.
+// outcomesAt returns the outcomes of one data point, in seed order.
 func (t *Table) outcomesAt(position, protocol int) (all []*outcome) {
 	perSeed := t.plan.RunsPerSeed()
-	point := (position*len(t.Protocols) + protocol) % perSeed // each group has all positions
+	point := (position*len(t.Protocols) + protocol) % perSeed // all groups share the same runs
 	for seed := range t.Seeds {
 		all = append(all, t.plan.outcomes[seed*perSeed+point].inGroup(t.plan.positions[position]))
 	}
 	return all
 }
 
-// runsAt returns the outcomes of all protocols at a position, as far as they have their causes.
+// runsAt returns the outcomes of all protocols at a position, omitting runs whose causes were not
+// recorded.
 func (t *Table) runsAt(position int) (all []*outcome) {
 	for protocol := range t.Protocols {
 		all = append(all, t.outcomesAt(position, protocol)...)
@@ -128,11 +132,11 @@ func (t *Table) runsAt(position int) (all []*outcome) {
 
 func (t *Table) positionOf(row Row) int { return row.index % len(t.plan.positions) }
 
-// At returns the estimate of a measure for a protocol. The values are one of Vary and one of By, as far as
-// the study has these. At panics if the study has no such point.
+// At returns the estimate of metric m for protocol p. The values select the position, with one
+// value for each variable that the study uses. At panics if the study has no such data point.
 func (t *Table) At(p lab.Protocol, m Measure, values ...any) Estimate {
 	e := t.row(m, values).Estimates[t.protocolIndex(p)]
-	if e.AtLeast { // so that no upper limit holds
+	if e.AtLeast { // make any assertion of an upper limit fail
 		e.High = math.Inf(1)
 	}
 	return e
@@ -148,8 +152,9 @@ func (t *Table) protocolIndex(p lab.Protocol) int {
 	return i
 }
 
-// Verdict says how the protocols compare in a measure, at values as for At. With more than two protocols,
-// it is Different if one differs from the first, and Alike if all are like the first.
+// Verdict compares the protocols on metric m at the position selected by values, as in At. With
+// more than two protocols, it returns Different if any protocol differs from the first, and Alike
+// if all are equivalent to the first.
 func (t *Table) Verdict(m Measure, values ...any) Verdict {
 	var all []Verdict
 	for _, d := range t.row(m, values).Differences {
@@ -164,7 +169,8 @@ func (t *Table) Verdict(m Measure, values ...any) Verdict {
 	return Alike
 }
 
-// LacksNumber reports whether some protocol has no number for a measure, at values as for At.
+// LacksNumber reports whether any protocol has no usable value for metric m at the position
+// selected by values, as in At.
 func (t *Table) LacksNumber(m Measure, values ...any) bool {
 	return slices.ContainsFunc(t.row(m, values).Estimates, func(e Estimate) bool { return math.IsNaN(e.Value) || e.missing == infinite })
 }
@@ -189,7 +195,7 @@ func (t *Table) row(m Measure, values []any) Row {
 	panic(fmt.Sprintf("the study has not measured %s at %v; it has %s", m.name, values, t.describeRows()))
 }
 
-// describeRows lists the measures and the values that At takes.
+// describeRows lists the metrics and values that At accepts, for use in panic messages.
 func (t *Table) describeRows() string {
 	var measures []string
 	for _, m := range t.plan.study.Measure {
@@ -206,12 +212,12 @@ func (t *Table) describeRows() string {
 	return text
 }
 
-// variables returns those that the study has.
+// variables returns whichever of Vary and By are set.
 func (t *Table) variables() []Variable {
 	return slices.DeleteFunc([]Variable{t.plan.study.Vary, t.plan.study.By}, func(v Variable) bool { return !v.isSet() })
 }
 
-// rowsOf returns the rows of a measure.
+// rowsOf returns the rows for metric m, in position order.
 func (t *Table) rowsOf(m Measure) []Row {
 	first := indexOf(t.plan.study.Measure, m) * len(t.plan.positions)
 	return t.Rows[first : first+len(t.plan.positions)]
@@ -224,11 +230,12 @@ func (t *Table) labelOf(m Measure) string {
 	return m.label
 }
 
-// logWords are needed because the time of a log's message ends with a consumer's work. An acknowledgement
-// would be taken for the one that the setting acks is about.
+// logWords replaces queue terminology with log terminology. The latency of a log record ends when a
+// consumer has processed it, and "acknowledgement" would be confused with the producer's acks
+// setting.
 var logWords = strings.NewReplacer("acknowledgement", "processing", "acknowledged", "processed", "queue", "log")
 
-// worded adapts a text about a queue to a log.
+// worded converts text about a queue to log terminology if the scenario uses a log.
 func (t *Table) worded(text string) string {
 	if t.plan.isLog {
 		return logWords.Replace(text)

@@ -9,8 +9,9 @@ import (
 	"quorumlab/sim"
 )
 
-// termsSetting restates the default terms if a function changes the scenario. The function then sees the default
-// options in their fields, and can switch them off there.
+// termsSetting returns the default setting terms=equal explicitly if the study uses VaryFunc. This
+// fills in the default options before the user's function runs, so that the function can inspect or
+// disable them.
 func (s Study) termsSetting() []string {
 	if !s.Vary.isFunction() && !s.By.isFunction() {
 		return nil
@@ -26,7 +27,7 @@ func (s Study) termsSetting() []string {
 
 func (v Variable) isFunction() bool { return v.isSet() && !v.setting && v.grouping == "" }
 
-// options are the parts of Raft and Paxos that settings switch on and off.
+// options lists the features of Raft and Paxos that settings can enable or disable.
 var options = []struct {
 	name string
 	isOn func(s lab.Settings) bool
@@ -42,7 +43,7 @@ var options = []struct {
 
 const reorderBuffer = "Raft's reorder buffer"
 
-// builtIn returns the names of the study's protocols that are our Raft or Paxos.
+// builtIn returns the names of the study's protocols that belong to the Raft or Paxos family.
 func (t *Table) builtIn() (names []string) {
 	for i, p := range t.plan.study.Protocols {
 		if p.Family == lab.Raft.Family || p.Family == lab.Paxos.Family {
@@ -52,7 +53,7 @@ func (t *Table) builtIn() (names []string) {
 	return names
 }
 
-// comparesRaftAndPaxos reports whether the study has both Raft and Paxos.
+// comparesRaftAndPaxos reports whether the study includes both Raft and Paxos.
 func (s Study) comparesRaftAndPaxos() bool { return s.has(lab.Raft) && s.has(lab.Paxos) }
 
 func (s Study) has(builtIn lab.Protocol) bool {
@@ -61,7 +62,8 @@ func (s Study) has(builtIn lab.Protocol) bool {
 
 func (t *Table) comparesRaftAndPaxos() bool { return t.plan.study.comparesRaftAndPaxos() }
 
-// options says which terms and options the runs had. Other protocols than ours may not have them.
+// options returns sentences that describe the configuration of Raft and Paxos. It ignores other
+// protocols, which may not implement the same options.
 func (t *Table) options() []string {
 	builtIn := t.builtIn()
 	if len(builtIn) == 0 || t.Seeds == 0 {
@@ -77,7 +79,8 @@ func (t *Table) options() []string {
 	return []string{fmt.Sprintf("%s ran on equal terms, with %s.", list(builtIn), t.optionStates())}
 }
 
-// mismatchWarning returns a warning if the study compares Raft and Paxos on other terms than equal ones.
+// mismatchWarning returns a warning if the study compares Raft and Paxos without a matched
+// configuration, and "" otherwise.
 func (t *Table) mismatchWarning() string {
 	switch {
 	case !t.comparesRaftAndPaxos():
@@ -89,7 +92,7 @@ func (t *Table) mismatchWarning() string {
 	return ""
 }
 
-// optionStates lists the options that were on, and those that were off.
+// optionStates lists the options that were enabled, disabled, and enabled in only some runs.
 func (t *Table) optionStates() string {
 	var on, off, varied []string
 	for _, option := range options {
@@ -120,7 +123,8 @@ func (t *Table) optionStates() string {
 	return strings.Join(states, ", and with ")
 }
 
-// configurationWarnings says what a reader of a figure must know about the terms.
+// configurationWarnings returns warnings about aspects of the configuration or implementations that
+// could bias the comparison.
 func (t *Table) configurationWarnings() (all []warning) {
 	longest := 1
 	for _, at := range t.plan.positions {
@@ -147,7 +151,8 @@ func (t *Table) configurationWarnings() (all []warning) {
 	return all
 }
 
-// hasKnownCause reports whether an experiment on the protocols' rules explains a row.
+// hasKnownCause reports whether the difference in a row was explained by a control experiment that
+// changes a protocol rule.
 func (t *Table) hasKnownCause(row Row) bool {
 	return slices.ContainsFunc(t.findings(), func(f *finding) bool {
 		return f.explained != nil && f.explained.subject.rules != 0 && f.subject.row.index == row.index
@@ -158,7 +163,9 @@ func (r Row) differs() bool {
 	return slices.ContainsFunc(r.Differences, func(d Difference) bool { return d.Verdict == Different })
 }
 
-// mayShowLockstep reports whether the protocols differ in runs in which nothing is random after the election.
+// mayShowLockstep reports whether the protocols differ in a row whose timing is fully deterministic
+// after the election. Clients with no think time can then fall into lockstep, which may cause a
+// spurious difference.
 func (t *Table) mayShowLockstep(row Row) bool {
 	s := scenarioForSeed(row.at.scenario, t.plan.study.FirstSeed).WithDefaults()
 	varies := func(d sim.Distribution) bool {
@@ -170,7 +177,8 @@ func (t *Table) mayShowLockstep(row Row) bool {
 	return row.differs() && !jitters && slices.ContainsFunc(s.Clients, neverPauses)
 }
 
-// savedOptions are the options that a result names, and that the JSON of lab.Settings lacked in release 0.5.
+// savedOptions holds the options that the results report, but that the JSON encoding of
+// lab.Settings omitted in release 0.5.
 type savedOptions struct {
 	EqualTerms      bool `json:"equalTerms,omitempty"`
 	NoBatching      bool `json:"noBatching,omitempty"`
@@ -190,7 +198,7 @@ func (o savedOptions) addTo(s lab.Settings) lab.Settings {
 	if !s.Plain {
 		return s
 	}
-	// That release didn't resolve Plain.
+	// Release 0.5 did not expand Plain into the individual options, so do that here.
 	s.NoPipelining = true
 	s.NoParallelWrite = true
 	s.NoBatching = s.NoBatching || !s.EqualTerms

@@ -7,11 +7,13 @@ import (
 	"quorumlab/sim"
 )
 
-// knownDifference is a way in which our Raft and Paxos differ, and which a reader could take for the protocols'
-// own merit. docs/reference/terms.md lists the same.
+// knownDifference is a difference between our Raft and Paxos implementations that a reader could
+// mistake for an inherent advantage of one protocol. Keep the list in sync with
+// docs/reference/terms.md.
 type knownDifference struct {
 	warning
-	// tookPart reports whether the runs show it, at a point where one protocol is worse than the other.
+	// tookPart reports whether the runs show that this difference contributed to the gap between
+	// the two data points.
 	tookPart func(t *Table, worse, better side) bool
 }
 
@@ -46,7 +48,8 @@ var knownDifferences = []knownDifference{
 	}, (*Table).showsReorderBuffer},
 }
 
-// differenceWarnings names the known differences that have taken part, whether or not a cause is proved.
+// differenceWarnings returns a warning for each known implementation difference that contributed to
+// the results, whether or not a control experiment confirmed it.
 func (t *Table) differenceWarnings() (all []warning) {
 	pairs := t.raftPaxosDifferences()
 	for _, d := range knownDifferences {
@@ -57,7 +60,8 @@ func (t *Table) differenceWarnings() (all []warning) {
 	return all
 }
 
-// raftPaxosDifferences returns the points of Raft and Paxos that are different, the worse one first.
+// raftPaxosDifferences returns the pairs of Raft and Paxos data points whose verdict is Different.
+// The worse point comes first in each pair.
 func (t *Table) raftPaxosDifferences() (pairs [][2]side) {
 	for _, row := range t.Rows {
 		for a := range t.Protocols {
@@ -79,7 +83,8 @@ func (t *Table) areDifferent(a, b side) bool {
 	return t.plan.compare(a.row.Measure, a.estimate(), b.estimate(), t.plan.comparisons()).Verdict == Different
 }
 
-// hasSigns is false for a run without a verdict, and for one that an earlier release has saved.
+// hasSigns reports whether the outcome contains control.Signs. It returns false for a run without a
+// verdict, and for a run saved by an earlier release.
 func (o *outcome) hasSigns() bool { return o.Signs.Messages > 0 }
 
 func (t *Table) anyRunAt(s side, matches func(*outcome) bool) bool {
@@ -88,7 +93,8 @@ func (t *Table) anyRunAt(s side, matches func(*outcome) bool) bool {
 
 func (m Measure) countsTraffic() bool { return m.needs&needsTraffic != 0 }
 
-// dependsOnReplication is false for the measures of elections, and for a user's own.
+// dependsOnReplication reports whether log replication can affect the metric. It returns false for
+// election metrics and custom metrics.
 func (m Measure) dependsOnReplication() bool {
 	return !m.isCustom && m.needs&needsLeadership == 0 && m.name != Elections.name
 }
@@ -108,7 +114,8 @@ func (t *Table) showsPlacement(worse, better side) bool {
 	return further.Low > 0 && m.dependsOnReplication() && !m.countsTraffic()
 }
 
-// showsInTraffic returns a test of whether some messages make up a share of the additional ones.
+// showsInTraffic returns a function that reports whether the messages counted by count make up a
+// substantial fraction of the worse protocol's additional messages.
 func showsInTraffic(count func(*outcome) int) func(t *Table, worse, better side) bool {
 	return func(t *Table, worse, better side) bool {
 		these := t.excess(worse, better, (*outcome).hasSigns, func(o *outcome) float64 { return float64(count(o)) })
@@ -125,7 +132,9 @@ func (t *Table) showsLostHeartbeats(worse, better side) bool {
 		t.excess(worse, better, (*outcome).hasSigns, lost).isCertain()
 }
 
-// showsReorderBuffer needs runs in which Raft is worse without any change of its leader, and many entries are early.
+// showsReorderBuffer reports whether Raft's reorder buffer affected the comparison. This requires
+// that in every run of the worse protocol, the buffer was enabled, the leader never changed, and
+// many entries arrived out of order.
 func (t *Table) showsReorderBuffer(worse, _ side) bool {
 	const many = 0.1
 	isOther := func(o *outcome) bool {

@@ -19,10 +19,12 @@ import (
 	"quorumlab/internal/text/wrap"
 )
 
-// lineWidth is that of wrapped text. It leaves room for the indentation of go test.
+// lineWidth is the width at which text is wrapped. It leaves space for the indentation that go test
+// adds.
 const lineWidth = 76
 
-// Summary returns what a reader needs: the answer, its tables, and any warning that changes their meaning.
+// Summary returns a short text report that contains the findings, the main tables, and any warnings
+// that affect their interpretation.
 func (t *Table) Summary() string {
 	var tables []string
 	for _, m := range t.plan.study.Measure {
@@ -32,18 +34,20 @@ func (t *Table) Summary() string {
 	return layOut(t.Answer(), numbers, slices.Concat(t.cautions(), t.evidenceNotes(), []string{t.basis()}))
 }
 
-// String returns the answer, all tables, and how the numbers were measured and checked.
+// String returns the full text report, which contains the findings, all tables, and a description
+// of how the runs were measured and checked.
 func (t *Table) String() string {
 	method := []string{strings.Join(t.options(), " "), t.Method()}
 	return layOut(t.Answer(), t.Numbers(), slices.Concat(t.smallerDifferences(), method, t.notesBelowAnswer(), t.Checks()))
 }
 
-// Report returns a text of the study below its title.
+// Report returns text preceded by the study's title.
 func (t *Table) Report(text string) string {
 	return strings.Map(printable, t.Title()) + "\n\n" + text
 }
 
-// layOut puts paragraphs before and after some tables.
+// layOut formats a report that consists of wrapped paragraphs, then the tables, and then more
+// paragraphs.
 func layOut(before []string, tables string, after []string) string {
 	wrapAll := func(paragraphs []string) (wrapped []string) {
 		for _, p := range paragraphs {
@@ -57,7 +61,7 @@ func layOut(before []string, tables string, after []string) string {
 	return strings.Map(printable, strings.Join(blocks, "\n"))
 }
 
-// basis is the short form of the method, the terms and the checks.
+// basis returns a brief summary of the method, the configuration and the correctness checks.
 func (t *Table) basis() string {
 	sentences := []string{fmt.Sprintf("Brackets have 95 %% intervals from %d seeds.", t.Seeds)}
 	if unequal := t.mismatchWarning(); unequal != "" {
@@ -71,7 +75,7 @@ func (t *Table) basis() string {
 	return strings.Join(sentences, " ")
 }
 
-// Numbers returns only the tables.
+// Numbers returns the report's tables without any prose.
 func (t *Table) Numbers() string {
 	var tables []string
 	for _, m := range t.plan.study.Measure {
@@ -84,7 +88,8 @@ func (t *Table) titledTable(m Measure) string {
 	return fmt.Sprintf("%s\n%s", withUnit(t.labelOf(m), t.unitOf(m)), t.tableOf(m))
 }
 
-// printable replaces control characters, which a terminal would obey. Names come from users.
+// printable replaces control characters other than newlines with spaces, so that user-supplied
+// names cannot send escape sequences to the terminal.
 func printable(r rune) rune {
 	if unicode.IsControl(r) && r != '\n' {
 		return ' '
@@ -120,7 +125,7 @@ func (t *Table) tableOf(m Measure) *table.Table {
 	return rows
 }
 
-// valueCells returns the value of each variable in a row.
+// valueCells returns the table cells that show the value of each variable in row.
 func (t *Table) valueCells(row Row) (cells []any) {
 	for i, v := range t.variables() {
 		cells = append(cells, v.show([]value{row.at.vary, row.at.by}[i]))
@@ -128,7 +133,8 @@ func (t *Table) valueCells(row Row) (cells []any) {
 	return cells
 }
 
-// String returns the value and its interval: "4.91 (4.88 to 4.95)". If all runs agree, it has no interval.
+// String formats the value and its confidence interval, as in "4.91 (4.88 to 4.95)". The interval
+// is omitted if it has zero width, or if the value is not finite or is only a lower bound.
 func (e Estimate) String() string {
 	if !stats.IsFinite(e.Value) || e.AtLeast || e.High-e.Low <= 1e-9*math.Abs(e.Value) {
 		return valueText(e)
@@ -159,10 +165,11 @@ func valueText(e Estimate) string {
 	return text
 }
 
-// decimals returns how many digits after the point give three significant ones. A narrow interval gets
-// up to two more, so that an availability of 99.98 doesn't become 100.0.
+// decimals returns the number of decimal places needed for three significant digits. It adds up to
+// two more if the confidence interval is narrow, so that an availability of 99.98 is not shown as
+// 100.0.
 func (e Estimate) decimals() int {
-	if e.AtLeast { // its interval is not shown
+	if e.AtLeast { // the interval of a lower bound is not displayed
 		e.Low, e.High = e.Value, e.Value
 	}
 	largest := max(math.Abs(e.Value), math.Abs(e.High))
@@ -177,7 +184,7 @@ func (e Estimate) decimals() int {
 	return min(max(base, -int(math.Floor(math.Log10(width)))), base+2)
 }
 
-// FileName returns a name for the files of the study, without an extension: "steady-p50-p99-by-servers".
+// FileName returns a base name for the study's output files, such as "steady-p50-p99-by-servers".
 func (t *Table) FileName() string {
 	words := []string{t.plan.study.Scenario.Name}
 	for _, m := range t.plan.study.Measure {
@@ -189,7 +196,8 @@ func (t *Table) FileName() string {
 	return cmp.Or(names.File(strings.Join(words, " "), "-"), "study")
 }
 
-// record is one point, as files have it. Fields are added over time and never renamed.
+// record is the JSON and CSV representation of one estimate. Fields may be added, but never
+// renamed.
 type record struct {
 	Settings map[string]string `json:"settings"`
 	Protocol string            `json:"protocol"`
@@ -200,16 +208,16 @@ type record struct {
 	High     Number            `json:"high"`
 	AtLeast  bool              `json:"atLeast"`
 	Seeds    int               `json:"seeds"`
-	Verdict  Verdict           `json:"verdict,omitempty"` // against the first protocol
+	Verdict  Verdict           `json:"verdict,omitempty"` // relative to the first protocol
 
 	Overloaded bool   `json:"overloaded"`
-	Missing    string `json:"missing,omitempty"` // why there is no value
+	Missing    string `json:"missing,omitempty"` // the reason why there is no value
 
 	Parts []TimePart  `json:"parts,omitempty"`
 	Busy  []BusyShare `json:"busy,omitempty"`
 }
 
-// Number is null in JSON if it is not finite.
+// Number is a float64 that is encoded as null in JSON if it is NaN or infinite.
 type Number float64
 
 // MarshalJSON implements json.Marshaler.
@@ -220,7 +228,8 @@ func (n Number) MarshalJSON() ([]byte, error) {
 	return []byte("null"), nil
 }
 
-// text has more digits than any measurement, but few enough to hide how processors round.
+// text formats n with eight significant digits, or returns "" if n is not finite. This exceeds the
+// precision of any measurement, but hides rounding differences between processors.
 func (n Number) text() string {
 	if math.IsNaN(float64(n)) || math.IsInf(float64(n), 0) {
 		return ""
@@ -268,7 +277,8 @@ func (t *Table) MarshalJSON() ([]byte, error) {
 	}))
 }
 
-// CSV returns a line for each point. Its verdict compares the protocol with the first one.
+// CSV returns the results in CSV format, with one row for each metric and data point. The verdict
+// column compares each protocol with the first.
 func (t *Table) CSV() []byte {
 	var heading []string
 	for _, v := range t.variables() {
@@ -291,11 +301,11 @@ func (t *Table) CSV() []byte {
 
 func csvOf(lines [][]string) []byte {
 	var b bytes.Buffer
-	_ = csv.NewWriter(&b).WriteAll(lines) // a buffer takes everything
+	_ = csv.NewWriter(&b).WriteAll(lines) // writing to a bytes.Buffer cannot fail
 	return b.Bytes()
 }
 
-// cell keeps a spreadsheet from reading a user's text as a formula.
+// cell escapes user-supplied text so that a spreadsheet does not interpret it as a formula.
 func cell(text string) string {
 	if _, err := strconv.ParseFloat(text, 64); err != nil && strings.IndexAny(text, "=+-@\t\r") == 0 {
 		return "'" + text

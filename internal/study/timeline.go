@@ -13,17 +13,18 @@ import (
 	"quorumlab/sim"
 )
 
-// timeline is what a run keeps for a timeline. All times are in milliseconds since the start of the fault.
-// The bins are chosen later, because their width depends on all runs.
+// timeline holds the data that one run contributes to the timeline figure. All times are in
+// milliseconds relative to the start of the fault. The data is binned later, because the bin width
+// depends on all runs.
 type timeline struct {
-	// From and Until are the ends of the time that is measured.
+	// From and Until are the start and end of the measured interval.
 	From   float64      `json:"from"`
 	Until  float64      `json:"until"`
 	Faults []timedFault `json:"faults"`
-	// Completed has the ends of the jobs that were done, in ascending order.
+	// Completed lists the completion times of the successful jobs, in ascending order.
 	Completed packed `json:"completed"`
 
-	// The others are empty unless a measure needs them.
+	// The remaining fields are empty unless a metric requires them.
 	Done       spans `json:"done,omitzero"`
 	Unfinished spans `json:"unfinished,omitzero"`
 	GivenUp    spans `json:"givenUp,omitzero"`
@@ -31,7 +32,8 @@ type timeline struct {
 	CanLead    bool  `json:"canLead,omitempty"`
 }
 
-// timedFault is a fault of a timeline. One that never ends lasts until the clients stop.
+// timedFault is a fault as shown in a timeline. A permanent fault is treated as ending when the
+// clients stop.
 type timedFault struct {
 	Start float64 `json:"start"`
 	End   float64 `json:"end"`
@@ -39,7 +41,7 @@ type timedFault struct {
 	Label string  `json:"label"`
 }
 
-// spans are periods in the order of their ends.
+// spans is a list of intervals, sorted by end time.
 type spans struct {
 	Starts packed `json:"starts"`
 	Ends   packed `json:"ends"`
@@ -50,7 +52,8 @@ func (s *spans) add(span served.Span, zero time.Duration) {
 	s.Ends = append(s.Ends, milliseconds(span.End-zero))
 }
 
-// isValid reports whether a timeline from a file can be divided into bins.
+// isValid reports whether a timeline loaded from a file is consistent enough to be divided into
+// bins.
 func (tl *timeline) isValid() bool {
 	isPaired := func(s spans) bool { return len(s.Starts) == len(s.Ends) }
 	const maxTime = 1e12
@@ -58,8 +61,9 @@ func (tl *timeline) isValid() bool {
 	return hasZero && slices.IsSorted(tl.Completed) && isPaired(tl.Done) && isPaired(tl.Unfinished) && isPaired(tl.GivenUp) && isPaired(tl.Leaderless)
 }
 
-// faultStarts returns the different moments at which faults begin while clients work, in ascending order. A fault
-// that begins with the run is a condition of the whole run, so no moment is before it.
+// faultStarts returns the distinct times at which faults start while the clients are active, in
+// ascending order. It ignores faults that start at time zero, because there is no earlier period to
+// compare with.
 func faultStarts(faults sim.Schedule, duration time.Duration) (starts []time.Duration) {
 	for _, f := range faults {
 		if start, _ := f.Window(); start > 0 && start < duration {
@@ -70,7 +74,8 @@ func faultStarts(faults sim.Schedule, duration time.Duration) (starts []time.Dur
 	return slices.Compact(starts)
 }
 
-// burstOf returns the whole seconds in which a publisher of a drawn scenario sends messages at listed times.
+// burstOf returns the interval in which a publisher sends a burst of explicitly scheduled messages,
+// rounded up to a whole number of seconds. It returns false if the scenario has no such burst.
 func burstOf(s lab.Scenario) (burst served.Span, ok bool) {
 	i := slices.IndexFunc(s.Clients, func(l lab.Load) bool { return len(l.Calls) > 0 })
 	if i < 0 || !IsQueue(s) {
@@ -82,7 +87,7 @@ func burstOf(s lab.Scenario) (burst served.Span, ok bool) {
 	return burst, burst.Start > 0 && burst.Start < s.Duration
 }
 
-// alignedEvent names what the timeline is aligned at.
+// alignedEvent returns "burst" or "fault", depending on the event at which the timeline is aligned.
 func (s Study) alignedEvent() string {
 	if s.alignsAtBurst {
 		return "burst"
@@ -90,10 +95,11 @@ func (s Study) alignedEvent() string {
 	return "fault"
 }
 
-// alignedFault returns the number of the fault at which the timeline is aligned, from 1.
+// alignedFault returns the number of the fault at which the timeline is aligned, counting from 1.
 func (s Study) alignedFault() int { return cmp.Or(s.AlignAt, 1) }
 
-// timeline returns the timeline of a run, or nil if the study has none, or the run lacks its fault.
+// timeline returns the run's timeline. It returns nil if the study has no timeline, or if the run
+// does not contain the fault at which it is aligned.
 func (r *run) timeline(s Study) *timeline {
 	window := r.served.Window
 	starts := faultStarts(r.Faults, window.End)
@@ -146,15 +152,16 @@ func (r *run) timeline(s Study) *timeline {
 	return l
 }
 
-// timelineStart returns when the timeline of a run begins. The warm-up of a busy cluster lasts until its first
-// fault, but a timeline needs some time before that. So it has at least the second half of the first leader's time.
+// timelineStart returns the time at which a run's timeline starts. The warm-up of a busy cluster
+// can last until the first fault, but the timeline needs a baseline before the fault. It therefore
+// starts no later than halfway between the first election and the fault.
 func (r *run) timelineStart(fault time.Duration) time.Duration {
 	elected := min(r.served.FirstLeader, fault)
 	return min(r.served.Flow().Start, elected+(fault-elected)/2)
 }
 
-// validateTimeline checks that some point has the fault at which the timeline is aligned. Without
-// faults, it aligns the timeline at a burst.
+// validateTimeline checks that at least one position has the fault at which the timeline is
+// aligned. If there are no faults, it aligns the timeline at a burst of messages instead.
 func (p *Plan) validateTimeline() error {
 	s := p.study
 	switch {
@@ -184,7 +191,9 @@ func (p *Plan) validateTimeline() error {
 	return nil
 }
 
-// maxFaultStarts draws faults without running them, so that a study without any is refused at once.
+// maxFaultStarts returns the maximum number of distinct fault start times in a sample of seeds. It
+// generates the schedules without running them, so that a timeline without faults can be rejected
+// immediately.
 func maxFaultStarts(s lab.Scenario, firstSeed uint64) (maxStarts int) {
 	const draws = 100
 	for i := range uint64(draws) {
@@ -194,7 +203,7 @@ func maxFaultStarts(s lab.Scenario, firstSeed uint64) (maxStarts int) {
 	return maxStarts
 }
 
-// option returns the advice for the command, or that for Go.
+// option returns inCommand if the study was started from the command line, and inGo otherwise.
 func (s Study) option(inCommand, inGo string) string {
 	if s.isCommand {
 		return inCommand
@@ -202,22 +211,25 @@ func (s Study) option(inCommand, inGo string) string {
 	return inGo
 }
 
-// aligned has the timelines of the runs at one point.
+// aligned holds the timelines of one data point's runs, aligned at the same fault.
 type aligned struct {
 	runs []*timeline
-	// until has the end of each run's part in the timeline.
+	// until holds the time at which each run stops contributing to the timeline.
 	until []float64
-	// shades are the faults that have the same distance from the aligned one in all runs.
+	// shades lists the faults that start at the same offset from the aligned fault in every run.
 	shades []Shade
-	// isCut means that some runs end before another fault, and endsVary that the shades end at a median.
+	// isCut indicates that some runs were truncated at a later fault. endsVary indicates that a
+	// shaded fault ends at different times in different runs, so that its median end is shown.
 	isCut, endsVary bool
 }
 
-// minTimelineLength is the time after the fault for which a run counts even if other faults begin, in milliseconds.
+// minTimelineLength is the time after the aligned fault, in milliseconds, for which a run is
+// included even if another fault starts.
 const minTimelineLength = 1000
 
-// align puts the timelines of some runs together. A later fault that has another distance in each run would be
-// smeared into a shallow dip, which no run has. So each run counts only until that fault.
+// align combines the timelines of multiple runs. If a later fault starts at a different offset in
+// each run, averaging would smear it into a shallow dip that occurs in no actual run. Each run is
+// therefore truncated at such a fault.
 func align(runs []*timeline) (a aligned) {
 	a.runs = slices.DeleteFunc(slices.Clone(runs), func(l *timeline) bool { return l == nil })
 	if len(a.runs) < FewestSeeds {
@@ -240,7 +252,8 @@ func align(runs []*timeline) (a aligned) {
 	return a
 }
 
-// addShade shades a fault of the first run, if all runs have a fault that begins then.
+// addShade adds a shaded region for a fault in the first run, provided that every run has a fault
+// that starts at the same time.
 func (a *aligned) addShade(first timedFault) {
 	var ends []float64
 	label := first.Label
@@ -255,7 +268,7 @@ func (a *aligned) addShade(first timedFault) {
 			label = first.Kind
 		}
 		if other.End >= l.Until {
-			other.End = math.MaxFloat64 // the same in all runs, although they stop at different distances
+			other.End = math.MaxFloat64 // treat faults that last until the end as equal, although the runs differ in length
 		}
 		ends = append(ends, other.End)
 	}
@@ -266,7 +279,8 @@ func (a *aligned) addShade(first timedFault) {
 	}
 }
 
-// faultLike returns the most similar fault among those that begin together with one of another run.
+// faultLike returns the fault in the timeline that is most similar to other, among the faults that
+// start at the same time.
 func (tl *timeline) faultLike(other timedFault) (like timedFault, ok bool) {
 	best := 0
 	for _, f := range tl.Faults {
@@ -283,7 +297,7 @@ func (tl *timeline) faultLike(other timedFault) (like timedFault, ok bool) {
 	return like, best > 0
 }
 
-// extent returns the time that at least half of the runs cover.
+// extent returns the interval that is covered by at least half of the runs.
 func (a aligned) extent() (from, until float64) {
 	if len(a.runs) == 0 {
 		return 0, 0
@@ -300,7 +314,8 @@ func (a aligned) extent() (from, until float64) {
 
 func (a aligned) enoughRuns() int { return max((len(a.runs)+1)/2, FewestSeeds) }
 
-// covering returns the runs that are measured during a whole bin, or none if these are too few.
+// covering returns the runs whose timelines cover the whole interval, or nil if there are too few
+// such runs.
 func (a aligned) covering(from, until float64) (runs []*timeline) {
 	for i, l := range a.runs {
 		if l.From <= from && until <= a.until[i] {

@@ -9,10 +9,11 @@ import (
 	"quorumlab/internal/text/latency"
 )
 
-// bins divide the time around the fault, in milliseconds. One of them begins at the fault.
+// bins divides the time around the fault into equal intervals, measured in milliseconds. Bin 0
+// starts at the fault.
 type bins struct {
 	width       float64
-	first, last int // the numbers of the first bin, and of the one after the last
+	first, last int // range of bin numbers; last is exclusive
 }
 
 func binsBetween(from, until, width float64) bins {
@@ -21,8 +22,8 @@ func binsBetween(from, until, width float64) bins {
 
 func (b bins) start(i int) float64 { return float64(i) * b.width }
 
-// overTime returns the measures that a timeline shows: throughput, and those of the study that have a value at
-// each moment.
+// overTime returns the metrics that the timeline shows: throughput, followed by each of the study's
+// metrics that can be computed per bin.
 func (s Study) overTime() []Measure {
 	measures := []Measure{Throughput}
 	for _, m := range s.Measure {
@@ -36,7 +37,7 @@ func (s Study) overTime() []Measure {
 	return measures
 }
 
-// estimates returns a measure in each bin.
+// estimates returns the estimate of metric m in each bin.
 func (a aligned) estimates(m Measure, b bins) (all []Estimate) {
 	for i := b.first; i < b.last; i++ {
 		all = append(all, a.estimate(m, b.start(i), b.start(i+1)))
@@ -44,7 +45,8 @@ func (a aligned) estimates(m Measure, b bins) (all []Estimate) {
 	return all
 }
 
-// estimate returns a measure in one bin. A latency belongs to the bin in which its job ended.
+// estimate returns the estimate of metric m in one bin. A job's latency is assigned to the bin in
+// which the job ended.
 func (a aligned) estimate(m Measure, from, until float64) Estimate {
 	runs := a.covering(from, until)
 	each := func(of func(*timeline) float64) (values []float64) {
@@ -90,8 +92,9 @@ func latencyBetween(runs []*timeline, m Measure, from, until float64) Estimate {
 	return pooledMean(bySeed)
 }
 
-// pooledMean estimates the mean of the latencies of all seeds together. A bin has too few of them in each run for
-// a mean of the runs' means. The interval is that of a ratio, from its linear approximation.
+// pooledMean estimates the mean of the pooled latencies of all seeds. A single run has too few jobs
+// per bin for a mean of per-run means to be reliable. The confidence interval uses the linear
+// approximation for a ratio estimator.
 func pooledMean(bySeed []latencies) Estimate {
 	all := distributionOfOperations(bySeed)
 	if len(all.sorted) < latency.LeastBeyond {
@@ -115,7 +118,7 @@ func (tl *timeline) completed(from, until float64) int {
 	return sort.SearchFloat64s(tl.Completed, until) - sort.SearchFloat64s(tl.Completed, from)
 }
 
-// lengths returns those of the spans that end in a bin.
+// lengths returns the durations of the spans that end within the given interval.
 func (s spans) lengths(from, until float64) (lengths []float64) {
 	for i := sort.SearchFloat64s(s.Ends, from); i < len(s.Ends) && s.Ends[i] < until; i++ {
 		lengths = append(lengths, s.Ends[i]-s.Starts[i])
@@ -123,7 +126,7 @@ func (s spans) lengths(from, until float64) (lengths []float64) {
 	return lengths
 }
 
-// meanOpen returns the mean number of spans that have begun and not ended, over a bin.
+// meanOpen returns the time-averaged number of spans in progress during the given interval.
 func (s spans) meanOpen(from, until float64) (open float64) {
 	for i := sort.SearchFloat64s(s.Ends, from); i < len(s.Ends); i++ {
 		if s.Starts[i] < until {
@@ -142,25 +145,26 @@ func (s spans) openAt(at float64) (open int) {
 	return open
 }
 
-// The number of bins in a panel.
+// The minimum, default and maximum number of bins in a panel.
 const (
 	minBins     = 10
 	defaultBins = 120
 	maxBins     = 1500
 )
 
-// binWidth returns a round width for the bins of a measure. They are wide enough that the slowest curve has some
-// jobs in each, so that chance doesn't look like an outage. They are narrow enough that a whole bin lies in each
-// outage that all runs share, so that the curve reaches zero.
+// binWidth returns a rounded bin width for metric m. The bins must be wide enough to contain
+// several jobs even for the slowest curve, so that random gaps do not look like outages. They must
+// also be narrow enough for a whole bin to fit inside an outage that all runs share, so that the
+// curve drops to zero.
 func binWidth(m Measure, curves []aligned, from, until float64) float64 {
-	const smoothJobs, minJobs = 100, 10 // in a bin, of all runs together
+	const smoothJobs, minJobs = 100, 10 // jobs per bin, summed over all runs
 	length := until - from
 	width := length / defaultBins
 	if !m.isLatency && m.name != Throughput.name {
 		return roundWidth(width)
 	}
 	jobs, widest := float64(smoothJobs), length/minBins
-	if m.quantile > 0 { // a bin with too few has no value at all, and rounding may leave only 2/5 of the width
+	if m.quantile > 0 { // a bin with too few jobs has no percentile, and rounding may cut the width to 2/5
 		jobs = max(jobs, 3*latency.LeastBeyond/min(m.quantile, 1-m.quantile))
 		widest = length / 4
 	}
@@ -178,8 +182,8 @@ func binWidth(m Measure, curves []aligned, from, until float64) float64 {
 	return roundWidth(min(width, finest))
 }
 
-// completionInterval returns the mean time between two completed jobs of all runs together, in the busier of the times
-// before and after the fault.
+// completionInterval returns the mean time between job completions, pooled over all runs. It uses
+// the period before or after the fault, whichever has the higher throughput.
 func (a aligned) completionInterval(from, until float64) float64 {
 	before, after := 0.0, 0.0 // jobs per millisecond
 	for i, l := range a.runs {
@@ -192,7 +196,8 @@ func (a aligned) completionInterval(from, until float64) float64 {
 	return 1 / max(before, after)
 }
 
-// longestPause returns the longest time after the fault in which no run completes a job.
+// longestPause returns the length of the longest interval after the fault in which no run completes
+// a job.
 func (a aligned) longestPause(until float64) (pause float64) {
 	_, covered := a.extent()
 	until = min(until, covered)
@@ -207,7 +212,7 @@ func (a aligned) longestPause(until float64) (pause float64) {
 	return pause
 }
 
-// roundWidth rounds down to 1, 2 or 5 times a power of ten.
+// roundWidth rounds width down to 1, 2 or 5 times a power of ten.
 func roundWidth(width float64) float64 {
 	power := math.Pow10(int(math.Floor(math.Log10(width) + 1e-9)))
 	for _, factor := range []float64{5, 2} {
@@ -218,7 +223,8 @@ func roundWidth(width float64) float64 {
 	return power
 }
 
-// settledAt returns the time from which no curve changes much, and no fault begins or ends.
+// settledAt returns the time after which every curve stays close to its final value, and no fault
+// starts or ends.
 func settledAt(measures []Measure, curves []aligned, until float64) (settled float64) {
 	const parts = 40
 	for _, a := range curves {

@@ -9,17 +9,17 @@ import (
 	"quorumlab/internal/study/stats"
 )
 
-// timelines has the timelines of all points, and the time that is shown of them.
+// timelines holds the aligned timelines of all data points, and the time range to display.
 type timelines struct {
-	curves      []aligned // in the order of the runs of a seed
+	curves      []aligned // ordered by position, and then by protocol
 	from, until float64
 	isZoomed    bool
-	measures    []Measure      // the first is throughput
-	bins        []bins         // of each measure
-	estimates   [][][]Estimate // by measure, curve and bin
+	measures    []Measure      // the first metric is always throughput
+	bins        []bins         // indexed by metric
+	estimates   [][][]Estimate // indexed by metric, curve and bin
 }
 
-// newTimelines aligns the runs of all points.
+// newTimelines aligns the runs of every data point, and divides them into bins.
 func (t *Table) newTimelines() *timelines {
 	all := &timelines{measures: t.plan.study.overTime()}
 	for position := range t.plan.positions {
@@ -34,7 +34,8 @@ func (t *Table) newTimelines() *timelines {
 	if all.until == 0 {
 		return &timelines{curves: all.curves}
 	}
-	// A short outage would be a thin line in a long run.
+	// Zoom in once the curves have settled. Otherwise, a short outage in a long run would appear as
+	// a thin line.
 	if end := max(2*settledAt(all.measures, all.curves, all.until), minTimelineLength); end < all.until {
 		all.until = end
 		all.isZoomed = true
@@ -52,7 +53,7 @@ func (t *Table) newTimelines() *timelines {
 	return all
 }
 
-// timelinePanels lays out the timelines. Their x axis is in seconds.
+// timelinePanels returns the panels of the timeline, with the x axis in seconds.
 func (t *Table) timelinePanels() []Panel {
 	all := t.timelines()
 	var byMeasure [][]Panel
@@ -72,7 +73,7 @@ func (t *Table) timelinePanels() []Panel {
 	return inGrid(byMeasure)
 }
 
-// addTimelineAxes gives the panels of a measure their axes and their faults.
+// addTimelineAxes sets the axes and the shaded fault periods of the panels for metric m.
 func (t *Table) addTimelineAxes(panels []Panel, m Measure) {
 	all := t.timelines()
 	x := Axis{Label: "time since the " + t.plan.study.alignedEvent() + " began (s)", Min: all.from / 1000, Max: all.until / 1000}
@@ -81,17 +82,17 @@ func (t *Table) addTimelineAxes(panels []Panel, m Measure) {
 		label = strings.TrimPrefix(label, "mean ")
 	}
 	y := axisAround(panels, withUnit(label, t.unitOf(m)), m)
-	if !m.isLatency { // the others must show zero
+	if !m.isLatency { // metrics other than latency need a linear axis, so that zero is visible
 		y = linearAxisAround(panels, y.Label, m)
 	}
-	each := len(all.curves) / len(panels) // if a panel has several positions, all have the same faults
+	each := len(all.curves) / len(panels) // curves per panel; positions share a panel only if their faults match
 	for p := range panels {
 		panels[p].X, panels[p].Y = x, y
 		panels[p].Shades = sharedShades(all.curves[p*each:(p+1)*each], x)
 	}
 }
 
-// sharedShades returns the faults of the curves in a panel, as far as they are on its axis.
+// sharedShades returns the distinct fault periods of a panel's curves, clipped to the x axis.
 func sharedShades(curves []aligned, x Axis) (shades []Shade) {
 	for _, a := range curves {
 		for _, s := range a.shades {
@@ -104,12 +105,13 @@ func sharedShades(curves []aligned, x Axis) (shades []Shade) {
 	return shades
 }
 
-// hasSameShades reports whether the faults of all points look the same, so that one panel can show them.
+// hasSameShades reports whether all data points have identical fault periods, so that they can
+// share a panel.
 func (ts *timelines) hasSameShades() bool {
 	return !slices.ContainsFunc(ts.curves, func(a aligned) bool { return !slices.Equal(a.shades, ts.curves[0].shades) })
 }
 
-// timelineCaption says how to read the timelines.
+// timelineCaption returns the sentences that explain how to read the timeline figure.
 func (t *Table) timelineCaption() []string {
 	all := t.timelines()
 	if len(all.measures) == 0 {
@@ -141,7 +143,7 @@ func (t *Table) timelineCaption() []string {
 	return append(sentences, t.timelineNotes()...)
 }
 
-// timelineNotes says which runs, or parts of them, a timeline leaves out.
+// timelineNotes returns notes about runs that the timeline omits or truncates.
 func (t *Table) timelineNotes() (notes []string) {
 	s := t.plan.study
 	if !s.Timeline {
@@ -159,7 +161,7 @@ func (t *Table) timelineNotes() (notes []string) {
 	return notes
 }
 
-// durationText formats milliseconds: "20 ms" or "1.5 s".
+// durationText formats a number of milliseconds, as in "20 ms" or "1.5 s".
 func durationText(ms float64) string {
 	if ms >= 1000 {
 		return fmt.Sprintf("%.6g s", ms/1000)
@@ -167,13 +169,15 @@ func durationText(ms float64) string {
 	return fmt.Sprintf("%.6g ms", ms)
 }
 
-// recovery sums up the throughput of a timeline. Numbers that the runs don't give are NaN.
+// recovery summarises how throughput changes around the fault. Values that cannot be determined are
+// NaN.
 type recovery struct {
 	Before Number `json:"before"`
-	Lowest Number `json:"lowest"` // of the bins after the fault
-	AtEnd  Number `json:"atEnd"`  // in the last tenth of the timeline
-	// Dips means that some bins are below recoveredShare of Before, beyond chance. BackAfter is the start of the
-	// first later bin that reaches this share again, in milliseconds.
+	Lowest Number `json:"lowest"` // minimum of the bins after the fault
+	AtEnd  Number `json:"atEnd"`  // mean over the last tenth of the timeline
+	// Dips indicates that throughput fell significantly below recoveredShare times Before.
+	// BackAfter is the start time, in milliseconds, of the first bin after the dip that regains
+	// that level.
 	Dips      bool   `json:"dips"`
 	BackAfter Number `json:"backAfter"`
 }
@@ -211,7 +215,9 @@ func (ts *timelines) recovery(curve int) recovery {
 	if first == end {
 		return r
 	}
-	// Any bin could have been the lowest, and any row of bins the dip. In narrow bins, only the row is beyond chance.
+	// Correct for multiple comparisons, because any bin could have been the lowest, and any range
+	// of bins could have been the dip. If the bins are narrow, only the whole range may be
+	// significant.
 	choices := float64(len(after))
 	_, ofBin := after[lowest].bounds(1 - (1-confidence)/choices)
 	_, ofRow := a.estimate(Throughput, b.start(first), b.start(end)).bounds(1 - (1-confidence)/(choices*choices))
@@ -222,7 +228,8 @@ func (ts *timelines) recovery(curve int) recovery {
 	return r
 }
 
-// deepestDip returns the row of bins below a level that lacks the most in all. It is empty if no bin is below.
+// deepestDip returns the range of consecutive bins below level with the largest total shortfall.
+// The range is empty if no bin is below level.
 func deepestDip(bins []Estimate, level float64) (first, end int) {
 	start, deficit, maxDeficit := 0, 0.0, 0.0
 	for i, e := range bins {

@@ -1,6 +1,7 @@
 package study
 
-// The aspects of package comparison make their own runs. This file lets them explain and draw those as a study does.
+// The built-in comparisons in package comparison perform their own runs. This file lets them
+// analyse and plot those runs in the same way as a study.
 
 import (
 	"time"
@@ -11,15 +12,16 @@ import (
 	"quorumlab/sim"
 )
 
-// Recording has the causes of a run.
+// Recording holds the causal information needed to compute a run's critical paths.
 type Recording struct{ seen events }
 
-// Record begins to record the causes of a run that has not started yet.
+// Record starts recording the run in w, which must not have started yet.
 func (r *Recording) Record(w *sim.World, servers int) {
 	r.seen.recordCauses(w, lab.Scenario{Servers: servers})
 }
 
-// GapBefore returns the path through the gap that an answer has ended. It is empty if there is no such gap.
+// GapBefore returns the critical path through the response gap that ends at the given time, or an
+// empty path if there is no such gap.
 func (r *Recording) GapBefore(result *lab.Result, answer time.Duration) critical.Path {
 	run := newRun(result, r.seen)
 	run.served.Window = served.Span{End: answer}
@@ -31,14 +33,15 @@ func (r *Recording) GapBefore(result *lab.Result, answer time.Duration) critical
 	return critical.Path{}
 }
 
-// MeanPoint returns the mean of some trials as a point of a panel.
+// MeanPoint returns a point at x that shows the mean of the trials, with its confidence interval.
 func MeanPoint(x float64, trials []float64) Point {
 	point := pointOf(MeanOf(trials))
 	point.X = x
 	return point
 }
 
-// DistributionCurve returns the percentiles of some trials, for a panel whose X is [RunsAxis].
+// DistributionCurve returns a curve of the trials' percentiles, for a panel whose x axis is
+// [RunsAxis].
 func DistributionCurve(name string, trials []float64) Curve {
 	readings := make([]reading, len(trials))
 	for i, value := range trials {

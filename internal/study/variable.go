@@ -13,34 +13,36 @@ import (
 	"quorumlab/lab"
 )
 
-// Variable is what a study varies, with its values. The zero value varies nothing.
+// Variable is a parameter that a study varies, together with its values. The zero value varies
+// nothing.
 type Variable struct {
 	name        string
-	heading     string // of its column in a table, if that is not the name
-	label       string // of the axis
-	slideLabel  string // replaces the label in a figure, if it is not empty
-	unit        string // of the numbers
-	setting     bool   // the name is that of a lab.Setting, or of a field of a swarm
-	counts      bool   // there is nothing between two values, as with servers
+	heading     string // table column heading, if different from name
+	label       string // axis label
+	slideLabel  string // if not empty, overrides label on slides
+	unit        string // unit of the numeric values
+	setting     bool   // whether name refers to a lab.Setting or a swarm field
+	counts      bool   // whether the variable takes only integer values, such as a server count
 	values      []value
-	shared      string   // what the labels of faults leave out, because all have it
-	sharedWords []string // the same, for a figure
-	grouping    Grouping // if the values are groups of jobs, which share their runs
-	// read turns what a user has typed into a value, without its change.
+	shared      string   // fault parameters that all values share, and that their labels omit
+	sharedWords []string // like shared, but worded for figures
+	grouping    Grouping // set if the values are groups of jobs, which share the same runs
+	// read converts a user-supplied value to a value struct. It does not set the change field.
 	read func(raw any) value
 }
 
-// value is one value of a variable.
+// value is one of a Variable's values.
 type value struct {
 	text   string
-	label  string                // for readers, if that is not the text
-	words  string                // name faults in a figure
-	phrase string                // names them in a sentence
-	number float64               // its place on the axis, or NaN if it is no number
-	change func(s *lab.Scenario) // nil for a setting
+	label  string                // display name, if different from text
+	words  string                // for faults, the name shown in figures
+	phrase string                // for faults, the phrase used in sentences
+	number float64               // position on the axis, or NaN if the value is not numeric
+	change func(s *lab.Scenario) // applies the value to a scenario; nil for a named setting
 }
 
-// Vary returns the variable for a setting. Wrong names and values are reported when the study begins.
+// Vary returns a variable that assigns each of the values to the named setting. Invalid names and
+// values are reported when the study starts.
 func Vary[T any](setting string, values ...T) Variable {
 	v := Variable{name: setting, label: setting, setting: true}
 	v.read = func(raw any) value { return readSetting(setting, settingText(raw)) }
@@ -59,7 +61,7 @@ func Vary[T any](setting string, values ...T) Variable {
 	return v
 }
 
-// VaryFunc returns a variable whose values are applied by a function.
+// VaryFunc returns a variable whose values are applied to the scenario by calling change.
 func VaryFunc[T any](label string, change func(s *lab.Scenario, value T), values ...T) Variable {
 	v := Variable{name: label, label: label, read: readAny}
 	switch any(*new(T)).(type) {
@@ -85,8 +87,8 @@ func settingNamed(name string) (lab.Setting, bool) {
 	return all[i], true
 }
 
-// readSetting reads the value of a setting. What the table of settings doesn't know may be a field of a
-// swarm, so it is left to lab.Scenario.With to refuse it.
+// readSetting parses a setting's value. It does not report errors, because an unknown name may be a
+// swarm field, and lab.Scenario.With validates the setting later.
 func readSetting(name, raw string) value {
 	if known, ok := settingNamed(name); ok {
 		if text, number, err := known.Parse(raw); err == nil {
@@ -100,7 +102,8 @@ func readSetting(name, raw string) value {
 	return value{text: raw, number: number}
 }
 
-// readAny reads a value of any type. Numbers and durations get a place on the axis.
+// readAny converts a value of any type. Numbers and durations are assigned a position on a numeric
+// axis.
 func readAny(raw any) value {
 	v := value{text: fmt.Sprint(raw), number: math.NaN()}
 	duration, isDuration := raw.(time.Duration)
@@ -108,7 +111,7 @@ func readAny(raw any) value {
 	switch r := reflect.ValueOf(raw); {
 	case isDuration:
 		v.number = milliseconds(duration)
-	case hasName: // such as a constant of an enumeration
+	case hasName: // treat named values, such as enum constants, as categorical
 	case r.CanInt():
 		v.number = float64(r.Int())
 	case r.CanUint():
@@ -119,7 +122,7 @@ func readAny(raw any) value {
 	return v
 }
 
-// maxValues limits the values of a variable. No figure shows more.
+// maxValues limits the number of values of a variable. A figure could not usefully show more.
 const maxValues = 100
 
 func (v Variable) validate(field string) error {
@@ -141,12 +144,12 @@ func (v Variable) validate(field string) error {
 
 func (v Variable) isSet() bool { return v.read != nil }
 
-// index returns the position of a value, or -1.
+// index returns the index of the value with the given text, or -1 if there is no such value.
 func (v Variable) index(text string) int {
 	return slices.IndexFunc(v.values, func(one value) bool { return one.text == text })
 }
 
-// orOne returns the values, or one that changes nothing if the variable is not set.
+// orOne returns the variable's values, or a single no-op value if the variable is not set.
 func (v Variable) orOne() []value {
 	if !v.isSet() {
 		return []value{{number: math.NaN()}}
@@ -154,12 +157,12 @@ func (v Variable) orOne() []value {
 	return v.values
 }
 
-// isNumeric reports whether all values have a place on an axis.
+// isNumeric reports whether all of the variable's values are finite numbers.
 func (v Variable) isNumeric() bool {
 	return !slices.ContainsFunc(v.orOne(), func(one value) bool { return math.IsNaN(one.number) || math.IsInf(one.number, 0) })
 }
 
-// show returns a value as tables and legends have it.
+// show formats a value for tables and legends.
 func (v Variable) show(one value) string {
 	if v.unit == "%" && !math.IsNaN(one.number) {
 		return strconv.FormatFloat(one.number, 'f', -1, 64) + "%"
@@ -167,10 +170,10 @@ func (v Variable) show(one value) string {
 	return cmp.Or(one.label, one.text)
 }
 
-// column returns the name of the variable in tables and legends.
+// column returns the variable's name as shown in tables and legends.
 func (v Variable) column() string { return cmp.Or(v.heading, v.name) }
 
-// assignment returns a value with the name of the variable: "servers=5".
+// assignment formats a value together with the variable's name, as in "servers=5".
 func (v Variable) assignment(one value) string {
 	if v.setting || v.grouping != "" {
 		return v.column() + "=" + v.show(one)

@@ -13,14 +13,15 @@ import (
 	"quorumlab/sim"
 )
 
-// The values of the setting "faults" are long. Tables and figures show only what differs between them.
+// Values of the "faults" setting are long, so tables and figures show only the fields in which they
+// differ.
 
 const (
 	faultsName = "faults"
 	noFaults   = "none"
 )
 
-// settingText returns a value of Vary as its setting reads it.
+// settingText converts a value passed to Vary to the string form that settings accept.
 func settingText(raw any) string {
 	switch raw := raw.(type) {
 	case sim.Fault:
@@ -34,8 +35,9 @@ func settingText(raw any) string {
 	return fmt.Sprint(raw)
 }
 
-// splitFaults splits the values of the setting at each |. If these are in a single field, as in
-// "pause,start=1s,target=leader|follower", the values share the other fields.
+// splitFaults splits a list of values for the "faults" setting at each |. If the alternatives are
+// within a single field, as in "pause,start=1s,target=leader|follower", the other fields are copied
+// to every value.
 func splitFaults(list string) ([]string, error) {
 	values := strings.Split(list, "|")
 	for i, one := range values {
@@ -56,10 +58,11 @@ func splitFaults(list string) ([]string, error) {
 	if slices.ContainsFunc(values, hasSeveralValues) {
 		return nil, errors.New("faults: put | between the values, as in 'faults=none|crash,start=2s,target=leader' or 'faults=crash,start=2s,target=leader|follower'")
 	}
-	return values, nil // the setting says what is wrong
+	return values, nil // parsing the setting will report the error
 }
 
-// severalValues matches a field with alternatives that begin like a number, a machine or a role, and so are no kind of fault.
+// severalValues matches a field whose alternative starts like a number, a machine or a role, and
+// therefore cannot be the start of another fault.
 var severalValues = regexp.MustCompile(`=[^=|]*\|([0-9A-Z]|leader|follower|all|majority|minority|random|clients)`)
 
 func isInvalidFaults(text string) bool {
@@ -68,7 +71,8 @@ func isInvalidFaults(text string) bool {
 	return err != nil
 }
 
-// hasSeveralValues reports whether a text looks like values with commas or semicolons between them.
+// hasSeveralValues reports whether text appears to contain multiple values that are separated by
+// commas or semicolons instead of |.
 func hasSeveralValues(text string) bool {
 	faults := strings.Split(text, ";")
 	isValue := func(field string) bool { return field != "" && !strings.Contains(field, "=") }
@@ -76,8 +80,8 @@ func hasSeveralValues(text string) bool {
 	return slices.ContainsFunc(faults, hasValue) || len(faults) > 1 && slices.Contains(faults, noFaults)
 }
 
-// expandField completes the alternatives of one field with the text around them. It returns nil if the
-// pieces are not of that form.
+// expandField treats the pieces as alternatives for a single field, and returns a complete value
+// for each by adding the surrounding text. It returns nil if the pieces are not of that form.
 func expandField(pieces []string) (values []string) {
 	last := len(pieces) - 1
 	start := strings.LastIndexByte(pieces[0], '=') + 1
@@ -93,19 +97,20 @@ func expandField(pieces []string) (values []string) {
 		values = append(values, before+one+after)
 	}
 	if after != "" && !slices.ContainsFunc(values, func(one string) bool { return !isInvalidFaults(one) }) {
-		return nil // probably whole faults, of which one has a mistake
+		return nil // the pieces are probably complete faults, one of which is malformed
 	}
 	return values
 }
 
-// faultFields is a fault with its fields as readers see them. It has a length in place of an end.
+// faultFields is a fault together with its fields in display form. The end field is replaced by a
+// length field.
 type faultFields struct {
 	sim.Fault
 	names  []string
 	values map[string]string
 }
 
-// readFaults returns the faults of a valid value.
+// readFaults parses a valid value of the "faults" setting.
 func readFaults(text string) (faults []faultFields) {
 	for one := range strings.SplitSeq(text, ";") {
 		if f, err := sim.ParseFault(one); err == nil {
@@ -124,7 +129,8 @@ func fieldsOf(f sim.Fault) faultFields {
 		}
 		if start, end := f.Window(); name == "end" {
 			name, text = "length", (end - start).String()
-			if strings.Contains(sim.FaultText(f), ",length=") { // that of each crash, in a restart
+			// a restart fault already uses "length" for the length of each crash
+			if strings.Contains(sim.FaultText(f), ",length=") {
 				name = "duration"
 			}
 		}
@@ -136,14 +142,15 @@ func fieldsOf(f sim.Fault) faultFields {
 
 var readableField = strings.NewReplacer("%C2%B5", "u", "µ", "u", "%20", " ")
 
-// faultField is a field of the fault at an index of each value.
+// faultField identifies a field by its name and by the index of its fault within a value of the
+// "faults" setting.
 type faultField struct {
 	index int
 	name  string
 }
 
-// labelFaults gives the values of the setting "faults" short labels. If they differ in only one number,
-// that is their place on the axis.
+// labelFaults assigns a short label to each value of the "faults" setting. If the values differ in
+// only one numeric field, that field also determines their position on the axis.
 func (v *Variable) labelFaults() {
 	var all [][]faultFields
 	for _, one := range v.values {
@@ -184,8 +191,9 @@ func haveSameKinds(all [][]faultFields) bool {
 	return !slices.ContainsFunc(all, func(faults []faultFields) bool { return !slices.EqualFunc(faults, all[0], sameKind) })
 }
 
-// differingFields returns the fields that are not the same in all values. A kind that has no such field
-// doesn't count, but each kind that lasts has a length.
+// differingFields returns the fields that differ between the values. A field that is absent from a
+// different kind of fault is not considered a difference, except for length, which applies to every
+// kind that has a duration.
 func differingFields(all [][]faultFields) (differing []faultField) {
 	for _, faults := range all {
 		for i, f := range faults {
@@ -206,8 +214,8 @@ func differingFields(all [][]faultFields) (differing []faultField) {
 	return differing
 }
 
-// sharedFields returns the fields that the labels leave out, as name=value. A field that only some values have
-// is followed by the kind of its fault.
+// sharedFields returns the fields that the labels omit, formatted as name=value. If only some
+// values have a field, it is followed by the kind of fault that it belongs to.
 func sharedFields(all [][]faultFields, differing []faultField) (shared []string) {
 	for _, faults := range all {
 		for i, f := range faults {
@@ -226,12 +234,12 @@ func sharedFields(all [][]faultFields, differing []faultField) (shared []string)
 	return shared
 }
 
-// isInLabel reports whether the fault's own label shows the value of a field.
+// isInLabel reports whether the value of the named field already appears in the fault's label.
 func (f faultFields) isInLabel(name string) bool {
 	return slices.Contains(strings.Fields(f.Label()), f.values[name])
 }
 
-// labelByField labels each value with the one field in which they differ.
+// labelByField labels each value with its setting of the only field in which the values differ.
 func (v *Variable) labelByField(all [][]faultFields, field faultField) {
 	v.heading = "fault " + field.name
 	v.label = field.name + " of the fault"
@@ -246,7 +254,7 @@ func (v *Variable) labelByField(all [][]faultFields, field faultField) {
 		if faults[field.index].isInLabel(field.name) {
 			v.slideLabel = fmt.Sprintf("%s of the fault “%s”", fieldName(field.name), faults[field.index].Kind())
 		}
-		if name := fieldName(field.name); strings.HasPrefix(name, "per ") { // the setup names the fault
+		if name := fieldName(field.name); strings.HasPrefix(name, "per ") { // the setup line names the fault instead
 			v.slideLabel = "extra time " + name
 			if label := faultInWords(faults[field.index].Label()); !slices.Contains(v.sharedWords, label) {
 				v.sharedWords = slices.Insert(v.sharedWords, 0, label)
@@ -266,8 +274,8 @@ func (v *Variable) labelByField(all [][]faultFields, field faultField) {
 	v.placeOmittedZero(field, all)
 }
 
-// placeOmittedZero puts a fault whose text leaves out a number, such as loss=0, at zero. A fault without an
-// end has no place.
+// placeOmittedZero positions a value at zero if its text omits the varied numeric field, as happens
+// for loss=0. This does not apply to durations, because a fault without an end is permanent.
 func (v *Variable) placeOmittedZero(field faultField, all [][]faultFields) {
 	hasNumber := func(one value) bool { return !math.IsNaN(one.number) }
 	if field.name == "length" || field.name == "duration" || !slices.ContainsFunc(v.values, hasNumber) {
@@ -281,7 +289,8 @@ func (v *Variable) placeOmittedZero(field faultField, all [][]faultFields) {
 	}
 }
 
-// labelOfFaults names the faults of a value, each with the fields in which it differs from other values.
+// labelOfFaults returns a label for one value of the "faults" setting. It names each fault, along
+// with the fields in which it differs from the other values.
 func labelOfFaults(faults []faultFields, differing []faultField) string {
 	var labels []string
 	for i, f := range faults {

@@ -10,27 +10,28 @@ import (
 	"quorumlab/internal/text/names"
 )
 
-// View is a further figure of a study, which shows more than the means. Its curves are lines through many points.
+// View is an additional figure that shows more detail than the main figure: either a distribution
+// or a timeline.
 type View struct {
 	Name    string  `json:"name"` // "distribution" or "timeline"
 	Panels  []Panel `json:"panels"`
 	Caption string  `json:"caption"`
 }
 
-// The names of the views.
+// Values of View.Name.
 const (
 	distributionView = "distribution"
 	timelineView     = "timeline"
 )
 
-// Shade is a fault in a timeline.
+// Shade is a shaded region that marks a fault in a timeline. Start and End are in seconds.
 type Shade struct {
 	Start float64 `json:"start"`
 	End   float64 `json:"end"`
 	Label string  `json:"label"`
 }
 
-// Views returns those that the study has asked for.
+// Views returns the additional figures enabled by Study.Distribution and Study.Timeline.
 func (t *Table) Views() (views []View) {
 	if t.plan.study.Distribution {
 		views = append(views, t.view(distributionView, t.distributionPanels(), t.distributionCaption()))
@@ -52,13 +53,13 @@ func (t *Table) view(name string, panels []Panel, method []string) View {
 	return View{Name: name, Panels: panels, Caption: strings.Join(sentences, " ")}
 }
 
-// The limits of a view.
+// Limits on the size of a view.
 const (
 	maxViewPanels = 36
-	maxCurves     = 5 // of one protocol in a panel
+	maxCurves     = 5 // maximum number of positions that can share a panel
 )
 
-// validateViews checks that the figures of the views can be drawn.
+// validateViews checks that the requested distribution and timeline figures can be drawn.
 func (p *Plan) validateViews() error {
 	if err := p.study.validatePanels(len(p.positions)); err != nil {
 		return err
@@ -77,8 +78,9 @@ func (s Study) validatePanels(positions int) error {
 	return nil
 }
 
-// panelsByPosition returns a panel without axes for each position, with a curve for each protocol. A single protocol
-// gets one panel with a curve for each position, if these are few and may share a panel.
+// panelsByPosition returns one panel per position, with one curve per protocol. If mayShare is true
+// and the study has a single protocol and few positions, it instead returns a single panel with one
+// curve per position. The caller must set the axes.
 func (t *Table) panelsByPosition(mayShare bool, points func(position, protocol int) []Point) (panels []Panel) {
 	s := t.plan.study
 	together := mayShare && len(t.Protocols) == 1 && len(t.plan.positions) <= maxCurves
@@ -92,7 +94,7 @@ func (t *Table) panelsByPosition(mayShare bool, points func(position, protocol i
 		}
 		for protocol := range t.Protocols {
 			c := t.newCurve(protocol, suffix)
-			if suffix != "" { // each curve gets its own colour, instead of the protocol's
+			if suffix != "" { // drop the protocol's name, so that each curve has a different colour
 				c.Name = suffix
 			}
 			c.Points = points(position, protocol)
@@ -107,7 +109,8 @@ func (t *Table) panelsByPosition(mayShare bool, points func(position, protocol i
 	return panels
 }
 
-// inGrid orders the panels of several measures. Each measure gets a row, or a column if it has too many panels.
+// inGrid arranges the panels of multiple metrics in a grid. Each metric occupies a row, or a column
+// if its panels do not fit in a row.
 func inGrid(byMeasure [][]Panel) (panels []Panel) {
 	if len(byMeasure) == 0 || len(byMeasure[0]) <= panelsInRow {
 		return slices.Concat(byMeasure...)
@@ -120,26 +123,27 @@ func inGrid(byMeasure [][]Panel) (panels []Panel) {
 	return panels
 }
 
-// pointOf returns a point of a view, without its place.
+// pointOf converts an estimate to a point for a view. The caller must set X.
 func pointOf(e Estimate) Point {
 	p := Point{Y: Number(e.Value), Low: Number(e.Low), High: Number(e.High), AtLeast: e.AtLeast}
 	if e.AtLeast || !stats.IsFinite(e.High-e.Low) {
 		p.Low, p.High = Number(math.NaN()), Number(math.NaN())
 	}
-	if math.IsInf(e.Value, 0) { // it has no place on an axis
+	if math.IsInf(e.Value, 0) { // an infinite value cannot be plotted
 		p.Y = Number(math.NaN())
 	}
 	p.Text = plainText(e)
 	return p
 }
 
-// plainText returns the value of an estimate with three significant digits.
+// plainText formats an estimate's value with three significant digits, without its confidence
+// interval.
 func plainText(e Estimate) string {
 	e.Low, e.High = e.Value, e.Value
 	return valueText(e)
 }
 
-// pointsOf yields the points that have a value.
+// pointsOf yields every point in the panels that has a finite value.
 func pointsOf(panels []Panel) iter.Seq[Point] {
 	return func(yield func(Point) bool) {
 		for _, panel := range panels {
@@ -154,7 +158,8 @@ func pointsOf(panels []Panel) iter.Seq[Point] {
 	}
 }
 
-// axisAround returns the y axis for the panels of a measure. It is logarithmic if the low values would disappear.
+// axisAround returns a y axis that covers the values in the panels. The axis is logarithmic if the
+// low values would otherwise be invisible.
 func axisAround(panels []Panel, label string, m Measure) Axis {
 	lowest, highest := rangeOf(panels)
 	if m.maxValue == 0 && lowest > 0 && highest >= logarithmicSpan*lowest {
@@ -168,13 +173,14 @@ func linearAxisAround(panels []Panel, label string, m Measure) Axis {
 	switch {
 	case lowest > highest:
 		return Axis{Label: label}
-	case m.margin > 0: // what matters is the distance from 100
+	case m.margin > 0: // for a percentage, the distance from 100 is what matters
 		return Axis{Label: label, Min: min(lowest, m.maxValue-m.margin), Max: m.maxValue}
 	}
 	return Axis{Label: label, Min: min(lowest, 0), Max: max(highest, 0)}
 }
 
-// rangeOf returns the lowest and the highest value. Without any, the lowest is above the highest.
+// rangeOf returns the minimum and maximum value in the panels, or +Inf and -Inf if there are no
+// values.
 func rangeOf(panels []Panel) (lowest, highest float64) {
 	lowest, highest = math.Inf(1), math.Inf(-1)
 	for p := range pointsOf(panels) {

@@ -10,7 +10,7 @@ import (
 	"quorumlab/internal/text/table"
 )
 
-// pointName names a point in JSON.
+// pointName identifies a data point in JSON output.
 type pointName struct {
 	Settings map[string]string `json:"settings"`
 	Protocol string            `json:"protocol"`
@@ -18,7 +18,7 @@ type pointName struct {
 	at position
 }
 
-// pointNames returns the names of all points, in the order of the runs of a seed.
+// pointNames returns the names of all data points, ordered by position and then by protocol.
 func (t *Table) pointNames() (all []pointName) {
 	for _, at := range t.plan.positions {
 		settings := make(map[string]string)
@@ -32,7 +32,7 @@ func (t *Table) pointNames() (all []pointName) {
 	return all
 }
 
-// distributionRecord sums up a distribution, as JSON has it. Fields are added over time and never renamed.
+// distributionRecord is the JSON summary of a distribution. Fields may be added, but never renamed.
 type distributionRecord struct {
 	pointName
 	Measure     string       `json:"measure"`
@@ -82,12 +82,13 @@ func (t *Table) distributionRecords(m Measure) (all []distributionRecord) {
 	return all
 }
 
-// timelineRecord sums up the throughput of a timeline, as JSON has it. Fields are added over time and never renamed.
+// timelineRecord is the JSON summary of the throughput in a timeline. Fields may be added, but
+// never renamed.
 type timelineRecord struct {
 	pointName
 	Unit string `json:"unit"`
 	Runs int    `json:"runs"`
-	Bin  Number `json:"bin"` // its width in milliseconds
+	Bin  Number `json:"bin"` // bin width in milliseconds
 	recovery
 }
 
@@ -102,7 +103,7 @@ func (t *Table) timelineRecords() (records []timelineRecord) {
 	return records
 }
 
-// addViews adds the numbers of the views to the fields of a JSON object.
+// addViews adds the summaries of the distributions and timelines to the fields of a JSON object.
 func (t *Table) addViews(fields map[string]any) map[string]any {
 	s := t.plan.study
 	if s.Distribution {
@@ -173,7 +174,8 @@ func (t *Table) timelineTable() string {
 	return fmt.Sprintf("%s around the %s, in bins of %s\n%s", heading, t.plan.study.alignedEvent(), durationText(t.timelines().bins[0].width), rows)
 }
 
-// tableOfPoints returns a table with a row for each point. Its first columns are for cellsOf.
+// tableOfPoints returns an empty table whose headings are the variables, the protocol, and then the
+// given columns. Use cellsOf to fill in the leading cells of each row.
 func (t *Table) tableOfPoints(columns ...string) *table.Table {
 	var heading []string
 	for _, v := range t.variables() {
@@ -191,8 +193,9 @@ func (t *Table) cellsOf(p pointName) (cells []any) {
 	return append(cells, p.Protocol)
 }
 
-// RunsCSV returns a line for each run, with a column for each measure. A percentile is that of the run's own
-// operations. The column "at least" names the measures that are only lower bounds.
+// RunsCSV returns the per-run results in CSV format, with one row per run and one column per
+// metric. Percentiles are computed from each run's own operations. The "at least" column lists the
+// metrics whose values are only lower bounds.
 func (t *Table) RunsCSV() []byte {
 	s := t.plan.study
 	var heading []string
@@ -223,7 +226,8 @@ func (t *Table) RunsCSV() []byte {
 	return csvOf(lines)
 }
 
-// cells returns the value of each measure, and then the names of the lower bounds.
+// cells returns a CSV cell for the value of each metric, followed by a cell that lists the metrics
+// whose values are lower bounds.
 func (o *outcome) cells(measures []Measure) (cells []string) {
 	var bounds []string
 	for i, m := range measures {
@@ -240,7 +244,8 @@ func (o *outcome) cells(measures []Measure) (cells []string) {
 	return append(cells, cell(strings.Join(bounds, "; ")))
 }
 
-// CSV returns a line for each point of a view. Its x is a percentile, or the middle of a bin.
+// CSV returns the view's data in CSV format, with one row per point. The x column holds the
+// percentile for a distribution, and the midpoint of the bin for a timeline.
 func (v View) CSV() []byte {
 	lines := [][]string{{"panel", "curve", "x axis", "x", "y axis", "y", "low", "high", "at least"}}
 	for _, panel := range v.Panels {

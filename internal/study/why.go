@@ -12,7 +12,7 @@ import (
 	"quorumlab/sim"
 )
 
-// recordCauses begins to record what critical paths need.
+// recordCauses attaches the observers needed for critical path analysis to w.
 func (e *events) recordCauses(w *sim.World, s lab.Scenario) {
 	if e.leadership == nil {
 		e.leadership = watch.ObserveLeadership(w, s.Servers, s.Settings.WriteQuorum)
@@ -33,7 +33,8 @@ func (r *run) periodsWithoutLeader() critical.Leadership {
 	return l
 }
 
-// periodKind says how to find the path through a period. Links have these names.
+// periodKind determines how a period's critical path is computed. Its values appear in URLs, so
+// they must not change.
 type periodKind string
 
 const (
@@ -43,23 +44,25 @@ const (
 	ofLeaderless periodKind = "leaderless"
 )
 
-// period is a time that has a critical path.
+// period is an interval for which a critical path can be computed, such as an operation or an
+// outage.
 type period struct {
 	kind periodKind
 	served.Job
-	counted served.Span // the part of it that is measured
+	counted served.Span // the portion of the period that contributes to the metric
 }
 
 func periodOf(kind periodKind, span served.Span) period {
 	return period{kind, served.Job{Span: span}, span}
 }
 
-// name tells a period from the others of its run.
+// name returns an identifier that is unique among the periods of a run.
 func (p period) name() string {
 	if p.kind == ofOperation || p.kind == ofMessage {
 		return fmt.Sprintf("%s:C%d:%d:%d", p.kind, p.Machine(), p.Start, p.Length())
 	}
-	// At the edge of the measurement, availability counts another part of an outage than the longest gap does.
+	// If an outage crosses the edge of the measurement window, availability and the longest gap
+	// count different portions of it, so they need different names.
 	if p.counted != p.Span && (p.Start < p.counted.Start || p.End >= p.counted.End) {
 		return fmt.Sprintf("%s:%d:%d", p.kind, p.Start, p.Within(p.counted))
 	}
@@ -78,7 +81,7 @@ func (r *run) pathOf(p period) critical.Path {
 	return r.paths.WithoutLeader(p.Span)
 }
 
-// jobPeriods returns the jobs whose latency counts.
+// jobPeriods returns a period for each job that is included in the latency metrics.
 func (r *run) jobPeriods() []period {
 	kind := ofOperation
 	if r.Messages != nil {
@@ -123,27 +126,31 @@ func (r *run) firstLeaderPeriod() []period {
 	return []period{periodOf(ofLeaderless, served.Span{End: r.Leaders[0].At})}
 }
 
-// hasParts reports whether a study can split the measure.
+// hasParts reports whether the metric can be split into components.
 func (m Measure) hasParts() bool { return m.isLatency || m.periods != nil }
 
-// hasBars reports whether a figure can stack the parts. Those of availability have another unit than the measure.
+// hasBars reports whether the metric's components can be drawn as a stacked bar. This is not
+// possible for availability, which is a percentage while its components are durations.
 func (m Measure) hasBars() bool { return m.hasParts() && m.unit == "ms" }
 
-// hasLimit reports whether a study names the resource that limits the measure.
+// hasLimit reports whether the metric is explained by a bottleneck resource, which is true only for
+// throughput.
 func (m Measure) hasLimit() bool { return m.name == Throughput.name }
 
-// causes is what a study with Why keeps of a run.
+// causes holds the root-cause data that a study retains from one run if Study.Why is set.
 type causes struct {
-	// Splits has the parts of each measure that is not a percentile, by its index.
+	// Splits holds the components of each metric other than percentiles, keyed by metric index.
 	Splits map[int]split `json:"splits,omitempty"`
-	// Jobs has the parts of each job, if a percentile needs them.
+	// Jobs holds the components of each job's latency. It is set only if the study measures a
+	// percentile.
 	Jobs *jobSplits `json:"jobs,omitempty"`
 	Load *load      `json:"load,omitempty"`
-	// HidesSplitVotes means that they count as failed elections.
+	// HidesSplitVotes indicates that split votes could not be identified, and were counted as
+	// failed elections.
 	HidesSplitVotes bool `json:"hidesSplitVotes,omitempty"`
 
-	// Only experiments need these, so files don't have them.
-	elections       split   // the time without a leader
+	// The remaining fields are used only by control experiments, so they are not saved.
+	elections       split   // components of the time without a leader
 	afterRejections float64 // see timeAfterRejections
 	outdatedLeaders int
 	faults          sim.Schedule

@@ -10,19 +10,21 @@ import (
 	"quorumlab/internal/study/stats"
 )
 
-// breakdown is the split of a point, with what is needed to tell a difference from chance. Its zero value
-// belongs to a point without a number.
+// breakdown holds the latency components of a data point, along with the per-seed data needed for
+// significance tests. The zero value represents a data point without components.
 type breakdown struct {
 	mean  split
 	total Estimate
-	// bySeed has the split of each valid seed, and weights says how much it counts. Their mean is 1.
+	// bySeed holds the components for each valid seed, and weights holds the weight of each seed.
+	// The weights are normalised to a mean of 1.
 	bySeed  []split
 	weights []float64
-	// shifts has, for a percentile, by how many milliseconds each seed moves it.
+	// shifts holds each seed's influence on a percentile, in milliseconds. It is nil for a mean.
 	shifts []float64
 }
 
-// breakdownsOf returns those of a row, at a position and for the measure with an index.
+// breakdownsOf returns each protocol's breakdown for a row, given the row's position and metric
+// index. It returns nil unless Study.Why is set and the metric has components.
 func (t *Table) breakdownsOf(row Row, position, measure int) (all []breakdown) {
 	if !t.plan.study.Why || !row.Measure.hasParts() {
 		return nil
@@ -34,7 +36,8 @@ func (t *Table) breakdownsOf(row Row, position, measure int) (all []breakdown) {
 	return all
 }
 
-// breakdownOf returns that of the valid runs of a point, for the measure with an index.
+// breakdownOf computes the breakdown of metric m, which has the given index, from a data point's
+// valid runs.
 func (t *Table) breakdownOf(valid []*outcome, e Estimate, m Measure, index int) (b breakdown) {
 	switch {
 	case !m.hasParts(), math.IsNaN(e.Value), e.Overloaded:
@@ -44,14 +47,15 @@ func (t *Table) breakdownOf(valid []*outcome, e Estimate, m Measure, index int) 
 	default:
 		b = breakdownOfMean(valid, e, index, t.hidesSplitVotes)
 	}
-	if b.mean != nil && m.unit != "ms" { // availability is explained by the length of its outages
+	if b.mean != nil && m.unit != "ms" { // the components of availability add up to the total outage time
 		b.total = studentMean(collectSplits(b.bySeed, split.total))
 		b.total.partial = e.partial
 	}
 	return b
 }
 
-// amount returns that of a part, which the point need not have.
+// amount returns the mean amount of the given component, which is zero if the component does not
+// occur.
 func (b breakdown) amount(part critical.Part) *amount { return cmp.Or(b.mean[part], &amount{}) }
 
 func collectSplits(bySeed []split, of func(split) float64) []float64 {
@@ -85,8 +89,9 @@ func (b breakdown) withMean() breakdown {
 	return b
 }
 
-// breakdownOfQuantile explains a percentile by the jobs that took about as long. Each is stretched to exactly
-// that time, so that the parts add up to it.
+// breakdownOfQuantile splits a percentile into components, by averaging the jobs whose latency is
+// close to it. Each job is scaled to exactly the percentile's value, so that the components add up
+// to that value.
 func breakdownOfQuantile(valid []*outcome, total Estimate, q float64) breakdown {
 	b := breakdown{total: total}
 	radius := radiusAround(valid, total.Value, q)
@@ -113,7 +118,8 @@ func breakdownOfQuantile(valid []*outcome, total Estimate, q float64) breakdown 
 		b.bySeed[i].add(sum, 1/meanJobs)
 		b.weights[i] /= meanJobs
 	}
-	// The interval of the percentile says how many milliseconds a change in the share of slower jobs is worth.
+	// Use the percentile's confidence interval to convert a change in the fraction of slower jobs
+	// to milliseconds.
 	slope := (total.High - total.Low) / (2 * stats.StudentT(confidence, len(valid)-1) * total.standardError)
 	for _, share := range total.bySeed {
 		b.shifts = append(b.shifts, slope*share)
@@ -121,9 +127,10 @@ func breakdownOfQuantile(valid []*outcome, total Estimate, q float64) breakdown 
 	return b.withMean()
 }
 
-// radiusAround returns how far from a percentile the latency of a job may be that explains it. That includes
-// two fifths of the jobs that lie beyond it, in number. Closeness counts, and not rank, because the jobs just
-// beyond it may have waited for something quite different.
+// radiusAround returns how close a job's latency must be to a percentile for the job to be included
+// in the percentile's breakdown. The radius covers 40% as many jobs as lie beyond the percentile,
+// but is at most a quarter of its value. Jobs are selected by latency rather than by rank, because
+// the next slower jobs may have been delayed by something entirely different.
 func radiusAround(valid []*outcome, value, q float64) float64 {
 	const minJobs = 5
 	var distances []float64
@@ -137,8 +144,9 @@ func radiusAround(valid []*outcome, value, q float64) float64 {
 	return min(distances[min(wanted, len(distances))-1], value/4)
 }
 
-// estimate returns the time of some parts. For a mean, it has Student's interval. For a percentile, it is that of
-// a ratio, and the uncertainty of the percentile itself may lie in any part that it has.
+// estimate returns the total time spent in the given components. For a mean, it uses Student's
+// interval. For a percentile, it uses the interval of a ratio estimator, and assumes that the
+// percentile's own uncertainty could lie in any component that is present.
 func (b breakdown) estimate(parts ...critical.Part) Estimate {
 	value := b.mean.time(parts...)
 	bySeed := make([]float64, len(b.bySeed))

@@ -9,7 +9,7 @@ import (
 	"quorumlab/internal/study/critical"
 )
 
-// side is one point of a table.
+// side identifies one side of a comparison: a protocol within a row of the table.
 type side struct {
 	row      Row
 	protocol int
@@ -28,20 +28,21 @@ func (s side) breakdown() breakdown {
 	return s.row.breakdowns[s.protocol]
 }
 
-// claim says that a part takes longer at one point than at another.
+// claim records that a latency component differs between two data points.
 type claim struct {
 	part critical.Part
 	Difference
 }
 
-// The smallest differences in a part that are worth a sentence.
+// A difference in a component is reported only if it reaches both of these thresholds.
 const (
-	minTimeFraction       = 0.01 // as a share of the slower time
-	minDifferenceFraction = 0.1  // and of the difference in total
+	minTimeFraction       = 0.01 // fraction of the slower data point's total time
+	minDifferenceFraction = 0.1  // fraction of the difference between the totals
 )
 
-// claimsOf returns the parts whose difference is large enough to matter and beyond chance, the largest first. A
-// number of such comparisons together claim a part that doesn't differ in at most one study of twenty.
+// claimsOf returns the components whose difference is both statistically significant and large
+// enough to matter, largest first. It corrects for the given number of comparisons, so that at most
+// 5% of studies contain a false claim.
 func claimsOf(slower, faster breakdown, comparisons int) (claims []claim) {
 	if slower.mean == nil || faster.mean == nil {
 		return nil
@@ -58,7 +59,8 @@ func claimsOf(slower, faster breakdown, comparisons int) (claims []claim) {
 	return claims
 }
 
-// largestPart returns the part that a split has most of, beyond what another one has. That may be nil.
+// largestPart returns a claim for the component in which s exceeds beyond by the most. If beyond is
+// nil, this is simply the largest component of s.
 func largestPart(s, beyond split) []claim {
 	if len(s.parts()) == 0 {
 		return nil
@@ -68,8 +70,9 @@ func largestPart(s, beyond split) []claim {
 	return []claim{{part, Difference{Value: extra(part)}}}
 }
 
-// detailsOf returns the details of a part that make up most of the time which one split has more. There are
-// none if the splits have different details anyway, as the messages of two protocols do.
+// detailsOf returns up to two step details that account for most of the extra time in more compared
+// with less. It returns nil if no such details exist, or if the two amounts use different details,
+// as with the message types of two protocols.
 func detailsOf(more, less *amount) (details []string) {
 	const minCoverage = 0.75
 	difference := more.Time - less.Time

@@ -14,20 +14,21 @@ import (
 	"quorumlab/sim"
 )
 
-// Example is a measured time of one run.
+// Example is a representative interval from one run, such as a single operation or outage, along
+// with its critical path.
 type Example struct {
 	Result *lab.Result
-	// Name finds the path again, see [Traced.Find]. It has only letters, digits and colons. It is empty if the
-	// example has no path.
+	// Name identifies the path in calls to [Traced.Find], and contains only letters, digits and
+	// colons. It is empty if the example has no path.
 	Name  string
-	Title string // says what has taken the time
+	Title string // describes the interval, such as an operation or an outage
 	Path  critical.Path
-	// At is where the run becomes interesting: the start of the path, or else the first fault that is measured,
-	// or else the start of the measurement.
+	// At is the time at which a viewer should start: the start of the path if there is one,
+	// otherwise the first fault in the measurement window, or else the start of that window.
 	At time.Duration
 }
 
-// Traced is a run whose causes are known.
+// Traced is a run that has been recorded for critical path analysis.
 type Traced struct {
 	run   *run
 	isLog bool
@@ -35,7 +36,8 @@ type Traced struct {
 
 func newTraced(r *run) Traced { return Traced{r, isLog(r.Scenario)} }
 
-// Trace repeats a run, and records its causes.
+// Trace repeats a run while recording the cause of each handler call. It returns an error if the
+// run cannot be reproduced.
 func Trace(r *lab.Result) (Traced, error) {
 	var seen events
 	if !r.Observe(func(w *sim.World) {
@@ -75,7 +77,7 @@ func (t Traced) titleOf(p period) string {
 	return "An operation that gets no answer"
 }
 
-// worded adapts a text about a queue to a log.
+// worded converts text about a queue to log terminology if the scenario uses a log.
 func (t Traced) worded(text string) string {
 	if t.isLog {
 		return logWords.Replace(text)
@@ -83,7 +85,8 @@ func (t Traced) worded(text string) string {
 	return text
 }
 
-// firstFault returns the start of the first fault that is measured, or else that of the measurement.
+// firstFault returns the start time of the first fault in the measurement window. If there is no
+// such fault, it returns the start of the window and false.
 func (t Traced) firstFault() (at time.Duration, found bool) {
 	window := t.run.served.Window
 	first := window.End
@@ -98,7 +101,7 @@ func (t Traced) firstFault() (at time.Duration, found bool) {
 	return first, true
 }
 
-// allJobs also has those that no study measures.
+// allJobs returns a period for every job in the run, including jobs outside the measurement window.
 func (t Traced) allJobs() (periods []period) {
 	kind := ofOperation
 	if t.run.Messages != nil {
@@ -110,8 +113,9 @@ func (t Traced) allJobs() (periods []period) {
 	return periods
 }
 
-// Slowest returns the slowest operation that got an answer, or for a queue the slowest acknowledged message. Those
-// that began before the measurement only wait for the first leader, so they count only if there are no others.
+// Slowest returns the slowest completed operation or, for a queue, the slowest acknowledged
+// message. Jobs that started before the measurement window mostly waited for the first leader, so
+// they are considered only if there are no others.
 func (t Traced) Slowest() (e Example, found bool) {
 	done := slices.DeleteFunc(t.allJobs(), func(p period) bool { return p.Outcome != data.OK || p.Length() == 0 })
 	if len(done) == 0 {
@@ -123,7 +127,7 @@ func (t Traced) Slowest() (e Example, found bool) {
 	return t.example(slices.MaxFunc(done, func(a, b period) int { return cmp.Compare(a.Length(), b.Length()) })), true
 }
 
-// Find returns the example with a name.
+// Find returns the example with the given name, and reports whether it exists.
 func (t Traced) Find(name string) (e Example, found bool) {
 	r := t.run
 	all := slices.Concat(t.allJobs(), r.longestGapPeriod(), r.outagePeriods(0), r.leaderlessPeriods(), r.firstLeaderPeriod())
@@ -134,9 +138,12 @@ func (t Traced) Find(name string) (e Example, found bool) {
 	return t.example(all[i]), true
 }
 
-// Example repeats a typical run of the point with an ID. If a part is named, the run is typical of those that have
-// it, and the study needs Why. Otherwise it is in the middle of all runs. For a measure that is no time, the example
-// has no path. Only a throughput without faults has one: that of a typical job, which shows what it waits for.
+// Example reruns a representative run of the data point with the given ID. If part is empty, it
+// chooses among all runs. Otherwise, it chooses among the runs that contain that component, which
+// requires Study.Why.
+//
+// The example has a path only if the metric is based on durations, or is throughput in a run
+// without faults. For throughput, the path shows what a typical job waits for.
 func (t *Table) Example(point int, part string) (Example, error) {
 	c, err := t.typicalOf(point, part)
 	if err != nil {
@@ -149,7 +156,8 @@ func (t *Table) Example(point int, part string) (Example, error) {
 	return t.exampleIn(c, t.plan.seedOf(seed, c.protocol))
 }
 
-// ExampleWithSeed is like Example for a certain run of a point, such as a step of a distribution.
+// ExampleWithSeed is like Example, but uses the run with the given seed, such as a run selected
+// from a distribution.
 func (t *Table) ExampleWithSeed(point int, seed uint64) (Example, error) {
 	c, err := t.typicalOf(point, "")
 	if err != nil {
@@ -171,13 +179,14 @@ func (t *Table) typicalOf(point int, part string) (typical, error) {
 		value:    row.Estimates[protocol].Value,
 		parts:    t.partsShownAs(critical.Part(part)),
 	}
-	if row.breakdowns != nil && row.Measure.isLatency && row.Measure.quantile < 1 { // the maximum is a certain job
+	// the maximum corresponds to one specific job
+	if row.breakdowns != nil && row.Measure.isLatency && row.Measure.quantile < 1 {
 		c.bar = row.breakdowns[protocol].mean
 	}
 	return c, nil
 }
 
-// partsShownAs returns the parts of paths that the table shows under a name.
+// partsShownAs returns the path components that the table reports under the given name.
 func (t *Table) partsShownAs(part critical.Part) []critical.Part {
 	switch {
 	case part == "":
@@ -188,7 +197,7 @@ func (t *Table) partsShownAs(part critical.Part) []critical.Part {
 	return []critical.Part{part}
 }
 
-// pointID returns the ID of the point of a measure.
+// pointID returns the Point.ID for metric m at the given position and protocol.
 func (t *Table) pointID(m Measure, position, protocol int) int {
 	return t.rowsOf(m)[position].index*len(t.Protocols) + protocol
 }

@@ -12,22 +12,27 @@ import (
 	"quorumlab/plots/data"
 )
 
-// load says how busy a run was, while rates were measured.
+// load summarises a run's resource utilisation during the interval in which throughput is measured.
 type load struct {
-	// Busy has the share of the time with a leader in which each resource was busy.
+	// Busy is the utilisation of each resource, as a fraction of the time during which there was a
+	// leader.
 	Busy       map[critical.Resource]float64 `json:"busy,omitempty"`
-	Leaderless float64                       `json:"leaderless,omitempty"` // a share of the time
-	// KeepsUp means that the clients have a fixed rate, and that nearly all their jobs were done.
+	Leaderless float64                       `json:"leaderless,omitempty"` // fraction of the time without a leader
+	// KeepsUp indicates that the clients send at a fixed rate, and that nearly all of their jobs
+	// completed.
 	KeepsUp bool `json:"keepsUp,omitempty"`
-	// SharesSyncs means that a job usually waits for less than one sync besides its own.
+	// SharesSyncs indicates that jobs typically wait for at most one other disk sync, as with group
+	// commit.
 	SharesSyncs bool `json:"sharesSyncs,omitempty"`
 	IsQueue     bool `json:"isQueue,omitempty"`
-	// Waits means that some clients wait for each answer.
+	// Waits indicates that some clients are closed-loop, so they wait for each response before
+	// sending again.
 	Waits      bool    `json:"waits,omitempty"`
-	Unanswered float64 `json:"unanswered,omitempty"` // a share of the jobs
-	// PhaseLimits are the resources that are a limit only between two changes of the faults.
+	Unanswered float64 `json:"unanswered,omitempty"` // fraction of the jobs that received no response
+	// PhaseLimits lists the resources that were saturated during at least one phase of the fault
+	// schedule.
 	PhaseLimits []string `json:"phaseLimits,omitempty"`
-	// Queue has what only a queue or a log has.
+	// Queue holds the statistics that apply only to queues and logs.
 	Queue queueLoad `json:"queue,omitzero"`
 }
 
@@ -68,9 +73,11 @@ func (r *run) loadOf(jobs []critical.Path) *load {
 	return l
 }
 
-// completedPaths returns those of the operations that the servers have answered since the flow began. Behind a long
-// backlog, these are not the operations whose latency counts: they began during the warm-up, or their clients have
-// given up. Only they show what the servers wait for. The paths of the operations that count are given.
+// completedPaths returns the critical paths of the operations that the servers completed after the
+// start of flow. Only these paths reveal the bottleneck. With a long backlog, they differ from the
+// operations in the latency metrics, because they started during the warm-up or their clients timed
+// out. The argument counted provides the already computed paths of the operations in the latency
+// metrics.
 func (r *run) completedPaths(flow served.Span, counted []critical.Path) (paths []critical.Path) {
 	if r.Messages != nil {
 		return nil
@@ -93,7 +100,8 @@ func (r *run) completedPaths(flow served.Span, counted []critical.Path) (paths [
 	return paths
 }
 
-// meanLoad returns the mean load of a point's runs. What is true of most runs counts as true.
+// meanLoad averages the load over a data point's runs. KeepsUp and SharesSyncs are decided by
+// majority. It returns false if there are no valid runs, or if any run has no load data.
 func (t *Table) meanLoad(row Row, protocol int) (l load, ok bool) {
 	valid, _ := t.validRuns(row.index%len(t.plan.positions), protocol)
 	lacksLoad := func(o *outcome) bool { return o.Causes == nil || o.Causes.Load == nil }
@@ -125,11 +133,11 @@ func (t *Table) meanLoad(row Row, protocol int) (l load, ok bool) {
 	return l, true
 }
 
-// saturated is the share of the time from which a resource counts as busy all the time.
+// saturated is the utilisation at or above which a resource is considered saturated.
 const saturated = 0.9
 
-// bottlenecks returns the resources that are busy all the time. A disk that carries all waiting commands in
-// each sync is always busy under load, but takes on any number of them, so it is returned apart.
+// bottlenecks returns the saturated resources. Disks that use group commit are returned separately,
+// because under load they are always busy but can still accept more commands.
 func (l load) bottlenecks() (limits, sharedDisks []string) {
 	for _, resource := range critical.Resources() {
 		switch {
@@ -143,13 +151,14 @@ func (l load) bottlenecks() (limits, sharedDisks []string) {
 	return limits, sharedDisks
 }
 
-// limit names what limits the throughput.
+// limit returns the name of the throughput bottleneck.
 func (l load) limit() string {
 	limit, _ := l.limitAndSentence()
 	return limit
 }
 
-// sentence says what limits the throughput. It has no numbers, so that points with the same limit share it.
+// sentence describes the throughput bottleneck. It contains no numbers, so that data points with
+// the same bottleneck can share a sentence.
 func (l load) sentence() string {
 	_, text := l.limitAndSentence()
 	if l.Leaderless >= notable && !l.KeepsUp {
@@ -165,10 +174,11 @@ func (l load) limitAndSentence() (limit, sentence string) {
 	return l.clusterLimit()
 }
 
-// notable is the share of the time or of the requests from which its loss is worth a sentence.
+// notable is the smallest fraction of lost time or failed requests that is worth reporting.
 const notable = 0.02
 
-// clusterLimit names what limits the throughput of a cluster, and says so in a sentence.
+// clusterLimit returns the name of a cluster's throughput bottleneck, and a sentence that describes
+// it.
 func (l load) clusterLimit() (limit, sentence string) {
 	const clients = "the clients"
 	switch limits, sharedDisks := l.bottlenecks(); {
@@ -197,14 +207,15 @@ func isOrAre(subjects []string) string {
 	return "are"
 }
 
-// limitGroup has the points with the same limit, among those at one value of By.
+// limitGroup collects the data points that have the same bottleneck and the same value of By.
 type limitGroup struct {
 	sentence  string
 	protocols []string
-	values    []value // of Vary
+	values    []value // values of Vary
 }
 
-// limitSentences says what limits the throughput at each point, and what is overloaded where a latency is.
+// limitSentences describes the bottleneck at each data point, if the study measures throughput or
+// the point is overloaded.
 func (t *Table) limitSentences() (sentences []string) {
 	s := t.plan.study
 	values := len(s.Vary.orOne())
@@ -230,7 +241,7 @@ func (t *Table) limitSentences() (sentences []string) {
 	return sentences
 }
 
-// limitsAt groups the protocols at a position by their limits.
+// limitsAt groups the protocols at a position by their bottleneck.
 func (t *Table) limitsAt(position int) (groups []limitGroup) {
 	for protocol, name := range t.Protocols {
 		l, ok := t.loadToExplain(position, protocol)
@@ -247,7 +258,8 @@ func (t *Table) limitsAt(position int) (groups []limitGroup) {
 	return groups
 }
 
-// joinGroup adds the values of a group to the one with the same limit and protocols, if there is one.
+// joinGroup merges g into the existing group with the same bottleneck and protocols, or appends it
+// if there is no such group.
 func joinGroup(groups []limitGroup, g limitGroup) []limitGroup {
 	for i, other := range groups {
 		if other.sentence == g.sentence && slices.Equal(other.protocols, g.protocols) {
@@ -258,7 +270,7 @@ func joinGroup(groups []limitGroup, g limitGroup) []limitGroup {
 	return append(groups, g)
 }
 
-// alternatives names some values of a variable: "clients=1 or 4 or 16".
+// alternatives formats multiple values of a variable, as in "clients=1 or 4 or 16".
 func (v Variable) alternatives(values []value) string {
 	text := v.assignment(values[0])
 	for _, one := range values[1:] {
@@ -267,7 +279,8 @@ func (v Variable) alternatives(values []value) string {
 	return text
 }
 
-// loadToExplain returns the load of a point if the study measures its throughput, or if it is overloaded.
+// loadToExplain returns a data point's load, and reports whether its bottleneck should be
+// described. This is the case if the study measures throughput, or if the point is overloaded.
 func (t *Table) loadToExplain(position, protocol int) (load, bool) {
 	for _, m := range t.plan.study.Measure {
 		row := t.rowsOf(m)[position]
@@ -280,13 +293,14 @@ func (t *Table) loadToExplain(position, protocol int) (load, bool) {
 	return load{}, false
 }
 
-// BusyShare says how busy a resource is.
+// BusyShare is the utilisation of one resource, in percent.
 type BusyShare struct {
 	Resource string `json:"resource"`
 	Percent  Number `json:"percent"`
 }
 
-// busyShares returns those of a point of throughput, for the resources that are busy at all.
+// busyShares returns the utilisation of each non-idle resource at a data point, busiest first. It
+// returns nil unless the row's metric is throughput.
 func (t *Table) busyShares(row Row, protocol int) (shares []BusyShare) {
 	if !row.Measure.hasLimit() {
 		return nil

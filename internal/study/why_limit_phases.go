@@ -7,10 +7,10 @@ import (
 	"quorumlab/internal/study/served"
 )
 
-// limitsOfPhases returns the resources that limit the throughput between two changes of the faults. The mean over
-// a run hides them if they take turns.
+// limitsOfPhases returns the resources that are saturated during some phase of the fault schedule.
+// Averaging over the whole run would hide a bottleneck that moves between resources.
 func (r *run) limitsOfPhases(flow served.Span, jobs []critical.Path) (limits []string) {
-	const maxPhases = 10 // shorter ones say little, and each costs a pass over the run
+	const maxPhases = 10 // skip short phases, which are noisy and each cost a pass over the run
 	for _, p := range phasesOf(r.Faults, flow) {
 		phase := p.Span
 		if phase == flow || phase.Length() < flow.Length()/maxPhases {
@@ -24,7 +24,8 @@ func (r *run) limitsOfPhases(flow served.Span, jobs []critical.Path) (limits []s
 	return distinct(limits)
 }
 
-// commonPhaseLimits returns the resources that limit a phase of most runs.
+// commonPhaseLimits returns the resources that are saturated during some phase in more than half of
+// the runs.
 func commonPhaseLimits(runs []*outcome) (limits []string) {
 	for _, resource := range critical.Resources() {
 		count := 0

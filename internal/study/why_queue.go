@@ -14,10 +14,10 @@ import (
 	"quorumlab/plots/data"
 )
 
-// messagePath splits the time from the publish of a message to its acknowledgement.
+// messagePath splits a message's latency, from publish to acknowledgement, into components.
 //
-// The length of each part is exact. The queue's clock measures the waits inside it, so their places between
-// sending and receiving are only estimates.
+// The duration of each component is exact. However, waits inside the queue are measured by the
+// queue's own clock, so their positions between sending and receiving are only estimates.
 func (r *run) messagePath(j served.Job) critical.Path {
 	m := &r.Messages.Messages[j.Message()]
 	t := m.Times
@@ -51,7 +51,7 @@ func (r *run) messagePath(j served.Job) critical.Path {
 	return critical.Path{Span: served.Span{Start: j.Start, End: p.at}, Steps: p.steps}.Within(j.Span)
 }
 
-// outagePath splits a time without answers.
+// outagePath returns the critical path through a response gap.
 func (r *run) outagePath(gap served.Span) critical.Path {
 	if r.Messages == nil {
 		return r.paths.Outage(gap)
@@ -75,7 +75,8 @@ func (r *run) outagePath(gap served.Span) critical.Path {
 	return r.paths.StreamOutage(gap, blocked, tooFew, noConsumer)
 }
 
-// leaderAt returns the last server that was elected up to a moment.
+// leaderAt returns the most recently elected leader at the given time, or server 1 if no leader has
+// been elected.
 func (r *run) leaderAt(at time.Duration) node.ID {
 	leader := node.ID(1)
 	for _, change := range r.Leaders {
@@ -86,13 +87,14 @@ func (r *run) leaderAt(at time.Duration) node.ID {
 	return leader
 }
 
-// stall is a period in which the commands of a client can't be replicated.
+// stall is a period in which a client's commands cannot be replicated, along with the component to
+// which that time is attributed.
 type stall struct {
 	served.Span
 	part critical.Part
 }
 
-// stallsOf returns those of a client, in order and without overlaps.
+// stallsOf returns the client's stalls, sorted and without overlaps.
 func (r *run) stallsOf(client int) []stall {
 	if known, ok := r.stalls[client]; ok {
 		return known
@@ -114,8 +116,8 @@ func (r *run) stallsOf(client int) []stall {
 	return stalls
 }
 
-// repeatedAt estimates when a client sent the first request of a period of lost messages again. Later messages may
-// arrive before that, but they wait for it.
+// repeatedAt estimates when the client retransmitted the first request that was dropped in the
+// given period. Later messages may arrive sooner, but must wait for that request.
 func (r *run) repeatedAt(client int, lost served.Span, baseLatency time.Duration) time.Duration {
 	requests := r.served.Requests
 	first := sort.Search(len(requests), func(i int) bool { return requests[i].Start >= lost.Start })
@@ -130,7 +132,8 @@ func (r *run) repeatedAt(client int, lost served.Span, baseLatency time.Duration
 	return lost.End
 }
 
-// unreachablePeriods returns the periods in which no message reaches a consumer, in order and without overlaps.
+// unreachablePeriods returns the periods in which a consumer is down, paused or losing messages,
+// sorted and without overlaps.
 func (r *run) unreachablePeriods(consumer int) (stalls []stall) {
 	if known, ok := r.unreachable[consumer]; ok {
 		return known
@@ -149,7 +152,7 @@ func (r *run) unreachablePeriods(consumer int) (stalls []stall) {
 	return stalls
 }
 
-// stallsIn returns the parts of some stalls that lie in a span.
+// stallsIn returns the stalls that overlap span, clipped to its boundaries.
 func stallsIn(span served.Span, stalls []stall) (parts []stall) {
 	first := sort.Search(len(stalls), func(i int) bool { return stalls[i].End > span.Start })
 	for _, s := range stalls[first:] {
@@ -161,7 +164,7 @@ func stallsIn(span served.Span, stalls []stall) (parts []stall) {
 	return parts
 }
 
-// withStall adds the parts of a stall that no other one covers.
+// withStall inserts the portions of added that the existing stalls do not already cover.
 func withStall(stalls []stall, added stall) []stall {
 	i := sort.Search(len(stalls), func(i int) bool { return stalls[i].End > added.Start })
 	for ; added.Length() > 0; i++ {
@@ -179,7 +182,8 @@ func withStall(stalls []stall, added stall) []stall {
 	return stalls
 }
 
-// failoversOf returns the periods without a leader, and after each, the wait of a client for its next answer.
+// failoversOf returns a stall for each leaderless period, each followed by a stall for the time
+// that the client needed to find the new leader.
 func (r *run) failoversOf(client int) (stalls []stall) {
 	requests := r.served.Requests
 	for i, without := range r.paths.Leaderless {
@@ -202,12 +206,12 @@ func (r *run) failoversOf(client int) (stalls []stall) {
 	return stalls
 }
 
-// messageSteps lays the parts of a message's time end to end.
+// messageSteps builds a message's path by appending its components in sequence.
 type messageSteps struct {
 	steps  []critical.Step
 	at     time.Duration
 	stalls []stall
-	skips  time.Duration // how much of the stalls add still has to leave out
+	skips  time.Duration // stall time that add has yet to insert
 }
 
 func (ms *messageSteps) addUntil(end time.Duration, part critical.Part, machine node.ID) {
@@ -217,8 +221,8 @@ func (ms *messageSteps) addUntil(end time.Duration, part critical.Part, machine 
 	}
 }
 
-// skipStalls prepares the steps up to a moment, of which some time is already assigned. It returns the
-// time that is left when the stalls are taken out too.
+// skipStalls selects the stalls that subsequent calls to add will insert, up to end. It returns the
+// time that remains after subtracting both the stalls and the time that is already assigned.
 func (ms *messageSteps) skipStalls(stalls []stall, end, assigned time.Duration) time.Duration {
 	left := max(0, end-ms.at-assigned)
 	first := sort.Search(len(stalls), func(i int) bool { return stalls[i].End > ms.at })
@@ -231,7 +235,7 @@ func (ms *messageSteps) skipStalls(stalls []stall, end, assigned time.Duration) 
 	return left - ms.skips
 }
 
-// add adds a part of some length, around the stalls.
+// add appends a component of the given length, interrupted by any stalls that fall within it.
 func (ms *messageSteps) add(length time.Duration, part critical.Part, machine node.ID) {
 	for _, s := range ms.stalls {
 		before := max(0, s.Start-ms.at)
@@ -247,8 +251,9 @@ func (ms *messageSteps) add(length time.Duration, part critical.Part, machine no
 	ms.addUntil(ms.at+length, part, machine)
 }
 
-// reassign gives the time in which the consumer was away to that cause, from a step on. A consumer that is only cut
-// off goes on with its work.
+// reassign attributes the time in which the consumer was unreachable to the corresponding stall,
+// starting at the step with index first. Lost messages affect only replication steps, because a
+// consumer that is merely partitioned continues to work.
 func (ms *messageSteps) reassign(first int, away []stall, consumer node.ID) {
 	if len(away) == 0 {
 		return

@@ -12,17 +12,25 @@ import (
 	"quorumlab/sim"
 )
 
-// queueLoad says why a queue's consumers get less than is published. The numbers are shares.
+// queueLoad records the reasons why a queue's consumers may process fewer messages than are
+// published.
 type queueLoad struct {
-	Expired     float64 `json:"expired,omitempty"`    // of the acknowledgements: their leases had ended
-	Overflowed  float64 `json:"overflowed,omitempty"` // of the messages: a full queue has dropped or refused them
-	Dropped     float64 `json:"dropped,omitempty"`    // of the messages: they are never done, for any reason
-	Overdue     float64 `json:"overdue,omitempty"`    // of the messages: they wait unusually long when the clients stop
-	Away        float64 `json:"away,omitempty"`       // of the time: a message waits while its consumer is down, paused or cut off
+	// Expired is the fraction of acknowledgements that were rejected because the lease had expired.
+	Expired float64 `json:"expired,omitempty"`
+	// Overflowed is the fraction of messages that a full queue dropped or rejected.
+	Overflowed float64 `json:"overflowed,omitempty"`
+	// Dropped is the fraction of messages that were abandoned for any reason.
+	Dropped float64 `json:"dropped,omitempty"`
+	// Overdue is the fraction of messages that had been waiting unusually long when the clients
+	// stopped.
+	Overdue float64 `json:"overdue,omitempty"`
+	// Away is the fraction of time in which some message was waiting for a consumer that was down,
+	// paused or partitioned.
+	Away        float64 `json:"away,omitempty"`
 	IdleMembers bool    `json:"idleMembers,omitempty"`
 }
 
-// add adds the load of one of some runs to their mean.
+// add accumulates one run's statistics into q, which is the mean over the given number of runs.
 func (q *queueLoad) add(one queueLoad, runs int) {
 	q.Expired += one.Expired / float64(runs)
 	q.Overflowed += one.Overflowed / float64(runs)
@@ -43,7 +51,8 @@ func (r *run) queueLoad(flow served.Span) queueLoad {
 	}
 }
 
-// expiredShare returns the share of the acknowledgements in a period that the queue has refused.
+// expiredShare returns the fraction of the acknowledgements sent during the period that the queue
+// rejected.
 func (r *run) expiredShare(period served.Span) float64 {
 	rejected, all := 0, 0
 	for _, o := range r.Operations {
@@ -58,8 +67,9 @@ func (r *run) expiredShare(period served.Span) float64 {
 	return float64(rejected) / float64(max(1, all))
 }
 
-// overdueMessages counts those that are not done when the clients stop, after three times the latency of the
-// fastest tenth of those that no fault has held up. Younger ones are just under way.
+// overdueMessages returns the number of messages that are still pending when the clients stop,
+// excluding recent messages that are simply in flight. A message is overdue after three times the
+// 10th-percentile latency of the messages that no fault delayed.
 func (r *run) overdueMessages() (n int) {
 	stop := r.served.Window.End
 	done := slices.DeleteFunc(slices.Clone(r.served.Jobs), func(j served.Job) bool { return j.End > stop || r.outlastsFault(j) })
@@ -73,7 +83,7 @@ func (r *run) overdueMessages() (n int) {
 	return n
 }
 
-// outlastsFault reports whether a fault ends while a job is under way.
+// outlastsFault reports whether any fault ends while job j is in progress.
 func (r *run) outlastsFault(j served.Job) bool {
 	return slices.ContainsFunc(r.Faults, func(f sim.Fault) bool {
 		_, end := f.Window()
@@ -81,14 +91,14 @@ func (r *run) outlastsFault(j served.Job) bool {
 	})
 }
 
-// addQueue adds to a load what only a queue has.
+// addQueue adds the queue-specific statistics to l.
 func (r *run) addQueue(l *load, flow served.Span) {
-	const nearlyAll = 0.95 // the backlog of a queue varies more than the requests under way
+	const nearlyAll = 0.95 // more lenient than for requests, because a queue's backlog varies more
 	l.IsQueue = true
 	l.Queue = r.queueLoad(flow)
 	l.SharesSyncs = !r.Scenario.Settings.NoBatching
 
-	published := 0 // also those that were dropped or refused
+	published := 0 // includes messages that were dropped or rejected
 	for _, m := range r.Messages.Messages {
 		if flow.Contains(m.Made) {
 			published++
@@ -96,7 +106,7 @@ func (r *run) addQueue(l *load, flow served.Span) {
 	}
 	l.KeepsUp = float64(r.served.Completed(flow)) >= nearlyAll*float64(published)
 
-	outages := make(map[int][]stall) // by client
+	outages := make(map[int][]stall) // keyed by client
 	for i := range r.Scenario.Clients {
 		outages[i+1] = r.outagesOf(i + 1)
 	}
@@ -119,12 +129,13 @@ func (r *run) addQueue(l *load, flow served.Span) {
 	withLeader := flow.Length().Seconds() * max(1-l.Leaderless, 0.5)
 	l.Busy[critical.Prefetch] = min(1, covered(queued, flow).Seconds()/withLeader)
 	l.Busy[critical.PublisherWindow] = min(1, covered(unsent, flow).Seconds()/withLeader)
-	// A message also waits for the publisher's processor.
+	// Time spent in the publisher includes waiting for its CPU, which is a separate resource.
 	l.Busy[critical.PublisherWindow] = max(0, l.Busy[critical.PublisherWindow]-l.Busy[critical.ClientProcessor])
 	l.Busy[critical.ConsumerWork] = min(1, r.busiestConsumer(flow, outages).Seconds()/withLeader)
 }
 
-// outagesOf is unreachablePeriods without single lost messages, and without those that were sent to a failed leader.
+// outagesOf is like unreachablePeriods, but ignores brief message loss, and messages that were lost
+// only because the leader had failed.
 func (r *run) outagesOf(consumer int) []stall {
 	const minPartitionLength = 500 * time.Millisecond
 	return slices.DeleteFunc(slices.Clone(r.unreachablePeriods(consumer)), func(s stall) bool {
@@ -136,7 +147,7 @@ func (r *run) outagesOf(consumer int) []stall {
 	})
 }
 
-// outside returns the parts of a span that lie in no stall.
+// outside returns the portions of span that no stall covers.
 func outside(span served.Span, stalls []stall) (parts []served.Span) {
 	for _, s := range stallsIn(span, stalls) {
 		parts = append(parts, served.Span{Start: span.Start, End: s.Start})
@@ -145,8 +156,8 @@ func outside(span served.Span, stalls []stall) (parts []served.Span) {
 	return append(parts, span)
 }
 
-// busiestConsumer returns the longest time that a consumer has worked. One that works on several messages
-// at once doesn't count, because only its prefetch limits it.
+// busiestConsumer returns the total working time of the busiest consumer. It ignores consumers that
+// process messages concurrently, because they are limited only by their prefetch count.
 func (r *run) busiestConsumer(flow served.Span, outages map[int][]stall) (longest time.Duration) {
 	work := make(map[int][]served.Span)
 	for _, w := range r.Messages.Worked {
@@ -164,7 +175,7 @@ func (r *run) busiestConsumer(flow served.Span, outages map[int][]stall) (longes
 	return longest
 }
 
-// covered returns how much of a period lies in at least one of the spans. It sorts them.
+// covered returns how much of the period is covered by at least one span. It sorts spans in place.
 func covered(spans []served.Span, period served.Span) (total time.Duration) {
 	slices.SortFunc(spans, func(a, b served.Span) int { return cmp.Compare(a.Start, b.Start) })
 	for _, s := range spans {
@@ -174,8 +185,8 @@ func covered(spans []served.Span, period served.Span) (total time.Duration) {
 	return total
 }
 
-// queueLimit names what limits the throughput of a queue, and says so in a sentence. A prefetch is also used
-// up if the servers or the consumers are too slow, so those come first.
+// queueLimit returns the name of a queue's throughput bottleneck, and a sentence that describes it.
+// Slow servers or consumers also exhaust the prefetch limit, so they are checked first.
 func (l load) queueLimit() (limit, sentence string) {
 	const (
 		publishers  = "the publishers"
@@ -213,7 +224,8 @@ func (l load) queueLimit() (limit, sentence string) {
 	return publishers, allArrive
 }
 
-// busiest names the resource that is closest to its limit, if one is busy for most of the time.
+// busiest returns a sentence that names the resource with the highest utilisation, or "" if no
+// resource is busy more than half of the time.
 func (l load) busiest() string {
 	isShared := func(r critical.Resource) bool { return r.IsDisk() && l.SharesSyncs }
 	resources := slices.DeleteFunc(slices.Concat(critical.Resources(), critical.QueueResources()), isShared)

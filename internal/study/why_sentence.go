@@ -12,18 +12,20 @@ import (
 	"quorumlab/internal/text/digits"
 )
 
-// commonFraction is the share of the runs or jobs from which a part is not worth calling rare.
+// commonFraction is the fraction of runs or jobs in which a component must occur to be considered
+// common. For rarer components, the text states how often they occur.
 const commonFraction = 0.9
 
-// maxClaims limits the parts that a paragraph names. The table of parts has all.
+// maxClaims limits the number of components named in a paragraph. The table of components lists
+// them all.
 const maxClaims = 2
 
-// partSentences say where the time of a finding goes.
+// partSentences returns the sentences that describe a finding's main latency components.
 func (t *Table) partSentences(f *finding) (sentences []string) {
 	named := 0.0
 	for _, c := range f.claims[:min(len(f.claims), maxClaims)] {
 		if c.blamesFault() && !f.confirms(c) {
-			break // a smaller part would be taken for the whole story
+			break // naming only a smaller component would suggest that it is the main cause
 		}
 		sentences = append(sentences, t.partSentence(f, c))
 		named += max(c.Value, 0)
@@ -57,7 +59,7 @@ func (t *Table) partSentence(f *finding, c claim) string {
 		return fmt.Sprintf("Its largest part, %s, is %s.", timeText(more.Time), what)
 	case f.kind == ofPoint:
 		return fmt.Sprintf("The largest part of its outages is %s.", what)
-	case !m.hasBars() && c.Value > 0: // the figure has no such numbers
+	case !m.hasBars() && c.Value > 0: // omit the durations, because the figure does not show them
 		return fmt.Sprintf("%s spends more time on %s.", name, what)
 	case !m.hasBars():
 		return fmt.Sprintf("%s spends less time on %s.", name, what)
@@ -71,7 +73,7 @@ func (t *Table) partSentence(f *finding, c claim) string {
 	return fmt.Sprintf("%s spends %s on %s, and %s %s.", name, timeText(more.Time), what, otherName, timeText(less.Time))
 }
 
-// timeLabel names the time that a measure's parts add up to.
+// timeLabel returns the name of the duration that the components of metric m add up to.
 func (t *Table) timeLabel(m Measure) string {
 	if m.unit != "ms" {
 		return "total length of outages"
@@ -79,7 +81,8 @@ func (t *Table) timeLabel(m Measure) string {
 	return t.labelOf(m)
 }
 
-// describePart describes a part, as far as it differs from that of another point: "split votes (in 24 of 100 runs)".
+// describePart describes a component, with remarks on how amount a differs from amount b, as in
+// "split votes (seen in 24 of 100 runs)".
 func (t *Table) describePart(m Measure, part critical.Part, a, b *amount, runs int) string {
 	if a.Time < b.Time {
 		return part.Phrase()
@@ -106,7 +109,8 @@ func (t *Table) describePart(m Measure, part critical.Part, a, b *amount, runs i
 	return withUnit(part.Phrase(), strings.Join(remarks, "; "))
 }
 
-// timeText has two significant digits, and all those before the point, as the label of a bar has.
+// timeText formats a duration in milliseconds like a bar's label, with at least two significant
+// digits and no rounding of the integer part.
 func timeText(ms float64) string {
 	if ms == 0 {
 		return "no time"
@@ -123,7 +127,8 @@ func capitalised(text string) string {
 	return string(unicode.ToUpper(first)) + text[size:]
 }
 
-// whyWarnings suggests asking why, or says what has kept the study from answering that.
+// whyWarnings suggests enabling Study.Why if the protocols differ. If it is already enabled,
+// whyWarnings explains anything that limited the analysis.
 func (t *Table) whyWarnings() []string {
 	s := t.plan.study
 	differs := slices.ContainsFunc(t.Rows, func(r Row) bool { return r.differs() && !r.Measure.isCustom })
@@ -140,7 +145,7 @@ func (t *Table) whyWarnings() []string {
 	return []string{"To see where the difference comes from, set Why in the study."}
 }
 
-// whyNotes says how the study has answered why.
+// whyNotes returns notes that explain the method of the root-cause analysis.
 func (t *Table) whyNotes() (notes []string) {
 	s := t.plan.study
 	if s.Why && slices.ContainsFunc(s.Measure, Measure.hasParts) {

@@ -9,16 +9,18 @@ import (
 	"quorumlab/internal/study/critical"
 )
 
-// split divides a time into parts. It is the mean of some paths, or their sum.
+// split divides a duration into latency components. It represents either the mean or the sum of a
+// set of critical paths.
 type split map[critical.Part]*amount
 
-// amount is what a split has of one part.
+// amount holds the statistics for one component of a split.
 type amount struct {
 	Time  float64 `json:"ms"`
 	Steps float64 `json:"steps"`
-	// Share says how many of the paths have the part at all. A sum counts as one path.
+	// Share is the fraction of paths that contain the component. A sum of paths is treated as a
+	// single path.
 	Share float64 `json:"share"`
-	// Details divides the time further, as far as the steps have a detail.
+	// Details subdivides Time by Step.Detail. Steps without a detail are not included.
 	Details map[string]float64 `json:"details,omitempty"`
 }
 
@@ -40,7 +42,8 @@ func (s split) time(parts ...critical.Part) (ms float64) {
 	return ms
 }
 
-// addPath adds the steps of a path with a weight. Their times are stretched by a factor.
+// addPath adds the steps of one path to s with the given weight, scaling their durations by
+// stretch.
 func (s split) addPath(steps []critical.Step, weight, stretch float64) {
 	for i, step := range steps {
 		a := s.of(step.Part)
@@ -60,7 +63,7 @@ func firstStepOf(steps []critical.Step, part critical.Part) int {
 	return slices.IndexFunc(steps, func(s critical.Step) bool { return s.Part == part })
 }
 
-// add adds another split with a weight.
+// add adds other to s with the given weight.
 func (s split) add(other split, weight float64) {
 	for _, part := range other.parts() {
 		a, more := s.of(part), other[part]
@@ -73,7 +76,7 @@ func (s split) add(other split, weight float64) {
 	}
 }
 
-// parts returns those of the split, in the order of tables and bars.
+// parts returns the components that have a non-zero duration, in display order.
 func (s split) parts() []critical.Part {
 	var parts []critical.Part
 	for part := range s {
@@ -84,7 +87,7 @@ func (s split) parts() []critical.Part {
 	return ranked(parts)
 }
 
-// ranked sorts parts, and leaves out repetitions.
+// ranked sorts components into display order, and removes duplicates.
 func ranked(parts []critical.Part) []critical.Part {
 	slices.Sort(parts)
 	slices.SortStableFunc(parts, func(a, b critical.Part) int { return a.Rank() - b.Rank() })
@@ -98,7 +101,7 @@ func (s split) total() (ms float64) {
 	return ms
 }
 
-// withoutSplitVotes counts these as failed elections.
+// withoutSplitVotes returns a copy of s in which split votes are counted as failed elections.
 func (s split) withoutSplitVotes() split {
 	joined := split{}
 	joined.add(s, 1)
@@ -129,10 +132,12 @@ func totalSplit(paths []critical.Path) split {
 	return s
 }
 
-// jobSplits has the steps of each job of a run. A study keeps those of all its runs, so they are packed.
+// jobSplits stores the critical path of every job in a run. The encoding is compact, because a
+// study retains this data for all of its runs.
 type jobSplits struct {
 	Kinds []stepKind `json:"kinds"`
-	// Steps has varints. For each job, these are its number of steps, and the kind and nanoseconds of each.
+	// Steps is a sequence of varints. Each job is encoded as its number of steps, followed by each
+	// step's index in Kinds and its duration in nanoseconds.
 	Steps []byte `json:"steps"`
 }
 
@@ -155,12 +160,12 @@ func packJobs(paths []critical.Path) *jobSplits {
 			j.Steps = binary.AppendUvarint(j.Steps, uint64(step.Length()))
 		}
 	}
-	j.Steps = slices.Clone(j.Steps) // without its spare capacity
+	j.Steps = slices.Clone(j.Steps) // release the spare capacity
 	return j
 }
 
-// all yields the latency of each job in milliseconds, and its steps, which are valid until the next job. It
-// ends early if a file has damaged them.
+// all yields each job's latency in milliseconds, along with its steps. The slice of steps is reused
+// between iterations. Iteration stops early if the data is corrupt.
 func (j *jobSplits) all() iter.Seq2[float64, []critical.Step] {
 	return func(yield func(float64, []critical.Step) bool) {
 		var steps []critical.Step

@@ -10,17 +10,19 @@ import (
 	"quorumlab/lab"
 )
 
-// TimePart is a part of a point's time, in milliseconds.
+// TimePart is one latency component of a data point, with its confidence interval, in milliseconds.
 type TimePart struct {
 	Name  string `json:"name"`
 	Value Number `json:"value"`
 	Low   Number `json:"low"`
 	High  Number `json:"high"`
-	// Share says how many of the runs have the part at all, in percent. For latency, it counts operations.
+	// Share is the percentage of runs that contain the component or, for latency metrics, the
+	// percentage of operations.
 	Share Number `json:"share"`
 }
 
-// parts returns those of a protocol's point. For availability, they add up to the length of its outages.
+// parts returns the latency components of the given protocol's estimate. For availability, the
+// components add up to the total outage time.
 func (r Row) parts(protocol int) []TimePart { return side{r, protocol}.breakdown().timeParts() }
 
 func (b breakdown) timeParts() (all []TimePart) {
@@ -31,8 +33,9 @@ func (b breakdown) timeParts() (all []TimePart) {
 	return all
 }
 
-// PartAt returns the time of a part of a measure, at values as for At. The numbers are NaN if the point has no
-// parts. It panics if there is no part with that name.
+// PartAt is like At, but returns the time spent in the named component. The estimate is NaN if the
+// data point could not be split into components. PartAt panics if the name is unknown, or if the
+// study did not compute components for m.
 func (t *Table) PartAt(p lab.Protocol, m Measure, name string, values ...any) Estimate {
 	part := critical.Part(name)
 	if part.Rank() < 0 {
@@ -46,7 +49,7 @@ func (t *Table) PartAt(p lab.Protocol, m Measure, name string, values ...any) Es
 		return missingEstimate(row.Estimates[i].missing)
 	}
 	parts := []critical.Part{part}
-	if part == critical.FailedElections { // tests of release 0.5 ask for both by this name
+	if part == critical.FailedElections { // tests written for release 0.5 expect this name to cover both
 		parts = append(parts, critical.FailedPreVotes)
 	}
 	e := row.breakdowns[i].estimate(parts...)
@@ -57,7 +60,7 @@ func (t *Table) PartAt(p lab.Protocol, m Measure, name string, values ...any) Es
 	return e
 }
 
-// explainPoint adds to a point of a figure what a study with Why knows about it.
+// explainPoint sets a point's ID, and adds its latency components and bottleneck if they are known.
 func (t *Table) explainPoint(point *Point, row Row, protocol int) {
 	point.ID = row.index*len(t.Protocols) + protocol
 	if row.Measure.hasBars() {
@@ -68,7 +71,8 @@ func (t *Table) explainPoint(point *Point, row Row, protocol int) {
 	}
 }
 
-// tablesOfCauses returns the table that says why for a measure, if there is one.
+// tablesOfCauses returns the table of latency components or resource utilisation for metric m, or
+// nil if there is no such table.
 func (t *Table) tablesOfCauses(m Measure) []string {
 	switch {
 	case !t.plan.study.Why:
@@ -81,7 +85,8 @@ func (t *Table) tablesOfCauses(m Measure) []string {
 	return nil
 }
 
-// tableOfCauses has some lines for each row of a measure. Each has a name, and a cell for each protocol.
+// tableOfCauses formats a table by calling lines for each row of metric m. Each line consists of a
+// name followed by one cell per protocol.
 func (t *Table) tableOfCauses(m Measure, title, kind string, lines func(Row) [][]any) []string {
 	var heading []string
 	for _, v := range t.variables() {
@@ -104,7 +109,8 @@ func (t *Table) tableOfCauses(m Measure, title, kind string, lines func(Row) [][
 	return []string{fmt.Sprintf("%s\n%s", title, rows)}
 }
 
-// partLines gives all parts of a row the same number of decimals, so that a reader can add them up.
+// partLines returns a table line for each latency component in row. All values use the same number
+// of decimal places, so that a reader can add them up.
 func partLines(row Row) (lines [][]any) {
 	var parts []critical.Part
 	smallest := math.Inf(1)

@@ -8,19 +8,20 @@ import (
 	"quorumlab/internal/study/critical"
 )
 
-// typical chooses the example of a point.
+// typical selects a representative run and interval for a data point.
 type typical struct {
 	measure  Measure
-	index    int // of the measure
+	index    int // index of the metric
 	position int
 	protocol int
 	value    float64
-	parts    []critical.Part // of which the example needs one, or nil
-	bar      split           // the parts of a latency, or nil
+	parts    []critical.Part // if not nil, the example must contain one of these components
+	bar      split           // mean components of a latency metric, or nil
 }
 
-// distance says how much a job differs from the point, in milliseconds. The parts count too: a message that takes
-// the usual time only because its work is long would not show that most messages wait in the queue.
+// distance measures how much a job differs from the data point, in milliseconds. It compares the
+// components as well as the total. For example, if most messages wait in the queue, a message that
+// takes equally long because of slow processing is not representative.
 func (ty typical) distance(took float64, steps []critical.Step) float64 {
 	distance := math.Abs(took - ty.value)
 	if ty.bar == nil {
@@ -34,7 +35,7 @@ func (ty typical) distance(took float64, steps []critical.Step) float64 {
 	return distance + (took - shared) + (ty.value - shared)
 }
 
-// timeIn returns the milliseconds that a split has of the wanted parts.
+// timeIn returns the total time in s of the requested components, in milliseconds.
 func (ty typical) timeIn(s split) (ms float64) {
 	for _, part := range ty.parts {
 		ms += s.time(part)
@@ -42,12 +43,14 @@ func (ty typical) timeIn(s split) (ms float64) {
 	return ms
 }
 
-// accepts reports whether a path can be the example.
+// accepts reports whether a path contains one of the requested components, or whether no components
+// were requested.
 func (ty typical) accepts(steps []critical.Step) bool {
 	return ty.parts == nil || slices.ContainsFunc(steps, func(s critical.Step) bool { return slices.Contains(ty.parts, s.Part) })
 }
 
-// seed returns the index of the outcome that is in the middle, or that has the job nearest to a percentile.
+// seed returns the index of the median run or, for a percentile, the run that contains the closest
+// job.
 func (ty typical) seed(bySeed []*outcome) (index int, found bool) {
 	var seeds []int
 	sizes := make([]float64, len(bySeed))
@@ -67,8 +70,9 @@ func (ty typical) seed(bySeed []*outcome) (index int, found bool) {
 	return seeds[len(seeds)/2], true
 }
 
-// sizeOf returns the value of a run or of its part, or the distance of its nearest job from a percentile. It is NaN
-// if the run can't be an example.
+// sizeOf returns the key by which runs are ranked. For a percentile, this is the distance of the
+// run's closest job. Otherwise, it is the run's value, or its time in the requested components. It
+// returns NaN if the run cannot serve as an example.
 func (ty typical) sizeOf(o *outcome) float64 {
 	var sizes []float64
 	switch {
@@ -94,7 +98,8 @@ func (ty typical) sizeOf(o *outcome) float64 {
 	return slices.Min(sizes)
 }
 
-// example returns the period of a run that is nearest to a latency, or else the one in the middle.
+// example returns the most representative period in a run: the job closest to the measured latency,
+// or else the period of median length.
 func (ty typical) example(t Traced) Example {
 	at, hasFault := t.firstFault()
 	var periods []period

@@ -7,8 +7,9 @@ import (
 	"quorumlab/linearizability"
 )
 
-// latenciesOf returns the sorted latencies, in milliseconds, of the answered operations that
-// were called at or after a time. The key is the client, or 0 for all clients.
+// latenciesOf returns the sorted latencies, in milliseconds, of the successful operations that were
+// invoked at or after from. The map is keyed by client number, and key 0 holds the latencies of all
+// clients.
 func latenciesOf(o *observed, from time.Duration) map[int][]float64 {
 	all := make(map[int][]float64)
 	for _, op := range o.Operations {
@@ -23,7 +24,7 @@ func latenciesOf(o *observed, from time.Duration) map[int][]float64 {
 	return all
 }
 
-// responses returns the times of all answers, sorted.
+// responseTimes returns the completion times of all successful operations, in ascending order.
 func responses(o *observed) (at []time.Duration) {
 	for _, op := range o.Operations {
 		if op.Outcome == linearizability.OutcomeOK {
@@ -34,7 +35,8 @@ func responses(o *observed) (at []time.Duration) {
 	return at
 }
 
-// firstResponse returns the time of the first answer after a moment, or zero if there is none.
+// firstResponse returns the time of the first successful response after the given time, or zero if
+// there is no such response.
 func firstResponse(o *observed, after time.Duration) time.Duration {
 	for _, at := range responses(o) {
 		if at > after {

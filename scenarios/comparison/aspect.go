@@ -11,61 +11,76 @@ import (
 	"quorumlab/plots"
 )
 
-// Aspect is one property by which protocols are compared.
+// Aspect is a built-in comparison: a fixed benchmark that compares two protocols in one respect,
+// such as throughput under load or fail-over time. Use [Aspects] or [ByName] to obtain an Aspect,
+// because the zero value cannot be run. To shorten a comparison, reduce Cases or Trials before
+// passing it to [Run].
 type Aspect struct {
-	Name  string
-	Title string // in one line
-	Setup string // the cluster, the load, and what is measured
+	// Name identifies the comparison in [ByName] and on the command line.
+	Name string
+	// Title is a one-line description of the comparison.
+	Title string
+	// Setup describes the cluster, the client workload and the measurements.
+	Setup string
+	// Cases names the configurations to measure, such as "n=5" or "leader crash".
 	Cases []string
-	// Metrics are measured in each case. The report lists them in this order.
+	// Metrics lists the quantities measured in each case, in the order in which reports show them.
 	Metrics []Metric
-	// Trials is the number of seeds for each case. If there are more than three cases, those without
-	// an experiment get half as many.
+	// Trials is the number of seeds to run for each case. If there are more than three cases, the
+	// cases without a control experiment use half as many seeds, rounded up.
 	Trials int
 
-	// brief is the Setup in a few words, for the line below a picture.
+	// brief is a short version of Setup, for use in figure captions.
 	brief string
-	// measure runs one trial. The result depends only on its arguments.
+	// measure runs one trial. Its result depends only on its arguments.
 	measure func(p lab.Protocol, at trial) (numbers, error)
-	// where names a case in a sentence: "with 5 servers".
+	// where returns a phrase that identifies a case in a sentence, such as "with 5 servers".
 	where func(which string) string
-	// needAdditions are the cases that the protocols of the papers can't run safely.
+	// needAdditions lists the cases that are unsafe unless our extensions to the published
+	// protocols are enabled.
 	needAdditions []string
-	// noun is what the cases are, in the plural.
+	// noun is the plural noun that reports use for the cases, such as "cluster sizes".
 	noun string
-	// results are the metrics that are compared. The other ones only describe the runs.
+	// results lists the metrics on which the protocols are compared. The remaining metrics are
+	// informational.
 	results []result
-	// counts are the metrics that count events, which may be rare.
+	// counts lists the metrics that count events. They need a different confidence interval,
+	// because the events may be rare.
 	counts []string
-	// typical is the case that stands for the aspect, with the first of the results.
+	// typical names a representative case. If the protocols are equivalent in this case on the
+	// first metric in results, the summary shows it as an example.
 	typical     string
 	experiments []experiment
-	// explain describes the measurements of each protocol. It may be nil.
+	// explain, if not nil, returns additional sentences that interpret each protocol's
+	// measurements.
 	explain func(t *Table) []string
 	draw    func(t *Table) []Picture
 }
 
-// result is a metric that matters to users of a cluster.
+// result identifies a user-visible metric on which the protocols are compared.
 type result struct {
 	metric string
-	high   bool // whether the larger number is the better one
+	high   bool // whether higher values are better
 }
 
-// Metric is a measured number.
+// Metric describes a quantity that a built-in comparison measures. Studies use [Measure] instead.
 type Metric struct {
-	Name string // in JSON
-	Unit string // empty for a plain count
-	// Median summarises the trials by their median instead of their mean. It suits
-	// distributions with a long tail.
+	// Name identifies the metric in JSON and CSV output, and in the methods of [Table].
+	Name string
+	// Unit is the unit of measurement, such as "ms". It is empty for counts.
+	Unit string
+	// Median specifies that trials are summarised by their median instead of their mean, which
+	// suits long-tailed distributions.
 	Median bool
-	// Label is the name in tables and pictures. If it is empty, they show Name.
+	// Label is the name shown in tables and figures. If empty, Name is used.
 	Label string
 }
 
-// String returns the name and the unit, as in JSON.
+// String returns the metric's name followed by its unit, such as "latency (ms)". JSON and CSV
+// output use this form.
 func (m Metric) String() string { return withUnit(m.Name, m.Unit) }
 
-// label returns the name for readers.
+// label returns the metric's display name.
 func (m Metric) label() string { return cmp.Or(m.Label, m.Name) }
 
 func withUnit(name, unit string) string {
@@ -75,22 +90,23 @@ func withUnit(name, unit string) string {
 	return fmt.Sprintf("%s (%s)", name, unit)
 }
 
-// numbers are the results of one trial, by metric name. A missing number or NaN means
-// that the event to measure did not happen.
+// numbers holds the results of one trial, keyed by metric name. A missing entry or NaN means that
+// the event being measured did not occur.
 type numbers map[string]float64
 
-// Picture is a figure and the name of its file, without the extension.
+// Picture is a named figure. Name is suitable as a file name, and has no extension.
 type Picture struct {
 	Name   string
 	Figure *plots.Figure
 }
 
-// Aspects lists all aspects.
+// Aspects returns all built-in comparisons, in the order in which reports show them.
 func Aspects() []Aspect {
 	return []Aspect{cost, load, reads, size, distance, failOver, partitions, recovery}
 }
 
-// ByName finds an aspect.
+// ByName returns the built-in comparison with the given name. If the name is unknown, it returns an
+// error that lists the valid names.
 func ByName(name string) (Aspect, error) {
 	all := Aspects()
 	if i := slices.IndexFunc(all, func(a Aspect) bool { return a.Name == name }); i >= 0 {
@@ -99,7 +115,7 @@ func ByName(name string) (Aspect, error) {
 	return Aspect{}, fmt.Errorf("aspect: %q is unknown; want one of %s", name, strings.Join(Names(), ", "))
 }
 
-// Names lists the names of all aspects.
+// Names returns the names of all built-in comparisons.
 func Names() (names []string) {
 	for _, a := range Aspects() {
 		names = append(names, a.Name)
@@ -107,7 +123,7 @@ func Names() (names []string) {
 	return names
 }
 
-// trials returns the number of seeds for a case.
+// trials returns the number of seeds to run for the given case.
 func (a Aspect) trials(which string) int {
 	if len(a.Cases) <= 3 || slices.ContainsFunc(a.experiments, func(e experiment) bool { return slices.Contains(e.cases, which) }) {
 		return a.Trials
@@ -115,18 +131,18 @@ func (a Aspect) trials(which string) int {
 	return (a.Trials + 1) / 2
 }
 
-// measures reports whether the aspect has the metric.
+// measures reports whether a.Metrics contains the named metric.
 func (a Aspect) measures(name string) bool {
 	return slices.ContainsFunc(a.Metrics, func(m Metric) bool { return m.Name == name })
 }
 
-// median reports whether the metric is summarised by its median.
+// median reports whether the named metric is summarised by its median.
 func (a Aspect) median(name string) bool {
 	i := slices.IndexFunc(a.Metrics, func(m Metric) bool { return m.Name == name })
 	return i >= 0 && a.Metrics[i].Median
 }
 
-// metric finds a metric by name.
+// metric returns the metric with the given name. It panics if there is no such metric.
 func (a Aspect) metric(name string) Metric {
 	i := slices.IndexFunc(a.Metrics, func(m Metric) bool { return m.Name == name })
 	if i < 0 {

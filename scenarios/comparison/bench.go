@@ -18,32 +18,35 @@ import (
 	"quorumlab/sim"
 )
 
-// bench is a cluster under load. It is measured after a warm-up, in which it elects a leader. An idle cluster
-// takes little CPU time, so the clients start late and stop early.
+// bench describes a benchmark run of a cluster under load. Measurement starts after a warm-up
+// period, during which the cluster elects a leader. An idle cluster is cheap to simulate, so the
+// clients run only shortly before and during the measurement.
 type bench struct {
 	servers  int
 	world    sim.Config
-	settings lab.Settings // only Reads and SnapshotEvery
+	settings lab.Settings // only Reads and SnapshotEvery are used
 	clients  []lab.Load
-	reads    bool // clients read instead of write
-	counts   bool // messages and syncs are counted
+	reads    bool // whether clients read instead of write
+	counts   bool // whether to count messages and disk syncs
 	faults   func(r *rand.Rand, servers int) sim.Schedule
-	warm     time.Duration // length of the warm-up
-	span     time.Duration // length of the measurement
-	// start, if set, decides when the clients start. It is called before the run.
+	warm     time.Duration // duration of the warm-up
+	span     time.Duration // duration of the measurement
+	// start, if not nil, is called before the run to schedule the start of the clients. It must
+	// arrange for the clients function to be called.
 	start func(w *sim.World, clients func())
-	// done, if set, ends the measurement early. It gets the number of answers so far.
+	// done, if not nil, is polled with the number of responses received so far. The measurement
+	// ends early if it returns true.
 	done func(responses int) bool
-	// prepare, if set, is called with the world before the run.
+	// prepare, if not nil, is called with the simulated world before the run starts.
 	prepare func(w *sim.World)
-	// causes, if set, records the run.
+	// causes, if not nil, records the run for critical path analysis.
 	causes *study.Recording
-	// machine, if set, creates state machines that replace a writeSink.
+	// machine, if not nil, creates the state machines. The default is writeSink.
 	machine func() rsm.StateMachine
 }
 
-// dataCentre is the world of most aspects. A message takes about 1 ms, a disk sync about 1 ms,
-// and handling a message takes 20 µs.
+// dataCentre returns the simulator configuration that most built-in comparisons use. Messages and
+// disk syncs take about 1 ms each, and handling a message takes 20 µs of CPU time.
 func dataCentre() sim.Config {
 	return sim.Config{
 		Network: sim.Network{Latency: sim.LogNormal(time.Millisecond, 0.3)},
@@ -54,7 +57,8 @@ func dataCentre() sim.Config {
 
 const handlingTime = 20 * time.Microsecond
 
-// constantWorld is a world with constant delays, so that latencies can be divided into steps.
+// constantWorld returns a simulator configuration with constant delays, so that a latency can be
+// expressed as a number of network delays and disk syncs.
 func constantWorld(sync time.Duration) sim.Config {
 	return sim.Config{
 		Network: sim.Network{Latency: sim.Constant(delay)},
@@ -62,25 +66,25 @@ func constantWorld(sync time.Duration) sim.Config {
 	}
 }
 
-// The constant delays of a message and of a disk sync in a still world.
+// The message delay and disk sync time used with constantWorld.
 const (
 	delay    = 10 * time.Millisecond
 	syncTime = time.Millisecond
 )
 
 const (
-	// ramp is how long before the measurement the clients start. Even a thousand of them then
-	// each have several answers.
+	// ramp is how long the clients run before the measurement starts. It is long enough for each
+	// client to complete several operations, even if there are a thousand clients.
 	ramp = 60 * time.Millisecond
-	// pollInterval is how often a bench asks whether it is done.
+	// pollInterval is the interval between calls to bench.done.
 	pollInterval = 10 * time.Millisecond
 
 	keys       = 16
-	valueBytes = 100 // that clients write at a time
+	valueBytes = 100 // size of each value that clients write
 )
 
-// closedLoops returns closed-loop sessions, spread over up to eight machines so that the clients are
-// never the bottleneck.
+// closedLoops returns workloads for the given number of closed-loop sessions. It spreads the
+// sessions over up to eight machines, so that the clients are never the bottleneck.
 func closedLoops(sessions int, think time.Duration) (loads []lab.Load) {
 	machines := min(sessions, 8)
 	for i := range machines {
@@ -104,7 +108,7 @@ func (b bench) run(p lab.Protocol, seed uint64) (*observed, error) {
 	}
 	s := lab.Scenario{
 		Servers: b.servers, World: b.world, Settings: b.settings, Workload: workload,
-		Clients: append([]lab.Load{}, b.clients...), // nil would mean the default clients
+		Clients: append([]lab.Load{}, b.clients...), // a nil slice would select the default clients
 
 		Duration: b.warm + b.span,
 		Faults:   b.faults,
@@ -137,7 +141,8 @@ func (b bench) run(p lab.Protocol, seed uint64) (*observed, error) {
 	return o, nil
 }
 
-// limit starts the clients shortly before the measurement, and turns all machines off after it.
+// limit starts the clients shortly before the measurement, and shuts down all machines when the
+// measurement ends.
 func (b bench) limit(w *sim.World, responses *int) {
 	start := w.Begin(sim.Crash{Target: sim.Clients})
 	if b.start != nil {
@@ -157,8 +162,8 @@ func (b bench) limit(w *sim.World, responses *int) {
 	w.At(b.warm, poll)
 }
 
-// operations returns what the clients do, and counts their answers. The commands are made once, because a
-// client needs thousands.
+// operations returns a generator of client operations, which increments *responses for each
+// response. The commands are built once and reused, because each client issues thousands.
 func (b bench) operations(responses *int) lab.Operations {
 	var all [keys]lab.Invocation
 	for i := range all {
@@ -175,9 +180,9 @@ func (b bench) operations(responses *int) lab.Operations {
 	return func(r *rand.Rand, _ int) lab.Invocation { return all[r.IntN(keys)] }
 }
 
-// writeSink is a state machine that stores nothing, which saves CPU time. The measurements are those
-// of a key-value store: clients either write or read absent keys, so each answer is one byte, and no run
-// is long enough for a snapshot.
+// writeSink is a state machine that stores nothing, to save CPU time. It produces the same
+// measurements as a real key-value store, because clients only write or read missing keys, so that
+// every response is one byte long, and because no run lasts long enough to trigger a snapshot.
 type writeSink struct{}
 
 var oneByte = []byte{0}
@@ -187,21 +192,24 @@ func (writeSink) Read([]byte) []byte   { return oneByte }
 func (writeSink) Snapshot() []byte     { return nil }
 func (writeSink) Restore([]byte) error { return nil }
 
-// observed is the result of a bench.
+// observed holds the results of one benchmark run.
 type observed struct {
 	*lab.Result
 	*counter
 	span      time.Duration
-	responses int       // to all clients
-	latencies []float64 // of operations answered during the measurement, sorted, in milliseconds
+	responses int // total number of responses received by clients
+	// latencies holds the latencies of the operations that completed during the measurement, in
+	// milliseconds and in ascending order.
+	latencies []float64
 }
 
 var errNoResponses = errors.New("no operation was answered")
 
-// commands is the number of answered commands.
+// commands returns the number of commands that completed during the measurement.
 func (o *observed) commands() float64 { return float64(len(o.latencies)) }
 
-// quantile returns one of the latencies, or NaN if too few lie beyond it.
+// quantile returns the q-quantile of the latencies, or NaN if there are too few samples to estimate
+// it.
 func (o *observed) quantile(q float64) float64 {
 	if !latency.Enough(len(o.latencies), q) {
 		return math.NaN()
@@ -209,7 +217,7 @@ func (o *observed) quantile(q float64) float64 {
 	return latency.Quantile(o.latencies, q)
 }
 
-// quantile is NaN for no numbers.
+// quantile returns the q-quantile of a sorted slice, or NaN if the slice is empty.
 func quantile(sorted []float64, q float64) float64 {
 	if len(sorted) == 0 {
 		return math.NaN()
@@ -219,8 +227,9 @@ func quantile(sorted []float64, q float64) float64 {
 
 func milliseconds(d time.Duration) float64 { return float64(d) / float64(time.Millisecond) }
 
-// path returns the number of network delays and disk writes that a client waits for, one after
-// the other. It runs commands one at a time in a still world, with and without disk delays.
+// path returns the number of sequential network delays and disk writes on a command's critical
+// path. It runs one command at a time with constant delays, first without and then with a disk
+// delay, and derives both numbers from the two median latencies.
 func path(p lab.Protocol, seed uint64, b bench) (delays, writes float64, err error) {
 	b.clients = closedLoops(1, 0)
 	b.warm = time.Second

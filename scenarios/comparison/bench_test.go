@@ -11,7 +11,8 @@ import (
 	"quorumlab/rsm"
 )
 
-// TestWriteSinkChangesNoRun: the fingerprint covers the time and the size of every message.
+// TestWriteSinkChangesNoRun checks that replacing the key-value store with writeSink does not
+// change a run. The fingerprint covers the time and size of every message.
 func TestWriteSinkChangesNoRun(t *testing.T) {
 	for _, p := range lab.Protocols() {
 		for _, reads := range []bool{false, true} {

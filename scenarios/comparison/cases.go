@@ -7,16 +7,17 @@ import (
 	"slices"
 )
 
-// Users choose cases by name, in Aspect.Cases. This file turns a name into the parameters of its case.
+// Users select cases by listing their names in Aspect.Cases. This file maps each name to the
+// parameters of the case.
 
-// trial is one run of a case.
+// trial identifies a single run of a case.
 type trial struct {
 	which   string
-	without cause // the one that a control removes; zero for the case itself
+	without cause // the cause that a control experiment removes; zero for a normal trial
 	seed    uint64
 }
 
-// namedCases are the parameters of an aspect's cases.
+// namedCases maps the name of each case to its parameters.
 type namedCases[T any] map[string]T
 
 func (c namedCases[T]) find(which string) (T, error) {
@@ -27,8 +28,8 @@ func (c namedCases[T]) find(which string) (T, error) {
 	return parameters, nil
 }
 
-// numberedCases are cases that differ in one number. It is the format of their names, such as "n=%g". A
-// unit may have a plural.
+// numberedCases is the format string, such as "n=%g", for the names of cases that differ in one
+// numeric parameter. Parsing ignores trailing text, so "%g session" also matches "4 sessions".
 type numberedCases string
 
 func (c numberedCases) find(which string) (number float64, err error) {
@@ -39,7 +40,7 @@ func (c numberedCases) find(which string) (number float64, err error) {
 	return number, nil
 }
 
-// count is find for things that can't be divided.
+// count is like find, but requires the number to be an integer.
 func (c numberedCases) count(which string) (int, error) {
 	number, err := c.find(which)
 	if number != math.Trunc(number) {
@@ -48,7 +49,7 @@ func (c numberedCases) count(which string) (int, error) {
 	return int(number), err
 }
 
-// among returns the cases of this kind, and their numbers.
+// among returns the numbers and names of the cases that match the format c.
 func (c numberedCases) among(cases []string) (numbers []float64, names []string) {
 	for _, which := range cases {
 		if number, err := c.find(which); err == nil {

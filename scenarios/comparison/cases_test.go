@@ -10,7 +10,7 @@ import (
 	"quorumlab/lab"
 )
 
-// An unknown case must not get the numbers of another one.
+// An unknown case must be rejected, rather than measured with the parameters of another case.
 func TestUnknownCasesAreRefused(t *testing.T) {
 	for _, a := range Aspects() {
 		for _, which := range []string{"8 at a time", "3 s away", "RTT 1 s", "leader crash, RTT 20 ms", "0 sessions"} {
@@ -26,7 +26,8 @@ func TestNumberedCasesTakeOtherNumbers(t *testing.T) {
 	assert.Equal(t, 7.5, measured["round trip to a majority"])
 }
 
-// Answers are still under way when a distant leader crashes, so the outage begins later than the crash.
+// When a distant leader crashes, some of its responses are still in flight, so the outage starts
+// after the crash.
 func TestOutageOfFailOverIsTheGapOfItsRun(t *testing.T) {
 	for seed := range uint64(5) {
 		at := trial{which: crashFar, seed: seed}

@@ -11,7 +11,8 @@ import (
 	"quorumlab/plots"
 )
 
-// curveOf returns a metric of a protocol with its intervals. Each case is at one of the places.
+// curveOf returns a curve of one protocol's values for a metric, with confidence intervals. It
+// plots cases[i] at xs[i].
 func (t *Table) curveOf(metric string, protocol int, cases []string, xs []float64) plots.Curve {
 	curve := plots.Curve{Name: t.Protocols[protocol], Style: plots.Marked}
 	for i, which := range cases {
@@ -22,7 +23,7 @@ func (t *Table) curveOf(metric string, protocol int, cases []string, xs []float6
 	return curve
 }
 
-// chartByNumber draws a metric over the numbers in the names of the cases, such as 5 in "n=5".
+// chartByNumber plots a metric against the number in each case's name, such as the 5 in "n=5".
 func (t *Table) chartByNumber(x, y plots.Axis, kind numberedCases, metric string) plots.Chart {
 	xs, cases := kind.among(t.Aspect.Cases)
 	x.Ticks = xs
@@ -33,7 +34,7 @@ func (t *Table) chartByNumber(x, y plots.Axis, kind numberedCases, metric string
 	return chart
 }
 
-// chartByName draws a metric for each case that has it.
+// chartByName returns a bar chart of a metric, omitting the cases in which it was not measured.
 func (t *Table) chartByName(xLabel, yLabel, metric string) plots.Chart {
 	var cases []string
 	var xs []float64
@@ -52,7 +53,8 @@ func (t *Table) chartByName(xLabel, yLabel, metric string) plots.Chart {
 	return chart
 }
 
-// slide returns a picture whose title is the finding about some metrics in some cases, which its charts must show.
+// slide returns a figure whose title states the main finding for the given cases and metrics. The
+// charts must show those cases and metrics.
 func (t *Table) slide(name string, cases, metrics []string, charts ...plots.Chart) Picture {
 	title, cause := t.finding(cases, metrics)
 	f := t.newSlide(title, charts...)
@@ -86,7 +88,7 @@ func hasIntervals(chart plots.Chart) bool {
 	return slices.ContainsFunc(chart.Curves, func(c plots.Curve) bool { return slices.ContainsFunc(c.Band, isInterval) })
 }
 
-// asOnBar writes a number with its unit, and with the digits that its bar has.
+// asOnBar formats a value and its unit with the same precision as the labels in a bar chart.
 func asOnBar(value float64, unit string) string {
 	unit, _, _ = strings.Cut(unit, " of ")
 	text := rounded(value, 2)
@@ -96,8 +98,9 @@ func asOnBar(value float64, unit string) string {
 	return strings.TrimSpace(text + " " + unit)
 }
 
-// finding returns the largest difference in some metrics and cases, with its cause if an experiment has shown one.
-// If there is none, it says in how many measurements the protocols are alike.
+// finding returns a title that states the largest difference in the given cases and metrics. It
+// prefers differences whose cause was confirmed by a control experiment, and also returns that
+// cause. If there is no difference, the title reports whether the protocols are equivalent.
 func (t *Table) finding(cases, metrics []string) (title, cause string) {
 	var different []Finding
 	var labels []string

@@ -21,7 +21,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// small returns an aspect with fewer trials and cases.
+// small returns a built-in comparison with fewer trials and cases.
 func small(t *testing.T, name string, trials int, cases ...string) Aspect {
 	a, err := ByName(name)
 	require.NoError(t, err)
@@ -32,7 +32,7 @@ func small(t *testing.T, name string, trials int, cases ...string) Aspect {
 	return a
 }
 
-// someOfEach returns a quick part of each aspect.
+// someOfEach returns a reduced version of each built-in comparison that runs quickly.
 func someOfEach(t *testing.T) []Aspect {
 	if !testflags.Slow() {
 		return []Aspect{
@@ -111,7 +111,7 @@ func TestComparison(t *testing.T) {
 			equal.values = make(map[cell][]float64)
 			for at, v := range table.values {
 				if at.protocol == 0 {
-					v = slices.Repeat(v, 100) // a few trials that vary widely are undecided, even if they are equal
+					v = slices.Repeat(v, 100) // a few noisy trials are inconclusive, even if their results are equal
 					equal.values[at], equal.values[cell{at.which, at.metric, 1}] = v, v
 				}
 			}
@@ -145,7 +145,8 @@ func TestComparison(t *testing.T) {
 	})
 }
 
-// A lease read sends nothing to other servers. The heartbeats go on, but they are not its cost.
+// A lease read sends no messages to other servers. Heartbeats continue, but are not counted as a
+// cost of the read.
 func TestIdleTrafficIsNotTheCostOfARead(t *testing.T) {
 	table := tables(t, Options{Aspects: []Aspect{small(t, "reads", 1)}, Seed: 1})["reads"]
 	for i := range 2 {
@@ -157,7 +158,7 @@ func TestIdleTrafficIsNotTheCostOfARead(t *testing.T) {
 	}
 }
 
-// Without PreVote, a server that doesn't hear from the leader deposes it again and again.
+// Without PreVote, a server that cannot hear the leader deposes it repeatedly.
 func TestPlainProtocols(t *testing.T) {
 	o := Options{Aspects: []Aspect{small(t, "partitions", 1, "chained"), small(t, "reads", 1, "lease")}, Seed: 1}
 	usual := tables(t, o)["partitions"]
@@ -184,8 +185,9 @@ func TestBadInput(t *testing.T) {
 	assert.ErrorContains(t, err, "protocols: 1 given, but a comparison needs 2")
 }
 
-// TestEqualOptions reads the configuration of the servers that a bench runs. A new option in one of
-// the packages fails here until it is paired, or listed as having no counterpart.
+// TestEqualOptions checks that the benchmarks configure Raft and Paxos equivalently. If either
+// package gains an option, the test fails until the option is paired with its counterpart or listed
+// as having none.
 func TestEqualOptions(t *testing.T) {
 	renamed := map[string]string{
 		"ElectionTimeoutMin": "LeaderTimeoutMin", "ElectionTimeoutMax": "LeaderTimeoutMax",
@@ -194,7 +196,8 @@ func TestEqualOptions(t *testing.T) {
 	alone := []map[string]any{
 		{"CandidateBackoff": true, "CandidateTimeoutMin": "0", "CandidateTimeoutMax": "0", "FastBackup": true, "SkipNoOp": false, "JointConsensus": true, "ThriftyDelay": "0",
 			"SkipProbes": true, "NoReorderBuffer": false},
-		// Raft's back-off ends at 8 times its timeout too, and its CheckQuorum includes KeepLeader.
+		// Raft's back-off is also capped at 8 times its timeout, and its CheckQuorum includes
+		// KeepLeader.
 		{"MaxPatience": 8, "KeepLeader": true, "Window": 4096, "Phase1Quorum": 0, "Phase2Quorum": 0, "Reconfiguration": 0,
 			"AskFirst": true, "PromiseFirst": true, "RedirectUntilElected": true, "FastRetransmit": true},
 	}

@@ -9,7 +9,7 @@ import (
 	"quorumlab/plots"
 )
 
-// The cost of a command: on its path, and in total.
+// cost measures the latency of a command and the messages, bytes and disk syncs that it requires.
 var cost = Aspect{
 	Name:  "cost",
 	Title: "What a command costs",
@@ -67,7 +67,7 @@ func measureCost(p lab.Protocol, at trial) (numbers, error) {
 	return measured, err
 }
 
-// perCommand divides the counts by the number of answered commands.
+// perCommand returns the message, byte and sync counts divided by the number of completed commands.
 func perCommand(o *observed) numbers {
 	n := o.commands()
 	measured := numbers{

@@ -9,20 +9,21 @@ import (
 	"quorumlab/sim"
 )
 
-// counter counts events between servers during the measurement.
+// counter counts the servers' messages and disk syncs during the measurement.
 type counter struct {
 	servers     int
 	from, until time.Duration
 
-	messages   int   // between servers
-	bytes      int   // of these messages
-	handled    []int // messages that each server received, including those of clients
-	syncs      int   // that succeeded
-	rejected   int   // messages that were rejected because entries were missing
-	copies     int   // entries in these messages
-	heartbeats int   // messages of leaders without entries
+	messages   int   // messages sent between servers
+	bytes      int   // total size of the messages between servers
+	handled    []int // number of messages that each server received, including client requests
+	syncs      int   // successful disk syncs
+	rejected   int   // rejections caused by missing log entries
+	copies     int   // log entries carried by the messages between servers
+	heartbeats int   // messages from a leader that carry no entries
 
-	// Idle traffic is the part of the messages that no client causes: heartbeats that a timer sends, and their answers.
+	// Idle traffic is the traffic that clients do not cause: timer-driven heartbeats and their
+	// responses.
 	idleMessages, idleBytes int
 	idle                    *watch.Heartbeats
 }
@@ -31,7 +32,7 @@ func newCounter(servers int, from, until time.Duration) *counter {
 	return &counter{servers: servers, from: from, until: until, handled: make([]int, servers), idle: watch.NewHeartbeats()}
 }
 
-// observe starts counting the events of a world.
+// observe starts counting the events in w.
 func (c *counter) observe(w *sim.World) { w.Observe(c, watch.HeartbeatEvents...) }
 
 // Observe implements sim.Observer.
@@ -65,10 +66,10 @@ func (c *counter) Observe(e *sim.Event) {
 
 func (c *counter) server(id node.ID) bool { return id >= 1 && int(id) <= c.servers }
 
-// busiest returns the number of messages that the busiest server received.
+// busiest returns the largest number of messages that any one server received.
 func (c *counter) busiest() float64 { return float64(slices.Max(c.handled)) }
 
-// sizeOf returns the size of a message as the simulator counts it.
+// sizeOf returns the size in bytes that the simulator assigns to m.
 func sizeOf(m node.Message) int {
 	if s, ok := m.(node.Sizer); ok {
 		return s.Size()
@@ -76,7 +77,7 @@ func sizeOf(m node.Message) int {
 	return 64
 }
 
-// contentOf returns what a message says about its content.
+// contentOf returns m.Content(), or the zero value if m does not implement node.ContentReporter.
 func contentOf(m node.Message) node.Content {
 	if r, ok := m.(node.ContentReporter); ok {
 		return r.Content()

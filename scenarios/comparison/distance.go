@@ -11,7 +11,7 @@ import (
 	"quorumlab/sim"
 )
 
-// The effect of the distance between servers.
+// distance measures how the round-trip time between servers affects latency and elections.
 var distance = Aspect{
 	Name:  "distance",
 	Title: "Distance between servers, up to a wide-area network",
@@ -40,7 +40,8 @@ var distance = Aspect{
 	draw:        drawDistance,
 }
 
-// equidistantRegions places five regions at equal distances.
+// equidistantRegions returns a round-trip table in which all five regions are the same distance
+// apart.
 func equidistantRegions(trip time.Duration) (trips []sim.RoundTrip) {
 	for _, t := range cloud.RoundTrips() {
 		t.Time = trip
@@ -54,7 +55,8 @@ const (
 	cloudCase     string        = "five regions"
 )
 
-// roundTripsOf returns those of a case. If they are all equal, it also returns their length in milliseconds.
+// roundTripsOf returns the round-trip times between the regions in the given case. If they are all
+// equal, it also returns their common value in milliseconds.
 func roundTripsOf(which string) (trips []sim.RoundTrip, each float64, err error) {
 	if which == cloudCase {
 		return cloud.RoundTrips(), 0, nil
@@ -63,7 +65,8 @@ func roundTripsOf(which string) (trips []sim.RoundTrip, each float64, err error)
 	return equidistantRegions(time.Duration(each * float64(time.Millisecond))), each, err
 }
 
-// measureDistance measures from the start of the run, to include the first election.
+// measureDistance runs one trial of the distance comparison. There is no warm-up, so that the
+// measurement includes the first election.
 func measureDistance(p lab.Protocol, at trial) (numbers, error) {
 	const maxDuration = 30 * time.Second
 	trips, trip, err := roundTripsOf(at.which)
@@ -78,7 +81,8 @@ func measureDistance(p lab.Protocol, at trial) (numbers, error) {
 	watch := &elections{servers: 5, until: maxDuration, keepsSent: true}
 	b := bench{servers: 5, world: world, warm: 0, span: maxDuration, prepare: watch.observe}
 	b.done = func(responses int) bool { return responses >= 200 }
-	// In some protocols, an earlier request would start the election.
+	// Start the clients only once there is a candidate, because in some protocols an earlier
+	// request would trigger the election.
 	b.start = func(_ *sim.World, clients func()) {
 		watch.onCandidate = func(first sending) {
 			clients()
@@ -101,7 +105,7 @@ func measureDistance(p lab.Protocol, at trial) (numbers, error) {
 	if n := len(o.Leaders); n > 0 {
 		measured["round trip to a majority"] = toMajority(world.Network.Regions, int(o.Leaders[n-1].Leader))
 	}
-	late := latenciesOf(o, firstResponse(o, 0)) // without those that waited for the election
+	late := latenciesOf(o, firstResponse(o, 0)) // exclude operations that waited for the election
 	best := -1.0
 	served := 0
 	for client := 1; client <= 5; client++ {
@@ -126,8 +130,8 @@ func measureDistance(p lab.Protocol, at trial) (numbers, error) {
 	return measured, nil
 }
 
-// toMajority returns the leader's round trip to the second nearest of the other servers, in
-// milliseconds. With the leader, they are a majority of five.
+// toMajority returns the round-trip time, in milliseconds, from the leader to its second-nearest
+// peer. The leader and its two nearest peers form a majority of the five servers.
 func toMajority(r sim.Regions, leader int) float64 {
 	var trips []float64
 	for _, t := range r.RoundTrips {

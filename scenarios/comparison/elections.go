@@ -8,23 +8,23 @@ import (
 	"quorumlab/sim"
 )
 
-// elections watches elections. It knows their messages by node.Content.
+// elections observes the elections in a run. It uses node.Content to recognise vote requests.
 type elections struct {
 	world       *sim.World
 	servers     int
-	from, until time.Duration // when to count candidates, and leaders with missing entries
-	// onCandidate, if set, is called once, after the first message of a candidate since from.
+	from, until time.Duration // interval in which to count candidates and leaders with missing entries
+	// onCandidate, if not nil, is called once, after the first vote request in the interval.
 	onCandidate func(first sending)
 
 	keepsSent   bool
-	sent        []sending          // since from, if keepsSent
-	candidacies []sending          // messages that ask for a vote
-	behind      map[node.ID]bool   // had missing entries when it last ran for election
-	terms       map[node.ID]uint64 // in which each server was leader last
-	led         int                // leaders with missing entries
+	sent        []sending          // messages between servers since from; recorded only if keepsSent is true
+	candidacies []sending          // vote requests sent during the interval
+	behind      map[node.ID]bool   // whether each server was missing entries when it last requested votes
+	terms       map[node.ID]uint64 // the last term in which each server was leader
+	led         int                // number of leaders that were elected with missing entries
 }
 
-// sending is a message from one server to another.
+// sending records a message sent from one server to another.
 type sending struct {
 	at   time.Duration
 	from node.ID
@@ -49,7 +49,7 @@ func (e *elections) onEvent(event *sim.Event) {
 	e.checkLeader(event.At, event.Machine)
 }
 
-// onMessage handles a message between servers.
+// onMessage records a message sent between servers.
 func (e *elections) onMessage(event *sim.Event) {
 	kept, candidacy := e.keepsSent && event.At >= e.from, contentOf(event.Message).Candidacy
 	if !kept && !candidacy {
@@ -72,12 +72,13 @@ func (e *elections) onCandidacy(s sending) {
 	e.candidacies = append(e.candidacies, s)
 	if call := e.onCandidate; call != nil {
 		e.onCandidate = nil
-		e.world.At(s.at, func() { call(s) }) // an observer must not change the world
+		e.world.At(s.at, func() { call(s) }) // deferred, because an observer must not modify the world
 	}
 }
 
-// checkLeader counts a new leader with missing entries. New leaders send messages at once, so none is
-// overlooked.
+// checkLeader increments e.led if server id has just become leader and was missing entries as a
+// candidate. Checking only when a server sends a message is sufficient, because a new leader sends
+// messages immediately.
 func (e *elections) checkLeader(at time.Duration, id node.ID) {
 	leader, ok := e.world.Handler(id).(node.Leader)
 	if !ok {
@@ -91,7 +92,8 @@ func (e *elections) checkLeader(at time.Duration, id node.ID) {
 	}
 }
 
-// silenceCompetitors drops the first calls for votes of all servers but one.
+// silenceCompetitors prevents split votes by dropping the vote requests of every server except the
+// first candidate. It drops only messages of the same type as first.
 func (e *elections) silenceCompetitors(first sending) {
 	for id := node.ID(1); int(id) <= e.servers; id++ {
 		if id != first.from {
@@ -100,7 +102,7 @@ func (e *elections) silenceCompetitors(first sending) {
 	}
 }
 
-// missesCommitted reports whether another server knows of a committed entry that this one does not have.
+// missesCommitted reports whether any server's commit index is beyond the end of server id's log.
 func (e *elections) missesCommitted(id node.ID) bool {
 	held := e.status(id).Last
 	for other := node.ID(1); int(other) <= e.servers; other++ {
@@ -111,7 +113,7 @@ func (e *elections) missesCommitted(id node.ID) bool {
 	return false
 }
 
-// status returns what a server reports of itself, or nothing if it is down.
+// status returns the status of server id, or the zero value if the server is down.
 func (e *elections) status(id node.ID) node.Status {
 	if s, ok := e.world.Handler(id).(node.StatusReporter); ok {
 		return s.Status()
@@ -119,7 +121,8 @@ func (e *elections) status(id node.ID) node.Status {
 	return node.Status{}
 }
 
-// countBroadcasts returns how often a server sent a message to several others at the same time.
+// countBroadcasts returns the number of broadcasts in sent. A broadcast consists of two or more
+// messages with the same sender, send time, type and size.
 func countBroadcasts(sent []sending) int {
 	count := make(map[sending]int)
 	n := 0

@@ -6,17 +6,18 @@ import (
 	"quorumlab/lab"
 )
 
-// paper is "Paxos vs Raft: Have we reached consensus on distributed consensus?", PaPoC 2020. It finds
-// that the protocols differ only in leader election.
+// paper cites "Paxos vs Raft: Have we reached consensus on distributed consensus?", PaPoC 2020,
+// which concludes that the two protocols differ only in leader election.
 const paper = "Howard and Mortier 2020"
 
-// cause is a rule of the protocols that may explain a difference.
+// cause is a protocol rule that may explain a measured difference.
 type cause struct {
-	worse   string // the protocol that the rule harms
+	worse   string // the protocol that the rule puts at a disadvantage
 	why     string
-	section string // of the paper, which names the rule
-	when    string // completes "Prefer Raft when "
-	// without ends the name of a control: a case, with the same seeds, in which the rule has no effect.
+	section string // the section of the paper that describes the rule
+	when    string // completes the sentence "Prefer Raft when ..."
+	// without is appended to the name of a case to name its control experiment, which reruns the
+	// same seeds under conditions in which the rule has no effect.
 	without string
 }
 
@@ -35,20 +36,21 @@ var (
 	}
 )
 
-// experiment tests whether a cause explains the difference in a metric. Aspect.measure must know the
-// control of each case.
+// experiment tests whether a cause explains the difference in a metric. Aspect.measure must
+// implement the control experiment for each of the listed cases.
 type experiment struct {
 	cause
 	metric string
 	cases  []string
 }
 
-// comparesRaftAndPaxos reports whether the table compares Raft and Paxos, which the experiments are about.
+// comparesRaftAndPaxos reports whether the table compares Raft with Paxos. The control experiments
+// apply only to these two protocols.
 func (t *Table) comparesRaftAndPaxos() bool {
 	return slices.Contains(t.Protocols, lab.Raft.Family) && slices.Contains(t.Protocols, lab.Paxos.Family)
 }
 
-// controls returns the causes that controls remove, for a case and a protocol.
+// controls returns the causes to test with control experiments for the given case and protocol.
 func (t *Table) controls(which, protocol string) (all []cause) {
 	for _, e := range t.Aspect.experiments {
 		if t.comparesRaftAndPaxos() && e.worse == protocol && slices.Contains(e.cases, which) {
@@ -58,13 +60,13 @@ func (t *Table) controls(which, protocol string) (all []cause) {
 	return all
 }
 
-// confirm adds the cause to a difference, if an experiment has removed most of the gap. It
-// reports whether one has.
+// confirm reports whether a control experiment removed more than half of the difference in f. If
+// so, it records the cause and the experiment's result in f.
 func (t *Table) confirm(f *Finding, which, metric string) bool {
 	worse := 1 - f.Better
 	for _, e := range t.Aspect.experiments {
 		good, bad := t.Mean(which, metric, f.Better), t.Mean(which, metric, worse)
-		control := t.Mean(which+e.without, metric, worse) // NaN unless it was measured
+		control := t.Mean(which+e.without, metric, worse) // NaN if the control was not run
 		if removed := (bad - control) / (bad - good); e.metric != metric || !(removed > 0.5) {
 			continue
 		}

@@ -15,7 +15,7 @@ import (
 	"quorumlab/sim"
 )
 
-// The cases of failOver.
+// Names of the cases in the fail-over comparison.
 const (
 	crashNear   = "leader crash"
 	crashFar    = "leader crash, RTT 100 ms"
@@ -23,8 +23,8 @@ const (
 )
 
 type crashCase struct {
-	far    bool // a message takes about 50 ms
-	behind bool // a follower has missed a second
+	far    bool // messages take about 50 ms
+	behind bool // a follower is down for one second before the leader crashes
 	where  string
 }
 
@@ -34,7 +34,7 @@ var crashCases = namedCases[crashCase]{
 	crashBehind: {behind: true, where: "with a follower behind"},
 }
 
-// outageParts are those of an outage that ends with a new leader.
+// outageParts lists the components of an outage that ends with the election of a new leader.
 var outageParts = []critical.Part{
 	critical.Noticing, critical.FailedPreVotes, critical.SplitVotes, critical.FailedElections, critical.Election,
 	critical.Finding, critical.FirstWork, critical.Unassigned,
@@ -47,7 +47,7 @@ func metricsOf(parts []critical.Part) (all []Metric) {
 	return all
 }
 
-// The outage after a leader crash.
+// failOver measures the outage that follows a leader crash.
 var failOver = Aspect{
 	Name:  "fail-over",
 	Title: "How long an outage lasts after the leader crashes",
@@ -78,7 +78,8 @@ var failOver = Aspect{
 	draw:    drawFailOver,
 }
 
-// crashBench returns the bench of a case, which ends when a new leader has answered.
+// crashBench returns the benchmark for a fail-over case. The run ends once the new leader has
+// responded to a client.
 func crashBench(c crashCase, without cause, watch *elections) bench {
 	crash := watch.from
 	leaderless := 0
@@ -120,7 +121,8 @@ func crashBench(c crashCase, without cause, watch *elections) bench {
 	return b
 }
 
-// watchCrash draws the time of the crash, and watches the elections from then on.
+// watchCrash chooses a random crash time, and returns an observer for the elections that follow the
+// crash.
 func watchCrash(seed uint64) *elections {
 	crash := 2*time.Second + time.Duration(rand.New(rand.NewPCG(seed, 1)).Int64N(int64(200*time.Millisecond)))
 	return &elections{servers: 5, from: crash, until: crash + 20*time.Second, keepsSent: true}
@@ -141,7 +143,7 @@ func measureFailOver(p lab.Protocol, at trial) (numbers, error) {
 	}
 	next := slices.IndexFunc(o.Leaders, func(l lab.Leadership) bool { return l.At > crash })
 	if next < 1 || len(watch.candidacies) == 0 {
-		return numbers{}, nil // there was no leader to crash, or there is no new one yet
+		return numbers{}, nil // there was no leader to crash, or no successor has been elected yet
 	}
 	stood, leader := watch.candidacies[0].at, o.Leaders[next]
 	back := firstResponse(o, leader.At)
@@ -180,7 +182,7 @@ func measureFailOver(p lab.Protocol, at trial) (numbers, error) {
 	return measured, nil
 }
 
-// longestPart names the part of the outage that takes the most time.
+// longestPart returns a sentence that names the largest component of the outage in the first case.
 func (t *Table) longestPart(protocol int) string {
 	which := t.Aspect.Cases[0]
 	if !t.has(protocol, which, "outage") {
@@ -191,7 +193,8 @@ func (t *Table) longestPart(protocol int) string {
 	return fmt.Sprintf("the longest part of the outage %s is %s", t.Aspect.where(which), longest.Phrase())
 }
 
-// leaderless tells the time without a leader apart from the time that clients wait.
+// leaderless returns a sentence that contrasts the time without a leader with the outage that
+// clients experience.
 func (t *Table) leaderless(protocol int) string {
 	which := t.Aspect.Cases[0]
 	if !t.has(protocol, which, "without a leader", "outage") {
@@ -201,7 +204,8 @@ func (t *Table) leaderless(protocol int) string {
 	return fmt.Sprintf("there is no leader for %s %s, and clients wait for %s", cluster, t.Aspect.where(which), clients)
 }
 
-// drawFailOver draws the parts of the outage, and its distribution.
+// drawFailOver returns two figures, which show the components of the outage and the distribution of
+// its duration.
 func drawFailOver(t *Table) []Picture {
 	const label = "time that clients wait (ms)"
 	means := study.Panel{X: study.Axis{Names: t.Aspect.Cases}, Y: study.Axis{Label: label}}
@@ -234,7 +238,8 @@ func drawFailOver(t *Table) []Picture {
 	}
 }
 
-// longestOutages says in which case the longest outage of all trials is, and how long that of each protocol is there.
+// longestOutages returns a title that names the case with the longest outage in any trial, and
+// states each protocol's longest outage in that case.
 func (t *Table) longestOutages() string {
 	longest := func(which string, protocol int) float64 {
 		return slices.Max(append(t.Sorted(which, "outage", protocol), 0))

@@ -9,34 +9,42 @@ import (
 	"quorumlab/internal/study"
 )
 
-// Finding is one measurement of both protocols.
+// Finding compares two protocols on one metric, in one case of a built-in comparison.
 type Finding struct {
-	Table  *Table    `json:"-"`
-	Better int       `json:"better"` // the protocol with the better number
-	What   string    `json:"what"`   // what was measured
-	Values [2]string `json:"values"` // of each protocol, with units
-	Shares [2]int    `json:"-"`      // the values in percent of the largest one
-	// Extent says in how many of the aspect's cases the result is the same: "in 1 of 13 partitions".
+	Table *Table `json:"-"`
+	// Better is the index in Table.Protocols of the protocol with the better result.
+	Better int `json:"better"`
+	// What names the metric and the case, such as "throughput with 5 servers".
+	What string `json:"what"`
+	// Values contains each protocol's result, formatted with its unit.
+	Values [2]string `json:"values"`
+	// Shares contains each protocol's result as a percentage of the largest value in the finding,
+	// for drawing bars.
+	Shares [2]int `json:"-"`
+	// Extent states how many cases have the same outcome, such as "in 1 of 13 partitions".
 	Extent string `json:"extent"`
 
-	// The other fields are set only if the difference follows from the protocols.
-	When   string `json:"when,omitempty"`   // completes "Prefer Raft when "
-	Why    string `json:"why,omitempty"`    // the cause, in one sentence
-	Source string `json:"source,omitempty"` // the paper and section that name the cause
-	// Control is the worse protocol, measured again without the cause.
+	// When, Why, Source and Control are set only if a control experiment has traced the difference
+	// to the protocols' rules.
+	When   string `json:"when,omitempty"`   // completes the sentence "Prefer Raft when ..."
+	Why    string `json:"why,omitempty"`    // a sentence that states the cause
+	Source string `json:"source,omitempty"` // the paper and section that describe the cause
+	// Control is the result of the control experiment, which measures the worse protocol again with
+	// the cause removed.
 	Control struct {
 		Name  string `json:"name"`
 		Value string `json:"value"`
 		Share int    `json:"-"`
 	} `json:"control,omitzero"`
 
-	gap float64 // as a fraction of the larger value
+	gap float64 // the difference, as a fraction of the larger value
 }
 
-// unmeasured is the verdict if neither protocol has a number.
+// unmeasured is the verdict for a metric that has no value for either protocol.
 const unmeasured study.Verdict = ""
 
-// comparisons returns the number of verdicts of the table. They are right together with 95 % confidence.
+// comparisons returns the number of verdicts in the table. It is used for the Bonferroni
+// correction, so that all verdicts hold simultaneously with 95% confidence.
 func (t *Table) comparisons() (count int) {
 	for _, r := range t.Aspect.results {
 		for _, which := range t.Aspect.Cases {
@@ -48,7 +56,7 @@ func (t *Table) comparisons() (count int) {
 	return count
 }
 
-// contrast compares a result of both protocols in one case.
+// contrast compares the two protocols on the metric r in the given case.
 func (t *Table) contrast(which string, r result) (Finding, study.Verdict) {
 	a, b := t.Mean(which, r.metric, 0), t.Mean(which, r.metric, 1)
 	switch {
@@ -71,7 +79,7 @@ func (t *Table) contrast(which string, r result) (Finding, study.Verdict) {
 	return f, verdict
 }
 
-// percentOf returns a number in percent of the largest one.
+// percentOf returns v as a rounded percentage of largest, or zero if largest is zero.
 func percentOf(v, largest float64) int {
 	if largest == 0 {
 		return 0
@@ -79,11 +87,11 @@ func percentOf(v, largest float64) int {
 	return int(math.Round(100 * v / largest))
 }
 
-// outcomes are the results of an aspect, sorted by verdict. Of the cases with the same kind of
-// difference, they have the largest.
+// outcomes holds the findings of a built-in comparison, grouped by verdict. If multiple cases show
+// the same kind of difference, only the largest difference is kept.
 type outcomes struct {
 	counts  map[study.Verdict]int
-	typical []Finding // the typical case, if the protocols are alike there
+	typical []Finding // the representative case, if the protocols are equivalent in it
 	advice  []Finding // differences with a confirmed cause
 	others  []Finding
 }
@@ -92,7 +100,7 @@ func (t *Table) outcomes() outcomes {
 	all := outcomes{counts: make(map[study.Verdict]int)}
 	for i, r := range t.Aspect.results {
 		var typical []Finding
-		var advice, others [2][]Finding // by the better protocol
+		var advice, others [2][]Finding // indexed by the better protocol
 		counts := make(map[study.Verdict]int)
 		for _, which := range t.Aspect.Cases {
 			f, how := t.contrast(which, r)
@@ -107,7 +115,7 @@ func (t *Table) outcomes() outcomes {
 				others[f.Better] = append(others[f.Better], f)
 			}
 		}
-		// add adds the largest of some findings to a list.
+		// add appends the finding with the largest difference in found to list.
 		add := func(list *[]Finding, found []Finding, cases int) {
 			if len(found) == 0 {
 				return
@@ -128,8 +136,9 @@ func (t *Table) outcomes() outcomes {
 	return all
 }
 
-// Findings returns the differences that follow from the protocols. Only these are advice.
+// Findings returns the differences that control experiments have traced to the protocols' rules.
+// Only these differences are a reason to prefer one protocol.
 func (r *Report) Findings() []Finding { return r.Summary().Advice }
 
-// Findings returns the findings of one aspect.
+// Findings is like [Report.Findings], but covers only this table.
 func (t *Table) Findings() []Finding { return t.outcomes().advice }

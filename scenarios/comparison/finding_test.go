@@ -15,10 +15,10 @@ import (
 	"quorumlab/internal/testing/testflags"
 )
 
-// TestCauses runs the experiments. From any seed, each cause makes a difference, and switching it off
-// removes most of the gap.
+// TestCauses runs the control experiments. For any seed, each cause must produce a difference, and
+// removing the cause must remove most of that difference.
 func TestCauses(t *testing.T) {
-	testflags.OnlySlow(t) // compares with all trials
+	testflags.OnlySlow(t) // runs the full number of trials
 	for seed := range uint64(2) {
 		aspects := []Aspect{failOver, small(t, "partitions", partitions.Trials, "halves", "constrained-election")}
 		r, err := Run(t.Context(), Options{Aspects: aspects, Seed: seed + 1})
@@ -41,7 +41,7 @@ func TestCauses(t *testing.T) {
 	assert.Equal(t, "Raft with only one candidate", r.Findings()[0].Control.Name)
 }
 
-// TestNeitherIsWeaker: while a leader is stable, the implementations are alike.
+// TestNeitherIsWeaker checks that the implementations are equivalent while the leader is stable.
 func TestNeitherIsWeaker(t *testing.T) {
 	testflags.OnlySlow(t)
 	all := tables(t, Options{Seed: 1, Aspects: []Aspect{
@@ -59,8 +59,9 @@ func TestNeitherIsWeaker(t *testing.T) {
 	assert.Zero(t, all["load"].Mean("64 sessions", "refusals per command", 0), "Raft takes no overtaken message for a lost one")
 }
 
-// TestAdviceNeedsAnExperiment: a difference is advice only if it is no chance, harms the protocol
-// that the cause harms, and mostly vanishes in the control.
+// TestAdviceNeedsAnExperiment checks that a difference leads to a recommendation only if it is
+// statistically significant, affects the protocol that the cause predicts, and mostly disappears in
+// the control experiment.
 func TestAdviceNeedsAnExperiment(t *testing.T) {
 	a := Aspect{
 		Metrics: []Metric{{Name: "latency", Unit: "ms"}}, Cases: []string{"near", "far"}, noun: "distances", typical: "near",
@@ -111,7 +112,8 @@ func TestAdviceNeedsAnExperiment(t *testing.T) {
 	}
 }
 
-// TestExtremeIsCalledOne: of several differences, the largest is shown, and says so.
+// TestExtremeIsCalledOne checks that if multiple cases differ, the report shows the largest
+// difference and labels it as such.
 func TestExtremeIsCalledOne(t *testing.T) {
 	table := &Table{Aspect: partitions, Protocols: []string{"Raft", "Paxos"}, values: make(map[cell][]float64)}
 	for _, which := range partitions.Cases {

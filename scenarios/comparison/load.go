@@ -10,7 +10,7 @@ import (
 	"quorumlab/plots"
 )
 
-// Latency and throughput as the load grows.
+// load measures latency and throughput as the number of clients grows.
 var load = Aspect{
 	Name:  "load",
 	Title: "Latency and throughput as the load grows, up to saturation",
@@ -41,13 +41,14 @@ func measureLoad(p lab.Protocol, at trial) (numbers, error) {
 	if err != nil {
 		return nil, err
 	}
-	// A few sessions need longer than many to complete enough commands for p99.
+	// With few sessions, the run must be longer to complete enough commands for the p99 latency.
 	span := max(200*time.Millisecond, min(3*time.Second, 10*time.Second/time.Duration(sessions)))
 	b := bench{servers: 5, world: dataCentre(), clients: closedLoops(sessions, 0), warm: time.Second, span: span}
 	return b.busy(p, at.seed)
 }
 
-// busy measures a cluster under constant load.
+// busy runs the benchmark under constant load, and returns its throughput, latency and per-command
+// costs.
 func (b bench) busy(p lab.Protocol, seed uint64) (numbers, error) {
 	b.counts = true
 	o, err := b.run(p, seed)
@@ -67,8 +68,9 @@ func (b bench) busy(p lab.Protocol, seed uint64) (numbers, error) {
 	return measured, nil
 }
 
-// saturation says from which load on more clients add less than a quarter to the throughput, and how
-// busy the servers are then.
+// saturation returns a sentence that states where throughput levels off, and the busiest server's
+// utilisation at that point. Throughput has levelled off if the next higher load increases it by at
+// most 25%.
 func (t *Table) saturation(protocol int) string {
 	cases := t.Aspect.Cases
 	for i := 1; i < len(cases); i++ {

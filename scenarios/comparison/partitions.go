@@ -11,7 +11,7 @@ import (
 	"quorumlab/sim"
 )
 
-// Availability under network partitions.
+// partitions measures availability during network partitions.
 var partitions = Aspect{
 	Name:  "partitions",
 	Title: "Availability under network partitions",
@@ -38,24 +38,24 @@ var partitions = Aspect{
 	draw:        drawPartitions,
 }
 
-// The time of the partition.
+// The times at which the network partition starts and ends.
 const (
 	partitionFrom  = time.Second
 	partitionUntil = 5 * time.Second
 )
 
-// The cases that are faults of their own. The others are names of a sim.Shape.
+// These two cases have dedicated fault types. Every other case is named after a sim.Shape.
 const (
 	constrainedElection = "constrained-election"
 	flapping            = "flapping"
 )
 
-// shape returns the fault of a trial.
+// shape returns the network partition to inject in a trial.
 func shape(at trial) sim.Fault {
 	span := sim.Between(partitionFrom, partitionUntil)
 	switch at.which {
 	case constrainedElection:
-		lag := 75 * time.Millisecond // shorter than every election timeout
+		lag := 75 * time.Millisecond // shorter than the minimum election timeout
 		if at.without == upToDateLeader {
 			lag = time.Nanosecond
 		}

@@ -8,7 +8,8 @@ import (
 	"quorumlab/rsm"
 )
 
-// plainProtocol returns a protocol without additions, as with the setting additions=off.
+// plainProtocol returns p with the extensions to the published protocol disabled, as the setting
+// additions=off does.
 func plainProtocol(p lab.Protocol) lab.Protocol {
 	server := p.Server
 	p.Server = func(servers []node.ID, machine func() rsm.StateMachine, s lab.Settings) node.Factory {
@@ -18,14 +19,14 @@ func plainProtocol(p lab.Protocol) lab.Protocol {
 	return p
 }
 
-// plainAspect leaves out the cases that need these additions.
+// plainAspect returns a copy of a without the cases that require protocol extensions.
 func plainAspect(a Aspect) Aspect {
 	a.Cases = slices.DeleteFunc(slices.Clone(a.Cases), func(which string) bool { return slices.Contains(a.needAdditions, which) })
 	return a
 }
 
-// options says which additions to the protocols of the papers were on. It is empty for other protocols than
-// ours, which may not have them.
+// options returns a sentence that lists the enabled protocol extensions. It returns "" unless the
+// table compares Raft with Paxos, because other protocols may not implement the extensions.
 func (t *Table) options() string {
 	switch {
 	case !t.comparesRaftAndPaxos():

@@ -10,7 +10,7 @@ import (
 	"quorumlab/lab"
 )
 
-// The cost of a read, by method.
+// reads measures the cost of a read with each read method.
 var reads = Aspect{
 	Name:  "reads",
 	Title: "What a read costs, by read method",
@@ -70,8 +70,8 @@ func explainReads(t *Table) []string {
 	return all
 }
 
-// extremes returns the read methods with the lowest and the highest latency. ok is false if
-// they differ by next to nothing.
+// extremes returns the read methods with the lowest and highest latency. The result ok reports
+// whether their latencies differ by more than the default equivalence margin.
 func (t *Table) extremes(protocol int) (best, worst string, ok bool) {
 	latency := func(which string) float64 { return t.Mean(which, "latency", protocol) }
 	byLatency := func(a, b string) int { return cmp.Compare(latency(a), latency(b)) }
@@ -79,7 +79,8 @@ func (t *Table) extremes(protocol int) (best, worst string, ok bool) {
 	return best, worst, latency(worst)-latency(best) > study.DefaultMargin*latency(worst)
 }
 
-// fastest names the read method with the lowest latency.
+// fastest returns a sentence that names the read method with the lowest latency, or "" if no method
+// is clearly faster.
 func (t *Table) fastest(protocol int) string {
 	if len(t.Aspect.Cases) == 0 {
 		return ""
@@ -92,7 +93,7 @@ func (t *Table) fastest(protocol int) string {
 	return fmt.Sprintf("%s reads are the fastest (%s vs. %s for %s reads)", best, a, b, worst)
 }
 
-// waits says what a client waits for during a read.
+// waits returns a sentence that states how many network delays and disk writes a read waits for.
 func (t *Table) waits(which string, protocol int) string {
 	if !t.has(protocol, which, "delays on the path", "disk writes on the path") {
 		return ""

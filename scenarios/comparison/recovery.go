@@ -15,7 +15,7 @@ import (
 	"quorumlab/sim"
 )
 
-// Catching up after an outage.
+// recovery measures how quickly a follower catches up after it restarts.
 var recovery = Aspect{
 	Name:  "recovery",
 	Title: "How fast a server catches up after an outage",
@@ -48,7 +48,8 @@ var recoveryCases = namedCases[struct {
 	"2 s away, snapshots": {away: 2 * time.Second, settings: lab.Settings{SnapshotEvery: 500}, where: "after 2 s offline with snapshots"},
 }
 
-// caughtUpLag is how many commands behind a server may be that has caught up.
+// caughtUpLag is the maximum number of commands by which a server may lag and still be considered
+// caught up.
 const caughtUpLag = 10
 
 func measureRecovery(p lab.Protocol, at trial) (numbers, error) {
@@ -70,19 +71,20 @@ func measureRecovery(p lab.Protocol, at trial) (numbers, error) {
 		}
 	}
 	if len(latencies) > 0 {
-		measured["p99 of clients meanwhile"] = slices.Max(latencies) // they are too few for a percentile
+		measured["p99 of clients meanwhile"] = slices.Max(latencies) // too few samples for a percentile
 	}
 	return measured, nil
 }
 
-// runRestart runs one trial.
+// runRestart runs one trial in which a follower crashes and restarts.
 func runRestart(p lab.Protocol, which string, seed uint64) (*restartTrial, *observed, error) {
 	c, err := recoveryCases.find(which)
 	if err != nil {
 		return nil, nil, err
 	}
 	r := &restartTrial{servers: 5, down: time.Second, up: time.Second + c.away}
-	// Clients that began before the election would open many sessions, and make snapshots longer.
+	// Start the clients after the election. Otherwise they would open many sessions, which would
+	// make the snapshots larger.
 	b := bench{servers: 5, world: dataCentre(), warm: 850 * time.Millisecond, prepare: r.prepare, machine: r.machine, done: r.done}
 	b.world.Network.Bandwidth = 10_000_000
 	for range 4 {
@@ -97,26 +99,27 @@ func runRestart(p lab.Protocol, which string, seed uint64) (*restartTrial, *obse
 	return r, o, err
 }
 
-// restartTrial is the return of a crashed server.
+// restartTrial tracks a follower as it crashes, restarts and catches up.
 type restartTrial struct {
 	servers  int
 	down, up time.Duration
 
 	world          *sim.World
 	server         node.ID
-	machines       []*tally      // in order of creation
-	first          int           // index in machines of the state machine after the restart
-	maxApplied     int           // commands applied by any server
-	appliedAtCrash int           // the same when the server crashed
-	missed         int           // commands applied by others while it was down
-	fresh          time.Duration // when it applied the first of these
+	machines       []*tally      // all state machines, in order of creation
+	first          int           // index in machines of the restarted follower's state machine
+	maxApplied     int           // maximum number of commands applied by any server
+	appliedAtCrash int           // value of maxApplied when the follower crashed
+	missed         int           // commands that other servers applied while the follower was down
+	fresh          time.Duration // time at which the follower applied the first missed command
 	caughtUp       time.Duration
 	messages       int
 	bytes          int
-	curve          []plots.Point // commands behind over milliseconds since the restart
+	curve          []plots.Point // lag in commands (Y) against milliseconds since the restart (X)
 }
 
-// prepare crashes and restarts a follower.
+// prepare schedules the follower's crash and restart, and counts the messages sent to the follower
+// while it catches up.
 func (r *restartTrial) prepare(w *sim.World) {
 	r.world = w
 	w.At(r.down, func() {
@@ -144,20 +147,20 @@ func (r *restartTrial) prepare(w *sim.World) {
 	}), sim.Sent)
 }
 
-// done reports whether the server has caught up, and everything is over that drawRecovery draws.
+// done reports whether the follower has caught up and the run has covered the whole interval that
+// drawRecovery plots.
 func (r *restartTrial) done(int) bool {
 	return r.caughtUp > 0 && r.world.Now() >= r.up+maxPlottedTime*time.Millisecond
 }
 
-// machine returns a state machine that counts commands.
+// machine returns a new state machine that counts the commands it applies.
 func (r *restartTrial) machine() rsm.StateMachine {
 	m := &tally{StateMachine: rsm.NewKeyValue(), run: r, index: len(r.machines)}
 	r.machines = append(r.machines, m)
 	return m
 }
 
-// tally is a state machine that counts the commands it has applied. The count is part of its
-// snapshots.
+// tally is a state machine that counts the commands it applies. Its snapshots include the count.
 type tally struct {
 	rsm.StateMachine
 	run     *restartTrial
@@ -190,7 +193,8 @@ func (t *tally) Restore(snapshot []byte) error {
 	return nil
 }
 
-// recordProgress records the progress of the restarted server.
+// recordProgress updates the trial's statistics after the state machine applies a command or
+// restores a snapshot.
 func (t *tally) recordProgress() {
 	r := t.run
 	r.maxApplied = max(r.maxApplied, t.applied)
@@ -224,10 +228,11 @@ func drawRecovery(t *Table) []Picture {
 	return []Picture{t.slide("compare-recovery", t.Aspect.Cases, []string{"catching up"}, charts...)}
 }
 
-// maxPlottedTime is the drawn time after the restart, in milliseconds.
+// maxPlottedTime is the length of the plotted interval after the restart, in milliseconds.
 const maxPlottedTime = 80
 
-// thin keeps at most two points in each tenth of a millisecond, up to maxPlottedTime.
+// thin downsamples a curve to at most two points per 0.1 ms, and drops the points after
+// maxPlottedTime.
 func thin(curve []plots.Point) (kept []plots.Point) {
 	for _, p := range curve {
 		if p.X > maxPlottedTime {

@@ -16,8 +16,9 @@ import (
 	"quorumlab/internal/text/table"
 )
 
-// Sentences say in how many measurements the protocols are alike, then where they differ and whether
-// that follows from the protocols, and then what else the measurements show.
+// Sentences describes the results in prose. The first sentence counts the measurements in which the
+// protocols are equivalent. It is followed by each difference, with its cause if known, and then by
+// any other observations.
 func (t *Table) Sentences() []string {
 	found := t.outcomes()
 	all := []string{found.result(t.Protocols)}
@@ -36,10 +37,11 @@ func (t *Table) Sentences() []string {
 	return all
 }
 
-// Headline returns the most important sentence.
+// Headline returns the first of [Table.Sentences], which counts the measurements in which the
+// protocols are equivalent.
 func (t *Table) Headline() string { return t.Sentences()[0] }
 
-// Pictures draws the table.
+// Pictures returns the figures for the table. They are drawn on the first call and cached.
 func (t *Table) Pictures() []Picture {
 	if t.pictures == nil {
 		t.pictures = t.Aspect.draw(t)
@@ -47,7 +49,7 @@ func (t *Table) Pictures() []Picture {
 	return t.pictures
 }
 
-// Command returns the command that repeats the measurement.
+// Command returns the command line that reproduces the table with the given seed.
 func (t *Table) Command(seed uint64) string {
 	arguments := []string{"compare", t.Aspect.Name, "--seed", strconv.FormatUint(seed, 10)}
 	if t.plain {
@@ -56,7 +58,8 @@ func (t *Table) Command(seed uint64) string {
 	return shell.Quorumlab(arguments...)
 }
 
-// tableJSON is a table for scripts. Fields may be added, but never renamed.
+// tableJSON is the JSON representation of a Table. Scripts depend on it, so fields may be added but
+// never renamed.
 type tableJSON struct {
 	Aspect    string   `json:"aspect"`
 	Title     string   `json:"title"`
@@ -81,7 +84,8 @@ func (r Row) MarshalJSON() ([]byte, error) {
 	})
 }
 
-// finite returns nil for NaN and infinity, which JSON does not have.
+// finite returns a pointer to v, or nil if v is NaN or infinite, because JSON cannot represent
+// those values.
 func finite(v float64) *float64 {
 	if math.IsNaN(v) || math.IsInf(v, 0) {
 		return nil
@@ -89,8 +93,8 @@ func finite(v float64) *float64 {
 	return &v
 }
 
-// Columns returns the heading of a table for readers: the case, the protocol, and a column for
-// each metric.
+// Columns returns the column headings for displaying the table: "case", "protocol", and then the
+// label and unit of each metric.
 func (t *Table) Columns() []string {
 	columns := []string{"case", "protocol"}
 	for _, m := range t.Aspect.Metrics {
@@ -99,7 +103,8 @@ func (t *Table) Columns() []string {
 	return columns
 }
 
-// Cells returns the rows below Columns.
+// Cells returns the formatted rows of the table, one for each case and protocol. The cells in each
+// row correspond to [Table.Columns].
 func (t *Table) Cells() (rows [][]string) {
 	for _, which := range t.Aspect.Cases {
 		for i, p := range t.Protocols {
@@ -113,7 +118,7 @@ func (t *Table) Cells() (rows [][]string) {
 	return rows
 }
 
-// WriteText writes all measurements for a terminal.
+// WriteText writes the findings and measurements of every table to w, as plain text.
 func (r *Report) WriteText(w io.Writer) error {
 	for _, t := range r.Tables {
 		fmt.Fprintf(w, "\n%s\n\n", t.Aspect.Title)
@@ -129,8 +134,9 @@ func (r *Report) WriteText(w io.Writer) error {
 	return nil
 }
 
-// Draw writes the pictures into an existing folder, as PNG, SVG and PDF that fit a 16:9 slide, and all
-// numbers as CSV. It returns the names of the PNG files.
+// Draw saves the table's figures in dir, which must already exist. It writes each figure as a 16:9
+// slide in PNG, SVG and PDF format, along with a CSV file of the measurements, and returns the
+// names of the PNG files. The seed is used only for the command line in each figure's description.
 func (t *Table) Draw(dir string, seed uint64) (names []string, err error) {
 	for _, p := range t.Pictures() {
 		f := *p.Figure
@@ -149,7 +155,7 @@ func (t *Table) Draw(dir string, seed uint64) (names []string, err error) {
 	return names, nil
 }
 
-// saveCSV writes the rows of the table.
+// saveCSV writes the table's rows to a CSV file.
 func (t *Table) saveCSV(path string) error {
 	number := func(v float64) string {
 		if finite(v) == nil {

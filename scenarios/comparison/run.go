@@ -10,39 +10,47 @@ import (
 	"quorumlab/lab"
 )
 
-// Options configure a comparison. The zero value compares Raft and Paxos in all aspects, on all
-// cores.
+// Options configures [Run]. The zero value runs every built-in comparison on Raft and Paxos, using
+// all cores.
 type Options struct {
-	Aspects   []Aspect
-	Protocols []lab.Protocol // two
-	Seed      uint64
-	Workers   int // trials at a time; zero means one per core
-	// Plain switches off the additions to the papers, as the setting additions=off does. It leaves out lease reads,
-	// which need them.
+	// Aspects lists the built-in comparisons to run. If empty, all of them are run.
+	Aspects []Aspect
+	// Protocols specifies exactly two protocols to compare. If empty, it defaults to Raft and
+	// Paxos.
+	Protocols []lab.Protocol
+	// Seed is the base from which the seed of each trial is derived.
+	Seed uint64
+	// Workers is the number of trials to run concurrently. If zero, Run uses one worker per core.
+	Workers int
+	// Plain disables the extensions to the published protocols, like the setting additions=off.
+	// Lease reads depend on those extensions, so they are skipped.
 	Plain bool
-	// Progress is called after each trial, from one goroutine at a time.
+	// Progress, if not nil, is called after each trial with the number of completed trials and the
+	// total. It is never called concurrently.
 	Progress func(done, all int)
 }
 
-// Report is the result of a comparison. It depends only on the aspects, the protocols and the
-// seed.
+// Report holds the results of [Run], with one table for each built-in comparison. The results are
+// deterministic, and do not depend on the number of workers.
 type Report struct {
 	Seed   uint64
 	Tables []*Table
 }
 
-// job is one trial.
+// job describes one trial and holds its result.
 type job struct {
 	table    *Table
 	which    string
-	control  cause // zero for the case itself
+	control  cause // the cause that a control experiment removes; zero for a normal trial
 	protocol int
 	trial    int
 	measured numbers
 	err      error
 }
 
-// Run runs all trials. If some fail, it returns the error of the first one in order.
+// Run runs the built-in comparisons selected by o, and returns their results. If multiple trials
+// fail, it returns the error of the first in report order, regardless of scheduling. If ctx is
+// cancelled, it returns ctx.Err() and an incomplete report.
 func Run(ctx context.Context, o Options) (*Report, error) {
 	if len(o.Aspects) == 0 {
 		o.Aspects = Aspects()
@@ -97,8 +105,8 @@ func Run(ctx context.Context, o Options) (*Report, error) {
 	return r, ctx.Err()
 }
 
-// seedOf returns the seed of a trial. It is the same for both protocols and does not depend on
-// the other aspects.
+// seedOf derives the seed for a trial. Both protocols use the same seed, which does not depend on
+// the other comparisons that are selected.
 func seedOf(seed uint64, aspect, which string, trial int) uint64 {
 	h := fnv.New64a()
 	fmt.Fprintf(h, "%d %s/%s %d", seed, aspect, which, trial)

@@ -6,7 +6,7 @@ import (
 	"strings"
 )
 
-// has reports whether the metrics of a case were measured for a protocol.
+// has reports whether all the given metrics were measured for a protocol in the given case.
 func (t *Table) has(protocol int, which string, metrics ...string) bool {
 	for _, m := range metrics {
 		if math.IsNaN(t.Mean(which, m, protocol)) {
@@ -16,8 +16,8 @@ func (t *Table) has(protocol int, which string, metrics ...string) bool {
 	return true
 }
 
-// each writes a sentence about each protocol, or one sentence if it is the same for both.
-// An empty text gives no sentence.
+// each calls text for both protocols, and returns a sentence for each non-empty result. Identical
+// results are merged into a single sentence.
 func (t *Table) each(text func(protocol int) string) (all []string) {
 	first, second := text(0), text(1)
 	if first == second {
@@ -38,7 +38,7 @@ func nonempty(s string) []string {
 	return []string{s}
 }
 
-// sentence adds a capital letter and a full stop.
+// sentence capitalises text and appends a full stop.
 func sentence(text string) string {
 	if text == "" {
 		return ""
@@ -46,8 +46,8 @@ func sentence(text string) string {
 	return strings.ToUpper(text[:1]) + text[1:] + "."
 }
 
-// amounts writes two different numbers with two significant digits, or with three if two
-// don't show the difference.
+// amounts formats a and b with two significant digits, or with three if they would otherwise look
+// equal.
 func amounts(a, b float64, unit string) (string, string) {
 	first, second := amount(a, 2, unit), amount(b, 2, unit)
 	if first == second {
@@ -56,17 +56,17 @@ func amounts(a, b float64, unit string) (string, string) {
 	return first, second
 }
 
-// amount writes a number for a sentence, with its unit. From a second on, milliseconds
-// become seconds.
+// amount formats v with its unit, for use in a sentence. Durations of 1000 ms or more are converted
+// to seconds.
 func amount(v float64, digits int, unit string) string {
-	unit, _, _ = strings.Cut(unit, " of ") // "% of the time" is known from the sentence
+	unit, _, _ = strings.Cut(unit, " of ") // shorten "% of the time" to "%"; the sentence provides the context
 	if unit == "ms" && round(v, digits) >= 1000 {
 		v, unit = v/1000, "s"
 	}
 	return strings.TrimSpace(rounded(v, digits) + " " + unit)
 }
 
-// counted writes a number of things, with an s unless it is one.
+// counted formats v followed by a noun, which is made plural unless v rounds to 1.
 func counted(v float64, thing string) string {
 	number := rounded(v, 2)
 	if number != "1" {
@@ -75,8 +75,8 @@ func counted(v float64, thing string) string {
 	return number + " " + thing
 }
 
-// rounded writes a number with at most this number of significant digits, and with commas between
-// thousands.
+// rounded formats v with at most the given number of significant digits, using commas as thousands
+// separators.
 func rounded(v float64, digits int) string {
 	text := strconv.FormatFloat(round(v, digits), 'f', -1, 64)
 	whole, fraction, broken := strings.Cut(text, ".")
@@ -90,11 +90,12 @@ func rounded(v float64, digits int) string {
 }
 
 func round(v float64, digits int) float64 {
-	short, _ := strconv.ParseFloat(strconv.FormatFloat(v, 'g', digits, 64), 64) // always a number
+	short, _ := strconv.ParseFloat(strconv.FormatFloat(v, 'g', digits, 64), 64) // cannot fail
 	return short
 }
 
-// digits writes a number for a table, with three significant digits and no exponent.
+// digits formats v for a table, without an exponent. Values below 100 are rounded to three
+// significant digits, and larger values to an integer.
 func digits(v float64) string {
 	switch {
 	case math.IsNaN(v):

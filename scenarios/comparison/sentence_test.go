@@ -13,8 +13,8 @@ import (
 	"quorumlab/internal/testing/testflags"
 )
 
-// checkSentences holds the sentences about a table to the rules: at most 40 words, and at most three
-// significant digits.
+// checkSentences checks that each sentence about a table has at most 40 words, and that its numbers
+// have at most three significant digits.
 func checkSentences(t *testing.T, table *Table) {
 	t.Helper()
 	sentences := table.Sentences()
@@ -44,12 +44,13 @@ var (
 	anyNumber  = regexp.MustCompile(`[\d,.]+`)
 )
 
-// measured returns the numbers in a sentence, without those that name a case.
+// measured returns the numbers in a sentence, except those that are part of a case's name.
 func measured(s string) []string {
 	return numeral.FindAllString(caseNames.ReplaceAllString(s, ""), -1)
 }
 
-// TestSentences makes up measurements of every aspect, from many seeds.
+// TestSentences checks the sentences generated from random measurements of every built-in
+// comparison, using many seeds.
 func TestSentences(t *testing.T) {
 	testflags.OnlySlow(t)
 	seen := make(map[string]bool)
@@ -74,8 +75,8 @@ func TestSentences(t *testing.T) {
 	assert.Greater(t, len(seen), 100, "kinds of sentences")
 }
 
-// madeUp returns a table with random measurements: of any size, zero, missing, or equal for
-// both protocols.
+// madeUp returns a table of random measurements, which may be of any magnitude, zero, missing, or
+// equal for both protocols.
 func madeUp(a Aspect, r *rand.Rand) *Table {
 	table := &Table{Aspect: a, Protocols: []string{"Raft", "Paxos"}, values: make(map[cell][]float64)}
 	for _, which := range a.Cases {

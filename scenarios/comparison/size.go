@@ -10,7 +10,7 @@ import (
 	"quorumlab/plots"
 )
 
-// The effect of the cluster size.
+// size measures how the number of servers affects latency and throughput.
 var size = Aspect{
 	Name:  "size",
 	Title: "Cluster size, from 3 to 9 servers",
@@ -51,7 +51,7 @@ func measureSize(p lab.Protocol, at trial) (numbers, error) {
 	return measured, nil
 }
 
-// growth compares the throughput of the largest cluster with that of the smallest.
+// growth returns a sentence that compares the throughput of the smallest and largest clusters.
 func (t *Table) growth(protocol int) string {
 	small, large := t.Aspect.Cases[0], t.Aspect.Cases[len(t.Aspect.Cases)-1]
 	if !t.has(protocol, small, "throughput") || !t.has(protocol, large, "throughput") {

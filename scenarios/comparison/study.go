@@ -13,89 +13,116 @@ import (
 	"quorumlab/plots"
 )
 
-// Study is a question: what happens to a measure if a setting changes? Each field has a default.
+// Study describes an experiment that measures how metrics change as a setting varies. All fields
+// are optional. The zero value measures the median and p99 latency of Raft and Paxos in the default
+// scenario.
 type Study struct {
-	// Title stands above the figure, with the finding below it. A question makes a good one. Without a Title,
-	// the finding is the title.
+	// Title is shown above the figure, with the main finding as a subtitle. A question makes a good
+	// title. If Title is empty, the finding is used as the title.
 	Title string
-	// Scenario has the cluster, its clients and its faults. Empty fields get the values of
-	// [lab.Scenario.WithDefaults].
+	// Scenario specifies the cluster, its clients and the faults to inject. Unset fields are filled
+	// in by [lab.Scenario.WithDefaults].
 	Scenario lab.Scenario
-	// Vary is the setting on the x axis, see [Vary] and [VaryFunc].
+	// Vary is the variable on the x axis. Create it with [Vary] or [VaryFunc]. If Vary is not set,
+	// the study measures the scenario as it is.
 	Vary Variable
-	// By is a second setting. Each of its values gets a panel, or a curve.
+	// By is an optional second variable, which requires Vary to be set. Each of its values is drawn
+	// as a separate panel or curve.
 	By Variable
-	// Measure lists what to measure. The default is P50 and P99.
+	// Measure lists the metrics to report. If empty, it defaults to [P50] and [P99].
 	Measure []Measure
-	// GroupBy splits each latency by [OperationKind] or [ClientRegion]. The groups are the values of one more
-	// variable, so the study can't have By, and [Results.At] takes a group such as "read" or "JP" as its last value.
-	// All measures must be percentiles or Mean.
+	// GroupBy breaks down latencies by [OperationKind] or [ClientRegion]. The groups act as an
+	// additional variable, so GroupBy cannot be combined with By, and [Results.At] takes a group
+	// name such as "read" or "JP" as its last argument. Every metric must be a percentile or
+	// [Mean].
 	GroupBy Grouping
-	// Protocols are compared with the first of them. The default is those of the scenario, or else
-	// Raft and Paxos.
+	// Protocols lists the protocols to measure. The first is the baseline with which the others are
+	// compared. If empty, it defaults to the scenario's protocols, or else to Raft and Paxos.
 	Protocols []lab.Protocol
-	// Formulas are drawn as thin lines.
+	// Formulas lists theoretical predictions, which are drawn as thin lines alongside the
+	// measurements. They require Vary to have numeric values.
 	Formulas []Formula
-	// Seeds is the number of runs for each point. The default is that of the scenario, or else 20, and the minimum 3.
+	// Seeds is the number of runs for each data point, and must be at least 3. If zero, it defaults
+	// to the scenario's Seeds, or else to 20.
 	Seeds int
-	// FirstSeed is the seed of the first of these runs. The default is 1.
+	// FirstSeed is the first of the consecutive seeds that the study runs. If zero, it defaults to
+	// 1.
 	FirstSeed uint64
-	// Margin is the largest difference that counts as alike, as a fraction of the larger number. The
-	// default is 0.1. Availability and Answered always have a margin of one percentage point.
+	// Margin is the largest difference at which two protocols are considered equivalent, as a
+	// fraction of the larger value. If zero, it defaults to 0.1. [Availability] and [Answered]
+	// always use a margin of one percentage point.
 	Margin float64
-	// Why splits each time into its parts, such as network, disk or failed elections, and says which parts
-	// differ. For Throughput, it names what is busy all the time. To find a cause, it repeats the seeds of a point
-	// without a fault, or with one rule of Raft or Paxos changed. The study's own runs and numbers stay the same.
+	// Why enables root-cause analysis. The study splits each duration into components, such as
+	// network, disk or failed elections, and reports which components differ. For [Throughput], it
+	// identifies the saturated resource. To confirm a cause, it runs control experiments, which
+	// repeat a data point's seeds with a fault removed or with one rule of Raft or Paxos changed.
+	// Setting Why does not affect the study's other results.
 	Why bool
 
-	// Distribution adds a figure and a table that show how each measure varies between the runs. For
-	// latency, they show how it varies between the operations of all runs.
+	// Distribution adds a figure and a table that show the distribution of each metric across runs.
+	// For latency, they show the distribution across the operations of all runs.
 	Distribution bool
-	// Timeline adds a figure and a table of all runs over time, aligned at a fault or else a burst. The figure has
-	// the throughput, and those of the measures that are a latency, Backlog or Leaderless.
+	// Timeline adds a figure and a table that show how the runs behave over time, aligned at the
+	// start of a fault or, if there are no faults, at a burst of messages. The figure shows
+	// throughput, along with any latency, backlog or [Leaderless] metric in Measure.
 	Timeline bool
-	// AlignAt is the number of that fault, in the order of their starts. The default is 1.
+	// AlignAt selects the fault at which the timeline is aligned. Faults are numbered from 1 in
+	// order of start time, and simultaneous faults share a number. If zero, it defaults to 1.
+	// AlignAt requires Timeline.
 	AlignAt int
 }
 
-// Variable is what a study varies, with its values.
+// Variable is a parameter that a study varies, together with its values. Create one with [Vary] or
+// [VaryFunc]. The zero value varies nothing.
 type Variable = study.Variable
 
-// Vary varies one of the settings that "quorumlab list settings" and [lab.AllSettings] list. The values
-// are numbers, durations or text:
+// Vary returns a variable that assigns each of the values to the named setting. The available
+// settings are listed by "quorumlab list settings" and [lab.AllSettings]. Invalid names and values
+// are reported when the study runs. Values may be numbers, durations or strings:
 //
 //	comparison.Vary("servers", 3, 5, 7)
 //	comparison.Vary("latency", time.Millisecond, 10*time.Millisecond)
 //	comparison.Vary("loss", "1%", "5%")
 func Vary[T any](setting string, values ...T) Variable { return study.Vary(setting, values...) }
 
-// VaryFunc varies anything else. The function changes a copy of the scenario for each value, and the label
-// names the axis. Durations are drawn in milliseconds.
+// VaryFunc returns a variable for a parameter that is not a named setting. For each value, the
+// study calls change on a copy of the scenario. The label is used as the axis label, and durations
+// are plotted in milliseconds.
 //
-// Each run must still answer its clients within two seconds once its faults are over. If a value is meant
-// to overload the cluster, let the function set the scenario's SafetyOnly.
+// The liveness check still applies: the cluster must respond to its clients within two seconds
+// after the faults end. If a value is intended to overload the cluster, change should set the
+// scenario's SafetyOnly field.
 func VaryFunc[T any](label string, change func(s *lab.Scenario, value T), values ...T) Variable {
 	return study.VaryFunc(label, change, values...)
 }
 
-// Grouping says how a study splits its latencies.
+// Grouping specifies how a study breaks down its latencies. The zero value disables grouping.
 type Grouping = study.Grouping
 
-// The groupings.
+// Values for [Study.GroupBy].
 const (
-	// OperationKind is the first word of an operation, such as "read", "write" or "cas".
+	// OperationKind groups operations by the first word of their description, such as "read",
+	// "write" or "cas".
 	OperationKind = study.OperationKind
-	// ClientRegion is the region of an operation's client, or of a message's publisher.
+	// ClientRegion groups operations by the client's region, and messages by the publisher's
+	// region.
 	ClientRegion = study.ClientRegion
 )
 
-// Formula is what theory predicts. It has three fields: a Name for the legend, the Measure that it
-// predicts, and a function At, which gets a value of Vary in the unit of its axis.
+// Formula is a theoretical prediction to plot alongside the measurements. Its fields are:
+//
+//   - Name, the label in the legend.
+//   - Measure, the metric that the formula predicts.
+//   - At, a function that returns the prediction for a value of [Study.Vary]. Its argument and
+//     result use the units of their axes.
 type Formula = study.Formula
 
-// Run makes all runs of the study, on all cores. It returns an error if the study is invalid, or if a run
-// has a violation. If some runs have no verdict or have tested nothing, it returns an error and also the
-// results, in which those points are missing. The results depend only on the study. In a test, use [Test].
+// Run runs the study on all cores, and returns its results, which are deterministic. In a test, use
+// [Test] instead.
+//
+// Run returns nil and an error if the study is invalid or a run finds a violation. If some runs
+// have no verdict or fail to exercise the scenario, it returns both an error and the results, in
+// which the affected data points are missing.
 func (s Study) Run(ctx context.Context) (*Results, error) {
 	question := study.Study{
 		Title:     s.Title,
@@ -125,35 +152,52 @@ func (s Study) Run(ctx context.Context) (*Results, error) {
 	return &Results{table: table}, err
 }
 
-// Results is the table of a study.
+// Results holds the measurements of a completed study.
 type Results struct {
-	// Command is the command line that the text file and the description of the SVG have. [Test] sets it.
+	// Command is the command line that reproduces the study. It is included in the saved text file
+	// and in the SVG description. [Test] sets it automatically.
 	Command string
 
 	table *study.Table
-	test  testing.TB // nil outside Test
+	test  testing.TB // nil unless the results come from Test
 }
 
-// Estimate is a measured number. Its fields are the Value, the ends Low and High of its 95 % confidence
-// interval, and two flags. AtLeast says that the value is only a lower bound; High is infinite then.
-// Overloaded says that the backlog was still growing; a mean is infinite then. The numbers are NaN if the runs
-// don't give them, for example if too few operations lie beyond a percentile.
+// Estimate is a measured value with a confidence interval. Its fields are:
+//
+//   - Value, the estimate itself.
+//   - Low and High, the bounds of its 95% confidence interval.
+//   - AtLeast, which indicates that Value is only a lower bound. High is then infinite.
+//   - Overloaded, which indicates that the backlog was still growing when the runs ended. A mean is
+//     then infinite.
+//
+// Value, Low and High are NaN if there is not enough data, for example if there are too few
+// operations to estimate a percentile.
 type Estimate = study.Estimate
 
-// Verdict says how the protocols compare.
+// Verdict is the result of a statistical comparison between protocols: [Alike], [Different] or
+// [Undecided].
 type Verdict = study.Verdict
 
-// The verdicts. All those of one study are right together with 95 % confidence.
+// The possible verdicts. They are corrected for multiple comparisons, so that all verdicts in a
+// study hold simultaneously with 95% confidence.
 const (
-	Alike     = study.Alike     // the interval of the difference lies within the margin
-	Different = study.Different // it doesn't, and it doesn't contain zero
-	Undecided = study.Undecided // neither; more seeds may decide
+	// Alike means that the protocols are equivalent: the confidence interval of their difference
+	// lies entirely within [Study.Margin].
+	Alike = study.Alike
+	// Different means that the confidence interval of the difference excludes zero and extends
+	// beyond the margin.
+	Different = study.Different
+	// Undecided means that the comparison is inconclusive. More seeds may resolve it.
+	Undecided = study.Undecided
 )
 
-// At returns a measure of a protocol. Pass a value of Vary, and one of By or a group if the study has that. At panics
-// if the study has no such point. In the results of [Test], a missing number fails the test, because NaN
-// would exceed no limit. For the same reason, a lower bound has an infinite Value there. Compare High with an
-// upper limit, and Low with a lower limit.
+// At returns the estimate of metric m for protocol p. The values select the data point: pass a
+// value of Vary if the study sets it, followed by a value of By or a group name if the study uses
+// either. At panics if the study has no such point.
+//
+// If the results come from [Test], a missing value fails the test, because NaN would never exceed a
+// limit. For a similar reason, an estimate that is only a lower bound is returned with an infinite
+// Value. In assertions, compare High with an upper limit and Low with a lower limit.
 func (r *Results) At(p lab.Protocol, m Measure, values ...any) Estimate {
 	if r.test != nil {
 		r.test.Helper()
@@ -161,9 +205,10 @@ func (r *Results) At(p lab.Protocol, m Measure, values ...any) Estimate {
 	return r.forTest(r.table.At(p, m, values...), p, m, values)
 }
 
-// Percentile returns a percentile of a measure over the runs, from 0 for the lowest run to 100 for the highest.
-// For a measure of latency, it is over the operations of all runs. An end of the interval is infinite if there are
-// too few runs for it. Everything else is as for [Results.At].
+// Percentile is like [Results.At], but returns a percentile of the metric across runs, where 0
+// selects the minimum and 100 the maximum. For a latency metric, the percentile is taken across the
+// operations of all runs. Low or High is infinite if there are too few runs to determine it.
+// Percentile panics if percent is not between 0 and 100.
 func (r *Results) Percentile(p lab.Protocol, m Measure, percent float64, values ...any) Estimate {
 	if r.test != nil {
 		r.test.Helper()
@@ -171,9 +216,10 @@ func (r *Results) Percentile(p lab.Protocol, m Measure, percent float64, values 
 	return r.forTest(r.table.Percentile(p, m, percent, values...), p, m, values)
 }
 
-// Part is [Results.At] for one part of a time, in a study with Why. The part has the name that the table shows, such
-// as "disk" or "split votes". Part panics if no time can have such a part. Here, "failed elections" includes
-// the "failed pre-votes".
+// Part is like [Results.At], but returns one component of a duration. Components are named as in
+// the printed table, such as "disk" or "split votes", except that "failed elections" also includes
+// "failed pre-votes". Part panics if the name is unknown, if m cannot be split into components, or
+// if [Study.Why] was not set.
 func (r *Results) Part(p lab.Protocol, m Measure, part string, values ...any) Estimate {
 	if r.test != nil {
 		r.test.Helper()
@@ -181,7 +227,7 @@ func (r *Results) Part(p lab.Protocol, m Measure, part string, values ...any) Es
 	return r.forTest(r.table.PartAt(p, m, part, values...), p, m, values)
 }
 
-// forTest keeps a missing number or a lower bound from passing a test.
+// forTest prevents a missing value or a lower bound from silently passing a test's assertions.
 func (r *Results) forTest(e Estimate, p lab.Protocol, m Measure, values []any) Estimate {
 	if r.test == nil {
 		return e
@@ -193,9 +239,13 @@ func (r *Results) forTest(e Estimate, p lab.Protocol, m Measure, values []any) E
 	return study.WithoutUpperLimit(e)
 }
 
-// Verdict compares the protocols in a measure, at values as for [Results.At]. With more than two protocols,
-// it is Different if one differs from the first, and Alike if all are like the first.
-// As with At, a missing number fails a test, which would otherwise pass as "not different".
+// Verdict compares the protocols on metric m at the data point selected by values, as in
+// [Results.At]. With more than two protocols, it returns Different if any protocol differs from the
+// first, and Alike if all are equivalent to the first. With a single protocol, it returns
+// Undecided.
+//
+// If the results come from [Test], a missing value fails the test, because it would otherwise
+// satisfy an assertion that the protocols are not different.
 func (r *Results) Verdict(m Measure, values ...any) Verdict {
 	if r.test != nil && r.table.LacksNumber(m, values...) {
 		r.test.Helper()
@@ -204,13 +254,16 @@ func (r *Results) Verdict(m Measure, values ...any) Verdict {
 	return r.table.Verdict(m, values...)
 }
 
-// String returns the answer, all tables, the method and the checks.
+// String returns the full text report: the findings, all tables, the method, and a summary of the
+// correctness checks.
 func (r *Results) String() string { return r.table.String() }
 
-// Figure draws all results on a slide. If they need several, [plots.Figure.Pages] returns each.
+// Figure returns a slide that shows all the results. If they do not fit on one slide, use
+// [plots.Figure.Pages] to obtain the individual slides.
 func (r *Results) Figure() *plots.Figure { return figure.Draw(r.table, r.Command) }
 
-// Views draws the distribution and the timeline, as far as the study has them. Those are their names too.
+// Views returns the figures enabled by [Study.Distribution] and [Study.Timeline], which are named
+// "distribution" and "timeline".
 func (r *Results) Views() (pictures []Picture) {
 	for _, v := range r.table.Views() {
 		pictures = append(pictures, Picture{v.Name, figure.DrawView(r.table, v, r.Command)})
@@ -218,9 +271,10 @@ func (r *Results) Views() (pictures []Picture) {
 	return pictures
 }
 
-// Save writes each figure as SVG, PNG and PDF into a folder, and its numbers as CSV. One more CSV file has a row
-// for each run, and a text file has [Results.String]. A figure that doesn't fit a slide continues in further
-// files. Save returns all paths.
+// Save writes the results to dir, creating it if necessary, and returns the paths of the files.
+// Each figure is saved in SVG, PNG and PDF format, with its data in a CSV file. A figure that does
+// not fit on one slide is split across multiple files. Save also writes a CSV file with one row per
+// run, and a text file that contains [Results.String].
 func (r *Results) Save(dir string) (paths []string, err error) {
 	saved, err := figure.Save(r.table, r.Command, dir)
 	return saved.Paths, err

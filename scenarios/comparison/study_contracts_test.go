@@ -14,7 +14,8 @@ import (
 	"quorumlab/sim"
 )
 
-// overworked has two consumers that manage two messages a second each, so their prefetch is soon full.
+// overworked has two consumers that each process only two messages per second, so their prefetch
+// buffers fill up quickly.
 func overworked(contract mq.Contract, prefetch int) lab.Scenario {
 	consumer := lab.Consumer{Queue: "orders", Prefetch: prefetch, Work: 500 * time.Millisecond, ConstantWork: true}
 	queues := lab.Queues{"orders": {Contract: contract}}
@@ -45,7 +46,8 @@ func TestAtMostOnceLosesThePrefetch(t *testing.T) {
 	}
 }
 
-// TestNoContractOutrunsItsConsumers: a message in a prefetch is not done, even if its queue has forgotten it.
+// TestNoContractOutrunsItsConsumers checks that a message in a prefetch buffer does not count as
+// completed, even if the queue has already deleted it.
 func TestNoContractOutrunsItsConsumers(t *testing.T) {
 	for _, contract := range []mq.Contract{mq.AtMostOnce, mq.AtLeastOnce, mq.EffectivelyOnce} {
 		for _, prefetch := range []int{20, 1000} {

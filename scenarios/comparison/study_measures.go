@@ -7,81 +7,97 @@ import (
 	"quorumlab/lab"
 )
 
-// Measure is a number that a study reports.
+// Measure is a metric that a study reports, such as [P99] or [Throughput]. Use [MeasureFunc] to
+// define a custom metric.
 type Measure = study.Measure
 
-// The measures of every scenario. Times are in milliseconds. With a queue, latency is the time from publish
-// to acknowledgement, and a command is an acknowledged message.
+// Metrics that are available in every scenario. Durations are in milliseconds. In a queue scenario,
+// latency is the time from publishing a message to its acknowledgement, and each acknowledged
+// message counts as one command.
 var (
-	// P50, P95 and P99 are percentiles of latency, see [Percentile].
+	// P50, P95 and P99 are latency percentiles. See [Percentile].
 	P50 = Percentile(50)
 	P95 = Percentile(95)
 	P99 = Percentile(99)
 	// Mean is the mean latency.
 	Mean = study.Mean
-	// Throughput is the number of commands that are answered per second.
+	// Throughput is the number of commands completed per second.
 	Throughput = study.Throughput
-	// Availability is the share of the time without an outage, in percent. In an outage, clients wait and
-	// none gets an answer, for at least 100 ms and three times the latency of the fastest tenth of the answers.
+	// Availability is the percentage of time that is not part of an outage. An outage is a period
+	// in which clients are waiting but receive no response. It must last at least 100 ms, and at
+	// least three times the 10th-percentile latency.
 	Availability = study.Availability
-	// Answered is the share of the requests that get an answer, in percent. A refusal is none.
+	// Answered is the percentage of requests that receive a response, not counting rejections.
 	Answered = study.Answered
-	// LongestGap is the longest time in which clients wait and none gets an answer. It includes the time
-	// that they need to find a new leader.
+	// LongestGap is the longest period in which clients are waiting but receive no response. It
+	// includes the time that clients need to find a new leader.
 	LongestGap = study.LongestGap
-	// Leaderless is the total time in which no leader is connected to a majority, after the first election.
+	// Leaderless is the total time after the first election during which no leader is connected to
+	// a quorum.
 	Leaderless = study.Leaderless
-	// FirstLeader is the time from the start of a run until its first leader.
+	// FirstLeader is the time from the start of a run until the first leader is elected.
 	FirstLeader = study.FirstLeader
-	// Elections is the number of leaders that are elected after the first.
+	// Elections is the number of leaders elected, excluding the first.
 	Elections = study.Elections
-	// FailedElections is the number of elections without a winner, including those before the first leader.
-	// Rival candidates share one election, and a pre-vote is none.
+	// FailedElections is the number of elections without a winner, including any before the first
+	// leader is elected. Concurrent candidates count as a single election, and pre-votes are not
+	// counted.
 	FailedElections = study.FailedElections
-	// Messages is the number of messages between servers per command. It leaves out heartbeats and their
-	// answers, because an idle cluster sends them too.
+	// Messages is the number of messages between servers per command. It excludes heartbeats and
+	// their responses, which an idle cluster also sends.
 	Messages = study.Messages
-	// Bytes is the size of those messages per command, as node.Sizer estimates it.
+	// Bytes is the number of bytes sent between servers per command, as estimated by node.Sizer.
+	// Like Messages, it excludes heartbeats.
 	Bytes = study.Bytes
-	// FollowerLag is the number of committed entries that the slowest member has not yet applied, as a mean over
-	// time. A server that is down counts too. It needs Applied in node.Status.
+	// FollowerLag is the time-averaged number of committed entries that the slowest member has not
+	// yet applied, even if that member is down. The protocol must report node.Status.Applied.
 	FollowerLag = study.FollowerLag
 )
 
-// The measures of a scenario with a queue.
+// Metrics that are available only in queue and log scenarios.
 var (
-	// Backlog is the mean number of messages that are published and not yet acknowledged.
+	// Backlog is the mean number of messages that have been published but not yet acknowledged.
 	Backlog = study.Backlog
-	// Redeliveries is the number of repeated deliveries per 100 messages.
+	// Redeliveries is the number of redeliveries per 100 messages.
 	Redeliveries = study.Redeliveries
-	// Losses is the number of confirmed messages that are never delivered, per 100 messages. It includes those that a
-	// queue discards without an acknowledgement, and the records that a log lacks at the end.
+	// Losses is the number of confirmed messages that are never delivered, per 100 messages. It
+	// also includes messages that a queue discards without an acknowledgement, and records that are
+	// missing from a log at the end of the run.
 	Losses = study.Losses
-	// Duplicates is how often consumers process a message again, per 100 messages. If they have handlers with
-	// effects, Duplicates and Losses count the effects that are repeated and those that are missing.
+	// Duplicates is the number of times that consumers reprocess a message, per 100 messages. If
+	// the consumers' handlers have side effects, Duplicates counts repeated effects instead, and
+	// Losses counts messages with missing effects.
 	Duplicates = study.Duplicates
-	// OutOfOrder is the number of messages that are processed after a later one of their publisher, per 100 messages.
+	// OutOfOrder is the number of messages that are processed after a later message from the same
+	// publisher, per 100 messages.
 	OutOfOrder = study.OutOfOrder
-	// Lag is the mean number of confirmed messages that a log's group has not yet committed, or that a queue's
-	// consumers have not yet acknowledged.
+	// Lag is the mean number of confirmed messages that have not yet been committed by a log's
+	// consumer group or acknowledged by a queue's consumers.
 	Lag = study.Lag
-	// ConfirmTime is the mean time from a publish until the publisher has its confirmation.
+	// ConfirmTime is the mean time from publishing a message until the publisher receives the
+	// publisher confirm.
 	ConfirmTime = study.ConfirmTime
 )
 
-// Percentile is a percentile of the latencies of all seeds together, such as 99.9. An operation without
-// an answer counts as slower than all others. A percentile needs five operations beyond it.
+// Percentile returns the metric for a latency percentile, such as 99.9, computed over the
+// operations of all seeds. Operations without a response are treated as slower than all others. The
+// percentile is reported only if at least five operations lie beyond it. If percent is not strictly
+// between 0 and 100, the study fails with an error.
 func Percentile(percent float64) Measure { return study.Percentile(percent) }
 
-// AvailabilityWith is [Availability] with another length of the shortest outage than 100 ms.
+// AvailabilityWith is like [Availability], but sets the minimum length of an outage to
+// shortestOutage instead of 100 ms.
 func AvailabilityWith(shortestOutage time.Duration) Measure {
 	return study.AvailabilityWith(shortestOutage)
 }
 
-// MeasureFunc measures anything else. The study reports the mean of what the function returns for each run.
-// The function gets whole runs, including their first election, and is called from several goroutines.
-// For a share of the runs, return 0 or 1, or with the unit "%", 0 or 100. A run with NaN is left out. One with an
-// infinite number makes the mean infinite, so that it exceeds every limit.
+// MeasureFunc returns a custom metric. The study calls the given function for each run, and reports
+// the mean of the results. The function receives the whole run, including the first election, and
+// must be safe for concurrent use.
+//
+// To measure the fraction of runs with some property, return 0 or 1, or return 0 or 100 if the unit
+// is "%". Returning NaN excludes the run. Returning infinity makes the mean infinite, so that it
+// exceeds any limit.
 func MeasureFunc(label, unit string, of func(r *lab.Result) float64) Measure {
 	return study.MeasureFunc(label, unit, of)
 }

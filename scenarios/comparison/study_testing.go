@@ -12,15 +12,16 @@ import (
 	"quorumlab/internal/system/outfile"
 	"quorumlab/internal/testing/testflags"
 	"quorumlab/internal/text/shell"
-	_ "quorumlab/report" // draws the page of a run that has failed
+	_ "quorumlab/report" // registers the HTML report for failed runs
 )
 
-// Test runs a study, and prints its answer and its table. Every run is checked, and a violation ends the
-// test. A point without a verdict fails it, but the other points are still shown.
-// It returns the results, so that the test can assert on them.
+// Test runs the study s, prints its findings and tables, and returns the results for use in
+// assertions. Every run is checked for correctness, and a violation stops the test. A data point
+// without a verdict fails the test, but the other points are still printed.
 //
-// With go test -artifacts, it writes the figure as SVG, PNG and PDF into the test's ArtifactDir, its
-// numbers as CSV, and all details as text. The flags -seeds and -seed replace Seeds and FirstSeed.
+// With go test -artifacts, Test writes the figure (SVG, PNG and PDF), its data (CSV) and a full
+// text report to the test's ArtifactDir. The -seeds and -seed flags override s.Seeds and
+// s.FirstSeed.
 func Test(t testing.TB, s Study) *Results {
 	t.Helper()
 	defer ballast.Hold()()
@@ -30,7 +31,9 @@ func Test(t testing.TB, s Study) *Results {
 		flags = append(flags, testflags.Name("seed"), strconv.FormatUint(s.FirstSeed, 10))
 	}
 	if testflags.Seeds != 0 {
-		s.Seeds = max(testflags.Seeds, study.FewestSeeds) // other tests of the package may want a single one
+		// Raise a small -seeds value instead of rejecting it, because it may be meant for other
+		// tests in the package.
+		s.Seeds = max(testflags.Seeds, study.FewestSeeds)
 		flags = append(flags, testflags.Name("seeds"), strconv.Itoa(s.Seeds))
 	}
 	results, err := s.Run(t.Context())
@@ -50,7 +53,7 @@ func Test(t testing.TB, s Study) *Results {
 	results.test = t
 	results.Command = shell.GoTest(t.Name(), append(flags, "-artifacts")...)
 	summary := results.table.Summary()
-	if s.Title != "" { // else the name of the test stands above it
+	if s.Title != "" { // without a title, the test's name serves as the heading
 		summary = results.table.Report(summary)
 	}
 	fmt.Fprint(t.Output(), summary)
@@ -66,7 +69,8 @@ func Test(t testing.TB, s Study) *Results {
 	return results
 }
 
-// explain returns what clients saw in a failed run, and where to find its report.
+// explain describes what the clients observed in a failed run, and how to obtain the run's report.
+// With -artifacts, it also writes the report.
 func explain(t testing.TB, failure *study.Failure) string {
 	t.Helper()
 	r := failure.Result

@@ -17,7 +17,7 @@ import (
 	"quorumlab/sim"
 )
 
-// recordingTest records what comparison.Test prints, and why it ends a test.
+// recordingTest records the output of comparison.Test and the reason for any test failure.
 type recordingTest struct {
 	testing.TB
 	output strings.Builder
@@ -46,7 +46,7 @@ func record(t *testing.T, s comparison.Study) *recordingTest {
 	return r
 }
 
-// A server without a disk forgets what it has answered.
+// A server without a disk loses acknowledged writes when it crashes.
 func TestViolationFailsTheTest(t *testing.T) {
 	r := record(t, comparison.Study{
 		Scenario:  crash,
@@ -97,7 +97,7 @@ func TestInvalidStudyFailsTheTest(t *testing.T) {
 	assert.Contains(t, record(t, comparison.Study{Vary: comparison.Vary("server", 3)}).fatal, "did you mean servers?")
 }
 
-// The manual shows study_test.go. TestDocumentedOutputs checks what it prints.
+// The manual includes study_test.go, and TestDocumentedOutputs checks its output.
 func TestManualIsCurrent(t *testing.T) {
 	page, err := os.ReadFile("../../docs/guide/studies.md")
 	require.NoError(t, err)

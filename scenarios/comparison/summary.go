@@ -10,28 +10,31 @@ import (
 	"quorumlab/internal/text/wrap"
 )
 
-// Summary is what a comparison has found, in the order in which to read it. Its JSON fields are
-// never renamed.
+// Summary contains the conclusions of a [Report], in reading order. Its JSON field names are stable
+// across releases.
 type Summary struct {
 	Protocols []string `json:"protocols"`
-	// Result says in how many measurements the protocols are alike. Alike has examples.
+	// Result states in how many measurements the protocols are equivalent, and Alike lists examples
+	// of such measurements.
 	Result string    `json:"result"`
 	Alike  []Finding `json:"alike"`
-	// Advice are the differences that follow from the protocols: a paper names the cause, and an
-	// experiment has confirmed it.
+	// Advice lists the differences that are inherent in the protocols: a paper identifies the
+	// cause, and a control experiment has confirmed it.
 	Advice []Finding `json:"advice"`
-	// Others have no confirmed cause, so they may be those of the implementations. If one occurs
-	// in several cases, this is the largest.
+	// Others lists the differences without a confirmed cause, which may be specific to the
+	// implementations. If a difference occurs in multiple cases, only the largest is listed.
 	Others []Finding `json:"others"`
-	// Options says which additions to the protocols were on. It is empty for other protocols than ours.
+	// Options describes which protocol extensions were enabled. It is empty unless the report
+	// compares Raft with Paxos.
 	Options string `json:"options"`
-	Limits  string `json:"limits"`
+	// Limits describes the limitations of the comparison.
+	Limits string `json:"limits"`
 }
 
 const limits = "Limits: one simulated implementation of each protocol, with equal timeouts, " +
 	"back-off and heartbeats. Other implementations and networks may differ more."
 
-// Summary sorts the measurements.
+// Summary groups the report's measurements by verdict, and returns the conclusions.
 func (r *Report) Summary() Summary {
 	s := Summary{Protocols: []string{}, Alike: []Finding{}, Advice: []Finding{}, Others: []Finding{}, Limits: limits}
 	total := outcomes{counts: make(map[study.Verdict]int)}
@@ -56,7 +59,7 @@ func (r *Report) Summary() Summary {
 	return s
 }
 
-// result says in how many measurements the protocols are alike.
+// result returns a sentence that states in how many measurements the protocols are equivalent.
 func (o outcomes) result(protocols []string) string {
 	all := o.counts[study.Alike] + o.counts[study.Undecided] + o.counts[study.Different]
 	if all == 0 {
@@ -70,13 +73,13 @@ func (o outcomes) result(protocols []string) string {
 	return text
 }
 
-// Columns of the summary.
+// Widths, in characters, of the printed summary and of each of its value columns.
 const (
 	summaryColumns = 80
 	valueColumns   = 12
 )
 
-// WriteSummary writes the [Summary] for a terminal.
+// WriteSummary writes the report's [Summary] to w as plain text, wrapped to 80 columns.
 func (r *Report) WriteSummary(w io.Writer) error {
 	if len(r.Tables) == 0 {
 		return nil

@@ -8,40 +8,42 @@ import (
 	"quorumlab/lab"
 )
 
-// Table has the measurements of an aspect.
+// Table holds the measurements of one built-in comparison. Its methods identify a measurement by
+// the name of the case, the name of the metric, and the protocol's index in Protocols.
 type Table struct {
 	Aspect    Aspect
-	Protocols []string // names for readers
+	Protocols []string // display names of the two protocols
 
 	plain     bool // see Options.Plain
 	values    map[cell][]float64
 	protocols []lab.Protocol
 	seed      func(which string, trial int) uint64
-	pictures  []Picture // once drawn
+	pictures  []Picture // cached result of Pictures
 }
 
-// cell identifies the trials of one metric.
+// cell identifies the results for one case, metric and protocol.
 type cell struct {
-	which    string // case
+	which    string // name of the case
 	metric   string
 	protocol int
 }
 
-// Values returns the results of all trials, in order. NaN means that the event to measure did not
-// happen.
+// Values returns the result of each trial for the given case, metric and protocol, in trial order.
+// NaN means that the event being measured did not occur in that trial. Values returns nil if no
+// trial measured the metric.
 func (t *Table) Values(which, metric string, protocol int) []float64 {
 	return t.values[cell{which, metric, protocol}]
 }
 
-// Sorted returns the results in ascending order, without NaN.
+// Sorted is like [Table.Values], but omits NaNs and sorts the results in ascending order.
 func (t *Table) Sorted(which, metric string, protocol int) []float64 {
 	sorted := slices.DeleteFunc(slices.Clone(t.Values(which, metric, protocol)), math.IsNaN)
 	slices.Sort(sorted)
 	return sorted
 }
 
-// Mean returns the mean of the results, or their median if the metric asks for it. It returns NaN
-// if there are none.
+// Mean returns the mean of [Table.Values], ignoring NaNs, or the median if [Metric.Median] is set.
+// It returns NaN if there are no results.
 func (t *Table) Mean(which, metric string, protocol int) float64 {
 	if t.Aspect.median(metric) {
 		return quantile(t.Sorted(which, metric, protocol), 0.5)
@@ -56,8 +58,8 @@ func (t *Table) Mean(which, metric string, protocol int) float64 {
 	return sum / float64(count)
 }
 
-// estimate returns the mean of the results with its interval. Its numbers are NaN for a median, and for
-// fewer than two results.
+// estimate returns the mean of the results with its confidence interval. All values are NaN if the
+// metric is summarised by its median, or if there are fewer than two results.
 func (t *Table) estimate(which, metric string, protocol int) study.Estimate {
 	if t.Aspect.median(metric) {
 		return study.MeanOf(nil)
@@ -68,7 +70,7 @@ func (t *Table) estimate(which, metric string, protocol int) study.Estimate {
 	return study.MeanOf(t.Values(which, metric, protocol))
 }
 
-// variance returns the squared standard error of the mean.
+// variance returns the squared standard error of the value that Mean returns.
 func (t *Table) variance(which, metric string, protocol int) float64 {
 	values := t.Sorted(which, metric, protocol)
 	if len(values) < 2 {
@@ -76,7 +78,8 @@ func (t *Table) variance(which, metric string, protocol int) float64 {
 	}
 	n := float64(len(values))
 	if t.Aspect.median(metric) {
-		// As for a normal distribution with these quartiles.
+		// Approximate the variance of the median by assuming a normal distribution with the same
+		// interquartile range.
 		deviation := (quantile(values, 0.75) - quantile(values, 0.25)) / 1.349
 		return 1.571 * deviation * deviation / n
 	}
@@ -91,7 +94,7 @@ func (t *Table) variance(which, metric string, protocol int) float64 {
 func (t *Table) put(which string, protocol, trial, trials int, measured numbers) {
 	for name, v := range measured {
 		if !t.Aspect.measures(name) {
-			continue // a bench may measure more than the aspect has
+			continue // a benchmark may measure metrics that this comparison does not report
 		}
 		at := cell{which, name, protocol}
 		if t.values[at] == nil {
@@ -101,20 +104,22 @@ func (t *Table) put(which string, protocol, trial, trials int, measured numbers)
 	}
 }
 
-// Row is one number of the report.
+// Row summarises the trials for one case, metric and protocol.
 type Row struct {
 	Case     string
-	Metric   string // with its unit
+	Metric   string // name and unit, as returned by [Metric.String]
 	Protocol string
-	Measured float64 // mean over the trials, or median
-	// Uncertainty is its standard error.
+	Measured float64 // mean of the trials, or their median if [Metric.Median] is set
+	// Uncertainty is the standard error of Measured.
 	Uncertainty float64
-	Trials      int // with a result
-	// Low and High are the ends of the 95 % interval of a mean, or NaN.
+	Trials      int // number of trials that produced a result
+	// Low and High are the bounds of the 95% confidence interval of the mean. They are NaN for a
+	// median, or if there are fewer than two trials.
 	Low, High float64
 }
 
-// Rows returns the table as a list.
+// Rows returns one row for each combination of case, metric and protocol that has at least one
+// result.
 func (t *Table) Rows() (rows []Row) {
 	for _, which := range t.Aspect.Cases {
 		for _, m := range t.Aspect.Metrics {

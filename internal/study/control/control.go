@@ -1,7 +1,9 @@
-// Package control changes one rule of our Raft or Paxos, for the control experiments of a study.
+// Package control modifies individual rules of the built-in Raft and Paxos implementations, for use
+// in a study's control experiments.
 //
-// The servers stay as they are. A rule only stands between a server and its environment, where it delays or drops
-// messages and timeouts. Both protocols have to tolerate that, so no rule makes them unsafe.
+// The server code is unchanged. A rule either adjusts a setting or intercepts the events between a
+// server and its environment, for example to delay or drop messages and timeouts. Both protocols
+// must tolerate such faults anyway, so no rule can compromise their safety.
 package control
 
 import (
@@ -14,23 +16,26 @@ import (
 	"quorumlab/rsm"
 )
 
-// Rules is a set of changes. docs/reference/terms.md lists the differences that they remove.
+// Rules is a bit set of protocol modifications. Each removes one of the differences between Raft
+// and Paxos that docs/reference/terms.md lists.
 type Rules int
 
-// The rules.
+// The available rules.
 const (
-	OneCandidate    Rules = 1 << iota // no server runs for election before it has heard of the last candidate
-	UpToDateLeaders                   // acceptors give no promise to a candidate that has missed commands
-	NoHoles                           // acceptors answer for a slot only when they have all earlier ones
-	NoSnapshots                       // servers keep their logs
-	OneFormat                         // messages between servers are equally long, apart from their commands
-	PausedTransfers                   // a leader takes no requests during a transfer, and waits until its successor has all commands
-	SmallWindow                       // few commands may be uncommitted
+	OneCandidate    Rules = 1 << iota // a server waits to hear of the latest candidate before it campaigns
+	UpToDateLeaders                   // acceptors withhold promises from a candidate whose log is behind
+	NoHoles                           // acceptors acknowledge a slot only once they have all earlier slots
+	NoSnapshots                       // servers never compact their logs
+	OneFormat                         // replication messages have the same overhead in both protocols
+	// PausedTransfers makes a Paxos leader hold client requests during a leadership transfer, and
+	// wait until its successor has every command.
+	PausedTransfers
+	SmallWindow // at most smallWindow commands may be in flight
 )
 
 const smallWindow = 64
 
-// Change reports whether the rules apply to a protocol.
+// Change reports whether any of the rules in r affect protocol p.
 func (r Rules) Change(p lab.Protocol) bool {
 	if p.Family == lab.Raft.Family {
 		return r&^(UpToDateLeaders|NoHoles|PausedTransfers) != 0
@@ -38,7 +43,8 @@ func (r Rules) Change(p lab.Protocol) bool {
 	return r != 0 && p.Family == lab.Paxos.Family
 }
 
-// Apply returns a protocol that follows the rules. It has no invariants, because these need the original types.
+// Apply returns a version of p that follows the rules in r. The modified protocol has no invariant
+// checks, because they require the unwrapped server types.
 func (r Rules) Apply(p lab.Protocol) lab.Protocol {
 	if !r.Change(p) {
 		return p
@@ -64,7 +70,8 @@ func (r Rules) Apply(p lab.Protocol) lab.Protocol {
 	return p
 }
 
-// gate is the environment of a server, and gets its events first.
+// gate sits between a server and its environment, and intercepts the server's messages and
+// timeouts.
 type gate struct {
 	node.Env
 	rules  Rules
@@ -73,14 +80,15 @@ type gate struct {
 		node.StatusReporter
 	}
 	electionTimer node.Timer
-	last          *candidacy               // shared by the cluster
-	cluster       map[node.ID]node.Handler // the last start of each server
+	last          *candidacy               // most recent candidacy; shared by all servers
+	cluster       map[node.ID]node.Handler // latest incarnation of each server
 	transfer      pausedTransfer
 	rejection     rejection
 	replies       orderedReplies
 }
 
-// around returns the handler whose events pass the gate. It keeps all other methods of the server.
+// around wraps h so that its incoming messages and timeouts pass through the gate. The wrapper
+// exposes all of the server's other methods.
 func (g *gate) around(h node.Handler) node.Handler {
 	switch server := h.(type) {
 	case *raft.Server:
@@ -93,7 +101,7 @@ func (g *gate) around(h node.Handler) node.Handler {
 		g.electionTimer = paxos.LeaderTimer
 		return paxosServer{server, g}
 	}
-	g.rules = 0 // a user's protocol only has the name of ours
+	g.rules = 0 // a custom protocol that merely shares the family name
 	return h
 }
 

@@ -6,15 +6,16 @@ import (
 	"quorumlab/node"
 )
 
-// candidacy is the last time that a server has raised its term in order to lead. Pre-votes need no turn, so a
-// server that can't win one holds up no other.
+// candidacy records the most recent time that a server raised its term to start an election.
+// Pre-votes are not recorded, so a server that cannot win a pre-vote never blocks the others.
 type candidacy struct {
-	timeout time.Duration // the shortest election timeout
+	timeout time.Duration // minimum election timeout
 	term    uint64
-	until   time.Duration // the others wait no longer, because the candidate may be cut off
+	until   time.Duration // when other servers stop waiting, in case the candidate is isolated
 }
 
-// mustWait reports whether another server is a candidate, and this one has not yet heard of that.
+// mustWait reports whether another server has recently become a candidate, and this server has not
+// yet seen that candidate's term.
 func (g *gate) mustWait() bool {
 	return g.Now() < g.last.until && g.server.Status().Term < g.last.term
 }
@@ -34,7 +35,8 @@ func (g *gate) timeout(t node.Timer) {
 	}
 }
 
-// receiveVote drops a vote that could make the server a rival.
+// receiveVote delivers a vote to the server, unless doing so could turn the server into a competing
+// candidate.
 func (g *gate) receiveVote(from node.ID, m node.Message) {
 	if !g.mustWait() {
 		g.server.Receive(from, m)

@@ -17,13 +17,14 @@ func (g *gate) transmit(to node.ID, m node.Message) {
 	g.Env.Send(to, m)
 }
 
-// envelope gives a message another size.
+// envelope wraps a message to override its size.
 type envelope struct{ node.Message }
 
 func (e envelope) TypeName() string      { return reflect.TypeOf(e.Message).Name() }
 func (e envelope) Content() node.Content { return contentOf(e.Message) }
 
-// Size is that of Paxos's format, so that the numbers of Paxos stay where they are.
+// Size returns the size of the equivalent Paxos message. Using the Paxos format for both protocols
+// leaves the Paxos measurements unchanged.
 func (e envelope) Size() int {
 	switch m := e.Message.(type) {
 	case raft.AppendEntries:

@@ -9,13 +9,13 @@ import (
 	"quorumlab/paxos"
 )
 
-// orderedReplies holds back each Accepted that lies behind a hole.
+// orderedReplies holds back each Accepted reply until the acceptor has all earlier slots.
 type orderedReplies struct {
 	ballot    paxos.Ballot
 	chosen    paxos.Slot
-	complete  paxos.Slot // the acceptor has all slots up to here
+	complete  paxos.Slot // the acceptor has every slot up to and including this one
 	held      []paxos.Accepted
-	heldSince time.Duration // when it last answered, or began to hold back
+	heldSince time.Duration // when the acceptor last replied, or started to hold replies
 }
 
 func (g *gate) replyInOrder(accepted paxos.Accepted) {
@@ -33,7 +33,8 @@ func (g *gate) replyInOrder(accepted paxos.Accepted) {
 	g.releaseReplies()
 }
 
-// closeHoles is called after the acceptor has handled a message.
+// closeHoles releases any replies that are no longer blocked by a hole in the log. It is called
+// after the acceptor handles a message.
 func (g *gate) closeHoles(m node.Message) {
 	o := &g.replies
 	o.chosen = paxos.Slot(g.server.Status().Committed)
@@ -44,9 +45,10 @@ func (g *gate) closeHoles(m node.Message) {
 	g.releaseReplies()
 }
 
-// waitedLikeRaft reports whether a follower of Raft would have asked for the lost message by now. An
-// acceptor is in no hurry to get a value that is chosen. Without this limit, the control would keep it
-// silent until the next heartbeat, and so for longer than any follower.
+// waitedLikeRaft reports whether a Raft follower would have requested the lost message by now. A
+// Paxos acceptor does not urgently fetch a value that is already chosen. Without this limit, the
+// experiment would keep the acceptor silent until the next heartbeat, which is longer than a Raft
+// follower would wait.
 func (g *gate) waitedLikeRaft() bool {
 	return len(g.replies.held) >= 3 && g.Now()-g.replies.heldSince > 5*time.Millisecond
 }
@@ -58,7 +60,7 @@ func (g *gate) releaseReplies() {
 		o.held = o.held[1:]
 		o.heldSince = g.Now()
 		o.complete = max(o.complete, m.Last)
-		m.First = 1 // the answer covers all earlier slots
+		m.First = 1 // the reply also acknowledges all earlier slots
 		g.transmit(m.Ballot.Server(), m)
 	}
 }

@@ -6,7 +6,8 @@ import (
 	"quorumlab/raft"
 )
 
-// The methods that our servers have also inside a user's wrapper.
+// These interfaces identify the built-in servers by their methods, which works even if a user's
+// type embeds the server.
 type (
 	raftLog interface{ LastIndex() raft.Index }
 
@@ -17,8 +18,8 @@ type (
 	}
 )
 
-// endOfLog returns the number of commands that a server holds without a hole. That is all that a follower of Raft
-// would have taken.
+// endOfLog returns the length of the server's log up to its first hole. A Raft follower would have
+// accepted only this prefix.
 func endOfLog(server node.Handler) uint64 {
 	switch log := server.(type) {
 	case raftLog:
@@ -33,8 +34,9 @@ func endOfLog(server node.Handler) uint64 {
 	return 0
 }
 
-// isOutdated reports whether a voter of Raft would refuse a candidate (Raft §5.4.1). What either of them knows to be
-// committed doesn't matter. A server that is down is nil.
+// isOutdated reports whether the candidate's log is shorter than the voter's, in which case a Raft
+// voter would deny its vote (Raft §5.4.1). Commit indexes play no role in this check. A server that
+// is down is passed as nil.
 func isOutdated(candidate, voter node.Handler) bool {
 	return candidate != nil && endOfLog(candidate) < endOfLog(voter)
 }

@@ -12,39 +12,41 @@ import (
 	"quorumlab/sim"
 )
 
-// Signs count what the differences between our Raft and Paxos have done in a run. Without them, a control that
-// merely slows the faster protocol would pass as a proof. The counts are of messages that have reached a server
-// from another one.
+// Signs counts the events in a run that result from known differences between the Raft and Paxos
+// implementations. Without this evidence, an experiment that merely slowed down the faster protocol
+// would appear to confirm a cause. Most fields count messages that were delivered from one server
+// to another.
 type Signs struct {
 	Messages int `json:"messages,omitempty"`
 	Bytes    int `json:"bytes,omitempty"`
 
 	WithCommands int `json:"withCommands,omitempty"`
-	BehindGap    int `json:"behindGap,omitempty"` // a follower of Raft can't take their commands yet
-	Overtaken    int `json:"overtaken,omitempty"` // a later message with entries has reached that follower first
-	NoOps        int `json:"noOps,omitempty"`     // slots that Paxos has filled
+	BehindGap    int `json:"behindGap,omitempty"` // AppendEntries that start beyond the end of the follower's log
+	Overtaken    int `json:"overtaken,omitempty"` // AppendEntries that arrived out of order
+	NoOps        int `json:"noOps,omitempty"`     // no-op entries in Paxos Accept messages
 	OfSnapshots  int `json:"ofSnapshots,omitempty"`
-	ForMissed    int `json:"forMissed,omitempty"`    // Paxos's requests for missed commands, and their answers
-	OfNonMembers int `json:"ofNonMembers,omitempty"` // from or to a server that is not a member
+	ForMissed    int `json:"forMissed,omitempty"`    // Paxos catch-up requests and responses
+	OfNonMembers int `json:"ofNonMembers,omitempty"` // messages to or from a server that is not a member
 
-	Candidacies    int `json:"candidacies,omitempty"`  // each counts once, and a pre-vote is none
-	HeldRequests   int `json:"heldRequests,omitempty"` // of clients, which Raft's leader has got during a transfer
+	Candidacies    int `json:"candidacies,omitempty"`  // distinct candidacies, excluding pre-votes
+	HeldRequests   int `json:"heldRequests,omitempty"` // client requests that reached a Raft leader during a transfer
 	LostHeartbeats int `json:"lostHeartbeats,omitempty"`
 
-	// Outdated says when a candidate has reached a server with a longer log. Only experiments need it.
+	// Outdated lists the times at which a vote request reached a server whose log was longer than
+	// the candidate's. Only control experiments use it, so it is not saved.
 	Outdated []time.Duration `json:"-"`
 }
 
 type signWatcher struct {
 	*Signs
 	world          *sim.World
-	terms          map[node.ID]uint64 // of each server's last candidacy
-	newest         map[node.ID]uint64 // the ID of the newest message with entries that each server has got
-	transferring   node.ID            // the leader of Raft whose administrator waits
+	terms          map[node.ID]uint64 // term of each server's latest candidacy
+	newest         map[node.ID]uint64 // highest ID of any non-empty AppendEntries that each server has received
+	transferring   node.ID            // the Raft leader with a pending leadership transfer request, or zero
 	changesMembers bool
 }
 
-// ObserveSigns begins to watch a run.
+// ObserveSigns starts observing w, and returns counters that are updated as the run proceeds.
 func ObserveSigns(w *sim.World) *Signs {
 	watcher := &signWatcher{Signs: new(Signs), world: w, terms: make(map[node.ID]uint64), newest: make(map[node.ID]uint64)}
 	w.Observe(watcher, sim.Delivered, sim.Dropped)
@@ -53,7 +55,7 @@ func ObserveSigns(w *sim.World) *Signs {
 
 func isServer(id node.ID) bool { return id < workload.ClientID(1) }
 
-// Observe implements sim.Observer. It sees a server before that has handled the message.
+// Observe implements sim.Observer. It is called before the receiving server handles the message.
 func (s *signWatcher) Observe(e *sim.Event) {
 	switch {
 	case !isServer(e.Machine), !isServer(e.Peer):

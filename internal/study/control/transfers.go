@@ -8,15 +8,17 @@ import (
 	"quorumlab/rsm"
 )
 
-// pausedTransfer makes a leader of Paxos transfer its leadership as one of Raft does (dissertation §3.10).
+// pausedTransfer makes a Paxos leader transfer its leadership in the same way as a Raft leader,
+// which stops accepting requests and first brings its successor up to date (Raft dissertation
+// §3.10).
 type pausedTransfer struct {
-	until   time.Duration // when the leader takes requests again; zero without a transfer
-	request *held         // of the administrator, until the successor has all commands
-	waiting []held        // those of clients
+	until   time.Duration // when the leader resumes accepting requests; zero if no transfer is pending
+	request *held         // the transfer request, held until the successor has caught up
+	waiting []held        // client requests, held until the transfer ends
 	reached map[node.ID]paxos.Slot
 }
 
-// held is a message that the server has yet to get.
+// held is a message whose delivery to the server has been postponed.
 type held struct {
 	from    node.ID
 	message node.Message
@@ -51,7 +53,8 @@ func (g *gate) receiveAroundTransfer(from node.ID, m node.Message) {
 	g.continueTransfer()
 }
 
-// continueTransfer gives the server what it may have now.
+// continueTransfer delivers the held transfer request once the successor has caught up, and the
+// held client requests once the transfer has finished or timed out.
 func (g *gate) continueTransfer() {
 	t := &g.transfer
 	if t.until == 0 {
@@ -73,7 +76,8 @@ func (g *gate) continueTransfer() {
 	}
 }
 
-// hasAllCommands is true for zero, which leaves the choice to the leader.
+// hasAllCommands reports whether the successor has acknowledged the leader's entire log. It returns
+// true if successor is zero, which lets the leader choose its successor.
 func (g *gate) hasAllCommands(successor node.ID) bool {
 	return successor == 0 || uint64(g.transfer.reached[successor]) >= endOfLog(g.server)
 }

@@ -7,12 +7,13 @@ import (
 	"quorumlab/paxos"
 )
 
-// rejection makes an acceptor treat an outdated candidate as a voter of Raft does. The voter adopts the term, but
-// gives no vote, and its election timer goes on (Raft §5.2, §5.4.1).
+// rejection makes a Paxos acceptor treat an outdated candidate as a Raft voter would. The voter
+// adopts the candidate's term, but denies its vote and does not reset its election timer (Raft
+// §5.2, §5.4.1).
 type rejection struct {
-	ballot     paxos.Ballot // of the last such candidate
-	inProgress bool         // the server is handling its Prepare
-	keepsTimer bool         // and has an election timer running
+	ballot     paxos.Ballot // ballot of the most recently rejected candidate
+	inProgress bool         // the server is currently handling that candidate's Prepare
+	keepsTimer bool         // the server's running election timer must not be reset
 }
 
 func (g *gate) receivePrepare(from node.ID, m paxos.Prepare) {
@@ -29,7 +30,8 @@ func (g *gate) receivePrepare(from node.ID, m paxos.Prepare) {
 	}
 }
 
-// withholds reports whether a message would help a refused candidate. A promise leaves only after a sync.
+// withholds reports whether m must be dropped because it would help a rejected candidate. Promises
+// are matched by ballot, because they are sent only later, after a disk sync.
 func (g *gate) withholds(m node.Message) bool {
 	switch m := m.(type) {
 	case paxos.Promise:

@@ -11,27 +11,34 @@ import (
 	"quorumlab/sim"
 )
 
-// A protocol need not say what an election is. The path to each new leader shows how a server begins one: a
-// timer expires, and the server sends a certain type of message.
+// Protocols are not required to report their elections, so this file infers them. The critical path
+// to each new leader reveals how an election starts: a timer expires, and the server sends a
+// particular type of message.
 
-// candidacies are the types of message with which the servers of a run ask to lead.
+// candidacies describes the message types that the servers in a run use to campaign for leadership.
 type candidacies struct {
-	opening []nameID // the first of each successful election
-	binding []nameID // the last that says it is a candidacy, such as RequestVote after PreVote
-	// retries are the timeouts at which a candidate only asks again. They begin no attempt.
+	opening []nameID // type of the first message in each successful election
+	// binding holds the type of the last vote request in each successful election. In Raft, this is
+	// RequestVote rather than PreVote.
+	binding []nameID
+	// retries is the set of timeouts at which a candidate merely retransmits its requests, rather
+	// than starting a new attempt.
 	retries map[index]bool
 }
 
-// attempt is a timeout of a server that wants to lead, and all that follows from it without another timeout.
+// attempt is one server's attempt to become leader. It consists of a timeout and every event that
+// the timeout causes, up to the next timeout.
 type attempt struct {
 	served.Span
-	server  node.ID
-	binds   bool      // it has reached another server with a binding candidacy, which can depose a leader
-	first   index     // its timeout
-	reached []node.ID // the servers that have handled one of its messages
+	server node.ID
+	// binds reports whether a real vote request, which can depose a leader, reached another server.
+	binds   bool
+	first   index     // the timeout that started the attempt
+	reached []node.ID // machines that handled an event of the attempt, including the candidate
 }
 
-// electingCall returns the call in which a server became leader.
+// electingCall returns the handler call in which the server became leader, or none if it cannot be
+// found.
 func (r *Run) electingCall(l lab.Leadership) index {
 	calls := r.callsOf(l.Leader, served.Span{Start: l.At, End: l.At})
 	for _, c := range slices.Backward(calls) {
@@ -45,8 +52,8 @@ func (r *Run) electingCall(l lab.Leadership) index {
 	return calls[0]
 }
 
-// chainTo returns the causes of an electing call since the last that belongs to a leader or a client. The
-// earliest comes first.
+// chainTo returns the chain of calls that caused the electing call, in chronological order. The
+// chain starts just after the most recent call on a leader or a client.
 func (r *Run) chainTo(electing index) (chain []index) {
 	for c := electing; c != none && isServer(r.calls[c].machine); c = r.calls[c].cause {
 		if r.calls[c].leads && c != electing {
@@ -63,7 +70,7 @@ func (r *Run) findCandidacies() *candidacies {
 	for _, l := range r.Leaders {
 		chain := r.chainTo(r.electingCall(l))
 		timeout := slices.IndexFunc(chain, func(c index) bool { return r.calls[c].delayed })
-		if timeout < 0 { // a leader has handed over
+		if timeout < 0 { // the election was triggered by a leadership transfer
 			continue
 		}
 		var sent []*message
@@ -82,8 +89,9 @@ func (r *Run) findCandidacies() *candidacies {
 	return found
 }
 
-// findRetries returns the timeouts that repeat a server's last candidacy. A new attempt may look like the
-// last, as a PreVote does, so a timer that has ever caused a new candidacy never counts.
+// findRetries returns the timeouts at which a server retransmitted its previous vote request. A new
+// attempt can look identical to the previous one, as with PreVote, so a timer that has ever started
+// a new candidacy is not treated as a retransmission timer.
 func (r *Run) findRetries() map[index]bool {
 	type candidacy struct {
 		name nameID
@@ -109,18 +117,20 @@ func (r *Run) findRetries() map[index]bool {
 	return retries
 }
 
-// opens reports whether a message is the first of an attempt. If no election has succeeded, it has to say so.
+// opens reports whether m is of a type that starts an election attempt. If the run has no
+// successful election to learn from, it relies on the message's Candidacy flag.
 func (c *candidacies) opens(m *message) bool {
 	return slices.Contains(c.opening, m.name) || len(c.opening) == 0 && m.candidacy
 }
 
-// binds reports whether a message asks for a real vote.
+// binds reports whether m requests a real vote, as opposed to a pre-vote.
 func (c *candidacies) binds(m *message) bool {
 	return m.candidacy && !m.preVote && (len(c.binding) == 0 || slices.Contains(c.binding, m.name))
 }
 
-// delays reports whether an attempt may have delayed the server that is elected at the end of a period. The others
-// have only failed while that server's own timer was running, for example on the far side of a partition.
+// delays reports whether attempt a may have delayed the server that wins the election at the end of
+// the period. Other attempts, such as those on the far side of a network partition, merely failed
+// while the winner's own timer was running.
 func (r *Run) delays(a *attempt, electing index, period served.Span) bool {
 	winner := r.calls[electing].machine
 	starts := r.machine(winner).starts
@@ -130,7 +140,8 @@ func (r *Run) delays(a *attempt, electing index, period served.Span) bool {
 	return a.server == winner || wasDown || hasDeposed || mayBind && slices.Contains(a.reached, winner)
 }
 
-// wasDeposed reports whether a message has made a leader step down before a moment.
+// wasDeposed reports whether a message from another server forced leader l to step down before the
+// given time.
 func (r *Run) wasDeposed(l lab.Leadership, before time.Duration) bool {
 	calls := r.callsOf(l.Leader, served.Span{Start: l.At + 1, End: served.Forever})
 	next := slices.IndexFunc(calls, func(c index) bool { return !r.calls[c].leads })
@@ -141,14 +152,16 @@ func (r *Run) wasDeposed(l lab.Leadership, before time.Duration) bool {
 	return last != none && r.isFromServer(last) && r.calls[last].at < before
 }
 
-// TellsSplitVotes reports whether the protocol says enough of itself to tell a split vote from other failed
-// elections, as far as the run has had any.
+// TellsSplitVotes reports whether split votes can be distinguished from other failed elections,
+// which requires candidates to report their terms. It returns true if no election has been
+// analysed.
 func (r *Run) TellsSplitVotes() bool {
 	return r.candidacies == nil || slices.ContainsFunc(r.messages, func(m message) bool { return m.term != 0 })
 }
 
-// attempts returns those that are under way in a period, in order. It also returns those that have deposed the
-// last leader, although they may have ended before it learned of them.
+// attempts returns the election attempts that are in progress during the period, in order. It also
+// includes any attempts that deposed the previous leader, which may have ended before that leader
+// stepped down.
 func (r *Run) attempts(period served.Span) []*attempt {
 	since := period
 	deposed := false
@@ -198,7 +211,7 @@ func (r *Run) attemptsBegunIn(period served.Span) []*attempt {
 	return slices.DeleteFunc(timeouts, func(a *attempt) bool { return !asks[a] })
 }
 
-// sentIn returns the messages that were sent in a period.
+// sentIn returns the messages that were sent during the period, including its endpoints.
 func (r *Run) sentIn(period served.Span) []message {
 	bySending := func(m message, at time.Duration) int { return int(min(max(m.sent-at, -1), 1)) }
 	first, _ := slices.BinarySearchFunc(r.messages, period.Start, bySending)
@@ -206,8 +219,9 @@ func (r *Run) sentIn(period served.Span) []message {
 	return r.messages[first:max(first, end)]
 }
 
-// startOfElection returns when the election began that a server has won. Rivals share an election, so that is
-// the start of the first attempt that was still under way when the winning one began.
+// startOfElection returns the start time of a successful election. Concurrent candidates take part
+// in the same election, so this is the start of the earliest attempt that was still in progress
+// when the winning attempt began.
 func (r *Run) startOfElection(electing index, attempts []*attempt) time.Duration {
 	winning := &r.calls[r.winningTimeout(r.chainTo(electing))]
 	for _, a := range attempts {
@@ -218,10 +232,10 @@ func (r *Run) startOfElection(electing index, attempts []*attempt) time.Duration
 	return winning.at
 }
 
-// winningTimeout returns the call with which the last attempt of a chain begins. An attempt may have timers of
-// its own, so that is the last timeout before an opening message.
+// winningTimeout returns the call that starts the last election attempt in chain. An attempt may
+// use additional timers, so the result is the last timeout that precedes an opening message.
 func (r *Run) winningTimeout(chain []index) index {
-	opened := len(r.candidacies.opening) == 0 // a single server sends nothing
+	opened := len(r.candidacies.opening) == 0 // a single-server cluster sends no messages
 	for _, c := range slices.Backward(chain) {
 		if opened && r.calls[c].delayed && !r.candidacies.retries[c] {
 			return c
@@ -231,13 +245,14 @@ func (r *Run) winningTimeout(chain []index) index {
 	return chain[0]
 }
 
-// failedElection lasts until the next election begins.
+// failedElection is an election without a winner. Its span extends to the start of the next
+// election.
 type failedElection struct {
 	served.Span
-	busyUntil time.Duration // the end of its last attempt
+	busyUntil time.Duration // when the election's last attempt ended
 }
 
-// failedElections joins overlapping attempts. The last election lasts up to a moment.
+// failedElections merges overlapping attempts into elections. The last election ends at until.
 func failedElections(attempts []*attempt, until time.Duration) (elections []failedElection) {
 	for _, a := range attempts {
 		if a.Start >= until {
@@ -255,12 +270,13 @@ func failedElections(attempts []*attempt, until time.Duration) (elections []fail
 	return elections
 }
 
-// whyFailed names an election without a winner, with the protocol's own words if it has some.
+// whyFailed classifies an election without a winner. If the messages do not reveal a reason, the
+// detail quotes a coverage point that the protocol reported, if there is one.
 func (r *Run) whyFailed(election failedElection) (part Part, detail string) {
 	const timedOut = "ones that timed out before their votes arrived"
-	terms := make(map[node.ID]uint64)      // of each candidate
-	reached := make(map[node.ID]bool)      // the candidates, and the servers that they have reached
-	candidates := make(map[uint64]node.ID) // by term
+	terms := make(map[node.ID]uint64)      // term of each candidate
+	reached := make(map[node.ID]bool)      // the candidates, and the servers that received their requests
+	candidates := make(map[uint64]node.ID) // keyed by term
 	hasPreVotes := false
 	hasCompetitors := false
 	for _, m := range r.sentIn(served.Span{Start: election.Start, End: election.End - 1}) {
@@ -298,7 +314,8 @@ func (r *Run) whyFailed(election failedElection) (part Part, detail string) {
 	return FailedElections, r.markIn(election.Span)
 }
 
-// markIn returns the words for the first mark that a server has noted in a period, if there is one.
+// markIn returns a phrase that quotes the first coverage point that a server reported during the
+// period, or "" if there was none.
 func (r *Run) markIn(period served.Span) string {
 	for _, m := range r.marks {
 		if m.call != none && period.Contains(r.calls[m.call].at) {

@@ -10,10 +10,11 @@ import (
 	"quorumlab/sim"
 )
 
-// Resource is something that can limit throughput. Its value is its name in tables and sentences.
+// Resource identifies something that can limit throughput. Its value appears in tables, sentences
+// and saved files.
 type Resource string
 
-// The resources of a cluster.
+// Resources used by a cluster and its clients.
 const (
 	LeaderProcessor Resource = "the leader's processor"
 	OtherProcessor  Resource = "a server's processor"
@@ -21,31 +22,36 @@ const (
 	LeaderDisk      Resource = "the leader's disk"
 	OtherDisk       Resource = "a server's disk"
 	Link            Resource = "a link"
-	// Window is busy while a server holds back a request until earlier ones are done.
+	// Window is the limit on commands in flight. It is busy while a server holds back a request
+	// until earlier commands complete.
 	Window Resource = "the window of commands"
 )
 
-// The resources of a queue's clients.
+// Resources used only by the clients of a queue.
 const (
 	ConsumerWork Resource = "the consumers' work"
-	// Prefetch is busy while a message waits in the queue, because no consumer has room for it.
+	// Prefetch is busy while a message waits in the queue because every consumer has reached its
+	// prefetch limit.
 	Prefetch Resource = "the prefetch"
-	// PublisherWindow is busy while a publisher holds back a message until earlier ones are confirmed.
+	// PublisherWindow is busy while a publisher holds back a message until its earlier messages are
+	// confirmed.
 	PublisherWindow Resource = "the publisher's window"
 )
 
-// QueueResources lists those of a queue's clients.
+// QueueResources returns the resources that are specific to the clients of a queue.
 func QueueResources() []Resource { return []Resource{ConsumerWork, Prefetch, PublisherWindow} }
 
-// Resources lists those of a cluster in the order in which tables show them.
+// Resources returns the cluster's resources, in the order in which tables show them.
 func Resources() []Resource {
 	return []Resource{LeaderProcessor, OtherProcessor, ClientProcessor, LeaderDisk, OtherDisk, Link, Window}
 }
 
-// Busy returns the share of a period in which each resource is busy. The paths are those of the operations.
+// Busy returns the utilisation of each resource during the period, as a fraction. The paths are the
+// critical paths of the operations in that period.
 //
-// Of several followers, clients or links, the busiest counts. But it must be on the paths: a slow follower
-// may be busy all the time, while the others do the work.
+// If there are multiple followers, clients or links, Busy reports the busiest one that lies on the
+// critical paths. A slow follower, for example, may be saturated without limiting throughput,
+// because the other servers form a quorum.
 func (r *Run) Busy(period served.Span, paths []Path) map[Resource]float64 {
 	times := r.busyTimes(period)
 	needed := neededMachines(paths)
@@ -58,7 +64,8 @@ func (r *Run) Busy(period served.Span, paths []Path) map[Resource]float64 {
 	return shares
 }
 
-// unit is one processor, disk or link. Those of the leader have no machine, because leaders take turns.
+// unit identifies a single processor, disk or network link. The leader's units have no machine ID,
+// because leadership moves between servers.
 type unit struct {
 	resource Resource
 	from, to node.ID
@@ -92,7 +99,8 @@ func (r *Run) busyTimes(period served.Span) map[unit]time.Duration {
 	return times
 }
 
-// neededMachines returns those that are on more than a few paths.
+// neededMachines returns the clients that appear on the paths, and the servers that appear on more
+// than a negligible fraction of them.
 func neededMachines(paths []Path) map[node.ID]bool {
 	const minFraction = 0.02
 	visits := make(map[node.ID]int)
@@ -112,8 +120,9 @@ func neededMachines(paths []Path) map[node.ID]bool {
 	return needed
 }
 
-// windowShare returns the share of the time in which some request waits for earlier commands. Under overload,
-// only the first requests get an answer and a path, so the period ends with the last of these.
+// windowShare returns the fraction of the period during which at least one request was waiting for
+// space in the window. Under overload, only the earliest requests complete and have a path, so the
+// period is truncated at the last message on any path.
 func windowShare(period served.Span, paths []Path) float64 {
 	var waits []served.Span
 	var lastAnswered time.Duration
@@ -141,13 +150,14 @@ func windowShare(period served.Span, paths []Path) float64 {
 	return full.Seconds() / period.Length().Seconds()
 }
 
-// IsDisk reports whether a resource is a disk.
+// IsDisk reports whether r is a disk.
 func (r Resource) IsDisk() bool { return r == LeaderDisk || r == OtherDisk }
 
-// SharesSyncs reports whether operations wait for at most the rest of one sync before their own, as with
-// group commit. Otherwise they queue for the disk.
+// SharesSyncs reports whether operations wait for at most the remainder of one disk sync before
+// their own sync starts, as they do with group commit. If not, operations are queueing for the
+// disk.
 func SharesSyncs(paths []Path) bool {
-	const variation = 1.5 // the rest of a sync can be longer than the next one, if their times vary
+	const variation = 1.5 // if sync times vary, the remainder of one sync can be longer than the next sync
 	var own, waited time.Duration
 	for _, p := range paths {
 		for _, s := range p.Steps {

@@ -10,12 +10,14 @@ import (
 	"quorumlab/node"
 )
 
-// A client's timeout only ends a wait. This file finds out what the client has been waiting for.
+// A client timeout ends a wait, but does not explain it. This file determines what the client was
+// actually waiting for.
 
-// clientLink joins a client and a server.
+// clientLink identifies the network link between a client and a server.
 type clientLink struct{ client, server node.ID }
 
-// NoteLinks records which clients are cut off from which servers. It is for sim.World.WatchLinks.
+// NoteLinks records which clients are partitioned from which servers. Pass it to
+// sim.World.WatchLinks.
 func (r *Recorder) NoteLinks(connected func(from, to node.ID) bool) {
 	for c := range r.clients {
 		for s := range r.servers {
@@ -32,7 +34,8 @@ func (r *Recorder) NoteLinks(connected func(from, to node.ID) bool) {
 	}
 }
 
-// assignCutOff names the time in which a client can't reach the server that it needs. Zero means the last leader.
+// assignCutOff attributes to CutOff any client timeouts and unassigned time during which the client
+// was partitioned from the server. If server is zero, the most recent leader is used.
 func (r *Run) assignCutOff(p *Path, client, server node.ID) {
 	if server == 0 {
 		server = 1
@@ -49,7 +52,8 @@ func (r *Run) assignCutOff(p *Path, client, server node.ID) {
 	}
 }
 
-// stepAfter says what a client waits for between a message and its next try.
+// stepAfter returns the step that explains why a client waited between the message last and its
+// retry, next.
 func (r *Run) stepAfter(last, next *message) Step {
 	if isServer(last.to) && r.wasLost(last, next.sent) {
 		return on(next.from, LostMessages, untilClientTimeout)
@@ -59,7 +63,8 @@ func (r *Run) stepAfter(last, next *message) Step {
 
 const untilClientTimeout = "until the client asks again"
 
-// wasLost reports whether the network has lost a try, or a reply to it before a moment.
+// wasLost reports whether the network lost the given request, or lost a reply to it by the given
+// time.
 func (r *Run) wasLost(try *message, before time.Duration) bool {
 	replies := r.lostReplies[try.request]
 	first := sort.Search(len(replies), func(i int) bool { return replies[i].at >= try.sent })

@@ -10,13 +10,14 @@ import (
 	"quorumlab/plots/data"
 )
 
-// Operation returns the path from the call of a request to its answer.
+// Operation returns the critical path of a request, from its invocation to its response.
 func (r *Run) Operation(j served.Job) Path {
 	p, _ := r.operation(j)
 	return p
 }
 
-// operation also returns when the try that was answered has reached its server, or else the end of the job.
+// operation is like Operation, but also returns the time at which the successful attempt reached
+// its server. If that time is unknown, it returns the end of the job.
 func (r *Run) operation(j served.Job) (p Path, arrived time.Duration) {
 	client := workload.ClientID(max(j.Machine(), 1))
 	arrived, answered := j.End, j.End
@@ -34,7 +35,8 @@ func (r *Run) operation(j served.Job) (p Path, arrived time.Duration) {
 	}
 	r.assignCutOff(&p, client, server)
 
-	// Whatever else has happened meanwhile, the operation could not have ended without a leader.
+	// The operation could not have completed without a leader, so leaderless periods take
+	// precedence over any other explanation.
 	unserved := served.Span{Start: j.Start, End: answered}
 	for _, without := range overlapping(r.Leaderless, unserved) {
 		if without.End <= answered || server == 0 {
@@ -47,16 +49,18 @@ func (r *Run) operation(j served.Job) (p Path, arrived time.Duration) {
 	return p, arrived
 }
 
-// assignNoLeader marks a period without a working leader. If the same one goes on after a pause, the pause says more.
+// assignNoLeader attributes a leaderless period to NoLeader. If the leader was merely paused and no
+// election took place, the steps keep the more specific component Paused.
 func (r *Run) assignNoLeader(p *Path, without served.Span) {
 	if len(r.electedIn(without)) > 0 || p.Within(without).Time(Paused) == 0 {
 		p.assign(without, NoLeader, "")
 	}
 }
 
-// contactsOf returns the tries of a job and their replies, up to its answer. It is empty if they can't be found.
+// contactsOf returns the requests that a client sent for job j and the replies that it received, up
+// to the final response. It returns nil if they cannot be identified.
 func (r *Run) contactsOf(j served.Job, client node.ID) []contact {
-	// Several sessions of the client may get their answers at this moment.
+	// Multiple sessions on this client may receive responses at the same instant.
 	for _, c := range r.callsOf(client, served.Span{Start: j.End, End: j.End}) {
 		if r.calls[c].message == 0 || r.messageOf(&r.calls[c]).redirects {
 			continue
@@ -74,7 +78,8 @@ func (r *Run) contactsOf(j served.Job, client node.ID) []contact {
 	return nil
 }
 
-// withoutStaleRedirects leaves out those that don't answer the last try. The client doesn't wait for them.
+// withoutStaleRedirects removes the redirects that do not belong to the client's latest attempt,
+// because the client was not waiting for them.
 func withoutStaleRedirects(contacts []contact) []contact {
 	if len(contacts) == 2 {
 		return contacts
@@ -88,8 +93,9 @@ func withoutStaleRedirects(contacts []contact) []contact {
 	return awaited
 }
 
-// customContacts finds the messages of a client with a protocol of its own, which don't say to which request
-// they belong. It takes all that the client has sent or received during a job, from its first try on.
+// customContacts finds the messages of a client that uses a custom protocol. Such messages carry no
+// request ID, so it returns every message that the client sent or received during the job, starting
+// with the first one sent.
 func (r *Run) customContacts(all []contact, client node.ID, job served.Span) (own []contact) {
 	first, _ := slices.BinarySearchFunc(all, r.firstCallAt(job.Start), func(k contact, c index) int { return int(k.call - c) })
 	for _, k := range all[first:] {
@@ -103,12 +109,13 @@ func (r *Run) customContacts(all []contact, client node.ID, job served.Span) (ow
 	return own
 }
 
-// followTries walks from an answer back to the first try. It returns when the answered try has arrived.
+// followTries walks backwards from the response to the client's first attempt. It returns the time
+// at which the successful attempt reached its server.
 func (w *walk) followTries(contacts []contact) (arrived time.Duration) {
 	arrived = w.at
 	for last := len(contacts) - 1; last >= 0; {
 		k := contacts[last]
-		if isServer(k.message.to) { // a try, which follows a timeout unless a reply has caused it
+		if isServer(k.message.to) { // a request, triggered by a timeout unless a reply caused it
 			last--
 			if last >= 0 && contacts[last].call != k.call {
 				w.wait(&w.calls[contacts[last].call], &w.calls[k.call], w.stepAfter(contacts[last].message, k.message))

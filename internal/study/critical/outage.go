@@ -10,7 +10,7 @@ import (
 	"quorumlab/node"
 )
 
-// Outage returns the path through a gap between answers.
+// Outage returns the critical path through a response gap.
 func (r *Run) Outage(gap served.Span) Path {
 	p := Path{gap, []Step{{Span: gap, Part: Unassigned}}}
 	last, ended := r.served.AnsweredAt(gap.End)
@@ -35,7 +35,8 @@ func (r *Run) Outage(gap served.Span) Path {
 		if ended {
 			p.assign(served.Span{Start: at, End: arrived}, Finding, "")
 			p.enclose(served.Span{Start: max(at, arrived), End: gap.End}, FirstWork)
-			// If a partition outlasts the election, the client has not waited for that.
+			// If the client stays partitioned from the new leader after the election, the partition
+			// is the real cause of its wait.
 			link := clientLink{workload.ClientID(max(last.Machine(), 1)), elected[len(elected)-1].Leader}
 			for _, cut := range overlapping(r.cuts[link], served.Span{Start: at, End: arrived}) {
 				if cut.End <= gap.End {
@@ -48,7 +49,8 @@ func (r *Run) Outage(gap served.Span) Path {
 	return p
 }
 
-// followWaiting fills a path up to a moment with the paths of the requests that have waited longest.
+// followWaiting fills in p, up to the given time, using the critical paths of the oldest pending
+// requests.
 func (r *Run) followWaiting(p *Path, until time.Duration) {
 	covered := p.Start
 	for _, j := range r.served.Requests {
@@ -69,10 +71,12 @@ func (r *Run) assignNoQuorum(p *Path) {
 	}
 }
 
-// WithoutLeader returns the path through a period in which the cluster needs a new leader.
+// WithoutLeader returns the critical path through a period in which the cluster is waiting for a
+// new leader.
 func (r *Run) WithoutLeader(period served.Span) Path {
 	p := Path{Span: period}
-	// The failure may be older than the period, for example if no client was waiting then.
+	// The leader may have failed before the period began, for example if no client was waiting at
+	// the time.
 	since := period.Start
 	if without := overlapping(r.Leaderless, period); len(without) > 0 {
 		since = min(since, without[0].Start)
@@ -80,7 +84,7 @@ func (r *Run) WithoutLeader(period served.Span) Path {
 	elected := r.electedIn(period)
 	for i, l := range elected {
 		election := Election
-		if i < len(elected)-1 { // the cluster has needed one more
+		if i < len(elected)-1 { // this leader did not last, and another election was needed
 			election = FailedElections
 		}
 		p.Steps = append(p.Steps, r.electing(since, l, election).within(period)...)
@@ -96,7 +100,8 @@ func (r *Run) WithoutLeader(period served.Span) Path {
 	return p
 }
 
-// electing returns the path from a moment to the election of a leader. The winning election is a given part.
+// electing returns the critical path from the given time to the election of leader l. The winning
+// election is attributed to the given component.
 func (r *Run) electing(since time.Duration, l lab.Leadership, election Part) Path {
 	period := served.Span{Start: since, End: l.At}
 	electing := r.electingCall(l)
@@ -111,7 +116,8 @@ func (r *Run) electing(since time.Duration, l lab.Leadership, election Part) Pat
 	return p
 }
 
-// causesOf follows the causes of a server's call through a period.
+// causesOf returns the critical path through the period, by following the causes of the call last,
+// which ran on the given machine.
 func (r *Run) causesOf(last index, period served.Span, server node.ID) Path {
 	w := r.walkBack(period)
 	for at := last; at != none && w.at > period.Start && r.calls[at].cause != none; at = r.calls[at].cause {
@@ -121,7 +127,8 @@ func (r *Run) causesOf(last index, period served.Span, server node.ID) Path {
 	return w.path(server)
 }
 
-// assignAttempts divides a path up to a moment into the time before the first attempt, and failed elections.
+// assignAttempts splits p, up to the given time, into failure detection, which lasts until the
+// first election attempt, and failed elections.
 func (r *Run) assignAttempts(p *Path, attempts []*attempt, until time.Duration) {
 	noticing := Noticing
 	if len(r.Leaders) == 0 || p.Start < r.Leaders[0].At {

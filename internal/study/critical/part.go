@@ -2,10 +2,11 @@ package critical
 
 import "slices"
 
-// Part is a kind of step. Its value is its name in tables, legends and files.
+// Part identifies a latency component, such as network or disk time. Its value appears in tables,
+// legends and saved files.
 type Part string
 
-// The parts of an operation.
+// Components of an operation's latency.
 const (
 	Network        Part = "network"
 	Disk           Part = "disk"
@@ -19,11 +20,12 @@ const (
 	CutOff         Part = "client cut off"
 )
 
-// The parts of an outage that ends with a new leader. Other outages have the parts of an operation.
+// Components of an outage that ends with the election of a new leader. Other outages are split into
+// the same components as an operation.
 const (
 	NoQuorum        Part = "no quorum"
 	Noticing        Part = "noticing the failure"
-	FirstTimeout    Part = "first timeout" // instead of Noticing, in a cluster that has never had a leader
+	FirstTimeout    Part = "first timeout" // replaces Noticing if the cluster has never had a leader
 	SplitVotes      Part = "split votes"
 	FailedElections Part = "failed elections"
 	FailedPreVotes  Part = "failed pre-votes"
@@ -32,28 +34,29 @@ const (
 	FirstWork       Part = "new leader's first work"
 )
 
-// The parts of a message's time in a queue or a log, besides NoLeader and Finding.
+// Components of a message's latency in a queue or log, in addition to NoLeader and Finding.
 const (
 	InPublisher Part = "waiting in the publisher"
 	Blocked     Part = "blocked by a full queue"
-	Replication Part = "replication" // of its publish, its delivery and its acknowledgement, with the network
+	Replication Part = "replication" // replicating the publish, delivery and ack, including network time
 	InQueue     Part = "waiting in the queue"
-	Redelivery  Part = "redelivery" // from its first lease until its last
+	Redelivery  Part = "redelivery" // from the message's first lease to its last
 	InPrefetch  Part = "waiting in a prefetch"
 	Work        Part = "work"
-	NoConsumer  Part = "waiting for the consumer" // that has the message, and is paused
+	NoConsumer  Part = "waiting for the consumer" // the consumer that holds the message is paused or down
 )
 
-// Unassigned is the time for which no cause is known.
+// Unassigned is the component for time whose cause is unknown.
 const Unassigned Part = "unassigned"
 
-// description is a part with its words in a sentence, after "Raft spends 75 ms on".
+// description pairs a component with the phrase that refers to it in a sentence such as "Raft
+// spends 75 ms on ...".
 type description struct {
 	part   Part
 	phrase string
 }
 
-// descriptions is in the order in which tables and bars show the parts.
+// descriptions lists the components in the order in which tables and bar charts show them.
 var descriptions = []description{
 	{Network, "messages in the network"},
 	{Disk, "syncs of a disk"},
@@ -85,7 +88,7 @@ var descriptions = []description{
 	{Unassigned, "time that can't be assigned"},
 }
 
-// Parts lists them all.
+// Parts returns all components, in display order.
 func Parts() (all []Part) {
 	for _, d := range descriptions {
 		all = append(all, d.part)
@@ -93,12 +96,13 @@ func Parts() (all []Part) {
 	return all
 }
 
-// Rank returns the place of a part in tables and bars. A part that another release has saved comes first.
+// Rank returns the position of p in tables and bar charts. It returns -1 for an unknown component,
+// such as one saved by another release, which therefore sorts first.
 func (p Part) Rank() int {
 	return slices.IndexFunc(descriptions, func(d description) bool { return d.part == p })
 }
 
-// Phrase returns the words for a part in a sentence.
+// Phrase returns the phrase that refers to p in a sentence.
 func (p Part) Phrase() string {
 	if p.Rank() < 0 {
 		return string(p)

@@ -7,25 +7,27 @@ import (
 	"quorumlab/node"
 )
 
-// Path is a period, divided into steps. Each begins where the one before it ends.
+// Path is a time interval divided into contiguous steps.
 type Path struct {
 	served.Span
 	Steps []Step
 }
 
-// Step is a period in which a path waits for one thing.
+// Step is a segment of a critical path that is spent waiting for a single thing, such as a message
+// or a disk sync.
 type Step struct {
 	served.Span
 	Part Part
-	// Detail completes the phrase of the part, such as "for the disk". It may be empty.
+	// Detail optionally qualifies Part with a phrase such as "for a disk".
 	Detail string
-	// From and To differ if a message is under way. Otherwise both are the machine that is waited for.
+	// From and To are the sender and receiver of a message in flight. For other steps, both
+	// identify the machine being waited for.
 	From, To node.ID
-	// Message is the sim.Event.MessageID of that message, or zero.
+	// Message is the sim.Event.MessageID of the message in flight, or zero for other steps.
 	Message uint64
 }
 
-// Time returns the total length of the steps of a part.
+// Time returns the total duration of the steps that belong to the given component.
 func (p Path) Time(part Part) (total time.Duration) {
 	for _, s := range p.Steps {
 		if s.Part == part {
@@ -35,7 +37,7 @@ func (p Path) Time(part Part) (total time.Duration) {
 	return total
 }
 
-// assign gives a part to everything that the path does in a period.
+// assign attributes every step within the period to the given component and detail.
 func (p *Path) assign(period served.Span, part Part, detail string) {
 	p.change(period, func(s *Step) {
 		s.Part = part
@@ -43,7 +45,8 @@ func (p *Path) assign(period served.Span, part Part, detail string) {
 	})
 }
 
-// enclose is assign for a phase of an outage. What each step has waited for becomes its detail.
+// enclose is like assign, but keeps each step's previous component as its detail. It is used for
+// the phases of an outage.
 func (p *Path) enclose(period served.Span, part Part) {
 	p.change(period, func(s *Step) {
 		s.Detail = s.Part.Phrase()
@@ -54,7 +57,8 @@ func (p *Path) enclose(period served.Span, part Part) {
 	})
 }
 
-// change calls a function for each step in a period. It divides the steps at the period's ends.
+// change applies the given function to each step within the period, splitting any step that crosses
+// the period's boundaries.
 func (p *Path) change(period served.Span, change func(*Step)) {
 	if period.Within(p.Span) == 0 {
 		return
@@ -67,20 +71,20 @@ func (p *Path) change(period served.Span, change func(*Step)) {
 	p.Steps = append(steps, p.within(served.Span{Start: period.End, End: p.End})...)
 }
 
-// Within returns the part of the path that lies in a period.
+// Within returns the portion of the path that lies within the period.
 func (p Path) Within(period served.Span) Path {
 	start := max(p.Start, period.Start)
 	return Path{served.Span{Start: start, End: max(start, min(p.End, period.End))}, p.within(period)}
 }
 
-// replace puts another path in the place of the steps in its period.
+// replace overwrites the steps of p with the steps of other, wherever the two paths overlap.
 func (p *Path) replace(other Path) {
 	steps := p.within(served.Span{Start: p.Start, End: other.Start})
 	steps = append(steps, other.within(p.Span)...)
 	p.Steps = append(steps, p.within(served.Span{Start: other.End, End: p.End})...)
 }
 
-// within returns what the steps do in a period.
+// within returns the steps that overlap the period, clipped to its boundaries.
 func (p Path) within(period served.Span) (steps []Step) {
 	for _, s := range p.Steps {
 		s.Start = max(s.Start, period.Start)

@@ -14,75 +14,81 @@ import (
 	"quorumlab/sim"
 )
 
-// index is the place of a call among those of a run. Calls and messages contain no pointers, so that
-// millions of them cost the garbage collector nothing.
+// index identifies a call by its position in Recorder.calls. Calls and messages use indexes instead
+// of pointers, so that the garbage collector does not have to scan millions of them.
 type index int32
 
 const none index = -1
 
-// call is a call of a handler.
+// call records one invocation of a handler.
 type call struct {
 	machine  node.ID
 	event    sim.Kind // Delivered, Expired, Synced or Started
-	leads    bool     // before the call
-	responds bool     // it sends a client the outcome of a request
-	delayed  bool     // its timer had a delay, and didn't just collect a batch
+	leads    bool     // whether the machine was leader just before the call
+	responds bool     // whether the call sent a client a response other than a redirect
+	delayed  bool     // whether the timer had a non-zero delay, unlike a batching timer
 	cause    index
-	before   index  // the previous call of its machine
-	name     nameID // of its message or timer
-	message  uint64 // the ID, or zero
+	before   index  // the previous call on the same machine
+	name     nameID // message type or timer name
+	message  uint64 // ID of the delivered message, or zero
 
-	began   time.Duration // a sync: when the disk was done with the earlier ones
-	ready   time.Duration // the message arrived, the timer expired, or the sync ended
-	resumed time.Duration // ready, or the end of a pause after that
+	began   time.Duration // for a sync, when the disk finished the preceding syncs
+	ready   time.Duration // when the message arrived, the timer expired or the sync completed
+	resumed time.Duration // the later of ready and the end of the machine's last pause
 	at      time.Duration
-	done    time.Duration // its CPU time was over
+	done    time.Duration // when the call's simulated CPU time ended
 }
 
-// message is a message that was sent.
+// message records a message that a machine sent.
 type message struct {
 	from, to node.ID
 	cause    index
 	name     nameID
 	sent     time.Duration
-	onWire   served.Span // when it occupied its link; empty at the time of sending if the bandwidth has no limit
+	// onWire is the interval during which the message occupied its link. If bandwidth is unlimited,
+	// it is an empty interval at the send time.
+	onWire served.Span
 
-	request   int32 // the number of its requestID, from 1; zero unless it is an rsm.Request or an rsm.Reply
+	// request is the number assigned to the message's requestID, starting at 1. It is zero unless
+	// the message is an rsm.Request or rsm.Reply.
+	request   int32
 	redirects bool
 	candidacy bool
 	preVote   bool
 	dropped   bool
-	lost      bool   // dropped, although its link and its receiver worked
-	term      uint64 // of a candidate, if it reports one
+	lost      bool   // dropped even though the link and the receiver were up
+	term      uint64 // for a vote request, the sender's term, if it reports one
 }
 
-// requestID is the same for all tries of an operation, and for their answers.
+// requestID identifies a client operation. All retries of the operation and their replies share the
+// same ID.
 type requestID struct {
 	session  rsm.ClientID
 	sequence uint64
 }
 
-// loss is a message that the network has dropped, although its link and receiver worked.
+// loss records a message that the network dropped even though the link and the receiver were up.
 type loss struct {
 	at       time.Duration
 	from, to node.ID
 	name     nameID
 }
 
-// mark is a node.Mark that a server has noted.
+// mark records a coverage point that a server reported.
 type mark struct {
 	call index
 	text node.Mark
 }
 
-// machine is what a recorder remembers of a machine.
+// machine holds the recorder's state for one machine.
 type machine struct {
 	calls  []index
 	starts []index
 	timers []setTimer
-	syncs  []begunSync // that have not ended, oldest first
+	syncs  []begunSync // pending syncs, oldest first
 
-	// These are known of the next call before its event.
+	// The following fields describe the machine's next call, and are set before its event is
+	// observed.
 	inInbox  served.Span
 	syncedBy index
 
@@ -100,27 +106,27 @@ type begunSync struct {
 	number node.Sync
 }
 
-// nameID is the place of a name in Recorder.names.
+// nameID is an index into Recorder.names.
 type nameID int32
 
-// Recorder records the calls of a run, and the cause of each.
+// Recorder records every handler call in a run, along with its cause.
 type Recorder struct {
 	world    *sim.World
 	calls    []call
-	messages []message // by ID - 1
-	losses   []loss    // between servers
+	messages []message // indexed by message ID - 1
+	losses   []loss    // messages lost between servers
 	marks    []mark
-	servers  []machine // by ID - 1
+	servers  []machine // indexed by server ID - 1
 	clients  []machine
 	requests map[requestID]int32
-	// lostResponses has the numbers of the requests whose answers were dropped.
+	// lostResponses is the set of request numbers whose responses were dropped.
 	lostResponses map[int32]bool
-	lostReplies   map[int32][]loss // by request, including redirects
+	lostReplies   map[int32][]loss // keyed by request number; includes redirects
 	cuts          map[clientLink][]served.Span
 
 	names  []string
 	byName map[string]nameID
-	types  []messageType // there are so few that a search is faster than a map
+	types  []messageType // a slice, because with so few types a linear search beats a map
 }
 
 type messageType struct {
@@ -128,7 +134,8 @@ type messageType struct {
 	name   nameID
 }
 
-// Record begins to record a world that has not run yet. That doesn't change its run.
+// Record starts recording w, which must not have started running. Recording does not affect the
+// run.
 func Record(w *sim.World) *Recorder {
 	r := &Recorder{
 		world:         w,
@@ -147,8 +154,8 @@ func Record(w *sim.World) *Recorder {
 	return r
 }
 
-// memory is the part of a recorder that is worth using again. Growing it for each run would
-// make over 40 % of a study's garbage.
+// memory holds the buffers that recorders reuse. Allocating them afresh for each run would account
+// for over 40% of a study's garbage.
 type memory struct {
 	calls    []call
 	messages []message
@@ -157,7 +164,8 @@ type memory struct {
 
 var released = sync.Pool{New: func() any { return &memory{requests: make(map[requestID]int32)} }}
 
-// Release lets another run use the memory. Afterwards, neither r nor its Run may be used. r may be nil.
+// Release returns the recorder's buffers to a pool for reuse. Neither r nor its Run may be used
+// afterwards. Release does nothing if r is nil.
 func (r *Recorder) Release() {
 	if r == nil {
 		return
@@ -181,7 +189,8 @@ func (r *Recorder) machine(id node.ID) *machine {
 	return &(*all)[i]
 }
 
-// lastCall returns the call in which a machine is, or whose messages it is about to send.
+// lastCall returns the machine's most recent call, which is either still running or about to send
+// its messages. It returns none if there have been no calls.
 func (m *machine) lastCall() index {
 	if len(m.calls) == 0 {
 		return none
@@ -254,7 +263,7 @@ func (r *Recorder) addDrop(e *sim.Event) {
 func (r *Recorder) addCall(e *sim.Event) {
 	m := r.machine(e.Machine)
 	c := call{machine: e.Machine, event: e.Kind, cause: none, before: m.lastCall(), ready: e.At, at: e.At, done: e.At}
-	if m.inInbox.End == e.At { // a timer that was stopped in the inbox leaves its span behind
+	if m.inInbox.End == e.At { // ignore a stale span left by a timer that was stopped while in the inbox
 		c.ready = m.inInbox.Start
 	}
 	c.resumed = min(max(c.ready, m.resumed), c.at)
@@ -288,7 +297,7 @@ func (r *Recorder) addCall(e *sim.Event) {
 	r.calls = push(r.calls, c)
 }
 
-// typeOf returns the name of a message's type.
+// typeOf returns the interned name of m's type.
 func (r *Recorder) typeOf(m node.Message) nameID {
 	if namer, ok := m.(node.TypeNamer); ok {
 		return r.nameOf(namer.TypeName())
@@ -313,8 +322,8 @@ func (r *Recorder) numberOf(id requestID) int32 {
 	return number
 }
 
-// push appends a value, and doubles the capacity if necessary. Append would add only a quarter, and copy the
-// calls of a long run many times.
+// push is like append, but doubles the capacity when the slice is full. For large slices, append
+// grows the capacity by only 25%, which would copy the calls of a long run many times.
 func push[T any](list []T, value T) []T {
 	if len(list) == cap(list) {
 		list = slices.Grow(list, max(len(list), 256))
@@ -332,9 +341,10 @@ func (r *Recorder) nameOf(name string) nameID {
 	return id
 }
 
-// The simulator calls the remaining methods because it finds them in its observer, see sim/causes.go.
+// The remaining methods implement an optional observer interface that the simulator detects. See
+// sim/causes.go.
 
-// TimerSet notes the call that sets a timer.
+// TimerSet records which call set a timer.
 func (r *Recorder) TimerSet(id node.ID, timer node.Timer, after time.Duration) {
 	m := r.machine(id)
 	for int(timer) >= len(m.timers) {
@@ -343,13 +353,14 @@ func (r *Recorder) TimerSet(id node.ID, timer node.Timer, after time.Duration) {
 	m.timers[timer] = setTimer{m.lastCall(), after > 0}
 }
 
-// SyncBegun notes the call that begins a sync.
+// SyncBegun records which call started a disk sync.
 func (r *Recorder) SyncBegun(id node.ID, sync node.Sync) {
 	m := r.machine(id)
 	m.syncs = append(m.syncs, begunSync{m.lastCall(), sync})
 }
 
-// SyncEnded finds the cause of the next call. Syncs end in the order in which they have begun.
+// SyncEnded records the call that started the completed sync as the cause of the machine's next
+// call. Syncs complete in the order in which they were started.
 func (r *Recorder) SyncEnded(id node.ID, sync node.Sync) {
 	m := r.machine(id)
 	m.syncedBy = none
@@ -359,22 +370,22 @@ func (r *Recorder) SyncEnded(id node.ID, sync node.Sync) {
 	}
 }
 
-// Dequeued notes that the next call has waited in the inbox.
+// Dequeued records how long the event for the machine's next call waited in the inbox.
 func (r *Recorder) Dequeued(id node.ID, since time.Duration) {
 	r.machine(id).inInbox = served.Span{Start: since, End: r.world.Now()}
 }
 
-// Transmitted notes when the last message occupies its link.
+// Transmitted records the interval during which the most recently sent message occupies its link.
 func (r *Recorder) Transmitted(from, until time.Duration) {
 	r.messages[len(r.messages)-1].onWire = served.Span{Start: from, End: until}
 }
 
-// Worked notes that the CPU time of a call is over.
+// Worked records that the machine's current call has used up its CPU time.
 func (r *Recorder) Worked(id node.ID) {
 	if last := r.machine(id).lastCall(); last != none {
 		r.calls[last].done = r.world.Now()
 	}
 }
 
-// Resumed notes that a pause is over.
+// Resumed records that a paused machine has resumed.
 func (r *Recorder) Resumed(id node.ID) { r.machine(id).resumed = r.world.Now() }

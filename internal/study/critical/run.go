@@ -10,44 +10,49 @@ import (
 	"quorumlab/node"
 )
 
-// Leadership says who has led in a run, and when the cluster could not work.
+// Leadership describes the leaders of a run, and the periods in which the cluster could not make
+// progress.
 type Leadership struct {
 	Leaders []lab.Leadership
-	// Leaderless are the periods in which no leader reaches a quorum. It is empty if the protocol needs none.
+	// Leaderless lists the periods in which no leader could reach a quorum. It is empty for
+	// leaderless protocols.
 	Leaderless []served.Span
-	// NoQuorum are the periods in which no server could.
+	// NoQuorum lists the periods in which no server at all could reach a quorum.
 	NoQuorum []served.Span
 }
 
-// Run is a recorded run that has ended.
+// Run is a finished recording, indexed for critical path analysis.
 type Run struct {
 	*Recorder
 	Leadership
-	// GroupCommit means that each sync is known to carry all commands that wait for the disk.
+	// GroupCommit indicates that the protocol is known to include all pending commands in each disk
+	// sync.
 	GroupCommit bool
 
 	served *served.Run
 
-	// known has a vector clock for each call: the last call of each server that has happened before it
-	// (Lamport, "Time, Clocks, and the Ordering of Events"). Only messages between servers count.
+	// known holds a vector clock for each call, which identifies the latest call on each server
+	// that happened before it (Lamport, "Time, Clocks, and the Ordering of Events"). Only messages
+	// between servers propagate the clocks.
 	known []index
-	// exchanges has the tries of each request and their answers, in the order in which the client saw them.
+	// exchanges lists the attempts and replies for each request, in the order in which the client
+	// sent or received them.
 	exchanges [][]contact
-	// arrivals has the calls in which servers got the tries of each request.
+	// arrivals lists, for each request, the calls in which a server received it.
 	arrivals [][]index
 
-	quotedNames []string     // by nameID
-	scratch     []Step       // for the steps of one walk after the other
-	candidacies *candidacies // nil until they are needed
+	quotedNames []string     // indexed by nameID
+	scratch     []Step       // buffer that successive walks reuse
+	candidacies *candidacies // computed lazily
 }
 
-// contact is a message that a client has sent or received, and the call in which it did.
+// contact is a message that a client sent or received, along with the call in which it did so.
 type contact struct {
 	call    index
 	message *message
 }
 
-// Finish ends the recording.
+// Finish ends the recording, and returns the run ready for analysis.
 func (r *Recorder) Finish(s *served.Run, l Leadership) *Run {
 	run := &Run{Recorder: r, Leadership: l, served: s}
 	run.computeClocks()
@@ -92,13 +97,15 @@ func (r *Run) computeClocks() {
 	}
 }
 
-// happenedBefore reports whether a server's call could have influenced another call, or is the same.
+// happenedBefore reports whether the earlier call, which must be on a server, could have influenced
+// the later call. It also returns true if they are the same call.
 func (r *Run) happenedBefore(earlier, later index) bool {
 	return later != none && r.clockOf(later)[r.calls[earlier].machine-1] >= earlier
 }
 
 func (r *Run) collectRequests() {
-	// Most requests have one try and one answer. Their lists share an array until they need more.
+	// Most requests have one attempt and one response, so the lists share a backing array until
+	// they outgrow it.
 	r.exchanges = lists[contact](len(r.requests)+1, 2)
 	r.arrivals = lists[index](len(r.requests)+1, 1)
 	unseen := r.messages
@@ -113,18 +120,19 @@ func (r *Run) collectRequests() {
 				r.arrivals[m.request] = append(r.arrivals[m.request], index(i))
 			}
 		}
-		// A message leaves after the call that has sent it, and before the next call of that machine.
+		// A message is sent after the call that created it, but before that machine's next call.
 		for ; len(unseen) > 0 && unseen[0].cause <= index(i); unseen = unseen[1:] {
 			if m := &unseen[0]; !isServer(m.from) && m.cause != none {
 				r.exchanges[m.request] = append(r.exchanges[m.request], contact{m.cause, m})
 			}
 		}
 	}
-	// These are the messages of all clients with a protocol of their own, so a slow client's may come late.
+	// Entry 0 mixes the messages of all clients that use a custom protocol, so a slow client's
+	// messages may be out of order.
 	slices.SortStableFunc(r.exchanges[0], func(a, b contact) int { return int(a.call - b.call) })
 }
 
-// lists returns empty lists with a capacity.
+// lists returns count empty slices of the given capacity, backed by a single allocation.
 func lists[T any](count, capacity int) [][]T {
 	all, backing := make([][]T, count), make([]T, count*capacity)
 	for i := range all {
@@ -135,12 +143,13 @@ func lists[T any](count, capacity int) [][]T {
 
 func (r *Run) messageOf(c *call) *message { return &r.messages[c.message-1] }
 
-// callsOf returns the calls of a machine in a period, including its ends.
+// callsOf returns the calls on machine id that start within the period, including its endpoints.
 func (r *Run) callsOf(id node.ID, period served.Span) []index {
 	return r.during(r.machine(id).calls, period)
 }
 
-// during returns those of some ordered calls that begin in a period, including its ends.
+// during returns the calls that start within the period, including its endpoints. The calls must be
+// in chronological order.
 func (r *Run) during(calls []index, period served.Span) []index {
 	first := sort.Search(len(calls), func(i int) bool { return r.calls[calls[i]].at >= period.Start })
 	end := sort.Search(len(calls), func(i int) bool { return r.calls[calls[i]].at > period.End })
@@ -151,19 +160,20 @@ func (r *Run) lossesSince(at time.Duration) []loss {
 	return r.losses[sort.Search(len(r.losses), func(i int) bool { return r.losses[i].at >= at }):]
 }
 
-// firstCallAt returns the first call of any machine that is not before a moment.
+// firstCallAt returns the first call on any machine that starts at or after the given time.
 func (r *Run) firstCallAt(at time.Duration) index {
 	return index(sort.Search(len(r.calls), func(i int) bool { return r.calls[i].at >= at }))
 }
 
-// electedIn returns the leaders that were elected after the start of a period, and up to its end.
+// electedIn returns the leaders that were elected during the period, excluding its start but
+// including its end.
 func (r *Run) electedIn(period served.Span) []lab.Leadership {
 	first := sort.Search(len(r.Leaders), func(i int) bool { return r.Leaders[i].At > period.Start })
 	end := sort.Search(len(r.Leaders), func(i int) bool { return r.Leaders[i].At > period.End })
 	return r.Leaders[first:max(first, end)]
 }
 
-// overlapping returns those of some ordered spans that reach into a period.
+// overlapping returns the spans that overlap the period. The spans must be in chronological order.
 func overlapping(spans []served.Span, period served.Span) []served.Span {
 	first := sort.Search(len(spans), func(i int) bool { return spans[i].End > period.Start })
 	end := sort.Search(len(spans), func(i int) bool { return spans[i].Start >= period.End })

@@ -2,7 +2,7 @@ package critical
 
 import "slices"
 
-// The fills of stacked bars, as package plots and the player number them.
+// Fill styles for stacked bars, numbered as in package plots and the player.
 const (
 	cyan = iota
 	sand
@@ -13,12 +13,13 @@ const (
 	olive
 	indigo
 	rose
-	hatched // added to a colour
+	hatched // add to a colour to select its hatched variant
 	dotted  = 2 * hatched
 	grey    = -1
 )
 
-// fills gives a part the same look in every figure. The usual parts are plain, and neighbours differ in brightness.
+// fills assigns each component a fixed style, so that it looks the same in every figure. Common
+// components use solid colours, and adjacent components differ in brightness.
 var fills = map[Part]int{
 	Network:        cyan,
 	Disk:           indigo,
@@ -44,8 +45,8 @@ var fills = map[Part]int{
 	Unassigned: grey,
 }
 
-// Series returns the number of the fill of a part. Those that are not in the table, such as the parts of a queue, are
-// dotted. One that only another release knows is grey.
+// Series returns the number of p's fill style. Components without an entry in fills, such as those
+// of a queue, are dotted. Unknown components, which may come from another release, are grey.
 func (p Part) Series() int {
 	if fill, ok := fills[p]; ok {
 		return fill

@@ -9,19 +9,20 @@ import (
 	"quorumlab/sim"
 )
 
-// The causes of an answer often lead to another request: the one before it in a batch, or the one whose sync
-// was under way. That work is not the operation's own. So the walk follows a cause only if that could know of
-// the request. Otherwise the machine has been waiting since it first knew.
+// Following the causes of a response often leads to a different request, such as an earlier request
+// in the same batch, or the request whose sync was in progress. That work does not belong to the
+// operation being traced. The walk therefore follows a cause only if the request happened before
+// it. Otherwise, it treats the machine as having waited since it first learned of the request.
 
-// service is the way of one request among the servers.
+// service traces one request through the servers.
 type service struct {
 	*walk
-	// origins has, for some servers, the call since which they have been holding the request.
+	// origins lists the calls in which servers received the request and retained it.
 	origins []index
 }
 
-// followService walks from the call in which a client gets a reply to the call in which a server has got the
-// request. It returns that call, or none if it can't be found.
+// followService walks backwards from the call in which a client received a reply to the call in
+// which a server received the request. It returns the latter call, or none if it cannot be found.
 func (w *walk) followService(reply index, earlier []contact) index {
 	answering := w.calls[reply].cause
 	if answering == none || !isServer(w.calls[answering].machine) {
@@ -45,7 +46,7 @@ func (w *walk) followService(reply index, earlier []contact) index {
 	return at
 }
 
-// serviceOf finds the tries that may have led to a call.
+// serviceOf finds the client's attempts that may have led to the call that sent the response.
 func (w *walk) serviceOf(answering index, earlier []contact) service {
 	s := service{walk: w}
 	server := w.calls[answering].machine
@@ -60,33 +61,37 @@ func (w *walk) serviceOf(answering index, earlier []contact) service {
 			s.origins = append(s.origins, c)
 		}
 	}
-	// A server may forward requests, so the answering one need not have got any from the client.
+	// Servers may forward requests, so the responding server did not necessarily receive the
+	// request from the client.
 	isOwn := func(c index) bool { return w.calls[c].machine == server }
 	switch own := slices.IndexFunc(s.origins, isOwn); {
 	case own >= 0:
 		s.origins = s.origins[own : own+1]
 		s.tries = slices.DeleteFunc(s.tries, func(c index) bool { return c < s.origins[0] || !isOwn(c) })
-	case !s.knows(answering): // a server has kept the request, although it has sent the client away
+	case !s.knows(answering): // a server retained the request even though it redirected the client
 		s.origins = s.tries
 	}
 	return s
 }
 
-// wasRedirected reports whether a server has sent the client away after it got a try.
+// wasRedirected reports whether the server that received a request in the given call subsequently
+// redirected the client.
 func (r *Run) wasRedirected(try index, contacts []contact) bool {
 	return slices.ContainsFunc(contacts, func(k contact) bool {
 		return k.message.redirects && k.message.from == r.calls[try].machine && k.message.cause >= try
 	})
 }
 
-// hasRestarted reports whether the server of a call has restarted before a later call of any machine.
+// hasRestarted reports whether the server that ran call c restarted between c and the later call,
+// which may be on any machine.
 func (r *Run) hasRestarted(c, later index) bool {
 	starts := r.machine(r.calls[c].machine).starts
 	next, _ := slices.BinarySearch(starts, c)
 	return next < len(starts) && starts[next] <= later
 }
 
-// knows reports whether a call could know of the request.
+// knows reports whether call c could know about the request, that is, whether the request's arrival
+// happened before c.
 func (s service) knows(c index) bool {
 	return slices.ContainsFunc(s.origins, func(origin index) bool { return s.happenedBefore(origin, c) })
 }
@@ -95,7 +100,8 @@ func (r *Run) isFromServer(c index) bool {
 	return r.calls[c].message != 0 && isServer(r.messageOf(&r.calls[c]).from)
 }
 
-// previous adds the steps that lead to a call, and returns the call at which they begin.
+// previous adds the steps that lead to the given call, and returns the call at which those steps
+// begin.
 func (s service) previous(at index) index {
 	c := &s.calls[at]
 	if c.delayed && s.followsLoss(c) {
@@ -124,8 +130,9 @@ func (s service) previous(at index) index {
 	return c.cause
 }
 
-// waitFor adds the time from when a machine first knew of the request up to a call, and returns the call in
-// which it did. If that is the same call, the request has come with its message.
+// waitFor adds a step that covers the time from when a machine first learned of the request until
+// the given call, and returns the call in which the machine learned of it. If the two calls are the
+// same, the request arrived with that call's message, so waitFor follows the message instead.
 func (s service) waitFor(at index, step Step) index {
 	c := &s.calls[at]
 	calls := s.callsOf(c.machine, served.Span{Start: s.period.Start, End: c.at})
@@ -141,7 +148,8 @@ func (s service) waitFor(at index, step Step) index {
 	return calls[first]
 }
 
-// stepBefore says what a machine waits for before a call whose cause is not the request.
+// stepBefore returns the step that explains what a machine was waiting for before call c, whose
+// cause is unrelated to the request.
 func (s service) stepBefore(c *call) Step {
 	switch {
 	case c.event == sim.Synced:
@@ -160,7 +168,8 @@ func (s service) stepBefore(c *call) Step {
 	return on(c.machine, OtherWork, forLaterRequests)
 }
 
-// queuesForDisk reports whether a call ends one of a row of syncs that began before the request was known.
+// queuesForDisk reports whether the given call completes one of a series of back-to-back syncs that
+// started before the machine learned of the request.
 func (s service) queuesForDisk(at index) bool {
 	if s.calls[at].event != sim.Synced {
 		return false
@@ -171,13 +180,14 @@ func (s service) queuesForDisk(at index) bool {
 	return !s.knows(at)
 }
 
-// isTick reports whether a call is that of a timer which sets itself again. The call before it then says
-// nothing about why there is work to do.
+// isTick reports whether c was triggered by a periodic timer. The cause of such a call is merely
+// the previous tick, which does not explain why there was work to do.
 func (r *Run) isTick(c *call) bool {
 	return c.delayed && c.cause != none && r.calls[c.cause].delayed && r.calls[c.cause].name == c.name
 }
 
-// lastWork returns the last call since the previous tick that may have brought work for the request, or none.
+// lastWork returns the latest call since the previous tick that may have created work for the
+// request, or none if there is no such call.
 func (s service) lastWork(tick index) index {
 	c := &s.calls[tick]
 	for _, at := range slices.Backward(s.callsOf(c.machine, served.Span{Start: s.calls[c.cause].at, End: c.at})) {
@@ -189,8 +199,9 @@ func (s service) lastWork(tick index) index {
 	return none
 }
 
-// followsLoss reports whether the machine of a call has recently lost a message to or from the server with
-// which the path goes on. An earlier command's message counts too, because later ones may have to wait for it.
+// followsLoss reports whether a relevant message was recently lost between c's machine and its peer
+// on the path. Messages for earlier commands are included, because later commands may have to wait
+// for them.
 func (s service) followsLoss(c *call) bool {
 	peer := s.nextPeer(c)
 	for _, l := range s.lossesSince(s.period.Start - s.period.Length()) {
@@ -205,14 +216,16 @@ func (s service) followsLoss(c *call) bool {
 	return false
 }
 
-// needs reports whether the path has a type of message, from a call on. It doesn't wait for any other type.
+// needs reports whether the path from call c onwards contains a message of the named type. The loss
+// of any other type of message is assumed not to delay the path.
 func (s service) needs(name nameID, c *call) bool {
 	hasType := func(step Step) bool { return step.Message != 0 && s.messages[step.Message-1].name == name }
 	return c.message != 0 && c.name == name || slices.ContainsFunc(s.steps, hasType)
 }
 
-// firstSending returns the call in which a server first tried to send what it sends again at a timeout. If there is
-// none, the request would have waited for that timer anyway.
+// firstSending returns the call in which a server originally sent the message that it retransmits
+// at the given timeout. It returns none if there was no earlier transmission, in which case the
+// request would have waited for the timer even without message loss.
 func (s service) firstSending(timeout index) index {
 	c := &s.calls[timeout]
 	for _, m := range s.sentIn(served.Span{Start: s.period.Start, End: c.at}) {
@@ -223,7 +236,8 @@ func (s service) firstSending(timeout index) index {
 	return none
 }
 
-// nextPeer returns the server that has sent the message of a call, or else the next one on the path, or zero.
+// nextPeer returns the server that sent c's message. If c was not triggered by a server's message,
+// it returns the next other server on the path, or zero if there is none.
 func (s service) nextPeer(c *call) node.ID {
 	if c.message != 0 && isServer(s.messageOf(c).from) {
 		return s.messageOf(c).from

@@ -10,10 +10,14 @@ import (
 	"quorumlab/plots/data"
 )
 
-// StreamOutage is Outage for the clients of a queue. They send a stream of commands, so one message may carry
-// several operations, and an answer may come with that of a later one. Where the path of no single operation is
-// known, it takes the causes of the answer that ends the gap. In the blocked periods, a publish waits for room.
-// In those with too few replicas, a log has a leader but confirms nothing. In those without a consumer, messages wait for one.
+// StreamOutage is like Outage, but for the clients of a queue. These clients stream their commands,
+// so one message may carry multiple operations, and a response may be combined with a later one.
+// Wherever no single operation's path is known, StreamOutage follows the causes of the response
+// that ends the gap.
+//
+// The remaining arguments list periods with a known cause. During blocked, a publisher is waiting
+// for space in a full queue. During tooFew, a log has a leader but too few in-sync replicas to
+// confirm writes. During noConsumer, messages are waiting for a consumer.
 func (r *Run) StreamOutage(gap served.Span, blocked, tooFew, noConsumer []served.Span) Path {
 	p := r.streamOutage(gap, blocked)
 	for _, period := range tooFew {
@@ -50,8 +54,9 @@ func (r *Run) streamOutage(gap served.Span, blocked []served.Span) Path {
 	return p
 }
 
-// firstAwaited returns from when on a gap has a request that will be answered. Before that, only requests
-// without an answer are open, such as those of a crashed client, and the next answer says nothing about them.
+// firstAwaited returns the earliest time in the gap at which a request that eventually completes is
+// pending. Before then, the only pending requests are ones that never complete, such as those of a
+// crashed client, and the next response reveals nothing about them.
 func (r *Run) firstAwaited(gap served.Span) time.Duration {
 	for _, j := range r.served.Requests {
 		if j.Outcome != data.Unknown && j.End > gap.Start {
@@ -61,13 +66,13 @@ func (r *Run) firstAwaited(gap served.Span) time.Duration {
 	return gap.End
 }
 
-// Unheard returns the periods in which no server hears from a client, in order. Each begins with a message that is
-// lost, and ends when the client sends one that arrives.
+// Unheard returns the periods in which none of the client's messages reach a server, in order. Each
+// period starts with a dropped message, and ends when the client sends a message that is delivered.
 func (r *Run) Unheard(client node.ID) []served.Span {
 	return r.lossPeriods(func(m *message) bool { return m.from == client && isServer(m.to) })
 }
 
-// Unreached is Unheard for the messages to a client.
+// Unreached is like Unheard, but for messages from the servers to the client.
 func (r *Run) Unreached(client node.ID) []served.Span {
 	return r.lossPeriods(func(m *message) bool { return m.to == client && isServer(m.from) })
 }

@@ -8,7 +8,8 @@ import (
 	"quorumlab/node"
 )
 
-// unanswered returns the path of an operation whose client has given up, or still waits when the run ends.
+// unanswered returns the critical path of an operation that timed out, or was still pending at the
+// end of the run.
 func (r *Run) unanswered(j served.Job, client node.ID) Path {
 	request := r.requestOf(j, client)
 	if p, ok := r.toLateResponse(j, request, client); ok {
@@ -21,7 +22,8 @@ func (r *Run) unanswered(j served.Job, client node.ID) Path {
 	return w.path(client)
 }
 
-// LateAnswer returns the whole path of an operation whose answer has come after its client gave up.
+// LateAnswer returns the complete critical path of an operation whose response arrived after the
+// client had timed out. It returns false if no response ever arrived.
 func (r *Run) LateAnswer(j served.Job) (p Path, ok bool) {
 	client := workload.ClientID(max(j.Machine(), 1))
 	return r.toLateResponse(j, r.requestOf(j, client), client)
@@ -40,7 +42,8 @@ func (r *Run) toLateResponse(j served.Job, request int32, client node.ID) (p Pat
 
 func isResponse(k contact) bool { return !isServer(k.message.to) && !k.message.redirects }
 
-// requestOf returns the number of an unanswered job's request, or zero if its messages don't tell.
+// requestOf returns the request number of a job that received no response, or zero if the number
+// cannot be determined from the client's messages.
 func (r *Run) requestOf(j served.Job, client node.ID) int32 {
 	for _, m := range r.sentIn(j.Span) {
 		if m.from != client || m.cause == none {
@@ -49,7 +52,7 @@ func (r *Run) requestOf(j served.Job, client node.ID) int32 {
 		if r.calls[m.cause].at > j.Start {
 			break
 		}
-		// Several sessions of the client may begin at this moment.
+		// Multiple sessions on this client may start an operation at the same instant.
 		contacts := r.exchanges[m.request]
 		inTime := func(k contact) bool { return isResponse(k) && r.calls[k.call].at <= j.End }
 		if m.request != 0 && r.calls[contacts[0].call].at == j.Start && !slices.ContainsFunc(contacts, inTime) {
@@ -59,8 +62,8 @@ func (r *Run) requestOf(j served.Job, client node.ID) int32 {
 	return 0
 }
 
-// followUnanswered adds the steps of a request that has never had an answer. Until a try reaches a server that
-// keeps it, only the client's timeouts can help.
+// followUnanswered adds the steps of a request that never received a response. Until the request
+// reaches a server that retains it, the client is simply waiting for its next timeout.
 func (w *walk) followUnanswered(request int32, client node.ID) {
 	contacts := w.exchanges[request]
 	for _, k := range contacts {
@@ -91,7 +94,8 @@ func (w *walk) followUnanswered(request int32, client node.ID) {
 	w.back(w.period.Start, on(client, ClientTimeouts, ""))
 }
 
-// beforeHandling says why a server has not seen a message when the run ends.
+// beforeHandling returns the step that explains why the server had not yet handled m at the end of
+// the run.
 func (r *Run) beforeHandling(m *message) Step {
 	last := r.machine(m.to).lastCall()
 	switch {
@@ -105,8 +109,9 @@ func (r *Run) beforeHandling(m *message) Step {
 	return on(m.to, Unassigned, "")
 }
 
-// afterHandling says why a server has never answered a request that it holds. There is no path to follow, so
-// this looks at the state of the servers when the run ends.
+// afterHandling returns the step that explains why a server never responded to a request that it
+// accepted. There is no response to trace back from, so it infers the reason from the servers'
+// state at the end of the run.
 func (w *walk) afterHandling(server node.ID) Step {
 	isLost := func(l loss) bool { return w.period.Contains(l.at) && (l.from == server || l.to == server) }
 	isStalled := func(m machine) bool {

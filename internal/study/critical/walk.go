@@ -9,7 +9,7 @@ import (
 	"quorumlab/sim"
 )
 
-// What other work is waited for.
+// Values of Step.Detail for OtherWork, which specify what the operation was queued for.
 const (
 	forProcessor     = "for a processor"
 	forDisk          = "for a disk"
@@ -19,20 +19,21 @@ const (
 	forLaterRequests = "for later requests"
 )
 
-// walk builds a path from its end to its start.
+// walk builds a critical path backwards, from its end to its start.
 type walk struct {
 	*Run
 	period served.Span
-	at     time.Duration // the start of the last step so far
-	steps  []Step        // the latest first
-	tries  []index       // the calls in which servers got the request whose path this is
+	at     time.Duration // start of the earliest step so far
+	steps  []Step        // in reverse chronological order
+	tries  []index       // calls in which a server received the request being traced
 }
 
 func (r *Run) walkBack(period served.Span) *walk {
 	return &walk{Run: r, period: period, at: period.End, steps: r.scratch[:0]}
 }
 
-// back adds a step that begins at a moment, as far as that is earlier than the steps so far.
+// back extends the path backwards to start, using step s. It does nothing if the path already
+// reaches that time.
 func (w *walk) back(start time.Duration, s Step) {
 	s.Start = max(start, w.period.Start)
 	s.End = w.at
@@ -42,12 +43,13 @@ func (w *walk) back(start time.Duration, s Step) {
 	}
 }
 
-// on returns a step on one machine.
+// on returns a step that takes place on a single machine.
 func on(id node.ID, part Part, detail string) Step {
 	return Step{Part: part, Detail: detail, From: id, To: id}
 }
 
-// path ends the walk. The time that it has not reached waits on a machine, for an unknown reason.
+// path finishes the walk and returns the result. Any time that the walk did not reach is attributed
+// to Unassigned, on machine id.
 func (w *walk) path(id node.ID) Path {
 	w.back(w.period.Start, on(id, Unassigned, ""))
 	w.scratch = w.steps
@@ -56,7 +58,7 @@ func (w *walk) path(id node.ID) Path {
 	return Path{w.period, steps}
 }
 
-// follow adds the steps from the cause of a call to that call.
+// follow adds the steps between call c and its cause.
 func (w *walk) follow(c *call) {
 	cause := &w.calls[c.cause]
 	switch c.event {
@@ -77,17 +79,19 @@ func (w *walk) follow(c *call) {
 	w.work(cause, cause.at)
 }
 
-// wait adds the steps between two calls of one machine. Until the event of the later call is ready, the
-// machine waits as the step says.
+// wait adds the steps between two calls on the same machine. Step s covers the time from the end of
+// the earlier call until the later call's event is ready.
 func (w *walk) wait(earlier, later *call, s Step) {
 	w.throughInbox(later, earlier.done)
 	w.back(earlier.done, s)
 	w.work(earlier, earlier.at)
 }
 
-// throughInbox adds the time for which the event of a call was ready, but not what lies before a moment.
+// throughInbox adds the time that c's event spent waiting in the inbox, ignoring any time before
+// notBefore.
 func (w *walk) throughInbox(c *call, notBefore time.Duration) {
-	// A leader needs several answers to one request. Handling the earlier ones is not other work.
+	// A leader needs multiple acknowledgements for one request. Handling the earlier
+	// acknowledgements is part of this request's CPU time, rather than queueing behind other work.
 	waiting := max(c.resumed, notBefore)
 	for before := c.before; w.at > waiting && before != none && w.calls[before].done == w.at && w.leadsToTry(before); before = w.calls[before].before {
 		w.work(&w.calls[before], max(w.calls[before].at, waiting))
@@ -96,7 +100,7 @@ func (w *walk) throughInbox(c *call, notBefore time.Duration) {
 	w.back(max(c.ready, notBefore), on(c.machine, Paused, ""))
 }
 
-// leadsToTry reports whether the causes of a call lead to the request itself.
+// leadsToTry reports whether following the causes of call c leads to the request being traced.
 func (w *walk) leadsToTry(c index) bool {
 	for c != none && len(w.tries) > 0 && c >= w.tries[0] && isServer(w.calls[c].machine) {
 		if slices.Contains(w.tries, c) {
@@ -107,7 +111,8 @@ func (w *walk) leadsToTry(c index) bool {
 	return false
 }
 
-// work adds the CPU time of a call from a moment on. The walk must have reached its end.
+// work adds the CPU time of call c, starting at from. The walk must already have reached the end of
+// the call.
 func (w *walk) work(c *call, from time.Duration) {
 	w.back(from, on(c.machine, Processor, roleOf(c)))
 }
@@ -119,7 +124,7 @@ func (r *Run) timerStep(c *call) Step {
 	return on(c.machine, Timers, r.quotedNames[c.name])
 }
 
-// The machines on which a disk or a processor works.
+// Values of Step.Detail for Disk and Processor, which specify where the work was done.
 const (
 	onLeader   = "on the leader"
 	onFollower = "on a server that doesn't lead"

@@ -7,25 +7,28 @@ import (
 	"quorumlab/sim"
 )
 
-// No event says that a window is full. But a server that answers other requests before it goes on with one that
-// it already had, has had no room for that one.
+// Protocols do not report when their window of in-flight commands is full, so this file infers it.
+// If a server responds to other requests just before it resumes a request that it had already
+// received, that request was waiting for space in the window.
 
-// freesWindow reports whether a call goes on with the request because others have just been answered.
+// freesWindow reports whether the given call resumes the request because other requests have just
+// completed.
 func (s service) freesWindow(at index) bool {
 	c := &s.calls[at]
 	if c.event != sim.Expired {
 		return c.responds
 	}
-	// Another request may have set the timer that collects a batch, just before there was room.
+	// Another request may have set the batching timer just before space became available.
 	if c.delayed || !s.knows(c.cause) || slices.Contains(s.tries, c.cause) {
 		return false
 	}
 	return slices.ContainsFunc(s.callsSinceCause(at), func(k index) bool { return s.calls[k].responds })
 }
 
-// admittedDuring returns the call in which the request has reached a machine's log during a sync, or none. With
-// group commit, a request that the machine knew of before that sync, and that is only in the next one, has not
-// waited for the disk all that time.
+// admittedDuring returns the call in which the request was appended to the machine's log while the
+// given sync was in progress, or none. With group commit, if the machine knew of a request before a
+// sync started but included it only in the next sync, the request was not waiting for the disk the
+// whole time.
 func (s service) admittedDuring(synced index) index {
 	if !s.GroupCommit || !s.knows(s.calls[synced].cause) {
 		return none
@@ -38,7 +41,8 @@ func (s service) admittedDuring(synced index) index {
 	return none
 }
 
-// followsFreedWindow reports whether a call makes room for the request, or gets what a server has sent when it had room.
+// followsFreedWindow reports whether the given call frees space in the window for the request, or
+// receives a message that another server sent as soon as it had space.
 func (s service) followsFreedWindow(at index) bool {
 	if s.isFromServer(at) && !s.calls[at].responds {
 		at = s.calls[at].cause
@@ -51,7 +55,8 @@ func (s service) followsFreedWindow(at index) bool {
 	return s.freesWindow(at) || collectsBatch && s.knows(c.cause) && s.freesWindow(c.cause)
 }
 
-// callsSinceCause returns the calls of a machine between a timer or a sync, and the call that has asked for it.
+// callsSinceCause returns the calls that ran on a machine between setting a timer or starting a
+// sync and the given call, which handles its completion.
 func (r *Run) callsSinceCause(at index) []index {
 	c := &r.calls[at]
 	calls := r.callsOf(c.machine, served.Span{Start: r.calls[c.cause].at, End: c.at})

@@ -9,7 +9,7 @@ import (
 	"quorumlab/plots"
 )
 
-// partsOf returns a curve for each part that some point of a curve has.
+// partsOf returns one curve for each latency component that occurs in c, in display order.
 func partsOf(c study.Curve) (parts []plots.Curve) {
 	for _, p := range c.Points {
 		for _, part := range p.Parts {
@@ -23,7 +23,7 @@ func partsOf(c study.Curve) (parts []plots.Curve) {
 	return parts
 }
 
-// withPoint adds a point to the curve with a name.
+// withPoint appends p to the named curve, creating the curve if necessary.
 func withPoint(curves []plots.Curve, name string, p plots.Point) []plots.Curve {
 	i := slices.IndexFunc(curves, func(c plots.Curve) bool { return c.Name == name })
 	if i < 0 {
@@ -33,7 +33,8 @@ func withPoint(curves []plots.Curve, name string, p plots.Point) []plots.Curve {
 	return curves
 }
 
-// barChart returns the bars of a panel, with their parts. A control follows the bars that it repeats.
+// barChart converts a panel to a bar chart, stacked by latency component. The bars of a control
+// experiment follow the bars of the original measurement.
 func barChart(p study.Panel) plots.Chart {
 	p = withControlBars(p)
 	chart := plots.Chart{Heading: p.Heading, X: plots.Axis{Label: p.X.Label, Names: p.X.Names}, Y: yAxis(p.Y)}
@@ -46,7 +47,8 @@ func barChart(p study.Panel) plots.Chart {
 	return chart
 }
 
-// withControlBars gives each control a place of its own. All controls of a panel repeat the same place.
+// withControlBars returns a copy of p with an additional position on the x axis for each control
+// experiment. All of a panel's control experiments repeat the same original position.
 func withControlBars(p study.Panel) study.Panel {
 	if len(p.Controls) == 0 {
 		return p

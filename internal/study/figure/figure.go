@@ -1,4 +1,4 @@
-// Package figure draws the results of a study, and writes their files.
+// Package figure draws the results of a study and saves them to files.
 package figure
 
 import (
@@ -10,10 +10,12 @@ import (
 	"quorumlab/plots"
 )
 
-// Draw returns the figure of a study's means. Its description ends with the command that makes it.
+// Draw returns the main figure of a study. The given command, which reproduces the study, is
+// appended to the figure's description.
 func Draw(t *study.Table, command string) *plots.Figure { return draw(t.Slide(), command, Charts) }
 
-// draw puts the panels of the finding first if there are several slides.
+// draw converts a slide to a figure. If the figure spans multiple pages, the panels that support
+// the finding are moved to the first page.
 func draw(s study.Slide, command string, chartsOf func([]study.Panel) []plots.Chart) *plots.Figure {
 	var cause []study.Panel
 	if s.Cause != nil {
@@ -27,7 +29,8 @@ func draw(s study.Slide, command string, chartsOf func([]study.Panel) []plots.Ch
 	return withTexts(s, command, chartsOf(findingFirst(s.Panels, first, cause)))
 }
 
-// findingFirst moves a panel to the front, followed by its cause and the other panels of its measure.
+// findingFirst reorders the panels so that panels[first] comes first, followed by the cause panels,
+// the other panels for the same metric, and then the rest.
 func findingFirst(panels []study.Panel, first int, cause []study.Panel) []study.Panel {
 	var same, others []study.Panel
 	for i, p := range panels {
@@ -53,7 +56,8 @@ func withTexts(s study.Slide, command string, charts []plots.Chart) *plots.Figur
 	return f
 }
 
-// Charts returns the charts of panels of means: curves over numbers, and bars for names.
+// Charts converts the panels of a study's main figure to charts. It uses a bar chart if the x axis
+// is categorical, and a line chart otherwise.
 func Charts(panels []study.Panel) (charts []plots.Chart) {
 	for _, p := range panels {
 		if len(p.X.Names) > 0 {
@@ -84,7 +88,8 @@ func chartOf(p study.Panel) plots.Chart {
 	return chart
 }
 
-// yAxis leaves some room beyond the data, so that no marker or arrow is cut off.
+// yAxis converts a study's axis to a plot axis, with enough padding that no marker or arrow is
+// clipped.
 func yAxis(a study.Axis) plots.Axis {
 	axis := plots.Axis{Label: a.Label, Log: a.Log, Min: a.Min, Max: a.Max}
 	padding := (a.Max - a.Min) / 12

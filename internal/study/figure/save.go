@@ -13,16 +13,17 @@ import (
 	"quorumlab/plots"
 )
 
-// Saved describes the files of a study.
+// Saved describes the files that Save wrote.
 type Saved struct {
 	Paths []string
 
-	images  []string // one path for each
+	images  []string // path of each PNG file
 	details string
-	missing string // from the font
+	missing string // characters that the font cannot display
 }
 
-// String names the text file and the pictures, for the end of a study's output. The main picture comes last.
+// String lists the text report and the figures, for printing at the end of a study's output. The
+// main figure comes last.
 func (s Saved) String() string {
 	text := fmt.Sprintf("All tables, the options, the method and the checks: %s\n", s.details)
 	if len(s.missing) > 0 {
@@ -34,8 +35,9 @@ func (s Saved) String() string {
 	return text + fmt.Sprintf("The figure, also as SVG, PDF and CSV: %s\n", s.images[0])
 }
 
-// Save writes each figure as SVG, PNG and PDF, its numbers as CSV, a CSV file with a row for each run, and the full
-// text. A figure that doesn't fit a slide continues in files that end in -2, -3 and so on.
+// Save writes a study's results to dir, creating it if necessary. It saves each figure in SVG, PNG
+// and PDF format with its data as CSV, a CSV file with one row per run, and the full text report. A
+// figure that does not fit on one slide continues in files with the suffixes -2, -3 and so on.
 func Save(t *study.Table, command, dir string) (Saved, error) {
 	if err := os.MkdirAll(dir, 0o755); err != nil {
 		return Saved{}, err
@@ -53,7 +55,8 @@ func Save(t *study.Table, command, dir string) (Saved, error) {
 	return out.Saved, out.err
 }
 
-// files writes files whose paths begin alike, until the first error.
+// files writes a set of files with a common path prefix. After the first error, it ignores further
+// writes.
 type files struct {
 	Saved
 	base string

@@ -7,12 +7,12 @@ import (
 	"quorumlab/plots"
 )
 
-// DrawView returns the figure of a distribution or a timeline. Its description ends with the command that makes it.
+// DrawView is like Draw, but returns the figure for a distribution or timeline.
 func DrawView(t *study.Table, v study.View, command string) *plots.Figure {
 	return draw(t.SlideOf(v), command, Lines)
 }
 
-// Lines returns the charts of panels whose curves have many points.
+// Lines converts panels with densely sampled curves to line charts without markers.
 func Lines(panels []study.Panel) (charts []plots.Chart) {
 	for _, p := range panels {
 		chart := plots.Chart{
@@ -21,7 +21,7 @@ func Lines(panels []study.Panel) (charts []plots.Chart) {
 			Y:       yAxis(p.Y),
 			Key:     p.Key,
 		}
-		if len(p.Y.Ticks) > 0 { // a cumulative distribution has its measure on the x axis
+		if len(p.Y.Ticks) > 0 { // a cumulative distribution shows the metric on the x axis
 			chart.X = yAxis(p.X)
 		}
 		for _, c := range p.Curves {
@@ -38,10 +38,12 @@ func Lines(panels []study.Panel) (charts []plots.Chart) {
 	return charts
 }
 
-// arrowPositions returns the places of lower bounds, with a distance between them, so that the arrows don't merge.
+// arrowPositions returns the x coordinates at which to draw the arrows that indicate lower bounds.
+// The arrows are at least distance apart, so that they do not overlap.
 func arrowPositions(points []study.Point, distance float64) (positions []float64) {
 	for i, p := range points {
-		// At the edge of a step, an arrow would also mark the exact run before it.
+		// Skip the edge of a step, where an arrow would also appear to mark the preceding exact
+		// value.
 		followsExact := i > 0 && points[i-1].X == p.X && !points[i-1].AtLeast
 		if p.AtLeast && !followsExact && (len(positions) == 0 || p.X >= positions[len(positions)-1]+distance) {
 			positions = append(positions, p.X)

@@ -10,20 +10,22 @@ import (
 	"quorumlab/plots/data"
 )
 
-// DefaultOutage is the length from which a gap is an outage.
+// DefaultOutage is the default minimum length of a response gap that counts as an outage.
 const DefaultOutage = 100 * time.Millisecond
 
-// Gap is a time without service. It begins when a client waits, and ends when any client gets an answer.
-// That may be after the window, because clients still wait for their last requests. A queue also has a gap while
-// it has a message for its consumers, and none of them works.
+// Gap is a response gap: a period that starts when a client is waiting, and ends when any client
+// receives a response. It may end after the measurement window, because clients continue to wait
+// for their last requests. For a queue, a period in which a message is ready but no consumer is
+// working is also a gap.
 type Gap struct {
 	Span
-	// Unfinished means that no answer came. The span then ends when the last client stopped waiting.
+	// Unfinished indicates that no response ever ended the gap. The span then ends when the last
+	// client stopped waiting.
 	Unfinished bool
 }
 
-// Gaps returns the gaps that reach into the window, without their parts before it, in the order of their starts.
-// Those of a queue's consumers may overlap with others.
+// Gaps returns the gaps that overlap the measurement window, in order of start time. Gaps that
+// start before the window are clipped. The gaps of a queue's consumers may overlap other gaps.
 func (r *Run) Gaps() []Gap {
 	gaps := r.gapsOfRequests()
 	if r.Messages == nil {
@@ -41,7 +43,7 @@ func (r *Run) Gaps() []Gap {
 
 func (r *Run) gapsOfRequests() []Gap {
 	waiting := r.awaited()
-	gaps := make([]Gap, 0, len(waiting)+1) // most answers end one
+	gaps := make([]Gap, 0, len(waiting)+1) // most responses end a gap
 	last := r.Window.Start
 	for _, next := range append(r.responseTimes(), Forever) {
 		for len(waiting) > 0 && waiting[0].End <= last {
@@ -64,7 +66,8 @@ func (r *Run) gapsOfRequests() []Gap {
 	return gaps
 }
 
-// responseTimes returns the times of the answers since the start of the window, in order.
+// responseTimes returns the times of the successful responses since the start of the measurement
+// window, in ascending order.
 func (r *Run) responseTimes() []time.Duration {
 	times := make([]time.Duration, 0, len(r.Operations)+1)
 	for _, o := range r.Operations {
@@ -76,7 +79,8 @@ func (r *Run) responseTimes() []time.Duration {
 	return times
 }
 
-// AnsweredAt returns the oldest operation that gets its answer at a moment, such as the end of a gap.
+// AnsweredAt returns the oldest operation that completed successfully at exactly the given time,
+// such as the end of a gap.
 func (r *Run) AnsweredAt(at time.Duration) (j Job, found bool) {
 	for _, o := range r.Operations {
 		if o.Outcome == linearizability.OutcomeOK && o.Ended == at {
@@ -86,12 +90,13 @@ func (r *Run) AnsweredAt(at time.Duration) (j Job, found bool) {
 	return Job{}, false
 }
 
-// awaited returns the requests for which a client waits. One that is still open at the end of the run would turn
-// every idle moment into a gap, although its client may have reconnected or crashed. So it ends when that client
-// gets an answer to a later request. If only other clients do, it is left out.
+// awaited returns the requests that clients were actually waiting for. A request that is still
+// pending at the end of the run would turn every idle period into a gap, even though its client may
+// have reconnected or crashed. Such a request is therefore truncated when its client receives a
+// response to a later request, and omitted if only other clients receive later responses.
 func (r *Run) awaited() []Job {
 	awaited := make([]Job, 0, len(r.Requests))
-	nextResponse := make(map[int]time.Duration) // by client
+	nextResponse := make(map[int]time.Duration) // keyed by client
 	for _, j := range slices.Backward(r.Requests) {
 		switch {
 		case j.Outcome == data.OK:
@@ -117,8 +122,9 @@ func (r *Run) lastEnd(requests []Job) (end time.Duration) {
 	return end
 }
 
-// LongestGap returns the longest gap. Its length is a lower bound if the last gap is unfinished. A swarm
-// ends while requests are under way, so a very short one doesn't count.
+// LongestGap returns the longest response gap. The result atLeast reports whether its length is
+// only a lower bound, because the run ended during a gap. A very short unfinished gap is ignored,
+// because swarm runs end with requests in flight.
 func (r *Run) LongestGap() (longest Span, atLeast bool) {
 	for _, g := range r.Gaps() {
 		if g.Length() >= longest.Length() {
@@ -129,17 +135,19 @@ func (r *Run) LongestGap() (longest Span, atLeast bool) {
 	return longest, atLeast
 }
 
-// normalWait returns the length up to which a gap is just the wait for an answer: three times the latency of
-// the fastest tenth. Slower answers have already suffered from the faults.
+// normalWait returns the longest gap that can be explained by normal request latency, which is
+// three times the 10th-percentile latency. It uses a low percentile because slower requests may
+// have been delayed by faults.
 func (r *Run) normalWait() time.Duration {
 	sample := Latencies(r.Requests, r.Window)
 	return 3 * latency.Quantile(sample.Sorted[:sample.Answered], 0.1)
 }
 
-// Availability returns the share of the window without an outage, in percent.
+// Availability returns the percentage of the measurement window that is not part of an outage. See
+// [Run.Outages] for the meaning of threshold.
 func (r *Run) Availability(threshold time.Duration) float64 {
 	if len(r.Requests) > 0 && !slices.ContainsFunc(r.Requests, func(j Job) bool { return j.Outcome == data.OK }) {
-		return 0 // also while the clients waited for a first leader
+		return 0 // no request succeeded, so even the wait for the first leader counts as downtime
 	}
 	var down time.Duration
 	for _, outage := range r.Outages(threshold) {
@@ -148,7 +156,8 @@ func (r *Run) Availability(threshold time.Duration) float64 {
 	return 100 * (1 - down.Seconds()/r.Window.Length().Seconds())
 }
 
-// Outages returns the gaps that last at least for a threshold, and for the usual wait.
+// Outages returns the gaps that last at least as long as both threshold and the normal wait for a
+// response. Overlapping gaps are merged.
 func (r *Run) Outages(threshold time.Duration) (outages []Span) {
 	minLength := max(threshold, r.normalWait())
 	for _, g := range r.Gaps() {

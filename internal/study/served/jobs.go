@@ -9,7 +9,8 @@ import (
 	"quorumlab/sim"
 )
 
-// Latencies returns those of the jobs that began in a span and were not refused.
+// Latencies returns the latencies of the jobs that started within the given span, excluding
+// rejected jobs.
 func Latencies(jobs []Job, began Span) latency.Sample {
 	var answered, unanswered []time.Duration
 	for _, j := range jobs {
@@ -24,7 +25,8 @@ func Latencies(jobs []Job, began Span) latency.Sample {
 	return latency.NewSample(answered, unanswered)
 }
 
-// Answered returns how many of the window's requests got an answer, and how many there were. A refusal is no answer.
+// Answered returns the number of successful requests and the total number of requests that started
+// within the measurement window. Rejected requests do not count as successful.
 func (r *Run) Answered() (answered, all int) {
 	for _, j := range r.Requests {
 		if !r.Window.Contains(j.Start) {
@@ -38,10 +40,13 @@ func (r *Run) Answered() (answered, all int) {
 	return answered, all
 }
 
-// Flow returns the part of the window in which rates are measured. The window often begins with an empty
-// cluster, from which nothing can come for a whole latency. So the flow begins when the first job is done,
-// unless a fault comes first or half of the window is over. A fault from before the window may hold up the first
-// jobs, which are then done all at once. After such a fault, only the shortest latency is left out.
+// Flow returns the portion of the measurement window over which rates such as throughput are
+// computed. The window often starts with an idle cluster, in which nothing can complete for one
+// full latency. The result therefore starts when the first job completes, but no later than the
+// first fault or the middle of the window.
+//
+// A fault that starts before the window may delay the first jobs, which then complete in a burst.
+// In that case, only the minimum job latency is skipped.
 func (r *Run) Flow() Span {
 	start := min(r.Window.Start+r.Window.Length()/2, r.nextFault(r.Window.Start-1))
 	heldUp := slices.ContainsFunc(r.Faults, func(f sim.Fault) bool {
@@ -60,7 +65,8 @@ func (r *Run) Flow() Span {
 	return Span{start, r.Window.End}
 }
 
-// Completed returns the number of jobs that were done after the start of a span, and up to its end.
+// Completed returns the number of jobs that completed successfully during the span, excluding its
+// start but including its end.
 func (r *Run) Completed(in Span) (n int) {
 	for _, j := range r.Jobs {
 		if j.Outcome == data.OK && j.End > in.Start && j.End <= in.End {
@@ -70,7 +76,7 @@ func (r *Run) Completed(in Span) (n int) {
 	return n
 }
 
-// Backlog returns the mean number of jobs that have begun and not ended, over a span.
+// Backlog returns the time-averaged number of jobs in progress during the span.
 func Backlog(jobs []Job, in Span) float64 {
 	total := 0.0
 	for _, j := range jobs {

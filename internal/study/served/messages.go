@@ -10,23 +10,24 @@ import (
 	"quorumlab/plots/data"
 )
 
-// EachMessage yields the messages of a queue, each with the time from its publish to its acknowledgement. A
-// dead letter has failed. A message without an acknowledgement lasts until the end of the run.
+// EachMessage yields a job for each message of a queue, spanning the time from publish to
+// acknowledgement. A dead-lettered message counts as failed. The job for an unacknowledged message
+// extends to the end of the run.
 func (h History) EachMessage() iter.Seq[Job] {
 	return func(yield func(Job) bool) {
-		acknowledges := make(map[string]bool) // by queue
+		acknowledges := make(map[string]bool) // keyed by queue
 		for _, m := range h.Messages.Messages {
 			acknowledges[m.Queue] = acknowledges[m.Queue] || m.Settled > 0 || m.Held || m.Removed > 0
 		}
 		unanswered := h.acksWithoutResponse()
 		for i, m := range h.Messages.Messages {
 			end, outcome := cmp.Or(m.Settled, unanswered[[2]string{m.Queue, m.Value}]), data.OK
-			if !acknowledges[m.Queue] { // as in a log
+			if !acknowledges[m.Queue] { // logs, for example, have no acknowledgements
 				end = m.Delivered
 			}
 			switch {
 			case m.Confirmed == 0 && m.Delivered == 0:
-				continue // it may never have been stored
+				continue // the message may never have been stored
 			case m.Dead:
 				end, outcome = max(m.Settled, m.Delivered), data.Failed
 			case end == 0:
@@ -39,12 +40,13 @@ func (h History) EachMessage() iter.Seq[Job] {
 	}
 }
 
-// addMessages sorts the stored messages of a queue into Jobs and GivenUp. One that is still there when the
-// consumers begin to hurry counts as not done, and its time is a lower bound.
+// addMessages adds each stored message to either Jobs or GivenUp. A message that is still pending
+// when the consumers speed up to drain the queue counts as unfinished, so its latency is only a
+// lower bound.
 func (r *Run) addMessages() {
 	for j := range r.EachMessage() {
 		m := &r.Messages.Messages[j.index]
-		isGone := j.Outcome == data.Unknown && !m.Held // the run has emptied the queue, so it is not waiting
+		isGone := j.Outcome == data.Unknown && !m.Held // the queue was drained, so the message cannot still be waiting
 		switch {
 		case j.Outcome == data.Failed || isGone:
 			j.End = max(j.Start, cmp.Or(m.Removed, m.Times.Ended, m.Confirmed))
@@ -61,11 +63,13 @@ func (r *Run) addMessages() {
 	r.Jobs = sortedByStart(r.Jobs)
 }
 
-// Waiting returns all that make up the backlog.
+// Waiting returns all jobs that contribute to the backlog, including messages that the queue later
+// dropped.
 func (r *Run) Waiting() []Job { return slices.Concat(r.Jobs, r.GivenUp) }
 
-// acksWithoutResponse returns when consumers sent acknowledgements that got no answer, by queue and message.
-// It has only those after which the message was not delivered again, because they have taken effect.
+// acksWithoutResponse returns the send times of the consumer acknowledgements that received no
+// response, keyed by queue and message. It includes an acknowledgement only if the message was not
+// redelivered afterwards, which shows that the acknowledgement took effect.
 func (h History) acksWithoutResponse() map[[2]string]time.Duration {
 	sent := make(map[[2]string]time.Duration)
 	for _, o := range h.Operations {

@@ -1,5 +1,6 @@
-// Package served measures the service that the clients of a run got. Summaries, reports, studies and the
-// aspects of a comparison all use it, so a measure means the same in each.
+// Package served measures the service that clients received during a run, including latency,
+// throughput and availability. Summaries, reports, studies and the built-in comparisons all use it,
+// so each metric has the same definition everywhere.
 package served
 
 import (
@@ -15,69 +16,73 @@ import (
 	"quorumlab/sim"
 )
 
-// Span is a period of virtual time.
+// Span is an interval of virtual time.
 type Span struct{ Start, End time.Duration }
 
-// Forever is the end of a span that has none.
+// Forever is the End of a span that never ends.
 const Forever = time.Duration(math.MaxInt64)
 
-// Within returns the length of the part of the span that lies in another one.
+// Within returns the duration of the overlap between s and other.
 func (s Span) Within(other Span) time.Duration {
 	return max(0, min(s.End, other.End)-max(s.Start, other.Start))
 }
 
-// Contains reports whether a moment lies in the span, or at one of its ends.
+// Contains reports whether the given time lies within s, including its endpoints.
 func (s Span) Contains(at time.Duration) bool { return s.Start <= at && at <= s.End }
 
-// Length returns the time from start to end.
+// Length returns the duration of s.
 func (s Span) Length() time.Duration { return s.End - s.Start }
 
-// History is the part of a run's result that is measured.
+// History contains the data from a run that is needed to compute metrics.
 type History struct {
 	Operations []workload.Operation
-	Messages   *mqjudge.Record // of a queue, or nil
-	OwnClients bool            // the workload has a driver with clients of its own
+	Messages   *mqjudge.Record // nil unless the scenario has a queue or log
+	OwnClients bool            // whether the workload's driver provides custom clients
 	Faults     sim.Schedule
 
-	FirstLeader time.Duration // zero if there was none
-	Duration    time.Duration // in which clients start operations
-	Length      time.Duration // of the whole run
+	FirstLeader time.Duration // when the first leader was elected, or zero if there was no leader
+	Duration    time.Duration // how long clients keep starting new operations
+	Length      time.Duration // total length of the run
 }
 
-// Job is a request or a message. If its outcome is unknown, its span ends when the wait for it has ended.
+// Job is a unit of work whose latency can be measured: either a client request or a queued message.
+// If its outcome is unknown, its span ends when the wait was abandoned.
 type Job struct {
 	Span
 	Outcome data.Outcome
-	client  int // the number of its machine
-	index   int // in the history
+	client  int // client machine number
+	index   int // index into the history's operations or messages
 }
 
-// Operation returns the place of a request in History.Operations.
+// Operation returns the index of a request in History.Operations.
 func (j Job) Operation() int { return j.index }
 
-// Message returns the place of a queue's job in History.Messages.
+// Message returns the index of a queued message in History.Messages.
 func (j Job) Message() int { return j.index }
 
-// Machine returns the number of the job's client, 1 for C1.
+// Machine returns the number of the client that started the job, such as 1 for C1.
 func (j Job) Machine() int { return j.client }
 
-// Run is a history, prepared for measuring.
+// Run is a History that has been preprocessed for computing metrics.
 type Run struct {
 	History
-	// Requests are the operations for which a client wanted an answer, in the order of their starts.
+	// Requests lists the operations for which a client expected a response, in order of start time.
 	Requests []Job
-	// Jobs are what latency, throughput and backlog are about: the requests that were not refused, or for a
-	// queue, its messages from publish to acknowledgement. They are in the order of their starts.
+	// Jobs lists the units of work from which latency, throughput and backlog are computed, in
+	// order of start time. For a queue, these are the messages, from publish to acknowledgement.
+	// Otherwise, they are the requests that were not rejected.
 	Jobs []Job
-	// Window is the part of the run that is measured.
+	// Window is the measurement window, which excludes the warm-up.
 	Window Span
-	// GivenUp are the messages that a queue has dropped, lost or made dead letters, each until that happened.
+	// GivenUp lists the messages that a queue dropped, lost or dead-lettered. Each span ends when
+	// the message was removed.
 	GivenUp []Job
-	// FollowedUntil is how long the messages of a queue are followed, also beyond the window.
+	// FollowedUntil is the time until which a queue's messages are tracked. It may be later than
+	// the end of Window.
 	FollowedUntil time.Duration
 }
 
-// New prepares a history.
+// New preprocesses h and determines its measurement window.
 func New(h History) *Run {
 	r := &Run{History: h, Requests: h.requests()}
 	r.Window.End = min(h.Duration, h.Length)
@@ -104,7 +109,7 @@ func (h History) requests() []Job {
 		case o.Outcome != linearizability.OutcomeFailed:
 			j.Outcome = data.Unknown
 		case h.Messages != nil && !publishes(o):
-			continue // a working queue refuses an acknowledgement that comes too late
+			continue // rejecting a late acknowledgement is normal, and not a failure of the queue
 		default:
 			j.Outcome = data.Failed
 		}
@@ -121,8 +126,8 @@ func publishes(o workload.Operation) bool {
 	return false
 }
 
-// publishesOneWay reports whether the clients publish without waiting for an answer, as those of MQTT do. Their
-// messages arrive, but no publish ever has an outcome.
+// publishesOneWay reports whether the clients publish without waiting for a response, as MQTT
+// clients do. In that case, messages are delivered, but the outcome of every publish is unknown.
 func (h History) publishesOneWay() bool {
 	if h.Messages != nil || !h.OwnClients {
 		return false
@@ -141,8 +146,8 @@ func (h History) publishesOneWay() bool {
 	return arrived
 }
 
-// waitsForMessage reports whether an operation is a receive that lasts until there is a message. Its length
-// says how often messages are published, and not how fast the service is.
+// waitsForMessage reports whether o is a receive operation that blocks until a message is
+// available. Its duration reflects the publish rate rather than the speed of the service.
 func (h History) waitsForMessage(o workload.Operation) bool {
 	switch o.Input.(type) {
 	case linearizability.Receive, linearizability.Dequeue, linearizability.Poll:
@@ -159,17 +164,18 @@ func sortedByStart(jobs []Job) []Job {
 	return jobs
 }
 
-// endOfWarmUp returns when measuring begins. Protocols get their first leader at different times, and the
-// requests that pile up until then also delay later ones. So measuring begins at the first moment after that
-// election at which nothing is waiting. A busy cluster has no such moment, so the wait ends after a quarter of
-// the run, or at the first fault.
+// endOfWarmUp returns the start of the measurement window. Protocols elect their first leader at
+// different times, and the requests that accumulate until then also delay later requests. The
+// window therefore starts as soon as no job is pending after the first election. A busy cluster may
+// never be idle, so the warm-up also ends at the next fault, or after a quarter of the remaining
+// time.
 func (r *Run) endOfWarmUp() time.Duration {
 	elected := r.FirstLeader
 	if elected >= r.Window.End {
 		elected = 0
 	}
 	rest := r.Window.End - elected
-	if first := r.firstStart(); first >= elected { // nothing has piled up
+	if first := r.firstStart(); first >= elected { // no requests accumulated before the election
 		return min(first, elected+rest/2)
 	}
 	idle := elected
@@ -182,7 +188,8 @@ func (r *Run) endOfWarmUp() time.Duration {
 	return min(idle, elected+rest/4, r.nextFault(elected))
 }
 
-// firstStart returns when the clients began, or zero if they never did.
+// firstStart returns the time at which the clients started their first job, or zero if they never
+// did.
 func (r *Run) firstStart() time.Duration {
 	switch {
 	case r.Messages != nil && len(r.Jobs) > 0:
@@ -193,7 +200,8 @@ func (r *Run) firstStart() time.Duration {
 	return 0
 }
 
-// nextFault returns the first start of a fault after a moment, or Forever.
+// nextFault returns the start time of the first fault after the given time, or Forever if there is
+// no such fault.
 func (r *Run) nextFault(after time.Duration) time.Duration {
 	next := Forever
 	for _, f := range r.Faults {

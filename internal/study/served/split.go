@@ -2,8 +2,9 @@ package served
 
 import "quorumlab/plots/data"
 
-// Split returns a run for each group of jobs. All have the window and the requests of the whole
-// run. The name of a group must not be empty: the run with that name has no jobs.
+// Split partitions the jobs by group, and returns a Run for each group. Every Run keeps the window
+// and requests of r. The function groupOf must not return "", because that key is reserved for a
+// Run with no jobs.
 func (r *Run) Split(groupOf func(Job) string) map[string]*Run {
 	empty := *r
 	empty.Jobs = nil
@@ -27,7 +28,7 @@ func (r *Run) Split(groupOf func(Job) string) map[string]*Run {
 	}
 	if r.Messages == nil {
 		for _, j := range r.Requests {
-			if j.Outcome == data.Failed { // a group must not vanish because all its requests are refused
+			if j.Outcome == data.Failed { // keep the group even if all its requests were rejected
 				runOf(j)
 			}
 		}

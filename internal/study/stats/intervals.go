@@ -1,6 +1,7 @@
 package stats
 
-// HighestShare returns the probability of a hit with which so few hits in n trials have the probability tail.
+// HighestShare returns the Clopper-Pearson upper bound on a binomial proportion: the success
+// probability at which observing at most hits successes in n trials has probability tail.
 func HighestShare(hits, n int, tail float64) float64 {
 	if hits == n {
 		return 1
@@ -8,7 +9,8 @@ func HighestShare(hits, n int, tail float64) float64 {
 	return bisect(0, 1, func(p float64) bool { return BinomialAtMost(hits, n, p) > tail })
 }
 
-// PoissonVariance returns that of a mean, if each number that differs from a base is one event of that size.
+// PoissonVariance returns the variance of the mean of values, treating each value's deviation from
+// base as a single Poisson event of that weight.
 func PoissonVariance(values []float64, base float64) (variance float64) {
 	for _, v := range values {
 		weight := (v - base) / float64(len(values))
@@ -17,7 +19,9 @@ func PoissonVariance(values []float64, base float64) (variance float64) {
 	return variance
 }
 
-// GammaInterval returns the interval of a sum of events. Its upper end allows for one more event of a weight.
+// GammaInterval returns the confidence interval for a weighted sum of Poisson counts, using the
+// gamma method of Fay and Feuer. The upper bound allows for one additional event of the given
+// weight.
 func GammaInterval(sum, variance, weight, level float64) (low, high float64) {
 	tail := (1 - level) / 2
 	if sum > 0 {

@@ -8,16 +8,17 @@ import (
 	"quorumlab/sim"
 )
 
-// Absences records when each client is down or paused.
+// Absences records the periods in which each client is down or paused.
 type Absences struct {
 	world    *sim.World
-	byClient [][]served.Span // C1 first
-	// An event comes before its effect, so the clients are examined at the next one.
+	byClient [][]served.Span // indexed by client number - 1
+	// Events are observed before they take effect, so the clients' state is checked at the
+	// following event.
 	changed   bool
 	changedAt time.Duration
 }
 
-// ObserveAbsences begins to watch a run.
+// ObserveAbsences starts recording when the clients in w are down or paused.
 func ObserveAbsences(w *sim.World, clients int) *Absences {
 	a := &Absences{world: w, byClient: make([][]served.Span, clients)}
 	w.Observe(a)
@@ -52,7 +53,8 @@ func (a *Absences) examine() {
 	}
 }
 
-// Of returns the absences of the client with a number, in order.
+// Of returns the periods in which the given client was down or paused, in order. Clients are
+// numbered from 1.
 func (a *Absences) Of(client int) []served.Span {
 	if a == nil || client < 1 || client > len(a.byClient) {
 		return nil

@@ -1,3 +1,3 @@
-// Package watch follows the events of a run for the measures of a study: traffic, leaders, elections, Followers and
-// absent clients.
+// Package watch provides simulator observers that collect the data for a study's metrics: network
+// traffic, leadership, elections, follower lag and client downtime.
 package watch

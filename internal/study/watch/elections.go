@@ -7,28 +7,31 @@ import (
 	"quorumlab/sim"
 )
 
-// Elections numbers the elections of a run, from the terms that the servers report.
+// Elections identifies and numbers the elections in a run, based on the terms that the servers
+// report.
 //
-// In Raft, an election is a term. In Paxos, rivals have different ballots. So a new term belongs to the
-// election after the last one that its candidate knew of, and rivals who don't know of each other share one.
-// A pre-vote changes no term, and is no election.
+// In Raft, each term is one election, but in Paxos, competing candidates use different ballots. To
+// handle both, a new term is assigned to the election after the latest one that its candidate knew
+// about. Candidates that are unaware of each other therefore share an election. A pre-vote does not
+// change the term, so it is not an election.
 type Elections struct {
 	world  *sim.World
 	ofTerm map[uint64]int
-	began  []time.Duration // of election 1, 2, 3, ...
+	began  []time.Duration // start time of each election, indexed by election number - 1
 
-	known    map[node.ID]int   // the last election that each server knows of
-	calledIn map[uint64]int    // for each call for votes, the election that its sender knew of before
-	votedIn  map[uint64]uint64 // for each vote, the term of its sender
-	Reports  bool              // the servers report their terms
+	known    map[node.ID]int   // latest election that each server knows about
+	calledIn map[uint64]int    // for each vote request, the latest election that its sender knew about
+	votedIn  map[uint64]uint64 // for each vote response, the sender's term
+	Reports  bool              // whether the servers report their terms
 
-	// The handler that was called last is examined at the next event, when the call has had its effect.
+	// Events are observed before they take effect, so the most recently called handler is inspected
+	// at the following event.
 	called   node.ID
 	calledAt time.Duration
-	previous int // the election that a new term of that server follows
+	previous int // the election that precedes any new term that this handler reports
 }
 
-// ObserveElections begins to watch a run.
+// ObserveElections starts recording the elections in w.
 func ObserveElections(w *sim.World) *Elections {
 	e := &Elections{
 		world:    w,
@@ -54,11 +57,12 @@ func (e *Elections) Observe(event *sim.Event) {
 	e.called = event.Machine
 	e.calledAt = event.At
 	e.previous = e.known[event.Machine]
-	// A voter may report a term before its candidate does.
+	// A voter may report a new term before the candidate does.
 	if previous, ok := e.calledIn[event.MessageID]; ok && event.Kind == sim.Delivered {
 		e.previous = previous
 	}
-	// A vote or a refusal tells a candidate of an election, even if its own term stays behind.
+	// A vote or rejection informs a candidate about an election, even if the candidate does not
+	// adopt the voter's term.
 	if term, ok := e.votedIn[event.MessageID]; ok && event.Kind == sim.Delivered {
 		e.known[event.Machine] = max(e.known[event.Machine], e.ofTerm[term])
 	}
@@ -95,7 +99,8 @@ func (e *Elections) examineLastCall() {
 	e.known[id] = max(e.known[id], e.ofTerm[term])
 }
 
-// Failed returns the number of elections without a winner after which another one has begun, up to a moment.
+// Failed returns the number of elections that had no winner and were followed by another election
+// no later than until. The argument termsWon lists the terms in which a leader was elected.
 func (e *Elections) Failed(termsWon []uint64, until time.Duration) (n int) {
 	won := make(map[int]bool)
 	for _, term := range termsWon {

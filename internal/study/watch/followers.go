@@ -8,20 +8,22 @@ import (
 	"quorumlab/sim"
 )
 
-// Followers records how many committed entries the slowest member has not yet applied.
+// Followers records follower lag: the number of committed entries that the slowest member has not
+// yet applied.
 type Followers struct {
 	world      *sim.World
 	members    []node.ID
-	applied    map[node.ID]uint64 // a server that is down keeps its number
-	committed  uint64             // as far as any server has known
-	hasApplied bool               // some server has reported that
+	applied    map[node.ID]uint64 // each server's applied index; retained while the server is down
+	committed  uint64             // highest commit index that any server has reported
+	hasApplied bool               // whether any server has reported a non-zero applied index
 	changes    []lagChange
 
-	// The handler that was called last is examined at the next event, when the call has had its effect.
+	// Events are observed before they take effect, so the most recently called handler is inspected
+	// at the following event.
 	called   node.StatusReporter
 	calledID node.ID
 	calledAt time.Duration
-	starts   bool // that handler didn't exist yet
+	starts   bool // the server was starting, so its handler did not exist yet
 }
 
 type lagChange struct {
@@ -29,7 +31,7 @@ type lagChange struct {
 	entries uint64
 }
 
-// ObserveFollowers begins to watch a run.
+// ObserveFollowers starts recording the follower lag in w.
 func ObserveFollowers(w *sim.World, servers int) *Followers {
 	f := &Followers{world: w, applied: make(map[node.ID]uint64)}
 	for i := range servers {
@@ -73,10 +75,11 @@ func (f *Followers) examine(status node.Status) {
 	}
 }
 
-// HasApplied reports whether some server has said that it has applied an entry.
+// HasApplied reports whether any server has reported applying an entry.
 func (f *Followers) HasApplied() bool { return f.hasApplied }
 
-// MeanLag returns the mean number of entries in a window. It returns false if no server reports its status.
+// MeanLag returns the time-averaged follower lag during the window, in entries. It returns false if
+// no server reports its status.
 func (f *Followers) MeanLag(window served.Span) (entries float64, known bool) {
 	sum := 0.0
 	for i, change := range f.changes {

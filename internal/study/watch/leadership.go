@@ -10,28 +10,30 @@ import (
 	"quorumlab/sim"
 )
 
-// Leadership records when no leader is connected to a quorum that can commit.
+// Leadership records the periods in which no leader is connected to a write quorum.
 //
-// The simulator publishes an event before it has its effect. So the cluster is examined when time moves
-// on, and what is found there has been so since the previous event.
+// The simulator publishes each event before it takes effect. The cluster is therefore inspected
+// whenever time advances, and the observed state is dated back to the previous event.
 type Leadership struct {
 	world   *sim.World
-	servers []node.ID // that have ever started
+	servers []node.ID // every server that has ever started
 	members []node.ID
-	quorum  int // zero is a majority of the members
+	quorum  int // size of the write quorum; zero means a majority of the members
 	cut     map[[2]node.ID]bool
-	CanLead bool // the servers say whether they lead
-	// LinksChanged is called too, because a world has only one watcher of its links. It may be nil.
+	CanLead bool // whether the servers implement node.Leader
+	// LinksChanged, if not nil, is called whenever connectivity changes. It exists because a world
+	// supports only one link watcher.
 	LinksChanged func(connected func(from, to node.ID) bool)
 
 	lastEvent  time.Duration
 	hasLeader  bool
-	Leaderless []served.Span // the last one has no end while no server leads
+	Leaderless []served.Span // periods without a working leader; an ongoing period ends at served.Forever
 	hasQuorum  bool
-	NoQuorum   []served.Span // likewise, while no server could
+	NoQuorum   []served.Span // like Leaderless, but for periods in which no server could reach a quorum
 }
 
-// ObserveLeadership begins to watch a cluster. A write quorum of zero is a majority.
+// ObserveLeadership starts recording the leaderless periods in w. If writeQuorum is zero, a
+// majority is required.
 func ObserveLeadership(w *sim.World, servers, writeQuorum int) *Leadership {
 	l := &Leadership{world: w, cut: make(map[[2]node.ID]bool), Leaderless: []served.Span{{End: served.Forever}}, hasQuorum: true}
 	l.quorum = writeQuorum
@@ -70,14 +72,15 @@ func (l *Leadership) noteLinks(connected func(from, to node.ID) bool) {
 	}
 }
 
-// Finish examines the last event of a run. That is no longer possible if final reads have continued it.
+// Finish records the effect of the run's last event. It does nothing if the simulation has
+// continued past length for the final reads, because the state at that time is no longer available.
 func (l *Leadership) Finish(length time.Duration) {
 	if l.world.Now() == length {
 		l.advance(served.Forever)
 	}
 }
 
-// advance records what the events before a moment have done.
+// advance records the effects of the events before now.
 func (l *Leadership) advance(now time.Duration) {
 	if now == l.lastEvent {
 		return
@@ -91,7 +94,8 @@ func (l *Leadership) advance(now time.Duration) {
 	l.lastEvent = now
 }
 
-// withChange ends or begins a period in which the cluster lacks something, if that has changed.
+// withChange updates a list of periods in which a condition is false. It closes the last period if
+// the condition has become true, and opens a new period if it has become false.
 func withChange(periods []served.Span, had, has bool, at time.Duration) []served.Span {
 	switch {
 	case has && !had:
@@ -102,7 +106,8 @@ func withChange(periods []served.Span, had, has bool, at time.Duration) []served
 	return periods
 }
 
-// couldLead reports whether a server reaches enough others to be elected, and then to commit.
+// couldLead reports whether server id can reach enough members both to win an election and to
+// commit entries.
 func (l *Leadership) couldLead(id node.ID) bool {
 	needed := len(l.members)/2 + 1
 	if l.quorum > 0 {
@@ -111,14 +116,14 @@ func (l *Leadership) couldLead(id node.ID) bool {
 	return l.isRunning(id) && l.reached(id, l.members) >= needed
 }
 
-// leaderWorks reports whether a server leads and is connected to a quorum. A leader that is cut off
-// or paused may still believe that it leads, but can't commit anything.
+// leaderWorks reports whether there is a running leader that is connected to a quorum. An isolated
+// or paused server may still believe that it is the leader, but cannot commit anything.
 func (l *Leadership) leaderWorks() bool {
 	leader := l.world.Leader()
 	if leader == 0 || !l.isRunning(leader) {
 		return false
 	}
-	if l.reached(leader, l.servers) == len(l.servers) { // saves asking for the members
+	if l.reached(leader, l.servers) == len(l.servers) { // fast path: no need to query the membership
 		return true
 	}
 	if reporter, ok := l.world.Handler(leader).(node.StatusReporter); ok {
@@ -129,7 +134,8 @@ func (l *Leadership) leaderWorks() bool {
 	return l.reached(leader, l.members) >= cmp.Or(l.quorum, len(l.members)/2+1)
 }
 
-// reached returns how many of some servers can answer the leader.
+// reached returns how many of the given servers are running and connected to leader in both
+// directions.
 func (l *Leadership) reached(leader node.ID, servers []node.ID) (n int) {
 	for _, id := range servers {
 		if l.isRunning(id) && !l.cut[[2]node.ID{leader, id}] {

@@ -9,22 +9,23 @@ import (
 	"quorumlab/sim"
 )
 
-// Heartbeats finds the messages that a server sends when its heartbeat timer expires, and their answers.
-// An idle cluster sends them too, so they are no cost of a command.
+// Heartbeats identifies the messages that a server sends when its heartbeat timer expires, and the
+// responses to them. An idle cluster also sends these messages, so they are excluded from the cost
+// of a command.
 type Heartbeats struct {
-	handling []bool          // by server: whether it is handling that timer or such a message
-	inFlight map[uint64]bool // by the ID of the message
+	handling []bool          // whether each server is handling its heartbeat timer or a heartbeat
+	inFlight map[uint64]bool // IDs of the heartbeats in flight
 }
 
-// HeartbeatEvents are the kinds of event that [Heartbeats.Sends] has to see.
+// HeartbeatEvents lists the kinds of event that must be passed to [Heartbeats.Sends].
 var HeartbeatEvents = []sim.Kind{sim.Sent, sim.Delivered, sim.Expired, sim.Synced, sim.Started}
 
-// NewHeartbeats returns a Heartbeats for one run.
+// NewHeartbeats returns a Heartbeats for use in a single run.
 func NewHeartbeats() *Heartbeats {
 	return &Heartbeats{handling: make([]bool, workload.ClientID(1)), inFlight: make(map[uint64]bool)}
 }
 
-// Sends reports whether an event sends a heartbeat, or an answer to one.
+// Sends reports whether e is a send event for a heartbeat or a heartbeat response.
 func (h *Heartbeats) Sends(e *sim.Event) bool {
 	if !isServer(e.Machine) {
 		return false
@@ -50,7 +51,7 @@ func (h *Heartbeats) Sends(e *sim.Event) bool {
 	return false
 }
 
-// IsBetweenServers reports whether an event sends a message from one server to another.
+// IsBetweenServers reports whether e is a send event for a message from one server to another.
 func IsBetweenServers(e *sim.Event) bool {
 	return e.Kind == sim.Sent && isServer(e.Machine) && isServer(e.Peer) && e.Machine != e.Peer
 }
@@ -64,23 +65,24 @@ func contentOf(m node.Message) node.Content {
 	return node.Content{}
 }
 
-// Traffic records the messages between servers.
+// Traffic records the messages sent between servers.
 type Traffic struct {
-	Sent       []Sending // except heartbeats and their answers
+	Sent       []Sending // excludes heartbeats and their responses
 	Heartbeats int
-	Unsized    bool // some messages don't say how large they are
+	Unsized    bool // whether any message did not implement node.Sizer
 }
 
-// Sending is a message between servers.
+// Sending records the time and size of a message sent between servers.
 type Sending struct {
 	At    time.Duration
 	Bytes int
 }
 
-// AssumedSize is what the simulator assumes for a message that is no node.Sizer.
+// AssumedSize is the size in bytes that the simulator assumes for a message that does not implement
+// node.Sizer.
 const AssumedSize = 64
 
-// ObserveTraffic begins to watch a run.
+// ObserveTraffic starts recording the messages sent between the servers in w.
 func ObserveTraffic(w *sim.World) *Traffic {
 	t, heartbeats := &Traffic{}, NewHeartbeats()
 	w.Observe(sim.ObserverFunc(func(e *sim.Event) {
