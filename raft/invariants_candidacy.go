@@ -54,7 +54,7 @@ func (inv *Invariants) checkPreVotes(h *recorded, s *Server, restarted bool) err
 			}
 		}
 		if len(group) > 0 && could < majority(len(group)) {
-			return violation(preVotes, "server %d became a candidate in term %d, but only %d of %v (including itself) could have granted a pre-vote; the rest were unreachable or still heard from a leader",
+			return violation(preVotes, "server %d became a candidate in term %d, but only %d of %v (including itself) could have granted it a pre-vote",
 				h.id, s.currentTerm, could, group)
 		}
 	}
