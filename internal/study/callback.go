@@ -21,10 +21,10 @@ func (e *CallbackError) Error() string { return e.text }
 func callUser(name string, call func()) error {
 	ended := make(chan error)
 	go func() {
-		err := errors.New(name + " has stopped the test")
+		err := errors.New(name + " stopped the test")
 		defer func() {
 			if value := recover(); value != nil {
-				err = fmt.Errorf("%s has panicked: %v\n%s", name, value, debug.Stack())
+				err = fmt.Errorf("%s panicked: %v\n%s", name, value, debug.Stack())
 			}
 			ended <- err
 		}()

@@ -100,7 +100,7 @@ func (d distribution) quantile(q float64) Estimate {
 // the percentile is taken across the operations of all runs.
 func (t *Table) Percentile(p lab.Protocol, m Measure, percent float64, values ...any) Estimate {
 	if !(percent >= 0 && percent <= 100) {
-		panic(fmt.Sprintf("%v is no percentile; want a number from 0 to 100", percent))
+		panic(fmt.Sprintf("invalid percentile %v; want a number from 0 to 100", percent))
 	}
 	row := t.row(m, values)
 	position := slices.IndexFunc(t.rowsOf(m), func(r Row) bool { return r.Vary == row.Vary && r.By == row.By })
@@ -150,7 +150,7 @@ func (t *Table) distributionPanels() []Panel {
 func (t *Table) addDistributionAxes(panels []Panel, m Measure) {
 	x := RunsAxis()
 	if m.isLatency {
-		x = ninesAxis("percentile of the "+t.jobs(), panels)
+		x = ninesAxis("percentile of "+t.jobs(), panels)
 	}
 	y := axisAround(panels, withUnit(t.labelOf(m), t.unitOf(m)), m)
 	for i := range panels {
@@ -160,7 +160,7 @@ func (t *Table) addDistributionAxes(panels []Panel, m Measure) {
 
 // RunsAxis returns the percentile axis for a distribution across runs.
 func RunsAxis() Axis {
-	return Axis{Label: "percentile of the runs", Max: 100, Ticks: []float64{0, 25, 50, 75, 100}}
+	return Axis{Label: "percentile of runs", Max: 100, Ticks: []float64{0, 25, 50, 75, 100}}
 }
 
 // jobs returns the plural noun for the things whose latency is measured: "messages" for a queue,
@@ -238,11 +238,11 @@ func ninesAxis(label string, panels []Panel) Axis {
 func (t *Table) distributionCaption() (sentences []string) {
 	measures := t.plan.study.distributed()
 	if slices.ContainsFunc(measures, func(m Measure) bool { return !m.isLatency }) {
-		sentences = append(sentences, fmt.Sprintf("A curve over the runs has its %d runs in ascending order.", t.Seeds))
+		sentences = append(sentences, fmt.Sprintf("Each per-run curve shows its %d runs in ascending order.", t.Seeds))
 	}
 	if slices.ContainsFunc(measures, func(m Measure) bool { return m.isLatency }) {
-		const format = "A curve of latency has the %s of all %d seeds, and ends where only %d are slower."
+		const format = "Each latency curve pools the %s of all %d seeds, and ends where only %d slower samples remain."
 		sentences = append(sentences, fmt.Sprintf(format, t.jobs(), t.Seeds, latency.LeastBeyond))
 	}
-	return append(sentences, "Bands are 95 % intervals of each percentile, where there are enough runs.")
+	return append(sentences, "Bands show the 95 % confidence interval of each percentile, where there are enough runs.")
 }

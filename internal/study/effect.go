@@ -16,7 +16,7 @@ import (
 func (t *Table) effectNotes(protocol int) (notes []string) {
 	s, name := t.plan.study, t.Protocols[protocol]
 	values := len(s.Vary.orOne())
-	const same = "%s has no effect on %s here: its runs are the same with each value."
+	const same = "%s has no effect on %s in this scenario: the runs are identical for every value."
 	needsNote := func(v Variable) bool {
 		return len(v.values) > 1 && v.grouping == "" && !slices.Contains(t.ignored(), ignoredVariable{v.name, protocol})
 	}
@@ -30,7 +30,7 @@ func (t *Table) effectNotes(protocol int) (notes []string) {
 		return notes
 	}
 	for _, setting := range t.plan.idleSettings()[protocol] {
-		notes = append(notes, fmt.Sprintf("%s has no effect on %s in the first %d seeds: their runs are the same without it.", setting, name, FewestSeeds))
+		notes = append(notes, fmt.Sprintf("%s has no effect on %s in the first %d seeds: the runs are identical without it.", setting, name, FewestSeeds))
 	}
 	return notes
 }
@@ -118,7 +118,7 @@ func (s Study) scenarioWithout(setting string, named lab.Scenario, at position, 
 	return s.scenarioAt(at.vary, at.by)
 }
 
-var errLonger = errors.New("the run has more events than the one that it is compared with")
+var errLonger = errors.New("the run has more events than the reference run")
 
 // sameRunAs returns a function that reports whether another scenario and protocol produce the same
 // run as s and p. Removing a setting can make a run far more expensive, so the other run is aborted

@@ -22,8 +22,8 @@ func (t *Table) ignoredWarnings() (all []warning) {
 	for _, v := range t.ignored() {
 		name := t.Protocols[v.protocol]
 		all = append(all, warning{
-			brief: fmt.Sprintf("%s ignores the setting %s.", name, v.name),
-			text: fmt.Sprintf("%s has no effect on %s here: its servers do the same with each value. If they should use it, read lab.Settings in the protocol's Server.",
+			brief: fmt.Sprintf("%s ignores the %s setting.", name, v.name),
+			text: fmt.Sprintf("%s has no effect on %s in this scenario: its servers behave identically for every value. To use the setting, read lab.Settings in the protocol's Server function.",
 				v.name, name),
 		})
 	}

@@ -127,7 +127,7 @@ func (in *investigation) try(f *finding, e experiment, s side) controlled {
 	return c
 }
 
-var errControlFailed = errors.New("a run of a control has failed")
+var errControlFailed = errors.New("a control experiment failed")
 
 // repeat reruns a data point under experiment e, and returns the outcome of each seed, or nil on
 // failure. The outcomes are cached and shared by all metrics.
@@ -137,7 +137,7 @@ func (in *investigation) repeat(e experiment, position, protocol int) []*outcome
 		return known
 	}
 	if len(in.repeats) == maxRepeats {
-		in.noteObstacle("The study has reached its limit of experiments. Ask for fewer measures at once.")
+		in.noteObstacle("The study reached its limit on control experiments. Measure fewer metrics at a time.")
 		return nil
 	}
 	in.repeats[key] = nil
@@ -176,7 +176,7 @@ func (in *investigation) runControl(e experiment, at position, protocol int, see
 	})
 	defer seen.causes.Release()
 	if err != nil {
-		return nil, fmt.Errorf("%w: %s %s, seed %d: %v", errControlFailed, in.Protocols[protocol], e.control, seed, err)
+		return nil, fmt.Errorf("%w: %s %s, seed %d: %v", errControlFailed, in.Protocols[protocol], displayName(e.control), seed, err)
 	}
 	result.Faults = original.Causes.faults // the original faults determine the start of the measurement window
 	return newRun(result, seen).inGroup(in.plan.study.GroupBy, at).outcome(in.measures), nil

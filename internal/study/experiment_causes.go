@@ -1,6 +1,7 @@
 package study
 
 import (
+	"cmp"
 	"math"
 	"slices"
 
@@ -129,6 +130,22 @@ var (
 		jobParts:    replicating,
 	}
 )
+
+// displayNames overrides how some causes and control experiments are shown to readers. The keys
+// appear in JSON output, so they must not change.
+var displayNames = map[string]string{
+	competingCandidates.cause: "competing candidates",
+	placement.cause:           "leader placement",
+	formats.cause:             "the implementations' message formats",
+	formats.control:           "with identical message formats",
+	transfers.cause:           "Raft accepts no requests during a leadership transfer",
+	transfers.control:         "with Paxos also pausing during transfers",
+	holes.control:             "with acceptors that reply in order",
+	withoutLoss:               "without network loss",
+}
+
+// displayName returns the text to show for a cause or a control experiment.
+func displayName(name string) string { return cmp.Or(displayNames[name], name) }
 
 func timeOfElections(parts ...critical.Part) func(o *outcome) float64 {
 	return func(o *outcome) float64 { return o.Causes.elections.time(parts...) }

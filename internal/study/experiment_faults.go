@@ -105,7 +105,10 @@ type suspects struct {
 	all    experiment
 }
 
-const anyFaults = "any faults"
+const (
+	anyFaults   = "any faults"
+	withoutLoss = "without the network's loss"
+)
 
 func omittingOne(name string, index int) experiment {
 	e := omitting(name, func(other int, _ sim.Fault) bool { return other == index })
@@ -129,7 +132,7 @@ func (t *Table) suspectsAt(position int) (s suspects) {
 	s.all = omitting(anyFaults, func(int, sim.Fault) bool { return true })
 	switch {
 	case slices.ContainsFunc(runs, func(o *outcome) bool { return o.Causes.hasLossyNetwork }):
-		loss := experiment{cause: "lost messages", control: "without the network's loss", noLoss: true}
+		loss := experiment{cause: "lost messages", control: withoutLoss, noLoss: true}
 		s.singles = slices.Insert(s.singles, 0, loss)
 		s.all.control += " or loss"
 		s.all.noLoss = true

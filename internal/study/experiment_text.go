@@ -50,7 +50,7 @@ func (t *Table) addControls(panel *Panel, rows []Row, by string) {
 			continue
 		}
 		for _, points := range f.proofs() {
-			control := Control{Label: points[0].control}
+			control := Control{Label: displayName(points[0].control)}
 			for _, c := range points {
 				curve := t.newCurve(c.original.protocol, by)
 				curve.Points = []Point{t.controlPoint(c, place)}
@@ -123,9 +123,9 @@ func (t *Table) tablesOfExperiments(m Measure) []string {
 	if len(records) == 0 {
 		return nil
 	}
-	rows := t.tableOfPoints("as it is", "repeated", "experiment")
+	rows := t.tableOfPoints("original", "rerun", "experiment")
 	for _, r := range records {
-		rows.Add(append(t.cellsOf(r.pointName), valueText(r.before), r.after, r.Control)...)
+		rows.Add(append(t.cellsOf(r.pointName), valueText(r.before), r.after, displayName(r.Control))...)
 	}
-	return []string{fmt.Sprintf("experiments on the %s\n%s", withUnit(t.labelOf(m), t.unitOf(m)), rows)}
+	return []string{fmt.Sprintf("control experiments for the %s\n%s", withUnit(t.labelOf(m), t.unitOf(m)), rows)}
 }

@@ -56,7 +56,7 @@ func (t *Table) faultsSetup() (parts []string) {
 	isFaults := func(setting string) bool { return strings.HasPrefix(setting, faultsName+"=") }
 	differs := func(at position) bool { return at.scenario.Duration != first.Duration }
 	if slices.ContainsFunc(set, isFaults) && !slices.ContainsFunc(t.plan.positions, differs) {
-		parts = append(parts, fmt.Sprintf("runs of %g s", first.Duration.Seconds()))
+		parts = append(parts, fmt.Sprintf("%g s runs", first.Duration.Seconds()))
 	}
 	return parts
 }
@@ -80,7 +80,7 @@ func (t *Table) missedFaults(position, protocol int) []string {
 	// then be mislabelled.
 	i := slices.IndexFunc(own.Faults, func(f evidence.Fault) bool { return f.Obstacle == evidence.InGuarantees })
 	if len(missing) == 0 && i >= 0 && !own.Waived {
-		return []string{fmt.Sprintf("The fault %q goes beyond the protocol's promises. %s", own.Faults[i].Name, own.Faults[i].Why)}
+		return []string{fmt.Sprintf("The fault %q exceeds the protocol's guarantees. %s", own.Faults[i].Name, own.Faults[i].Why)}
 	}
 	return missing
 }

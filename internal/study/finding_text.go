@@ -77,7 +77,7 @@ func (t *Table) explain(f *finding) string {
 	var sentences []string
 	switch {
 	case f.explained != nil:
-		sentences = []string{capitalised(f.explained.subject.cause) + "."}
+		sentences = []string{capitalised(displayName(f.explained.subject.cause)) + "."}
 	case f.hasOneCause():
 		sentences = []string{"The cause is " + f.blamed[0].cause + "."}
 	}
@@ -130,9 +130,9 @@ func (t *Table) otherPoints(f *finding) []string {
 	case t.omittedOverload(f) != "": // an overloaded point shows that the variable does have an effect
 		return nil
 	case f.isFlat:
-		return []string{fmt.Sprintf("Varying %s hardly changes the %s%s.", list(names), label, t.overWholeRun())}
+		return []string{fmt.Sprintf("Varying %s has little effect on the %s%s.", list(names), label, t.overWholeRun())}
 	}
-	return []string{fmt.Sprintf("It is undecided whether varying %s changes the %s%s.", list(names), label, t.overWholeRun())}
+	return []string{fmt.Sprintf("The effect of %s on the %s%s is inconclusive.", list(names), label, t.overWholeRun())}
 }
 
 // overWholeRun returns a qualifier for statements that a variable has no effect. It is needed if
@@ -164,9 +164,9 @@ func (t *Table) omittedOverload(f *finding) string {
 // verdictSentence returns a sentence that states where two protocols differ most.
 func (t *Table) verdictSentence(f *finding) string {
 	m, other := f.subject.row.Measure, max(f.subject.protocol, f.other.protocol)
-	lead := t.Protocols[0] + " and " + t.Protocols[other] + " are different in " + t.labelOf(m)
+	lead := t.Protocols[0] + " and " + t.Protocols[other] + " differ in " + t.labelOf(m)
 	if len(t.rowsWith(Different, m, other)) > 1 {
-		lead += ", most"
+		lead += ", most of all"
 	}
 	return fmt.Sprintf("%s: %s.", withSettings(lead, t.plan.describe(f.subject.row.at)), t.bothValues(f))
 }
@@ -244,13 +244,13 @@ func (t *Table) quantities(m Measure, a, b Estimate) string {
 
 // proof returns a sentence that describes the control experiment that explains a difference.
 func (t *Table) proof(p pair) string {
-	outcome := "most of the difference is gone"
+	outcome := "most of the difference disappears"
 	if t.remainder(p).Verdict == Alike {
-		outcome = "they are alike"
+		outcome = "the protocols are equivalent"
 	}
 	points := p.inOrder()
 	values := t.quantities(p.subject.original.row.Measure, points[0].estimate, points[1].estimate)
-	return fmt.Sprintf("%s, %s: %s.", capitalised(p.subject.control), outcome, values)
+	return fmt.Sprintf("%s, %s: %s.", capitalised(displayName(p.subject.control)), outcome, values)
 }
 
 // lackOfCause returns a sentence stating that no control experiment explained the difference in f.
@@ -260,9 +260,9 @@ func (t *Table) lackOfCause(f *finding) []string {
 	case f.kind != ofProtocols || !t.investigated || f.subject.row.Measure.isCustom:
 		return nil
 	case f.isIncomplete:
-		return []string{"No known cause explains the difference, but not all could be tested."}
+		return []string{"No known cause explains the difference, but some causes could not be tested."}
 	case f.needsSeeds:
-		return []string{"No known cause explains the difference with these seeds; more may show one."}
+		return []string{"No known cause explains the difference, but more seeds may reveal one."}
 	}
 	return []string{"No known cause explains the difference."}
 }
@@ -273,7 +273,7 @@ func (t *Table) faultSentences(f *finding) (sentences []string) {
 	m, subject := f.subject.row.Measure, "it"
 	switch f.kind {
 	case ofProtocols:
-		subject = t.Protocols[f.subject.protocol] + "'s number"
+		subject = t.Protocols[f.subject.protocol] + "'s result"
 	case ofCurve:
 		subject = "the result"
 		if t.variableOfCurve(f).name != faultsName { // if the faults are varied, the sentence would name the fault twice
@@ -286,7 +286,7 @@ func (t *Table) faultSentences(f *finding) (sentences []string) {
 		}
 	}
 	for i, points := range f.proofs() {
-		control := points[0].control
+		control := displayName(points[0].control)
 		if i == 0 && f.hasOneCause() && points[0].isOneFault { // the paragraph has already named the fault
 			control = "without that fault"
 		}
@@ -294,7 +294,7 @@ func (t *Table) faultSentences(f *finding) (sentences []string) {
 		subject = "it"
 	}
 	if f.isShared {
-		sentences = append(sentences, "These seeds show no single fault that explains most of that.")
+		sentences = append(sentences, "With these seeds, no single fault explains most of the effect.")
 	}
 	switch all := f.withoutFaults; {
 	case sentences != nil, all == nil, math.IsNaN(all.estimate.Value):
@@ -302,5 +302,5 @@ func (t *Table) faultSentences(f *finding) (sentences []string) {
 	case t.effectOf(*all, 1).Verdict == Alike, all.shift() == 0 && !all.estimate.AtLeast:
 		return []string{fmt.Sprintf("Without any faults, %s is about the same.", subject)}
 	}
-	return []string{fmt.Sprintf("It is undecided whether faults matter for %s.", subject)}
+	return []string{fmt.Sprintf("The effect of the faults on %s is inconclusive.", subject)}
 }

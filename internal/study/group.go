@@ -134,15 +134,15 @@ func (p *Plan) validateGrouping() error {
 	case s.GroupBy == "":
 		return nil
 	case s.GroupBy != OperationKind && s.GroupBy != ClientRegion:
-		return names.Errorf(field, "%.40q is unknown; want %s or %s", s.GroupBy, OperationKind, ClientRegion)
+		return names.Errorf(field, "unknown grouping %.40q; want %s or %s", s.GroupBy, OperationKind, ClientRegion)
 	case other >= 0:
-		return names.Errorf(field, "splits only the mean and the percentiles of latency; measure %s in another study", s.Measure[other].name)
+		return names.Errorf(field, "only the mean and percentile latencies can be grouped; measure %s in a separate study", s.Measure[other].name)
 	case s.By.isSet():
-		return names.Errorf(field, "groups and two varied settings don't fit into one figure; vary only one")
+		return names.Errorf(field, "cannot combine grouping with two varied settings; vary only one setting")
 	case s.Vary.name == string(s.GroupBy):
-		return names.Errorf(field, "the groups and Vary are both named %q; give Vary another label", s.Vary.name)
+		return names.Errorf(field, "the grouping and Vary are both named %q; use a different label for Vary", s.Vary.name)
 	case s.GroupBy == OperationKind && p.isQueue:
-		return names.Errorf(field, "the latency of a queue is that of its messages, which have no kinds; group by %s, or measure %s", ClientRegion, ConfirmTime.name)
+		return names.Errorf(field, "a queue's latency is measured per message, so it cannot be grouped by operation; group by %s, or measure %s", ClientRegion, ConfirmTime.name)
 	case s.GroupBy == ClientRegion && !slices.ContainsFunc(p.positions, hasRegions):
 		return names.Errorf(field, "the scenario has no regions; add %s", s.option("--set regions=cloud", `them with With("regions=cloud")`))
 	}
@@ -153,10 +153,10 @@ func (p *Plan) validateGrouping() error {
 func (p *Plan) validateGroups() error {
 	groups := p.groupNames()
 	if p.study.GroupBy == OperationKind && slices.Equal(groups, []string{otherGroup}) {
-		return names.Errorf("group-by", "the operations of this scenario have no kinds; want operations that begin with a word, as in read()")
+		return names.Errorf("group-by", "the scenario's operations have no names; want operations whose description starts with a word, such as read()")
 	}
 	if p.study.GroupBy == ClientRegion && slices.Equal(groups, []string{noRegion}) {
-		return names.Errorf("group-by", "the runs of this scenario have no regions; choose one with regions")
+		return names.Errorf("group-by", "the scenario's runs have no regions; choose a scenario with regions")
 	}
 	return p.validateGroupCount(len(groups))
 }
@@ -236,9 +236,9 @@ func (p *Plan) withGroups() *Plan {
 func (p *Plan) withoutGroups() *Plan { return cmp.Or(p.ungrouped, p) }
 
 func (g Grouping) variable(groups []string) Variable {
-	v := Variable{name: string(g), label: "kind of operation", grouping: g}
+	v := Variable{name: string(g), label: "operation type", grouping: g}
 	if g == ClientRegion {
-		v.label = "client's region"
+		v.label = "client region"
 	}
 	v.read = func(raw any) value { return value{text: fmt.Sprint(raw), number: math.NaN()} }
 	if len(groups) == 0 { // the table needs at least one row to report the missing data

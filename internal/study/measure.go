@@ -59,14 +59,14 @@ func (m Measure) growsWithBacklog() bool { return m.isLatency || m.isBacklog }
 // if it lasts at least threshold.
 func AvailabilityWith(threshold time.Duration) Measure {
 	m := Measure{
-		name: "availability", about: "the share of the time without an outage: 100 ms without any answer, or 1 s with availability-1s",
+		name: "availability", about: "percentage of time outside outages, which are response gaps of at least 100 ms (or 1 s with availability-1s)",
 		label: "availability", unit: "%", margin: 1, maxValue: 100, moreIsBetter: true,
 		of:      func(r *run) reading { return r.availability(threshold) },
 		periods: func(r *run) []period { return r.outagePeriods(threshold) },
 	}
 	if threshold != served.DefaultOutage {
 		m.name += "-" + threshold.String()
-		m.label += " with outages from " + threshold.String()
+		m.label += " with an outage threshold of " + threshold.String()
 	}
 	return m
 }
@@ -75,7 +75,7 @@ func AvailabilityWith(threshold time.Duration) Measure {
 func Percentile(percent float64) Measure {
 	name := "p" + strconv.FormatFloat(percent, 'f', -1, 64)
 	m := Measure{
-		name: name, about: "a percentile of latency; for a queue, of the time from publish to acknowledgement",
+		name: name, about: "latency percentile; for a queue, latency is the time from publish to acknowledgement",
 		label: name + " latency", queueLabel: name + " time from publish to acknowledgement", unit: "ms",
 		isLatency: true,
 	}
@@ -101,94 +101,94 @@ func MeasureFunc(label, unit string, of func(r *lab.Result) float64) Measure {
 // The built-in metrics other than percentiles. They are documented in package comparison.
 var (
 	Mean = Measure{
-		name: "mean", about: "the mean of these times",
+		name: "mean", about: "mean latency",
 		label: "mean latency", queueLabel: "mean time from publish to acknowledgement", unit: "ms",
 		isLatency: true, of: (*run).meanLatency,
 	}
 	Throughput = Measure{
-		name: "throughput", about: "answered operations, or acknowledged messages, per second",
+		name: "throughput", about: "completed operations, or acknowledged messages, per second",
 		label: "throughput", unit: "operations/s", queueUnit: "messages/s",
 		moreIsBetter: true, of: (*run).throughput,
 	}
 	Availability = AvailabilityWith(served.DefaultOutage)
 	Answered     = Measure{
-		name: "answered", about: "the share of the requests that get an answer; a refusal is none",
-		label: "answered requests", unit: "%",
+		name: "answered", about: "percentage of requests that receive a response, not counting rejections",
+		label: "completed requests", unit: "%",
 		margin: 1, maxValue: 100, moreIsBetter: true, of: (*run).answered,
 	}
 	LongestGap = Measure{
-		name: "gap", about: "the longest time in which clients wait, and none gets an answer",
-		label: "longest time without an answer", unit: "ms",
+		name: "gap", about: "longest response gap, during which clients are waiting but none receives a response",
+		label: "longest response gap", unit: "ms",
 		of: (*run).longestGap, periods: (*run).longestGapPeriod,
 	}
 	Leaderless = Measure{
-		name: "leaderless", about: "the total time without a leader that reaches a quorum, after the first election",
+		name: "leaderless", about: "total time after the first election in which no leader can reach a quorum",
 		label: "time without a leader", unit: "ms",
 		needs: needsLeadership, of: (*run).leaderless, periods: (*run).leaderlessPeriods,
 	}
 	FirstLeader = Measure{
-		name: "first-leader", about: "the time from the start until the first leader",
-		label: "time until the first leader", unit: "ms",
+		name: "first-leader", about: "time from the start of the run until the first leader is elected",
+		label: "time to elect the first leader", unit: "ms",
 		needs: needsLeadership, of: (*run).firstLeader, periods: (*run).firstLeaderPeriod,
 	}
 	Elections = Measure{
-		name: "elections", about: "the number of leaders that are elected after the first",
+		name: "elections", about: "number of leaders elected, excluding the first",
 		label: "number of new leaders",
 		of:    (*run).newLeaders,
 	}
 	FailedElections = Measure{
-		name: "failed-elections", about: "the number of elections without a winner, also before the first leader",
+		name: "failed-elections", about: "number of elections without a winner, including any before the first leader",
 		label: "number of failed elections",
 		needs: needsLeadership | needsElections, of: (*run).failedElections,
 	}
 	Messages = Measure{
-		name: "messages", about: "messages between servers per operation, without heartbeats",
+		name: "messages", about: "messages between servers per operation, excluding heartbeats",
 		label: "messages per command", queueLabel: "network messages per acknowledged message",
 		needs: needsTraffic, of: func(r *run) reading { return r.perJob(func(watch.Sending) int { return 1 }) },
 	}
 	Bytes = Measure{
-		name: "bytes", about: "the bytes of these messages",
+		name: "bytes", about: "bytes sent between servers per operation, excluding heartbeats",
 		label: "bytes per command", queueLabel: "bytes per acknowledged message",
 		needs: needsTraffic, of: func(r *run) reading { return r.perJob(func(s watch.Sending) int { return s.Bytes }) },
 	}
 	FollowerLag = Measure{
-		name: "follower-lag", about: "the mean number of committed entries that the slowest server has not yet applied",
+		name: "follower-lag", about: "mean number of committed entries that the slowest server has not yet applied",
 		label: "mean lag of the slowest follower", unit: "entries",
 		needs: needsFollowers, of: (*run).followerLag,
 	}
 	Backlog = Measure{
-		name: "backlog", about: "the mean number of messages that are published and not yet acknowledged",
+		name: "backlog", about: "mean number of messages that have been published but not yet acknowledged",
 		label: "mean backlog", unit: "messages",
 		needsQueue: true, isBacklog: true, of: (*run).backlog,
 	}
 	Redeliveries = Measure{
-		name: "redeliveries", about: "repeated deliveries per 100 messages",
+		name: "redeliveries", about: "redeliveries per 100 messages",
 		label:      "redeliveries per 100 messages",
 		needsQueue: true, of: (*run).redeliveries,
 	}
 	Losses = Measure{
-		name: "losses", about: "confirmed messages that are never delivered or are discarded, per 100 messages",
+		name: "losses", about: "confirmed messages that are discarded or never delivered, per 100 messages",
 		label:      "losses per 100 messages",
 		needsQueue: true, maxValue: 100, of: (*run).losses,
 	}
 	Duplicates = Measure{
-		name: "duplicates", about: "how often consumers process a message again, per 100 messages",
+		name: "duplicates", about: "number of times that consumers reprocess a message, per 100 messages",
 		label:      "duplicates per 100 messages",
 		needsQueue: true, of: (*run).duplicates,
 	}
 	OutOfOrder = Measure{
-		name: "out-of-order", about: "messages that are processed after a later one of their publisher, per 100 messages",
-		label:      "messages out of order, per 100",
+		name: "out-of-order", about: "messages processed after a later message from the same publisher, per 100 messages",
+		label:      "out-of-order messages per 100",
 		needsQueue: true, maxValue: 100, of: (*run).outOfOrder,
 	}
 	Lag = Measure{
-		name: "lag", about: "the mean number of confirmed messages that consumers have not yet committed or acknowledged",
+		name: "lag", about: "mean number of confirmed messages that consumers have not yet committed or acknowledged",
 		label: "mean lag", unit: "messages",
 		needsQueue: true, isBacklog: true, of: (*run).lag,
 	}
 	ConfirmTime = Measure{
-		name: "confirm-time", about: "the mean time from a publish until the publisher has its confirmation",
-		label: "mean time until the confirmation", unit: "ms",
+		name: "confirm-time", about: "mean time from publishing a message until the publisher confirm arrives",
+		label: "mean publisher confirm latency", unit: "ms",
 		needsQueue: true, of: (*run).confirmTime,
 	}
 )
@@ -208,7 +208,7 @@ func MeasureNamed(name string) (Measure, error) {
 	if text, ok := strings.CutPrefix(name, "availability-"); ok {
 		threshold, err := time.ParseDuration(text)
 		if err != nil || threshold <= 0 {
-			return Measure{}, names.Errorf("measure", "%.40q does not fit; want the shortest outage with its unit, such as availability-1s", name)
+			return Measure{}, names.Errorf("measure", "invalid metric %.40q; want an outage threshold with a unit, such as availability-1s", name)
 		}
 		return AvailabilityWith(threshold), nil
 	}
@@ -217,7 +217,7 @@ func MeasureNamed(name string) (Measure, error) {
 			if m := Percentile(percent); m.quantile > 0 {
 				return m, nil
 			}
-			return Measure{}, names.Errorf("measure", "%.40q does not fit; want a percentile between 0 and 100, such as p99.9", name)
+			return Measure{}, names.Errorf("measure", "invalid metric %.40q; want a percentile between 0 and 100, such as p99.9", name)
 		}
 	}
 	var known []string
@@ -227,7 +227,7 @@ func MeasureNamed(name string) (Measure, error) {
 		}
 		known = append(known, m.name)
 	}
-	return Measure{}, names.Errorf("measure", "%.40q is unknown; %s", name, names.Suggest(name, known))
+	return Measure{}, names.Errorf("measure", "unknown metric %.40q; %s", name, names.Suggest(name, known))
 }
 
 func indexOf(all []Measure, m Measure) int {

@@ -36,73 +36,73 @@ func (t *Table) allWarnings() (all []warning) {
 	}
 	if t.anyRun(func(o *outcome) bool { return o.missesLeader }) {
 		all = append(all, warning{
-			brief: "Runs whose fault came before the first leader are left out.",
-			text:  "In some runs, a fault was aimed at the leader or a follower before there was a leader, so it hit a random server. Those runs are left out, and so is a point with mostly such runs. Let the fault begin later.",
+			brief: "Runs whose fault preceded the first election are excluded.",
+			text:  "In some runs, a fault targeted the leader or a follower before any leader was elected, so it affected a random server. These runs are excluded, as is any point where they make up half of the runs or more. Start the fault later.",
 		})
 	}
 	if t.anyRun(func(o *outcome) bool { return o.hasLateFault }) {
 		all = append(all, warning{
-			brief: "Some faults begin too late to be measured.",
-			text:  "Some faults begin after the clients have stopped, so they are not measured.",
+			brief: "Some faults start too late to be measured.",
+			text:  "Some faults start after the clients have stopped, so their effect is not measured.",
 		})
 	}
 	if t.anyRun(func(o *outcome) bool { return o.dropsMessages }) {
 		all = append(all, warning{
-			brief: "Times leave out refused and undelivered messages.",
-			text:  "Some messages were refused or never delivered. Times leave them out.",
+			brief: "Latencies exclude rejected and undelivered messages.",
+			text:  "Some messages were rejected or never delivered, and are excluded from the latencies.",
 		})
 	}
 	if t.anyRun(func(o *outcome) bool { return o.Discards }) {
-		discarded := "A queue has discarded " + t.discardedShare() + " without an acknowledgement, for example at its delivery limit or because it delivers at most once. Times leave them out."
+		discarded := "A queue discarded " + t.discardedShare() + " without an acknowledgement, for example because of its delivery limit or at-most-once delivery. These messages are excluded from the latencies."
 		if t.plan.isLog {
-			discarded = "The log has lost some confirmed records after they were read."
+			discarded = "The log lost some confirmed records after they had been read."
 		}
-		counted := `The measure "losses" counts them.`
+		counted := `The "losses" metric counts them.`
 		if t.anyRun(func(o *outcome) bool { return o.CountsEffects }) {
-			counted = `The measure "losses" counts only those that lack an effect of their handler.`
+			counted = `The "losses" metric counts only the messages whose handler effects are missing.`
 		}
 		all = append(all, warning{
-			brief: t.worded("Times leave out discarded messages."),
+			brief: t.worded("Latencies exclude discarded messages."),
 			text:  discarded + " " + counted,
 		})
 	}
 	if t.anyEstimate(func(_ Measure, e Estimate) bool { return e.recovering }) {
 		all = append(all, warning{
 			brief: "Some runs end before the service has recovered.",
-			text:  "The service is still recovering from a fault when some runs end. A longer duration shows all that the fault costs.",
+			text:  "Some runs end while the service is still recovering from a fault. Increase the duration to measure the fault's full impact.",
 		})
 	}
 	if t.anyRun(func(o *outcome) bool { return o.LateLeader }) {
 		all = append(all, warning{
-			brief: "Some runs had no leader for their first half, which is not measured.",
-			text:  "Some runs had no leader for their first half, which is not measured. The measure \"first-leader\" shows that time.",
+			brief: "Some runs had no leader for their first half, which is excluded.",
+			text:  "Some runs had no leader for their first half, which is excluded from the measurement. The \"first-leader\" metric reports this time.",
 		})
 	}
 	for i, name := range t.Protocols {
 		if indexOf(t.plan.study.Measure, Bytes) >= 0 && t.plan.count(i, func(o *outcome) bool { return o.Unsized }) > 0 {
 			all = append(all, warning{
-				brief: "The sizes of some messages of " + name + " are assumed.",
-				text:  fmt.Sprintf("Some messages of %s count as %d bytes, whatever they contain. Give them a method Size, see node.Sizer.", name, watch.AssumedSize),
+				brief: "Some message sizes for " + name + " are assumed.",
+				text:  fmt.Sprintf("Some %s messages are counted as %d bytes, regardless of their contents. To report their real size, implement node.Sizer.", name, watch.AssumedSize),
 			})
 		}
 	}
 	countsGaps := func(m Measure) bool { return m.name == LongestGap.name || strings.HasPrefix(m.name, Availability.name) }
 	if slices.ContainsFunc(t.plan.study.Measure, countsGaps) && t.anyRun(func(o *outcome) bool { return o.SplitsClients }) {
 		all = append(all, warning{
-			brief: "Only some clients are cut off, so a gap need not be an outage.",
-			text:  "A partition cuts off only some clients, so a time without an answer need not be an outage: the others may just be idle, or have finished. Measure \"answered\" or \"leaderless\" instead.",
+			brief: "Only some clients are partitioned, so a response gap may not be an outage.",
+			text:  "A network partition isolates only some clients, so a response gap is not necessarily an outage: the other clients may be idle or finished. Measure \"answered\" or \"leaderless\" instead.",
 		})
 	}
 	if t.hasUnevenRegions() {
 		all = append(all, warning{
 			brief: "The load is not spread evenly over the regions.",
-			text:  "The regions get different loads, so the order of their list matters. Set rate to spread the load evenly, or say where the clients are, as in regions=cloud/VA.",
+			text:  "The regions receive different loads, so the order in which they are listed affects the results. Set rate to spread the load evenly, or specify the clients' regions, as in regions=cloud/VA.",
 		})
 	}
 	if t.hasFreeBytes() {
 		all = append(all, warning{
-			brief: "Links have no limit, so large values take no extra time.",
-			text:  "Large values take no extra time here, because no link has a limit. To set one, add faults=bandwidth,start=0s,bytesPerSecond=1000000.",
+			brief: "Bandwidth is unlimited, so large values take no extra time.",
+			text:  "Large values take no extra time in this scenario, because bandwidth is unlimited. To limit it, add faults=bandwidth,start=0s,bytesPerSecond=1000000.",
 		})
 	}
 	return append(all, t.configurationWarnings()...)
@@ -163,13 +163,13 @@ func (t *Table) hasFreeBytes() bool {
 // Caption returns a self-contained description of the setup, method and caveats, for readers who
 // see only the figure. It is stored in the SVG description.
 func (t *Table) Caption() string {
-	sentences := []string{fmt.Sprintf("Bands and error bars are 95 %% intervals from %d seeds.", t.Seeds)}
+	sentences := []string{fmt.Sprintf("Bands and error bars show 95 %% confidence intervals from %d seeds.", t.Seeds)}
 	if t.anyRun(func(o *outcome) bool { return o.hasLeader }) {
-		sentences = append(sentences, "Operations before the first leader are left out.")
+		sentences = append(sentences, "Operations before the first election are excluded.")
 	}
 	sentences = slices.Concat(t.setup(), sentences, t.options(), t.warnings(), t.bounds())
 	if t.anyEstimate(func(_ Measure, e Estimate) bool { return math.IsNaN(e.Value) || e.missing == infinite }) {
-		sentences = append(sentences, "Points without a valid number are left out.")
+		sentences = append(sentences, "Points without a valid value are omitted.")
 	}
 	return strings.Join(sentences, " ")
 }
@@ -189,10 +189,10 @@ func (t *Table) reasonsForBounds() (reasons []string) {
 // bounds returns notes that explain the estimates that are lower bounds or overloaded.
 func (t *Table) bounds() (all []string) {
 	if reasons := t.reasonsForBounds(); len(reasons) > 0 {
-		all = append(all, "A point with ≥ or an arrow is a lower bound, because "+strings.Join(reasons, ", or ")+".")
+		all = append(all, "A point marked with ≥ or an arrow is a lower bound, because "+strings.Join(reasons, ", or ")+".")
 	}
 	if t.anyEstimate(func(_ Measure, e Estimate) bool { return e.Overloaded }) {
-		all = append(all, "Overloaded means that the backlog still grows when the runs end, so there is no mean. Near full load, it may settle with a longer duration.")
+		all = append(all, "Overloaded means that the backlog was still growing when the runs ended, so the mean is undefined. If the load is close to capacity, the backlog may stabilise in a longer run.")
 	}
 	return all
 }
@@ -200,13 +200,13 @@ func (t *Table) bounds() (all []string) {
 func (t *Table) whyAtLeast(m Measure, e Estimate) string {
 	switch {
 	case e.unsettled:
-		return "the backlog needs a longer duration to settle"
+		return "the runs are too short for the backlog to stabilise"
 	case !m.isLatency && !m.needsQueue:
-		return "some runs ended before their outage did"
+		return "some runs ended during an outage"
 	case t.plan.isQueue:
 		return t.worded("some messages were not acknowledged before the end of the run")
 	}
-	return "some operations got no answer"
+	return "some operations received no response"
 }
 
 // hidesFailedRequests reports whether more than 1% of the requests failed at some data point, and
@@ -228,7 +228,7 @@ func (t *Table) Notes() []string {
 func (t *Table) notesBelowAnswer() []string {
 	notes := append(t.cautions(), t.whyNotes()...)
 	if t.anyEstimate(func(_ Measure, e Estimate) bool { return e.Value == 0 && e.High > 0 }) {
-		notes = append(notes, "An event that no run has shown may still be rare, so the interval of a zero reaches above it.")
+		notes = append(notes, "An event that occurred in none of the runs may simply be rare, so the confidence interval for a zero extends above zero.")
 	}
 	return notes
 }
@@ -238,34 +238,34 @@ func (t *Table) cautions() (notes []string) {
 	s := t.plan.study
 	notes = slices.Concat(t.NoVerdict(), t.warnings(), t.bounds(), t.timelineNotes(), t.whyWarnings())
 	if t.hidesFailedRequests() {
-		notes = append(notes, "At some points, more than 1 % of the requests were refused or got no answer. The measure \"answered\" shows how many.")
+		notes = append(notes, "At some points, more than 1 % of the requests were rejected or received no response. Use the \"answered\" metric to see how many.")
 	}
 	if t.anyEstimate(func(_ Measure, e Estimate) bool { return e.missing == infinite }) {
-		notes = append(notes, "A MeasureFunc has returned an infinite number, so the mean is infinite too. Its distribution shows the other runs.")
+		notes = append(notes, "A MeasureFunc returned infinity, so its mean is also infinite. See its distribution for the values of the other runs.")
 	}
 	if t.anyEstimate(func(_ Measure, e Estimate) bool { return e.discarded && e.lacksData() }) {
-		notes = append(notes, "Some runs have no times, because no message was acknowledged. Check that the consumers acknowledge, and that the lease outlasts their work.")
+		notes = append(notes, "Some runs have no latencies, because no message was acknowledged. Check that the consumers send acknowledgements, and that the lease is longer than their processing time.")
 	}
 	if t.anyEstimate(func(m Measure, e Estimate) bool { return m.quantile > 0 && e.missing == tooLittleData && !e.discarded }) {
-		notes = append(notes, fmt.Sprintf("A percentile is shown only with %d operations beyond it. Use more seeds or longer runs.", latency.LeastBeyond))
+		notes = append(notes, fmt.Sprintf("A percentile is shown only if at least %d operations lie beyond it. Use more seeds or longer runs.", latency.LeastBeyond))
 	}
 	if t.anyEstimate(func(m Measure, e Estimate) bool { return m.quantile == 0 && e.lacksData() && !e.discarded }) {
-		reason := "no leader or no answer"
+		reason := "no leader or no responses"
 		if s.GroupBy != "" {
-			reason = "no operation of a group"
+			reason = "no operations in a group"
 		}
-		notes = append(notes, "Some runs have no such number, for example because they had "+reason+".")
+		notes = append(notes, "Some runs produced no value for a metric, for example because they had "+reason+".")
 	}
 	if t.anyEstimate(func(_ Measure, e Estimate) bool { return e.partial }) {
-		notes = append(notes, "A number with * leaves those runs out.")
+		notes = append(notes, "Values marked with * exclude those runs.")
 	}
 	for i, name := range t.Protocols {
 		if n := t.plan.count(i, func(o *outcome) bool { return o.tooSlow }); n > 0 {
-			notes = append(notes, fmt.Sprintf("In %d of its runs, %s was too slow for the check of liveness. With these settings, that is not counted as a violation.", n, name))
+			notes = append(notes, fmt.Sprintf("In %d of its runs, %s was too slow to pass the liveness check. With these settings, this does not count as a violation.", n, name))
 		}
 		countsMessages := indexOf(s.Measure, Messages) >= 0 || indexOf(s.Measure, Bytes) >= 0
 		if countsMessages && t.plan.count(i, func(o *outcome) bool { return !o.unmarkedHeartbeats }) == 0 {
-			notes = append(notes, fmt.Sprintf("%s has no timer with the name \"heartbeat\", so all its messages are counted.", name))
+			notes = append(notes, fmt.Sprintf("%s has no timer named \"heartbeat\", so any heartbeats are included in its message counts.", name))
 		}
 		notes = append(notes, t.effectNotes(i)...)
 	}

@@ -262,7 +262,7 @@ func (t *Table) yAxis(m Measure) Axis {
 	axis := Axis{Label: withUnit(t.labelOf(m), t.unitOf(m))}
 	// "longest" could be misread as the maximum across all runs
 	if m.unit == "ms" && !m.isLatency && m.name != ConfirmTime.name {
-		axis.Label = withUnit(t.labelOf(m)+", mean of the runs", m.unit)
+		axis.Label = withUnit(t.labelOf(m)+", mean across runs", m.unit)
 	}
 	if len(values) == 0 {
 		return axis

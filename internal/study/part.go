@@ -77,7 +77,7 @@ func (p *Plan) runAndSave(ctx context.Context, workers int, numbers []int, file 
 // Incomplete is the error that Merge returns if the results of some shards are missing.
 type Incomplete struct{ Missing []shard.Missing }
 
-func (e *Incomplete) Error() string { return fmt.Sprintf("%d parts are missing", len(e.Missing)) }
+func (e *Incomplete) Error() string { return fmt.Sprintf("%d shards are missing", len(e.Missing)) }
 
 // ErrNotDeterministic indicates that a run produced different results on two machines, so the study
 // has no verdict.
@@ -125,7 +125,7 @@ func (p *Plan) restore(saved outcomes, origin Origin) (differing error) {
 		o := saved[number]
 		switch {
 		case number >= p.Runs() || o != nil && len(o.values) != len(p.study.Measure):
-			return fmt.Errorf("run %d doesn't belong to the study; make its file again", number)
+			return fmt.Errorf("run %d does not belong to this study; regenerate its results file", number)
 		case o != nil:
 			p.outcomes[number] = o
 			continue
@@ -146,7 +146,7 @@ func (o Origin) passesHere(run int) error {
 	if o.OtherBuild {
 		return fmt.Errorf("run %d passes here, but %w", run, ErrOtherBuild)
 	}
-	return fmt.Errorf("run %d has failed on another machine, but passes here: %w", run, ErrNotDeterministic)
+	return fmt.Errorf("run %d failed on another machine, but passes here: %w", run, ErrNotDeterministic)
 }
 
 func (p *Plan) missingShards(head shardHeader, files shard.Files) (missing []shard.Missing) {

@@ -42,9 +42,9 @@ type shardHeader struct {
 func (h shardHeader) matches(other shardHeader) error {
 	switch {
 	case h.Program != other.Program:
-		return errors.New("another program has written it; use the same build of quorumlab everywhere")
+		return errors.New("the file was written by a different build; use the same build of quorumlab for every shard")
 	case h.Request.Command() != other.Request.Command() || h.Shards != other.Shards:
-		return fmt.Errorf("it belongs to another study: %s, in %d parts", h.Request.Command(), h.Shards)
+		return fmt.Errorf("the file belongs to a different study: %s, with %d shards", h.Request.Command(), h.Shards)
 	}
 	return nil
 }
@@ -170,7 +170,7 @@ func unpack(b []byte) (numbers []float64) {
 	return numbers
 }
 
-var errNotShardFile = fmt.Errorf("not the results of a study: want %q in the field format", PartFormat)
+var errNotShardFile = fmt.Errorf("not a study results file: want %q in the format field", PartFormat)
 
 // shardReader accumulates the lines of a shard file. A run appears twice if it failed and was
 // retried, in which case the later line wins.
@@ -188,7 +188,7 @@ func (r *shardReader) readLine(line []byte) error {
 		return err
 	}
 	if !run.isValid() {
-		return errors.New("not a run of this part")
+		return errors.New("invalid run record for this shard")
 	}
 	r.saved[run.Run] = run.outcome()
 	return nil
@@ -291,7 +291,7 @@ func (h shardHeader) checkContinues(earlier shardHeader) error {
 		return err
 	}
 	if earlier.Shard != h.Shard {
-		return fmt.Errorf("it belongs to part %d", earlier.Shard)
+		return fmt.Errorf("the file belongs to shard %d", earlier.Shard)
 	}
 	return nil
 }

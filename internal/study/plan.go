@@ -147,7 +147,7 @@ func New(s Study) (*Plan, error) {
 	p.isLog = isLog(p.positions[0].scenario)
 	for _, m := range s.Measure {
 		if m.needsQueue && !p.isQueue {
-			return nil, names.Errorf("measure", "%s needs a scenario with a queue, such as queue-simple, log-simple or insync-simple", m.name)
+			return nil, names.Errorf("measure", "%s requires a queue scenario, such as queue-simple, log-simple or insync-simple", m.name)
 		}
 	}
 	if err := cmp.Or(p.validateGrouping(), p.validateViews()); err != nil {
@@ -248,7 +248,7 @@ func (p *Plan) CheckSlowProtocols() error {
 			continue
 		}
 		result := lab.Run(p.study.Scenario, protocol, p.study.FirstSeed)
-		if err := p.failureOf(result, i, "the scenario's own settings"); err != nil && !isUndecided(result) {
+		if err := p.failureOf(result, i, "the scenario's original settings"); err != nil && !isUndecided(result) {
 			return err
 		}
 	}
@@ -293,10 +293,10 @@ func (f *Failure) Error() string {
 	}
 	shown := f.Result.Evidence()
 	if shown.Operations.Answered == 0 {
-		return f.where + ": no verdict, because no operation was answered; check that the servers can serve these clients"
+		return f.where + ": no verdict, because no operation completed; check that the servers support these clients"
 	}
 	if shown.Notes[evidence.UnfinishedClients] > 0 && slices.ContainsFunc(f.Result.Faults, isEndless) {
-		return f.where + ": no verdict, because the clients could not finish their work; let the faults end"
+		return f.where + ": no verdict, because the clients could not finish their work; give the faults an end time"
 	}
 	return f.where + ": no verdict, because the run could not be checked completely; use a lower load or a shorter run"
 }

@@ -27,7 +27,7 @@ func (p *Plan) excludeFixedQuorums() error {
 		}
 	}
 	if len(left) == 0 {
-		return names.Errorf("protocol", "%s has no option for write-quorum; choose paxos, or leave out the setting", p.excluded[0])
+		return names.Errorf("protocol", "%s does not support write-quorum; choose paxos, or remove the setting", p.excluded[0])
 	}
 	p.study.Protocols = left
 	return nil
@@ -43,7 +43,7 @@ func suits(s lab.Scenario, p lab.Protocol) error {
 // exclusionWarnings returns a warning for each protocol that excludeFixedQuorums removed.
 func (t *Table) exclusionWarnings() (all []string) {
 	for _, name := range t.plan.excluded {
-		all = append(all, fmt.Sprintf("%s has no option for write-quorum, so it is not compared.", name))
+		all = append(all, fmt.Sprintf("%s does not support write-quorum, so it is excluded from the comparison.", name))
 	}
 	return all
 }

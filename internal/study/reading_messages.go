@@ -32,7 +32,7 @@ func (r *run) whyTooShort(measures []Measure) string {
 	case len(r.Messages.Messages) == 0:
 		return "no message was published; " + advice
 	case indexOf(measures, Throughput) >= 0 && !r.Scenario.Settings.Polling && r.flowsTooLate():
-		return "the messages began too late to measure their throughput; " + advice
+		return "publishing started too late to measure throughput; " + advice
 	}
 	return ""
 }

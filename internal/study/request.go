@@ -43,7 +43,7 @@ func (r Request) Study() (s Study, err error) {
 		return s, err
 	}
 	if len(r.Vary) > 2 {
-		return s, names.Errorf("vary", "%d settings don't fit into one figure; vary one or two", len(r.Vary))
+		return s, names.Errorf("vary", "cannot vary %d settings in one study; vary one or two", len(r.Vary))
 	}
 	var variables [2]Variable
 	for i, text := range r.Vary {
@@ -65,7 +65,7 @@ func (r Request) Study() (s Study, err error) {
 	}
 	for i, name := range r.Protocol {
 		if slices.Contains(r.Protocol[:i], name) {
-			return s, names.Errorf("protocol", "%s is named twice; leave out one", name)
+			return s, names.Errorf("protocol", "%s is listed twice; remove the duplicate", name)
 		}
 		p, err := lab.ProtocolByName(strings.TrimSpace(name))
 		if err != nil {
@@ -109,7 +109,7 @@ func (r Request) parseVariable(text string) (Variable, error) {
 	name, values, hasValues := strings.Cut(text, "=")
 	name = strings.TrimSpace(name)
 	if slices.ContainsFunc(r.Set, func(set string) bool { return strings.HasPrefix(set, name+"=") }) {
-		return Variable{}, fmt.Errorf("%s is also set to one value; leave that out", name)
+		return Variable{}, fmt.Errorf("%s is both varied and set to a fixed value; remove the fixed value", name)
 	}
 	if known, ok := settingNamed(name); ok && !hasValues {
 		return Vary(name, known.Examples...), nil

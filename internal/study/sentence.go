@@ -41,18 +41,18 @@ func (t *Table) agreements(other int) (sentences []string) {
 		needsSeeds = needsSeeds || slices.ContainsFunc(t.rowsOf(m), func(r Row) bool { return r.Differences[other-1].needsSeeds() })
 	}
 	if len(equivalent) > 0 {
-		sentences = append(sentences, fmt.Sprintf("%s are alike in %s.", pair, list(equivalent)))
+		sentences = append(sentences, fmt.Sprintf("%s are equivalent in %s.", pair, list(equivalent)))
 	}
 	if len(partly) > 0 {
-		sentences = append(sentences, fmt.Sprintf("In %s, %s are alike at some points, and the other points are undecided.", list(partly), pair))
+		sentences = append(sentences, fmt.Sprintf("In %s, %s are equivalent at some points, and the remaining points are inconclusive.", list(partly), pair))
 	}
 	if len(inconclusive) == len(t.plan.study.Measure) {
-		sentences = append(sentences, fmt.Sprintf("It is undecided whether %s differ.", pair))
+		sentences = append(sentences, fmt.Sprintf("The comparison of %s is inconclusive.", pair))
 	} else if len(inconclusive) > 0 {
-		sentences = append(sentences, fmt.Sprintf("It is undecided whether %s differ in %s.", pair, list(inconclusive)))
+		sentences = append(sentences, fmt.Sprintf("The comparison of %s is inconclusive for %s.", pair, list(inconclusive)))
 	}
 	if needsSeeds {
-		sentences = append(sentences, "More seeds may give a verdict.")
+		sentences = append(sentences, "More seeds may produce a verdict.")
 	}
 	return sentences
 }
@@ -64,16 +64,16 @@ func (t *Table) anyRun(matches func(*outcome) bool) bool {
 // Method describes how the results were measured and compared.
 func (t *Table) Method() string {
 	s := t.plan.study
-	method := fmt.Sprintf("Each number comes from %d seeds, and has a 95 %% interval.", t.Seeds)
+	method := fmt.Sprintf("Each value is based on %d seeds, and has a 95 %% confidence interval.", t.Seeds)
 	if t.anyRun(func(o *outcome) bool { return o.hasLeader }) {
-		method += " Operations before the first leader, and those that queued up behind them, are left out."
+		method += " Operations before the first election are excluded, as are any that queued behind them."
 	}
 	if t.plan.comparisons() == 0 {
 		return method
 	}
-	method += fmt.Sprintf(" Alike means that the interval of the difference lies within %.4g %%", 100*s.Margin)
+	method += fmt.Sprintf(" Equivalent means that the confidence interval of the difference lies within %.4g %%", 100*s.Margin)
 	if slices.ContainsFunc(s.Measure, func(m Measure) bool { return m.margin > 0 }) {
-		method += fmt.Sprintf(" (for availability and answered requests, within %g percentage point)", Availability.margin)
+		method += fmt.Sprintf(" (for availability and completed requests, within %g percentage point)", Availability.margin)
 	}
 	if n := t.plan.comparisons(); n > 1 {
 		method += fmt.Sprintf(", corrected for %d comparisons", n)

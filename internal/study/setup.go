@@ -78,17 +78,17 @@ func describeLoad(s lab.Scenario) string {
 		rate += l.Rate
 	}
 	if IsQueue(s) && rate > 0 {
-		return fmt.Sprintf("%.6g messages a second", rate)
+		return fmt.Sprintf("%.6g messages per second", rate)
 	}
 	if s.Workload.Driver != nil { // a custom driver may interpret the loads differently
 		return ""
 	}
 	var parts []string
 	if sessions > 0 {
-		parts = append(parts, names.Count(sessions, "client")+" waiting for each answer")
+		parts = append(parts, names.Count(sessions, "closed-loop client"))
 	}
 	if rate > 0 {
-		parts = append(parts, fmt.Sprintf("%.6g requests a second", rate))
+		parts = append(parts, fmt.Sprintf("%.6g requests per second", rate))
 	}
 	return strings.Join(parts, ", and ")
 }

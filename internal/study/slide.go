@@ -30,13 +30,13 @@ type Slide struct {
 // Slide returns the contents of the study's main figure.
 func (t *Table) Slide() Slide {
 	f := t.headlineFinding()
-	slide := t.newSlide(t.headline(f), "95 % intervals", strings.Join(append(t.Answer(), t.Caption()), "\n"))
+	slide := t.newSlide(t.headline(f), "95 % confidence intervals", strings.Join(append(t.Answer(), t.Caption()), "\n"))
 	slide.Verdict = t.verdictLine()
 	if t.anyEstimate(func(_ Measure, e Estimate) bool { return math.IsNaN(e.Value) || e.missing == infinite }) {
-		slide.Warnings = append(slide.Warnings, "Some points have no valid number.")
+		slide.Warnings = append(slide.Warnings, "Some points have no valid value.")
 	}
 	if t.hidesFailedRequests() {
-		slide.Warnings = append(slide.Warnings, "At some points, over 1 % of the requests were refused or got no answer.")
+		slide.Warnings = append(slide.Warnings, "At some points, over 1 % of requests were rejected or received no response.")
 	}
 	if reasons := t.reasonsForBounds(); len(reasons) > 0 {
 		slide.Warnings = append(slide.Warnings, lowerBoundWarning(reasons...))
@@ -53,7 +53,7 @@ func (t *Table) Slide() Slide {
 func (t *Table) newSlide(finding, intervals, details string) Slide {
 	slide := Slide{Title: t.plan.study.Title, Finding: finding, Setup: t.setupLine(intervals), Details: details}
 	if t.mismatchWarning() != "" {
-		slide.Warnings = append(slide.Warnings, "Raft and Paxos are not on equal terms.")
+		slide.Warnings = append(slide.Warnings, "The configurations of Raft and Paxos are not matched.")
 	}
 	if slices.ContainsFunc(t.plan.study.Protocols, func(p lab.Protocol) bool { return p.Name == lab.Alone.Name }) {
 		slide.Warnings = append(slide.Warnings, "“"+lab.Alone.Family+"” has no replicas, and writes nothing to disk.")
@@ -149,7 +149,7 @@ func (t *Table) slideAxis(m Measure) Axis {
 	axis.Label = inWords(m, axis.Label)
 	if threshold, ok := strings.CutPrefix(m.name, Availability.name); ok && !m.isCustom {
 		threshold = cmp.Or(strings.TrimPrefix(threshold, "-"), served.DefaultOutage.String())
-		axis.Label = "availability: share of the run outside outages of " + spaced(threshold) + " or more (%)"
+		axis.Label = "availability: time outside outages of " + spaced(threshold) + " or more (%)"
 	}
 	// With a linear x axis, a logarithmic y axis would make a linear relationship look curved, so
 	// use it only if the range is very wide.
@@ -197,7 +197,7 @@ func (f *finding) shownProofs() [][]controlled {
 // the finding's subject.
 func (t *Table) controlsAt(f *finding, place int) (controls []Control) {
 	for _, points := range f.shownProofs() {
-		control := Control{Label: points[0].control}
+		control := Control{Label: displayName(points[0].control)}
 		for _, c := range points {
 			point := t.controlPoint(c, place)
 			point.X = float64(place)
@@ -237,7 +237,7 @@ func (t *Table) causePanel(f *finding) *Panel {
 		p.X.Names[i] = s.Vary.phrase(row.at.vary)
 	}
 	if m.hasBars() && m.unit == "ms" {
-		p.Y.Label = "where the time goes (ms)"
+		p.Y.Label = "time by component (ms)"
 	}
 	p.Heading = s.By.phrase(f.subject.row.at.by)
 	return &p
@@ -255,7 +255,7 @@ func (f *finding) limited() side {
 // nearly idle.
 func (t *Table) busyPanel(at side) *Panel {
 	const visible = 5 // minimum utilisation to show, in percent
-	p := Panel{Heading: t.where(at.row.at), X: Axis{Label: "resource"}, Y: Axis{Label: "time in which it is busy (%)"}, HasFinding: true}
+	p := Panel{Heading: t.where(at.row.at), X: Axis{Label: "resource"}, Y: Axis{Label: "utilisation (%)"}, HasFinding: true}
 	for protocol := range t.Protocols {
 		for _, share := range t.busyShares(at.row, protocol) {
 			if share.Percent >= visible && !slices.Contains(p.X.Names, share.Resource) {

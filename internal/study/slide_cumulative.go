@@ -11,7 +11,7 @@ import (
 // Figure 16 of the Raft paper. The metric is on the x axis, and the percentage of runs is on the y
 // axis. Each curve stops at its first lower bound, beyond which the distribution is unknown.
 func Cumulative(p Panel) Panel {
-	p.X, p.Y = p.Y, Axis{Label: "cumulative share of the runs (%)", Max: 100, Ticks: p.X.Ticks}
+	p.X, p.Y = p.Y, Axis{Label: "cumulative fraction of runs (%)", Max: 100, Ticks: p.X.Ticks}
 	p.Curves = slices.Clone(p.Curves)
 	for i, c := range p.Curves {
 		points := slices.DeleteFunc(slices.Clone(c.Points), func(p Point) bool { return !stats.IsFinite(float64(p.Y)) })

@@ -109,7 +109,7 @@ func (t *Table) weight(f *finding) float64 {
 func (t *Table) headline(f *finding) string {
 	switch {
 	case f == nil:
-		return "No point has a valid number"
+		return "No point has a valid value"
 	case f.kind == ofProtocols:
 		return t.sentenceAt(f.subject.row.at, t.differenceClause(f)+t.because(f))
 	case f.kind == ofCurve:
@@ -127,7 +127,7 @@ func (t *Table) headline(f *finding) string {
 		varied = append(varied, v.noun())
 	}
 	best := slices.MinFunc(pointsToCompare(t.rowsOf(f.subject.row.Measure), f.subject.protocol), byBadness)
-	const format = "%s ranges from %s to %s, but with %d seeds it is undecided whether it depends on the %s"
+	const format = "%s ranges from %s to %s, but with %d seeds the effect of the %s is inconclusive"
 	return t.sentenceWith("", fmt.Sprintf(format, t.measureOf(f.subject), t.amountAt(best), t.amountAt(f.subject), t.Seeds, list(varied)))
 }
 
@@ -154,7 +154,7 @@ func (t *Table) noun(m Measure) string {
 	case m.isCustom:
 		return "value of “" + label + "”"
 	case m.name == Answered.name:
-		return "share of " + label
+		return "percentage of " + label
 	case m.unit == "" && !strings.HasPrefix(label, "number of "):
 		return "number of " + label
 	}
@@ -198,7 +198,7 @@ func (t *Table) amount(m Measure, e Estimate, count digits.Count) string {
 	text := numberOf(m, e, count)
 	switch {
 	case math.IsNaN(e.Value):
-		return "no number"
+		return "no value"
 	case math.IsInf(e.Value, 0):
 		return "unbounded"
 	}
@@ -235,9 +235,9 @@ func (t *Table) differenceClause(f *finding) string {
 func (t *Table) because(f *finding) string {
 	switch {
 	case f.explained != nil && f.explained.subject.rules&causesInSentences != 0:
-		return ", because " + f.explained.subject.cause
+		return ", because " + displayName(f.explained.subject.cause)
 	case f.explained != nil:
-		return ", because of " + f.explained.subject.cause
+		return ", because of " + displayName(f.explained.subject.cause)
 	case f.hasOneCause():
 		return ", because of " + f.blamed[0].cause
 	}
@@ -272,7 +272,7 @@ func (t *Table) curveHeadline(f *finding) string {
 	clause := fmt.Sprintf(format, measure, verb, change, v.noun(), cause)
 	switch {
 	case t.plateau(f) != nil:
-		clause += ", and then stays there"
+		clause += ", and then levels off"
 	case t.turnsBack(first, second):
 		clause += ", and then " + opposite + " again"
 	}
@@ -318,9 +318,9 @@ func (t *Table) pointClause(f *finding) string {
 	for protocol := range t.Protocols {
 		amounts = append(amounts, t.amountAt(side{row, protocol}))
 	}
-	format := "it is undecided whether %s differ in the %s: %s"
+	format := "the comparison of %s is inconclusive for the %s: %s"
 	if t.areEquivalentIn(row.Measure) {
-		format = "%s are alike in the %s: %s"
+		format = "%s are equivalent in the %s: %s"
 	}
 	return fmt.Sprintf(format, list(t.Protocols), t.noun(row.Measure), list(amounts))
 }
@@ -357,7 +357,7 @@ func (t *Table) limitClause(f *finding) string {
 	if !t.plan.study.Why || !at.row.Measure.hasLimit() || !ok {
 		return ""
 	}
-	return "; its limit is " + l.limit()
+	return "; the bottleneck is " + l.limit()
 }
 
 // causesInSentences is the set of rules whose causes are phrased as clauses, which follow "because"

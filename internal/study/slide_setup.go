@@ -77,7 +77,7 @@ func (t *Table) conditions() (all []condition) {
 		add(decisive, t.worded("queue on ")+"each protocol")
 	}
 	if s.Scenario.Vary != nil {
-		add(decisive, "random setups and faults")
+		add(decisive, "random configurations and faults")
 		return all
 	}
 	first := t.plan.positions[0].scenario

@@ -12,6 +12,18 @@ import (
 // verdictOrder is the order in which a sentence lists verdicts.
 var verdictOrder = []Verdict{Different, Alike, Undecided}
 
+// VerdictLabel returns the word that tables and figures use for v. JSON and CSV output use the
+// value of v instead.
+func VerdictLabel(v Verdict) string {
+	switch v {
+	case Alike:
+		return "equivalent"
+	case Undecided:
+		return "inconclusive"
+	}
+	return string(v)
+}
+
 // Sign returns a one-character symbol for the verdict, for use where a figure has no space for a
 // word.
 func (v Verdict) Sign() string {
@@ -45,11 +57,11 @@ func (t *Table) verdictLine() string {
 		var counts []string
 		for _, v := range verdictOrder {
 			if n := len(groups[v]); n > 0 {
-				counts = append(counts, fmt.Sprintf("%s (%s) at %d", v, v.Sign(), n))
+				counts = append(counts, fmt.Sprintf("%s (%s) at %d", VerdictLabel(v), v.Sign(), n))
 			}
 		}
 		counts[0] += fmt.Sprintf(" of %d points", len(rows))
-		sentences = append(sentences, fmt.Sprintf("%s are %s%s.", t.pairOf(other), list(counts), t.onlyMeasureOf(groups[Different])))
+		sentences = append(sentences, fmt.Sprintf("%s: %s%s.", t.pairOf(other), list(counts), t.onlyMeasureOf(groups[Different])))
 	}
 	return strings.Join(sentences, " ")
 }
@@ -73,16 +85,16 @@ func (t *Table) everywhere() string {
 	case len(t.plan.positions) > 1:
 		return " at every point"
 	case len(t.Rows) > 1:
-		return " in every measure"
+		return " in every metric"
 	}
 	return ""
 }
 
 func (t *Table) sameVerdict(v Verdict, other int, where string) string {
 	if v == Undecided {
-		return fmt.Sprintf("With %d seeds, it is undecided%s whether %s differ.", t.Seeds, where, t.pairOf(other))
+		return fmt.Sprintf("With %d seeds, the comparison of %s is inconclusive%s.", t.Seeds, t.pairOf(other), where)
 	}
-	return fmt.Sprintf("%s are %s%s.", t.pairOf(other), v, where)
+	return fmt.Sprintf("%s are %s%s.", t.pairOf(other), VerdictLabel(v), where)
 }
 
 // markVerdicts labels each point in the panel with its verdict, unless the verdict is the same
@@ -128,22 +140,24 @@ func (t *Table) viewVerdictLine(view string) string {
 		groups := rowsByVerdict(rows, other)
 		var parts []string
 		for _, v := range verdictOrder {
-			switch n := len(groups[v]); {
+			switch n, label := len(groups[v]), VerdictLabel(v); {
 			case n == 0:
 			case len(rows) == 1:
-				parts = append(parts, string(v))
+				parts = append(parts, label)
 			case n == len(rows):
-				parts = append(parts, string(v)+" in all cases")
+				parts = append(parts, label+" in all cases")
+			case v == Undecided:
+				parts[len(parts)-1] += " (otherwise inconclusive)"
 			case len(parts) == len(groups)-1:
-				parts = append(parts, string(v)+" otherwise")
+				parts = append(parts, label+" otherwise")
 			case n == 1 && len(t.Protocols) == 2:
-				parts = append(parts, string(v)+" with "+t.where(groups[v][0].at))
+				parts = append(parts, label+" with "+t.where(groups[v][0].at))
 			default:
-				parts = append(parts, fmt.Sprintf("%s in %d of %d cases", v, n, len(rows)))
+				parts = append(parts, fmt.Sprintf("%s in %d of %d cases", label, n, len(rows)))
 			}
 		}
 		if len(groups[Undecided]) == len(rows) {
-			clauses = append(clauses, "it is undecided whether "+t.pairOf(other)+" differ")
+			clauses = append(clauses, "the comparison of "+t.pairOf(other)+" is inconclusive")
 		} else {
 			clauses = append(clauses, t.pairOf(other)+" are "+list(parts))
 		}
@@ -154,5 +168,5 @@ func (t *Table) viewVerdictLine(view string) string {
 	if view == distributionView && !m.isLatency { // the title already names the metric
 		return fmt.Sprintf("On average, %s.", strings.Join(clauses, "; "))
 	}
-	return fmt.Sprintf("In the %s, %s.", t.noun(m), strings.Join(clauses, "; "))
+	return fmt.Sprintf("For the %s, %s.", t.noun(m), strings.Join(clauses, "; "))
 }

@@ -23,13 +23,13 @@ func (t *Table) SlideOf(v View) Slide {
 	slide.Verdict = t.viewVerdictLine(v.Name)
 	slide.Panels = panels
 	if v.Name == timelineView && len(t.timelineNotes()) > 0 {
-		slide.Warnings = append(slide.Warnings, "Some runs, or their ends, are left out.")
+		slide.Warnings = append(slide.Warnings, "Some runs are excluded or truncated.")
 	}
 	if v.Name == timelineView && t.hasGapInLatency() {
-		slide.Warnings = append(slide.Warnings, "The latency has a gap where too few "+t.jobs()+" end.")
+		slide.Warnings = append(slide.Warnings, "Latency is not shown where too few "+t.jobs()+" complete.")
 	}
 	if v.Name == distributionView && t.hasUnfinishedRuns() {
-		slide.Warnings = append(slide.Warnings, "A curve stops below 100 % where the other runs have only a lower bound.")
+		slide.Warnings = append(slide.Warnings, "A curve stops below 100 % if the remaining runs provide only lower bounds.")
 	}
 	slide.Warnings = append(slide.Warnings, t.viewWarnings(panels)...)
 	return slide
@@ -41,7 +41,7 @@ func (t *Table) viewWarnings(panels []Panel) (warnings []string) {
 	for _, panel := range panels {
 		for p := range pointsOf([]Panel{panel}) {
 			if float64(p.High) > panel.Y.Max {
-				warnings = append(warnings, "The band goes on above the plot.")
+				warnings = append(warnings, "The confidence band extends above the plot.")
 			}
 			if p.AtLeast {
 				warnings = append(warnings, lowerBoundWarning(t.whyAtLeast(Mean, Estimate{})))
@@ -90,7 +90,7 @@ func (t *Table) hasUnfinishedRuns() bool {
 func bandsInWords(panels []Panel) string {
 	for p := range pointsOf(panels) {
 		if p.Low < p.High {
-			return "the band is a 95 % interval"
+			return "95 % confidence band"
 		}
 	}
 	return ""
@@ -436,7 +436,7 @@ func (t *Table) peakHeadline(index int) viewFinding {
 	before, peak := rise(worst.position, worst.protocol)
 	named := m
 	if m.name == Leaderless.name {
-		named.label = "share of " + m.label
+		named.label = "percentage of " + m.label
 	}
 	numbers := []viewNumber{peak, before}
 	other, hasOther := t.contrastTo(worst, peaks)

@@ -100,17 +100,17 @@ func (s Study) validate() error {
 	}
 	switch {
 	case s.By.isSet() && !s.Vary.isSet():
-		return names.Errorf("by", "is for a second setting; put the first one into Vary")
+		return names.Errorf("by", "By requires Vary; put the first variable in Vary")
 	case s.By.isSet() && s.By.name == s.Vary.name:
-		return names.Errorf("vary", "%s is varied twice; put all its values into one list", s.By.name)
+		return names.Errorf("vary", "%s is varied twice; combine its values into one list", s.By.name)
 	case s.Seeds < FewestSeeds:
-		return names.Errorf("seeds", "%d are too few for an interval; want at least %d", s.Seeds, FewestSeeds)
+		return names.Errorf("seeds", "%d is too few for a confidence interval; want at least %d", s.Seeds, FewestSeeds)
 	case s.Seeds > maxRuns/runsPerSeed:
-		return names.Errorf("seeds", "%d make more than %d runs; want at most %d", s.Seeds, maxRuns, maxRuns/runsPerSeed)
+		return names.Errorf("seeds", "%d seeds would require more than %d runs; want at most %d", s.Seeds, maxRuns, maxRuns/runsPerSeed)
 	case s.FirstSeed > math.MaxUint64-uint64(s.Seeds):
 		return names.Errorf("seed", "%d is too large for %d seeds", s.FirstSeed, s.Seeds)
 	case !(s.Margin > 0 && s.Margin < 1):
-		return names.Errorf("margin", "%v does not fit; want a fraction between 0 and 1, such as 0.05", s.Margin)
+		return names.Errorf("margin", "invalid value %v; want a fraction between 0 and 1, such as 0.05", s.Margin)
 	}
 	return cmp.Or(s.validateProtocols(), s.validateMeasures())
 }
@@ -129,19 +129,19 @@ func (s Study) validateProtocols() error {
 
 func (s Study) validateMeasures() error {
 	if len(s.Measure) > maxMeasures {
-		return names.Errorf("measure", "%d are too many for one figure; want at most %d", len(s.Measure), maxMeasures)
+		return names.Errorf("measure", "%d metrics are too many for one figure; want at most %d", len(s.Measure), maxMeasures)
 	}
 	for i, m := range s.Measure {
 		switch {
 		case m.quantile == 0 && m.of == nil:
-			return names.Errorf("measure", "number %d measures nothing; want a percentile between 0 and 100, or a function", i+1)
+			return names.Errorf("measure", "metric %d is invalid; want a percentile between 0 and 100, or a non-nil function", i+1)
 		case indexOf(s.Measure, m) < i:
-			return names.Errorf("measure", "%s is named twice; leave out one", m.name)
+			return names.Errorf("measure", "%s is listed twice; remove the duplicate", m.name)
 		}
 	}
 	for _, f := range s.Formulas {
 		if f.At == nil || indexOf(s.Measure, f.Measure) < 0 || !s.Vary.isNumeric() {
-			return names.Errorf("formula", "%q needs a function At, one of the study's measures, and numbers in Vary", f.Name)
+			return names.Errorf("formula", "%q requires an At function, a Measure that the study includes, and numeric values in Vary", f.Name)
 		}
 	}
 	return nil

@@ -178,7 +178,7 @@ func (t *Table) LacksNumber(m Measure, values ...any) bool {
 func (t *Table) row(m Measure, values []any) Row {
 	variables := t.variables()
 	if len(values) != len(variables) && t.plan.study.GroupBy != "" {
-		panic(fmt.Sprintf("the study needs %d values, the last for the group, but got %d; it has %s", len(variables), len(values), t.describeRows()))
+		panic(fmt.Sprintf("the study requires %d values, the last of which is the group, but got %d; it has %s", len(variables), len(values), t.describeRows()))
 	}
 	if len(values) != len(variables) {
 		panic(fmt.Sprintf("the study varies %d settings, but got %d values", len(variables), len(values)))
@@ -192,7 +192,7 @@ func (t *Table) row(m Measure, values []any) Row {
 			return row
 		}
 	}
-	panic(fmt.Sprintf("the study has not measured %s at %v; it has %s", m.name, values, t.describeRows()))
+	panic(fmt.Sprintf("the study did not measure %s at %v; it has %s", m.name, values, t.describeRows()))
 }
 
 // describeRows lists the metrics and values that At accepts, for use in panic messages.

@@ -76,7 +76,7 @@ func (t *Table) options() []string {
 	case t.mismatchWarning() != "":
 		return []string{sentence, t.mismatchWarning()}
 	}
-	return []string{fmt.Sprintf("%s ran on equal terms, with %s.", list(builtIn), t.optionStates())}
+	return []string{fmt.Sprintf("%s ran in a matched configuration, with %s.", list(builtIn), t.optionStates())}
 }
 
 // mismatchWarning returns a warning if the study compares Raft and Paxos without a matched
@@ -85,9 +85,9 @@ func (t *Table) mismatchWarning() string {
 	switch {
 	case !t.comparesRaftAndPaxos():
 	case t.anyRun(func(o *outcome) bool { return !o.settings.EqualTerms }):
-		return "Runs with terms=own and those of a swarm are not on equal terms. For example, Paxos always backs off there."
+		return "In swarm runs and with terms=own, the configurations of Raft and Paxos are not matched. For example, Paxos always uses back-off."
 	case t.anyRun(func(o *outcome) bool { return o.settings.EarlyRequests }):
-		return "Runs with early-requests=on are not on equal terms: only Paxos takes requests before it has a leader."
+		return "With early-requests=on, the configurations are not matched: only Paxos accepts requests before it has a leader."
 	}
 	return ""
 }
@@ -133,8 +133,8 @@ func (t *Table) configurationWarnings() (all []warning) {
 	}
 	if longest > 1 {
 		all = append(all, warning{
-			brief: fmt.Sprintf("Slow elections stretch the times of the scenario up to %d-fold.", longest),
-			text:  fmt.Sprintf("Where the settings make elections slow, the scenario's own times are multiplied, by up to %d.", longest),
+			brief: fmt.Sprintf("The scenario's timings are scaled up to %d× to allow for slow elections.", longest),
+			text:  fmt.Sprintf("If the settings make elections slow, the scenario's timings are scaled up by a factor of at most %d.", longest),
 		})
 	}
 	if !t.comparesRaftAndPaxos() {
@@ -144,8 +144,8 @@ func (t *Table) configurationWarnings() (all []warning) {
 	unexplained := slices.DeleteFunc(slices.Clone(t.Rows), t.hasKnownCause)
 	if slices.ContainsFunc(unexplained, t.mayShowLockstep) {
 		all = append(all, warning{
-			brief: "Constant times can lock clients into a rhythm.",
-			text:  "With constant times, clients that never pause can lock into a fast or a slow rhythm. Check the difference with some jitter, such as latency=lognormal(2ms,0.05).",
+			brief: "Constant delays can cause clients to run in lockstep.",
+			text:  "With constant delays, clients with no think time can lock into a fast or slow cycle. Verify the difference by adding jitter, such as latency=lognormal(2ms,0.05).",
 		})
 	}
 	return all

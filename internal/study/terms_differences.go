@@ -19,32 +19,32 @@ type knownDifference struct {
 
 var knownDifferences = []knownDifference{
 	{warning{
-		brief: "The sizes of messages depend on our formats.",
-		text:  "The sizes of messages depend on our formats, which are longer in Raft.",
+		brief: "Message sizes depend on Quorumlab's message formats.",
+		text:  "Message sizes depend on Quorumlab's message formats, which are larger for Raft.",
 	}, (*Table).showsFormats},
 	{warning{
-		brief: "The lag depends on our implementations.",
-		text:  "The lag depends on how our implementations announce commits and repair logs, which the papers leave open.",
+		brief: "Follower lag is implementation-specific.",
+		text:  "Follower lag depends on how each implementation announces commits and repairs logs, which the papers leave unspecified.",
 	}, func(_ *Table, worse, _ side) bool { return worse.row.Measure.name == FollowerLag.name }},
 	{warning{
 		brief: "The leaders are in different regions.",
-		text:  "The leaders of the two protocols are in different regions, and those of the slower one are further away.",
+		text:  "The two protocols elected leaders in different regions, and the slower protocol's leaders are more distant.",
 	}, (*Table).showsPlacement},
 	{warning{
-		brief: "Part of the traffic is that of removed servers.",
-		text:  "Part of the difference is the traffic of servers that are not members. In our Raft, a removed server goes on asking for votes. In our Paxos, it goes on learning what is chosen.",
+		brief: "Some of the traffic is due to removed servers.",
+		text:  "Part of the difference is traffic to and from servers that are not members. In Quorumlab's Raft, a removed server keeps requesting votes. In its Paxos, a removed server keeps learning chosen values.",
 	}, showsInTraffic(func(o *outcome) int { return o.Signs.OfNonMembers })},
 	{warning{
-		brief: "Our Paxos asks for what it has missed.",
-		text:  "Part of the difference is that a server of our Paxos asks for the commands that it has missed. Raft's leader sends them unasked.",
+		brief: "In Quorumlab's Paxos, followers request missed commands.",
+		text:  "Part of the difference arises because a server in Quorumlab's Paxos requests the commands that it missed, whereas a Raft leader sends them without a request.",
 	}, showsInTraffic(func(o *outcome) int { return o.Signs.ForMissed })},
 	{warning{
-		brief: "The fault also hits Raft's heartbeats and repairs.",
-		text:  "A fault of the messages that replicate also hits Raft's heartbeats and repairs, because they are AppendEntries too. Paxos has other types for them.",
+		brief: "The fault also affects Raft's heartbeats and log repair.",
+		text:  "A fault that targets replication messages also affects Raft's heartbeats and log repair, because they all use AppendEntries. Paxos uses separate message types for these purposes.",
 	}, (*Table).showsLostHeartbeats},
 	{warning{
-		brief: "Our Raft keeps entries that arrive early.",
-		text:  "Our Raft keeps entries that have overtaken earlier ones, which reduces the difference. With reorder-buffer=off it rejects them, as in the paper.",
+		brief: "Quorumlab's Raft buffers out-of-order entries.",
+		text:  "Quorumlab's Raft buffers entries that arrive out of order, which reduces the difference. With reorder-buffer=off, it rejects them, as in the paper.",
 	}, (*Table).showsReorderBuffer},
 }
 

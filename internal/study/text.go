@@ -63,11 +63,11 @@ func layOut(before []string, tables string, after []string) string {
 
 // basis returns a brief summary of the method, the configuration and the correctness checks.
 func (t *Table) basis() string {
-	sentences := []string{fmt.Sprintf("Brackets have 95 %% intervals from %d seeds.", t.Seeds)}
+	sentences := []string{fmt.Sprintf("Ranges are 95 %% confidence intervals from %d seeds.", t.Seeds)}
 	if unequal := t.mismatchWarning(); unequal != "" {
 		sentences = append(sentences, unequal)
 	} else if t.comparesRaftAndPaxos() {
-		sentences = append(sentences, list(t.builtIn())+" ran on equal terms.")
+		sentences = append(sentences, list(t.builtIn())+" ran in a matched configuration.")
 	}
 	if t.judged != nil && len(t.NoVerdict()) == 0 {
 		sentences = append(sentences, fmt.Sprintf("All %d runs passed their checks.", t.plan.Runs()))
@@ -118,7 +118,7 @@ func (t *Table) tableOf(m Measure) *table.Table {
 			cells = append(cells, e)
 		}
 		for _, d := range row.Differences {
-			cells = append(cells, d.Verdict)
+			cells = append(cells, VerdictLabel(d.Verdict))
 		}
 		rows.Add(cells...)
 	}

@@ -166,9 +166,9 @@ func (p *Plan) validateTimeline() error {
 	s := p.study
 	switch {
 	case s.AlignAt < 0:
-		return names.Errorf("align-at", "%d is not the number of a fault; want 1 or more", s.AlignAt)
+		return names.Errorf("align-at", "invalid fault number %d; want 1 or more", s.AlignAt)
 	case s.AlignAt > 0 && !s.Timeline:
-		return names.Errorf("align-at", "is only for a timeline; add %s", s.option("--timeline", "Timeline: true"))
+		return names.Errorf("align-at", "requires a timeline; add %s", s.option("--timeline", "Timeline: true"))
 	case !s.Timeline:
 		return nil
 	}
@@ -183,10 +183,10 @@ func (p *Plan) validateTimeline() error {
 	switch {
 	case p.study.alignsAtBurst && s.alignedFault() == 1:
 	case maxStarts == 0:
-		advice := s.option("choose a scenario such as leader-crash", "give the scenario Faults with a later start")
-		return names.Errorf("timeline", "needs a fault that begins after the start and before the clients stop; %s", advice)
+		advice := s.option("choose a scenario such as leader-crash", "add a fault with a later start to the scenario's Faults")
+		return names.Errorf("timeline", "requires a fault that starts after time zero and before the clients stop; %s", advice)
 	case maxStarts < s.alignedFault():
-		return names.Errorf("align-at", "faults begin at only %s; want at most %d", names.Count(maxStarts, "moment"), maxStarts)
+		return names.Errorf("align-at", "the faults have only %s; want at most %d", names.Count(maxStarts, "distinct start time"), maxStarts)
 	}
 	return nil
 }

@@ -117,7 +117,7 @@ func (t *Table) timelineCaption() []string {
 	if len(all.measures) == 0 {
 		return nil
 	}
-	const format = "Each run is shifted so that its %s begins at 0. Curves combine %d runs in bins of %s, and bands are 95 %% intervals."
+	const format = "Each run is shifted so that its %s starts at time 0. Curves combine %d runs in bins of %s, and bands show 95 %% confidence intervals."
 	fault := "first fault"
 	if n := t.plan.study.alignedFault(); n > 1 {
 		fault = fmt.Sprintf("fault number %d", n)
@@ -132,13 +132,13 @@ func (t *Table) timelineCaption() []string {
 	}
 	sentences := []string{fmt.Sprintf(format, fault, t.Seeds, list(widths))}
 	if slices.ContainsFunc(all.measures, func(m Measure) bool { return m.isLatency }) {
-		sentences = append(sentences, fmt.Sprintf("A latency is that of the %s that end in a bin, if there are enough.", t.jobs()))
+		sentences = append(sentences, fmt.Sprintf("Latency is computed from the %s that end in each bin, if there are enough of them.", t.jobs()))
 	}
 	if slices.ContainsFunc(all.curves, func(a aligned) bool { return a.endsVary }) {
-		sentences = append(sentences, "The length of a fault varies, and its shade ends at the median.")
+		sentences = append(sentences, "A fault's duration varies between runs, so its shading shows the median duration.")
 	}
 	if all.isZoomed {
-		sentences = append(sentences, "The curves change little after the time that is shown.")
+		sentences = append(sentences, "The curves change little after the period shown.")
 	}
 	return append(sentences, t.timelineNotes()...)
 }
@@ -151,10 +151,10 @@ func (t *Table) timelineNotes() (notes []string) {
 	}
 	all := t.timelines()
 	if t.anyRun(func(o *outcome) bool { return o.Timeline == nil && o.NoVerdict == "" }) {
-		notes = append(notes, "The timeline leaves out the runs that don't have its "+s.alignedEvent()+".")
+		notes = append(notes, "The timeline excludes runs that do not contain the selected "+s.alignedEvent()+".")
 	}
 	if slices.ContainsFunc(all.curves, func(a aligned) bool { return a.isCut }) {
-		const format = "The time to the next fault varies, so each run counts only until that fault, but for at least a second. %s aligns the runs there."
+		const format = "The time until the next fault varies, so each run is truncated at that fault, but no earlier than 1 s. Use %s to align the runs at the next fault instead."
 		next := s.alignedFault() + 1
 		notes = append(notes, fmt.Sprintf(format, s.option(fmt.Sprintf("--align-at %d", next), fmt.Sprintf("AlignAt: %d", next))))
 	}

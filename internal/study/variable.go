@@ -130,13 +130,13 @@ func (v Variable) validate(field string) error {
 	case !v.isSet():
 		return nil
 	case len(v.values) == 0:
-		return names.Errorf(field, "%s has no values; give at least one", v.name)
+		return names.Errorf(field, "%s has no values; want at least one", v.name)
 	case len(v.values) > maxValues:
-		return names.Errorf(field, "%s has %d values; give at most %d", v.name, len(v.values), maxValues)
+		return names.Errorf(field, "%s has %d values; want at most %d", v.name, len(v.values), maxValues)
 	}
 	for i, one := range v.values {
 		if v.index(one.text) < i {
-			return names.Errorf(field, "%s has the value %s twice; leave out one", v.name, one.text)
+			return names.Errorf(field, "%s has the value %s twice; remove the duplicate", v.name, one.text)
 		}
 	}
 	return nil

@@ -45,7 +45,7 @@ func splitFaults(list string) ([]string, error) {
 	}
 	if !slices.ContainsFunc(values, isInvalidFaults) {
 		if len(values) == 1 && strings.Contains(list, ";") {
-			return nil, errors.New("faults: ; joins the faults of one run, so this is a single value; put | between values, or use --set")
+			return nil, errors.New("faults: \";\" combines faults within one run, so there is only one value to vary; separate values with \"|\", or use --set")
 		}
 		return values, nil
 	}
@@ -53,10 +53,10 @@ func splitFaults(list string) ([]string, error) {
 		return expanded, nil
 	}
 	if len(severalValues.FindAllString(list, 2)) > 1 {
-		return nil, errors.New("faults: only one field can have several values; write each fault in full, with | between them")
+		return nil, errors.New("faults: only one field can have multiple values; write out each fault in full, separated by \"|\"")
 	}
 	if slices.ContainsFunc(values, hasSeveralValues) {
-		return nil, errors.New("faults: put | between the values, as in 'faults=none|crash,start=2s,target=leader' or 'faults=crash,start=2s,target=leader|follower'")
+		return nil, errors.New("faults: separate the values with \"|\", as in 'faults=none|crash,start=2s,target=leader' or 'faults=crash,start=2s,target=leader|follower'")
 	}
 	return values, nil // parsing the setting will report the error
 }

@@ -46,7 +46,7 @@ func (t *Table) view(name string, panels []Panel, method []string) View {
 	sentences := slices.Concat(t.setup(), method, t.options(), t.warnings())
 	for p := range pointsOf(panels) {
 		if p.AtLeast {
-			sentences = append(sentences, "Arrows mark lower bounds: a run ended, or a client gave up, before the time that is measured.")
+			sentences = append(sentences, "Arrows mark lower bounds, where a run ended or a client timed out before the measurement was complete.")
 			break
 		}
 	}
@@ -68,7 +68,7 @@ func (p *Plan) validateViews() error {
 }
 
 func (s Study) validatePanels(positions int) error {
-	const format = "would have %d panels, one for each value and measure; want at most %d, so use fewer values or measures"
+	const format = "the figure would have %d panels, one for each value and metric, but the limit is %d; use fewer values or metrics"
 	if n := len(s.distributed()) * positions; s.Distribution && n > maxViewPanels {
 		return names.Errorf("distribution", format, n, maxViewPanels)
 	}

@@ -147,7 +147,7 @@ func (t *Table) distributionTable(m Measure) string {
 		}
 		rows.Add(cells...)
 	}
-	return fmt.Sprintf("%s, over the %s\n%s", withUnit(t.labelOf(m), t.unitOf(m)), records[0].Over, rows)
+	return fmt.Sprintf("%s, distribution across %s\n%s", withUnit(t.labelOf(m), t.unitOf(m)), records[0].Over, rows)
 }
 
 func (t *Table) timelineTable() string {
@@ -166,7 +166,7 @@ func (t *Table) timelineTable() string {
 		case !r.Dips:
 			back = "no clear dip"
 		case !stats.IsFinite(float64(r.BackAfter)):
-			back = "not in the timeline"
+			back = "not in the time shown"
 		}
 		rows.Add(append(t.cellsOf(r.pointName), text(r.Before), text(r.Lowest), text(r.AtEnd), back)...)
 	}

@@ -43,7 +43,7 @@ func Trace(r *lab.Result) (Traced, error) {
 	if !r.Observe(func(w *sim.World) {
 		seen.recordCauses(w, withQuorumOf(r.Protocol, scenarioForSeed(r.Scenario, r.Seed)))
 	}) {
-		return Traced{}, errors.New("the run can't be repeated with its causes")
+		return Traced{}, errors.New("cannot reproduce the run for critical path analysis")
 	}
 	return newTraced(newRun(r, seen)), nil
 }
@@ -64,17 +64,17 @@ func (t Traced) example(p period) Example {
 func (t Traced) titleOf(p period) string {
 	switch {
 	case p.kind == ofOutage:
-		return "No client gets an answer"
+		return "No client receives a response"
 	case p.kind == ofLeaderless:
-		return "No server leads"
+		return "The cluster has no leader"
 	case p.kind == ofMessage && p.Outcome == data.OK:
 		return t.worded("A message, from publish to acknowledgement")
 	case p.kind == ofMessage:
 		return t.worded("A message that is never acknowledged")
 	case p.Outcome == data.OK:
-		return "An operation, from call to answer"
+		return "An operation, from request to response"
 	}
-	return "An operation that gets no answer"
+	return "An operation that receives no response"
 }
 
 // worded converts text about a queue to log terminology if the scenario uses a log.
@@ -151,7 +151,7 @@ func (t *Table) Example(point int, part string) (Example, error) {
 	}
 	seed, found := c.seed(t.outcomesAt(c.position, c.protocol))
 	if !found && part != "" {
-		return Example{}, fmt.Errorf("no run of this point has the part %.40q", part)
+		return Example{}, fmt.Errorf("no run at this point contains the component %.40q", part)
 	}
 	return t.exampleIn(c, t.plan.seedOf(seed, c.protocol))
 }

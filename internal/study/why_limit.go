@@ -162,7 +162,7 @@ func (l load) limit() string {
 func (l load) sentence() string {
 	_, text := l.limitAndSentence()
 	if l.Leaderless >= notable && !l.KeepsUp {
-		text += " A part of the time is lost without a leader."
+		text += " Some throughput is also lost while there is no leader."
 	}
 	return text
 }
@@ -183,21 +183,21 @@ func (l load) clusterLimit() (limit, sentence string) {
 	const clients = "the clients"
 	switch limits, sharedDisks := l.bottlenecks(); {
 	case l.KeepsUp:
-		return clients, "the clients are the limit: the cluster does all that they ask for."
+		return clients, "the clients are the bottleneck: the cluster keeps up with their request rate."
 	case len(limits) > 0:
-		return list(limits), fmt.Sprintf("%s %s busy all the time.", list(limits), isOrAre(limits))
+		return list(limits), fmt.Sprintf("%s %s saturated.", list(limits), isOrAre(limits))
 	case len(l.PhaseLimits) > 0:
 		limit = list(l.PhaseLimits)
-		return limit, fmt.Sprintf("the limit changes over time: %s %s busy all the time in a part of the run.", limit, isOrAre(l.PhaseLimits))
+		return limit, fmt.Sprintf("the bottleneck changes over time: %s %s saturated for part of the run.", limit, isOrAre(l.PhaseLimits))
 	case l.Unanswered >= notable:
-		return "unanswered requests", "nothing in the cluster is busy all the time, but some requests get no answer."
+		return "requests without a response", "no cluster resource is saturated, but some requests receive no response."
 	case !l.Waits:
-		return "late answers", "nothing in the cluster is busy all the time, but some requests are still waiting when the clients stop."
+		return "late responses", "no cluster resource is saturated, but some requests are still pending when the clients stop."
 	case len(sharedDisks) > 0:
-		const format = "%s %s busy all the time. But each sync carries all waiting commands, so the clients are the limit: they wait for their answers."
+		const format = "%s %s always busy, but each sync includes all pending commands. The clients are the bottleneck, because they wait for each response."
 		return clients, fmt.Sprintf(format, list(sharedDisks), isOrAre(sharedDisks))
 	}
-	return clients, "nothing in the cluster is busy all the time. The clients are the limit: they wait for their answers."
+	return clients, "no cluster resource is saturated. The clients are the bottleneck, because they wait for each response."
 }
 
 func isOrAre(subjects []string) string {

@@ -190,7 +190,7 @@ func covered(spans []served.Span, period served.Span) (total time.Duration) {
 func (l load) queueLimit() (limit, sentence string) {
 	const (
 		publishers  = "the publishers"
-		allArrive   = "the publishers are the limit: the consumers get all that is published."
+		allArrive   = "the publishers are the bottleneck: the consumers keep up with everything that is published."
 		manyExpired = 0.25
 		manyOverdue = 0.05
 	)
@@ -199,27 +199,27 @@ func (l load) queueLimit() (limit, sentence string) {
 	case l.KeepsUp:
 		return publishers, allArrive
 	case slices.Contains(machines, string(critical.ClientProcessor)):
-		return list(machines), list(machines) + " " + isOrAre(machines) + " busy all the time."
+		return list(machines), list(machines) + " " + isOrAre(machines) + " saturated."
 	case len(machines) > 0:
-		return list(machines), "the servers are the limit: " + list(machines) + " " + isOrAre(machines) + " busy all the time."
+		return list(machines), "the servers are the bottleneck: " + list(machines) + " " + isOrAre(machines) + " saturated."
 	case l.Queue.Expired >= manyExpired && fallsBehind:
-		return "the lease", "the lease is the limit: it ends before the acknowledgement arrives, so the consumers repeat their work."
+		return "the lease", "the lease is the bottleneck: it expires before the acknowledgement arrives, so the consumers repeat their work."
 	case l.Busy[critical.ConsumerWork] >= saturated && l.Queue.IdleMembers:
-		return "the partitions", "the partitions are the limit: a consumer is busy all the time, while others have no partition."
+		return "the partition count", "the partition count is the bottleneck: one consumer is saturated, while others have no partition."
 	case l.Busy[critical.ConsumerWork] >= saturated:
-		return string(critical.ConsumerWork), "the consumers' work is the limit: a consumer is busy all the time."
+		return string(critical.ConsumerWork), "the consumers are the bottleneck: at least one consumer is saturated."
 	case l.Busy[critical.Prefetch] >= saturated:
-		return string(critical.Prefetch), "the prefetch is the limit: messages wait in the queue, because no consumer may hold another one."
+		return string(critical.Prefetch), "the prefetch limit is the bottleneck: messages wait in the queue, because every consumer is at its limit."
 	case l.Busy[critical.PublisherWindow] >= saturated:
-		return string(critical.PublisherWindow), "the publishers are the limit: they wait for each confirmation before they send more."
+		return string(critical.PublisherWindow), "the publishers are the bottleneck: they wait for publisher confirms before sending more."
 	case l.Queue.Away >= notable:
-		return "absent consumers", "nothing is busy all the time, but messages wait while their consumer is down, paused or cut off."
+		return "unavailable consumers", "no resource is saturated, but messages wait while their consumer is down, paused or partitioned."
 	case l.Queue.Overflowed >= notable:
-		return "the queue's length", "the queue's length is the limit: at times the queue is full, and drops or refuses messages."
+		return "the queue's length limit", "the queue's length limit is the bottleneck: the queue is sometimes full, and drops or rejects messages."
 	case l.Queue.Dropped >= notable:
-		return "dropped messages", "nothing is busy all the time, but some messages are refused, lost or given up."
+		return "dropped messages", "no resource is saturated, but some messages are rejected, lost or abandoned."
 	case l.Queue.Overdue >= manyOverdue:
-		return "late messages", "nothing is busy all the time, but messages have piled up when the publishers stop." + l.busiest()
+		return "late messages", "no resource is saturated, but a backlog remains when the publishers stop." + l.busiest()
 	}
 	return publishers, allArrive
 }

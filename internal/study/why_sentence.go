@@ -31,10 +31,10 @@ func (t *Table) partSentences(f *finding) (sentences []string) {
 		named += max(c.Value, 0)
 	}
 	if f.kind != ofPoint && sentences != nil && named < (f.subject.breakdown().mean.total()-f.other.breakdown().mean.total())/2 {
-		return append(sentences, "Most of the difference lies in other parts.")
+		return append(sentences, "Most of the difference is in other components.")
 	}
 	if f.kind == ofProtocols && f.explained == nil && len(f.claims) == 0 && f.subject.breakdown().mean != nil && f.other.breakdown().mean != nil {
-		return []string{"More seeds may show in which part they differ."}
+		return []string{"More seeds may reveal which component differs."}
 	}
 	return sentences
 }
@@ -43,6 +43,10 @@ func (t *Table) partSentence(f *finding, c claim) string {
 	m := f.subject.row.Measure
 	more, less := f.subject.breakdown().amount(c.part), f.other.breakdown().amount(c.part)
 	what := t.describePart(m, c.part, more, less, len(f.subject.breakdown().bySeed))
+	spent := "on " + what
+	if strings.HasPrefix(what, "waiting ") {
+		spent = what
+	}
 	name, otherName := t.Protocols[f.subject.protocol], t.Protocols[f.other.protocol]
 	if f.kind == ofCurve {
 		own, _, _ := t.settingsOfCurve(f)
@@ -52,31 +56,31 @@ func (t *Table) partSentence(f *finding, c claim) string {
 	}
 	switch {
 	case f.kind == ofPoint && len(f.blamed) > 0 && m.hasBars():
-		return fmt.Sprintf("Of that, %s are %s.", timeText(more.Time), what)
+		return fmt.Sprintf("Of this time, %s is spent %s.", timeText(more.Time), spent)
 	case f.kind == ofPoint && len(f.blamed) > 0:
-		return fmt.Sprintf("The outages include %s.", what)
+		return fmt.Sprintf("The outages include time spent %s.", spent)
 	case f.kind == ofPoint && m.hasBars():
-		return fmt.Sprintf("Its largest part, %s, is %s.", timeText(more.Time), what)
+		return fmt.Sprintf("Its largest component, %s, is %s.", timeText(more.Time), what)
 	case f.kind == ofPoint:
-		return fmt.Sprintf("The largest part of its outages is %s.", what)
+		return fmt.Sprintf("The largest component of its outages is %s.", what)
 	case !m.hasBars() && c.Value > 0: // omit the durations, because the figure does not show them
-		return fmt.Sprintf("%s spends more time on %s.", name, what)
+		return fmt.Sprintf("%s spends more time %s.", name, spent)
 	case !m.hasBars():
-		return fmt.Sprintf("%s spends less time on %s.", name, what)
+		return fmt.Sprintf("%s spends less time %s.", name, spent)
 	case f.kind == ofCurve && less.Time == 0:
-		return fmt.Sprintf("%s spends %s on %s.", name, timeText(more.Time), what)
+		return fmt.Sprintf("%s spends %s %s.", name, timeText(more.Time), spent)
 	case less.Time == 0:
-		return fmt.Sprintf("%s spends %s on %s, and %s none.", name, timeText(more.Time), what, otherName)
+		return fmt.Sprintf("%s spends %s %s, whereas %s spends none.", name, timeText(more.Time), spent, otherName)
 	case f.kind == ofCurve:
-		return fmt.Sprintf("%s spends %s instead of %s on %s.", name, timeText(more.Time), timeText(less.Time), what)
+		return fmt.Sprintf("%s spends %s instead of %s %s.", name, timeText(more.Time), timeText(less.Time), spent)
 	}
-	return fmt.Sprintf("%s spends %s on %s, and %s %s.", name, timeText(more.Time), what, otherName, timeText(less.Time))
+	return fmt.Sprintf("%s spends %s %s, whereas %s spends %s.", name, timeText(more.Time), spent, otherName, timeText(less.Time))
 }
 
 // timeLabel returns the name of the duration that the components of metric m add up to.
 func (t *Table) timeLabel(m Measure) string {
 	if m.unit != "ms" {
-		return "total length of outages"
+		return "total outage time"
 	}
 	return t.labelOf(m)
 }
@@ -95,12 +99,12 @@ func (t *Table) describePart(m Measure, part critical.Part, a, b *amount, runs i
 	}
 	isCounted := part == critical.Network || part == critical.Disk
 	if isCounted && a.Steps-b.Steps >= 0.5 && b.Steps > 0 {
-		remarks = append(remarks, fmt.Sprintf("%.3g in a row instead of %.3g", math.Round(10*a.Steps)/10, math.Round(10*b.Steps)/10))
+		remarks = append(remarks, fmt.Sprintf("%.3g in sequence instead of %.3g", math.Round(10*a.Steps)/10, math.Round(10*b.Steps)/10))
 	}
 	switch {
 	case a.Share >= commonFraction || a.Share == 0:
 	case m.quantile > 0:
-		remarks = append(remarks, fmt.Sprintf("seen in %s of the %s near it", percentText(a.Share), t.jobs()))
+		remarks = append(remarks, fmt.Sprintf("seen in %s of the %s near this percentile", percentText(a.Share), t.jobs()))
 	case m.isLatency:
 		remarks = append(remarks, fmt.Sprintf("seen in %s of the %s", percentText(a.Share), t.jobs()))
 	default:
@@ -134,29 +138,29 @@ func (t *Table) whyWarnings() []string {
 	differs := slices.ContainsFunc(t.Rows, func(r Row) bool { return r.differs() && !r.Measure.isCustom })
 	switch {
 	case s.Why && !t.investigated:
-		return []string{"Merged results have no control experiments, so they name no cause. To get one, run the study with a single value, and without --results."}
+		return []string{"Merged results do not include control experiments, so they cannot identify a cause. To find the cause, rerun the study with a single value and without --results."}
 	case s.Why && slices.ContainsFunc(s.Measure, func(m Measure) bool { return m.isCustom }):
-		return append([]string{"A study can't say why for a MeasureFunc."}, t.obstacles...)
+		return append([]string{"Root-cause analysis is not available for a MeasureFunc."}, t.obstacles...)
 	case s.Why || !differs:
 		return t.obstacles
 	case s.isCommand:
-		return []string{"To see where the difference comes from, add --why."}
+		return []string{"To find the cause of the difference, add --why."}
 	}
-	return []string{"To see where the difference comes from, set Why in the study."}
+	return []string{"To find the cause of the difference, set Study.Why."}
 }
 
 // whyNotes returns notes that explain the method of the root-cause analysis.
 func (t *Table) whyNotes() (notes []string) {
 	s := t.plan.study
 	if s.Why && slices.ContainsFunc(s.Measure, Measure.hasParts) {
-		note := "The parts follow the critical path, and add up to the whole. A sentence compares only parts whose difference is beyond chance."
+		note := "Components follow the critical path, and add up to the total. The text compares only components whose difference is statistically significant."
 		if slices.ContainsFunc(s.Measure, func(m Measure) bool { return m.quantile > 0 }) {
-			note += " The parts of a percentile are those of the operations that took about as long."
+			note += " A percentile's components are averaged over the operations with a similar latency."
 		}
 		notes = append(notes, note)
 	}
 	if len(t.experimentRecords()) > 0 {
-		notes = append(notes, "An experiment repeats the same seeds with one thing changed. Its runs are not checked, and count in no other number.")
+		notes = append(notes, "A control experiment reruns the same seeds with one factor changed. Its runs are not checked for correctness, and do not contribute to any other result.")
 	}
 	return notes
 }

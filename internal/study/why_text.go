@@ -39,11 +39,11 @@ func (b breakdown) timeParts() (all []TimePart) {
 func (t *Table) PartAt(p lab.Protocol, m Measure, name string, values ...any) Estimate {
 	part := critical.Part(name)
 	if part.Rank() < 0 {
-		panic(fmt.Sprintf("no part of a time is called %q; want one of %q", name, critical.Parts()))
+		panic(fmt.Sprintf("unknown latency component %q; want one of %q", name, critical.Parts()))
 	}
 	row, i := t.row(m, values), t.protocolIndex(p)
 	if row.breakdowns == nil {
-		panic(fmt.Sprintf("%s has no parts; want a time, and a study with Why", m.name))
+		panic(fmt.Sprintf("%s has no components; want a duration metric, in a study with Why set", m.name))
 	}
 	if row.breakdowns[i].mean == nil {
 		return missingEstimate(row.Estimates[i].missing)
@@ -78,9 +78,9 @@ func (t *Table) tablesOfCauses(m Measure) []string {
 	case !t.plan.study.Why:
 		return nil
 	case m.hasLimit():
-		return t.tableOfCauses(m, "how busy each resource is (% of the time)", "resource", t.busyLines)
+		return t.tableOfCauses(m, "resource utilisation (%)", "resource", t.busyLines)
 	case m.hasParts():
-		return t.tableOfCauses(m, "parts of the "+t.timeLabel(m)+" (ms)", "part", partLines)
+		return t.tableOfCauses(m, "components of the "+t.timeLabel(m)+" (ms)", "component", partLines)
 	}
 	return nil
 }

@@ -112,7 +112,7 @@ func ByName(name string) (Aspect, error) {
 	if i := slices.IndexFunc(all, func(a Aspect) bool { return a.Name == name }); i >= 0 {
 		return all[i], nil
 	}
-	return Aspect{}, fmt.Errorf("aspect: %q is unknown; want one of %s", name, strings.Join(Names(), ", "))
+	return Aspect{}, fmt.Errorf("aspect: unknown comparison %q; want one of %s", name, strings.Join(Names(), ", "))
 }
 
 // Names returns the names of all built-in comparisons.

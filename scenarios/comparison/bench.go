@@ -203,7 +203,7 @@ type observed struct {
 	latencies []float64
 }
 
-var errNoResponses = errors.New("no operation was answered")
+var errNoResponses = errors.New("no operation completed")
 
 // commands returns the number of commands that completed during the measurement.
 func (o *observed) commands() float64 { return float64(len(o.latencies)) }

@@ -23,7 +23,7 @@ type namedCases[T any] map[string]T
 func (c namedCases[T]) find(which string) (T, error) {
 	parameters, ok := c[which]
 	if !ok {
-		return parameters, fmt.Errorf("cases: %q is unknown; want one of %q", which, slices.Sorted(maps.Keys(c)))
+		return parameters, fmt.Errorf("cases: unknown case %q; want one of %q", which, slices.Sorted(maps.Keys(c)))
 	}
 	return parameters, nil
 }
@@ -35,7 +35,7 @@ type numberedCases string
 func (c numberedCases) find(which string) (number float64, err error) {
 	_, err = fmt.Sscanf(which, string(c), &number)
 	if err != nil || !(number > 0) {
-		return 0, fmt.Errorf("cases: %q is unknown; want a name such as %q", which, fmt.Sprintf(string(c), 1.0))
+		return 0, fmt.Errorf("cases: unknown case %q; want a name such as %q", which, fmt.Sprintf(string(c), 1.0))
 	}
 	return number, nil
 }
@@ -44,7 +44,7 @@ func (c numberedCases) find(which string) (number float64, err error) {
 func (c numberedCases) count(which string) (int, error) {
 	number, err := c.find(which)
 	if number != math.Trunc(number) {
-		return 0, fmt.Errorf("cases: %q needs a whole number", which)
+		return 0, fmt.Errorf("cases: the number in %q must be an integer", which)
 	}
 	return int(number), err
 }

@@ -73,11 +73,11 @@ func (t *Table) newSlide(title string, charts ...plots.Chart) *plots.Figure {
 	}
 	f := plots.Slide(title, charts...)
 	if slices.ContainsFunc(charts, hasIntervals) {
-		seeds += ", 95 % intervals"
+		seeds += ", 95 % confidence intervals"
 	}
 	f.Caption = fmt.Sprintf("%s %s.", t.Aspect.brief, seeds)
 	if t.plain {
-		f.Caption += "\nThe protocols run without the additions to their papers."
+		f.Caption += "\nExtensions to the published protocols are disabled."
 	}
 	f.Description = strings.TrimSpace(t.Aspect.Setup + "\n" + t.options())
 	return f
@@ -131,14 +131,14 @@ func (t *Table) finding(cases, metrics []string) (title, cause string) {
 	switch equivalent, inconclusive := counts[study.Alike], counts[study.Undecided]; {
 	case len(different) > 0:
 	case equivalent == 0:
-		return fmt.Sprintf("It is undecided whether %s differ in %s", pair, what), ""
+		return fmt.Sprintf("The comparison of %s is inconclusive for %s", pair, what), ""
 	case inconclusive == 0:
-		return fmt.Sprintf("%s are alike in %s", pair, what), ""
+		return fmt.Sprintf("%s are equivalent in %s", pair, what), ""
 	default:
-		return fmt.Sprintf("%s are alike in %d of %d measurements of %s, and the others are undecided", pair, equivalent, equivalent+inconclusive, what), ""
+		return fmt.Sprintf("%s are equivalent in %d of %d measurements of %s, and the rest are inconclusive", pair, equivalent, equivalent+inconclusive, what), ""
 	}
 	f := slices.MaxFunc(different, func(a, b Finding) int {
 		return cmp.Or(cmp.Compare(min(len(a.Why), 1), min(len(b.Why), 1)), cmp.Compare(a.gap, b.gap))
 	})
-	return fmt.Sprintf("%s differ in %s: %s against %s", pair, f.What, f.Values[0], f.Values[1]), f.Why
+	return fmt.Sprintf("%s differ in %s: %s vs. %s", pair, f.What, f.Values[0], f.Values[1]), f.Why
 }

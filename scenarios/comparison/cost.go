@@ -12,17 +12,17 @@ import (
 // cost measures the latency of a command and the messages, bytes and disk syncs that it requires.
 var cost = Aspect{
 	Name:  "cost",
-	Title: "What a command costs",
-	Setup: "Five servers. Every message takes 10 ms and every disk sync 1 ms. One client writes one value after another, then 64 clients write at the same time, " +
-		"then the cluster is idle. Only messages between servers are counted; the client's request and the reply add two. Heartbeats and their answers are no cost of a command. " +
-		"Network delays and disk writes are those that a client waits for, one after the other.",
+	Title: "Cost of a command",
+	Setup: "Five servers, with 10 ms of network latency and 1 ms disk syncs. The cases are one client writing sequentially, 64 clients writing concurrently, " +
+		"and an idle cluster. Only messages between servers are counted; the client's request and response add two more. Heartbeats and their responses are excluded from the cost of a command. " +
+		"Network delays and disk writes are counted along the command's critical path.",
 	Cases: []string{"one at a time", "64 at a time", "idle"},
 	Metrics: []Metric{
 		{Name: "latency", Unit: "ms"}, {Name: "delays on the path", Label: "network delays"}, {Name: "disk writes on the path", Label: "disk writes"},
 		{Name: "messages per command"}, {Name: "bytes per command"}, {Name: "bytes per copy sent", Label: "bytes per entry sent"}, {Name: "syncs per command"}, {Name: "messages per second"}, {Name: "heartbeats per command"},
 	},
 	Trials:  3,
-	brief:   "5 servers, 10 ms of latency, syncs of 1 ms. Only messages between servers count, in our own formats.",
+	brief:   "5 servers, 10 ms latency, 1 ms syncs. Counts only messages between servers, in Quorumlab's formats.",
 	measure: measureCost,
 	where:   func(which string) string { return costCases[which].where },
 	noun:    "loads",

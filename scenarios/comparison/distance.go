@@ -15,17 +15,17 @@ import (
 var distance = Aspect{
 	Name:  "distance",
 	Title: "Distance between servers, up to a wide-area network",
-	Setup: "Five servers in five regions, with the same round-trip time (RTT) between all of them. The last case uses the round trips between five regions of a public cloud. " +
-		"A server that hears nothing for 150 to 300 ms becomes a candidate, and waits up to eight times as long after failed attempts. " +
-		"One client writes next to each server, from the moment when there is a candidate.",
+	Setup: "Five servers in five regions, with the same round-trip time (RTT) between every pair. The last case uses the round-trip times between five regions of a public cloud. " +
+		"The election timeout is 150 to 300 ms, and backs off by up to a factor of eight after failed attempts. " +
+		"Each region has one client, which starts writing as soon as there is a candidate.",
 	Cases: []string{"RTT 2 ms", "RTT 20 ms", "RTT 50 ms", "RTT 100 ms", "RTT 200 ms", "RTT 400 ms", cloudCase},
 	Metrics: []Metric{
-		{Name: "latency beside the leader", Unit: "ms", Label: "latency next to the leader"}, {Name: "latency of all", Unit: "ms", Label: "median latency"},
-		{Name: "round trips of the best", Label: "round trips next to the leader"}, {Name: "round trip to a majority", Unit: "ms"},
-		{Name: "first call for election", Unit: "ms", Label: "first candidate"}, {Name: "first answer", Unit: "ms"}, {Name: "leaders elected"}, {Name: "answered", Unit: "% of clients", Label: "clients with answers"},
+		{Name: "latency beside the leader", Unit: "ms", Label: "latency in the leader's region"}, {Name: "latency of all", Unit: "ms", Label: "median latency"},
+		{Name: "round trips of the best", Label: "round trips in the leader's region"}, {Name: "round trip to a majority", Unit: "ms"},
+		{Name: "first call for election", Unit: "ms", Label: "first candidate"}, {Name: "first answer", Unit: "ms", Label: "time to first response"}, {Name: "leaders elected"}, {Name: "answered", Unit: "% of clients", Label: "clients served"},
 	},
 	Trials:  16,
-	brief:   "5 servers in 5 regions, one client next to each.",
+	brief:   "5 servers in 5 regions, one client per region.",
 	measure: measureDistance,
 	where: func(which string) string {
 		if trip, err := distanceCases.find(which); err == nil {
@@ -144,10 +144,10 @@ func toMajority(r sim.Regions, leader int) float64 {
 }
 
 func drawDistance(t *Table) []Picture {
-	x := plots.Axis{Label: "round trip (ms)", Log: true}
+	x := plots.Axis{Label: "round-trip time (ms)", Log: true}
 	_, cases := distanceCases.among(t.Aspect.Cases)
 	return []Picture{t.slide("compare-distance", cases, []string{"latency of all", "first answer"},
 		t.chartByNumber(x, plots.Axis{Label: "median latency (ms)", Log: true}, distanceCases, "latency of all"),
-		t.chartByNumber(x, plots.Axis{Label: "first answer (ms)", Log: true}, distanceCases, "first answer"),
+		t.chartByNumber(x, plots.Axis{Label: "time to first response (ms)", Log: true}, distanceCases, "first answer"),
 		t.chartByNumber(x, plots.Axis{Label: "leaders elected"}, distanceCases, "leaders elected"))}
 }

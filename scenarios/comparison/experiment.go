@@ -28,11 +28,11 @@ var (
 	}
 	upToDateLeader = cause{
 		worse: "Raft", why: "Raft elects only an up-to-date server", section: "§3.3",
-		when: "only a server with an old log reaches a majority", without: " if that server is up to date",
+		when: "only a server with an outdated log can reach a majority", without: " if that server is up to date",
 	}
 	entriesInElections = cause{
 		worse: "Paxos", why: "only Paxos sends entries in elections", section: "§4",
-		when: "elections must send few bytes", without: " with empty logs",
+		when: "election traffic must be low", without: " with empty logs",
 	}
 )
 

@@ -50,24 +50,24 @@ func metricsOf(parts []critical.Part) (all []Metric) {
 // failOver measures the outage that follows a leader crash.
 var failOver = Aspect{
 	Name:  "fail-over",
-	Title: "How long an outage lasts after the leader crashes",
-	Setup: "Five servers in the data centre and eight clients that write. The leader crashes at a random moment and stays down. A client without an answer tries another server after 100 ms, or later on a slow network. " +
-		"The outage is the time in which clients wait and none gets an answer, like the gap of a study. " +
-		"Its parts follow the critical path, as in a study with --why. " +
-		"Detection, election time and first answer divide the time since the crash instead: until a server becomes a candidate, until one leads, and until a client gets an answer. " +
-		"In the second case, a message takes about 50 ms. In the third, a follower has been down for a second and restarts when the leader crashes.",
+	Title: "Outage duration after a leader crash",
+	Setup: "Five servers in one data centre, and eight writing clients. The leader crashes at a random time and stays down. A client that receives no response tries another server after 100 ms, or later on a slow network. " +
+		"The outage is the response gap, during which clients are waiting but none receives a response. " +
+		"It is split into components along the critical path, as in a study with --why. " +
+		"Detection, election time and first response instead divide the time since the crash at three events: a server becomes a candidate, a leader is elected, and a client receives a response. " +
+		"In the second case, messages take about 50 ms. In the third, a follower has been down for one second and restarts when the leader crashes.",
 	Cases: []string{crashNear, crashFar, crashBehind},
 	Metrics: append([]Metric{
-		{Name: "outage", Unit: "ms"}, {Name: "without a leader", Unit: "ms"},
-		{Name: "until somebody stands", Unit: "ms", Label: "detection"}, {Name: "until somebody leads", Unit: "ms", Label: "election time"}, {Name: "until somebody is answered", Unit: "ms", Label: "first answer"},
-		{Name: "median election", Unit: "ms", Median: true}, {Name: "rounds", Label: "calls for votes by the winner"}, {Name: "elections", Label: "candidates"}, {Name: "election messages"},
-		{Name: "election traffic", Unit: "kB"}, {Name: "crash to answer", Unit: "ms"},
+		{Name: "outage", Unit: "ms"}, {Name: "without a leader", Unit: "ms", Label: "time without a leader"},
+		{Name: "until somebody stands", Unit: "ms", Label: "detection"}, {Name: "until somebody leads", Unit: "ms", Label: "election time"}, {Name: "until somebody is answered", Unit: "ms", Label: "first response"},
+		{Name: "median election", Unit: "ms", Median: true, Label: "median election time"}, {Name: "rounds", Label: "winner's rounds of vote requests"}, {Name: "elections", Label: "candidates"}, {Name: "election messages"},
+		{Name: "election traffic", Unit: "kB"}, {Name: "crash to answer", Unit: "ms", Label: "crash to response"},
 	}, metricsOf(outageParts)...),
 	Trials:  100,
 	brief:   "5 servers, 8 clients, the leader crashes and stays down.",
 	measure: measureFailOver,
 	where:   func(which string) string { return crashCases[which].where },
-	noun:    "kinds of crash",
+	noun:    "crash scenarios",
 	results: []result{{metric: "outage"}, {metric: "election traffic"}},
 	typical: crashNear,
 	experiments: []experiment{
@@ -190,7 +190,7 @@ func (t *Table) longestPart(protocol int) string {
 	}
 	mean := func(part critical.Part) float64 { return t.Mean(which, string(part), protocol) }
 	longest := slices.MaxFunc(outageParts, func(a, b critical.Part) int { return cmp.Compare(mean(a), mean(b)) })
-	return fmt.Sprintf("the longest part of the outage %s is %s", t.Aspect.where(which), longest.Phrase())
+	return fmt.Sprintf("the largest component of the outage %s is %s", t.Aspect.where(which), longest.Phrase())
 }
 
 // leaderless returns a sentence that contrasts the time without a leader with the outage that
@@ -207,7 +207,7 @@ func (t *Table) leaderless(protocol int) string {
 // drawFailOver returns two figures, which show the components of the outage and the distribution of
 // its duration.
 func drawFailOver(t *Table) []Picture {
-	const label = "time that clients wait (ms)"
+	const label = "outage duration (ms)"
 	means := study.Panel{X: study.Axis{Names: t.Aspect.Cases}, Y: study.Axis{Label: label}}
 	distributions := make([]study.Panel, len(t.Protocols))
 	longest := 1.0

@@ -123,7 +123,7 @@ func (t *Table) outcomes() outcomes {
 			f := slices.MaxFunc(found, func(a, b Finding) int { return cmp.Compare(a.gap, b.gap) })
 			f.Extent = fmt.Sprintf("in %d of %d %s", cases, len(t.Aspect.Cases)-counts[unmeasured], t.Aspect.noun)
 			if len(found) > 1 {
-				f.Extent += ", most in this one"
+				f.Extent += ", largest shown"
 			}
 			*list = append(*list, f)
 		}

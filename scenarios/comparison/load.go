@@ -14,15 +14,15 @@ import (
 var load = Aspect{
 	Name:  "load",
 	Title: "Latency and throughput as the load grows, up to saturation",
-	Setup: "Five servers in a data centre. A message takes about 1 ms, a disk sync about 1 ms, and handling a message takes 20 µs of CPU time. " +
-		"Each session is a client that writes values of 100 bytes and waits for each answer.",
+	Setup: "Five servers in one data centre. Messages and disk syncs take about 1 ms each, and handling a message takes 20 µs of CPU time. " +
+		"Each session is a closed-loop client that writes 100-byte values and waits for each response.",
 	Cases: []string{"1 session", "4 sessions", "16 sessions", "64 sessions", "128 sessions", "256 sessions", "512 sessions", "1024 sessions"},
 	Metrics: []Metric{
 		{Name: "throughput", Unit: "op/s"}, {Name: "p50", Unit: "ms", Label: "median latency"}, {Name: "p99", Unit: "ms", Label: "p99 latency"}, {Name: "busiest server", Unit: "% busy"}, {Name: "handled per command", Label: "messages handled by the busiest server per command"},
 		{Name: "messages per command"}, {Name: "copies sent per command", Label: "entries sent per command"}, {Name: "refusals per command", Label: "rejections per command"}, {Name: "bytes per command"}, {Name: "syncs per command"},
 	},
 	Trials:  10,
-	brief:   "5 servers, 1 ms of latency, syncs of 1 ms, clients that wait for each answer.",
+	brief:   "5 servers, 1 ms latency, 1 ms syncs, closed-loop clients.",
 	measure: measureLoad,
 	where: func(which string) string {
 		return "with " + strings.Replace(which, "session", "client", 1)

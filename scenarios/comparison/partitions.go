@@ -15,21 +15,21 @@ import (
 var partitions = Aspect{
 	Name:  "partitions",
 	Title: "Availability under network partitions",
-	Setup: "Five servers in the data centre, partitioned for four seconds. Eight clients write and can reach every server. " +
-		"Availability is the share of the time without an outage, in which clients wait for 100 ms or more and none gets an answer. " +
-		"A leader has missing entries if it lacked a committed entry when it became a candidate.",
+	Setup: "Five servers in one data centre, partitioned for four seconds. Eight writing clients can reach every server. " +
+		"Availability is the percentage of time outside outages, which are response gaps of 100 ms or more. " +
+		"A leader has missing entries if its log was missing a committed entry when it became a candidate.",
 	Cases: []string{
 		"halves", "random-halves", "isolate-one", "isolate-leader", "minority-third", "bridge", "majorities-ring", "one-way",
 		"partial-pairs", "quorum-loss", "chained", constrainedElection, flapping,
 	},
 	Metrics: []Metric{
-		{Name: "available", Unit: "% of the time", Label: "availability"}, {Name: "leaders elected"}, {Name: "calls for election", Label: "calls for votes, with repeats"},
+		{Name: "available", Unit: "% of the time", Label: "availability"}, {Name: "leaders elected"}, {Name: "calls for election", Label: "vote broadcasts, including retries"},
 		{Name: "leaders that lacked entries", Label: "leaders with missing entries"},
 	},
 	Trials:      12,
-	brief:       "5 servers, 8 clients, a partition of 4 s.",
+	brief:       "5 servers, 8 clients, a 4 s network partition.",
 	measure:     measurePartition,
-	where:       func(which string) string { return "in partition " + which },
+	where:       func(which string) string { return "during the " + which + " partition" },
 	noun:        "partitions",
 	results:     []result{{metric: "available", high: true}},
 	counts:      []string{"leaders elected", "calls for election", "leaders that lacked entries"},

@@ -32,7 +32,7 @@ func (t *Table) options() string {
 	case !t.comparesRaftAndPaxos():
 		return ""
 	case t.plain:
-		return "Options: equal terms, with batching on. PreVote, CheckQuorum, back-off, pipelining and parallel writes are off."
+		return "Options: matched configuration, with batching on. PreVote, CheckQuorum, back-off, pipelining and parallel writes are off."
 	}
-	return "Options: equal terms, with PreVote, CheckQuorum, back-off, batching, pipelining and parallel writes on."
+	return "Options: matched configuration, with PreVote, CheckQuorum, back-off, batching, pipelining and parallel writes on."
 }

@@ -13,17 +13,17 @@ import (
 // reads measures the cost of a read with each read method.
 var reads = Aspect{
 	Name:  "reads",
-	Title: "What a read costs, by read method",
-	Setup: "Five servers. Every message takes 10 ms and every disk sync 1 ms. One client reads one value after another. A log read goes through the log like a write. " +
-		"For a quorum read, the leader first checks with a quorum that it is still the leader. With a lease, it relies on its clock instead. " +
-		"Only messages between servers are counted. Idle messages are the heartbeats that a timer causes, and their answers. They are not the cost of a read.",
+	Title: "Cost of a read, by read method",
+	Setup: "Five servers, with 10 ms of network latency and 1 ms disk syncs. One client reads sequentially. A log read is replicated like a write. " +
+		"For a quorum read, the leader first confirms its leadership with a quorum. For a lease read, it relies on its clock instead. " +
+		"Only messages between servers are counted. Idle messages are timer-driven heartbeats and their responses, which are excluded from the cost of a read.",
 	Cases: []string{"log", "quorum", "lease"},
 	Metrics: []Metric{
 		{Name: "latency", Unit: "ms"}, {Name: "delays on the path", Label: "network delays"}, {Name: "disk writes on the path", Label: "disk writes"},
 		{Name: "messages per read"}, {Name: "bytes per read"}, {Name: "syncs per read"}, {Name: "idle messages per second"},
 	},
 	Trials:        3,
-	brief:         "5 servers, 10 ms of latency, syncs of 1 ms, one client.",
+	brief:         "5 servers, 10 ms latency, 1 ms syncs, one client.",
 	measure:       measureReads,
 	where:         func(which string) string { return "with " + which + " reads" },
 	noun:          "read methods",

@@ -18,18 +18,18 @@ import (
 // recovery measures how quickly a follower catches up after it restarts.
 var recovery = Aspect{
 	Name:  "recovery",
-	Title: "How fast a server catches up after an outage",
-	Setup: "Five servers in the data centre, with links of 10 MB/s. Clients write a thousand values of 100 bytes per second. A follower is down for one or two seconds and restarts. " +
-		"It has caught up when it is at most ten applied commands behind the other servers. " +
-		"In the last case, the others take a snapshot every 500 commands and no longer have the log entries that it missed. " +
-		"Our Raft's leader sends what is missing, and in our Paxos the follower asks for it; the papers allow both.",
+	Title: "Follower catch-up time after an outage",
+	Setup: "Five servers in one data centre, with 10 MB/s links. Clients write 1,000 values of 100 bytes per second. A follower is down for one or two seconds, and then restarts. " +
+		"It has caught up once it is at most ten applied commands behind the other servers. " +
+		"In the last case, the other servers take a snapshot every 500 commands, and have discarded the log entries that the follower missed. " +
+		"In Quorumlab's Raft, the leader pushes the missing entries, whereas in its Paxos, the follower requests them; the papers allow either approach.",
 	Cases: []string{"1 s away", "2 s away", "2 s away, snapshots"},
 	Metrics: []Metric{
 		{Name: "catching up", Unit: "ms", Label: "catch-up time"}, {Name: "until it has anything new", Unit: "ms", Label: "first new command"}, {Name: "commands missed"},
-		{Name: "messages to it", Label: "messages received"}, {Name: "bytes to it", Label: "bytes received"}, {Name: "p99 of clients meanwhile", Unit: "ms", Label: "slowest answer during catch-up"},
+		{Name: "messages to it", Label: "messages received"}, {Name: "bytes to it", Label: "bytes received"}, {Name: "p99 of clients meanwhile", Unit: "ms", Label: "maximum latency during catch-up"},
 	},
 	Trials:  8,
-	brief:   "5 servers, 1,000 writes a second, one follower restarts. Each curve is one run.",
+	brief:   "5 servers, 1,000 writes per second, one follower restarts. Each curve is one run.",
 	measure: measureRecovery,
 	where:   func(which string) string { return recoveryCases[which].where },
 	noun:    "outages",
@@ -94,7 +94,7 @@ func runRestart(p lab.Protocol, which string, seed uint64) (*restartTrial, *obse
 	b.span = r.up + 700*time.Millisecond - b.warm
 	o, err := b.run(p, seed)
 	if err == nil && r.server == 0 {
-		err = errors.New("there was no leader when a follower had to crash")
+		err = errors.New("cannot choose a follower to crash: no leader has been elected")
 	}
 	return r, o, err
 }
@@ -183,7 +183,7 @@ func (t *tally) Snapshot() []byte {
 // Restore implements rsm.StateMachine.
 func (t *tally) Restore(snapshot []byte) error {
 	if len(snapshot) < 8 {
-		return errors.New("a tally needs eight bytes")
+		return errors.New("snapshot is too short to contain the command count")
 	}
 	if err := t.StateMachine.Restore(snapshot[8:]); err != nil {
 		return err
@@ -214,7 +214,7 @@ func (t *tally) recordProgress() {
 func drawRecovery(t *Table) []Picture {
 	var charts []plots.Chart
 	for _, which := range t.Aspect.Cases {
-		chart := plots.Chart{Heading: which, X: plots.Axis{Label: "since the restart (ms)"}, Y: plots.Axis{Label: "commands behind"}}
+		chart := plots.Chart{Heading: which, X: plots.Axis{Label: "time since the restart (ms)"}, Y: plots.Axis{Label: "commands behind"}}
 		for i, p := range t.protocols {
 			r, _, err := runRestart(p, which, t.seed(which, 0))
 			if err != nil {

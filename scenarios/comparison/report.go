@@ -26,7 +26,7 @@ func (t *Table) Sentences() []string {
 		all = append(all, sentence(fmt.Sprintf("%s: %s with %s, %s with %s (%s)",
 			f.What, f.Values[0], t.Protocols[0], f.Values[1], t.Protocols[1], f.Extent)))
 		if f.Why == "" {
-			all[len(all)-1] += " No experiment ties this to the protocols."
+			all[len(all)-1] += " No control experiment attributes this difference to the protocols."
 			continue
 		}
 		all = append(all, fmt.Sprintf("%s (%s). %s: %s.", strings.TrimSuffix(f.Why, "."), f.Source, f.Control.Name, f.Control.Value))

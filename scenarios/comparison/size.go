@@ -14,14 +14,14 @@ import (
 var size = Aspect{
 	Name:  "size",
 	Title: "Cluster size, from 3 to 9 servers",
-	Setup: "The same data centre as for load. Latency is measured with one client, and throughput with 128.",
+	Setup: "The same data centre as in the load comparison. Latency is measured with one client, and throughput with 128 clients.",
 	Cases: []string{"n=3", "n=4", "n=5", "n=6", "n=7", "n=8", "n=9"},
 	Metrics: []Metric{
 		{Name: "p50", Unit: "ms", Label: "median latency"}, {Name: "throughput", Unit: "op/s"}, {Name: "handled per command", Label: "messages handled by the busiest server per command"},
 		{Name: "refusals per command", Label: "rejections per command"}, {Name: "messages per command"}, {Name: "messages per command, one session", Label: "messages per command, one client"},
 	},
 	Trials:  10,
-	brief:   "1 ms of latency, syncs of 1 ms. Latency is that of one client, and throughput that of 128.",
+	brief:   "1 ms latency, 1 ms syncs. Latency is measured with one client, and throughput with 128.",
 	measure: measureSize,
 	where:   func(which string) string { return "with " + strings.TrimPrefix(which, "n=") + " servers" },
 	noun:    "cluster sizes",

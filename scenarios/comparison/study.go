@@ -234,7 +234,7 @@ func (r *Results) forTest(e Estimate, p lab.Protocol, m Measure, values []any) E
 	}
 	if math.IsNaN(e.Value) {
 		r.test.Helper()
-		r.test.Errorf("comparison: %v of %s has no value at %v: %v. The notes below the table say what to change.", m, p.Name, values, e)
+		r.test.Errorf("comparison: %v of %s has no value at %v: %v. See the notes below the table for a fix.", m, p.Name, values, e)
 	}
 	return study.WithoutUpperLimit(e)
 }
@@ -249,7 +249,7 @@ func (r *Results) forTest(e Estimate, p lab.Protocol, m Measure, values []any) E
 func (r *Results) Verdict(m Measure, values ...any) Verdict {
 	if r.test != nil && r.table.LacksNumber(m, values...) {
 		r.test.Helper()
-		r.test.Errorf("comparison: %v has no value to compare at %v. The notes below the table say what to change.", m, values)
+		r.test.Errorf("comparison: %v has no value to compare at %v. See the notes below the table for a fix.", m, values)
 	}
 	return r.table.Verdict(m, values...)
 }

@@ -42,7 +42,7 @@ func Test(t testing.TB, s Study) *Results {
 	}
 	if stopped, ok := errors.AsType[*study.CallbackError](err); ok {
 		again := shell.GoTest(t.Name(), testflags.Name("seed"), strconv.FormatUint(stopped.Seed, 10))
-		t.Fatalf("%v\nTo begin with this seed: %s", stopped, again)
+		t.Fatalf("%v\nTo rerun starting at this seed: %s", stopped, again)
 	}
 	if results == nil {
 		t.Fatalf("comparison.Test: %v", err)
@@ -58,7 +58,7 @@ func Test(t testing.TB, s Study) *Results {
 	}
 	fmt.Fprint(t.Output(), summary)
 	if !testflags.Artifacts() {
-		fmt.Fprintf(t.Output(), "To get the figure: %s\n", results.Command)
+		fmt.Fprintf(t.Output(), "To save the figure: %s\n", results.Command)
 		return results
 	}
 	saved, err := figure.Save(results.table, results.Command, outfile.FolderWithout(testflags.ArtifactDir(t), results.table.FileName()+".svg"))
@@ -76,12 +76,12 @@ func explain(t testing.TB, failure *study.Failure) string {
 	r := failure.Result
 	again := shell.GoTest(t.Name(), testflags.Name("seed"), strconv.FormatUint(r.Seed, 10), "-artifacts")
 	if !testflags.Artifacts() {
-		return failure.Details() + "To get the report of this run: " + again
+		return failure.Details() + "To save a report of this run: " + again
 	}
 	r.Scenario = r.Scenario.RepeatedBy(again)
 	dir := testflags.ArtifactDir(t)
 	if _, err := r.WriteArtifacts(dir); err != nil {
 		t.Errorf("comparison.Test: %v", err)
 	}
-	return failure.Details() + "The report of this run is in " + dir
+	return failure.Details() + "The report for this run is in " + dir
 }

@@ -31,7 +31,7 @@ type Summary struct {
 	Limits string `json:"limits"`
 }
 
-const limits = "Limits: one simulated implementation of each protocol, with equal timeouts, " +
+const limits = "Limitations: one simulated implementation of each protocol, with identical timeouts, " +
 	"back-off and heartbeats. Other implementations and networks may differ more."
 
 // Summary groups the report's measurements by verdict, and returns the conclusions.
@@ -40,11 +40,11 @@ func (r *Report) Summary() Summary {
 	total := outcomes{counts: make(map[study.Verdict]int)}
 	for _, t := range r.Tables {
 		if !t.comparesRaftAndPaxos() {
-			s.Limits = "Limits: one implementation of each protocol, simulated. Their options may differ."
+			s.Limits = "Limitations: one simulated implementation of each protocol. Their options may differ."
 		}
 		s.Options = t.options()
 		if s.Options != "" && !t.plain {
-			s.Options += " --plain leaves only batching on."
+			s.Options += " --plain disables all of these except batching."
 		}
 		one := t.outcomes()
 		for how, n := range one.counts {
@@ -68,7 +68,7 @@ func (o outcomes) result(protocols []string) string {
 	text := fmt.Sprintf("%s and %s are within %.0f %% of each other in %d of %d measurements.",
 		protocols[0], protocols[1], 100*study.DefaultMargin, o.counts[study.Alike], all)
 	if o.counts[study.Undecided] > 0 {
-		text += fmt.Sprintf(" They differ in %d, and the trials can't decide %d.", o.counts[study.Different], o.counts[study.Undecided])
+		text += fmt.Sprintf(" They differ in %d, and the result is inconclusive in %d.", o.counts[study.Different], o.counts[study.Undecided])
 	}
 	return text
 }
@@ -102,11 +102,11 @@ func (r *Report) WriteSummary(w io.Writer) error {
 		}
 	}
 	writeText(s.Result)
-	section("Alike, for example", s.Alike)
+	section("Examples of equivalent results", s.Alike)
 	for _, f := range s.Alike {
 		row("  "+f.What, f.Values)
 	}
-	section("Differences that follow from the protocols", s.Advice)
+	section("Differences inherent in the protocols", s.Advice)
 	for i, f := range s.Advice {
 		if i == 0 || f.When != s.Advice[i-1].When {
 			writeText("  Prefer " + s.Protocols[f.Better] + " when " + f.When + ".")
@@ -117,7 +117,7 @@ func (r *Report) WriteSummary(w io.Writer) error {
 		control[1-f.Better] = f.Control.Value
 		row("    "+f.Control.Name, control)
 	}
-	section("Other differences, perhaps only between our implementations; no advice", s.Others)
+	section("Other differences, which may be specific to these implementations", s.Others)
 	for _, f := range s.Others {
 		row("  "+f.What+" ("+f.Extent+")", f.Values)
 	}

@@ -64,10 +64,10 @@ func withControlBars(p study.Panel) study.Panel {
 			}
 		}
 	}
-	p.X.Names[original] = cmp.Or(p.X.Names[original], "as it is")
+	p.X.Names[original] = cmp.Or(p.X.Names[original], "original")
 	for n, control := range p.Controls {
 		index := original + 1 + n
-		p.X.Names = slices.Insert(p.X.Names, index, "the same, "+control.Label)
+		p.X.Names = slices.Insert(p.X.Names, index, "rerun "+control.Label)
 		for _, c := range control.Curves {
 			point := c.Points[0]
 			point.X = float64(index)

@@ -122,7 +122,7 @@ func measured(c study.Curve) plots.Curve {
 		}
 		curve.Band = append(curve.Band, interval)
 		if p.Verdict != "" {
-			curve.Verdicts = append(curve.Verdicts, labelAt(p, p.Verdict.Sign()+" "+string(p.Verdict)))
+			curve.Verdicts = append(curve.Verdicts, labelAt(p, p.Verdict.Sign()+" "+study.VerdictLabel(p.Verdict)))
 		}
 	}
 	for _, p := range c.Labelled {

@@ -25,14 +25,14 @@ type Saved struct {
 // String lists the text report and the figures, for printing at the end of a study's output. The
 // main figure comes last.
 func (s Saved) String() string {
-	text := fmt.Sprintf("All tables, the options, the method and the checks: %s\n", s.details)
+	text := fmt.Sprintf("Full report (all tables, options, method and checks): %s\n", s.details)
 	if len(s.missing) > 0 {
-		text += fmt.Sprintf("The font of PNG and PDF lacks the characters %.12q, and shows boxes. Use the SVG.\n", s.missing)
+		text += fmt.Sprintf("The PNG and PDF font cannot display the characters %.12q, which appear as boxes. Use the SVG instead.\n", s.missing)
 	}
 	if len(s.images) > 1 {
-		text += fmt.Sprintf("Further figures:\n  %s\n", strings.Join(s.images[1:], "\n  "))
+		text += fmt.Sprintf("Additional figures:\n  %s\n", strings.Join(s.images[1:], "\n  "))
 	}
-	return text + fmt.Sprintf("The figure, also as SVG, PDF and CSV: %s\n", s.images[0])
+	return text + fmt.Sprintf("Figure (also saved as SVG, PDF and CSV): %s\n", s.images[0])
 }
 
 // Save writes a study's results to dir, creating it if necessary. It saves each figure in SVG, PNG
