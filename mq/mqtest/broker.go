@@ -43,7 +43,7 @@ type state struct {
 
 	mu           sync.Mutex
 	server       server           // nil while the broker is stopped
-	door         *memnet.Listener // of the server
+	listener     *memnet.Listener // of the server
 	connections  map[*connection]bool
 	drops        []Point        // that have not happened yet
 	redeliveries int            // the same
@@ -152,10 +152,10 @@ var errStopped = errors.New("connection refused: the broker is stopped")
 func (b *Broker) admit(raw net.Conn) error {
 	c := &connection{Conn: b.tap.Wrap(raw), broker: b, ended: make(chan struct{})}
 	b.mu.Lock()
-	door := b.door
+	listener := b.listener
 	b.connections[c] = true
 	b.mu.Unlock()
-	if door.Offer(c) != nil {
+	if listener.Offer(c) != nil {
 		return errStopped
 	}
 	return nil
@@ -192,8 +192,8 @@ func (b *Broker) Start() {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	if b.server == nil {
-		b.server, b.door = b.protocol.newServer(b.queue, b.Addr), memnet.Listen(address(b.Addr))
-		go b.server.Serve(b.door)
+		b.server, b.listener = b.protocol.newServer(b.queue, b.Addr), memnet.Listen(address(b.Addr))
+		go b.server.Serve(b.listener)
 	}
 }
 
@@ -211,7 +211,7 @@ func (b *Broker) Restart() {
 
 func (b *Broker) stop(fault string, orderly bool) {
 	b.mu.Lock()
-	s, door := b.server, b.door
+	s, listener := b.server, b.listener
 	b.server = nil
 	b.mu.Unlock()
 	if s == nil {
@@ -219,7 +219,7 @@ func (b *Broker) stop(fault string, orderly bool) {
 	}
 	b.settle()
 	b.story.Fault(fault)
-	_ = door.Close()
+	_ = listener.Close()
 	p, isAMQP := b.protocol.(amqpProtocol)
 	if !orderly || !isAMQP {
 		b.closeConnections()
@@ -239,12 +239,12 @@ func (b *Broker) stop(fault string, orderly bool) {
 // finish ends the broker with its test.
 func (b *Broker) finish() {
 	b.t.Helper()
-	b.judge()
+	b.report()
 	b.stop("broker stopped", false)
 }
 
-// judge fails a test whose faults have not happened, and tells the story of one that has failed.
-func (b *Broker) judge() {
+// report fails a test whose faults have not happened, and tells the story of one that has failed.
+func (b *Broker) report() {
 	b.t.Helper()
 	b.settle()
 	if !b.t.Failed() && !b.t.Skipped() {

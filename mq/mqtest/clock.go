@@ -17,7 +17,7 @@ type clock struct {
 type alarm struct {
 	timer *time.Timer
 	due   time.Time
-	ring  func()
+	fire  func()
 }
 
 func (c *clock) Now() time.Time {
@@ -54,6 +54,6 @@ func (c *clock) skip(d time.Duration) {
 	c.mu.Unlock()
 	slices.SortStableFunc(due, func(a, b alarm) int { return a.due.Compare(b.due) })
 	for _, a := range due {
-		a.ring()
+		a.fire()
 	}
 }

@@ -128,7 +128,7 @@ func (b *Broker) record(e mqstory.Event) {
 // RefusePublish makes the broker refuse the next publish of a client. AMQP sends basic.nack if the
 // publisher uses confirms. MQTT 5 answers "quota exceeded", and MQTT 3 closes the connection. Kafka
 // answers POLICY_VIOLATION, which libraries don't retry. If no client publishes, the test fails at its end.
-func (b *Broker) RefusePublish() { b.queue.refusals.Add(1) }
+func (b *Broker) RefusePublish() { b.queue.rejections.Add(1) }
 
 // Block makes publishers wait until Unblock, as a broker does that is short of memory. AMQP sends
 // connection.blocked with the next publish. MQTT and Kafka withhold their answers.
@@ -220,7 +220,7 @@ const maxAdvance = 10 * 366 * 24 * time.Hour
 // endFaults ends Block, and forgets the faults that have not happened yet.
 func (b *Broker) endFaults() {
 	b.Unblock()
-	b.queue.refusals.Store(0)
+	b.queue.rejections.Store(0)
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	b.drops = nil
@@ -238,7 +238,7 @@ func (b *Broker) checkFaultsHappened() {
 	if b.redeliveries > 0 {
 		b.t.Error("mqtest: Redeliver had no effect, because afterwards no client acknowledged or committed a message that may come twice")
 	}
-	if b.queue.refusals.Load() > 0 {
+	if b.queue.rejections.Load() > 0 {
 		b.t.Error("mqtest: RefusePublish had no effect, because afterwards no client published")
 	}
 }

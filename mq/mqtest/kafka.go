@@ -36,8 +36,8 @@ func (b *Broker) Rebalance(group string) {
 		return ""
 	})
 	b.story.Fault("group rebalanced")
-	visitor := topics.Profile{Client: "mqtest", SessionTimeout: time.Minute, Protocols: []topics.Protocol{{Name: g.Protocol, Metadata: g.Members[0].Metadata}}}
-	joined, _ := topicview.Ask(b.queue.Memory, topics.JoinGroup{Membership: topics.Membership{Group: group}, ProtocolType: g.ProtocolType, Profile: visitor})
+	transient := topics.Profile{Client: "mqtest", SessionTimeout: time.Minute, Protocols: []topics.Protocol{{Name: g.Protocol, Metadata: g.Members[0].Metadata}}}
+	joined, _ := topicview.Ask(b.queue.Memory, topics.JoinGroup{Membership: topics.Membership{Group: group}, ProtocolType: g.ProtocolType, Profile: transient})
 	_, _ = topicview.Ask(b.queue.Memory, topics.LeaveGroup{Membership: topics.Membership{Group: group, Member: joined.Member}})
 }
 
@@ -124,7 +124,7 @@ func (q *queue) isEvicted(member string) bool {
 func (q *queue) intercept(c mq.Topics) []byte {
 	switch c := topics.Decode(c.Command).(type) {
 	case topics.Produce:
-		if q.refuses() {
+		if q.shouldReject() {
 			return topics.AppendAnswer([]byte{0}, topics.NotProduced(topics.Refuse(topics.PolicyViolation, "mqtest refuses this publish")))
 		}
 	case topics.CommitOffsets:

@@ -17,42 +17,42 @@ import (
 type queue struct {
 	*local.Memory
 	*clock
-	refusals  atomic.Int32 // that have not happened yet
-	published atomic.Int64 // by the test itself
-	evicted   sync.Map     // has the IDs of the Kafka members whose commits are discarded
+	rejections atomic.Int32 // that have not happened yet
+	published  atomic.Int64 // by the test itself
+	evicted    sync.Map     // has the IDs of the Kafka members whose commits are discarded
 
 	mu       sync.Mutex
 	blocked  chan struct{}         // nil unless publishers are
 	gateways map[mq.GatewayID]bool // all that there have been
 	watches  map[*func()]string
-	refused  mq.Number // of the last refused message
+	rejected mq.Number // of the last refused message
 }
 
 func newQueue() *queue {
 	return &queue{Memory: local.NewMemory(), clock: &clock{}, gateways: map[mq.GatewayID]bool{}, watches: map[*func()]string{}}
 }
 
-func (q *queue) Do(c mq.Command, done func(answer []byte, err error)) {
+func (q *queue) Do(c mq.Command, done func(response []byte, err error)) {
 	switch command := c.(type) {
 	case mq.KeepAlive:
 		if command.Timeout > 0 {
 			command.Timeout = mq.MaxGatewayTimeout // see advance
 		}
-		q.Memory.Do(command, func(answer []byte, err error) {
-			alive, _ := command.Result(answer)
+		q.Memory.Do(command, func(response []byte, err error) {
+			alive, _ := command.Result(response)
 			q.mu.Lock()
 			q.gateways[alive.Gateway] = true
 			if command.Timeout == 0 || alive.Gateway == 0 {
 				delete(q.gateways, alive.Gateway)
 			}
 			q.mu.Unlock()
-			done(answer, err)
+			done(response, err)
 		})
 	case mq.Publish:
 		q.Memory.Do(q.admit(command), done)
 	case mq.Topics:
-		if answer := q.intercept(command); answer != nil {
-			q.Memory.Do(mq.DescribeProducer{}, func([]byte, error) { done(answer, nil) })
+		if response := q.intercept(command); response != nil {
+			q.Memory.Do(mq.DescribeProducer{}, func([]byte, error) { done(response, nil) })
 		} else {
 			q.Memory.Do(c, done)
 		}
@@ -70,27 +70,27 @@ func (q *queue) Do(c mq.Command, done func(answer []byte, err error)) {
 	}
 }
 
-// refuses reports whether a call of RefusePublish is left, and uses it up.
-func (q *queue) refuses() bool {
+// shouldReject reports whether a call of RefusePublish is left, and uses it up.
+func (q *queue) shouldReject() bool {
 	q.mu.Lock()
 	defer q.mu.Unlock()
-	return q.refusals.Load() > 0 && q.refusals.Add(-1) >= 0
+	return q.rejections.Load() > 0 && q.rejections.Add(-1) >= 0
 }
 
 // admit returns the command or, to refuse it, one that overflows a queue.
 func (q *queue) admit(c mq.Publish) mq.Command {
 	q.mu.Lock()
-	repeated := c.Number.Producer != 0 && c.Number == q.refused // the server tries QoS 2 twice
+	repeated := c.Number.Producer != 0 && c.Number == q.rejected // the server tries QoS 2 twice
 	if repeated {
-		q.refused = mq.Number{}
+		q.rejected = mq.Number{}
 	}
 	q.mu.Unlock()
 	if !repeated {
-		if !q.refuses() {
+		if !q.shouldReject() {
 			return c
 		}
 		q.mu.Lock()
-		q.refused = c.Number
+		q.rejected = c.Number
 		q.mu.Unlock()
 	}
 	const full = "amq.mqtest.full"

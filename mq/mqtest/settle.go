@@ -71,8 +71,8 @@ func (g *goroutines) haveWork() bool {
 // othersCompute reports whether another goroutine runs or waits for a CPU. It looks many times,
 // because the runtime also counts a thread that briefly searches for work.
 func othersCompute() bool {
-	const looks = 100
-	for range looks {
+	const samples = 100
+	for range samples {
 		if countGoroutines("running", "runnable") <= 1 {
 			return false
 		}

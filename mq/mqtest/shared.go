@@ -32,7 +32,7 @@ func (b *Broker) For(t testing.TB) *Broker {
 	view.t = t
 	t.Cleanup(func() {
 		t.Helper()
-		view.judge()
+		view.report()
 		view.endFaults()
 		view.Start()
 	})

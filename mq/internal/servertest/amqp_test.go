@@ -9,8 +9,8 @@ import (
 
 const exchange = "mqtt"
 
-func (v clientStep) connectAMQP() (*connection, *amqp.Connection, *amqp.Channel, error) {
-	socket, err := v.dial(amqpPort)
+func (s clientStep) connectAMQP() (*connection, *amqp.Connection, *amqp.Channel, error) {
+	socket, err := s.dial(amqpPort)
 	if err != nil {
 		return nil, nil, nil, err
 	}

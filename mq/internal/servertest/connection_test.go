@@ -30,9 +30,9 @@ func drawClientStep(m *programs.Machine, r *rand.Rand) clientStep {
 }
 
 // withAmpleTime returns a step that a working server has time to serve.
-func (v clientStep) withAmpleTime() clientStep {
-	v.stay, v.polite = 5*time.Second, true
-	return v
+func (s clientStep) withAmpleTime() clientStep {
+	s.stay, s.polite = 5*time.Second, true
+	return s
 }
 
 // connection is the socket of a step. When the time is over, all calls of the client library fail.
@@ -46,15 +46,15 @@ type connection struct {
 	vanishes bool          // the socket stays open, and is not read any more
 }
 
-func (v clientStep) dial(port int) (*connection, error) {
-	c := &connection{began: now(), muteAt: now() + v.stay}
-	if !v.polite {
-		c.vanishes = v.r.IntN(4) == 0
-		c.muteAt -= pick(v.r, 0, 0, v.stay/2)
+func (s clientStep) dial(port int) (*connection, error) {
+	c := &connection{began: now(), muteAt: now() + s.stay}
+	if !s.polite {
+		c.vanishes = s.r.IntN(4) == 0
+		c.muteAt -= pick(s.r, 0, 0, s.stay/2)
 	}
-	c.ctx, c.cancel = context.WithTimeout(context.Background(), v.stay)
+	c.ctx, c.cancel = context.WithTimeout(context.Background(), s.stay)
 	var err error
-	if c.Conn, err = new(net.Dialer).DialContext(c.ctx, "tcp", v.Endpoint(v.server, port)); err != nil {
+	if c.Conn, err = new(net.Dialer).DialContext(c.ctx, "tcp", s.Endpoint(s.server, port)); err != nil {
 		c.cancel()
 		return nil, err
 	}

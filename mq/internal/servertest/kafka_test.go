@@ -46,12 +46,12 @@ func (k *kafkaClients) step(m *programs.Machine, r *rand.Rand) error {
 
 // options returns the options of a client, and a context that ends with the step. Some clients crash
 // then. Some reach only one server, which may not lead, and some often lose their connections.
-func (v clientStep) options(more ...kgo.Opt) (context.Context, func(), []kgo.Opt) {
-	ctx, cancel := context.WithTimeout(context.Background(), v.stay)
-	crashes, pinned, flaky := v.r.IntN(3) == 0, v.r.IntN(3) == 0, !v.polite && v.r.IntN(2) == 0
-	seed, r := v.Endpoint(v.server, kafkaPort), rand.New(rand.NewPCG(v.r.Uint64(), 0))
+func (s clientStep) options(more ...kgo.Opt) (context.Context, func(), []kgo.Opt) {
+	ctx, cancel := context.WithTimeout(context.Background(), s.stay)
+	crashes, pinned, flaky := s.r.IntN(3) == 0, s.r.IntN(3) == 0, !s.polite && s.r.IntN(2) == 0
+	seed, r := s.Endpoint(s.server, kafkaPort), rand.New(rand.NewPCG(s.r.Uint64(), 0))
 	life := context.Background()
-	if crashes && !v.polite {
+	if crashes && !s.polite {
 		life = ctx
 	}
 	var open []net.Conn // a context would close them in the order of their addresses in memory
@@ -75,14 +75,14 @@ func (v clientStep) options(more ...kgo.Opt) (context.Context, func(), []kgo.Opt
 	}
 	return ctx, cancel, append(more,
 		kgo.SeedBrokers(seed), kgo.Dialer(dial), kgo.DisableClientMetrics(), kgo.RecordPartitioner(kgo.ManualPartitioner()),
-		kgo.ProducerBatchCompression(pick(v.r, kgo.NoCompression(), kgo.SnappyCompression())), kgo.ProducerLinger(0),
+		kgo.ProducerBatchCompression(pick(s.r, kgo.NoCompression(), kgo.SnappyCompression())), kgo.ProducerLinger(0),
 		kgo.RetryBackoffFn(func(int) time.Duration { return 50 * time.Millisecond }), kgo.MetadataMinAge(50*time.Millisecond),
 		kgo.RequestTimeoutOverhead(time.Second), kgo.RetryTimeout(2*time.Second), kgo.FetchMaxWait(500*time.Millisecond))
 }
 
 // connect returns a client that is closed when the step ends. That also ends its calls.
-func (v clientStep) connect(more ...kgo.Opt) (context.Context, *kgo.Client, func()) {
-	ctx, cancel, options := v.options(more...)
+func (s clientStep) connect(more ...kgo.Opt) (context.Context, *kgo.Client, func()) {
+	ctx, cancel, options := s.options(more...)
 	c, err := kgo.NewClient(options...)
 	if err != nil {
 		panic(err)
