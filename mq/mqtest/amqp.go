@@ -13,8 +13,9 @@ import (
 	"quorumlab/mq/front"
 )
 
-// AMQP starts a broker for clients of RabbitMQ. It has the user guest with the password guest, and the
-// virtual host /. docs/server/amqp.md lists what works.
+// AMQP starts a RabbitMQ-compatible broker that is shut down when the test ends. Clients log in as
+// "guest" with the password "guest", and use the virtual host "/". See docs/server/amqp.md for the
+// supported features.
 func AMQP(t testing.TB) *Broker {
 	t.Helper()
 	return start(t, amqpProtocol{})
@@ -94,7 +95,7 @@ func (amqpProtocol) contentsOf(q *queue, name string, withMessages bool) (c cont
 	return c
 }
 
-// redeliver returns the message to its queue, so that the acknowledgement has no effect.
+// redeliver requeues the message, so that the client's acknowledgement has no effect.
 func (amqpProtocol) redeliver(q *queue, e mqstory.Event) bool {
 	name, p, ok := q.leased(e.Place, e.Body)
 	if ok {
@@ -103,7 +104,8 @@ func (amqpProtocol) redeliver(q *queue, e mqstory.Event) bool {
 	return ok
 }
 
-// cancel ends the subscriptions. The server then cancels their consumers, as after the deletion of a queue.
+// cancel removes all of a queue's subscriptions. The server then cancels the corresponding
+// consumers, as it would if the queue had been deleted.
 func (amqpProtocol) cancel(q *queue, name string) {
 	for _, listed := range q.list().Queues {
 		for _, id := range listed.Subscribers {
@@ -115,7 +117,8 @@ func (amqpProtocol) cancel(q *queue, name string) {
 	q.wake(name)
 }
 
-// loseTransient removes what RabbitMQ doesn't keep in a restart. Our server itself keeps everything.
+// loseTransient deletes the non-durable queues and exchanges and the transient messages that
+// RabbitMQ would lose in a restart. Quorumlab's server would otherwise keep them all.
 func (amqpProtocol) loseTransient(q *queue, note func(body, what string)) {
 	all := q.list()
 	isQuorum := func(l mq.ListedQueue) bool {
@@ -127,7 +130,8 @@ func (amqpProtocol) loseTransient(q *queue, note func(body, what string)) {
 		}
 	}
 	for _, listed := range slices.DeleteFunc(all.Queues, isQuorum) {
-		// Only leased messages can be removed. So those that stay count as delivered once more.
+		// A message must be leased before it can be removed, so the surviving messages are charged
+		// one extra delivery.
 		for range listed.Ready {
 			received, _ := front.Ask(q.Memory, mq.Receive{Queue: listed.Name, Consumer: 1, Max: 1, Lease: mq.MaxLease})
 			for _, d := range received.Deliveries {

@@ -11,7 +11,8 @@ import (
 	"quorumlab/mq/table"
 )
 
-// In AMQP 0-9-1 (§4.2.6.1), 16 flags say which properties a message has. Their values follow in this order.
+// In AMQP 0-9-1 (§4.2.6.1), a 16-bit field of flags indicates which properties a message has. The
+// property values follow in the same order as these flags.
 const (
 	hasContentType uint16 = 1 << (15 - iota)
 	hasContentEncoding
@@ -29,7 +30,7 @@ const (
 // persistent is the delivery mode of a message that survives a restart.
 const persistent = 2
 
-// propertyWriter encodes properties. It leaves out those with the zero value.
+// propertyWriter encodes AMQP message properties, omitting those with zero values.
 type propertyWriter struct {
 	flags  uint16
 	values []byte
@@ -64,7 +65,7 @@ func (w *propertyWriter) bytes() []byte {
 	return append(binary.BigEndian.AppendUint16(nil, w.flags), w.values...)
 }
 
-// encodeProperties returns the properties of a persistent message.
+// encodeProperties encodes p as the AMQP properties of a persistent message.
 func encodeProperties(p Properties) ([]byte, error) {
 	if p.Expiration < 0 || p.Expiration%time.Millisecond != 0 {
 		return nil, fmt.Errorf("the Expiration is %v; want whole milliseconds, such as 5*time.Second", p.Expiration)
@@ -91,7 +92,8 @@ func encodeProperties(p Properties) ([]byte, error) {
 	return w.bytes(), w.err
 }
 
-// propertyReader decodes properties that the server has checked.
+// propertyReader decodes AMQP message properties. It assumes that the server has already validated
+// them.
 type propertyReader struct {
 	flags uint16
 	rest  []byte

@@ -16,66 +16,71 @@ import (
 	"quorumlab/internal/server/mqstory"
 )
 
-// Broker is a broker for one test. Call its methods from the test's goroutine, because they may end
-// the test. Any goroutine may call Dial, DialContext and Note.
+// Broker is an in-memory message broker for use in a test. Its methods may call t.Fatal, so they
+// must be called from the test's goroutine. The exceptions are Dial, DialContext and Note, which
+// are safe to call from any goroutine.
 type Broker struct {
-	// URL is where clients connect, such as amqp://guest:guest@127.0.0.1:40001/ or mqtt://127.0.0.1:40001.
-	// For Kafka, it is the same as Addr.
+	// URL is the URL that clients connect to, such as amqp://guest:guest@127.0.0.1:40001/ or
+	// mqtt://127.0.0.1:40001. For Kafka, it is the same as Addr.
 	URL string
-	// Addr is the host and the port. Inside testing/synctest there is no port, and clients need Dial.
+	// Addr is the broker's address in host:port form. Inside a testing/synctest bubble, the broker
+	// does not listen on a real port, and clients must connect with [Broker.Dial].
 	Addr string
-	// Timeout is how long a method waits before it fails the test. The default is 30 seconds. Inside
-	// testing/synctest, it is an hour.
+	// Timeout is how long a method waits for its condition before failing the test. It defaults to
+	// 30 seconds, or to one hour inside a testing/synctest bubble.
 	Timeout time.Duration
 
 	t testing.TB
 	*state
 }
 
-// state is what the results of [Broker.For] share.
+// state is shared between a Broker and the copies returned by [Broker.For].
 type state struct {
 	protocol protocol
 	queue    *queue
 	story    mqstory.Story
 	tap      mqstory.Tap
-	reads    atomic.Int64 // from clients; see settle
-	pause    atomic.Int64 // before the next read; see record
+	reads    atomic.Int64 // number of reads from client connections; see settle
+	pause    atomic.Int64 // delay before the next read; see record
 
 	mu           sync.Mutex
 	server       server           // nil while the broker is stopped
-	listener     *memnet.Listener // of the server
+	listener     *memnet.Listener // the server's in-memory listener
 	connections  map[*connection]bool
-	drops        []Point        // that have not happened yet
-	redeliveries int            // the same
-	requeues     map[string]int // by body
+	drops        []Point        // DropAt faults that have not been triggered yet
+	redeliveries int            // Redeliver faults that have not been triggered yet
+	requeues     map[string]int // number of requeues, by message body
 }
 
-// protocol is what differs between the brokers. A name is that of a queue or a topic.
+// protocol abstracts over the differences between AMQP, MQTT and Kafka brokers. In its methods,
+// name refers to a queue or a topic.
 type protocol interface {
 	fmt.Stringer
 	url(address string) string
 	newServer(q *queue, address string) server
 	decoder() mqstory.Decoder
-	// publish stores a message. If its destination doesn't exist yet, it returns what is missing.
+	// publish stores a message. If the destination does not exist yet, it returns a description of
+	// what is missing.
 	publish(q *queue, name string, p Properties, body string) (missing string, err error)
 	contentsOf(q *queue, name string, withMessages bool) contents
-	// redeliver is called before the server hears of an acknowledgement. It reports whether the message will come again.
+	// redeliver is called before the server sees an acknowledgement. It tries to force a redelivery
+	// of the message, and reports whether it succeeded.
 	redeliver(q *queue, acknowledged mqstory.Event) bool
 }
 
-// server serves the clients of one protocol.
+// server is the interface shared by the AMQP, MQTT and Kafka servers.
 type server interface {
 	Serve(l net.Listener) error
 	Shutdown(ctx context.Context) error
 }
 
-// contents are those of a queue or a topic.
+// contents describes the current state of a queue or topic.
 type contents struct {
-	missing    string // says what doesn't exist yet
-	unsettled  string // says why it isn't idle, whatever its messages
-	waiting    int    // messages that keep it from being idle
+	missing    string // describes the missing queue, topic or subscription, if any
+	unsettled  string // reason why the topic is not idle, regardless of its messages
+	waiting    int    // number of messages that have not been fully processed
 	messages   []Message
-	properties []Properties // of each message
+	properties []Properties // parallel to messages
 	consumers  int
 }
 
@@ -96,14 +101,16 @@ func start(t testing.TB, p protocol) *Broker {
 	return b
 }
 
-// inBubble reports whether this is testing/synctest, whose clock has no monotonic reading. A goroutine
-// that waits for a real port would keep that clock from advancing.
+// inBubble reports whether the caller is running in a testing/synctest bubble, where time.Now has
+// no monotonic reading. In a bubble, a goroutine blocked on a real socket would prevent the fake
+// clock from advancing.
 func inBubble() bool {
 	now := time.Now()
 	return now == now.Round(0)
 }
 
-// listen opens the port. It stays open while the broker is stopped, or another test could take it.
+// listen opens the broker's TCP port. The port stays open while the broker is stopped, so that
+// another test cannot take it.
 func (b *Broker) listen() {
 	b.t.Helper()
 	l, err := net.Listen("tcp", "127.0.0.1:0")
@@ -123,8 +130,9 @@ func (b *Broker) listen() {
 	}()
 }
 
-// Dial connects to the broker in memory, whatever the network and the address. Give it to the
-// client library: it is the only way to the broker inside testing/synctest.
+// Dial opens an in-memory connection to the broker, regardless of the network and address
+// arguments. Pass it to the client library as a custom dialer. It is the only way to reach the
+// broker inside a testing/synctest bubble.
 func (b *Broker) Dial(network, _ string) (net.Conn, error) {
 	client, server := memnet.Pipe(address(b.Addr))
 	if err := b.admit(server); err != nil {
@@ -133,7 +141,7 @@ func (b *Broker) Dial(network, _ string) (net.Conn, error) {
 	return client, nil
 }
 
-// DialContext is Dial for libraries that pass a context.
+// DialContext is like Dial, for client libraries whose dialers take a context.
 func (b *Broker) DialContext(ctx context.Context, network, address string) (net.Conn, error) {
 	if err := ctx.Err(); err != nil {
 		return nil, err
@@ -148,7 +156,7 @@ func (a address) String() string { return string(a) }
 
 var errStopped = errors.New("connection refused: the broker is stopped")
 
-// admit passes a connection to the server.
+// admit hands a new connection to the server. It returns errStopped if the broker is stopped.
 func (b *Broker) admit(raw net.Conn) error {
 	c := &connection{Conn: b.tap.Wrap(raw), broker: b, ended: make(chan struct{})}
 	b.mu.Lock()
@@ -161,7 +169,7 @@ func (b *Broker) admit(raw net.Conn) error {
 	return nil
 }
 
-// connection tells when the server is done with it.
+// connection wraps a client connection to count reads and to signal when the server closes it.
 type connection struct {
 	net.Conn
 	broker *Broker
@@ -187,7 +195,8 @@ func (c *connection) Close() error {
 	return err
 }
 
-// Start starts a broker that was stopped, at the same address and with the same messages.
+// Start starts a stopped broker again, at the same address and with the messages that survived
+// [Broker.Stop]. It does nothing if the broker is running.
 func (b *Broker) Start() {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -197,13 +206,13 @@ func (b *Broker) Start() {
 	}
 }
 
-// Stop ends all connections, and closes new ones at once until Start. It loses what Restart loses.
-// AMQP clients get the error 320 CONNECTION_FORCED, as from RabbitMQ. For connections that break
-// without a word, use DropConnections.
+// Stop closes all connections and rejects new ones until [Broker.Start] is called. It loses the
+// same data as [Broker.Restart]. AMQP clients receive error 320 (CONNECTION_FORCED), as they would
+// from RabbitMQ. To break connections without notifying clients, use [Broker.DropConnections].
 func (b *Broker) Stop() { b.stop("broker stopped", true) }
 
-// Restart is Stop and Start. Like RabbitMQ, an AMQP broker loses the queues and exchanges that aren't
-// durable, and the messages in classic queues that aren't persistent. MQTT and Kafka keep everything.
+// Restart calls Stop and then Start. Like RabbitMQ, an AMQP broker loses non-durable queues and
+// exchanges, and non-persistent messages in classic queues. MQTT and Kafka brokers lose nothing.
 func (b *Broker) Restart() {
 	b.stop("broker restarted", true)
 	b.Start()
@@ -230,20 +239,21 @@ func (b *Broker) stop(fault string, orderly bool) {
 	if ctx.Err() != nil {
 		b.t.Error("mqtest: the broker doesn't stop")
 	}
-	b.closeConnections() // some may not have logged in yet
+	b.closeConnections() // includes connections that have not logged in yet
 	if isAMQP {
 		p.loseTransient(b.queue, b.Note)
 	}
 }
 
-// finish ends the broker with its test.
+// finish reports the test's outcome and shuts down the broker. It runs as a test cleanup function.
 func (b *Broker) finish() {
 	b.t.Helper()
 	b.report()
 	b.stop("broker stopped", false)
 }
 
-// report fails a test whose faults have not happened, and tells the story of one that has failed.
+// report fails the test if a requested fault never took effect. If the test has failed for any
+// reason, it logs each message's timeline.
 func (b *Broker) report() {
 	b.t.Helper()
 	b.settle()
@@ -255,14 +265,17 @@ func (b *Broker) report() {
 	}
 }
 
-// Story returns what has happened to each message so far, one line for each. A test that fails prints it.
-// Messages with the same body count as one.
+// Story returns a timeline of what has happened to each message so far, with one line per message.
+// Messages with the same body are treated as one message. The timeline is logged automatically if
+// the test fails.
 func (b *Broker) Story() string { return b.story.String() }
 
-// Note adds to the story what the program has done with a message, such as "charged".
+// Note adds an application event, such as "charged", to the timeline of the message with the given
+// body. See [Broker.Story].
 func (b *Broker) Note(body, what string) { b.story.Note(body, what) }
 
-// as returns the protocol if it has a method, and otherwise fails the test.
+// as returns the broker's protocol as type P. If the protocol is not a P, it fails the test with a
+// message that the named method is not supported.
 func as[P any](b *Broker, method, advice string) P {
 	b.t.Helper()
 	p, ok := b.protocol.(P)

@@ -6,8 +6,8 @@ import (
 	"time"
 )
 
-// clock is the time of MQTT's sessions, wills and retained messages: that of package time, and all that
-// the test has skipped.
+// clock is the time source for MQTT sessions, wills and retained messages. It runs ahead of
+// time.Now by the total duration that the test has skipped.
 type clock struct {
 	mu      sync.Mutex
 	skipped time.Duration
@@ -34,7 +34,7 @@ func (c *clock) AfterFunc(d time.Duration, f func()) *time.Timer {
 	return a.timer
 }
 
-// skip returns after the functions that have become due.
+// skip advances the clock by d, and synchronously runs the timer functions that become due.
 func (c *clock) skip(d time.Duration) {
 	var due []alarm
 	c.mu.Lock()

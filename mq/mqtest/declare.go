@@ -8,8 +8,9 @@ import (
 	"quorumlab/mq/front"
 )
 
-// Declare creates a durable AMQP queue without arguments, or a Kafka topic with one partition, for
-// programs that expect them. It doesn't apply to MQTT.
+// Declare creates durable AMQP queues with no arguments, or Kafka topics with one partition each.
+// Use it for programs that expect their queues or topics to exist already. It is not supported for
+// MQTT.
 func (b *Broker) Declare(names ...string) {
 	b.t.Helper()
 	p := as[declarer](b, "Declare", "its topics need no declaration")
@@ -20,12 +21,13 @@ func (b *Broker) Declare(names ...string) {
 	}
 }
 
-// declarer is a protocol whose queues or topics must exist before they are used.
+// declarer is implemented by protocols whose queues or topics must be created before use.
 type declarer interface {
 	declare(q *queue, name string) error
 }
 
-// DeclareTopic creates a Kafka topic with a number of partitions.
+// DeclareTopic creates a Kafka topic with the given number of partitions. It fails the test if the
+// topic already exists with a different number.
 func (b *Broker) DeclareTopic(topic string, partitions int) {
 	b.t.Helper()
 	p := as[kafkaProtocol](b, "DeclareTopic", "it has no partitions; use Declare")
@@ -40,7 +42,7 @@ func (b *Broker) DeclareTopic(topic string, partitions int) {
 
 var exchangeTypes = map[string]mq.ExchangeType{"direct": mq.Direct, "fanout": mq.Fanout, "topic": mq.Topic}
 
-// DeclareExchange creates a durable AMQP exchange of the kind "direct", "fanout" or "topic".
+// DeclareExchange creates a durable AMQP exchange. The kind must be "direct", "fanout" or "topic".
 func (b *Broker) DeclareExchange(exchange, kind string) {
 	b.t.Helper()
 	as[amqpProtocol](b, "DeclareExchange", "it has no exchanges")
@@ -54,8 +56,8 @@ func (b *Broker) DeclareExchange(exchange, kind string) {
 	}
 }
 
-// Bind lets an AMQP queue get the messages of an exchange that match a key. It first waits until both exist.
-// With a queue of its own, a test can see what a program publishes.
+// Bind binds an AMQP queue to an exchange with the given key, waiting until both the queue and the
+// exchange exist. A test can bind its own queue to observe the messages that a program publishes.
 func (b *Broker) Bind(queue, key, exchange string) {
 	b.t.Helper()
 	as[amqpProtocol](b, "Bind", "it has no exchanges")

@@ -1,5 +1,7 @@
-// Package mqtest starts a broker for a test, like net/http/httptest. The test can then break what
-// breaks in production. The broker is Quorumlab's own server, in memory and without replication.
+// Package mqtest provides message brokers for tests, much as net/http/httptest provides HTTP
+// servers. A test can inject the failures that occur in production, such as lost acknowledgements
+// and broker restarts. The broker is Quorumlab's queue server, running in memory without
+// replication.
 //
 //	func TestChargesOnce(t *testing.T) {
 //		b := mqtest.AMQP(t) // closed with the test
@@ -15,42 +17,54 @@
 //		}
 //	}
 //
-// If the test fails, it prints what happened to each message:
+// If the test fails, it prints a timeline for each message:
 //
 //	17 published, delivered, acknowledgement lost, delivered again, acknowledged
 //
-// To do this, see that:
+// Where to start:
 //
-//   - start a broker: [AMQP], [MQTT], [Kafka], and [Shared] for TestMain
-//   - create what the program expects: [Broker.Declare], [Broker.DeclareTopic], [Broker.DeclareExchange], [Broker.Bind]
-//   - give it messages, and wait for the program: [Broker.Publish], [Broker.PublishWith], [Broker.WaitIdle], [Broker.WaitConsumers]
-//   - look into a queue or a topic: [Broker.Messages], [Broker.Bodies], [Broker.Properties]
-//   - test a publisher: [Broker.DropAt], [Broker.RefusePublish], [Broker.Block]
-//   - test a consumer: [Broker.DropAt], [Broker.Redeliver], [Broker.CancelConsumers], [Broker.CloseChannels], [Broker.Rebalance]
-//   - test reconnecting: [Broker.DropConnections], [Broker.Restart], [Broker.Stop]
-//   - let messages expire: [Broker.Advance]
+//   - To start a broker, see [AMQP], [MQTT] and [Kafka], or [Shared] for use in TestMain.
+//   - To create the queues and topics that a program expects, see [Broker.Declare],
+//     [Broker.DeclareTopic], [Broker.DeclareExchange] and [Broker.Bind].
+//   - To publish messages and wait for the program, see [Broker.Publish], [Broker.PublishWith],
+//     [Broker.WaitIdle] and [Broker.WaitConsumers].
+//   - To inspect a queue or topic, see [Broker.Messages], [Broker.Bodies] and [Broker.Properties].
+//   - To test a publisher, see [Broker.DropAt], [Broker.RefusePublish] and [Broker.Block].
+//   - To test a consumer, see [Broker.DropAt], [Broker.Redeliver], [Broker.CancelConsumers],
+//     [Broker.CloseChannels] and [Broker.Rebalance].
+//   - To test reconnection, see [Broker.DropConnections], [Broker.Restart] and [Broker.Stop].
+//   - To make messages expire, see [Broker.Advance].
 //
-// A test fails if DropAt, Redeliver or RefusePublish never happens, or a method doesn't suit the protocol.
-// In real time, Messages and the methods that wait first let clients fall silent for about 10 ms, so that
-// they see what is still on its way. Time in which a goroutine of the test's process computes or waits
-// for a CPU doesn't count. That can't cover a program that waits for something else.
+// A test fails if a fault requested with DropAt, Redeliver or RefusePublish never takes effect, or
+// if it calls a method that the broker's protocol does not support.
+//
+// When running in real time, Messages and the methods that wait for a condition first wait until
+// clients have been quiet for about 10 ms, so that they see data that was still in flight. Time
+// during which another goroutine in the process is running or runnable does not count as quiet.
+// This heuristic cannot detect a program that is blocked on something else, such as a timer or a
+// database.
 //
 // # Virtual time
 //
-// Inside testing/synctest, a minute of retries takes no time, and WaitIdle returns only when the
-// program is blocked. The broker has no port there. Give the client library [Broker.Dial]:
+// Inside a testing/synctest bubble, a minute of retries takes no real time, and WaitIdle returns
+// only when the program is blocked. The broker does not listen on a port in a bubble, so pass
+// [Broker.Dial] to the client library:
 //
 //	amqp091.DialConfig(b.URL, amqp091.Config{Dial: b.Dial})
 //	kgo.NewClient(kgo.SeedBrokers(b.Addr), kgo.Dialer(b.DialContext))
 //	options.SetCustomOpenConnectionFn(func(*url.URL, paho.ClientOptions) (net.Conn, error) { return b.Dial("tcp", b.Addr) })
 //
-// The program's goroutines must end with t.Context. Virtual time stands still while a goroutine waits
-// for a sync.Mutex, so a library that holds one while it waits for the broker may hang there.
+// The program's goroutines must exit when t.Context is cancelled. Virtual time does not advance
+// while a goroutine is waiting for a sync.Mutex, so a library that holds a mutex while it waits for
+// the broker may hang in a bubble.
 //
 // # Limits
 //
-// There is no TLS, and no other user or virtual host. Messages doesn't show MQTT's retained messages.
-// The story knows a message by its body, so give each its own. It tells what clients sent and got, and
-// not that a message expired or reached no queue. A consumer that acknowledges twice loses its channel,
-// and the story says so, but the test doesn't fail for that alone.
+// The broker does not support TLS, additional users or additional virtual hosts, and Messages does
+// not return MQTT retained messages.
+//
+// The timeline identifies messages by their bodies, so give each message a unique body. It records
+// what clients sent and received, but does not show that a message expired or was unroutable. If a
+// consumer acknowledges a message twice, its channel is closed and the timeline shows this, but
+// that alone does not fail the test.
 package mqtest

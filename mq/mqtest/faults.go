@@ -11,17 +11,18 @@ import (
 	"quorumlab/internal/server/roster"
 )
 
-// Point is a step of a message at which a connection can break.
+// Point identifies a step in a message's lifecycle at which [Broker.DropAt] can break a connection.
 type Point int
 
 const (
-	// Publish is a message on its way to the broker, which doesn't store it.
+	// Publish drops a message on its way to the broker, so the message is not stored.
 	Publish Point = iota + 1
-	// Confirm is the broker's answer to a publisher. The message is stored, but the publisher doesn't know.
+	// Confirm drops the broker's response to a publisher. The message is stored, but the publisher
+	// does not find out.
 	Confirm
-	// Deliver is a message on its way to a consumer.
+	// Deliver drops a message on its way to a consumer.
 	Deliver
-	// Ack is a consumer's acknowledgement or, for Kafka, a commit of new offsets.
+	// Ack drops a consumer's acknowledgement or, for Kafka, a commit of new offsets.
 	Ack
 )
 
@@ -37,9 +38,12 @@ var points = map[Point]struct {
 
 func (p Point) String() string { return points[p].name }
 
-// DropAt breaks the next connection on which a message reaches the point. That step is lost, with
-// all that follows it. Each call breaks one connection. If none breaks, the test fails at its end.
-// Most Kafka libraries repeat a lost commit, so use Redeliver to make a record come twice.
+// DropAt breaks the next connection on which a message reaches the given point. That step is lost,
+// along with any data that follows it on the connection. Each call breaks one connection, and the
+// test fails during cleanup if the point was never reached.
+//
+// Most Kafka client libraries retry a lost commit, so use [Broker.Redeliver] to have a Kafka record
+// delivered twice.
 func (b *Broker) DropAt(p Point) {
 	b.t.Helper()
 	if p.String() == "" {
@@ -61,7 +65,8 @@ func (b *Broker) breaks(e mqstory.Event) bool {
 	return true
 }
 
-// DropConnections waits for a client, and breaks the connections of all. They can connect again at once.
+// DropConnections waits until at least one client is connected, and then breaks all connections.
+// Clients can reconnect immediately.
 func (b *Broker) DropConnections() {
 	b.t.Helper()
 	var closed []*connection
@@ -74,7 +79,8 @@ func (b *Broker) DropConnections() {
 		}
 		return ""
 	})
-	// Old consumers must no longer count afterwards. But a server may not notice at once, if it doesn't read.
+	// Wait for the server to drop the old consumers, so that they are no longer counted. The wait
+	// is bounded, because a server that is not reading may not notice the closed connection.
 	ctx, cancel := context.WithTimeout(context.Background(), 5*time.Second)
 	defer cancel()
 	for _, c := range closed {
@@ -95,11 +101,13 @@ func (b *Broker) closeConnections() []*connection {
 	return all
 }
 
-// Redeliver delivers the next message that a consumer acknowledges once more. No connection breaks, so
-// this tests a handler without its code for reconnecting. If there is no such message, the test fails
-// at its end. For MQTT, it waits for a message with QoS 1.
-// For Kafka, it waits for a commit of a group's member outside a transaction. The broker discards it and
-// ends the member's session, so the records come again after its next heartbeat.
+// Redeliver causes the next message that a consumer acknowledges to be delivered again. It does not
+// break any connections, so it can test a message handler separately from the reconnection logic.
+// The test fails during cleanup if no message was acknowledged.
+//
+// For MQTT, the fault applies to the next QoS 1 message. For Kafka, it applies to the next
+// non-transactional commit by a group member. The broker discards that commit and ends the member's
+// session, so the records are redelivered after the member's next heartbeat.
 func (b *Broker) Redeliver() {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -107,7 +115,7 @@ func (b *Broker) Redeliver() {
 }
 
 func (b *Broker) record(e mqstory.Event) {
-	b.mu.Lock() // until the story has the event, because a redelivery could come first
+	b.mu.Lock() // held until the event is recorded, so that a redelivery cannot be recorded first
 	defer b.mu.Unlock()
 	if b.redeliveries > 0 && !e.Lost && !e.Once && slices.Contains(points[Ack].steps, e.Step) {
 		if bodies := b.story.Concerned(e); len(bodies) > 0 && b.protocol.redeliver(b.queue, e) {
@@ -117,7 +125,7 @@ func (b *Broker) record(e mqstory.Event) {
 			}
 		}
 	}
-	if e.Step == mqstory.Requeued { // an endless loop of them must let virtual time pass, or Timeout would never end
+	if e.Step == mqstory.Requeued { // slow down a requeue loop, or virtual time would stall and Timeout would never expire
 		b.requeues[e.Body]++
 		b.pause.Store(int64(time.Millisecond) * int64(b.requeues[e.Body]-100))
 	}
@@ -125,23 +133,27 @@ func (b *Broker) record(e mqstory.Event) {
 	b.story.Add(e)
 }
 
-// RefusePublish makes the broker refuse the next publish of a client. AMQP sends basic.nack if the
-// publisher uses confirms. MQTT 5 answers "quota exceeded", and MQTT 3 closes the connection. Kafka
-// answers POLICY_VIOLATION, which libraries don't retry. If no client publishes, the test fails at its end.
+// RefusePublish makes the broker reject the next message that a client publishes. An AMQP broker
+// sends basic.nack if the publisher uses confirms. An MQTT broker responds to MQTT 5 clients with
+// "quota exceeded", and disconnects MQTT 3 clients. A Kafka broker responds with POLICY_VIOLATION,
+// which client libraries do not retry. The test fails during cleanup if no client published a
+// message.
 func (b *Broker) RefusePublish() { b.queue.rejections.Add(1) }
 
-// Block makes publishers wait until Unblock, as a broker does that is short of memory. AMQP sends
-// connection.blocked with the next publish. MQTT and Kafka withhold their answers.
+// Block blocks publishers until Unblock is called, simulating a broker that is low on memory. An
+// AMQP broker sends connection.blocked in response to the next publish. MQTT and Kafka brokers
+// withhold their acknowledgements.
 func (b *Broker) Block() {
 	b.story.Fault("publishers blocked")
 	b.queue.setBlocked(true)
 }
 
-// Unblock ends Block.
+// Unblock lets publishers continue after a call to Block.
 func (b *Broker) Unblock() { b.queue.setBlocked(false) }
 
-// CancelConsumers sends basic.cancel to the consumers of a queue, as RabbitMQ does when the queue's
-// server fails. It waits for a consumer first. It applies only to AMQP.
+// CancelConsumers sends basic.cancel to a queue's consumers, as RabbitMQ does when the node that
+// hosts the queue fails. It first waits until the queue has a consumer. It is supported only for
+// AMQP.
 func (b *Broker) CancelConsumers(queue string) {
 	b.t.Helper()
 	p := as[amqpProtocol](b, "CancelConsumers", "its brokers can't cancel a consumer; use DropConnections")
@@ -150,9 +162,9 @@ func (b *Broker) CancelConsumers(queue string) {
 	p.cancel(b.queue, queue)
 }
 
-// CloseChannels closes the channels of a queue's consumers with the error 406, as RabbitMQ does when an
-// acknowledgement takes too long. Their connections stay open, and their messages return to the queue. It
-// waits for a consumer first. It applies only to AMQP.
+// CloseChannels closes the channels of a queue's consumers with error 406, as RabbitMQ does after
+// an acknowledgement timeout. The connections stay open, and unacknowledged messages are requeued.
+// It first waits until the queue has a consumer. It is supported only for AMQP.
 func (b *Broker) CloseChannels(queue string) {
 	b.t.Helper()
 	as[amqpProtocol](b, "CloseChannels", "it has no channels; use DropConnections")
@@ -183,8 +195,8 @@ func (b *Broker) consumersOf(queue string) []roster.Consumer {
 	return slices.DeleteFunc(roster.Consumers(lister), func(c roster.Consumer) bool { return c.Queue != queue })
 }
 
-// timeOutConsumers closes the channels of the consumers that hold a message, if their queue's
-// x-consumer-timeout has passed.
+// timeOutConsumers closes the channel of every consumer that holds an unacknowledged message from a
+// queue whose x-consumer-timeout is no longer than passed.
 func (b *Broker) timeOutConsumers(passed time.Duration) {
 	for _, listed := range b.queue.list().Queues {
 		timeout, ok := mqstory.ConsumerTimeout(listed.Options.Arguments)
@@ -199,11 +211,16 @@ func (b *Broker) timeOutConsumers(passed time.Duration) {
 	}
 }
 
-// Advance sets the broker's clock forward. Messages, unused queues and sessions expire, and so do Kafka's
-// transactions and old records. MQTT's delayed wills are published. Heartbeats and keep-alives of
-// connections follow the clock of package time: use time.Sleep inside testing/synctest for those.
-// A consumer that holds a message loses its channel if one call covers the x-consumer-timeout of its queue.
-// After its session has expired, franz-go may keep its position, and commit only with the next record.
+// Advance moves the broker's clock forward by d. This expires messages, unused queues, sessions,
+// Kafka transactions and old Kafka records, and publishes delayed MQTT wills. If d is at least a
+// queue's x-consumer-timeout, consumers that hold unacknowledged messages from that queue have
+// their channels closed.
+//
+// Connection heartbeats and keep-alives are not affected, because they use package time. To trigger
+// those, call time.Sleep inside a testing/synctest bubble.
+//
+// After its session expires, a franz-go consumer may keep its position and not commit again until
+// it receives the next record.
 func (b *Broker) Advance(d time.Duration) {
 	b.t.Helper()
 	if d < 0 || d > maxAdvance {
@@ -217,7 +234,7 @@ func (b *Broker) Advance(d time.Duration) {
 
 const maxAdvance = 10 * 366 * 24 * time.Hour
 
-// endFaults ends Block, and forgets the faults that have not happened yet.
+// endFaults unblocks publishers and cancels any faults that have not taken effect yet.
 func (b *Broker) endFaults() {
 	b.Unblock()
 	b.queue.rejections.Store(0)
@@ -227,7 +244,8 @@ func (b *Broker) endFaults() {
 	b.redeliveries = 0
 }
 
-// checkFaultsHappened fails a test that hasn't tested what it says.
+// checkFaultsHappened fails the test if a requested fault never took effect, because the test then
+// did not exercise what it claims to.
 func (b *Broker) checkFaultsHappened() {
 	b.t.Helper()
 	b.mu.Lock()

@@ -15,15 +15,19 @@ import (
 	"quorumlab/mq/kafka"
 )
 
-// Kafka starts a broker for clients of Kafka. They need no password, and may create topics.
+// Kafka starts a Kafka-compatible broker that is shut down when the test ends. Clients need no
+// credentials and may create topics.
 func Kafka(t testing.TB) *Broker {
 	t.Helper()
 	return start(t, kafkaProtocol{})
 }
 
-// Rebalance starts an ordinary rebalance of a Kafka group, as if a member had come and gone. The members
-// learn of it at their next heartbeat, can still commit, and join again. It waits for a stable group first.
-// To move partitions, start another consumer. To repeat records, use Redeliver.
+// Rebalance triggers a normal rebalance of a Kafka consumer group, as if a member had joined and
+// then left. It first waits until the group is stable. The members learn of the rebalance at their
+// next heartbeat, and can still commit offsets before they rejoin.
+//
+// To move partitions between members, start another consumer instead. To have records delivered
+// twice, use [Broker.Redeliver].
 func (b *Broker) Rebalance(group string) {
 	b.t.Helper()
 	as[kafkaProtocol](b, "Rebalance", "it has no consumer groups; use DropConnections")
@@ -56,7 +60,8 @@ func (k kafkaProtocol) declare(q *queue, topic string) error {
 	return err
 }
 
-// createTopic creates a topic unless it exists, and returns how many partitions it has.
+// createTopic creates a topic if it does not exist, and returns the topic's actual number of
+// partitions.
 func (kafkaProtocol) createTopic(q *queue, topic string, partitions int) (have int, err error) {
 	create := topics.CreateTopic{Topic: topic, Partitions: int32(partitions), Time: time.Now().UnixMilli()}
 	s, err := topicview.Ask(q.Memory, create)
@@ -105,7 +110,8 @@ func (k kafkaProtocol) publish(q *queue, topic string, p Properties, body string
 	return "", err
 }
 
-// redeliver ends the member's session. Refusing its commit wouldn't do: franz-go then keeps its position.
+// redeliver evicts the member from its group. Rejecting the commit would not be enough, because
+// franz-go would keep its position.
 func (kafkaProtocol) redeliver(q *queue, commit mqstory.Event) bool {
 	if commit.Member == "" || q.isEvicted(commit.Member) {
 		return false
@@ -120,7 +126,8 @@ func (q *queue) isEvicted(member string) bool {
 	return ok
 }
 
-// intercept returns the answer to a command that a fault keeps from the state machine, or nil.
+// intercept returns a fake response if an injected fault should stop the command from reaching the
+// state machine, and nil otherwise.
 func (q *queue) intercept(c mq.Topics) []byte {
 	switch c := topics.Decode(c.Command).(type) {
 	case topics.Produce:
@@ -144,7 +151,8 @@ func (kafkaProtocol) contentsOf(q *queue, topic string, withMessages bool) (c co
 			names = append(names, t.Name)
 		}
 		for _, g := range v.Groups {
-			if g.Phase == topics.PreparingRebalance || g.Phase == topics.CompletingRebalance { // its topics are unknown
+			// the group's topics are unknown during a rebalance
+			if g.Phase == topics.PreparingRebalance || g.Phase == topics.CompletingRebalance {
 				c.unsettled = fmt.Sprintf("the group %q is rebalancing", g.Name)
 			}
 			for _, r := range g.Readings {
@@ -159,7 +167,7 @@ func (kafkaProtocol) contentsOf(q *queue, topic string, withMessages bool) (c co
 			c.unsettled = cmp.Or(c.unsettled, fmt.Sprintf("no group reads %q; the topics are %q", topic, names))
 		}
 		for i, bounds := range v.Partitions(topic) {
-			committed, from := bounds.End, bounds.Start // by all groups
+			committed, from := bounds.End, bounds.Start // committed is the lowest offset committed by any group
 			for _, r := range readings {
 				committed = min(committed, r.Offsets[i])
 			}

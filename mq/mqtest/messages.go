@@ -8,28 +8,33 @@ import (
 	"quorumlab/internal/server/mqstory"
 )
 
-// Message is a message that the broker holds.
+// Message is a message stored in the broker.
 type Message struct {
 	Body    string
-	Key     string            // the routing key, MQTT's topic, or the key of a record
-	Headers map[string]string // of AMQP and Kafka
-	// Deliveries counts how often a consumer has got it. Kafka doesn't know.
+	Key     string            // AMQP routing key, MQTT topic or Kafka record key
+	Headers map[string]string // set only for AMQP and Kafka
+	// Deliveries is the number of times that the message has been delivered. It is always zero for
+	// Kafka.
 	Deliveries int
-	// Unacknowledged means that a consumer has it now. For Kafka, it means that a group has not committed it.
+	// Unacknowledged reports whether a consumer currently holds the message. For Kafka, it reports
+	// whether any consumer group has yet to commit the record.
 	Unacknowledged bool
 }
 
-// Publish stores messages in an AMQP queue, or publishes them to a topic. No fault affects them.
+// Publish adds messages to an AMQP queue, or publishes them to an MQTT or Kafka topic. These
+// messages bypass any faults injected for publishers.
 //
-// It first waits until the program has declared the queue, or has subscribed to the MQTT topic. A Kafka
-// topic is created if it is missing. AMQP messages are persistent and have a message ID. MQTT messages
-// get the QoS of the subscription.
+// Publish first waits until the program has declared the AMQP queue or subscribed to the MQTT
+// topic. A missing Kafka topic is created automatically. AMQP messages are persistent and have a
+// message ID. MQTT messages are delivered with the subscription's QoS.
 func (b *Broker) Publish(name string, bodies ...string) {
 	b.t.Helper()
 	b.publish("Publish", name, Properties{}, bodies)
 }
 
-// PublishTo is Publish with a key: for an AMQP exchange, once the key has a binding, or for a Kafka topic.
+// PublishTo is like Publish, but with a key. For AMQP, name is an exchange and key is the routing
+// key, and PublishTo waits until a binding matches the key. For Kafka, name is a topic and key is
+// the record key. It is not supported for MQTT.
 func (b *Broker) PublishTo(name, key string, bodies ...string) {
 	b.t.Helper()
 	switch b.protocol.(type) {
@@ -45,12 +50,13 @@ func (b *Broker) PublishTo(name, key string, bodies ...string) {
 func (b *Broker) publish(method, name string, p Properties, bodies []string) {
 	b.t.Helper()
 	defer func() {
-		if len(bodies) > 0 { // the test is failing
+		if len(bodies) > 0 { // true only if the test is failing
 			b.Note(bodies[0], "but not stored")
 		}
 	}()
 	for ; len(bodies) > 0; bodies = bodies[1:] {
-		b.story.Add(mqstory.Event{Step: mqstory.Published, Body: bodies[0]}) // now, or the delivery could come first
+		// record the event first, so that it precedes the delivery
+		b.story.Add(mqstory.Event{Step: mqstory.Published, Body: bodies[0]})
 		b.await(method, func() string {
 			b.t.Helper()
 			missing, err := b.protocol.publish(b.queue, name, p, bodies[0])
@@ -62,10 +68,12 @@ func (b *Broker) publish(method, name string, p Properties, bodies []string) {
 	}
 }
 
-// Messages returns what is in a queue or a topic, the oldest first, without delivering it. For MQTT, these
-// are the messages that wait for subscribers, once for each, and the name may be a filter. For Kafka,
-// they are the committed records, partition by partition. The test fails if there is no such queue, topic
-// or subscription.
+// Messages returns the messages in a queue or topic, oldest first, without consuming them. It fails
+// the test if there is no such queue, topic or subscription.
+//
+// For MQTT, name may be a topic filter, and the result contains one copy of each pending message
+// for each subscriber. For Kafka, the result contains the records that are visible to a
+// read-committed consumer, ordered by partition.
 func (b *Broker) Messages(name string) []Message {
 	b.t.Helper()
 	return b.allOf(name).messages
@@ -80,7 +88,7 @@ func (b *Broker) allOf(name string) contents {
 	return c
 }
 
-// Bodies returns the bodies of Messages.
+// Bodies is like Messages, but returns only the message bodies.
 func (b *Broker) Bodies(name string) (bodies []string) {
 	b.t.Helper()
 	for _, m := range b.Messages(name) {
@@ -89,13 +97,16 @@ func (b *Broker) Bodies(name string) (bodies []string) {
 	return bodies
 }
 
-// WaitIdle waits until a queue has no message that is ready or unacknowledged. For MQTT, this holds for
-// all subscribers of the topic or filter. For Kafka, all groups that read the topic must have committed its
-// end; call WaitConsumers first if there are several.
+// WaitIdle waits until a queue has no ready or unacknowledged messages. For MQTT, it waits until
+// that is true for every subscriber to the topic or filter. For Kafka, it waits until every group
+// that reads the topic has committed the end offsets; call WaitConsumers first if there are
+// multiple groups.
 //
-// A consumer that acknowledges first or not at all (auto-ack, QoS 0) may still be working then. WaitIdle
-// lets it compute for 100 ms of CPU time, but doesn't wait while it sleeps or waits for a database.
-// Inside testing/synctest, WaitIdle returns only when all other goroutines are blocked, which includes time.Sleep.
+// A consumer that acknowledges before processing, or not at all (auto-ack or QoS 0), may still be
+// working when the queue becomes idle. WaitIdle allows such a consumer up to 100 ms of CPU time,
+// but does not wait while it sleeps or waits for a database. Inside a testing/synctest bubble,
+// WaitIdle returns only when all other goroutines are blocked, which includes goroutines in
+// time.Sleep.
 func (b *Broker) WaitIdle(name string) {
 	b.t.Helper()
 	b.await("WaitIdle", func() string {
@@ -107,8 +118,8 @@ func (b *Broker) WaitIdle(name string) {
 	})
 }
 
-// WaitConsumers waits until a queue or a topic has at least n consumers. For Kafka, these are the
-// members of stable groups.
+// WaitConsumers waits until a queue or topic has at least n consumers. For Kafka, it counts the
+// members of stable consumer groups.
 func (b *Broker) WaitConsumers(name string, n int) {
 	b.t.Helper()
 	b.await("WaitConsumers", func() string {
@@ -125,7 +136,7 @@ func (b *Broker) contentsOf(name string, withMessages bool) contents {
 	return b.protocol.contentsOf(b.queue, name, withMessages)
 }
 
-// await calls check until it returns no problem.
+// await polls check until it returns "", and fails the test if that takes longer than b.Timeout.
 func (b *Broker) await(method string, check func() (problem string)) {
 	b.t.Helper()
 	for began := time.Now(); ; time.Sleep(time.Millisecond + time.Since(began)/100) {

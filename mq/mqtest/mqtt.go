@@ -17,8 +17,8 @@ import (
 	"quorumlab/mq/table"
 )
 
-// MQTT starts a broker for clients of MQTT 3.1, 3.1.1 and 5. They need no password. docs/server/mqtt.md lists
-// what works.
+// MQTT starts a broker for MQTT 3.1, 3.1.1 and 5 that is shut down when the test ends. Clients need
+// no credentials. See docs/server/mqtt.md for the supported features.
 func MQTT(t testing.TB) *Broker {
 	t.Helper()
 	return start(t, mqttProtocol{})
@@ -26,7 +26,8 @@ func MQTT(t testing.TB) *Broker {
 
 type mqttProtocol struct{}
 
-// How package mqtt stores messages; see docs/server/mqtt.md.
+// These names must match the ones that package mqtt uses to store messages; see
+// docs/server/mqtt.md.
 const (
 	mqttExchange = "mqtt"
 	mqttHeader   = "x-mqtt-publish"
@@ -68,7 +69,8 @@ func (m mqttProtocol) publish(q *queue, topic string, p Properties, body string)
 	return "", err
 }
 
-// contentsOf adds up the queues of the sessions and shared subscriptions that get a topic, which may be a filter.
+// contentsOf combines the queues of all sessions and shared subscriptions that match a topic or
+// topic filter.
 func (mqttProtocol) contentsOf(q *queue, topic string, _ bool) (c contents) {
 	q.inspect(func(m *mq.Machine) {
 		all, filters, subscribed := m.List(), []string{}, map[string]bool{}
@@ -83,7 +85,8 @@ func (mqttProtocol) contentsOf(q *queue, topic string, _ bool) (c contents) {
 			if subscribed[listed.Name] {
 				c.missing, c.consumers = "", c.consumers+int(listed.Subscriptions)
 			}
-			m.Peek(listed.Name, func(p mq.Peeked) bool { // also in others, which may have claimed shared messages
+			// search every queue, because a session may have claimed a shared message
+			m.Peek(listed.Name, func(p mq.Peeked) bool {
 				key, properties := decodePacket(p)
 				if key != "" && mq.MQTT.Matches(topic, key) {
 					c.properties = append(c.properties, properties)
@@ -97,7 +100,8 @@ func (mqttProtocol) contentsOf(q *queue, topic string, _ bool) (c contents) {
 	return c
 }
 
-// decodePacket returns the topic and the properties of a message. One that is not of MQTT has no topic.
+// decodePacket returns the topic and properties of a queued message. The topic is empty if the
+// message was not published through MQTT.
 func decodePacket(message mq.Peeked) (topic string, p Properties) {
 	header, _ := table.Find(mq.HeadersOf(message.Properties), mqttHeader)
 	text, _ := header.Text()
@@ -115,7 +119,8 @@ func decodePacket(message mq.Peeked) (topic string, p Properties) {
 	return publish.Topic, p
 }
 
-// redeliver gives the subscriber a copy. A message itself never comes twice on one connection.
+// redeliver queues a copy of the message for the subscriber, because MQTT never redelivers a
+// message on the same connection.
 func (mqttProtocol) redeliver(q *queue, e mqstory.Event) bool {
 	name, p, ok := q.leased(mqttSession+e.Place, e.Body)
 	if ok {

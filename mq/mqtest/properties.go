@@ -8,40 +8,45 @@ import (
 	"time"
 )
 
-// Properties are what a message has beside its body. A field that doesn't suit the protocol fails the test.
+// Properties contains a message's metadata. Publishing with a field that the broker's protocol does
+// not support fails the test.
 type Properties struct {
-	Headers map[string]string // for MQTT 5, the user properties
+	Headers map[string]string // message headers, or user properties in MQTT 5
 
-	// For AMQP and MQTT 5, which calls the last two the correlation data and the response topic:
+	// These fields apply to AMQP and MQTT 5. In MQTT 5, CorrelationID is the correlation data and
+	// ReplyTo is the response topic.
 	ContentType   string
 	CorrelationID string
 	ReplyTo       string
 
-	// For AMQP:
-	Exchange   string // if it is set, the name in PublishWith is the routing key
-	MessageID  string // the default is a new one for each message
+	// These fields apply only to AMQP.
+	Exchange   string // if set, the name passed to PublishWith is the routing key
+	MessageID  string // if empty, each message is assigned a unique ID
 	Type       string
 	Priority   uint8
-	Expiration time.Duration // in whole milliseconds
+	Expiration time.Duration // must be a whole number of milliseconds
 
-	// For Kafka:
-	Key       string
-	Partition *int // such as new(2). By default, the key decides, and records without one take turns
+	// These fields apply only to Kafka.
+	Key string
+	// Partition selects the partition, for example new(2). If nil, the partition is derived from
+	// Key, and records without a key are distributed round-robin.
+	Partition *int
 }
 
-// PublishWith is Publish for messages with properties.
+// PublishWith is like Publish, but sets the given properties on each message.
 func (b *Broker) PublishWith(name string, p Properties, bodies ...string) {
 	b.t.Helper()
 	b.publish("PublishWith", name, p, bodies)
 }
 
-// Properties returns the properties of Messages, in the same order. It leaves Exchange empty.
+// Properties returns the properties of the messages that [Broker.Messages] returns, in the same
+// order. The Exchange field is always empty.
 func (b *Broker) Properties(name string) []Properties {
 	b.t.Helper()
 	return b.allOf(name).properties
 }
 
-// allowOnly returns an error if a field is set that is not among the names.
+// allowOnly returns an error if p sets any field other than the named fields.
 func (p Properties) allowOnly(names ...string) error {
 	for field, value := range reflect.ValueOf(p).Fields() {
 		if !value.IsZero() && !slices.Contains(names, field.Name) {

@@ -12,20 +12,20 @@ import (
 	"quorumlab/mq/front"
 )
 
-// queue is the state machine as the server sees it, with the faults that need no connection. The
-// test's own commands go to Memory.
+// queue wraps the in-memory queue that the server uses, and injects the faults that do not involve
+// a connection. The test's own commands bypass these faults by going directly to Memory.
 type queue struct {
 	*local.Memory
 	*clock
-	rejections atomic.Int32 // that have not happened yet
-	published  atomic.Int64 // by the test itself
-	evicted    sync.Map     // has the IDs of the Kafka members whose commits are discarded
+	rejections atomic.Int32 // RefusePublish faults that have not been triggered yet
+	published  atomic.Int64 // number of messages published by the test itself
+	evicted    sync.Map     // IDs of the Kafka group members whose commits are discarded
 
 	mu       sync.Mutex
-	blocked  chan struct{}         // nil unless publishers are
-	gateways map[mq.GatewayID]bool // all that there have been
+	blocked  chan struct{}         // nil unless publishers are blocked
+	gateways map[mq.GatewayID]bool // gateways that have registered and not yet left
 	watches  map[*func()]string
-	rejected mq.Number // of the last refused message
+	rejected mq.Number // sequence number of the last rejected message
 }
 
 func newQueue() *queue {
@@ -56,7 +56,7 @@ func (q *queue) Do(c mq.Command, done func(response []byte, err error)) {
 		} else {
 			q.Memory.Do(c, done)
 		}
-	case mq.Fenced: // of package mqtt
+	case mq.Fenced: // package mqtt wraps its commands in mq.Fenced
 		var batch mq.Batch
 		for _, part := range command.Batch.Commands() {
 			if p, ok := part.(mq.Publish); ok && p.Exchange == mqttExchange {
@@ -70,17 +70,18 @@ func (q *queue) Do(c mq.Command, done func(response []byte, err error)) {
 	}
 }
 
-// shouldReject reports whether a call of RefusePublish is left, and uses it up.
+// shouldReject consumes one pending RefusePublish fault, and reports whether there was one.
 func (q *queue) shouldReject() bool {
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	return q.rejections.Load() > 0 && q.rejections.Add(-1) >= 0
 }
 
-// admit returns the command or, to refuse it, one that overflows a queue.
+// admit returns c unchanged or, if the publish must be rejected, a substitute command that fails by
+// overflowing a queue.
 func (q *queue) admit(c mq.Publish) mq.Command {
 	q.mu.Lock()
-	repeated := c.Number.Producer != 0 && c.Number == q.rejected // the server tries QoS 2 twice
+	repeated := c.Number.Producer != 0 && c.Number == q.rejected // the MQTT server retries a rejected QoS 2 message once
 	if repeated {
 		q.rejected = mq.Number{}
 	}
@@ -100,7 +101,7 @@ func (q *queue) admit(c mq.Publish) mq.Command {
 
 func ignore([]byte, error) {}
 
-// Watch remembers the function for wake.
+// Watch is like Memory.Watch, but also records the callback so that wake can call it.
 func (q *queue) Watch(name string, ready func()) (stop func()) {
 	remove := q.Memory.Watch(name, ready)
 	q.mu.Lock()
@@ -114,9 +115,9 @@ func (q *queue) Watch(name string, ready func()) (stop func()) {
 	}
 }
 
-// wake makes the server read at a queue.
+// wake calls a queue's watchers, which makes the server check that queue again.
 func (q *queue) wake(name string) {
-	q.Memory.Do(mq.DescribeProducer{}, func([]byte, error) { // on the goroutine for such calls
+	q.Memory.Do(mq.DescribeProducer{}, func([]byte, error) { // run the watchers on the queue's callback goroutine
 		q.mu.Lock()
 		watches := maps.Clone(q.watches)
 		q.mu.Unlock()
@@ -128,7 +129,7 @@ func (q *queue) wake(name string) {
 	})
 }
 
-// Blocked is what the servers ask before each publish.
+// Blocked reports whether publishers are blocked. The protocol servers call it before each publish.
 func (q *queue) Blocked() (reason string, changed <-chan struct{}) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
@@ -149,11 +150,13 @@ func (q *queue) setBlocked(blocked bool) {
 	}
 }
 
-// advance keeps the gateways alive meanwhile, or their clients would be disconnected.
+// advance moves the queue's clock forward in steps, renewing the gateways before each step so that
+// their clients are not disconnected.
 func (q *queue) advance(d time.Duration) {
 	const step = mq.MaxGatewayTimeout - time.Minute
 	for ; d > 0; d -= step {
-		_, _ = front.Ask(q.Memory, mq.DescribeProducer{}) // a gateway that has just begun is known afterwards
+		// wait for pending callbacks, so that newly opened gateways are recorded
+		_, _ = front.Ask(q.Memory, mq.DescribeProducer{})
 		q.mu.Lock()
 		gateways := slices.Collect(maps.Keys(q.gateways))
 		q.mu.Unlock()
@@ -174,7 +177,8 @@ func (q *queue) list() (all mq.Listing) {
 	return all
 }
 
-// leased finds a message with this body that a consumer has. It looks into the likely queue first.
+// leased finds a leased message with the given body. It searches the queue named likely first, and
+// then all other queues.
 func (q *queue) leased(likely, body string) (name string, found mq.Peeked, ok bool) {
 	q.inspect(func(m *mq.Machine) {
 		for _, listed := range append([]mq.ListedQueue{{Name: likely}}, m.List().Queues...) {

@@ -8,24 +8,28 @@ import (
 	"quorumlab/internal/system/cputime"
 )
 
-// Outside testing/synctest, settle works in rounds. It counts rounds and CPU time, not seconds, because
-// a busy machine can stall any thread for long.
+// Outside testing/synctest, settle polls in rounds. Its limits are expressed in rounds and CPU time
+// rather than wall time, because a busy machine can stall any thread for a long time.
 const (
 	roundLength  = time.Millisecond
-	silentRounds = 10  // are enough
-	maxRounds    = 100 // for clients that never fall silent
-	// These limit the wait for goroutines that have work, because they may belong to other tests.
+	silentRounds = 10  // consecutive quiet rounds after which clients are considered idle
+	maxRounds    = 100 // upper bound, for clients that are never quiet
+	// These constants limit the wait for busy goroutines, which may belong to other tests.
 	maxComputing  = 100 * time.Millisecond
 	maxWorkRounds = 2000
-	// maxCallRounds is the length from which a system call is taken to be blocked, as in exec.Cmd.Wait.
+	// maxCallRounds is the number of rounds after which a system call is assumed to be blocked
+	// indefinitely, as in exec.Cmd.Wait.
 	maxCallRounds = 100
 )
 
-// settle lets the broker handle what clients have sent. It waits until they have been silent for some
-// rounds. A round doesn't count if another goroutine has work, because that may be a client or the broker.
+// settle waits for the broker to process everything that clients have sent, by waiting until they
+// have been quiet for silentRounds rounds. A round does not count if another goroutine is busy,
+// because that goroutine may be a client or the broker.
 func (b *Broker) settle() {
 	if inBubble() {
-		time.Sleep(time.Nanosecond) // ends when the others are blocked. synctest.Wait would panic if the test is in it too
+		// Sleep returns once all other goroutines are blocked. synctest.Wait would panic if the
+		// test called it concurrently.
+		time.Sleep(time.Nanosecond)
 		return
 	}
 	others := goroutines{cpuLimit: cputime.Total() + maxComputing}
@@ -43,17 +47,19 @@ func (b *Broker) settle() {
 	}
 }
 
-// goroutines watches the other goroutines of the process.
+// goroutines monitors whether the other goroutines in the process are busy.
 type goroutines struct {
 	cpuLimit   time.Duration
 	rounds     int
-	callRounds int // in a row, with more goroutines in system calls than blockedCalls
+	callRounds int // consecutive rounds with more than blockedCalls goroutines in system calls
 }
 
-// blockedCalls is the number of goroutines whose system calls take too long to wait for them.
+// blockedCalls is the number of goroutines that are assumed to be blocked in long system calls, and
+// are not worth waiting for.
 var blockedCalls atomic.Uint64
 
-// haveWork is called once in each silent round. Beyond the limits, it returns false.
+// haveWork reports whether other goroutines are busy. It is called once per quiet round, and always
+// returns false once the round or CPU limit has been exceeded.
 func (g *goroutines) haveWork() bool {
 	g.rounds++
 	if g.rounds > maxWorkRounds || cputime.Total() > g.cpuLimit {
@@ -68,8 +74,8 @@ func (g *goroutines) haveWork() bool {
 	return g.callRounds > 0 || othersCompute()
 }
 
-// othersCompute reports whether another goroutine runs or waits for a CPU. It looks many times,
-// because the runtime also counts a thread that briefly searches for work.
+// othersCompute reports whether another goroutine is running or runnable. It takes many samples,
+// because the runtime also counts threads that are briefly searching for work.
 func othersCompute() bool {
 	const samples = 100
 	for range samples {
@@ -80,7 +86,8 @@ func othersCompute() bool {
 	return true
 }
 
-// countGoroutines returns how many goroutines are in some states of package runtime/metrics.
+// countGoroutines returns the total number of goroutines in the given scheduler states, as named by
+// runtime/metrics.
 func countGoroutines(states ...string) (n uint64) {
 	samples := make([]metrics.Sample, len(states))
 	for i, state := range states {

@@ -6,7 +6,8 @@ import (
 	"testing"
 )
 
-// Shared starts a broker for all tests of a package. Its argument is [AMQP], [MQTT] or [Kafka]:
+// Shared starts a broker that is shared by all tests in a package. The start argument is [AMQP],
+// [MQTT] or [Kafka]:
 //
 //	var broker *mqtest.Broker
 //
@@ -18,15 +19,17 @@ import (
 //		m.Run()
 //	}
 //
-// Its methods panic where they would fail a test. So a test should call them on the result of [Broker.For].
+// The returned broker is not associated with a test, so its methods panic instead of failing one.
+// Individual tests should call [Broker.For] and use the result.
 func Shared(start func(testing.TB) *Broker) (b *Broker, stop func()) {
 	main := new(testMain)
 	return start(main), main.cleanUp
 }
 
-// For returns the same broker with methods that fail this test. When the test ends, so do its faults, and
-// a stopped broker starts again. Queues and messages stay. Faults and the story belong to the whole broker, so
-// tests that run in parallel should use faults only with a broker of their own.
+// For returns a view of the broker whose methods report failures to t. When the test ends, its
+// faults are cleared and a stopped broker is started again, but queues and messages are kept.
+// Faults and the message timeline are shared by the whole broker, so parallel tests that inject
+// faults should each start a separate broker.
 func (b *Broker) For(t testing.TB) *Broker {
 	view := *b
 	view.t = t
@@ -39,7 +42,8 @@ func (b *Broker) For(t testing.TB) *Broker {
 	return &view
 }
 
-// testMain stands in for a test where there is none. It has only the methods that a Broker calls.
+// testMain is a stand-in for testing.TB in TestMain. It implements only the methods that a Broker
+// calls.
 type testMain struct {
 	testing.TB
 	cleanups []func()
