@@ -40,7 +40,7 @@ func noQueue(q *queue, name string) string {
 	for _, listed := range q.list().Queues {
 		names = append(names, listed.Name)
 	}
-	return fmt.Sprintf("there is no queue %q among %q; let the program declare it, or call Declare", name, names)
+	return fmt.Sprintf("queue %q does not exist (existing queues: %q); declare it in the program, or call Declare", name, names)
 }
 
 func (amqpProtocol) publish(q *queue, key string, p Properties, body string) (missing string, err error) {
@@ -66,7 +66,7 @@ func (amqpProtocol) publish(q *queue, key string, p Properties, body string) (mi
 	case errors.Is(err, mq.ErrUnknownQueue):
 		return noQueue(q, key), nil
 	case errors.Is(err, mq.ErrUnknownExchange), errors.Is(err, mq.ErrUnroutable):
-		return fmt.Sprintf("there is no exchange %q with a binding for %q", p.Exchange, key), nil
+		return fmt.Sprintf("exchange %q does not exist or has no binding that matches %q", p.Exchange, key), nil
 	}
 	q.published.Add(1)
 	return "", err

@@ -39,7 +39,7 @@ type propertyWriter struct {
 
 func (w *propertyWriter) text(flag uint16, field, text string) {
 	if len(text) > math.MaxUint8 {
-		w.err = fmt.Errorf("the %s has %d bytes; AMQP allows 255", field, len(text))
+		w.err = fmt.Errorf("%s is %d bytes long; AMQP allows at most 255", field, len(text))
 	}
 	if text != "" {
 		w.number(flag, uint8(len(text)))
@@ -68,12 +68,12 @@ func (w *propertyWriter) bytes() []byte {
 // encodeProperties encodes p as the AMQP properties of a persistent message.
 func encodeProperties(p Properties) ([]byte, error) {
 	if p.Expiration < 0 || p.Expiration%time.Millisecond != 0 {
-		return nil, fmt.Errorf("the Expiration is %v; want whole milliseconds, such as 5*time.Second", p.Expiration)
+		return nil, fmt.Errorf("invalid Expiration %v; want a non-negative whole number of milliseconds, such as 5*time.Second", p.Expiration)
 	}
 	var headers []table.Field
 	for _, name := range p.headerNames() {
 		if len(name) > math.MaxUint8 {
-			return nil, fmt.Errorf("the name of a header has %d bytes; AMQP allows 255", len(name))
+			return nil, fmt.Errorf("header name is %d bytes long; AMQP allows at most 255", len(name))
 		}
 		headers = append(headers, table.Field{Name: name, Value: table.Text(p.Headers[name])})
 	}

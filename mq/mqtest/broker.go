@@ -237,7 +237,7 @@ func (b *Broker) stop(fault string, orderly bool) {
 	defer cancel()
 	_ = s.Shutdown(ctx)
 	if ctx.Err() != nil {
-		b.t.Error("mqtest: the broker doesn't stop")
+		b.t.Error("mqtest: timed out waiting for the broker to stop")
 	}
 	b.closeConnections() // includes connections that have not logged in yet
 	if isAMQP {
@@ -261,7 +261,7 @@ func (b *Broker) report() {
 		b.checkFaultsHappened()
 	}
 	if b.t.Failed() {
-		b.t.Log("mqtest: what happened to each message:\n" + cmp.Or(b.Story(), "no message has reached the broker"))
+		b.t.Log("mqtest: message timelines:\n" + cmp.Or(b.Story(), "no messages reached the broker"))
 	}
 }
 
@@ -280,7 +280,7 @@ func as[P any](b *Broker, method, advice string) P {
 	b.t.Helper()
 	p, ok := b.protocol.(P)
 	if !ok {
-		b.t.Fatalf("mqtest: %s doesn't apply to %v: %s", method, b.protocol, advice)
+		b.t.Fatalf("mqtest: %s is not supported for %v: %s", method, b.protocol, advice)
 	}
 	return p
 }

@@ -13,7 +13,7 @@ import (
 // MQTT.
 func (b *Broker) Declare(names ...string) {
 	b.t.Helper()
-	p := as[declarer](b, "Declare", "its topics need no declaration")
+	p := as[declarer](b, "Declare", "topics do not need to be declared")
 	for _, name := range names {
 		if err := p.declare(b.queue, name); err != nil {
 			b.t.Fatalf("mqtest: Declare: %v", err)
@@ -30,13 +30,13 @@ type declarer interface {
 // topic already exists with a different number.
 func (b *Broker) DeclareTopic(topic string, partitions int) {
 	b.t.Helper()
-	p := as[kafkaProtocol](b, "DeclareTopic", "it has no partitions; use Declare")
+	p := as[kafkaProtocol](b, "DeclareTopic", "the protocol has no partitions; use Declare")
 	have, err := p.createTopic(b.queue, topic, partitions)
 	if err != nil {
 		b.t.Fatalf("mqtest: DeclareTopic: %v", err)
 	}
 	if have != partitions {
-		b.t.Fatalf("mqtest: DeclareTopic: %q exists, and its number of partitions is %d; declare it before the program starts", topic, have)
+		b.t.Fatalf("mqtest: DeclareTopic: topic %q already exists with a partition count of %d; declare it before the program starts", topic, have)
 	}
 }
 
@@ -45,10 +45,10 @@ var exchangeTypes = map[string]mq.ExchangeType{"direct": mq.Direct, "fanout": mq
 // DeclareExchange creates a durable AMQP exchange. The kind must be "direct", "fanout" or "topic".
 func (b *Broker) DeclareExchange(exchange, kind string) {
 	b.t.Helper()
-	as[amqpProtocol](b, "DeclareExchange", "it has no exchanges")
+	as[amqpProtocol](b, "DeclareExchange", "the protocol has no exchanges")
 	exchangeType, known := exchangeTypes[kind]
 	if !known {
-		b.t.Fatalf(`mqtest: DeclareExchange: the kind is %q; want "direct", "fanout" or "topic"`, kind)
+		b.t.Fatalf(`mqtest: DeclareExchange: invalid kind %q; want "direct", "fanout" or "topic"`, kind)
 	}
 	_, err := front.Ask(b.queue.Memory, mq.DeclareExchange{Exchange: exchange, Type: exchangeType})
 	if err != nil {
@@ -60,7 +60,7 @@ func (b *Broker) DeclareExchange(exchange, kind string) {
 // exchange exist. A test can bind its own queue to observe the messages that a program publishes.
 func (b *Broker) Bind(queue, key, exchange string) {
 	b.t.Helper()
-	as[amqpProtocol](b, "Bind", "it has no exchanges")
+	as[amqpProtocol](b, "Bind", "the protocol has no exchanges")
 	b.await("Bind", func() string {
 		b.t.Helper()
 		_, err := front.Ask(b.queue.Memory, mq.Bind{Exchange: exchange, Queue: queue, Pattern: key})
@@ -68,7 +68,7 @@ func (b *Broker) Bind(queue, key, exchange string) {
 		case errors.Is(err, mq.ErrUnknownQueue):
 			return noQueue(b.queue, queue)
 		case errors.Is(err, mq.ErrUnknownExchange):
-			return fmt.Sprintf("there is no exchange %q; let the program declare it, or call DeclareExchange", exchange)
+			return fmt.Sprintf("exchange %q does not exist; declare it in the program, or call DeclareExchange", exchange)
 		case err != nil:
 			b.t.Fatalf("mqtest: Bind: %v", err)
 		}

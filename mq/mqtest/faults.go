@@ -30,9 +30,9 @@ var points = map[Point]struct {
 	name, never string
 	steps       []mqstory.Step
 }{
-	Publish: {"Publish", "no client published", []mqstory.Step{mqstory.Published}},
-	Confirm: {"Confirm", "no client got a confirmation; does the publisher ask for them?", []mqstory.Step{mqstory.Confirmed}},
-	Deliver: {"Deliver", "no client got a message", []mqstory.Step{mqstory.Delivered}},
+	Publish: {"Publish", "no client published a message", []mqstory.Step{mqstory.Published}},
+	Confirm: {"Confirm", "no publish was confirmed; check that the publisher requests confirms", []mqstory.Step{mqstory.Confirmed}},
+	Deliver: {"Deliver", "no message was delivered", []mqstory.Step{mqstory.Delivered}},
 	Ack:     {"Ack", "no client acknowledged a message or committed an offset", []mqstory.Step{mqstory.Acknowledged, mqstory.Committed}},
 }
 
@@ -47,7 +47,7 @@ func (p Point) String() string { return points[p].name }
 func (b *Broker) DropAt(p Point) {
 	b.t.Helper()
 	if p.String() == "" {
-		b.t.Fatal("mqtest: DropAt needs mqtest.Publish, Confirm, Deliver or Ack")
+		b.t.Fatal("mqtest: DropAt: invalid point; want mqtest.Publish, Confirm, Deliver or Ack")
 	}
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -156,7 +156,7 @@ func (b *Broker) Unblock() { b.queue.setBlocked(false) }
 // AMQP.
 func (b *Broker) CancelConsumers(queue string) {
 	b.t.Helper()
-	p := as[amqpProtocol](b, "CancelConsumers", "its brokers can't cancel a consumer; use DropConnections")
+	p := as[amqpProtocol](b, "CancelConsumers", "the protocol has no way for a broker to cancel a consumer; use DropConnections")
 	b.WaitConsumers(queue, 1)
 	b.story.Fault("consumers cancelled")
 	p.cancel(b.queue, queue)
@@ -167,13 +167,13 @@ func (b *Broker) CancelConsumers(queue string) {
 // It first waits until the queue has a consumer. It is supported only for AMQP.
 func (b *Broker) CloseChannels(queue string) {
 	b.t.Helper()
-	as[amqpProtocol](b, "CloseChannels", "it has no channels; use DropConnections")
+	as[amqpProtocol](b, "CloseChannels", "the protocol has no channels; use DropConnections")
 	var consumers []roster.Consumer
 	b.await("CloseChannels", func() string {
 		b.settle()
 		consumers = b.consumersOf(queue)
 		if len(consumers) == 0 {
-			return fmt.Sprintf("the queue %q has no consumer", queue)
+			return fmt.Sprintf("queue %q has no consumers", queue)
 		}
 		return ""
 	})
@@ -224,7 +224,7 @@ func (b *Broker) timeOutConsumers(passed time.Duration) {
 func (b *Broker) Advance(d time.Duration) {
 	b.t.Helper()
 	if d < 0 || d > maxAdvance {
-		b.t.Fatalf("mqtest: Advance(%v): want a duration from zero to ten years", d)
+		b.t.Fatalf("mqtest: Advance(%v): want a duration between zero and ten years", d)
 	}
 	b.settle()
 	b.story.Fault(d.String() + " passed")
@@ -251,12 +251,12 @@ func (b *Broker) checkFaultsHappened() {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	for _, p := range b.drops {
-		b.t.Errorf("mqtest: DropAt(mqtest.%v) had no effect, because afterwards %s", p, points[p].never)
+		b.t.Errorf("mqtest: DropAt(mqtest.%v) had no effect: after the call, %s", p, points[p].never)
 	}
 	if b.redeliveries > 0 {
-		b.t.Error("mqtest: Redeliver had no effect, because afterwards no client acknowledged or committed a message that may come twice")
+		b.t.Error("mqtest: Redeliver had no effect: after the call, no client acknowledged or committed a message that can be redelivered")
 	}
 	if b.queue.rejections.Load() > 0 {
-		b.t.Error("mqtest: RefusePublish had no effect, because afterwards no client published")
+		b.t.Error("mqtest: RefusePublish had no effect: after the call, no client published a message")
 	}
 }

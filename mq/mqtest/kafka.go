@@ -30,12 +30,12 @@ func Kafka(t testing.TB) *Broker {
 // twice, use [Broker.Redeliver].
 func (b *Broker) Rebalance(group string) {
 	b.t.Helper()
-	as[kafkaProtocol](b, "Rebalance", "it has no consumer groups; use DropConnections")
+	as[kafkaProtocol](b, "Rebalance", "the protocol has no consumer groups; use DropConnections")
 	var g topics.GroupState
 	b.await("Rebalance", func() string {
 		g, _ = topicview.Ask(b.queue.Memory, topics.DescribeGroup{Group: group})
 		if g.Phase != topics.Stable {
-			return fmt.Sprintf("the group %q has no members, or is still rebalancing", group)
+			return fmt.Sprintf("group %q has no members or is still rebalancing", group)
 		}
 		return ""
 	})
@@ -98,7 +98,7 @@ func (k kafkaProtocol) publish(q *queue, topic string, p Properties, body string
 	}
 	if p.Partition != nil {
 		if *p.Partition < 0 || *p.Partition >= partitions {
-			return "", fmt.Errorf("the topic %q has no partition %d; call DeclareTopic first", topic, *p.Partition)
+			return "", fmt.Errorf("topic %q has no partition %d; call DeclareTopic first", topic, *p.Partition)
 		}
 		to.Index = int32(*p.Partition)
 	}
@@ -153,7 +153,7 @@ func (kafkaProtocol) contentsOf(q *queue, topic string, withMessages bool) (c co
 		for _, g := range v.Groups {
 			// the group's topics are unknown during a rebalance
 			if g.Phase == topics.PreparingRebalance || g.Phase == topics.CompletingRebalance {
-				c.unsettled = fmt.Sprintf("the group %q is rebalancing", g.Name)
+				c.unsettled = fmt.Sprintf("group %q is rebalancing", g.Name)
 			}
 			for _, r := range g.Readings {
 				if r.Topic == topic {
@@ -162,9 +162,9 @@ func (kafkaProtocol) contentsOf(q *queue, topic string, withMessages bool) (c co
 			}
 		}
 		if v.Partitions(topic) == nil {
-			c.missing = fmt.Sprintf("there is no topic %q among %q; let the program create it, or call Declare", topic, names)
+			c.missing = fmt.Sprintf("topic %q does not exist (existing topics: %q); create it in the program, or call Declare", topic, names)
 		} else if readings == nil {
-			c.unsettled = cmp.Or(c.unsettled, fmt.Sprintf("no group reads %q; the topics are %q", topic, names))
+			c.unsettled = cmp.Or(c.unsettled, fmt.Sprintf("no consumer group is reading topic %q (existing topics: %q)", topic, names))
 		}
 		for i, bounds := range v.Partitions(topic) {
 			committed, from := bounds.End, bounds.Start // committed is the lowest offset committed by any group

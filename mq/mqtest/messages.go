@@ -43,7 +43,7 @@ func (b *Broker) PublishTo(name, key string, bodies ...string) {
 	case kafkaProtocol:
 		b.publish("PublishTo", name, Properties{Key: key}, bodies)
 	default:
-		b.t.Fatalf("mqtest: PublishTo doesn't apply to %v: its messages have no key beside the topic; use Publish", b.protocol)
+		b.t.Fatalf("mqtest: PublishTo is not supported for %v: messages have a topic but no key; use Publish", b.protocol)
 	}
 }
 
@@ -112,7 +112,7 @@ func (b *Broker) WaitIdle(name string) {
 	b.await("WaitIdle", func() string {
 		c := b.contentsOf(name, false)
 		if c.missing == "" && c.waiting > 0 {
-			return fmt.Sprintf("%q is not idle: messages left: %d, consumers: %d", name, c.waiting, c.consumers)
+			return fmt.Sprintf("%q is not idle (messages remaining: %d, consumers: %d)", name, c.waiting, c.consumers)
 		}
 		return cmp.Or(c.missing, c.unsettled)
 	})
@@ -125,7 +125,7 @@ func (b *Broker) WaitConsumers(name string, n int) {
 	b.await("WaitConsumers", func() string {
 		c := b.contentsOf(name, false)
 		if c.missing == "" && c.consumers < n {
-			return fmt.Sprintf("%q has %d consumers, not %d", name, c.consumers, n)
+			return fmt.Sprintf("%q has %d consumers; want at least %d", name, c.consumers, n)
 		}
 		return c.missing
 	})
@@ -145,7 +145,7 @@ func (b *Broker) await(method string, check func() (problem string)) {
 			return
 		}
 		if time.Since(began) >= b.Timeout {
-			b.t.Fatalf("mqtest: %s gave up after %v: %s", method, b.Timeout, problem)
+			b.t.Fatalf("mqtest: %s timed out after %v: %s", method, b.Timeout, problem)
 		}
 	}
 }

@@ -64,7 +64,7 @@ func (m mqttProtocol) publish(q *queue, topic string, p Properties, body string)
 		Messages:   [][]byte{[]byte(body)},
 	})
 	if errors.Is(err, mq.ErrUnknownExchange) || errors.Is(err, mq.ErrUnroutable) {
-		return cmp.Or(m.contentsOf(q, topic, false).missing, "the subscription has just begun"), nil
+		return cmp.Or(m.contentsOf(q, topic, false).missing, "the subscription was created just after the last attempt to publish"), nil
 	}
 	return "", err
 }
@@ -80,7 +80,7 @@ func (mqttProtocol) contentsOf(q *queue, topic string, _ bool) (c contents) {
 				subscribed[b.Queue] = subscribed[b.Queue] || mq.MQTT.Matches(b.Pattern, topic) || mq.MQTT.Matches(topic, b.Pattern)
 			}
 		}
-		c.missing = fmt.Sprintf("no client has subscribed to %q; the subscriptions are %q", topic, filters)
+		c.missing = fmt.Sprintf("no client has subscribed to %q (existing subscriptions: %q)", topic, filters)
 		for _, listed := range all.Queues {
 			if subscribed[listed.Name] {
 				c.missing, c.consumers = "", c.consumers+int(listed.Subscriptions)

@@ -50,7 +50,7 @@ func (b *Broker) Properties(name string) []Properties {
 func (p Properties) allowOnly(names ...string) error {
 	for field, value := range reflect.ValueOf(p).Fields() {
 		if !value.IsZero() && !slices.Contains(names, field.Name) {
-			return fmt.Errorf("messages of this protocol have no %s; use only %v", field.Name, names)
+			return fmt.Errorf("the %s property is not supported for this protocol; supported properties: %v", field.Name, names)
 		}
 	}
 	return nil
