@@ -216,7 +216,7 @@ func (c *connection) startDeliveries(receiveMaximum uint16) {
 	}
 }
 
-// stopDeliveries returns every message that the client has not acknowledged.
+// stopDeliveries stops all feeds and requeues every message that the client has not acknowledged.
 func (c *connection) stopDeliveries() {
 	c.leases.Close()
 	c.acknowledge()

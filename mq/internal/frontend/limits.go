@@ -23,7 +23,7 @@ type quota struct {
 	credit int           // declarations that may be admitted without checking the replica
 }
 
-// quotas has one quota for each limit.
+// quotas contains the quotas for queues, exchanges and bindings.
 type quotas struct{ queues, exchanges, bindings quota }
 
 func newQuotas() quotas {
