@@ -11,23 +11,27 @@ import (
 	"quorumlab/rsm"
 )
 
-// channels is what a driver knows about the channels of its clients.
+// channels records whether the clients use channels, which are connections that support pipelined
+// commands and pushed deliveries.
 type channels struct {
 	channel.Offer
-	wanted        bool   // by the clients
-	supported     bool   // the servers have them; not if they bring their own state machine
-	used, decided bool   // whether the clients use them; that never changes in a run
-	opened        uint64 // the number of channels so far
+	wanted    bool // the clients want to use channels
+	supported bool // the servers support channels; false if they create their own state machine
+	// used reports whether the clients use channels. It is fixed for the rest of the run once
+	// decided is set.
+	used, decided bool
+	opened        uint64 // number of channels opened so far
 }
 
-// OfferChannels reports whether the clients use channels if the servers have them.
+// OfferChannels stores the run's channel settings, and reports whether the clients will use
+// channels if the servers support them.
 func (d *driver) OfferChannels(o channel.Offer) bool {
 	d.channels.Offer = o
 	d.channels.wanted = len(d.Roles) > 0 && o.Push
 	return d.channels.wanted
 }
 
-// AddChannels wraps the state machine of a replica.
+// AddChannels wraps a replica's state machine to add support for channels.
 func (d *driver) AddChannels(checked rsm.StateMachine, queue channel.Queue, r channel.Replica) rsm.StateMachine {
 	d.channels.supported = true
 	r.Leased = d.leased
@@ -35,7 +39,8 @@ func (d *driver) AddChannels(checked rsm.StateMachine, queue channel.Queue, r ch
 	return channel.NewMachine(checked, queue, d.channels.Heartbeat, r)
 }
 
-// decideOnChannels is called before a client boots, and after the servers have.
+// decideOnChannels determines, once per run, whether the clients use channels. It must be called
+// after the servers have booted and before any client does.
 func (d *driver) decideOnChannels() {
 	if d.channels.decided {
 		return
@@ -47,7 +52,8 @@ func (d *driver) decideOnChannels() {
 	}
 }
 
-// lateClient boots a moment after the machines that boot with it. Then it is known what the servers have.
+// lateClient delays a client's boot by one nanosecond, so that the servers boot first and we know
+// whether they support channels.
 type lateClient struct {
 	node.Handler
 	env  node.Env
@@ -68,7 +74,8 @@ func (l *lateClient) Timeout(t node.Timer) {
 	l.Handler.Start()
 }
 
-// adaptForChannels returns roles without the options that rule out a channel.
+// adaptForChannels returns a copy of roles with the options that are incompatible with channels
+// cleared.
 func adaptForChannels(roles []Role) []Role {
 	roles = slices.Clone(roles)
 	for i, role := range roles {
@@ -106,8 +113,8 @@ func (d *driver) blocked(command mq.Command, waited time.Duration) {
 	}
 }
 
-// lastHeartbeat is how long a run goes on after the queues are empty. Then each consumer that is left knows
-// that it has missed no delivery.
+// lastHeartbeat returns how long the run continues after the queues are empty. This gives each
+// surviving consumer time to confirm, with one more heartbeat, that it has not missed a delivery.
 func (d *driver) lastHeartbeat() time.Duration {
 	if !d.channels.used && d.handlers == nil {
 		return 0
@@ -119,14 +126,16 @@ func (d *driver) pushesTo(r Receiver) bool {
 	return d.channels.used && r.Poll == 0
 }
 
-// pipelines reports whether a publisher sends without waiting. One that numbers its messages and expects
-// refusals can't, because the next message takes the number of a refused one.
+// pipelines reports whether p sends messages without waiting for earlier responses. A publisher
+// cannot pipeline if it uses sequence numbers and expects rejections, because the next message must
+// reuse the sequence number of a rejected message.
 func (d *driver) pipelines(p Publisher) bool {
 	return d.channels.used && (p.Producer == 0 || p.FullPause >= 0 && !p.Mandatory)
 }
 
-// bootWithChannel returns a client that uses a channel, or nil if its role doesn't. The channel keeps its own
-// record, so it uses the network directly.
+// bootWithChannel returns a client that uses a channel, or nil if the client's role does not use
+// channels. A channel records its own traffic in the transcript, so it is connected directly to
+// network rather than to the recording env.
 func (d *driver) bootWithChannel(env, network node.Env, number int, load workload.Load) node.Handler {
 	open := func(config mq.ClientConfig, events channel.Events) *channel.Client {
 		return channel.NewClient(network, channel.Config{
@@ -154,10 +163,10 @@ func (d *driver) bootWithChannel(env, network node.Env, number int, load workloa
 	return nil
 }
 
-// openChannel makes the client of a channel.
+// openChannel creates the client end of a channel.
 type openChannel func(mq.ClientConfig, channel.Events) *channel.Client
 
-// flushing sends what a handler has given to its channel, at the end of each call.
+// flushing wraps a handler and flushes the handler's channel after each event.
 type flushing struct {
 	node.Handler
 	channel *channel.Client

@@ -13,18 +13,20 @@ import (
 	"quorumlab/sim"
 )
 
-// crashLog has the times in which the process of each machine did not run, in order.
+// crashLog records, in chronological order, the intervals during which each machine's process was
+// down.
 type crashLog struct {
 	world *sim.World
 	down  map[node.ID][]downtime
 }
 
 type downtime struct {
-	start, end time.Duration // it has no end until the process starts again
-	exited     bool          // the process has ended itself
+	start, end time.Duration // end is zero until the process restarts
+	exited     bool          // the process exited by itself
 }
 
-// WatchCrashes lets the operations of a client end when it crashes, and records when consumers are away.
+// WatchCrashes starts recording when each client is down. The driver uses this to end a client's
+// pending operations when it crashes, and to report consumer downtime.
 func (d *driver) WatchCrashes(w *sim.World) {
 	d.crashes = &crashLog{world: w, down: make(map[node.ID][]downtime)}
 	w.Observe(d.crashes, sim.Crashed, sim.Exited, sim.Started)
@@ -42,7 +44,8 @@ func (l *crashLog) Observe(e *sim.Event) {
 	}
 }
 
-// truncateAtCrash ends the wait for an answer at the crash of the client. Its downtime is no outage of the queue.
+// truncateAtCrash ends an operation without a response at the time its client crashed, so that the
+// client's downtime is not counted as an outage of the queue.
 func (l *crashLog) truncateAtCrash(o workload.Operation) workload.Operation {
 	if l == nil || o.Outcome != linearizability.OutcomeUnknown {
 		return o
@@ -54,7 +57,8 @@ func (l *crashLog) truncateAtCrash(o workload.Operation) workload.Operation {
 	return o
 }
 
-// consumers returns the receivers with their absences, if those were recorded.
+// consumers returns each active receiver with the periods during which it was down or paused. It
+// returns nil unless WatchCrashes was called.
 func (d *driver) consumers() (all []mqjudge.Consumer) {
 	for i, role := range d.Roles {
 		r, receives := role.(Receiver)
@@ -74,7 +78,8 @@ func (d *driver) consumers() (all []mqjudge.Consumer) {
 	return all
 }
 
-// period ends with the run if it has no end.
+// period returns the interval from start to end. If end is zero, the interval extends to the end of
+// the run.
 func (d *driver) period(start, end time.Duration) mqjudge.Period {
 	if end == 0 {
 		end = d.Now()
@@ -82,7 +87,8 @@ func (d *driver) period(start, end time.Duration) mqjudge.Period {
 	return mqjudge.Period{Start: start, End: end}
 }
 
-// Downtimes returns the absences of consumers whose times no schedule has: those by crash points, and by poison.
+// Downtimes returns the consumer outages whose times are not in the fault schedule: crashes and
+// pauses at crash points, and exits such as those caused by poison messages.
 func (d *driver) Downtimes() (bands []data.Band) {
 	if d.handlers != nil {
 		for _, s := range d.handlers.strikes {

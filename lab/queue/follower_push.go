@@ -13,8 +13,9 @@ import (
 	"quorumlab/scenarios/mqjudge"
 )
 
-// pushFollower is a Follower on a channel. The leader sends it each record as soon as it is stored. It works on
-// one record after the other, and doesn't wait for the answers to its commits.
+// pushFollower implements a Follower that uses a channel, so the leader pushes each record as soon
+// as it is stored. The follower processes records one at a time, and does not block on the
+// responses to its commits.
 type pushFollower struct {
 	workload.Idle
 	Follower
@@ -27,21 +28,23 @@ type pushFollower struct {
 
 	generation uint64
 	partitions []*followed
-	reading    bool // it knows its partitions
-	delayed    bool // it has waited for the other members
-	beating    bool // a heartbeat has no answer yet
+	reading    bool // the follower knows its partitions and is reading them
+	delayed    bool // the initial rebalance delay no longer applies
+	beating    bool // a heartbeat is in flight
 
-	held    []heldRecord // it works on the first one
+	held    []heldRecord // records to process; the first is in progress
 	working bool
 	began   time.Duration
 }
 
-// followed is a follower's progress in a partition. The offsets are those behind the records.
+// followed tracks a follower's progress in one partition. Each offset points just past the last
+// record that was requested, received, processed or committed.
 type followed struct {
 	partition                               uint32
 	allowed, received, processed, committed uint64
-	held                                    int // how many of its records wait for their work, or have it
-	// unconfirmed has the records whose commit comes first, until that is answered.
+	held                                    int // number of records that are queued or in progress
+	// unconfirmed holds the records that are waiting for their commit to be acknowledged. It is
+	// used only with CommitFirst.
 	unconfirmed []mq.Record
 }
 
@@ -50,18 +53,19 @@ type heldRecord struct {
 	from *followed
 }
 
-// The timers of a follower, besides those of all clients. Its heartbeats use settleTimer.
+// Timers used only by pushFollower. Heartbeats use the shared settleTimer.
 const (
 	commitTimer = workTimer + 1 + iota
 	joinTimer
 )
 
-// defaultTryTimeout is the timeout of clients in a fast network.
+// defaultTryTimeout is the clients' request timeout on a fast network.
 const defaultTryTimeout = 100 * time.Millisecond
 
 func (f Follower) newPushFollower(env node.Env, d *driver, number int, load workload.Load, open openChannel) node.Handler {
 	p := &pushFollower{Follower: f, env: env, driver: d, number: number, load: load}
-	if d.channels.BuiltIn && !d.channels.FixedClients { // the sessions of a named scenario follow the settings
+	// in built-in scenarios, scale the session timeout with the request timeout
+	if d.channels.BuiltIn && !d.channels.FixedClients {
 		p.SessionTimeout = min(mq.MaxSessionTimeout, time.Duration(float64(f.SessionTimeout)*max(1, float64(d.TryTimeout)/float64(defaultTryTimeout))))
 	}
 	p.Max = max(f.Max, 1)
@@ -73,7 +77,7 @@ func (f Follower) newPushFollower(env node.Env, d *driver, number int, load work
 // Start implements node.Handler.
 func (f *pushFollower) Start() {
 	f.setup.begin()
-	if f.CommitEvery > 0 { // members commit at different moments
+	if f.CommitEvery > 0 { // stagger the members' commits
 		f.env.SetTimer(commitTimer, time.Duration(f.env.Rand().Int64N(int64(f.CommitEvery))))
 	}
 }
@@ -104,7 +108,9 @@ func (f *pushFollower) Timeout(t node.Timer) {
 	}
 }
 
-// stop gives up the partitions, and the records that another member will get. It finishes the current one.
+// stop stops reading and discards the queued records, which will be redelivered to their
+// partition's next owner. It keeps the record in progress, and any records whose offsets are
+// already committed.
 func (f *pushFollower) stop() {
 	f.reading = false
 	f.channel.Unfollow()
@@ -117,7 +123,7 @@ func (f *pushFollower) stop() {
 	}
 }
 
-// begin joins the group, or takes all partitions.
+// begin joins the consumer group. A follower without a group starts reading all partitions instead.
 func (f *pushFollower) begin() {
 	f.stop()
 	if f.Group != "" {
@@ -150,7 +156,8 @@ func (f *pushFollower) answered(command mq.Command, answer []byte) {
 	}
 }
 
-// rejoinIf handles the first sign that a generation is over.
+// rejoinIf rejoins the group if a command from the current generation was rejected. Further
+// rejections from the same generation are ignored.
 func (f *pushFollower) rejoinIf(rejected bool, generation uint64) {
 	if !rejected || !f.reading || generation != f.generation {
 		return
@@ -161,8 +168,9 @@ func (f *pushFollower) rejoinIf(rejected bool, generation uint64) {
 	f.begin()
 }
 
-// drainingSession is the shortest session while the log is read to its end. With shorter ones, the joins alone can
-// keep a slow cluster so busy that each session ends before its first heartbeat. The servers are not to blame for that.
+// drainingSession is the minimum session timeout while the log is being drained. With a shorter
+// timeout, join requests alone can overload a slow cluster until every session expires before its
+// first heartbeat, which would not be the servers' fault.
 const drainingSession = 2 * time.Second
 
 func (f *pushFollower) joined(j mq.Joined, err error) {
@@ -170,8 +178,9 @@ func (f *pushFollower) joined(j mq.Joined, err error) {
 		f.setup.begin()
 		return
 	}
-	// The first member of a new group would get all partitions, and lose them at once. So it waits for the
-	// others, as with Kafka's group.initial.rebalance.delay.ms.
+	// The first member of a new group would be assigned all partitions, only to lose them as soon
+	// as the others join. It therefore waits for the other members, as with Kafka's
+	// group.initial.rebalance.delay.ms.
 	isNew := !slices.ContainsFunc(j.Partitions, func(p mq.PartitionOffset) bool { return p.Committed })
 	if isNew && !f.delayed {
 		f.delayed = true
@@ -195,7 +204,7 @@ func (f *pushFollower) sessionTimeout() time.Duration {
 
 func (f *pushFollower) beat() {
 	f.env.SetTimer(settleTimer, f.sessionTimeout()/3)
-	if !f.beating { // in a slow cluster, heartbeats would pile up until each session ends before its answer
+	if !f.beating { // allow one heartbeat in flight; in a slow cluster, they would pile up until every session expired
 		f.beating = true
 		f.channel.Send(mq.Heartbeat{Log: f.Log, Group: f.Group, Member: f.member(), Generation: f.generation})
 	}
@@ -204,7 +213,8 @@ func (f *pushFollower) beat() {
 	}
 }
 
-// seek continues at the start of each partition that has dropped the next record.
+// seek moves each read offset into its partition's valid range, skipping any records that retention
+// has deleted, and resumes reading.
 func (f *pushFollower) seek(state mq.LogState, err error) {
 	if err != nil {
 		f.setup.begin()
@@ -227,7 +237,7 @@ func (f *pushFollower) read() {
 	}
 }
 
-// capacity returns how many more records of a partition the follower may ask for.
+// capacity returns how many more records the follower may request from partition p.
 func (f *pushFollower) capacity(p *followed) int {
 	return f.Max - p.held - len(p.unconfirmed) - int(p.allowed-p.received)
 }
@@ -268,14 +278,15 @@ func (f *pushFollower) fetched(partition uint32, fetched mq.Fetched, err error) 
 	}
 }
 
-// followSoon asks for more records before the follower runs out of them.
+// followSoon requests more records once at least half of the follower's credit has been used.
 func (f *pushFollower) followSoon(p *followed) {
 	if int(p.allowed-p.received) <= f.Max/2 {
 		f.follow(p)
 	}
 }
 
-// confirm lets the follower work on the records that it has committed first.
+// confirm queues the records covered by an acknowledged commit for processing. It has an effect
+// only with CommitFirst.
 func (f *pushFollower) confirm(c mq.Commit) {
 	p := f.partition(c.Partition)
 	if p == nil || c.Generation != f.generation {

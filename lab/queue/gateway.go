@@ -11,19 +11,20 @@ import (
 	"quorumlab/scenarios/mqjudge"
 )
 
-// Gateway is a client that uses a shared queue as the servers for AMQP and MQTT do, at the Rate of
-// its load. It sends batches, subscribes, stores values, and takes messages with leases that end only
-// together with its mq.GatewayID. It renews that at random times, so often too late.
+// Gateway is a client that accesses a shared queue in the same way as the AMQP and MQTT servers. It
+// sends batches, subscribes, stores values, and receives messages with leases that last until its
+// mq.GatewayID expires. It renews the ID at random times, and therefore often too late. The Rate of
+// its [workload.Load] specifies the number of commands per second.
 type Gateway struct{ Queue, Exchange string }
 
-// gatewayWalk draws the commands of a Gateway.
+// gatewayWalk generates random commands for a Gateway.
 type gatewayWalk struct {
 	Gateway
 	rand    *rand.Rand
 	driver  *driver
 	number  int
 	id      mq.GatewayID
-	expired bool       // the service has said that the gateway has ended
+	expired bool       // the service has reported that the gateway ID is no longer valid
 	leases  []mq.Lease // oldest first
 }
 
@@ -32,7 +33,7 @@ func (g Gateway) boot(env node.Env, d *driver, number int, load workload.Load) n
 }
 
 func (g *gatewayWalk) next() mq.Command {
-	if g.id == 0 || g.expired && g.rand.IntN(3) == 0 { // until then, it sends what must be refused
+	if g.id == 0 || g.expired && g.rand.IntN(3) == 0 { // keep using an expired ID for a while, to check that it is rejected
 		return mq.KeepAlive{Timeout: g.timeout()}
 	}
 	return batched(g.rand, g.id, g.single)

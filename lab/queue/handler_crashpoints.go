@@ -16,13 +16,14 @@ import (
 	"quorumlab/sim"
 )
 
-// site is where a handler makes a call: the lines of the user's functions, the innermost first.
+// site identifies a call site in a handler by the source lines of the user's stack frames,
+// innermost first.
 type site struct {
 	lines   []string
-	isStart bool // it is the head of the handler, and not a call
+	isStart bool // the site is the handler's entry point rather than a call
 }
 
-// stack has the program counters of a site.
+// stack holds the program counters of a call site.
 type stack [32]uintptr
 
 func siteOfFunction(f func(*Job)) *site {
@@ -31,7 +32,7 @@ func siteOfFunction(f func(*Job)) *site {
 	return &site{lines: []string{fmt.Sprintf("%s:%d", frame.File, frame.Line)}, isStart: true}
 }
 
-// callingSite returns the site of the running handler.
+// callingSite returns the call site at which the current handler called into this package.
 func (h *handlers) callingSite() *site {
 	var counters stack
 	depth := runtime.Callers(2, counters[:])
@@ -58,15 +59,15 @@ func siteOf(counters []uintptr) *site {
 
 func (s *site) line() string { return path.Base(s.lines[0]) }
 
-// has reports whether a line, such as "orders.go:96", is one of the site's.
+// has reports whether any of the site's stack frames is at the given line, such as "orders.go:96".
 func (s *site) has(line string) bool {
 	return slices.ContainsFunc(s.lines, func(own string) bool { return own == line || strings.HasSuffix(own, "/"+line) })
 }
 
-// place is a crash point: a site, with the way on which a job has come to it. So each branch of a handler and
-// each round of a loop has its own places.
+// place is a crash point: a call site together with the sequence of calls by which a job reached
+// it. Each branch of a handler and each iteration of a loop therefore has distinct crash points.
 type place struct {
-	before *place // nil at the start
+	before *place // previous crash point; nil at the start of the handler
 	site   *site
 }
 
@@ -77,16 +78,18 @@ func (p *place) String() string {
 	return "after " + p.site.line()
 }
 
-// visit is a task at a place.
+// visit records that a task reached a crash point.
 type visit struct {
 	*place
 	at, taskBegan time.Duration
-	pause         time.Duration // that outlasts the lease
-	// lastChance means that earlier attempts have failed, and the queue makes no further one.
+	pause         time.Duration // length of a pause that would outlast the lease
+	// lastChance reports that earlier deliveries have failed and the queue will not deliver the
+	// message again.
 	lastChance bool
 }
 
-// pass lets the machine crash or pause if a fault waits for this site.
+// pass records that the task has reached call site s, and crashes or pauses the machine if a fault
+// is armed for that site.
 func (t *task) pass(s *site) {
 	h := t.driver.handlers
 	reached := place{t.place, s}
@@ -110,7 +113,8 @@ func (t *task) pass(s *site) {
 	}
 }
 
-// pauseBeyondLease returns a pause in which the lease ends, and another consumer has half a lease for the message.
+// pauseBeyondLease returns a pause duration that is long enough for the lease to expire and for
+// another consumer to spend half a lease on the message.
 func (t *task) pauseBeyondLease() time.Duration {
 	if !t.leases {
 		return time.Second
@@ -119,7 +123,7 @@ func (t *task) pauseBeyondLease() time.Duration {
 	return max((left + t.lease()/2).Round(time.Millisecond), time.Millisecond)
 }
 
-// strike is a crash point that has struck.
+// strike records a crash or pause that was injected at a crash point.
 type strike struct {
 	fault      sim.CrashPoint
 	task       *task
@@ -128,7 +132,8 @@ type strike struct {
 
 func (s strike) pauses() bool { return s.fault.By == sim.ByLongPause }
 
-// strike interrupts the machine in this instant, but after its current call.
+// strike crashes or pauses the machine at the current virtual time, as soon as the current event
+// has been handled.
 func (t *task) strike(trap *sim.Trap, line string, call int) {
 	world, id := t.driver.handlers.world, t.env.ID()
 	t.frozen = true
@@ -155,9 +160,11 @@ func (t *task) recordStrike(f sim.CrashPoint) {
 	}
 }
 
-// PauseWasTooShort reports whether the last pause at a place has ended before another consumer could finish the
-// message. The queue may have sent it to the paused one again, or the other may have waited for a lock to expire.
-// If the handlers read the time, any pause may be too short: the mark that the other has left may expire later.
+// PauseWasTooShort reports whether the most recent pause at a crash point ended before another
+// consumer could finish processing the message. This can happen if the queue redelivered the
+// message to the paused consumer, or if the other consumer waited for a lock to expire. If the
+// handlers read the clock, any pause may be too short, because the other consumer's deduplication
+// record may expire later.
 func (d *driver) PauseWasTooShort() bool {
 	for _, s := range slices.Backward(d.handlers.strikes) {
 		if !s.pauses() {
@@ -171,14 +178,15 @@ func (d *driver) PauseWasTooShort() bool {
 	return false
 }
 
-// trapCount counts the calls that a sim.CrashPoint selects.
+// trapCount counts the handler calls that match a sim.CrashPoint.
 type trapCount struct {
 	firstVisit int
-	sites      []*site // in the order of their first calls
+	sites      []*site // distinct call sites, in the order first reached
 	calls      int
 }
 
-// add counts the start of a handler only if the fault names its line.
+// add counts a call at site s if it matches f. The start of a handler matches only if f names its
+// line.
 func (c *trapCount) add(f sim.CrashPoint, s *site) {
 	if !s.isStart && !slices.Contains(c.sites, s) {
 		c.sites = append(c.sites, s)
@@ -204,19 +212,20 @@ func countVisits(visits []visit, line string) (n int) {
 	return n
 }
 
-// CrashPoints returns a crash and a pause for each place that a handler has passed in the run, at a random one of its
-// visits. A place has the same name in all runs of a scenario.
+// CrashPoints returns a crash fault and a pause fault for each crash point that a handler reached
+// during the run. Each fault targets a randomly chosen visit to its crash point. The map keys
+// identify the crash points, and are the same in all runs of a scenario.
 func (d *driver) CrashPoints(r *rand.Rand, downtime time.Duration) (crashes, pauses map[string]sim.CrashPoint) {
 	names := make(map[*place]string)
 	seen := make(map[string]int)
-	chosen := make(map[string][]visit) // the last one is meant
+	chosen := make(map[string][]visit) // a worker's visits, up to and including the chosen visit
 	targets := make(map[string]sim.Target)
 	for _, w := range d.handlers.workers {
 		for i, v := range w.visits {
 			if names[v.place] == "" {
 				names[v.place] = d.nameOf(v.place, names[v.before])
 			}
-			if v.lastChance { // a queue that is out of attempts loses the message, whatever the handler does
+			if v.lastChance { // a failure during the last delivery attempt loses the message, whatever the handler does
 				continue
 			}
 			name := names[v.place]
@@ -238,7 +247,8 @@ func (d *driver) CrashPoints(r *rand.Rand, downtime time.Duration) (crashes, pau
 	return crashes, pauses
 }
 
-// CrashesAtStart returns a crash for each consumer with a handler, at the start of its first job.
+// CrashesAtStart returns a schedule that crashes each consumer with a handler at the start of its
+// first job.
 func (d *driver) CrashesAtStart(downtime time.Duration) (crashes sim.Schedule) {
 	for _, number := range d.HandlerClients() {
 		crashes = append(crashes, sim.CrashPoint{
@@ -251,7 +261,8 @@ func (d *driver) CrashesAtStart(downtime time.Duration) (crashes sim.Schedule) {
 	return crashes
 }
 
-// nameOf returns a short name that doesn't depend on where the source is stored.
+// nameOf returns a short identifier for a crash point that does not depend on the location of the
+// source directory.
 func (d *driver) nameOf(p *place, before string) string {
 	if p.site.isStart {
 		return fmt.Sprint(slices.IndexFunc(d.Roles, func(role Role) bool { return handlerOf(role) != nil && handlerOf(role).start == p.site }))
@@ -264,8 +275,9 @@ func (d *driver) nameOf(p *place, before string) string {
 	return fmt.Sprint(hash.Sum64())
 }
 
-// crashAtLast returns the fault that strikes at the last of a worker's visits. It counts only the calls of that
-// job, so that it still strikes if shrinking removes the other messages.
+// crashAtLast returns a fault that crashes the worker at the last of the given visits. The fault
+// counts only the calls made by that visit's job, so it still takes effect if shrinking removes the
+// other messages.
 func crashAtLast(visits []visit, target sim.Target, downtime time.Duration) sim.CrashPoint {
 	last := visits[len(visits)-1]
 	start := (last.taskBegan - 1).Truncate(time.Millisecond)
@@ -284,7 +296,8 @@ func crashAtLast(visits []visit, target sim.Target, downtime time.Duration) sim.
 	}
 }
 
-// HandlersReached reports whether a handler has passed a place in a line, such as "orders.go:96".
+// HandlersReached reports whether any handler reached a crash point at the given source line, such
+// as "orders.go:96".
 func (d *driver) HandlersReached(line string) bool {
 	for p := range d.handlers.places {
 		if p.site.has(line) {

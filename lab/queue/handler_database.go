@@ -2,13 +2,14 @@ package queue
 
 import "fmt"
 
-// row is a value in the database of the handlers.
+// row is a value in the database that the handlers share.
 type row struct {
 	value  string
 	writer *origin
 }
 
-// read also notes if the value differs from the one that the message would find if it were alone.
+// read looks up key in the database. It also records whether the value differs from what the job
+// would have seen if no other message had been processed.
 func (t *task) read(key string) (r row, found bool) {
 	r, found = t.driver.handlers.database[key]
 	if r.value != t.message.written[key] {
@@ -57,7 +58,8 @@ func (t *task) write(key, value string) {
 	}
 }
 
-// otherWriter names the message whose job has written something, unless the story is already about that message.
+// otherWriter returns a timeline suffix that names the message whose job performed a write. It
+// returns "" if the writer is unknown or is the task's own message.
 func (t *task) otherWriter(writer *origin) string {
 	if writer == nil || writer == t.message.origin {
 		return ""
@@ -65,7 +67,7 @@ func (t *task) otherWriter(writer *origin) string {
 	return fmt.Sprintf(" (by a job of %q)", writer.body)
 }
 
-// quoted shortens a user's text for a story.
+// quoted quotes a user-supplied string for a timeline, truncating it if it is long.
 func quoted(text string) string {
 	const maxRunes = 60
 	if len([]rune(text)) > maxRunes {
@@ -74,7 +76,7 @@ func quoted(text string) string {
 	return fmt.Sprintf("%q", text)
 }
 
-// contents returns what the database has.
+// contents returns a copy of the database's keys and values.
 func (h *handlers) contents() map[string]string {
 	all := make(map[string]string, len(h.database))
 	for key, r := range h.database {

@@ -9,15 +9,18 @@ import (
 	"quorumlab/mq"
 )
 
-// A message comes to a good end if a consumer acknowledges or rejects it. This file finds those that don't.
+// A message is complete once a consumer acknowledges or rejects it. This file detects messages that
+// never complete.
 
 const (
-	// loopingAttempts and loopingCalls tell a loop from a backlog, if handlers are still busy at the end of a run.
+	// loopingAttempts and loopingCalls are the thresholds that distinguish an infinite loop from a
+	// backlog when handlers are still busy at the end of a run.
 	loopingAttempts = 3
 	loopingCalls    = 20
 )
 
-// recordSettlement is called when a consumer sends an acknowledgement or a rejection.
+// recordSettlement marks a message as complete when a consumer sends an acknowledgement or
+// rejection for its latest delivery.
 func (r *receiver) recordSettlement(l mq.Lease) {
 	stored := r.driver.handlers.copies[queueMessage{r.Queue, l.Message}]
 	if stored.endedAt == 0 && l.Attempt >= stored.latest {
@@ -25,7 +28,8 @@ func (r *receiver) recordSettlement(l mq.Lease) {
 	}
 }
 
-// recordLateSettlement is called when the queue refuses one of them, because the lease has ended.
+// recordLateSettlement undoes recordSettlement when the settlement fails because the lease has
+// expired.
 func (r *receiver) recordLateSettlement(l mq.Lease) {
 	stored := r.driver.handlers.copies[queueMessage{r.Queue, l.Message}]
 	if l.Attempt >= stored.latest && !stored.removed {
@@ -33,7 +37,8 @@ func (r *receiver) recordLateSettlement(l mq.Lease) {
 	}
 }
 
-// recordRemoval is called when a queue gives a message up.
+// recordRemoval adds a timeline entry when a queue discards or dead-letters a message, and records
+// a failure if the handlers are responsible.
 func (d *driver) recordRemoval(m mq.Movement) {
 	if d.handlers.halted {
 		return
@@ -61,8 +66,9 @@ func (d *driver) recordRemoval(m mq.Movement) {
 	}
 }
 
-// isCausedByPause reports whether a pause at a place has used up the deliveries of a message, or has left a backlog
-// that is too long or too old.
+// isCausedByPause reports whether a removal can be attributed to a pause at a crash point. A pause
+// can exhaust a message's delivery attempts, or create a backlog that exceeds the queue's length
+// limit or TTL.
 func (d *driver) isCausedByPause(m mq.Movement) bool {
 	return slices.ContainsFunc(d.handlers.strikes, func(s strike) bool {
 		if m.Reason == mq.ReasonDeliveryLimit {
@@ -79,14 +85,16 @@ func (d *driver) deliveryLimit(queue string) uint32 {
 	return mq.DefaultDeliveryLimit
 }
 
-// halt stops all handlers for good, because this one would go on for ever. It doesn't return.
+// halt permanently stops all handlers, because the current handler would otherwise run forever. It
+// does not return.
 func (t *task) halt(why string) {
 	t.message.life.BadEnd = &effects.BadEnd{At: t.driver.Now(), Text: why, Endless: true}
 	t.driver.handlers.halted = true
 	t.wait(untilResponse)
 }
 
-// markLoops finds the messages that keep the handlers busy at the end of a run, because they come again and again.
+// markLoops flags the messages that are still keeping handlers busy at the end of a run because
+// they are redelivered, republished or retried in a loop.
 func (d *driver) markLoops() {
 	mark := func(m *handledMessage, format string, arguments ...any) {
 		if m.life.BadEnd == nil {

@@ -14,23 +14,26 @@ import (
 
 const (
 	maxTextBytes = 1000
-	// maxDescendants ends handlers that publish to each other for ever.
+	// maxDescendants limits the follow-up messages per original message, to stop handlers that
+	// publish to each other forever.
 	maxDescendants = 1000
-	// fullPause is the time until a publish to a full queue is repeated.
+	// fullPause is the delay before retrying a publish to a full queue.
 	fullPause = 100 * time.Millisecond
-	// firstWorkerProducer is above the IDs of all publishers.
+	// firstWorkerProducer is the base for the workers' producer IDs. It is larger than the ID of
+	// any Publisher.
 	firstWorkerProducer = 1 << 32
 )
 
-// publishes sends the messages of a worker's tasks, one after the other.
+// publishes serialises the publish requests of a worker's tasks.
 type publishes struct {
 	session *mq.Session
 	next    mq.Number
-	waiting []*task // the first one uses the session
+	waiting []*task // the first task is using the session
 	answer  []byte
 }
 
-// newPublishes gives each boot its own ID as a producer, because a consumer remembers nothing after a crash.
+// newPublishes assigns a new producer ID on every boot, because a consumer forgets its sequence
+// numbers when it crashes.
 func newPublishes(r *receiver, boot int) publishes {
 	return publishes{
 		session: mq.NewSession(r.env, r.driver.clientConfig(0), publishTimer),
@@ -38,7 +41,7 @@ func newPublishes(r *receiver, boot int) publishes {
 	}
 }
 
-// receive reports whether a message was the answer to a publish.
+// receive handles m if it is the response to the pending publish, and reports whether it was.
 func (p *publishes) receive(from node.ID, m node.Message) bool {
 	answer, ok := responseFor(p.session, from, m)
 	if ok {
@@ -66,7 +69,7 @@ func (t *task) validatePublish(queue, text string) error {
 	return nil
 }
 
-// publish returns when a new message is confirmed.
+// publish publishes a new message and blocks until the queue confirms it.
 func (t *task) publish(queue, text string) {
 	if t.message.descendants >= maxDescendants {
 		t.halt(fmt.Sprintf("%q never came to an end. It has led to %d other messages, which is the limit", t.message.body, maxDescendants))
@@ -88,7 +91,8 @@ func (t *task) publish(queue, text string) {
 	}
 }
 
-// createMessage returns the body for a text. The checkers need bodies that differ, so it adds a number.
+// createMessage registers a new message and returns its body. The checkers require unique bodies,
+// so it appends the client and message numbers to text.
 func (t *task) createMessage(text string) (body string) {
 	d := t.driver
 	made := &d.outboxes[t.number-1].made
@@ -100,13 +104,13 @@ func (t *task) createMessage(text string) (body string) {
 	return body
 }
 
-// send makes one attempt. Its only error is a full queue.
+// send makes a single attempt to publish. It returns an error only if the queue is full.
 func (t *task) send(c mq.Publish) error {
 	t.publishes.session.Ask(c)
 	t.wait(untilResponse)
 	_, err := c.Result(t.publishes.answer)
 	if err != nil && !errors.Is(err, mq.ErrQueueFull) {
-		t.env.Exit(err) // the service has lost the declarations, or the numbers in use
+		t.env.Exit(err) // the service has lost the declarations or the producer's sequence numbers
 		t.wait(untilResponse)
 	}
 	return err

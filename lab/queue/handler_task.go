@@ -15,41 +15,43 @@ import (
 	"quorumlab/scenarios/mqjudge"
 )
 
-// task is a delivery that waits for its handler, or is being handled. The handler runs in a coroutine: it runs
-// only while the simulator waits for it, so the run stays deterministic.
+// task is a delivery that is waiting to be handled or is being handled. The handler is a coroutine
+// that runs only while the simulator is blocked on it, which keeps the run deterministic.
 type task struct {
 	*worker
 	delivery     mq.Delivery
 	message      *handledMessage
 	isRepetition bool          // see handledMessage
-	leaseEnds    time.Duration // at the latest
-	keys         []effectKey   // that it has named
+	leaseEnds    time.Duration // upper bound on the lease's expiry time
+	keys         []effectKey   // idempotency keys that this job has used
 
 	resume func() (struct{}, bool) // nil until the task begins
 	stop   func()
 	yield  func(struct{}) bool
 
-	due      time.Duration // when it goes on, by the machine's clock
+	due      time.Duration // when the task resumes, by the machine's clock
 	began    time.Duration
-	active   bool   // its handler may make a call now
-	place    *place // the last one that it has passed
+	active   bool   // the handler may currently call a Job method
+	place    *place // most recent crash point
 	calls    int
-	answer   error // of the last settlement
-	settling bool  // it waits for that
-	released bool  // it has sent an acknowledgement or a rejection
-	acted    bool  // it has had an effect, or changed the database
+	answer   error // result of the last settlement
+	settling bool  // the task is waiting for the result of a settlement
+	released bool  // the task has sent an acknowledgement or rejection
+	acted    bool  // the task has performed a side effect or written to the database
 }
 
-// The due times of a task that waits for the queue, and of one that has its answer.
+// Special values of task.due, for a task that is waiting for a response from the queue, and for a
+// task that is ready to resume.
 const (
 	untilResponse = time.Duration(math.MaxInt64)
 	immediately   = time.Duration(math.MinInt64)
 )
 
-// maxCalls ends an endless loop in a handler.
+// maxCalls limits the Job method calls per job, to stop a handler that loops forever.
 const maxCalls = 10_000
 
-// errOutsideHandler also unwinds the handler of a machine that has crashed. The user sees that only in another goroutine.
+// errOutsideHandler is the panic value for invalid use of a Job. It is also used internally to
+// unwind the handler of a crashed machine, but that panic is recovered before the user sees it.
 var errOutsideHandler = errors.New("a Job was used in another goroutine, or after its handler had ended; call its methods in the handler itself, without go")
 
 func (t *task) begin() {
@@ -79,7 +81,8 @@ func (t *task) run(yield func(struct{}) bool) {
 	t.handler.handle(&Job{Text: t.message.text, Attempt: int(t.delivery.Attempt), Poison: t.message.poison, task: t})
 }
 
-// handlerPanic carries a panic out of its coroutine, whose stack would be lost.
+// handlerPanic wraps a panic in a handler together with its stack trace, which would otherwise be
+// lost when the panic leaves the coroutine.
 type handlerPanic struct {
 	value any
 	line  string
@@ -90,13 +93,15 @@ func (p handlerPanic) Error() string {
 	return fmt.Sprintf("panic: %v (in the handler, at %s)", p.value, p.line)
 }
 
-// HandlerStack returns the stack trace up to the user's function.
+// HandlerStack returns the panic's stack trace, without the frames that called the user's function.
 func (p handlerPanic) HandlerStack() []byte {
 	calls, _, _ := bytes.Cut(p.stack, []byte("quorumlab/lab/queue.(*task).run("))
 	return calls
 }
 
-// timeBeforeHandler doesn't shrink while the queues are drained, because that could hide a lease that ends too early.
+// timeBeforeHandler returns the simulated processing time that precedes the handler. Unlike
+// driver.work, it is not shortened while the queues are being drained, because that could hide a
+// lease that is too short.
 func (t *task) timeBeforeHandler() time.Duration {
 	if t.ConstantWork {
 		return t.load.Think
@@ -104,7 +109,8 @@ func (t *task) timeBeforeHandler() time.Duration {
 	return time.Duration(t.env.Rand().ExpFloat64() * float64(t.load.Think))
 }
 
-// call makes a call of the handler, and then passes its crash point. After a crash, deferred calls do nothing.
+// call runs a Job method on behalf of the handler, and then passes the crash point that follows it.
+// After a crash, calls from the handler's deferred functions have no effect.
 func (t *task) call(do func()) {
 	if !t.active {
 		panic(errOutsideHandler)
@@ -119,7 +125,7 @@ func (t *task) call(do func()) {
 	t.active = true
 }
 
-// wait returns to the simulator until the task is due.
+// wait yields to the simulator until the given time.
 func (t *task) wait(due time.Duration) {
 	t.due = due
 	if alive := t.yield(struct{}{}); !alive {
@@ -133,7 +139,8 @@ func (t *task) sleep(d time.Duration) {
 	}
 }
 
-// logStep adds a sentence about this consumer to the story of the message.
+// logStep adds an entry to the message's timeline, with this consumer as the subject of the
+// sentence.
 func (t *task) logStep(format string, arguments ...any) {
 	subject := fmt.Sprintf("C%d", t.number)
 	if t.delivery.Attempt < t.message.copyOf(t.Queue, t.delivery).latest {
@@ -142,7 +149,8 @@ func (t *task) logStep(format string, arguments ...any) {
 	t.message.life.Add(t.driver.Now(), fmt.Sprintf("%s %s.", subject, fmt.Sprintf(format, arguments...)))
 }
 
-// applyEffect ends its sentence with some words about the key, if there is one.
+// applyEffect records a side effect. If the effect has an idempotency key, withKey is the phrase
+// that describes the key in the timeline.
 func (t *task) applyEffect(name, withKey string) {
 	life := t.message.life
 	again := ""
@@ -179,7 +187,7 @@ func (t *task) applyEffectOnce(name, key string) (first bool) {
 	return true
 }
 
-// settle sends a settlement, and waits for its answer.
+// settle acknowledges, rejects or extends the task's lease, and waits for the result.
 func (t *task) settle(how mq.Settlement, timeout time.Duration) error {
 	switch {
 	case !t.leases:
@@ -193,7 +201,7 @@ func (t *task) settle(how mq.Settlement, timeout time.Duration) error {
 	t.settling = true
 	t.due = untilResponse
 	t.sendSettlementWithTimeout(t.delivery.Lease, how, timeout)
-	t.wait(t.due) // a consumer that knows the lease to be over has answered already
+	t.wait(t.due) // the result is already available if the consumer knows that the lease has expired
 	switch {
 	case t.answer != nil && !errors.Is(t.answer, mq.ErrLeaseExpired) && !errors.Is(t.answer, mq.ErrSettled):
 		t.logStep("got an error from the queue: %v", t.answer)
@@ -221,7 +229,7 @@ func whyTooLate(answer error) string {
 	return "the lease had ended"
 }
 
-// finish ends a task whose handler has returned.
+// finish cleans up a task after its handler has returned.
 func (t *task) finish() {
 	t.recordWork()
 	if t.released {
@@ -233,7 +241,7 @@ func (t *task) finish() {
 	t.consumer.Forget(t.delivery.Lease)
 }
 
-// recordCrash records that the machine has crashed while it had the task.
+// recordCrash records that the machine crashed while it held this task.
 func (t *task) recordCrash() {
 	if t.acted || t.released {
 		t.recordWork()
@@ -253,13 +261,14 @@ func (t *task) recordCrash() {
 	t.markStruck()
 }
 
-// recordPause records that the machine stands still while it has the task.
+// recordPause records that the machine was paused while it held this task.
 func (t *task) recordPause(length time.Duration) {
 	t.logStep("paused for %v %s", length.Round(time.Millisecond), t.where())
 	t.markStruck()
 }
 
-// markStruck follows the sentence about a crash or a pause.
+// markStruck marks the latest timeline entry as a fault, and the message as affected by a crash or
+// pause.
 func (t *task) markStruck() {
 	t.message.life.MarkLast(effects.Fault)
 	t.message.life.Disturbed = true

@@ -7,16 +7,17 @@ import (
 	"quorumlab/sim"
 )
 
-// worker runs the handler of a receiver, from a boot of its machine until the next crash.
+// worker runs a receiver's handler for one incarnation of the machine, from boot until the next
+// crash.
 type worker struct {
 	*receiver
-	tasks     []*task // in the order of their deliveries
+	tasks     []*task // in delivery order
 	publishes publishes
 	visits    []visit
 	traps     map[*sim.Trap]*trapCount
-	frozen    bool // its machine is about to crash or pause, or has crashed
+	frozen    bool // the machine has crashed, or is about to crash or pause
 	crashed   bool
-	stopped   bool // its coroutines have ended
+	stopped   bool // the coroutines have been stopped
 }
 
 func newWorker(r *receiver) *worker {
@@ -32,7 +33,8 @@ func newWorker(r *receiver) *worker {
 	return w
 }
 
-// add takes a delivery. Handlers run only at a timer, so they never call a client from its own callback.
+// add queues a task for a delivery. Handlers run only from the work timer, so they never re-enter
+// the client library from one of its callbacks.
 func (w *worker) add(d mq.Delivery) {
 	m := w.driver.messageOf(string(d.Body))
 	w.tasks = append(w.tasks, &task{
@@ -43,7 +45,7 @@ func (w *worker) add(d mq.Delivery) {
 	w.env.SetTimer(workTimer, 0)
 }
 
-// answered passes the answer to a settlement to its task.
+// answered passes the result of a settlement to the task that is waiting for it.
 func (w *worker) answered(l mq.Lease, err error) {
 	for _, t := range w.tasks {
 		if t.delivery.Lease == l && t.settling {
@@ -54,13 +56,13 @@ func (w *worker) answered(l mq.Lease, err error) {
 	}
 }
 
-// wakeUp lets a task go on, even if the clock jumps back.
+// wakeUp schedules the task to resume immediately, even if the machine's clock jumps backwards.
 func (t *task) wakeUp() {
 	t.due = immediately
 	t.env.SetTimer(workTimer, 0)
 }
 
-// proceed runs the tasks that are due, and sets the timer for the next one.
+// proceed runs the tasks that are due, and sets the timer for the next task.
 func (w *worker) proceed() {
 	next := untilResponse
 	for i := 0; i < len(w.tasks) && !w.frozen && !w.driver.handlers.halted && (i == 0 || !w.Serial); {
@@ -83,7 +85,7 @@ func (w *worker) proceed() {
 	switch {
 	case w.stopped, w.driver.handlers.halted:
 	case w.frozen:
-		w.env.SetTimer(workTimer, 1) // in case the fault ends before it strikes
+		w.env.SetTimer(workTimer, 1) // resume if the fault ends before it is injected
 	case slices.ContainsFunc(w.tasks, func(t *task) bool { return t.due == immediately }):
 		w.env.SetTimer(workTimer, 0)
 	case next != untilResponse:
@@ -91,7 +93,8 @@ func (w *worker) proceed() {
 	}
 }
 
-// crash records the end of the machine. That may happen inside a task, so the coroutines end later.
+// crash records that the machine has crashed. It may be called from within a task, so the
+// coroutines are stopped later, by stopTasks.
 func (w *worker) crash() {
 	w.frozen = true
 	w.crashed = true

@@ -12,18 +12,19 @@ import (
 	"quorumlab/sim"
 )
 
-// handlers is what the handlers of a run share: the world outside their machines, and the record of what they did.
+// handlers holds the state shared by all handlers in a run: the simulated external systems, and the
+// journal of the handlers' actions.
 type handlers struct {
 	world    *sim.World
-	workers  []*worker             // also those from before a crash
-	usedKeys map[effectKey]*origin // with the message that has used each
+	workers  []*worker             // includes the workers of crashed incarnations
+	usedKeys map[effectKey]*origin // maps each idempotency key to the message that used it
 	database map[string]row
 	copies   map[queueMessage]*storedCopy
-	messages map[string]*handledMessage // by body
-	returned map[queueLease]int         // by the consumer with this number
+	messages map[string]*handledMessage // keyed by message body
+	returned map[queueLease]int         // maps a returned lease to the number of the client that returned it
 	journal  effects.Journal
-	lost     []mqjudge.Work // in a crash, without a lease
-	activeAt time.Duration  // when a handler last got a message or ran
+	lost     []mqjudge.Work // at-most-once messages lost in a crash
+	activeAt time.Duration  // when a handler last received a message or ran
 	halted   bool           // see task.halt
 	strikes  []strike
 
@@ -43,28 +44,28 @@ type queueLease struct {
 	lease mq.Lease
 }
 
-// handledMessage is a message of a producer, or of a handler.
+// handledMessage tracks a message that was published by a producer or by a handler.
 type handledMessage struct {
 	*origin
 	text   string
-	copies []*storedCopy // those of which a delivery has arrived
+	copies []*storedCopy // copies that have been delivered at least once
 
-	ancestors    int  // the messages that have led to it
-	isRepetition bool // one of them was delivered again, and that job has published it
+	ancestors    int  // length of the chain of messages that led to this message
+	isRepetition bool // this message or an ancestor was published while handling a redelivery
 }
 
-// storedCopy is a message in one queue. Routing, dead letters and a producer's retries make several of one body,
-// and each counts its own attempts.
+// storedCopy is one copy of a message in a queue. Routing, dead-lettering and producer retries can
+// create multiple copies of the same body, each with a separate count of delivery attempts.
 type storedCopy struct {
 	queue        string
 	number       uint64
 	isDeadLetter bool
-	latest       uint32        // the highest attempt that has arrived
-	endedAt      time.Duration // when it was acknowledged, rejected or removed, as far as that is known
+	latest       uint32        // highest delivery attempt received so far
+	endedAt      time.Duration // when the copy was acknowledged, rejected or removed; zero if not known to be
 	removed      bool
 }
 
-// copyOf returns the copy that a queue has delivered.
+// copyOf returns the copy of m that delivery d refers to, creating it if necessary.
 func (m *handledMessage) copyOf(queue string, d mq.Delivery) *storedCopy {
 	for _, c := range m.copies {
 		if c.queue == queue && c.number == d.Message {
@@ -76,7 +77,7 @@ func (m *handledMessage) copyOf(queue string, d mq.Delivery) *storedCopy {
 	return c
 }
 
-// publishesTo counts the copies that were published to a queue.
+// publishesTo returns the number of copies of m in the given queue, excluding dead letters.
 func (m *handledMessage) publishesTo(queue string) (n int) {
 	for _, c := range m.copies {
 		if c.queue == queue && !c.isDeadLetter {
@@ -86,13 +87,14 @@ func (m *handledMessage) publishesTo(queue string) (n int) {
 	return n
 }
 
-// origin is the producer's message from which others follow.
+// origin is a message from a producer. Any messages that handlers publish while processing it share
+// the same origin.
 type origin struct {
 	body        string
 	life        *effects.Life
 	poison      bool
 	descendants int
-	written     map[string]string // what its jobs have last stored in the database
+	written     map[string]string // latest database values written by this message's jobs
 }
 
 func handlerOf(role Role) *handler {
@@ -110,7 +112,8 @@ func (d *driver) HandlerClients() (numbers []int) {
 	return numbers
 }
 
-// StartHandlers must be called before a client with a handler boots.
+// StartHandlers initialises the state that the handlers share. It must be called before any client
+// with a handler boots.
 func (d *driver) StartHandlers(w *sim.World) {
 	d.handlers = &handlers{
 		world:    w,
@@ -127,7 +130,7 @@ func (d *driver) StartHandlers(w *sim.World) {
 	w.Observe(sim.ObserverFunc(d.handlers.crashed), sim.Crashed, sim.Exited)
 }
 
-// StopHandlers ends the coroutines of the handlers that have not returned.
+// StopHandlers stops the coroutines of any handlers that have not returned.
 func (d *driver) StopHandlers() {
 	for _, w := range d.handlers.workers {
 		w.stopTasks()
@@ -142,14 +145,16 @@ func (h *handlers) crashed(e *sim.Event) {
 	}
 }
 
-// noteHandlerActivity takes back an audit that has found the queues empty. A message without a lease may have
-// been on its way, and its handler may publish.
+// noteHandlerActivity records that a handler is active, and invalidates any audit that found the
+// queues empty. An at-most-once message may have been in flight during the audit, and its handler
+// may publish more messages.
 func (d *driver) noteHandlerActivity() {
 	d.handlers.activeAt = d.Now()
 	d.drained = false
 }
 
-// idleSince reports whether no handler has had a message since a moment. That is true if there are none.
+// idleSince reports whether all handlers have been idle since the given time. It returns true if
+// the run has no handlers.
 func (h *handlers) idleSince(at time.Duration) bool {
 	return h == nil || h.activeAt < at && !h.hasTask(func(*task) bool { return true })
 }
@@ -158,8 +163,9 @@ func (h *handlers) hasTask(matches func(*task) bool) bool {
 	return slices.ContainsFunc(h.workers, func(w *worker) bool { return !w.crashed && slices.ContainsFunc(w.tasks, matches) })
 }
 
-// HandlersAreBusy reports whether the handlers keep the queues from draining, and not the servers: one of them
-// works, or has run within the longest lease.
+// HandlersAreBusy reports whether the handlers, rather than the servers, are preventing the queues
+// from draining. This is the case if a handler is still working, or last ran less than the longest
+// lease duration ago.
 func (d *driver) HandlersAreBusy() bool {
 	h := d.handlers
 	lease := maxLease(d.Messaging) + time.Second
@@ -183,7 +189,7 @@ func (d *driver) messageOf(body string) *handledMessage {
 	return h.messages[body]
 }
 
-// logDelivery adds a delivery to the story of its message.
+// logDelivery adds a delivery to the message's timeline.
 func (r *receiver) logDelivery(d mq.Delivery) {
 	m := r.driver.messageOf(string(d.Body))
 	m.life.Disturbed = m.life.Disturbed || len(m.copies) > 0 || d.Attempt > 1
@@ -192,7 +198,7 @@ func (r *receiver) logDelivery(d mq.Delivery) {
 	switch {
 	case d.Attempt < stored.latest:
 		sentence += fmt.Sprintf(" (attempt %d, which arrived late)", d.Attempt)
-	case d.Attempt == stored.latest: // a server without replication may forget a delivery
+	case d.Attempt == stored.latest: // an unreplicated server may forget a delivery
 		sentence += fmt.Sprintf(" (attempt %d again)", d.Attempt)
 	case d.Attempt > stored.latest+1:
 		sentence = fmt.Sprintf("%s, and %s (attempt %d; attempt %d had not arrived)", r.whyRedelivered(d), sentence, d.Attempt, d.Attempt-1)
@@ -224,7 +230,7 @@ func (r *receiver) recordArrival(d mq.Delivery) {
 	stored.latest = max(stored.latest, d.Attempt)
 }
 
-// whyRedelivered says how the attempt before a delivery has ended.
+// whyRedelivered returns a clause that explains how the delivery attempt before d ended.
 func (r *receiver) whyRedelivered(d mq.Delivery) string {
 	previous := mq.Lease{Message: d.Message, Attempt: d.Attempt - 1}
 	if number, ok := r.driver.handlers.returned[queueLease{r.Queue, previous}]; ok {
@@ -233,7 +239,8 @@ func (r *receiver) whyRedelivered(d mq.Delivery) string {
 	return "The lease had ended"
 }
 
-// completeJournal adds the messages that were delivered at most once and never arrived, and those that never end.
+// completeJournal returns the journal, after adding entries for confirmed messages that never
+// reached a consumer and for messages that are stuck in a loop.
 func (d *driver) completeJournal() effects.Journal {
 	if !d.drained && !d.handlers.halted && d.HandlersAreBusy() {
 		d.markLoops()

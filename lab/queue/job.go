@@ -7,24 +7,27 @@ import (
 	"quorumlab/mq"
 )
 
-// Job is one delivery of a message to a consumer's handler. The consumer can crash or pause before and after each
-// call of a method. If the handler returns without Acknowledge or Reject, the message comes again when its lease ends.
+// Job represents one delivery of a message to a consumer's handler. The consumer can crash or pause
+// before and after each call to a Job method. If the handler returns without calling Acknowledge or
+// Reject, the message is redelivered when its lease expires.
 //
-// The same function handles the messages of all runs, also of several at once. So it must keep nothing in a
-// variable between two jobs, and must not use goroutines, the real time or random numbers. To remember something, it
-// has a database of strings, see [Job.Get].
+// The same handler function is used for all runs, some of which execute concurrently. It must
+// therefore not keep state in variables between jobs, and must not use goroutines, the wall clock
+// or random numbers. To store state, use the key-value database described at [Job.Get].
 type Job struct {
-	// Text is what was published. A producer's messages have unique texts, such as "C1-7".
+	// Text is the message body. Each message from a producer has a unique body, such as "C1-7".
 	Text string
-	// Attempt is 1 for the first delivery of the message.
+	// Attempt is the delivery attempt, starting at 1.
 	Attempt int
-	// Poison is true for the messages that a producer has poisoned, and for those that their handlers publish.
+	// Poison reports whether this is a poison message (see Publisher.Poison), or was published
+	// while handling a poison message.
 	Poison bool
 
 	task *task
 }
 
-// Work lets virtual time pass.
+// Work simulates processing by blocking for d of virtual time. It panics unless d is zero or
+// between 1µs and 1h.
 func (j *Job) Work(d time.Duration) {
 	if d != 0 {
 		checkDuration("Work", d)
@@ -32,30 +35,35 @@ func (j *Job) Work(d time.Duration) {
 	j.task.call(func() { j.task.sleep(d) })
 }
 
-// Effect does something outside the machine, such as charging a card. It takes no time, and no crash undoes it.
-// It counts for the producer's message that the job follows from, also through several queues.
+// Effect performs a named external side effect, such as charging a credit card. The effect takes no
+// time and is not undone by a crash. It is attributed to the producer's original message, even if
+// the job was reached through a chain of queues.
 func (j *Job) Effect(name string) {
 	j.task.call(func() { j.task.applyEffect(name, "") })
 }
 
-// EffectOnce is Effect with an idempotency key. It does nothing if any consumer has already called it with this
-// name and key. The check and the effect are one atomic step. It reports whether it had the effect.
+// EffectOnce is like Effect, but takes an idempotency key. It does nothing if any consumer has
+// already called it with the same name and key. The check and the effect are atomic. EffectOnce
+// reports whether the effect was performed.
 //
-// A message may have several keys, such as one for each item of an order. Each of them is an effect of its own.
+// A message may use multiple keys, such as one for each item in an order. Each key counts as a
+// separate effect.
 func (j *Job) EffectOnce(name, key string) (first bool) {
 	j.task.call(func() { first = j.task.applyEffectOnce(name, key) })
 	return first
 }
 
-// Get returns the value of a key in the database, or "" if it has none. The database belongs to the run: all
-// consumers share it, and it survives their crashes. Its calls take no time. A check finds its final contents in
-// the field Database of the result's Messages.
+// Get returns the value of key in the database, or "" if the key does not exist.
+//
+// Each run has one database, which is shared by all consumers and survives their crashes. Database
+// operations take no time. The final contents are available in the Messages.Database field of the
+// run's result.
 func (j *Job) Get(key string) (value string) {
 	j.task.call(func() { value = j.task.get(key) })
 	return value
 }
 
-// Set stores a value in the database. The value "" deletes the key.
+// Set stores a value in the database. Setting a key to "" deletes it.
 func (j *Job) Set(key, value string) {
 	j.task.call(func() { j.task.set(key, value) })
 }
@@ -63,15 +71,15 @@ func (j *Job) Set(key, value string) {
 // Delete removes a key from the database.
 func (j *Job) Delete(key string) { j.Set(key, "") }
 
-// CompareAndSet is Set if the key has the old value, in one atomic step. The old value "" means that the key must
-// not exist. It reports whether it has set the value.
+// CompareAndSet atomically sets key to value if its current value is old, and reports whether it
+// did so. If old is "", the key must not exist.
 func (j *Job) CompareAndSet(key, old, value string) (done bool) {
 	j.task.call(func() { done = j.task.compareAndSet(key, old, value) })
 	return done
 }
 
-// Now returns the virtual time since the start of the run. It is the same for all consumers. After a pause at
-// this call, the result is out of date.
+// Now returns the virtual time since the start of the run. All consumers share the same clock. If
+// the consumer is paused at this call, the result is stale by the time it returns.
 func (j *Job) Now() (now time.Duration) {
 	j.task.call(func() {
 		j.task.message.life.ReadTime = true
@@ -80,8 +88,9 @@ func (j *Job) Now() (now time.Duration) {
 	return now
 }
 
-// Publish publishes a message to a queue, and waits for the confirmation. Each call makes a new message, also
-// in a queue with the contract mq.EffectivelyOnce.
+// Publish publishes a message to the named queue and waits for confirmation. Each call creates a
+// new message, even if the queue's contract is mq.EffectivelyOnce. Publish panics if the queue is
+// not declared, if it has neither a consumer nor a TTL, or if text is longer than 1000 bytes.
 func (j *Job) Publish(queue, text string) {
 	if err := j.task.validatePublish(queue, text); err != nil {
 		panic(fmt.Errorf("job.Publish: %w", err))
@@ -89,18 +98,20 @@ func (j *Job) Publish(queue, text string) {
 	j.task.call(func() { j.task.publish(queue, text) })
 }
 
-// Extend lets the lease end a time from now, and waits for the queue's answer. Its errors are those of Acknowledge.
+// Extend sets the lease to expire d from now, and waits for the queue's response. It returns the
+// same errors as Acknowledge, and panics unless d is between 1µs and 1h.
 func (j *Job) Extend(d time.Duration) error {
 	checkDuration("Extend", d)
 	return j.settle(mq.Extending, d)
 }
 
-// Acknowledge removes the message from its queue, and waits for the answer. The error is mq.ErrLeaseExpired if
-// the lease has ended, and mq.ErrSettled if the message is already gone. A queue that delivers at most once has
-// no leases, so the call does nothing there.
+// Acknowledge removes the message from its queue and waits for the response. It returns
+// mq.ErrLeaseExpired if the lease has expired, and mq.ErrSettled if the message has already been
+// removed. It does nothing for an at-most-once queue, which has no leases.
 func (j *Job) Acknowledge() error { return j.settle(mq.Acknowledging, 0) }
 
-// Reject is like Acknowledge, but the message becomes a dead letter if its queue has DeadLetters.
+// Reject is like Acknowledge, but moves the message to the dead-letter queue if the queue's
+// DeadLetters option is set.
 func (j *Job) Reject() error { return j.settle(mq.Rejecting, 0) }
 
 func (j *Job) settle(how mq.Settlement, timeout time.Duration) (err error) {
@@ -108,21 +119,24 @@ func (j *Job) settle(how mq.Settlement, timeout time.Duration) (err error) {
 	return err
 }
 
-// checkDuration also refuses a number that lacks its unit.
+// checkDuration panics if d is out of range. The lower bound catches durations written without a
+// unit, such as 50.
 func checkDuration(method string, d time.Duration) {
 	if d < time.Microsecond || d > time.Hour {
 		panic(fmt.Errorf("job.%s: the time is %v; want 1µs to 1h, such as 50*time.Millisecond", method, d))
 	}
 }
 
-// Handle returns a receiver that calls a function for each message, after the work of its load. The function
-// decides what happens to the message, so the fractions, such as Return, have no effect.
+// Handle returns a copy of r that calls handle for each message, after the processing time
+// specified by the receiver's [workload.Load]. The function decides how to settle the message, so
+// fields such as Return and Reject are ignored.
 func (r Receiver) Handle(handle func(*Job)) Receiver {
 	r.handler = &handler{handle, siteOfFunction(handle)}
 	return r
 }
 
-// handler is a user's function. A pointer to it keeps Receiver comparable.
+// handler wraps a user-defined handler function. Receiver stores a pointer to it in order to remain
+// comparable.
 type handler struct {
 	handle func(*Job)
 	start  *site

@@ -9,16 +9,20 @@ import (
 	"quorumlab/scenarios/mqjudge"
 )
 
-// When the publishers stop, the consumers keep their pace for a while, so that the last messages take as long
-// as any others. Then they hurry, because only an empty queue shows the checkers what is lost.
+// After the publishers stop, the consumers continue at their normal speed for a while, so that the
+// latency of the last messages is not distorted. They then hurry to drain the queues, because the
+// checkers can only detect lost messages once the queues are empty.
 
-// KeepPace lets the consumers go on as usual for a time after the publishers have stopped, and for the longest lease.
+// KeepPace keeps the consumers running at their normal speed after the publishers stop, for extra
+// plus the longest lease duration (at most maxAwaitedLease). It returns the time at which the
+// consumers start to hurry.
 func (d *driver) KeepPace(extra time.Duration) (until time.Duration) {
 	d.overtime = extra + min(maxLease(d.Messaging), maxAwaitedLease)
 	return d.Until + d.overtime
 }
 
-// maxAwaitedLease limits the cost of a run.
+// maxAwaitedLease caps the time that KeepPace adds for leases to expire, to limit the cost of a
+// run.
 const maxAwaitedLease = 5 * time.Minute
 
 func maxLease(m Messaging) (lease time.Duration) {
@@ -31,20 +35,22 @@ func maxLease(m Messaging) (lease time.Duration) {
 	return lease
 }
 
-// draining reports whether the time to make messages is over.
+// draining reports whether the publishers have stopped creating messages.
 func (d *driver) draining() bool { return d.Now() >= d.Until }
 
-// hurrying reports whether consumers acknowledge every message, and hardly work on it.
+// hurrying reports whether the run is in its final phase, in which consumers acknowledge every
+// message after minimal processing.
 func (d *driver) hurrying() bool { return d.Now() >= d.Until+d.overtime }
 
-// wouldKeep reports whether a message would stay in its queue for ever. The receiver acknowledges such a message as
-// soon as the publishers have stopped.
+// wouldKeep reports whether the receiver's configuration would leave a message in its queue
+// forever. The receiver acknowledges such messages once the publishers have stopped.
 func (r *receiver) wouldKeep(poison bool) bool {
 	options := r.driver.topology.Queues[r.Queue]
 	return (poison || r.Return+r.Forget+r.Postpone >= 1) && options.DeliveryLimit == mq.NoDeliveryLimit && options.TTL == 0
 }
 
-// usualUntil returns when the first consumer hurried. Handlers never do.
+// usualUntil returns the time at which the first consumer stopped running at its normal speed.
+// Consumers with handlers never speed up.
 func (d *driver) usualUntil() time.Duration {
 	hurries := func(role Role) bool {
 		_, publishes := role.(Publisher)

@@ -15,7 +15,7 @@ import (
 	"quorumlab/sim"
 )
 
-// The columns of the picture.
+// The columns of the diagram.
 const (
 	producerColumn = iota
 	exchangeColumn
@@ -23,30 +23,33 @@ const (
 	consumerColumn
 )
 
-// narrator draws the queue. This file has its clients, as the transcript records them, and
-// picture_state.go has what the servers store.
+// narrator draws the message queue diagram and its captions. This file covers the clients, based on
+// the transcript, and picture_state.go covers the state stored by the servers.
 type narrator struct {
 	*driver
 	board *picture.Board
-	offer func() // shows the actions of a playground, or nil
+	offer func() // shows the available actions in a playground; otherwise nil
 
-	asked, worked int                    // how much of the transcript is told
-	open          []int                  // indices of the commands whose answers are awaited
-	links         map[picture.Link]bool  // of clients
-	items         map[int][]picture.Item // that each client holds
-	groups        map[int]string         // of the clients that have joined one
+	asked, worked int                    // number of transcript commands and work items already shown
+	open          []int                  // indexes of the commands that are awaiting a response
+	links         map[picture.Link]bool  // client links that have been drawn
+	items         map[int][]picture.Item // messages held by each client
+	groups        map[int]string         // consumer group of each client that has joined a group
 
 	state   mqview.State
-	applied map[string]bool // commands, with their timestamps and answers
+	applied map[string]bool // commands already shown, keyed by command (with timestamp) and response
 	leases  map[string]picture.Item
 	leader  node.ID
 	term    uint64
 
-	// inMemory is shown instead of replicas whose messages are on disk. Reading those would change the run.
+	// inMemory is a shadow state machine that is displayed once the replicas keep messages on disk,
+	// because reading from their disks would change the run.
 	inMemory *mq.Machine
 	onDisk   bool
 
-	// lastDeclaration is nil once it is applied. The picture has all declarations from the start.
+	// lastDeclaration is the last of the initial declarations, or nil once it has been applied.
+	// Commands are not narrated until then, because the diagram shows all declarations from the
+	// start.
 	lastDeclaration []byte
 }
 
@@ -91,12 +94,13 @@ func partitionBox(log string, partition uint32) string {
 	return fmt.Sprintf("partition %s/%d", log, partition)
 }
 
-// label returns the name of a message in the picture: the beginning of its body.
+// label returns a message's label in the diagram, which is a prefix of its body.
 func label(body []byte) string {
 	return cmp.Or(strings.ToValidUTF8(string(body[:min(len(body), 12)]), "?"), "empty")
 }
 
-// destination returns the box to which a command sends messages, and their bodies.
+// destination returns the ID of the box that c publishes to, and the message bodies. It returns
+// zero values if c does not publish.
 func destination(c mq.Command) (box string, bodies [][]byte) {
 	switch c := c.(type) {
 	case mq.Publish:
@@ -113,7 +117,7 @@ func destination(c mq.Command) (box string, bodies [][]byte) {
 	return "", nil
 }
 
-// addClient shows a client in the role that a command reveals.
+// addClient adds a client and its link to the diagram, inferring the client's role from command c.
 func (n *narrator) addClient(number int, c mq.Command) {
 	name := clientBox(number)
 	box := picture.Box{Title: "Consumer " + name, Shape: picture.Process, Column: consumerColumn, Empty: "waits"}
@@ -131,7 +135,7 @@ func (n *narrator) addClient(number int, c mq.Command) {
 		n.groups[number], box.Note = c.Group, "in "+cmp.Or(c.Group, "no group")
 	case mq.Fetch:
 		if n.groups[number] != "" {
-			return // the group has its links
+			return // logChanged draws the links of group members
 		}
 		box.Note, link = "in no group", picture.Link{From: partitionBox(c.Log, c.Partition), To: name, Dashed: true}
 	default:
@@ -147,7 +151,7 @@ func (n *narrator) addClient(number int, c mq.Command) {
 	}
 }
 
-// hold shows that a client has a message.
+// hold shows a message in a client's box.
 func (n *narrator) hold(number int, item picture.Item) {
 	item.Box = clientBox(number)
 	n.release(number, item.Message)
@@ -236,7 +240,8 @@ func (n *narrator) Look(id node.ID, h node.Handler) {
 	}
 }
 
-// isRandom reports whether a client sends random commands. The picture has only their effects.
+// isRandom reports whether a client sends random commands. The diagram shows the effects of those
+// commands, but not the client.
 func (n *narrator) isRandom(number int) bool {
 	if number > len(n.Roles) {
 		return false
@@ -262,7 +267,7 @@ func (n *narrator) showServers() {
 	}
 }
 
-// sent tells what a client asks.
+// sent narrates a command that a client has sent.
 func (n *narrator) sent(a *mqjudge.Asked) {
 	n.addClient(a.Machine, a.Command)
 	name := clientBox(a.Machine)
@@ -289,7 +294,7 @@ func (n *narrator) sent(a *mqjudge.Asked) {
 	}
 }
 
-// answered tells what a client is answered.
+// answered narrates a response that a client has received.
 func (n *narrator) answered(a *mqjudge.Asked) {
 	name, failed := clientBox(a.Machine), a.Refused || isRejected(a.Answer)
 	from, bodies := destination(a.Command)

@@ -15,7 +15,7 @@ import (
 	"quorumlab/rsm"
 )
 
-// Wrap returns the state machine of a replica, made to report what it applies.
+// Wrap wraps a replica's state machine so that the narrator observes each command it applies.
 func (n *narrator) Wrap(m rsm.StateMachine) rsm.StateMachine {
 	if queue, ok := m.(*mq.Machine); ok {
 		return watchedMachine{queue, n}
@@ -28,14 +28,15 @@ type watchedMachine struct {
 	narrator *narrator
 }
 
-// SnapshotBlobs is called only if the replica's messages move to its disk.
+// SnapshotBlobs also records that messages are now stored on disk, since a replica calls it only to
+// move them there.
 func (m watchedMachine) SnapshotBlobs() blob.List {
 	m.narrator.onDisk = true
 	return m.Machine.SnapshotBlobs()
 }
 
-// Apply tells what a command changes, when the first replica applies it. Its timestamp and its answer
-// tell it from an equal command.
+// Apply applies a command, and narrates its effects if this is the first replica to apply it.
+// Otherwise identical commands are distinguished by their timestamps and responses.
 func (m watchedMachine) Apply(command []byte) []byte {
 	answer, n := m.Machine.Apply(command), m.narrator
 	key := string(command) + string(answer)
@@ -59,8 +60,8 @@ func (m watchedMachine) Apply(command []byte) []byte {
 	return answer
 }
 
-// order sorts boxes as they were declared. It is negative for what a Walker has declared for itself,
-// which the picture leaves out.
+// order returns the index of the named object's declaration, which determines the order of the
+// boxes. It returns -1 for objects that a Walker declared for its own use, which the diagram omits.
 func (n *narrator) order(name string) int {
 	return slices.IndexFunc(n.Declarations, func(d mq.Command) bool {
 		queue, _ := d.(mq.DeclareQueue)
@@ -70,7 +71,7 @@ func (n *narrator) order(name string) int {
 	})
 }
 
-// showTopology shows the exchanges, queues and partitions, with their links.
+// showTopology draws the exchanges, queues and partitions, and the links between them.
 func (n *narrator) showTopology() {
 	var parts []picture.Part
 	for _, x := range n.state.Exchanges {
@@ -112,7 +113,8 @@ func (n *narrator) showTopology() {
 	n.board.Show("topology", parts...)
 }
 
-// settlementOf returns the leases that a command settles.
+// settlementOf returns the queue, consumer and leases of a command that acknowledges, returns,
+// rejects or extends leases. It returns zero values for other commands.
 func settlementOf(c mq.Command) (queue string, consumer mq.ConsumerID, leases []mq.Lease) {
 	switch c := c.(type) {
 	case mq.Acknowledge:
@@ -127,7 +129,7 @@ func settlementOf(c mq.Command) (queue string, consumer mq.ConsumerID, leases []
 	return "", 0, nil
 }
 
-// acceptedOf returns a command, or those of a batch, unless they were refused.
+// acceptedOf returns the commands in c that the service accepted, flattening any batches.
 func acceptedOf(c mq.Command, answer []byte) (all []mq.Command) {
 	switch c := c.(type) {
 	case mq.Fenced:
@@ -147,7 +149,8 @@ func acceptedOf(c mq.Command, answer []byte) (all []mq.Command) {
 	return all
 }
 
-// holderName names the holder of a lease. Only those of a Gateway are not the numbers of clients.
+// holderName returns the display name of a lease holder. A consumer ID is a client number, unless
+// it belongs to a Gateway.
 func (n *narrator) holderName(id uint64) string {
 	if id > uint64(len(n.Loads)) {
 		return "Gateway"
@@ -159,7 +162,7 @@ func itemID(queue string, place uint64) string { return fmt.Sprint(queue, " at "
 
 func bodyOf(m mqview.Message) string { return label(m.Body.Slice(0, min(m.Body.Len(), 12)).Bytes()) }
 
-// messagesOf returns a function that finds the messages of a queue.
+// messagesOf returns a function that looks up a message in the given queue by its position.
 func messagesOf(s mqview.State, queue string) func(place uint64) (mqview.Message, bool) {
 	var all []mqview.Message
 	if i := slices.IndexFunc(s.Queues, func(q mqview.Queue) bool { return q.Name == queue }); i >= 0 {
@@ -173,7 +176,8 @@ func messagesOf(s mqview.State, queue string) func(place uint64) (mqview.Message
 	}
 }
 
-// changed tells the differences between two states, one message at a time. The command explains them.
+// changed narrates the differences between the previous state and now, one message at a time. It
+// uses command c to explain each change.
 func (n *narrator) changed(c mq.Command, answer []byte, now mqview.State) {
 	now.Exchanges = slices.DeleteFunc(now.Exchanges, func(x mqview.Exchange) bool { return n.order(x.Name) < 0 })
 	now.Queues = slices.DeleteFunc(now.Queues, func(q mqview.Queue) bool { return n.order(q.Name) < 0 })
@@ -211,7 +215,8 @@ func (n *narrator) changed(c mq.Command, answer []byte, now mqview.State) {
 	n.narrateCommand(c, answer)
 }
 
-// logStep tells the effects of a command that no message in a queue shows.
+// narrateCommand narrates the effects of a command that are not visible as changes to the queued
+// messages.
 func (n *narrator) narrateCommand(c mq.Command, answer []byte) {
 	if queue, consumer, leases := settlementOf(c); isRejected(answer) && len(leases) > 0 {
 		name, message := n.holderName(uint64(consumer)), n.leases[itemID(queue, leases[0].Message)].Message
@@ -247,18 +252,19 @@ func (n *narrator) narrateCommand(c mq.Command, answer []byte) {
 	}
 }
 
-// showMessage shows a message in its queue, and remembers it for the steps of clients.
+// showMessage draws a message in its queue, and saves the item so that later client events can
+// refer to it.
 func (n *narrator) showMessage(queue string, m mqview.Message, since, until time.Duration) {
 	item := picture.Item{Box: queueBox(queue), Message: bodyOf(m), Place: int64(m.Place), Count: int(m.Deliveries), Since: since, Until: until}
 	n.leases[itemID(queue, m.Place)] = item
 	n.board.Show(itemID(queue, m.Place), item)
 }
 
-// ended tells why a message has lost its lease, or has left its queue.
+// ended narrates why a message's lease ended, or why the message left its queue.
 func (n *narrator) ended(accepted []mq.Command, queue string, m mqview.Message, stays bool) {
 	box, message, holder := queueBox(queue), bodyOf(m), n.holderName(m.Holder)
 	var settled mq.Command
-	taken := false // by a receive without a lease
+	taken := false // removed by a receive that takes no lease
 	for _, c := range accepted {
 		if of, _, leases := settlementOf(c); of == queue && slices.Contains(leases, mq.Lease{Message: m.Place, Attempt: m.Deliveries}) {
 			settled = c
@@ -295,7 +301,7 @@ func (n *narrator) ended(accepted []mq.Command, queue string, m mqview.Message, 
 	}
 }
 
-// stored tells how a message has come into a queue.
+// stored narrates how a message arrived in a queue.
 func (n *narrator) stored(c mq.Command, queue string, m mqview.Message) {
 	box, message := queueBox(queue), bodyOf(m)
 	n.showMessage(queue, m, 0, 0)
@@ -310,13 +316,14 @@ func (n *narrator) stored(c mq.Command, queue string, m mqview.Message) {
 	}
 }
 
-// leaseDrift is how far the end of a lease may move before the picture shows it. It moves a little
-// with each command, and by the length of an election.
+// leaseDrift is how far a lease's expiry time may shift before the diagram is updated. In virtual
+// time, the expiry shifts slightly with each command, and each election postpones it by the
+// election's duration.
 const leaseDrift = 50 * time.Millisecond
 
 func seconds(d time.Duration) string { return fmt.Sprint(d.Round(time.Millisecond).Seconds(), " s") }
 
-// leased shows a lease in the time of the run.
+// leased draws a lease, converting its times from the service's clock to virtual time.
 func (n *narrator) leased(queue string, m, old mqview.Message) {
 	shift := n.board.Now() - n.state.Now
 	same := old.Leased && old.Deliveries == m.Deliveries
@@ -336,7 +343,7 @@ func (n *narrator) leased(queue string, m, old mqview.Message) {
 	}
 }
 
-// logChanged tells of new records, assignments and committed offsets.
+// logChanged narrates a log's new records, partition assignments and committed offsets.
 func (n *narrator) logChanged(old, l mqview.Log) {
 	for i, p := range l.Partitions {
 		box, offset := partitionBox(l.Name, uint32(i)), p.Start

@@ -13,9 +13,9 @@ import (
 	"quorumlab/sim"
 )
 
-// The machines of the playground are the producer C1 and the consumers up to lastConsumer. One more
-// for each queue empties it when the playground closes, because only then can the checks know what
-// is lost.
+// lastConsumer is the number of the last client that the user controls. C1 is the producer, and the
+// others are consumers. Each queue also has an extra consumer that drains it when the playground
+// closes, because lost messages can only be detected once the queues are empty.
 const lastConsumer = 5
 
 const (
@@ -40,24 +40,24 @@ var (
 	loseVerb   = &picture.Verb{Name: "lose-ack", Label: "Lose an acknowledgement", Rank: 4}
 	rejectVerb = &picture.Verb{Name: "reject", Label: "Reject a message"}
 
-	// With a single queue, there is nothing to choose.
+	// The sandbox has a single queue, so its actions take no arguments.
 	publishOrderVerb  = &picture.Verb{Name: publishVerb.Name, Label: publishVerb.Label, Rank: publishVerb.Rank}
 	consumeOrdersVerb = &picture.Verb{Name: consumeVerb.Name, Label: consumeVerb.Label, Rank: consumeVerb.Rank}
 )
 
-// playgroundPlan is what a playground has.
+// playgroundPlan specifies a playground's declarations and the actions available to the user.
 type playgroundPlan struct {
 	declarations  []mq.Command
 	queueNames    []string
-	destinations  []mq.Publish // to which the producer has a link
+	destinations  []mq.Publish // destinations that the diagram links to the producer
 	producerVerbs []*picture.Verb
 	consumerVerbs []*picture.Verb
 	addConsumer   *picture.Verb
 	invitation    string
 }
 
-// Sandbox returns the workload of the scenario queue-sandbox, the number of its clients, and what a
-// user can make them do. It has one queue, and no exchange.
+// Sandbox returns the workload for the queue-sandbox scenario, the number of clients, and the
+// actions that a user can trigger on them. The sandbox has one queue and no exchanges.
 func Sandbox() (workload.Workload, int, picture.Verbs) {
 	return playgroundPlan{
 		declarations: []mq.Command{
@@ -72,8 +72,8 @@ func Sandbox() (workload.Workload, int, picture.Verbs) {
 	}.workload()
 }
 
-// Playground returns the workload of the scenario queue-playground, the number of its clients, and
-// what a user can make them do.
+// Playground returns the workload for the queue-playground scenario, the number of clients, and the
+// actions that a user can trigger on them.
 func Playground() (workload.Workload, int, picture.Verbs) {
 	options := mq.QueueOptions{Lease: playgroundLease, DeliveryLimit: 3, DeadLetters: "dead"}
 	declarations := []mq.Command{
@@ -110,17 +110,17 @@ func (plan playgroundPlan) workload() (workload.Workload, int, picture.Verbs) {
 	return w, lastConsumer + len(plan.queueNames), verbs
 }
 
-// playground is the driver of clients that do what a user says. What they have been told survives
-// their crashes.
+// playground is a driver whose clients are controlled interactively. It stores the user's
+// instructions, so that they survive client crashes.
 type playground struct {
 	*driver
 	plan      playgroundPlan
 	verbs     picture.Verbs
-	commands  []mq.Command // that the producer has to send
-	bindings  []mq.Command // that the user has added
+	commands  []mq.Command // commands that the producer has yet to send
+	bindings  []mq.Command // bindings added by the user
 	published int
-	queues    map[int]string        // of each consumer
-	next      map[int]*picture.Verb // what happens instead of a consumer's next acknowledgement
+	queues    map[int]string        // queue that each consumer reads from
+	next      map[int]*picture.Verb // action that replaces each consumer's next acknowledgement
 }
 
 // Client implements workload.Driver.
@@ -137,7 +137,7 @@ func (p *playground) Client(number int, _ workload.Load) node.Factory {
 	}
 }
 
-// actor is a client that gets each sim.Action for it.
+// actor wraps a client so that it receives the sim.Action faults addressed to it.
 type actor struct{ node.Handler }
 
 func (actor) TakesActions() {}
@@ -183,14 +183,14 @@ func offersOf(id node.ID, verbs []*picture.Verb) (offers []picture.Part) {
 	return offers
 }
 
-// playgroundProducer sends the user's commands, one after the other.
+// playgroundProducer sends the user's commands one at a time.
 type playgroundProducer struct {
 	workload.Idle
 	*playground
 	env     node.Env
 	setup   *setup
 	session *mq.Session
-	ticking bool // the current command only makes time pass
+	ticking bool // the pending command serves only to advance the service's clock
 }
 
 func (p *playgroundProducer) Start() { p.setup.begin() }
@@ -240,7 +240,8 @@ func (p *playgroundProducer) Timeout(t node.Timer) {
 	case t == requestTimer:
 		p.session.Timeout()
 	case !p.session.Busy() && !p.draining():
-		// A lease ends with the first command after its time, and no consumer may be left to send one.
+		// The service expires a lease only when it applies a command after the deadline. All
+		// consumers may be down, so the producer periodically sends a harmless command.
 		p.ticking = true
 		p.session.Ask(p.Declarations[0])
 	}
@@ -252,7 +253,7 @@ type playgroundConsumer struct {
 	*playground
 	env      node.Env
 	number   int
-	consumer *mq.Consumer // nil until it has a queue
+	consumer *mq.Consumer // nil until the user assigns a queue
 	job      mq.Delivery
 	began    time.Duration
 }
@@ -313,7 +314,7 @@ func (c *playgroundConsumer) Timeout(t node.Timer) {
 	}
 }
 
-// finish settles the message. As in AMQP, a lost acknowledgement is not sent again.
+// finish settles the current message. As in AMQP, a lost acknowledgement is not retransmitted.
 func (c *playgroundConsumer) finish() {
 	name, queue, value, instead := sim.Name(c.env.ID()), c.queues[c.number], string(c.job.Body), c.next[c.number]
 	delete(c.next, c.number)

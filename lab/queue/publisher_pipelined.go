@@ -10,13 +10,13 @@ import (
 	"quorumlab/scenarios/mqjudge"
 )
 
-// pipelinedPublisher sends each message when it is made, so it keeps its rate at any latency. The number of
-// its outbox is that of the oldest message.
+// pipelinedPublisher sends each message as soon as it is created, so its rate does not depend on
+// latency. Its outbox.number holds the sequence number of the oldest unconfirmed message.
 type pipelinedPublisher struct {
 	*publisher
 	channel *channel.Client
-	ready   bool          // it knows its next number
-	readyAt time.Duration // when it had made its declarations
+	ready   bool          // the next sequence number is known
+	readyAt time.Duration // when the declarations completed
 }
 
 func newPipelinedPublisher(p *publisher, open openChannel) node.Handler {
@@ -26,8 +26,8 @@ func newPipelinedPublisher(p *publisher, open openChannel) node.Handler {
 	return flushing{piped, piped.channel}
 }
 
-// resume finds out which numbers are used. The question also closes the channel from before a crash, so the
-// answer is final.
+// resume queries the service for the producer's highest sequence number. The query also closes any
+// channel left over from before a crash, so no older publish can change the result.
 func (p *pipelinedPublisher) resume() {
 	p.readyAt = p.driver.Now()
 	p.ready = p.Producer == 0
@@ -57,11 +57,11 @@ func (p *pipelinedPublisher) Timeout(t node.Timer) {
 	p.sendNew()
 }
 
-// awaitsStart reports whether it is too early for the first message, because the publisher or its consumers are
-// not connected yet. In a slow network that takes seconds. Messages would pile up meanwhile, and would then
-// count as throughput and latency.
+// awaitsStart reports whether the first message should be delayed because the publisher or its
+// consumers have not connected yet. Connecting takes seconds on a slow network, and the backlog
+// that would build up meanwhile would distort the measured throughput and latency.
 func (p *pipelinedPublisher) awaitsStart() bool {
-	const formingTries = 6 // the consumers have had enough time then, so a fault is in their way
+	const formingTries = 6 // after this many timeouts, assume that a fault is blocking the consumers
 	d := p.driver
 	if p.outbox.made > 0 || p.load.Calls != nil || !p.Spread && d.channels.FixedClients {
 		return false
@@ -69,7 +69,8 @@ func (p *pipelinedPublisher) awaitsStart() bool {
 	return !p.ready || d.Now() < p.readyAt+formingTries*d.TryTimeout && p.hasUnreadyConsumer()
 }
 
-// hasUnreadyConsumer reports whether a consumer of the publisher's messages has never been ready for them.
+// hasUnreadyConsumer reports whether any consumer of this publisher's messages has not yet started
+// consuming.
 func (p *pipelinedPublisher) hasUnreadyConsumer() bool {
 	d := p.driver
 	for i, load := range d.Loads[:min(len(d.Loads), len(d.Roles))] {
@@ -98,7 +99,7 @@ func (p *pipelinedPublisher) sendNew() {
 	p.outbox.sent = max(p.outbox.sent, p.submitted)
 }
 
-// command returns the command for a message of the outbox.
+// command returns the command that publishes the outbox message at the given index.
 func (p *pipelinedPublisher) command(place int) mq.Command {
 	body := p.outbox.messages[place]
 	if p.Log != "" {
@@ -110,7 +111,8 @@ func (p *pipelinedPublisher) command(place int) mq.Command {
 	}
 }
 
-// partitionOf gives a message the same partition after a crash.
+// partitionOf returns the partition for a message. The result depends only on the seed and the
+// body, so a message that is resent after a crash goes to the same partition.
 func (p *pipelinedPublisher) partitionOf(body []byte) uint32 {
 	if !p.Spread {
 		return p.Partition
@@ -142,7 +144,7 @@ func (p *pipelinedPublisher) answered(command mq.Command, answer []byte) {
 	}
 }
 
-// finish handles the answer for the oldest message.
+// finish handles the response to the oldest unconfirmed message.
 func (p *pipelinedPublisher) finish(c mq.Confirmation, err error) {
 	number, messages := p.numberOf(0), p.outbox.messages[:1:1]
 	if err == nil {
@@ -151,7 +153,7 @@ func (p *pipelinedPublisher) finish(c mq.Confirmation, err error) {
 		p.driver.record.Tell(p.number, mqjudge.Refused{Number: number, Messages: messages, Code: mqjudge.CodeOf(err)})
 	}
 	if err != nil && !errors.Is(err, mq.ErrUnroutable) && !errors.Is(err, mq.ErrQueueFull) {
-		p.channel.Close() // the service has lost the declarations, or the numbers in use
+		p.channel.Close() // the service has lost the declarations or the producer's sequence numbers
 		p.env.Exit(err)
 		return
 	}

@@ -9,14 +9,15 @@ import (
 	"quorumlab/node"
 )
 
-// pushConsumer is like an mq.Consumer, but the leader pushes its messages. With each settlement it grants
-// credit for another message, so it never holds more than its prefetch.
+// pushConsumer is like mq.Consumer, but receives messages pushed by the leader instead of polling.
+// It grants credit for one more message each time it releases a message, so it never exceeds its
+// prefetch count.
 type pushConsumer struct {
 	config  mq.ConsumerConfig
 	events  mq.ConsumerEvents
 	channel *channel.Client
-	memory  []uint64        // the messages that were acknowledged last, oldest first
-	asked   []mq.Settlement // of the commands without an answer
+	memory  []uint64        // recently acknowledged messages, oldest first
+	asked   []mq.Settlement // kind of each settlement that is awaiting a response
 }
 
 func newPushReceiver(r *receiver, open openChannel) node.Handler {

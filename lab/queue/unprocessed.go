@@ -7,8 +7,9 @@ import (
 	"quorumlab/sim"
 )
 
-// unprocessed returns the messages without a lease that consumers have received and not processed. Their queue
-// has forgotten them, so only the consumers know whether they are still held, or were lost in a crash.
+// unprocessed returns the at-most-once messages that consumers have received but not processed. The
+// queue has already removed these messages, so only the consumers' state shows whether they are
+// still held or were lost in a crash.
 func (d *driver) unprocessed(faults sim.Schedule) (held, lost []mqjudge.Work) {
 	latest := make(map[int]*receiver)
 	for _, r := range d.withoutLeases {
@@ -36,7 +37,8 @@ func (d *driver) unprocessed(faults sim.Schedule) (held, lost []mqjudge.Work) {
 	return held, lost
 }
 
-// worksWithoutLease reports whether a consumer is still working on a message that its queue has forgotten.
+// worksWithoutLease reports whether any consumer is still processing an at-most-once message, which
+// its queue has already removed.
 func (d *driver) worksWithoutLease() bool {
 	return slices.ContainsFunc(d.withoutLeases, func(r *receiver) bool { return len(r.jobs) > 0 && r.wakesAt >= d.Now() })
 }

@@ -8,18 +8,18 @@ import (
 	"quorumlab/mq"
 )
 
-// walk draws random commands that refer to earlier ones. Their results depend only on the commands,
-// not on time: leases are long, and messages don't expire.
+// walk generates a random sequence of commands, which may refer to the results of earlier commands.
+// Leases are long and messages do not expire, so the results do not depend on timing.
 type walk struct {
 	rand      *rand.Rand
-	prefix    string // of all names
-	bodyCount int    // messages so far
+	prefix    string // prefix of the names of all queues, logs and exchanges
+	bodyCount int    // number of message bodies generated
 
-	begun    int          // number of initial declarations that were sent
-	producer mq.Number    // the last number that was used
-	numbered []mq.Command // commands that were applied under a number
+	begun    int          // number of initial declarations sent
+	producer mq.Number    // last sequence number used
+	numbered []mq.Command // applied commands that had a sequence number
 	leases   []walkedLease
-	member   mq.Heartbeat // of the member that joined last
+	member   mq.Heartbeat // heartbeat for the member that joined most recently
 }
 
 // walkedLease is a lease that a Receive returned.
@@ -30,13 +30,13 @@ type walkedLease struct {
 }
 
 func newWalk(r *rand.Rand, number int) *walk {
-	incarnation := r.Uint64() | 1<<63 // other roles use smaller producer IDs
+	incarnation := r.Uint64() | 1<<63 // set the top bit, because other roles use smaller producer IDs
 	return &walk{rand: r, prefix: fmt.Sprintf("walk.%d.%x.", number, incarnation), producer: mq.Number{Producer: mq.ProducerID(incarnation)}}
 }
 
 func (w *walk) one(names ...string) string { return w.prefix + pick(w.rand, names...) }
 
-// chance returns true once in n times, on average.
+// chance returns true with probability 1/n.
 func (w *walk) chance(n int) bool { return w.rand.IntN(n) == 0 }
 
 func (w *walk) consumer() mq.ConsumerID { return mq.ConsumerID(1 + w.rand.IntN(2)) }
@@ -60,14 +60,16 @@ func (w *walk) options() mq.QueueOptions {
 	}
 }
 
-// deadLetterOptions returns options of the dead-letter queue, which may drop messages too.
+// deadLetterOptions returns random options for the dead-letter queue, which may itself drop
+// messages.
 func (w *walk) deadLetterOptions() mq.QueueOptions {
 	return mq.QueueOptions{
 		Lease: mq.MaxLease / 2, MaxLength: pick(w.rand, uint64(0), 0, 2), Overflow: pick(w.rand, mq.DropHead, mq.RejectPublish),
 	}
 }
 
-// chained returns options of a queue whose dead letters may go to another queue with dead letters.
+// chained returns random options for a queue whose dead-letter queue may in turn have a dead-letter
+// queue.
 func (w *walk) chained() mq.QueueOptions {
 	o := w.options()
 	if w.chance(4) {
@@ -80,7 +82,7 @@ func (w *walk) bodies() (all [][]byte) {
 	for range 1 + w.rand.IntN(3) {
 		w.bodyCount++
 		body := fmt.Appendf(nil, "%d", w.bodyCount)
-		if w.chance(20) { // a length that needs two bytes
+		if w.chance(20) { // long enough to need a two-byte length prefix
 			body = fmt.Appendf(nil, "%0200d", w.bodyCount)
 		}
 		all = append(all, body)
@@ -88,13 +90,14 @@ func (w *walk) bodies() (all [][]byte) {
 	return all
 }
 
-// number returns the next number of the producer, sometimes none, and sometimes a wrong one.
+// number usually returns the producer's next sequence number, but sometimes returns no number or an
+// incorrect number.
 func (w *walk) number() mq.Number {
 	n := w.producer
 	switch w.rand.IntN(10) {
 	case 0, 1:
 		return mq.Number{}
-	case 2: // the number of an earlier command
+	case 2: // reuse the previous sequence number
 	case 3:
 		n.Sequence += 2
 	default:
@@ -103,7 +106,7 @@ func (w *walk) number() mq.Number {
 	return n
 }
 
-// next draws a command.
+// next returns a random command.
 func (w *walk) next() mq.Command {
 	declarations := []mq.Command{
 		mq.DeclareQueue{Queue: w.prefix + "dead", Options: w.deadLetterOptions()},
@@ -118,7 +121,7 @@ func (w *walk) next() mq.Command {
 		w.begun++
 		return declarations[w.begun-1]
 	}
-	if w.chance(12) { // declare again what may have been deleted
+	if w.chance(12) { // redeclare an object, in case it was deleted
 		return declarations[w.rand.IntN(len(declarations))]
 	}
 	if w.chance(16) {
@@ -133,7 +136,7 @@ func (w *walk) next() mq.Command {
 	return w.ofQueues()
 }
 
-// bad draws a command that is always refused and changes nothing.
+// bad returns a random invalid command, which the service must reject without changing its state.
 func (w *walk) bad() mq.Command {
 	return pick[mq.Command](w.rand,
 		mq.Publish{Key: w.prefix + "l", Messages: w.bodies()},
@@ -157,7 +160,7 @@ func (w *walk) ofQueues() mq.Command {
 	case 0, 1, 2:
 		return mq.Publish{Key: w.queue(), Number: w.number(), Messages: w.bodies()}
 	case 3:
-		if n := len(w.numbered); n > 0 { // repeat a command, as if its answer was lost
+		if n := len(w.numbered); n > 0 { // resend a command, as if its response had been lost
 			return w.numbered[max(0, n-1-w.rand.IntN(20))]
 		}
 		return mq.DescribeProducer{Producer: w.producer.Producer}
@@ -177,7 +180,8 @@ func (w *walk) ofQueues() mq.Command {
 	return w.ofLeases()
 }
 
-// ofLeases draws a command about one or two leases, most of which are valid.
+// ofLeases returns a random command that settles or extends one or two leases. The leases are
+// usually valid.
 func (w *walk) ofLeases() mq.Command {
 	if len(w.leases) == 0 {
 		return mq.Statistics{Queue: w.queue()}
@@ -255,11 +259,12 @@ func (w *walk) ofLogs() mq.Command {
 	return mq.DescribeGroup{Log: log, Group: pick(w.rand, "g", "h")}
 }
 
-// learn remembers what later commands can refer to.
+// learn extracts the leases, generations and sequence numbers from a response, for use in later
+// commands.
 func (w *walk) learn(c mq.Command, answer []byte) {
 	switch c := c.(type) {
 	case mq.ReceiveWithin:
-		received, _ := c.Result(answer) // nothing if it was refused
+		received, _ := c.Result(answer) // empty if the command was rejected
 		w.learnLeases(c.Receive, received)
 	case mq.Receive:
 		received, _ := c.Result(answer)

@@ -9,8 +9,8 @@ import (
 	"quorumlab/mq/table"
 )
 
-// extendedWalk adds to a walk what only the servers for AMQP and MQTT use. No timeout is short enough
-// to pass during a run.
+// extendedWalk extends walk with the commands that only the AMQP and MQTT servers use. All of its
+// timeouts are too long to expire during a run.
 type extendedWalk struct {
 	*walk
 	long    bool // see Walker.LongMessages
@@ -25,7 +25,8 @@ func (w *extendedWalk) single() mq.Command {
 		return w.ofBoundedMemory()
 	}
 	if w.chance(3) {
-		// Whether a lease may be extended that far depends on time, and so would the rest of a batch.
+		// Skip extensions to MaxLease. Whether they succeed depends on timing, and so would the
+		// results of the rest of a batch.
 		c := w.walk.next()
 		if extend, ok := c.(mq.Extend); !ok || extend.Timeout < mq.MaxLease {
 			return c
@@ -69,12 +70,13 @@ func (w *extendedWalk) single() mq.Command {
 	)
 }
 
-// ofBoundedMemory draws a command that limits its answer, or that shares a value among messages.
+// ofBoundedMemory returns a random command that limits the size of its response, or that shares a
+// stored value between messages.
 func (w *extendedWalk) ofBoundedMemory() mq.Command {
 	queue := w.one("q", "s", "t")
 	name := w.one("v/a", "v/b")
 	head := []byte(pick(w.rand, "new\x00", "new\x00", "old\x00"))
-	maxBytes := pick(w.rand, 0, mq.MaxAnswerBytes) // the reference knows nothing in between
+	maxBytes := pick(w.rand, 0, mq.MaxAnswerBytes) // the reference model supports only these two limits
 	return pick[mq.Command](w.rand,
 		mq.SetValue{Name: name, Value: slices.Concat(head, w.messages()[0])},
 		mq.FindHeads{FindValues: mq.FindValues{Filter: w.one("v/#", "v/+")}, Bytes: maxBytes},
@@ -92,8 +94,9 @@ func (w *extendedWalk) servedOptions(owner mq.ConsumerID) mq.QueueOptions {
 	}
 }
 
-// messages returns bodies. The queue stores one of 32 KiB or more apart from the others, and
-// doesn't copy one of more than 256 bytes into a snapshot.
+// messages returns random message bodies. Their sizes exercise two special cases: the queue stores
+// bodies of at least 32 KiB separately, and does not copy bodies of more than 256 bytes into
+// snapshots.
 func (w *extendedWalk) messages() [][]byte {
 	all := w.bodies()
 	if length := pick(w.rand, 0, 0, 300, 32<<10); length < 1<<10 || w.long {
@@ -102,7 +105,7 @@ func (w *extendedWalk) messages() [][]byte {
 	return all
 }
 
-// properties returns AMQP properties with nothing but headers.
+// properties returns encoded AMQP properties that contain only headers.
 func (w *extendedWalk) properties() []byte { return w.headers([]byte{0x20, 0}) }
 
 func (w *extendedWalk) headers(before []byte) []byte {

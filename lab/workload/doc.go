@@ -1,19 +1,22 @@
-// Package workload is the contract between package lab and a service that has its own clients and
-// its own checker.
+// Package workload defines the interface between package lab and a service that provides its own
+// clients and checker.
 //
-// A service implements [Driver], which makes the clients of a run and checks what they saw:
+// The service implements [Driver], which creates the clients for a run and checks the history that
+// they observe:
 //
 //	lab.Test(t, lab.Scenario{
 //		Server:   tickets.NewServer,
 //		Workload: lab.Workload{Name: "tickets", Driver: newDriver},
 //	})
 //
-// It then gets the swarm, shrinking and the player. A service can be in any module: see
-// examples/tickets. Package lab/queue is a large example.
+// The service can then be used with the swarm, shrinking and the player. It can be in any module.
+// See examples/tickets for a small example, and package lab/queue for a large one.
 //
-//	when a client calls                [Load.Next]
-//	recording what clients saw         [Recorder]
-//	the result of the check            [Findings]
-//	reading the final state            [Auditor]
-//	servers that depend on the driver  [Service]
+// A driver typically uses the following:
+//
+//   - [Load.Next], to schedule each client's operations
+//   - [Recorder], to record the history
+//   - [Findings], to report the result of the check
+//   - [Auditor], to read the final state
+//   - [Service], to create servers that depend on the driver
 package workload

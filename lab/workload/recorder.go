@@ -7,8 +7,8 @@ import (
 	"quorumlab/linearizability"
 )
 
-// Recorder records the operations of all clients of a run. It numbers calls and returns in the order
-// in which they happen, because two events may have the same virtual time.
+// Recorder records the operations of all clients in a run. It orders invocations and responses with
+// a logical clock, because two events may have the same virtual time.
 type Recorder struct {
 	now        func() time.Duration
 	clock      int64
@@ -18,9 +18,9 @@ type Recorder struct {
 // NewRecorder returns a recorder for a run.
 func NewRecorder(ctx Context) *Recorder { return &Recorder{now: ctx.Now} }
 
-// Call records that a client machine calls an operation now. The number is that of its [Call], or
-// zero if it follows from another operation. The caller may set other fields, such as Key. The
-// outcome is unknown until [Recorder.Return].
+// Call records that a client machine is invoking an operation. The number argument is the Number of
+// the operation's [Call], or zero for a follow-up to another operation. The caller may set other
+// fields of the result, such as Key. The outcome is unknown until [Recorder.Return] is called.
 func (r *Recorder) Call(machine, number int, input linearizability.Input) *Operation {
 	r.clock++
 	o := &Operation{Called: r.now(), Made: r.now(), Machine: machine, Number: number}
@@ -32,7 +32,7 @@ func (r *Recorder) Call(machine, number int, input linearizability.Input) *Opera
 	return o
 }
 
-// Return records that an operation ends now.
+// Return records that o has just completed with the given outcome and output.
 func (r *Recorder) Return(o *Operation, outcome linearizability.Outcome, output any) {
 	r.clock++
 	o.Return = r.clock
@@ -41,15 +41,17 @@ func (r *Recorder) Return(o *Operation, outcome linearizability.Outcome, output 
 	o.Output = output
 }
 
-// clientStep separates the clients of one machine in a history. It is more than a run has machines.
+// clientStep is the spacing between the history client IDs that belong to one machine. It must
+// exceed the number of machines in a run.
 const clientStep = 1000
 
-// Operations returns the history so far. Checkers need clients with one operation at a time, so a
-// machine counts as several clients if its operations overlap or have unknown outcomes.
+// Operations returns the history recorded so far. The checkers require each client to have at most
+// one pending operation, so a machine is split into multiple clients if its operations overlap or
+// have unknown outcomes.
 func (r *Recorder) Operations() []Operation {
 	var all []Operation
-	latest := make(map[int][]Operation) // by machine: the last operation of each client that may call again
-	clients := make(map[int]int)        // by machine
+	latest := make(map[int][]Operation) // for each machine, the last operation of each client ID that can be reused
+	clients := make(map[int]int)        // number of client IDs allocated to each machine
 	for _, recorded := range r.operations {
 		o, m := *recorded, recorded.Machine
 		if i := slices.IndexFunc(latest[m], func(last Operation) bool { return last.Return < o.Call }); i >= 0 {

@@ -10,8 +10,8 @@ import (
 	"quorumlab/mq/reference"
 )
 
-// intendedCommands checks that clients ask for what they intended, and for what they were configured for.
-// The other rules only see what is sent.
+// intendedCommands checks that the commands that clients sent match both their recorded intent and
+// their configuration. The other rules see only the commands that were actually sent.
 func (ck checker) intendedCommands() {
 	for _, a := range ck.Transcript.Asked {
 		if a.Meant != "" && a.Meant != reference.Text(a.Command) {
@@ -29,14 +29,16 @@ func (ck checker) intendedCommands() {
 	}
 }
 
-// isByHandler reports whether a command publishes a message of a consumer's handler, which uses no producer.
+// isByHandler reports whether a publishes a message on behalf of a consumer's handler. Handlers
+// publish directly, without using mq.Producer.
 func (ck checker) isByHandler(a Asked) bool {
 	c, publishes := a.Command.(mq.Publish)
 	return publishes && len(c.Messages) == 1 && ck.Transcript.Made[string(c.Messages[0])].ByHandler
 }
 
-// planOf returns the constant part of a producer's or consumer's command. For other commands it
-// returns the client's configuration.
+// planOf strips the fields that vary between requests from a producer or consumer command, so that
+// the result can be compared with plan, the client's configured command. For other commands, it
+// returns plan.
 func planOf(c, plan mq.Command) mq.Command {
 	switch c := c.(type) {
 	case mq.Publish:
@@ -47,7 +49,7 @@ func planOf(c, plan mq.Command) mq.Command {
 		for i := range records {
 			records[i].Body = nil
 		}
-		if planned, _ := plan.(mq.Append); planned.Partition == mq.MaxPartitions { // any
+		if planned, _ := plan.(mq.Append); planned.Partition == mq.MaxPartitions { // wildcard partition
 			c.Partition = planned.Partition
 		}
 		c.Number.Sequence = 0
@@ -71,18 +73,19 @@ func planOf(c, plan mq.Command) mq.Command {
 	return plan
 }
 
-// settledFor returns the configured command of a consumer whose lease another client may settle.
+// settledFor returns plan with its queue and consumer replaced by those of a settlement. The result
+// equals plan only if the client settled its own lease.
 func settledFor(queue string, consumer mq.ConsumerID, plan mq.Command) mq.Command {
 	receive, _ := plan.(mq.Receive)
 	receive.Queue, receive.Consumer = queue, consumer
 	return receive
 }
 
-// sentAsGiven checks that producers send their messages in order, and stop once they know that a
-// message is stored.
+// sentAsGiven checks that producers send only the application's messages, send them in order, and
+// stop resending a message once it is confirmed.
 func (ck checker) sentAsGiven() {
-	stored := make(map[string]int64) // since when the producer knew
-	last := make(map[int]Making)     // the last message that each client sent for the first time
+	stored := make(map[string]int64) // when each message was confirmed; zero if it was only sent
+	last := make(map[int]Making)     // each client's most recent new message
 	for _, a := range ck.Transcript.Asked {
 		if _, made := ck.Plans[a.Machine]; !made {
 			continue
@@ -114,10 +117,10 @@ func (ck checker) sentAsGiven() {
 	}
 }
 
-// polling checks that consumers ask an empty queue again in time. They use their own clocks, so
-// the limit is twice that time.
+// polling checks that consumers poll an empty queue often enough. Consumers measure the interval
+// with their own clocks, so the check allows twice the configured maximum.
 func (ck checker) polling() {
-	empty := make(map[int]time.Duration) // by session: when the queue was reported empty
+	empty := make(map[int]time.Duration) // when each session last found the queue empty
 	for _, a := range ck.Transcript.Asked {
 		c, receives := a.Command.(mq.Receive)
 		maxPoll := ck.PollMax[a.Machine]

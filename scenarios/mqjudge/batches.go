@@ -6,7 +6,7 @@ import (
 	"quorumlab/mq"
 )
 
-// batchIn returns the commands that an mq.Batch or mq.Fenced carries.
+// batchIn returns the batch in c, if c is an mq.Batch or mq.Fenced.
 func batchIn(c mq.Command) (b mq.Batch, ok bool) {
 	if fenced, ok := c.(mq.Fenced); ok {
 		return fenced.Batch, true
@@ -15,14 +15,15 @@ func batchIn(c mq.Command) (b mq.Batch, ok bool) {
 	return b, ok
 }
 
-// parts returns a command, and after it those in its batch that may have been applied.
+// parts returns a itself, followed, if it is a batch, by each command in the batch that may have
+// been applied.
 func (a Asked) parts() []Asked {
 	all := []Asked{a}
 	batch, _ := batchIn(a.Command)
 	commands := batch.Commands()
 	answers := make([][]byte, len(commands))
 	if a.End != 0 {
-		answers, _ = batch.Result(a.Answer) // none if it was refused
+		answers, _ = batch.Result(a.Answer) // empty if the batch was rejected
 	}
 	for i, answer := range answers {
 		a.Command = commands[i]
@@ -35,8 +36,9 @@ func (a Asked) parts() []Asked {
 	return all
 }
 
-// unbatch lets the rules see each command of a batch as if its client had sent it alone, right after
-// the one before it and without waiting for an answer. Walkers are checked with whole batches.
+// unbatch expands each batch in the transcript, so that the rules see its commands as if the client
+// had sent them individually in a pipeline. The batches of walkers are not expanded, because they
+// are checked as a whole.
 func (ev *Evidence) unbatch() {
 	parts, stride := make([][]Asked, len(ev.Transcript.Asked)), 1
 	for i, a := range ev.Transcript.Asked {
@@ -65,7 +67,8 @@ func (ev *Evidence) unbatch() {
 	ev.Transcript = &t
 }
 
-// batches checks that all commands of a batch are answered, and fenced ones up to the first refusal.
+// batches checks that each command in a batch has a response. A fenced batch must stop after its
+// first rejected command.
 func (ck checker) batches() {
 	for a := range ck.shared() {
 		batch, ok := batchIn(a.Command)

@@ -7,28 +7,30 @@ import (
 	"quorumlab/mq"
 )
 
-// Channel records a connection on which a client sends commands without waiting for answers, and gets
-// messages without asking. Each Send, Grant and Heartbeat gets an Answer, in the same order.
+// Channel records a connection on which a client pipelines commands and the service pushes
+// messages. Each call to Send, Grant or Heartbeat is matched by a call to Answer, in the same
+// order.
 //
-// The checks see a pushed delivery as a receive. Answers and deliveries arrive in the order in which the
-// service made them, so that receive began when the last answered command was sent.
+// The checks treat a pushed delivery as the response to an implicit receive. Responses and
+// deliveries arrive in the order in which the service produced them, so that receive is considered
+// to start when the most recently completed command was sent.
 type Channel struct {
 	transcript       *Transcript
 	machine, session int
 	open             []channelCall
-	answered         Asked      // the call of the last answered command
-	credit           mq.Receive // what the service may still deliver, as far as the answers say
-	withheld         *Asked     // a heartbeat that found a message
+	answered         Asked      // most recent call that received a response
+	credit           mq.Receive // remaining credit that the service has acknowledged
+	withheld         *Asked     // first heartbeat that returned a message which should have been pushed
 }
 
-// channelCall is a call without an answer: a command in the transcript, a grant, or else a heartbeat.
+// channelCall is a command, credit grant or heartbeat that is awaiting its response.
 type channelCall struct {
 	Asked
-	place  int // in the transcript, or -1
+	place  int // index in the transcript; -1 for a grant or heartbeat
 	credit mq.Receive
 }
 
-// Channel begins to record a new connection of a client.
+// Channel starts recording a new connection for the given client.
 func (t *Transcript) Channel(machine int) *Channel {
 	t.sessions++
 	c := &Channel{transcript: t, machine: machine, session: t.sessions}
@@ -40,22 +42,23 @@ func (c *Channel) call(command mq.Command) Asked {
 	return Asked{Machine: c.machine, Session: c.session, Command: command, Call: c.transcript.tick(), Called: c.transcript.now()}
 }
 
-// Send records a command.
+// Send records that the client has sent a command.
 func (c *Channel) Send(command mq.Command) {
 	a := c.call(command)
 	c.open = append(c.open, channelCall{Asked: a, place: len(c.transcript.Asked)})
 	c.transcript.Asked = append(c.transcript.Asked, a)
 }
 
-// Grant records that a consumer has room for Max more messages.
+// Grant records that a consumer has granted credit for credit.Max more messages.
 func (c *Channel) Grant(credit mq.Receive) {
 	c.open = append(c.open, channelCall{Asked: c.call(nil), place: -1, credit: credit})
 }
 
-// Heartbeat records a sign of life. For a consumer with credit, its answer is that of a receive.
+// Heartbeat records that the client has sent a heartbeat. If a consumer has credit, the heartbeat's
+// response has the same format as the response to an mq.Receive.
 func (c *Channel) Heartbeat() { c.Grant(mq.Receive{}) }
 
-// Answer records the answer to the oldest call.
+// Answer records the response to the oldest pending call.
 func (c *Channel) Answer(answer []byte) {
 	call := c.open[0]
 	c.open = c.open[1:]
@@ -77,14 +80,16 @@ func addCredit(credit, more mq.Receive) mq.Receive {
 	return more
 }
 
-// Push records a delivery, as the answer to a receive. The rest of the messages may have gone to other
-// consumers, so that receive asks for no more than it gets.
+// Push records a pushed delivery as the response to an implicit receive. That receive requests
+// exactly the number of messages delivered, because any other ready messages may have gone to other
+// consumers.
 func (c *Channel) Push(answer []byte) {
 	received, _ := c.credit.Result(answer)
 	c.receive(len(received.Deliveries), answer)
 }
 
-// Fetched records a push of records, as the answer to a fetch.
+// Fetched records pushed log records as the response to fetch. The at argument is the service time
+// at which the records were read.
 func (c *Channel) Fetched(fetch mq.Fetch, answer []byte, at time.Duration) {
 	t := c.transcript
 	a := c.answered
@@ -94,7 +99,8 @@ func (c *Channel) Fetched(fetch mq.Fetch, answer []byte, at time.Duration) {
 	c.end(len(t.Asked)-1, answer)
 }
 
-// receive records a receive with its answer, and returns it with the number of its messages.
+// receive adds a receive and its response to the transcript. It returns the new entry and the
+// number of messages delivered.
 func (c *Channel) receive(maxMessages int, answer []byte) (Asked, int) {
 	place := len(c.transcript.Asked)
 	c.transcript.Asked = append(c.transcript.Asked, c.pendingReceive(maxMessages))
@@ -104,7 +110,7 @@ func (c *Channel) receive(maxMessages int, answer []byte) (Asked, int) {
 	return c.transcript.Asked[place], len(received.Deliveries)
 }
 
-// pendingReceive returns the receive that the next delivery answers.
+// pendingReceive returns the implicit receive to which the next delivery is the response.
 func (c *Channel) pendingReceive(maxMessages int) Asked {
 	a, receive := c.answered, c.credit
 	receive.Max = maxMessages
@@ -121,8 +127,8 @@ func (c *Channel) end(place int, answer []byte) {
 	t.answered[c.machine] = place
 }
 
-// closeChannels adds a receive without an answer for the credit that is left in each channel. The service may
-// have used it, and the consumer never heard of that.
+// closeChannels adds a receive without a response for each channel's unused credit, because the
+// service may have used that credit for deliveries that never reached the consumer.
 func (ev *Evidence) closeChannels() {
 	if len(ev.Transcript.channels) == 0 {
 		return
@@ -131,7 +137,7 @@ func (ev *Evidence) closeChannels() {
 	t.Asked = slices.Clip(t.Asked)
 	for _, c := range t.channels {
 		if ev.Drained && ev.DrainedAt > 0 && c.answered.Called >= ev.DrainedAt {
-			continue // the consumer has heard everything up to a moment when no message was left
+			continue // the consumer has seen all deliveries up to the time when the queues were empty
 		}
 		if c.credit.Max > 0 {
 			t.Asked = append(t.Asked, c.pendingReceive(c.credit.Max))
@@ -146,7 +152,8 @@ func (ev *Evidence) closeChannels() {
 	ev.Transcript = &t
 }
 
-// pushing checks that a consumer with credit gets a ready message without asking for it.
+// pushing checks that the service pushes ready messages to a consumer that has credit, rather than
+// waiting for its next heartbeat.
 func (ck checker) pushing() {
 	for _, c := range ck.Transcript.channels {
 		if a := c.withheld; a != nil {

@@ -9,11 +9,12 @@ import (
 	"quorumlab/mq"
 )
 
-// orderedSettlements checks that consumers settle leases exactly as their owners say. If an acknowledged
-// message is delivered again, the consumer may acknowledge it again.
+// orderedSettlements checks that the consumer library sends only the settlements that the
+// application requested. As an exception, it may acknowledge a redelivery of a message that the
+// application has already acknowledged.
 func (ck checker) orderedSettlements() {
 	said := make(map[Said]bool)
-	done := make(map[Said]bool) // acknowledged messages, whatever the delivery
+	done := make(map[Said]bool) // acknowledged messages, regardless of delivery attempt
 	for _, s := range ck.Transcript.Said {
 		if s.How == mq.Postponing {
 			s.How = mq.Extending
@@ -39,7 +40,7 @@ func (ck checker) orderedSettlements() {
 	}
 }
 
-// settlementWord names a settlement.
+// settlementWord returns the phrase that describes a kind of settlement in violation reports.
 func settlementWord(how mq.Settlement) string {
 	switch how {
 	case mq.Acknowledging:
@@ -52,8 +53,8 @@ func settlementWord(how mq.Settlement) string {
 	return "extending its lease of"
 }
 
-// prefetch checks that consumers don't give their owners more messages than requested. An owner
-// that processes several at a time has that many.
+// prefetch checks that a consumer never passes more messages to the application than its prefetch
+// limit allows. It counts the messages that the application is processing concurrently.
 func (ck checker) prefetch() {
 	type change struct {
 		at time.Duration
@@ -80,16 +81,16 @@ func (ck checker) prefetch() {
 	}
 }
 
-// logReader is a client that reads a partition.
+// logReader identifies a client and a partition that it reads.
 type logReader struct {
 	machine   int
 	log       string
 	partition uint32
 }
 
-// readers checks that clients skip no records of a log. They start where their group says, or at
-// the beginning, and continue after the last record read. They may only skip what the log no
-// longer has.
+// readers checks that clients do not skip log records. A client must start at its group's committed
+// offset or at the beginning of the partition, and then read sequentially. It may skip only records
+// that retention has deleted.
 func (ck checker) readers() {
 	if ck.Seeks {
 		return

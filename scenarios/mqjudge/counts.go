@@ -8,11 +8,12 @@ import (
 	"quorumlab/mq"
 )
 
-// count is how often something has happened, as clients know it: a minimum and a maximum.
+// count holds lower and upper bounds on how many times an event occurred, based on the clients'
+// observations.
 type count struct{ lower, upper uint64 }
 
-// add counts a command. A command that was answered after the audit began may have been applied
-// after it.
+// add adds n events from one command. They raise the lower bound only if the command completed
+// before the audit began, since it may otherwise have been applied after the audit.
 func (c *count) add(i interval, known bool, n uint64, j checker) {
 	c.upper += n
 	if known && i.ended < j.Audit.Begun {
@@ -20,7 +21,7 @@ func (c *count) add(i interval, known bool, n uint64, j checker) {
 	}
 }
 
-// counts checks the service's counters against what clients saw.
+// counts checks that the service's counters are consistent with the clients' observations.
 func (ck checker) counts() {
 	if !ck.Drained {
 		return
@@ -28,7 +29,7 @@ func (ck checker) counts() {
 	for _, queue := range slices.Sorted(maps.Keys(ck.Audit.Queues)) {
 		q := ck.Audit.Queues[queue]
 		if ck.removes(queue, true, endOfTime) {
-			continue // it has lost its earlier counts
+			continue // deleting a queue resets its counters
 		}
 		for _, c := range []struct {
 			name string
@@ -74,7 +75,7 @@ func (ck checker) published(queue string) (c count) {
 	return c
 }
 
-// delivered counts deliveries with at least the given attempt.
+// delivered counts the deliveries whose attempt number is at least attempt.
 func (ck checker) delivered(queue string, attempt uint32) (c count) {
 	for _, d := range ck.deliveries {
 		if d.queue == queue && d.lease.Attempt >= attempt {
@@ -111,8 +112,8 @@ func (ck checker) purged(queue string) (c count) {
 	return c
 }
 
-// sourceDeleted reports whether a queue that sends its dead letters to this one may have been
-// deleted.
+// sourceDeleted reports whether any queue that sends its dead letters to the given queue may have
+// been deleted.
 func (ck checker) sourceDeleted(queue string) bool {
 	for name, o := range ck.Topology.Queues {
 		if o.DeadLetters == queue && ck.removes(name, true, endOfTime) {
@@ -122,12 +123,12 @@ func (ck checker) sourceDeleted(queue string) bool {
 	return false
 }
 
-// statistics compares the service's final counters.
+// statistics checks that the service's final counters are consistent with each other.
 func (ck checker) statistics() {
 	if !ck.Drained {
 		return
 	}
-	died := make(map[string]uint64) // by dead-letter queue
+	died := make(map[string]uint64) // number of dead letters sent to each queue
 	for queue, q := range ck.Audit.Queues {
 		died[ck.Topology.Queues[queue].DeadLetters] += q.DeadLettered
 	}
@@ -142,7 +143,8 @@ func (ck checker) statistics() {
 		if stored := q.Published + q.DeadLetters; stored != q.Ready+q.Leased+gone {
 			ck.reportViolation(statisticsAdd, "queue %s: %d messages were stored, but %d are accounted for", queue, stored, q.Ready+q.Leased+gone)
 		}
-		// The losses of a deleted queue are no longer known.
+		// A deleted queue's counters are lost, so extra dead letters are allowed if a source queue
+		// was deleted.
 		if q.DeadLetters < died[queue] || q.DeadLetters > died[queue] && !ck.sourceDeleted(queue) {
 			ck.reportViolation(deadLetters, "%d dead letters were sent to queue %s, but %d arrived", died[queue], queue, q.DeadLetters)
 		}

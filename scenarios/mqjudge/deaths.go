@@ -6,7 +6,8 @@ import (
 	"quorumlab/mq"
 )
 
-// deadLettersOnce checks that each message becomes a dead letter only once.
+// deadLettersOnce checks that each message is dead-lettered at most once, for a valid reason, and
+// to the correct queue.
 func (ck checker) deadLettersOnce() {
 	died := make(map[queueMessage]queueMessage)
 	_, all := ck.byMessage()
@@ -38,8 +39,8 @@ func (ck checker) deadLettersOnce() {
 	}
 }
 
-// deadLetterProblem describes what is wrong with a dead letter, given the message's earlier deliveries
-// and its settlements.
+// deadLetterProblem checks a dead letter's reason against the original message's deliveries and
+// settlements. It returns a clause that describes the inconsistency, or "" if there is none.
 func (ck checker) deadLetterProblem(dead delivery, alive []delivery, said []settlement) string {
 	o := ck.Topology.Queues[dead.origin]
 	switch {

@@ -1,52 +1,57 @@
-// Package mqjudge checks what the clients of a message queue (package mq) saw.
+// Package mqjudge checks the history that the clients of a message queue (package mq) observed.
 //
-// A [Transcript] has every command of every client, with its times and its answer. It is recorded
-// at the clients' network and knows nothing about servers, so it can check any service that
-// accepts the same commands. [Read] combines it with the rest of a [Case]. The result is
-// [Evidence]: attempts to store a message, deliveries, settlements, removals and fetches, each with
-// the interval in which the service applied it, or may have. [Evidence.Judge] checks it,
-// [Evidence.Record] tells what became of each message, and [Evidence.Operations] lists everything
-// for pictures and reports.
+// A [Transcript] contains every client command, with its timing and response. It is recorded at the
+// clients' network interface and does not depend on the servers, so it can be used to check any
+// service that accepts the same commands. [Read] combines the transcript with the rest of a [Case]
+// to produce [Evidence]: a list of publish attempts, deliveries, settlements, removals and fetches,
+// each with the interval during which the service may have applied it. [Evidence.Judge] checks the
+// evidence, [Evidence.Record] summarises what happened to each message, and [Evidence.Operations]
+// lists the operations for diagrams and reports.
 //
-// # Only certain violations
+// # No false positives
 //
-// A client knows when it asked and when it was answered, but not when the service applied its
-// command. So a rule only reports what no order of overlapping commands could explain. A command
-// without an answer may have been applied, or not, or may still be. Rules use the service's time,
-// which is part of the answers. A rule that needs a client's clock is skipped if clocks were
-// faulty ([Case.ClocksFail]).
+// A client knows when it sent a command and when it received the response, but not when the service
+// applied the command. A rule therefore reports a violation only if no ordering of concurrent
+// commands could explain the observations. A command without a response may take effect at any
+// later time, or never. Rules use the service time, which is the state machine's clock as reported
+// in responses. Rules that depend on a client's clock are skipped if the run had clock faults
+// ([Case.ClocksFail]).
 //
 // # The rules
 //
-// Each rule is a method, listed in checks, and has a name that appears in its findings. For
-// messages, the rules check that
+// Each rule is a method listed in the checks variable, and has a name that appears in its findings.
+// For queues, the rules check that:
 //
-//   - every message arrives, none appears from nowhere, and none arrives more often than promised
-//     (queues.go), except for removed ones (removals.go);
-//   - they arrive in the order of publishing (order.go), and none is withheld while it is ready
+//   - every message is delivered unless it was removed (removals.go), every delivered message was
+//     published, and no message is delivered more often than the queue's contract allows
+//     (queues.go);
+//   - messages are delivered in publication order (order.go), and ready messages are not withheld
 //     (readiness.go, channel.go);
-//   - no queue has more messages than it may (limited.go);
-//   - only one consumer has a message during a lease, and none arrives too often, too late, or
-//     after it was settled (leases.go, terms.go);
-//   - dead letters have a reason, and arrive once and in the right queue (deaths.go);
-//   - exchanges route them correctly (routes.go).
+//   - no queue exceeds its length limit (limited.go);
+//   - a leased message is held by only one consumer, and no message is delivered beyond its
+//     delivery limit, after its TTL, or after it was settled (leases.go, terms.go);
+//   - each dead letter has a valid reason, and arrives once in the correct queue (deaths.go);
+//   - exchanges route messages correctly (routes.go).
 //
-// Logs must return appended records at their offsets (logs.go) and keep the right ones
-// (retention.go). Groups must have one owner per partition, keep their offsets (groups.go) and
-// keep their members (work.go). The service's counters must match what clients saw (counts.go).
+// Logs must return appended records at the correct offsets (logs.go) and obey their retention
+// policies (retention.go). Consumer groups must assign each partition to one member, preserve
+// committed offsets (groups.go), and not evict live members (work.go). The service's counters must
+// match the clients' observations (counts.go).
 //
-// A gateway must live until its timeout and never return, and its leases end with it (gateways.go).
-// An exclusive subscription must be a lock (subscriptions.go), and each stored value a linearizable
-// register (values.go). The rules see the commands of a batch one by one (batches.go).
+// A gateway must remain valid until its timeout and stay invalid afterwards, and its leases expire
+// with it (gateways.go). An exclusive subscription must behave as a lock (subscriptions.go), and
+// each stored value as a linearizable register (values.go). The commands in a batch are checked
+// individually (batches.go).
 //
-// Clients are checked too. They must process what they acknowledge, and send what they are given
-// under one number (work.go). They must pass on what their owners say (consumers.go), ask for what
-// they were configured for (asked.go), and report every answer to their owners (reports.go). For a
-// client with queues of its own, package mq/reference predicts all answers (walks.go). Only
-// such a client may use the options that unfamiliar.go lists; otherwise some or all rules are left out.
+// The clients are checked too. They must process each message before acknowledging it, and send
+// each message under a single sequence number (work.go). The client library must forward the
+// application's settlements (consumers.go), send the configured commands (asked.go), and report
+// every response to the application (reports.go). For a walker, which is a client with private
+// queues, package mq/reference predicts every response (walks.go). Only walkers may use the options
+// listed in unfamiliar.go; if another client uses them, some or all of the rules are skipped.
 //
-// Package linearizability also checks the history of each queue and log, and Porcupine gets a long one in
-// windows (windows.go). This package
-// shares with package mq the types of commands and answers, their names and limits, and
-// mq.Partition. It works out bindings itself (topology.go).
+// Package linearizability also checks the history of each queue and log. Long queue histories are
+// split into windows for Porcupine (windows.go). To remain independent of the implementation, this
+// package uses only the command and response types of package mq, their names and limits, and
+// mq.Partition. It evaluates bindings itself (topology.go).
 package mqjudge

@@ -9,7 +9,8 @@ import (
 	"quorumlab/mq"
 )
 
-// Evidence describes what happened to the messages of a transcript, as far as clients know.
+// Evidence describes what happened to the messages in a transcript, as far as the clients could
+// observe.
 type Evidence struct {
 	Case
 	enqueues   []*enqueue
@@ -18,21 +19,22 @@ type Evidence struct {
 	receives   []receive
 	settled    []settlement
 	fetches    []fetched
-	contents   map[mq.Number]string // what was sent with each number; empty if that differs
+	contents   map[mq.Number]string // command sent with each sequence number; empty if different commands shared the number
 	removals   []removal
 	bindings   []rebinding
 	gateways   map[mq.GatewayID]*gateway
 
 	followsExchanges bool // see FollowDeadLetterExchanges
 
-	published map[queueValue]publishOptions // see manners
+	published map[queueValue]publishOptions // see publishOptionsByMessage
 	numbers   []queueMessage                // see byMessage
 	byNumber  map[queueMessage][]delivery
 	byLease   map[queueLease][]settlement // see settlementsByLease
 }
 
-// interval is when a command was called and answered, in the order of all events at clients. End
-// is 0 if there was no answer.
+// interval spans a command from invocation to response. The call and end fields are logical
+// timestamps that order all client events, and called and ended are virtual times. If there was no
+// response, end is zero.
 type interval struct {
 	call, end     int64
 	called, ended time.Duration
@@ -40,31 +42,31 @@ type interval struct {
 
 func (a Asked) interval() interval { return interval{a.Call, a.End, a.Called, a.Ended} }
 
-// enqueue is an attempt to store a message in a queue. If a producer numbers its messages, its
-// attempts for one message are combined.
+// enqueue is an attempt to store a message in a queue. If the producer uses sequence numbers, all
+// its attempts for one message are merged into a single enqueue.
 type enqueue struct {
 	interval
 	machine  int
 	queue    string
 	value    string
-	position int       // in its batch
-	number   mq.Number // the last number used; zero if there is none
+	position int       // index within the batch
+	number   mq.Number // last sequence number used; zero if there is none
 	outcome  linearizability.Outcome
 
 	exchange, key string
-	copies        int // the number of queues that stored it, as the publisher was told, or -1
+	copies        int // number of queues that stored the message, according to the response; -1 if unknown
 	ttl           time.Duration
 	priority      uint8
 }
 
-// send is an attempt to store a record in a log.
+// send is an attempt to append a record to a log.
 type send struct {
 	enqueue
 	partition uint32
-	offset    int64 // -1 if it is unknown
+	offset    int64 // -1 if unknown
 }
 
-// answer returns the offset that the client was told, or nil.
+// answer returns the offset reported to the client, or nil if it is unknown.
 func (s *send) answer() any {
 	if s.offset < 0 {
 		return nil
@@ -72,24 +74,24 @@ func (s *send) answer() any {
 	return s.offset
 }
 
-// delivery is a message that a client received. For a dead letter, origin and number identify the
-// original message.
+// delivery is a message that a client received. For a dead letter, origin and number are the queue
+// and number of the original message.
 type delivery struct {
 	interval
 	machine  int
 	consumer mq.ConsumerID
 	queue    string
 	lease    mq.Lease
-	length   time.Duration // of the lease, as declared or requested
-	told     time.Duration // of the lease, as the answer says
-	now      time.Duration // the service's time
-	publish  time.Duration // when the message was stored, in the service's time
+	length   time.Duration // lease duration, as declared or requested
+	told     time.Duration // lease duration according to the response
+	now      time.Duration // service time of the delivery
+	publish  time.Duration // service time at which the message was stored
 	key      string
 	value    string
 	origin   string
 	number   uint64
-	reason   mq.Reason // why it is a dead letter, or zero
-	died     uint32    // the number of deliveries before it died
+	reason   mq.Reason // why the message was dead-lettered; zero if it was not
+	died     uint32    // number of deliveries before the message was dead-lettered
 }
 
 // receive is a request for messages.
@@ -97,42 +99,42 @@ type receive struct {
 	interval
 	queue   string
 	max     int
-	known   bool          // there was an answer
-	now     time.Duration // the service's time
-	numbers []uint64      // of the messages
+	known   bool          // the client received a response
+	now     time.Duration // service time of the response
+	numbers []uint64      // numbers of the delivered messages
 }
 
-// settlement is what a client requested for a lease.
+// settlement is a client's request to acknowledge, return, reject or extend a lease.
 type settlement struct {
 	interval
 	machine int
 	queue   string
 	lease   mq.Lease
 	how     mq.Settlement
-	known   bool // there was an answer
+	known   bool // the client received a response
 	err     error
-	timeout time.Duration // the requested length, when extending or postponing
-	now     time.Duration // the service's time when it granted that
-	implied bool          // no client has sent it, see endLeases
+	timeout time.Duration // requested duration, when extending or postponing
+	now     time.Duration // service time at which the extension was granted
+	implied bool          // synthesised by endLeases rather than sent by a client
 }
 
-// removal is a purge or the deletion of a queue, unless it was refused.
+// removal is a queue purge or deletion that succeeded or may have succeeded.
 type removal struct {
 	interval
 	queue    string
 	whole    bool // the queue itself was deleted
-	known    bool // there was an answer
+	known    bool // the client received a response
 	messages uint64
 }
 
-// rebinding is a change of a binding, unless it was refused.
+// rebinding is a bind or unbind operation that succeeded or may have succeeded.
 type rebinding struct {
 	interval
 	mq.Bind
 	bound bool
 }
 
-// fetched is an answered request for records.
+// fetched is a successful request for log records.
 type fetched struct {
 	interval
 	machine   int
@@ -143,7 +145,7 @@ type fetched struct {
 	push *push
 }
 
-// Read interprets a transcript.
+// Read analyses the transcript in c and returns the resulting evidence.
 func Read(c Case) *Evidence {
 	m := &Evidence{Case: c}
 	m.closeChannels()
@@ -154,7 +156,7 @@ func Read(c Case) *Evidence {
 	for i := range m.Transcript.Asked {
 		a := &m.Transcript.Asked[i]
 		if m.isWalker(a.Machine) {
-			continue // they have their own check
+			continue // walkers are checked separately
 		}
 		switch command := a.Command.(type) {
 		case mq.Publish:
@@ -203,7 +205,8 @@ type queueMessage struct {
 	number uint64
 }
 
-// byMessage returns the deliveries of each message, sorted by attempt. All rules share the result.
+// byMessage returns the deliveries of each message, sorted by attempt. The result is cached and
+// shared by all rules.
 func (ev *Evidence) byMessage() (names []queueMessage, all map[queueMessage][]delivery) {
 	if ev.byNumber == nil {
 		ev.numbers, ev.byNumber = ev.groupByMessage()
@@ -239,7 +242,8 @@ func (ev *Evidence) settlements() map[queueMessage][]settlement {
 	return all
 }
 
-// settlementsByLease returns the settlements of each lease. A poisoned message may have thousands of leases.
+// settlementsByLease returns the settlements of each lease. The index is needed because a poison
+// message may have thousands of leases.
 func (ev *Evidence) settlementsByLease() map[queueLease][]settlement {
 	if ev.byLease == nil {
 		ev.byLease = make(map[queueLease][]settlement, len(ev.settled))
@@ -251,10 +255,10 @@ func (ev *Evidence) settlementsByLease() map[queueLease][]settlement {
 	return ev.byLease
 }
 
-// settlementsOf returns the settlements of a delivery's lease.
+// settlementsOf returns the settlements of d's lease.
 func (ev *Evidence) settlementsOf(d delivery) []settlement {
 	return ev.settlementsByLease()[queueLease{d.queue, d.lease}]
 }
 
-// queueValue identifies a message by queue and value.
+// queueValue identifies a message by queue and body.
 type queueValue struct{ queue, value string }

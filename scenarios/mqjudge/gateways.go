@@ -7,16 +7,17 @@ import (
 	"quorumlab/mq"
 )
 
-// gateway is what clients know about the life of a gateway.
+// gateway records what the clients observed about the lifetime of a gateway ID.
 type gateway struct {
-	renewals []Asked // the KeepAlive commands that were not refused; the first began it
-	alive    Asked   // of the commands that show it alive, the one that was sent last
-	ended    Asked   // of those that show it ended, the one that was answered first; End is 0 if there is none
+	renewals []Asked // KeepAlive commands that were not rejected; the first opened the gateway
+	alive    Asked   // last command sent that proves the gateway was alive
+	ended    Asked   // first command to complete that proves the gateway had ended; End is 0 if there is none
 }
 
 func gatewayOf(c mq.ConsumerID) mq.GatewayID { return mq.GatewayID(c >> 32) }
 
-// requiredGateway returns the gateway that must be alive for a command to be accepted, or zero.
+// requiredGateway returns the gateway that must be alive for c to be accepted, or zero if there is
+// none.
 func requiredGateway(c mq.Command) mq.GatewayID {
 	switch c := c.(type) {
 	case mq.KeepAlive:
@@ -27,7 +28,7 @@ func requiredGateway(c mq.Command) mq.GatewayID {
 		return gatewayOf(c.Consumer)
 	case mq.Receive:
 		return gatewayOf(c.Consumer)
-	case mq.Acknowledge: // its leases end with it
+	case mq.Acknowledge: // a gateway's leases expire with the gateway
 		return gatewayOf(c.Consumer)
 	case mq.Return:
 		return gatewayOf(c.Consumer)
@@ -39,7 +40,7 @@ func requiredGateway(c mq.Command) mq.GatewayID {
 	return 0
 }
 
-// opened returns the gateway that a command has begun, if any.
+// opened returns the ID of the gateway that a command opened, if any.
 func (a Asked) opened() (id mq.GatewayID, ok bool) {
 	c, ok := a.Command.(mq.KeepAlive)
 	if !ok || c.Gateway != 0 || !a.accepted() {
@@ -49,7 +50,7 @@ func (a Asked) opened() (id mq.GatewayID, ok bool) {
 	return kept.Gateway, true
 }
 
-// readGateways follows the gateways whose IDs clients were told.
+// readGateways reconstructs the lifetime of each gateway whose ID was returned to a client.
 func (ev *Evidence) readGateways() {
 	ev.gateways = make(map[mq.GatewayID]*gateway)
 	for a := range ev.shared() {
@@ -74,8 +75,9 @@ func (ev *Evidence) readGateways() {
 	}
 }
 
-// endLeases tells the other rules that a lease ends with its gateway. This is like a Return without
-// an answer, after the gateway's last sign of life.
+// endLeases models the fact that a gateway's leases expire with the gateway. For each unsettled
+// lease, it adds an implied Return with an unknown outcome, starting when the gateway was last
+// known to be alive.
 func (ev *Evidence) endLeases() {
 	settled := ev.settlements()
 	for _, d := range ev.deliveries {
@@ -90,7 +92,8 @@ func (ev *Evidence) endLeases() {
 	}
 }
 
-// gatewayLifetimes checks that each gateway is new, lives as long as it was promised, and never returns.
+// gatewayLifetimes checks that gateway IDs are never reused, and that a gateway neither ends before
+// its timeout nor becomes valid again after it has ended.
 func (ck checker) gatewayLifetimes() {
 	if len(ck.gateways) == 0 {
 		return
@@ -112,8 +115,8 @@ func (ck checker) gatewayLifetimes() {
 	}
 }
 
-// mayHaveLapsed reports whether a renewal may have been the last one, and its timeout over when the
-// gateway was found ended.
+// mayHaveLapsed reports whether renewal a may have been the last to take effect, and its timeout
+// may have elapsed by the time the gateway was found to have ended.
 func (g *gateway) mayHaveLapsed(a Asked) bool {
 	follows := func(next Asked) bool { return a.End != 0 && next.Call > a.End && next.accepted() }
 	return a.Called+a.Command.(mq.KeepAlive).Timeout <= g.ended.Ended && !slices.ContainsFunc(g.renewals, follows)

@@ -9,8 +9,8 @@ import (
 	"quorumlab/mq"
 )
 
-// groups checks that every record is processed, that a partition has one owner per generation,
-// and that offsets never go back.
+// groups checks that each consumer group processes every record, that a partition has at most one
+// owner per generation, and that committed offsets never decrease.
 func (ck checker) groups() {
 	ck.owners()
 	names := slices.SortedFunc(maps.Keys(ck.CommitsFirst), func(a, b Group) int {
@@ -39,21 +39,22 @@ func (ck checker) groups() {
 	}
 }
 
-// owner identifies a partition in a generation of its group.
+// owner identifies a partition within one generation of a consumer group.
 type owner struct {
 	Group
 	generation uint64
 	partition  uint32
 }
 
-// owners checks the answers to group members.
+// owners checks the partition assignments, offsets and generations in the responses to Join and
+// Commit commands.
 func (ck checker) owners() {
 	member := make(map[owner]mq.ConsumerID)
 	type progress struct {
 		offset uint64
 		end    int64
 	}
-	committed := make(map[owner][]progress) // generation zero stands for all generations
+	committed := make(map[owner][]progress) // keyed with generation zero, because offsets persist across generations
 	newest := make(map[Group][]progress)
 	for _, a := range ck.Transcript.Asked {
 		if a.End == 0 || a.Refused || ck.isWalker(a.Machine) {

@@ -9,8 +9,8 @@ import (
 	"quorumlab/mq"
 )
 
-// anonymous gives each operation its own client. It is for checkers that don't compare clients.
-// Messages of one command may overlap.
+// anonymous assigns a distinct client ID to each operation in h, for checkers that ignore client
+// identity. This allows the operations derived from a single command to overlap.
 func anonymous(h linearizability.History) linearizability.History {
 	for i := range h {
 		h[i].Client = i
@@ -18,19 +18,19 @@ func anonymous(h linearizability.History) linearizability.History {
 	return h
 }
 
-// operation returns an operation for the interval.
+// operation returns a history operation that spans the interval.
 func (i interval) operation(key string, input linearizability.Input, outcome linearizability.Outcome, output any) linearizability.Operation {
 	return linearizability.Operation{
 		Key: key, Input: input, Output: output, Call: i.call, Return: max(i.end, i.call), Outcome: outcome,
 	}
 }
 
-// accounts returns the history for CheckTotalQueue, which compares what went in with what came
-// out. A message that is delivered again, or as a dead letter, counts once. For queues that
-// deliver at most once, every delivery counts.
+// accounts returns the history for CheckTotalQueue, which compares the messages enqueued with those
+// dequeued. A message counts once even if it is redelivered or dead-lettered, except in an
+// at-most-once queue, where every delivery counts.
 func (ev *Evidence) accounts() linearizability.History {
 	var h linearizability.History
-	open := make(map[queueValue]int) // how many may have gone in, and have not come out
+	open := make(map[queueValue]int) // copies that may have been enqueued and have not been dequeued
 	for _, e := range ev.enqueues {
 		h = append(h, e.operation(e.queue, linearizability.Enqueue{Value: e.value}, e.outcome, nil))
 		if e.outcome != linearizability.OutcomeFailed {
@@ -56,7 +56,8 @@ func (ev *Evidence) accounts() linearizability.History {
 			takeOut(d, d.origin)
 		}
 	}
-	// A dead letter names only its last queue. So it counts for each queue from which it may have come.
+	// A dead letter identifies only the last queue that it was in, so we credit it to every queue
+	// where it may have originated.
 	for _, d := range forwarded {
 		published := false
 		for _, source := range ev.Topology.sourcesOf(d.origin) {
@@ -73,12 +74,13 @@ func (ev *Evidence) accounts() linearizability.History {
 	return anonymous(h)
 }
 
-// mayHaveDiedTwice reports whether a delivery is a dead letter of a queue that gets dead letters itself.
+// mayHaveDiedTwice reports whether d is a dead letter from a queue that is itself a dead-letter
+// queue.
 func (ev *Evidence) mayHaveDiedTwice(d delivery) bool {
 	return d.reason != 0 && ev.Topology.namesAsDeadLetters(d.origin)
 }
 
-// fifo returns the history of a queue that delivers at most once, which is a plain queue.
+// fifo returns the history of an at-most-once queue, which behaves as a plain FIFO queue.
 func (ev *Evidence) fifo(queue string) linearizability.History {
 	var h linearizability.History
 	for _, e := range ev.enqueues {
@@ -105,9 +107,9 @@ func (ev *Evidence) fifo(queue string) linearizability.History {
 	return anonymous(h)
 }
 
-// leased returns the history for CheckDeliveries: a queue with leases, and the dead letters that
-// reached its delivery limit. Times are virtual, in nanoseconds. Messages are identified by
-// number too, because one may be stored twice.
+// leased returns the history for CheckDeliveries. It covers a queue with leases, and the messages
+// that were dead-lettered on reaching its delivery limit. Times are in virtual nanoseconds. Each
+// value includes the message number, because the same body may be stored twice.
 func (ev *Evidence) leased(queue, deadLetters string, minLease int64) linearizability.History {
 	var h linearizability.History
 	add := func(i interval, key string, input linearizability.Input, outcome linearizability.Outcome, output any) {
@@ -151,7 +153,7 @@ func numbered(value string, number uint64) string {
 	return fmt.Sprintf("%s, message %d", value, number)
 }
 
-// values returns the value of each delivered message.
+// values returns the body of each delivered message.
 func (ev *Evidence) values() map[queueMessage]string {
 	values := make(map[queueMessage]string)
 	for _, d := range ev.deliveries {
@@ -160,20 +162,20 @@ func (ev *Evidence) values() map[queueMessage]string {
 	return values
 }
 
-// spread is the distance between ticks. It leaves room for the messages of a batch, which are
-// ordered too.
+// spread is the factor by which logical timestamps are scaled, so that each message in a batch can
+// have a distinct timestamp.
 const spread = 2048
 
-// inBatch returns when a message of a batch was sent, for checkers of order: right after the one
-// before it.
+// inBatch returns logical timestamps for e that place it immediately after the previous message in
+// its batch. They are used by the checkers that verify ordering.
 func inBatch(e *enqueue) (call, end int64) {
 	call = e.call*spread + 2*int64(e.position)
 	return call, call + 1
 }
 
-// order returns the history for CheckProducerOrder, for queues that promise an order. It leaves
-// out messages that may legitimately arrive late: those without a number whose outcome is
-// unknown, and those sent twice.
+// order returns the history for CheckProducerOrder. It omits messages that may legitimately arrive
+// out of order: those with an unknown outcome and no sequence number, and those that were sent
+// twice.
 func (ev *Evidence) order() linearizability.History {
 	var h linearizability.History
 	attempts := make(map[linearizability.Message]int)
@@ -185,7 +187,7 @@ func (ev *Evidence) order() linearizability.History {
 		sure := e.numbered() || e.outcome == linearizability.OutcomeOK
 		if sure && e.outcome != linearizability.OutcomeFailed && attempts[linearizability.Message{Key: e.queue, Value: e.value}] == 1 {
 			op := e.operation(ev.lane(e.queue, e.value), linearizability.Enqueue{Value: e.value}, linearizability.OutcomeOK, nil)
-			who := queueMessage{e.queue, uint64(e.machine)} // one publish may go to several queues
+			who := queueMessage{e.queue, uint64(e.machine)} // one publish may be routed to multiple queues
 			if producers[who] == 0 {
 				producers[who] = len(producers) + 1
 			}
@@ -214,12 +216,13 @@ func (ev *Evidence) order() linearizability.History {
 			add(d.interval, ev.lane(d.queue, d.value), linearizability.OutcomeOK, d.value)
 		}
 	}
-	// A producer sends one batch after the other, whatever the numbers of its attempts.
+	// A producer sends its batches sequentially, regardless of the sequence numbers of its
+	// attempts.
 	slices.SortStableFunc(h, func(a, b linearizability.Operation) int {
 		return cmp.Or(cmp.Compare(a.Call, b.Call), cmp.Compare(a.Client, b.Client))
 	})
 	return h
 }
 
-// partitionKey names a partition in histories.
+// partitionKey returns the key that identifies a partition in a history.
 func partitionKey(log string, partition uint32) string { return fmt.Sprintf("%s/%d", log, partition) }

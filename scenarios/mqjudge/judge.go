@@ -9,7 +9,7 @@ import (
 	"quorumlab/mq"
 )
 
-// The names of the rules.
+// Invariant names that the rules report.
 const (
 	lostMessage       = "Lost Message"
 	unexpectedMessage = "Unexpected Message"
@@ -48,78 +48,86 @@ const (
 	valueRule         = "Stored Value"
 )
 
-// Case is everything that the checks use.
+// Case is the input to the checks: a run's transcript, configuration and final state.
 type Case struct {
 	Transcript *Transcript
 	Topology   Topology
 	Audit      Audit
-	// Drained means that nothing was left at the audit. Only then do the checks know what is
-	// lost.
+	// Drained reports that the audit found no remaining messages. Lost messages can be detected
+	// only if Drained is true.
 	Drained   bool
-	DrainedAt time.Duration // when that was known
-	End       time.Duration // of the run
-	// Held and LostInCrash have the Queue and Value of messages that were delivered at most once, and that
-	// their consumers have not processed.
+	DrainedAt time.Duration // time at which the queues were found to be drained
+	End       time.Duration // time at which the run ended
+	// Held and LostInCrash list the at-most-once messages that were delivered but not processed,
+	// either because the consumer still held them at the end of the run or because it crashed. Only
+	// Queue and Value are set.
 	Held, LostInCrash []Work
-	// Consumers are the clients that receive from queues. Without them, a Record has no Stalls.
+	// Consumers lists the clients that receive from queues. It is needed only to compute
+	// [Record.Stalls]. Consumers is exported for Quorumlab's own packages.
 	Consumers []Consumer
-	// ClocksFail means that the servers' clocks were faulty. Leases and group sessions depend on
-	// those clocks, so clients cannot predict when they end.
+	// ClocksFail reports that the run had clock faults. Leases and group sessions depend on the
+	// servers' clocks, so clients cannot then predict when they expire.
 	ClocksFail   bool
-	WorkedOn     []string       // queues whose messages are processed before they are acknowledged
-	CommitsFirst map[Group]bool // for each group, whether it commits offsets before it processes the records
-	// Holds is the most messages that a receiver processes at a time, by client number. Zero
-	// means no limit. Transcript.Said has what it does with them.
+	WorkedOn     []string       // queues whose messages must be processed before they are acknowledged
+	CommitsFirst map[Group]bool // whether each group commits offsets before processing the records
+	// Holds maps a receiver's client number to the maximum number of messages that it may process
+	// concurrently. Zero means no limit. The settlements that these receivers request must be
+	// recorded in Transcript.Said.
 	Holds map[int]int
-	Tell  []int // clients that record what they report to their owners (Transcript.Told)
-	// Plans are the configured commands of producers and consumers, by client number: an
-	// mq.Publish or mq.Append without messages (a record may hold the key), or an mq.Receive for
-	// as many messages as the owner may hold.
+	Tell  []int // clients that record their callbacks to the application in Transcript.Told
+	// Plans maps a client number to a template of the command that the client is configured to
+	// send. For a producer, this is an mq.Publish or mq.Append without message bodies (a record may
+	// specify the key). For a consumer, it is an mq.Receive whose Max is the prefetch limit.
 	Plans map[int]mq.Command
-	// PollMax is the longest pause before a consumer asks an empty queue again, by client number.
-	// It is missing if faults affected clocks or the client.
+	// PollMax maps a consumer's client number to its maximum polling interval for an empty queue.
+	// Omit a consumer if faults affected its clock or timers.
 	PollMax map[int]time.Duration
-	Walkers []int // clients with their own queues, which have their own check
+	Walkers []int // clients with private queues, which are checked against the reference model
 
-	// Seeks means that clients may read a log from any offset, as those of a script.
+	// Seeks allows clients to read a log from arbitrary offsets, as scripted clients do.
 	Seeks bool
-	// RepeatsValues means that a producer may give equal messages different numbers, as that of a script.
+	// RepeatsValues allows a producer to publish identical messages under different sequence
+	// numbers, as scripted clients do.
 	RepeatsValues bool
-	// Checker chooses the checkers of linearizability.
+	// Checker selects the linearizability checker.
 	Checker linearizability.Checker
-	// OrdersLeases checks queues with leases for linearizability too, and not only by rules.
+	// OrdersLeases enables the linearizability check for queues with leases, which are otherwise
+	// checked only by the rules.
 	OrdersLeases bool
 }
 
 // Findings are the results of the checks.
 type Findings struct {
 	Broken []Finding
-	Report linearizability.Report // for a first finding about linearizability
-	// Undecided means that a history could not be checked in time, or that it uses features
-	// of the queue that the rules don't know.
+	Report linearizability.Report // set if the first finding is a linearizability violation
+	// Undecided reports that a history could not be checked in time, or that it uses queue features
+	// that the rules do not support.
 	Undecided bool
-	// Accepted has the histories that are linearizable, and Notes has sentences on what was left out.
+	// Accepted lists the histories that were found to be linearizable. Notes describes any checks
+	// that were skipped, in complete sentences.
 	Accepted []Accepted
 	Notes    []string
-	// Err is an error of the checkers themselves, such as a disagreement.
+	// Err reports a failure of the checkers themselves, such as a disagreement between them.
 	Err error
 }
 
-// Accepted is the report on a linearizable history with some answered operations.
+// Accepted describes a history that was found to be linearizable. Answered is the number of
+// completed operations in that history.
 type Accepted struct {
 	Report   linearizability.Report
 	Answered int
-	// InWindows means that the Report is the fast checker's, and that Porcupine has checked a few messages at a time.
+	// InWindows reports that Report comes from the fast checker, and that Porcupine cross-checked
+	// the history in windows of a few messages each.
 	InWindows bool
 }
 
-// Finding is a broken promise.
+// Finding describes a violation of a rule.
 type Finding struct {
-	Invariant string // the name of the rule
-	Detail    string // the name, and what shows the violation
+	Invariant string // name of the rule
+	Detail    string // name of the rule, followed by the evidence for the violation
 }
 
-// Judge checks what clients saw.
+// Judge checks the evidence against all applicable rules and returns the findings.
 func (ev *Evidence) Judge() Findings {
 	j := checker{ev, new(Findings)}
 	rules := checks
@@ -140,13 +148,13 @@ func (ev *Evidence) Judge() Findings {
 	return *j.found
 }
 
-// checker checks what the clients of a message queue saw.
+// checker applies the rules to the evidence and collects the findings.
 type checker struct {
 	*Evidence
 	found *Findings
 }
 
-// checks lists the rules. Each has a check.
+// checks lists the rules in the order in which they are applied.
 var checks = []func(checker){
 	checker.inOrder, checker.deliveriesDiffer, checker.leases, checker.settling, checker.limits, checker.lengths, checker.deadLettersOnce,
 	checker.totalQueue, checker.queues, checker.producers, checker.readiness,
@@ -157,7 +165,7 @@ var checks = []func(checker){
 	checker.leasedQueues,
 }
 
-// reportViolation records a violation, with the operations that show it.
+// reportViolation records a violation of the named invariant, with a formatted description.
 func (ck checker) reportViolation(invariant, format string, arguments ...any) {
 	ck.found.Broken = append(ck.found.Broken, Finding{invariant, invariant + ": " + fmt.Sprintf(format, arguments...)})
 }

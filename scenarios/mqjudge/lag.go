@@ -10,7 +10,8 @@ import (
 	"quorumlab/mq"
 )
 
-// lag returns how far each group is behind, from acknowledged sends and commits.
+// lag returns the changes in each consumer group's lag, derived from acknowledged appends and
+// commits.
 func (ev *Evidence) lag() map[string][]step {
 	steps := make(map[string][]step)
 	committed := make(map[owner]uint64)
@@ -37,13 +38,13 @@ func (ev *Evidence) lag() map[string][]step {
 	return steps
 }
 
-// step is a change of a number.
+// step is a change in the value of a time series.
 type step struct {
 	at time.Duration
 	by int
 }
 
-// series adds up the changes for each name.
+// series converts each named list of changes into a cumulative time series.
 func series(all map[string][]step) (list []Series) {
 	for _, name := range slices.Sorted(maps.Keys(all)) {
 		steps := all[name]

@@ -10,8 +10,9 @@ import (
 	"quorumlab/mq"
 )
 
-// History returns what clients saw, for the models of package linearizability. Unlike Operations, it has
-// the receives without a message or without an answer, and the ends of leases.
+// History returns the clients' history in the form that the models in package linearizability
+// expect. Unlike [Evidence.Operations], it includes receives that returned no message or had no
+// response, and lease expirations.
 func (ev *Evidence) History() linearizability.History {
 	h := checker{Evidence: ev}.logAnswers()
 	unsupported := ev.unsupportedOptions()
@@ -25,12 +26,13 @@ func (ev *Evidence) History() linearizability.History {
 	return anonymous(h)
 }
 
-// queueHistory returns the history of a queue for linearizability.LeasedQueue, or for linearizability.Queue
-// if it delivers at most once.
+// queueHistory returns a queue's history for the linearizability.LeasedQueue model or, if the queue
+// delivers at most once, for linearizability.Queue.
 //
-// It lists the messages by number, and the operations on each by attempt. The checker takes this order as
-// a hint, and verifies it. Wherever the model lacks a feature, the history says less than clients know:
-// leaving out a message, or the answer to an enqueue, can hide a violation but never makes one.
+// Messages are sorted by number, and each message's operations by delivery attempt. The checker
+// uses this order as a hint, and verifies it. Where the model does not support a queue feature, the
+// history omits the affected messages or enqueue responses. Such an omission can hide a violation,
+// but never introduces one.
 func (ev *Evidence) queueHistory(queue string, unsupported []string) (h linearizability.History) {
 	l := leasedListing{Evidence: ev, queue: queue, key: queue, drops: checker{Evidence: ev}.drops(queue), receive: linearizability.Receive{}}
 	if ev.Topology.Queues[queue].Contract == mq.AtMostOnce {
@@ -44,7 +46,7 @@ func (ev *Evidence) queueHistory(queue string, unsupported []string) (h lineariz
 	if highest == 0 {
 		return anonymous(l.list(func(string) bool { return true }))
 	}
-	// The models have no priorities, so each priority gets its own key.
+	// The models do not support priorities, so we check each priority under a separate key.
 	priorities := ev.priorities(highest)
 	for _, priority := range slices.Compact(slices.Sorted(maps.Values(priorities))) {
 		l.key = fmt.Sprintf("%s, priority %d", queue, priority)
@@ -56,7 +58,8 @@ func (ev *Evidence) queueHistory(queue string, unsupported []string) (h lineariz
 	return anonymous(h)
 }
 
-// priorities returns the priority of each value, up to a highest one. It leaves out the values that have several.
+// priorities returns the priority of each message body, capped at highest. It omits bodies that
+// were published with conflicting priorities.
 func (ev *Evidence) priorities(highest uint8) map[string]uint8 {
 	all := make(map[string]uint8)
 	for _, e := range ev.enqueues {
@@ -74,15 +77,16 @@ func (ev *Evidence) priorities(highest uint8) map[string]uint8 {
 type leasedListing struct {
 	*Evidence
 	queue     string
-	key       string                // in the history
-	receive   linearizability.Input // a Dequeue if the queue has no leases
-	drops     bool                  // messages may vanish while they are ready
-	strays    bool                  // messages may arrive by unknown routes, and a ready one may be withheld
-	published map[string][]*enqueue // by value, in the order of their calls
-	copies    map[string][]uint64   // by value: the numbers of the delivered messages, without dead letters
+	key       string                // key of the operations in the history
+	receive   linearizability.Input // Dequeue if the queue has no leases; otherwise Receive
+	drops     bool                  // the queue may drop ready messages
+	strays    bool                  // messages may arrive by unknown routes, and ready messages may be withheld
+	published map[string][]*enqueue // keyed by body, in invocation order
+	copies    map[string][]uint64   // numbers of the delivered messages with each body, excluding dead letters
 }
 
-// list returns the operations on the messages with some values, and the receives without a message.
+// list returns the operations on the messages whose bodies satisfy includes, followed by the
+// receives that returned no message.
 func (l leasedListing) list(includes func(value string) bool) (h linearizability.History) {
 	l.published = make(map[string][]*enqueue)
 	l.copies = make(map[string][]uint64)
@@ -110,7 +114,7 @@ func (l leasedListing) list(includes func(value string) bool) (h linearizability
 func (l leasedListing) message(deliveries []delivery) linearizability.History {
 	const ok, unknown = linearizability.OutcomeOK, linearizability.OutcomeUnknown
 	value := deliveries[0].value
-	if deliveries[0].reason != 0 || len(l.copies[value]) > 1 { // the model needs unique values
+	if deliveries[0].reason != 0 || len(l.copies[value]) > 1 { // the model requires unique values
 		value = numbered(value, deliveries[0].lease.Message)
 	}
 	h := l.arrival(deliveries[0], value)
@@ -120,10 +124,11 @@ func (l leasedListing) message(deliveries []delivery) linearizability.History {
 		}
 		return h
 	}
-	var since interval // the last known moment before the current lease
-	ended := 0         // the number of leases that have ended
+	var since interval // last known event before the current lease
+	ended := 0         // number of leases that have ended
 	for i, d := range deliveries {
-		// No client is told when a lease expires. The number of an attempt shows how many have.
+		// Clients are not notified when a lease expires, so we infer the number of expirations from
+		// the attempt number.
 		for range min(int(d.lease.Attempt)-1-ended, len(l.receives)) {
 			h = append(h, since.operation(l.key, linearizability.Expire{Value: value}, unknown, nil))
 		}
@@ -140,7 +145,7 @@ func (l leasedListing) message(deliveries []delivery) linearizability.History {
 				}
 			case !s.known:
 				h = append(h, s.operation(l.key, acknowledge, unknown, nil))
-			case s.err != nil: // the model doesn't know who holds a lease
+			case s.err != nil: // the model does not track lease holders
 				h = append(h, s.operation(l.key, acknowledge, linearizability.OutcomeFailed, nil))
 			default:
 				h = append(h, s.operation(l.key, acknowledge, ok, true))
@@ -150,10 +155,11 @@ func (l leasedListing) message(deliveries []delivery) linearizability.History {
 	return h
 }
 
-// arrival returns the enqueue of a delivered message, or nothing if no client has published it.
+// arrival returns the enqueue operation for a delivered message, or nil if no client published the
+// message.
 func (l leasedListing) arrival(d delivery, value string) linearizability.History {
 	input := linearizability.Enqueue{Value: value}
-	if d.reason != 0 || l.strays { // no client sees when a dead letter arrives
+	if d.reason != 0 || l.strays { // clients cannot observe when a dead letter is enqueued
 		return linearizability.History{interval{}.operation(l.key, input, linearizability.OutcomeUnknown, nil)}
 	}
 	published, copies := l.published[d.value], l.copies[d.value]
@@ -161,8 +167,8 @@ func (l leasedListing) arrival(d delivery, value string) linearizability.History
 	if k >= len(published) {
 		return nil
 	}
-	// Of equal messages, the k-th was stored after the k-th call. If all were delivered, that was before
-	// the k-th confirmation.
+	// Among messages with identical bodies, the k-th was stored after the k-th publish was invoked.
+	// If all of them were delivered, it was also stored before the k-th confirmation.
 	confirmed := slices.DeleteFunc(slices.Clone(published), func(e *enqueue) bool { return e.outcome != linearizability.OutcomeOK })
 	slices.SortFunc(confirmed, func(a, b *enqueue) int { return cmp.Compare(a.end, b.end) })
 	when, outcome := interval{call: published[k].call}, linearizability.OutcomeUnknown
@@ -172,7 +178,7 @@ func (l leasedListing) arrival(d delivery, value string) linearizability.History
 	return linearizability.History{when.operation(l.key, input, outcome, nil)}
 }
 
-// undelivered returns the enqueues of the messages that no client has received.
+// undelivered returns the enqueue operations for the messages that were never delivered.
 func (l leasedListing) undelivered() (h linearizability.History) {
 	for _, value := range slices.Sorted(maps.Keys(l.published)) {
 		if len(l.copies[value]) > 0 {
@@ -188,7 +194,7 @@ func (l leasedListing) undelivered() (h linearizability.History) {
 	return h
 }
 
-// withoutMessage returns the receives that found the queue empty, and those that got no answer.
+// withoutMessage returns the receives that found the queue empty or had no response.
 func (l leasedListing) withoutMessage() (h linearizability.History) {
 	for _, r := range l.receives {
 		switch {

@@ -9,9 +9,10 @@ import (
 	"quorumlab/mq"
 )
 
-// deliveriesDiffer looks for messages whose contents change between deliveries.
+// deliveriesDiffer checks that a message's contents are the same in every delivery, and that each
+// delivery has the expected routing key and lease duration.
 func (ck checker) deliveriesDiffer() {
-	keys := make(map[queueValue][]string) // a script may publish one text with several keys
+	keys := make(map[queueValue][]string) // a script may publish the same body with different keys
 	for _, e := range ck.enqueues {
 		name := queueValue{e.queue, e.value}
 		keys[name] = append(keys[name], e.key)
@@ -43,8 +44,8 @@ func (ck checker) deliveriesDiffer() {
 	}
 }
 
-// leases checks that no message is delivered to two consumers during one lease. It uses the
-// service's time from the answers, so faulty clocks don't matter.
+// leases checks that no message is redelivered while it is leased. It uses the service time from
+// the responses, so it is unaffected by clock faults.
 func (ck checker) leases() {
 	names, all := ck.byMessage()
 	for _, name := range names {
@@ -64,7 +65,8 @@ func (ck checker) leases() {
 	}
 }
 
-// mayBeReleased reports whether a lease may have been returned before the next delivery.
+// mayBeReleased reports whether the lease of delivery d may have been returned or rejected before
+// the next delivery.
 func mayBeReleased(said []settlement, d, next delivery) bool {
 	for _, s := range said {
 		if s.lease == d.lease && (s.how == mq.Returning || s.how == mq.Rejecting) && s.call < next.end {
@@ -74,7 +76,7 @@ func mayBeReleased(said []settlement, d, next delivery) bool {
 	return false
 }
 
-// settling checks the answers to settlements.
+// settling checks that the service accepts valid settlements and rejects invalid ones.
 func (ck checker) settling() {
 	_, all := ck.byMessage()
 	said := ck.settlements()
@@ -115,10 +117,12 @@ func (ck checker) settling() {
 	}
 }
 
-// firstArrivals has the deliveries of a message that arrived before all those with a higher attempt.
+// firstArrivals lists the deliveries of a message that arrived no later than any delivery with a
+// higher attempt number.
 type firstArrivals []*delivery
 
-// firstArrivalsOf takes deliveries in the order of their attempts.
+// firstArrivalsOf builds a firstArrivals from a list of deliveries, which must be sorted by
+// attempt.
 func firstArrivalsOf(list []delivery) (firsts firstArrivals) {
 	for i := range list {
 		for len(firsts) > 0 && firsts[len(firsts)-1].end > list[i].end {
@@ -129,7 +133,7 @@ func firstArrivalsOf(list []delivery) (firsts firstArrivals) {
 	return firsts
 }
 
-// after returns the first delivery to arrive among those with a higher attempt.
+// after returns the earliest delivery to arrive whose attempt number is greater than attempt.
 func (f firstArrivals) after(attempt uint32) (d *delivery, found bool) {
 	i := sort.Search(len(f), func(i int) bool { return f[i].lease.Attempt > attempt })
 	if i == len(f) {
@@ -138,8 +142,9 @@ func (f firstArrivals) after(attempt uint32) (d *delivery, found bool) {
 	return f[i], true
 }
 
-// expiredEarly reports whether a lease was ended too early. Servers measure that with their
-// clocks, so it is only certain if those were correct.
+// expiredEarly reports whether the service reported a lease as expired before its duration could
+// have elapsed. Servers time leases with their own clocks, so it returns false if the run had clock
+// faults.
 func (ck checker) expiredEarly(s settlement, of []delivery, said []settlement) bool {
 	ends := func(other settlement) bool {
 		return other.lease == s.lease && other.call != s.call && other.call < s.end && (other.how == mq.Returning || other.how == mq.Extending)
@@ -150,8 +155,8 @@ func (ck checker) expiredEarly(s settlement, of []delivery, said []settlement) b
 	return slices.ContainsFunc(of, func(d delivery) bool { return d.lease == s.lease && s.ended < d.called+d.length })
 }
 
-// mayBeSettled reports whether the message of a settlement may be gone, because another client
-// settled it or the queue dropped it.
+// mayBeSettled reports whether the message may already have been removed when s was applied,
+// because another settlement removed it or the queue dropped it.
 func (ck checker) mayBeSettled(s settlement, of []delivery, said []settlement) bool {
 	o := ck.Topology.Queues[s.queue]
 	if limitsLength(o) || limitOf(o) > 0 && s.lease.Attempt >= limitOf(o) || ck.removes(s.queue, false, s.end) {
@@ -171,8 +176,8 @@ func (ck checker) mayBeSettled(s settlement, of []delivery, said []settlement) b
 	return others > 0 || limitOf(o) > 0 && (slices.ContainsFunc(of, reachesLimit) || ck.unknownReceives(s.queue)) || ck.expires(s.queue)
 }
 
-// unknownReceives reports whether a request for messages had no answer. Some messages may then be
-// leased without any client knowing.
+// unknownReceives reports whether any receive on the queue had no response. If so, messages may
+// have been leased without any client's knowledge.
 func (ck checker) unknownReceives(queue string) bool {
 	for _, r := range ck.receives {
 		if r.queue == queue && !r.known {
@@ -182,7 +187,8 @@ func (ck checker) unknownReceives(queue string) bool {
 	return false
 }
 
-// limits checks that no message is delivered more often than allowed, or after it has expired.
+// limits checks that no message is delivered beyond its delivery limit or after its TTL has
+// expired.
 func (ck checker) limits() {
 	for _, d := range ck.deliveries {
 		if ttl := ck.effectiveTTL(d.queue, d.value); ttl > 0 && d.now >= d.publish+ttl {

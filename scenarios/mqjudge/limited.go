@@ -10,15 +10,15 @@ import (
 	"quorumlab/mq"
 )
 
-// publishOptions is how a message was published to a queue.
+// publishOptions holds the options with which a message was published to a queue.
 type publishOptions struct {
-	ttl      time.Duration // the message's own time to live; zero means no limit
+	ttl      time.Duration // per-message TTL; zero means no limit
 	priority uint8
-	mixed    bool // it was sent several times, with different priorities
+	mixed    bool // the message was sent multiple times with different priorities
 }
 
-// publishOptionsByMessage returns how messages were published. If a message was sent several times, it may have the
-// longest of its times to live.
+// publishOptionsByMessage returns the publish options of each message. If a message was sent
+// multiple times, the longest TTL is used.
 func (ev *Evidence) publishOptionsByMessage() map[queueValue]publishOptions {
 	if ev.published == nil {
 		ev.published = make(map[queueValue]publishOptions)
@@ -37,7 +37,8 @@ func (ev *Evidence) publishOptionsByMessage() map[queueValue]publishOptions {
 	return ev.published
 }
 
-// effectiveTTL returns how long a message may wait in a queue. Zero means for ever.
+// effectiveTTL returns the shorter of the message's TTL and the queue's TTL. Zero means that the
+// message never expires.
 func (ev *Evidence) effectiveTTL(queue, value string) time.Duration {
 	own, all := ev.publishOptionsByMessage()[queueValue{queue, value}].ttl, ev.Topology.Queues[queue].TTL
 	if own == 0 || all == 0 {
@@ -46,22 +47,23 @@ func (ev *Evidence) effectiveTTL(queue, value string) time.Duration {
 	return min(own, all)
 }
 
-// expires reports whether messages of a queue may become too old.
+// expires reports whether any message in the queue has a TTL.
 func (ev *Evidence) expires(queue string) bool {
 	return ev.Topology.Queues[queue].TTL > 0 ||
 		slices.ContainsFunc(ev.enqueues, func(e *enqueue) bool { return e.queue == queue && e.ttl > 0 })
 }
 
-// limitsLength reports whether a queue has a limit for its length.
+// limitsLength reports whether o limits the queue's length, in messages or bytes.
 func limitsLength(o mq.QueueOptions) bool { return o.MaxLength > 0 || o.MaxBytes > 0 }
 
-// priority returns the priority of a message that was published to one queue and is in another, or
-// in the same.
+// priority returns the effective priority, in queue, of a message that was published to origin. The
+// two queues differ only for a dead letter.
 func (ev *Evidence) priority(origin, value, queue string) uint8 {
 	return min(ev.publishOptionsByMessage()[queueValue{origin, value}].priority, ev.Topology.Queues[queue].MaxPriority)
 }
 
-// lane names the messages of a queue that have the same priority. Only they keep their order.
+// lane returns a key for the messages in a queue that have the same priority as the given message.
+// FIFO order is guaranteed only within a lane.
 func (ev *Evidence) lane(queue, value string) string {
 	return laneOf(queue, ev.priority(queue, value, queue))
 }
@@ -73,7 +75,7 @@ func laneOf(queue string, priority uint8) string {
 	return fmt.Sprintf("%s, priority %d", queue, priority)
 }
 
-// lanes returns the names for all priorities of a queue.
+// lanes returns the lane keys for all of a queue's priorities.
 func (ev *Evidence) lanes(queue string) (names []string) {
 	for priority := range int(ev.Topology.Queues[queue].MaxPriority) + 1 {
 		names = append(names, laneOf(queue, uint8(priority)))
@@ -81,9 +83,9 @@ func (ev *Evidence) lanes(queue string) (names []string) {
 	return names
 }
 
-// lengths checks that no queue has more messages than it may. A message is certainly ready from its
-// confirmation until a client sends the request with which it is first delivered. Returned messages
-// and dead letters don't count, because some queues accept them beyond the limit.
+// lengths checks that no queue exceeds its length limit. A message is known to be ready from its
+// confirmation until a client sends the request that first receives it. Returned messages and dead
+// letters are not counted, because some queues accept them even when full.
 func (ck checker) lengths() {
 	type change struct {
 		at              int64

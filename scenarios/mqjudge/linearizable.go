@@ -12,19 +12,23 @@ import (
 )
 
 const (
-	// searchTimeout limits the search for a linearization. The histories of runs need far less.
+	// searchTimeout limits the search for a linearization. Histories from simulated runs normally
+	// take far less time.
 	searchTimeout = 60 * time.Second
-	// leasedTimeout is for a queue with leases that the fast checker can't decide. A longer search rarely
-	// succeeds, and the rules have checked the queue too.
+	// leasedTimeout limits the search for a queue with leases whose history the fast checker cannot
+	// decide. A longer search rarely succeeds, and the rules have already checked the queue.
 	leasedTimeout = time.Second
-	// maxCrossChecked is the most messages for which Porcupine gets the whole history. With more it would
-	// nearly always run out of steps, so it gets windows.
+	// maxCrossChecked is the maximum number of messages for which Porcupine checks the whole
+	// history. Longer histories nearly always exhaust its step budget, so they are checked in
+	// windows.
 	maxCrossChecked = 100
-	// maxConcurrent does the same for publishes that are under way at once.
+	// maxConcurrent is the maximum number of concurrent publishes for which Porcupine checks the
+	// whole history.
 	maxConcurrent = 4
 )
 
-// leasedQueues checks that the queues other than plain ones are linearizable. It comes last, because a broken rule says more.
+// leasedQueues checks the linearizability of the queues that are not plain FIFO queues. It runs
+// last, because the other rules produce more informative reports.
 func (ck checker) leasedQueues() {
 	if !ck.OrdersLeases || len(ck.found.Broken) > 0 {
 		return
@@ -55,7 +59,8 @@ func (ck checker) linearizable(model linearizability.Model, h linearizability.Hi
 	}
 }
 
-// decide checks a history, and reports whether there is a verdict.
+// decide checks whether h is linearizable and records the result. It returns false if the search
+// was inconclusive.
 func (ck checker) decide(model linearizability.Model, h linearizability.History, timeout time.Duration) bool {
 	answered := 0
 	var enqueues linearizability.History
@@ -97,7 +102,8 @@ func (ck checker) decide(model linearizability.Model, h linearizability.History,
 	return true
 }
 
-// fitsPorcupine reports whether Porcupine is likely to finish the whole history with these enqueues.
+// fitsPorcupine reports whether Porcupine is likely to finish checking a whole history that
+// contains the given enqueues.
 func fitsPorcupine(enqueues linearizability.History) bool {
 	isCrowded := func(op linearizability.Operation) bool {
 		open := 0
@@ -111,8 +117,9 @@ func fitsPorcupine(enqueues linearizability.History) bool {
 	return len(enqueues) <= maxCrossChecked && !slices.ContainsFunc(enqueues, isCrowded)
 }
 
-// crossCheckWindows gives Porcupine the windows of a history that the fast checker has accepted. It reports
-// whether Porcupine accepts them all within its budget. A wrong window is an error of the checkers.
+// crossCheckWindows runs Porcupine on each window of a history that the fast checker has accepted,
+// and reports whether Porcupine accepts them all within its budget. A window that is not
+// linearizable indicates a bug in a checker, and is returned as an error.
 func crossCheckWindows(model linearizability.Model, h linearizability.History) (agreed bool, err error) {
 	for window := range windows(h, windowSize) {
 		report, err := linearizability.CheckerBoth.Check(model, window, leasedTimeout)
@@ -129,7 +136,7 @@ func crossCheckWindows(model linearizability.Model, h linearizability.History) (
 	return true, nil
 }
 
-// note records what was not checked.
+// note records a note about a check that was skipped, ignoring duplicates.
 func (ck checker) note(format string, arguments ...any) {
 	if note := fmt.Sprintf(format, arguments...); !slices.Contains(ck.found.Notes, note) {
 		ck.found.Notes = append(ck.found.Notes, note)

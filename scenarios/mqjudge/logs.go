@@ -7,7 +7,7 @@ import (
 	"quorumlab/linearizability"
 )
 
-// logs checks logs for known errors and for linearizability.
+// logs checks each log for common anomalies and for linearizability.
 func (ck checker) logs() {
 	if len(ck.Topology.Logs) == 0 {
 		return
@@ -28,7 +28,7 @@ func (ck checker) logs() {
 	}
 	attempts := ck.sendAttempts()
 	for _, e := range check.Errors() {
-		if e.Name == "duplicate" { // a record that is sent twice without a number may be stored twice
+		if e.Name == "duplicate" { // a record that is resent without a sequence number may be stored twice
 			e.Operations = slices.DeleteFunc(e.Operations, func(op linearizability.Operation) bool {
 				return attempts[linearizability.Message{Key: op.Key, Value: valueOf(op)}] > 1
 			})
@@ -48,7 +48,7 @@ func (ck checker) logs() {
 	ck.linearizable(linearizability.Log(), ck.logAnswers())
 }
 
-// valueOf returns the record of an operation on a log.
+// valueOf returns the body of the record that op sent or polled.
 func valueOf(op linearizability.Operation) string {
 	switch in := op.Input.(type) {
 	case linearizability.Send:
@@ -68,8 +68,8 @@ func (ck checker) sendAttempts() map[linearizability.Message]int {
 	return attempts
 }
 
-// logHistory returns the history for CheckLog. It leaves out unread records that retention may
-// have removed. A follower that jumps to another offset continues as another client.
+// logHistory returns the history for CheckLog. It omits unread records that retention may have
+// deleted. A reader that seeks to a different offset is treated as a new client.
 func (ck checker) logHistory() linearizability.History {
 	polled := make(map[linearizability.Message]bool)
 	for _, f := range ck.fetches {
@@ -109,7 +109,7 @@ func (ck checker) logHistory() linearizability.History {
 		}
 		next[reader] = f.offset + uint64(len(f.Records))
 		moment := f.call
-		if f.push != nil { // several pushes may have the same call
+		if f.push != nil { // multiple pushes may share the same invocation time
 			moment = f.end
 		}
 		for i, r := range f.Records {
@@ -123,7 +123,7 @@ func (ck checker) logHistory() linearizability.History {
 	return h
 }
 
-// startOf returns the first offset of a partition at the end.
+// startOf returns the first offset of a partition at the end of the run.
 func (ck checker) startOf(log string, partition uint32) int64 {
 	if l := ck.Audit.Logs[log]; int(partition) < len(l.Partitions) {
 		return int64(l.Partitions[partition].Start)
@@ -136,7 +136,7 @@ func (ck checker) retains(log string) bool {
 	return o.RetainAge > 0 || o.RetainCount > 0
 }
 
-// logAnswers returns the history of a log for the linearizability check.
+// logAnswers returns the history of all logs for the linearizability check.
 func (ck checker) logAnswers() linearizability.History {
 	var h linearizability.History
 	for _, s := range ck.sends {

@@ -9,17 +9,18 @@ import (
 	"quorumlab/mq"
 )
 
-// Operation is one operation of a client.
+// Operation is a client operation, annotated with its virtual times.
 type Operation struct {
 	linearizability.Operation
-	// Called and Ended are virtual times. Made is when the client wanted the operation.
+	// Called and Ended are the virtual times at which the operation was invoked and ended. Made is
+	// the time at which it was created, which may be earlier than Called.
 	Called, Made, Ended time.Duration
-	// Machine is the number of the client. Number is the number of the message that it sends, or
-	// zero.
+	// Machine is the client's number. For the first attempt to publish a message, Number is the
+	// message's number within that client; otherwise, it is zero.
 	Machine, Number int
 }
 
-// Operations returns everything that clients did, in the order of their calls.
+// Operations returns the clients' operations in invocation order.
 func (ev *Evidence) Operations() []Operation {
 	l := listing{Evidence: ev, made: make(map[string]bool)}
 	for _, e := range ev.enqueues {
@@ -52,7 +53,7 @@ func (ev *Evidence) Operations() []Operation {
 type listing struct {
 	*Evidence
 	all  []Operation
-	made map[string]bool // messages that already have a first attempt in the list
+	made map[string]bool // messages whose first publish attempt has been listed
 }
 
 func (l *listing) add(i interval, machine int, key string, input linearizability.Input, outcome linearizability.Outcome, output any) {
@@ -65,7 +66,8 @@ func (l *listing) add(i interval, machine int, key string, input linearizability
 	})
 }
 
-// name adds the origin of the message to the last operation, if it is the first attempt.
+// name sets the creation time and message number of the most recently added operation, if it is the
+// first attempt to publish value.
 func (l *listing) name(value string) {
 	if making := l.Transcript.Made[value]; !l.made[value] {
 		l.made[value] = true
@@ -94,8 +96,8 @@ func (l *listing) settlements() {
 	}
 }
 
-// numberClients numbers the clients of a history so that each has one operation under way at a
-// time. An operation of unknown outcome is under way forever.
+// numberClients assigns client IDs so that each client has at most one pending operation. An
+// operation with an unknown outcome remains pending forever.
 func numberClients(all []Operation) {
 	type slot struct {
 		machine, client int

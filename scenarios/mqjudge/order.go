@@ -9,16 +9,16 @@ import (
 	"quorumlab/linearizability"
 )
 
-// placing is what publishers know about a message's place in its queue: when it was sent, whether
-// once, and by when it was stored.
+// placing bounds a message's position in its queue, using the times at which it was published and
+// confirmed, its index in the batch, and its priority.
 type placing struct {
 	call, end int64
 	position  int
 	priority  uint8
 }
 
-// before reports whether a message certainly precedes another in the queue. It has a higher priority,
-// was stored before the other was sent, or comes first in the same batch.
+// before reports whether p definitely precedes other in the queue: p has a higher priority or, at
+// equal priority, was confirmed before other was sent or comes earlier in the same batch.
 func (p placing) before(other placing) bool {
 	if p.priority != other.priority {
 		return p.priority > other.priority
@@ -26,10 +26,10 @@ func (p placing) before(other placing) bool {
 	return p.end != 0 && p.end < other.call || p.call == other.call && p.position < other.position
 }
 
-// rank is not higher than that of any message that this one precedes.
+// rank returns a lower bound on the rank of any message that p precedes.
 func (p placing) rank() rank { return rankOf(p.priority, uint64(p.call)) }
 
-// placings returns the places of the messages that were sent once.
+// placings returns the placing of each message that was sent exactly once.
 func (ck checker) placings() map[queueValue]placing {
 	all := make(map[queueValue]placing)
 	twice := make(map[queueValue]bool)
@@ -47,15 +47,15 @@ func (ck checker) placings() map[queueValue]placing {
 	return all
 }
 
-// placed is a delivery of a message whose place is known.
+// placed pairs a delivery with the placing of its message.
 type placed struct {
 	delivery
 	placing
 }
 
-// inOrder checks that messages are delivered in the order of publishing, whatever numbers the
-// queue gives them. This includes messages that are delivered again. While a message is certainly
-// ready, no message may be delivered that was certainly published after it.
+// inOrder checks that messages, including redeliveries, are delivered in publication order,
+// regardless of the numbers that the queue assigns. While a message is known to be ready, the queue
+// must not deliver a message that was definitely published later.
 func (ck checker) inOrder() {
 	places := ck.placings()
 	lists := make(map[queueValue][]delivery)
@@ -82,8 +82,8 @@ func (ck checker) inOrder() {
 		list := lists[name]
 		slices.SortStableFunc(list, func(a, b delivery) int { return cmp.Compare(a.call, b.call) })
 		for i, d := range list {
-			var since int64   // since when it was certainly ready, in the order of events at clients
-			leaseEnd := never // the same in the service's time
+			var since int64   // logical time from which the message was known to be ready
+			leaseEnd := never // service time by which the previous lease had expired
 			switch {
 			case i == 0 && d.lease.Attempt == 1:
 				since = places[name].end
@@ -102,7 +102,8 @@ func (ck checker) inOrder() {
 	}
 }
 
-// checkNotOvertaken looks for a younger message that was delivered while this one was certainly ready.
+// checkNotOvertaken reports a violation if a later message was delivered while the message of
+// delivery d was known to be ready.
 func (ck checker) checkNotOvertaken(d delivery, place placing, among iter.Seq[placed], certain func(x placed) bool) {
 	for x := range among {
 		if certain(x) && place.before(x.placing) {
@@ -113,7 +114,8 @@ func (ck checker) checkNotOvertaken(d delivery, place placing, among iter.Seq[pl
 	}
 }
 
-// producers checks the order of each producer's messages.
+// producers checks that each producer's messages are delivered in the order in which they were
+// sent.
 func (ck checker) producers() {
 	wrong, err := linearizability.CheckProducerOrder(ck.order())
 	switch {

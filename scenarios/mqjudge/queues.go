@@ -11,7 +11,7 @@ import (
 	"quorumlab/mq"
 )
 
-// totalQueue accounts for every message.
+// totalQueue checks for lost, duplicated and unexpected messages.
 func (ck checker) totalQueue() {
 	total, err := linearizability.CheckTotalQueue(ck.accounts())
 	if err != nil {
@@ -39,7 +39,8 @@ func (ck checker) totalQueue() {
 	}
 }
 
-// describeAllowed says how many of the lost messages the rules of their queue may have dropped.
+// describeAllowed returns a suffix for a lost-message report that states how many messages the
+// queue may legitimately have dropped.
 func describeAllowed(gone uint64) string {
 	if gone == 0 {
 		return ""
@@ -47,7 +48,7 @@ func describeAllowed(gone uint64) string {
 	return fmt.Sprintf("; its own rules explain only %d", gone)
 }
 
-// firstFew names the first few of many.
+// firstFew formats up to five elements of all as a comma-separated list.
 func firstFew[T fmt.Stringer](all []T) string {
 	var texts []string
 	for _, one := range all[:min(len(all), 5)] {
@@ -59,7 +60,8 @@ func firstFew[T fmt.Stringer](all []T) string {
 	return strings.Join(texts, ", ")
 }
 
-// queues checks that plain queues are linearizable, and that other queues keep their leases.
+// queues checks that plain FIFO queues are linearizable, and that queues with leases obey the
+// delivery rules.
 func (ck checker) queues() {
 	for _, queue := range slices.Sorted(maps.Keys(ck.Topology.Queues)) {
 		o := ck.Topology.Queues[queue]
@@ -71,8 +73,8 @@ func (ck checker) queues() {
 	}
 }
 
-// publishedTwice reports whether a message without a number was sent to a queue again. Checking
-// such a history needs a search, which may take forever.
+// publishedTwice reports whether a message without a sequence number was sent to the queue more
+// than once. Checking such a history requires a search that can take exponential time.
 func (ck checker) publishedTwice(queue string) bool {
 	seen := make(map[string]bool)
 	for _, e := range ck.enqueues {
@@ -87,19 +89,21 @@ func (ck checker) publishedTwice(queue string) bool {
 	return false
 }
 
-// isPlain reports whether a queue is one of the model linearizability.Queue, with all that clients saw of it.
+// isPlain reports whether the linearizability.Queue model fully describes the queue and all
+// operations on it.
 func (ck checker) isPlain(queue string) bool {
 	o := ck.Topology.Queues[queue]
 	return o.Contract == mq.AtMostOnce && o.MaxPriority == 0 && !ck.drops(queue) && !ck.Topology.namesAsDeadLetters(queue) && !ck.publishedTwice(queue)
 }
 
-// drops reports whether messages may vanish from a queue while they are ready.
+// drops reports whether the queue may drop ready messages, because of a TTL, length limit, purge or
+// deletion.
 func (ck checker) drops(queue string) bool {
 	return ck.expires(queue) || limitsLength(ck.Topology.Queues[queue]) || ck.removes(queue, false, endOfTime)
 }
 
-// rules runs CheckDeliveries. Servers measure leases with their clocks, so it is only certain if
-// those were correct.
+// rules runs CheckDeliveries on a queue with leases. Servers time leases with their own clocks, so
+// lease durations are checked only if the run had no clock faults.
 func (ck checker) rules(queue string, o mq.QueueOptions) {
 	rules := linearizability.DeliveryRules{Limit: int(limitOf(o)), DeadLetters: o.DeadLetters}
 	if !ck.ClocksFail {

@@ -7,18 +7,21 @@ import (
 	"sort"
 )
 
-// rank orders the messages of a queue: by priority, and then by a number that grows with their places.
+// rank is a sort key for the delivery order of a queue's messages. It orders them by descending
+// priority, and then by position.
 type rank uint64
 
-// highestRank is behind that of every message.
+// highestRank sorts after the rank of every message.
 const highestRank = ^rank(0)
 
 func rankOf(priority uint8, place uint64) rank { return rank(^priority)<<56 | rank(place) }
 
-// rankTree finds the high ranks in a part of a list, without looking at the others. A message in a backlog
-// waits for many deliveries, and the rules would otherwise compare it with each of them.
+// rankTree is a segment tree that finds the elements in a range whose rank is at least a given
+// value, without scanning the range. Without it, the rules would compare each message in a backlog
+// with every delivery that occurred while the message was waiting.
 //
-// The second half of the slice is the list. Each earlier element is the highest rank of its two children.
+// The second half of the slice holds the leaves. Each earlier element is the maximum of its two
+// children.
 type rankTree []rank
 
 func newRankTree[T any](list []T, rankOf func(T) rank) rankTree {
@@ -36,7 +39,7 @@ func newRankTree[T any](list []T, rankOf func(T) rank) rankTree {
 	return t
 }
 
-// atLeast yields the indexes from one up to another, excluding that, whose ranks are not below a rank.
+// atLeast yields the indexes in [from, to) whose rank is at least minRank.
 func (t rankTree) atLeast(minRank rank, from, to int) iter.Seq[int] {
 	return func(yield func(int) bool) {
 		var visit func(node, first, end int) bool
@@ -56,7 +59,7 @@ func (t rankTree) atLeast(minRank rank, from, to int) iter.Seq[int] {
 	}
 }
 
-// ranked is a list that is sorted by a key, such as a time, and whose elements have ranks.
+// ranked is a list that is sorted by a key, such as a time, and indexed by rank.
 type ranked[T any] struct {
 	list []T
 	key  func(T) int64
@@ -69,7 +72,7 @@ func newRanked[T any](list []T, key func(T) int64, rankOf func(T) rank) ranked[T
 	return ranked[T]{list, key, newRankTree(list, rankOf)}
 }
 
-// between yields the elements with keys from one up to another, excluding that, and with at least a rank.
+// between yields the elements whose key is in [from, to) and whose rank is at least minRank.
 func (r ranked[T]) between(from, to int64, minRank rank) iter.Seq[T] {
 	index := func(key int64) int {
 		return sort.Search(len(r.list), func(i int) bool { return r.key(r.list[i]) >= key })

@@ -7,10 +7,10 @@ import (
 	"quorumlab/mq"
 )
 
-// readiness checks that queues deliver the oldest ready message. A message is certainly ready
-// when its publisher knows that it is stored, when it was returned, or when its lease has ended
-// in the service's time. Until its next delivery, no request may be answered with a younger
-// message, or with fewer messages than requested.
+// readiness checks that queues deliver the oldest ready message first. A message is known to be
+// ready once it has been confirmed or returned, or once its lease has expired in service time. From
+// then until its next delivery, no receive may return a newer message or fewer messages than
+// requested.
 func (ck checker) readiness() {
 	names, all := ck.byMessage()
 	stored := ck.storedAt()
@@ -69,10 +69,11 @@ func (ck checker) readiness() {
 	}
 }
 
-// knownPriorities has the priorities of the messages that have only one.
+// knownPriorities maps each message to its priority, omitting messages whose priority is ambiguous.
 type knownPriorities map[queueMessage]uint8
 
-// lastOf returns the rank of the last message of an answer. One with too few messages has the highest rank.
+// lastOf returns the highest rank among the messages that r received, or highestRank if r received
+// fewer messages than it requested.
 func (p knownPriorities) lastOf(r receive) (last rank) {
 	if len(r.numbers) < r.max {
 		return highestRank
@@ -85,7 +86,7 @@ func (p knownPriorities) lastOf(r receive) (last rank) {
 	return last
 }
 
-// behind returns the lowest rank that is certainly behind a message.
+// behind returns the lowest rank that definitely sorts after the given message.
 func (p knownPriorities) behind(name queueMessage) rank {
 	if priority, known := p[name]; known {
 		return rankOf(priority, name.number+1)
@@ -93,7 +94,7 @@ func (p knownPriorities) behind(name queueMessage) rank {
 	return highestRank
 }
 
-// notPurged looks for purges that left a ready message in the queue.
+// notPurged reports a violation if a message survived a purge that occurred while it was ready.
 func (ck checker) notPurged(name queueMessage, d delivery, since int64, purges []removal) {
 	for _, p := range purges {
 		if p.call > since && p.end < d.call {
@@ -104,7 +105,8 @@ func (ck checker) notPurged(name queueMessage, d delivery, since int64, purges [
 	}
 }
 
-// storedAt returns when publishers knew that a message is stored, if it was sent once.
+// storedAt returns the logical time at which each message was confirmed. It omits messages that
+// were sent more than once.
 func (ck checker) storedAt() map[queueValue]int64 {
 	at := make(map[queueValue]int64)
 	twice := make(map[queueValue]bool)
@@ -123,7 +125,8 @@ func (ck checker) storedAt() map[queueValue]int64 {
 	return at
 }
 
-// returnedAt returns when a consumer was told that its lease is returned, or zero.
+// returnedAt returns the logical time at which the service confirmed the return of d's lease, or
+// zero if it did not.
 func returnedAt(said []settlement, d delivery) int64 {
 	for _, s := range said {
 		returns := s.how == mq.Returning || s.how == mq.Extending && s.timeout == 0
@@ -134,8 +137,8 @@ func returnedAt(said []settlement, d delivery) int64 {
 	return 0
 }
 
-// inTurn looks for requests that were answered as if a ready message did not exist. It reports whether
-// there are none.
+// inTurn checks that none of the given receives skipped the named message while it was ready. It
+// returns false if it reports a violation.
 func (ck checker) inTurn(name queueMessage, d delivery, priorities knownPriorities, asked iter.Seq[receive], ready func(r receive) bool) bool {
 	for r := range asked {
 		if !ready(r) {

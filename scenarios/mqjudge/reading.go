@@ -10,17 +10,18 @@ import (
 	"quorumlab/mq"
 )
 
-// errBatchRejected is the error for each of several leases when one of them was invalid. None of them
-// was settled.
+// errBatchRejected is the error recorded for every lease in a multi-lease settlement that failed. A
+// single invalid lease prevents all of them from being settled.
 var errBatchRejected = errors.New("one of several leases is not good")
 
-// attemptKey identifies the attempts for one message. A producer with numbers sends each value
-// only for one message, whatever the number, unless it RepeatsValues.
+// attemptKey groups the attempts to publish one message. Unless Case.RepeatsValues is set, a
+// producer that uses sequence numbers never reuses a body, so attempts with the same body belong to
+// the same message even if their numbers differ.
 type attemptKey struct {
 	producer mq.ProducerID
-	place    string // the queue or log
+	place    string // name of the queue or log
 	value    string
-	command  string // with RepeatsValues, only equal commands are attempts for one message
+	command  string // set only with RepeatsValues, where retries must be identical commands
 }
 
 func (ev *Evidence) attemptKey(c mq.Command, n mq.Number, place, value string) attemptKey {
@@ -31,7 +32,8 @@ func (ev *Evidence) attemptKey(c mq.Command, n mq.Number, place, value string) a
 	return key
 }
 
-// outcomeOf returns what a client knows about the outcome of a command.
+// outcomeOf returns the command's outcome as seen by the client, given the error decoded from its
+// response.
 func (a *Asked) outcomeOf(err error) linearizability.Outcome {
 	switch {
 	case a.End == 0:
@@ -42,14 +44,14 @@ func (a *Asked) outcomeOf(err error) linearizability.Outcome {
 	return linearizability.OutcomeOK
 }
 
-// accepted reports whether the service has answered a command without refusing it.
+// accepted reports whether the command received a successful response.
 func (a *Asked) accepted() bool { return a.refusedWith(0) }
 
 func (a *Asked) refusedWith(code mq.Code) bool {
 	return a.End != 0 && !a.Refused && len(a.Answer) > 0 && mq.Code(a.Answer[0]) == code
 }
 
-// mayApply reports whether a command was applied, or may be.
+// mayApply reports whether the command succeeded or has an unknown outcome.
 func (a *Asked) mayApply() bool { return a.End == 0 || a.accepted() }
 
 // shared returns the commands of all clients except walkers.
@@ -125,10 +127,10 @@ func (ev *Evidence) send(s send, key attemptKey, kept map[attemptKey]*send) {
 	ev.sends = append(ev.sends, &s)
 }
 
-// numbered reports whether the producer numbers its messages.
+// numbered reports whether the producer uses sequence numbers.
 func (e *enqueue) numbered() bool { return e.number.Producer != 0 }
 
-// merge adds another attempt of the same producer.
+// merge combines the outcome of a retry with e.
 func (e *enqueue) merge(again enqueue) {
 	switch {
 	case e.outcome == linearizability.OutcomeOK:
@@ -142,7 +144,7 @@ func (e *enqueue) merge(again enqueue) {
 	}
 }
 
-// content records what was sent with a number.
+// content records the command that was sent with sequence number n.
 func (ev *Evidence) content(n mq.Number, c mq.Command) {
 	content := string(mq.Encode(c))
 	if before, any := ev.contents[n]; any && before != content {
@@ -151,8 +153,9 @@ func (ev *Evidence) content(n mq.Number, c mq.Command) {
 	ev.contents[n] = content
 }
 
-// describe takes the service's report on a producer's last number. If different messages were
-// sent with that number, it doesn't say which one is stored.
+// describe uses the response to a DescribeProducer command to resolve publishes with unknown
+// outcomes. If different messages were sent with the same sequence number, the response does not
+// reveal which was stored, so they remain unresolved.
 func (ev *Evidence) describe(a *Asked, c mq.DescribeProducer, stored map[attemptKey]*enqueue, kept map[attemptKey]*send) {
 	state, err := c.Result(a.Answer)
 	if a.outcomeOf(err) != linearizability.OutcomeOK {
@@ -178,7 +181,7 @@ func (ev *Evidence) receive(a *Asked, c mq.Receive) {
 	r := receive{interval: a.interval(), queue: c.Queue, max: c.Max}
 	received, err := c.Result(a.Answer)
 	if a.End != 0 && (a.Refused || err != nil) {
-		return // without a delivery, the answer says nothing about the queue
+		return // an error response reveals nothing about the queue's contents
 	}
 	r.known, r.now = a.End != 0, received.Now
 	for _, d := range received.Deliveries {

@@ -8,57 +8,64 @@ import (
 	"quorumlab/internal/history/effects"
 )
 
-// Record is what became of the messages of a run, as plain data.
+// Record summarises what happened to the messages in a run.
 type Record struct {
-	// Messages has each message once for every queue or log that it went to.
+	// Messages contains one trace for each message in each queue or log that it was routed to.
 	Messages []Trace
-	// Redelivered has the times of repeated deliveries in a queue, and RedeliveredAfter the times
-	// since the delivery before. Dead letters are not included.
+	// Redelivered lists the times of redeliveries, and RedeliveredAfter lists the intervals between
+	// successive deliveries of the same message. Both exclude dead letters.
 	Redelivered, RedeliveredAfter []time.Duration
-	// Depth is the number of confirmed and unsettled messages of each queue, Redeliveries the
-	// number of repeated deliveries so far, and Lag the number of records that a group has not
-	// committed. Each series lists the changes, as clients could know them.
+	// Depth is the number of confirmed but unsettled messages in each queue, Redeliveries is each
+	// queue's cumulative number of redeliveries, and Lag is the number of records that each
+	// consumer group has not yet committed. The series reflect the times at which clients observed
+	// each change.
 	Depth, Redeliveries, Lag []Series
-	// DeadLetters is the number of dead letters of each queue so far, by reason.
+	// DeadLetters is the cumulative number of dead letters for each queue and reason.
 	DeadLetters []Series
-	// Worked has the times when clients processed messages.
+	// Worked lists the intervals during which clients processed messages.
 	Worked []Work
-	// Lost counts messages that were confirmed and never delivered. Duplicated counts those
-	// delivered more than once in any way. Reordered counts those first delivered after a younger
-	// message of the same client.
+	// These fields count messages. Lost messages were confirmed but never delivered. Duplicated
+	// messages were delivered more than once, for any reason. Reordered messages were first
+	// delivered after a newer message from the same producer.
 	Confirmed, Delivered, Lost, Duplicated, Reordered int
-	// Dead counts delivered dead letters. Refused counts settlements of leases that had ended.
+	// Dead is the number of messages delivered as dead letters. Refused is the number of
+	// settlements that were rejected because the lease had already ended.
 	Dead, Refused int
-	// DeadGood counts the dead letters that a consumer could have processed. They reached the
-	// delivery limit because their consumers returned them, were too slow, or crashed on a
-	// poisoned message beside them.
+	// DeadGood is the number of dead letters that reached the delivery limit although they were not
+	// poison messages. This happens if consumers return a message, are too slow, or crash on a
+	// poison message while they hold it.
 	DeadGood int
-	// Discarded counts the messages with [Trace.Discarded].
+	// Discarded is the number of messages for which [Trace.Discarded] is set.
 	Discarded int
-	// Left counts the confirmed messages without a delivery, if the run has ended before the queues were empty.
-	// They may still be there, so they don't count as Lost.
+	// Left is the number of confirmed but undelivered messages in a run that ended before the
+	// queues were drained. They may still be queued, so they are not counted in Lost.
 	Left int
-	// Overflowed counts the messages that a full queue has refused or dropped.
+	// Overflowed is the number of messages that were rejected or dropped because a queue was full.
 	Overflowed int
-	// IdleMembers is the number of members of groups for which their logs have no partition left.
+	// IdleMembers is the number of consumer group members that have no partition, because their
+	// group has more members than the log has partitions.
 	IdleMembers int
-	// TooFewInSync has the periods in which a partition had fewer in-sync replicas than its minimum, in order.
+	// TooFewInSync lists, in chronological order, the periods during which a partition had fewer
+	// in-sync replicas than its minimum.
 	TooFewInSync []Period
-	// Drained means that the queues were empty at the end.
+	// Drained reports whether the queues were empty at the end of the run.
 	Drained bool
-	// UsualUntil is how long the consumers kept their usual pace. After that they hurried, to empty the queues.
-	// Zero means until the producers stopped.
+	// UsualUntil is the time until which the consumers ran at their normal speed, before they sped
+	// up to drain the queues. If zero, they sped up as soon as the producers stopped.
 	UsualUntil time.Duration
-	// Journal has what the handlers of consumers did, or is nil. [Record.Effects] reads it.
+	// Journal records the actions of the consumers' handlers, and is nil if there are no handlers.
+	// See [Record.Effects].
 	Journal effects.Journal
-	// Database has what the handlers have left in the database of their jobs.
+	// Database is the final contents of the database that the handlers share.
 	Database map[string]string
-	// Stalls has the periods in which a queue had a message for its consumers, and no running consumer had one.
-	// Those of different queues may overlap.
+	// Stalls lists the periods during which a queue had pending messages but no running consumer
+	// was processing any. Stalls of different queues may overlap. Stalls is exported for
+	// Quorumlab's own packages.
 	Stalls []Stall
 }
 
-// Effects returns how often each confirmed message of a producer has had an effect, by the text of the message.
+// Effects returns the number of times that each message caused the named side effect, keyed by
+// message body. It includes only confirmed messages from producers.
 func (r *Record) Effects(name string) map[string]int {
 	counts := make(map[string]int)
 	for _, m := range r.Messages {
@@ -69,7 +76,7 @@ func (r *Record) Effects(name string) map[string]int {
 	return counts
 }
 
-// Period is a part of a run's time.
+// Period is an interval of virtual time.
 type Period struct{ Start, End time.Duration }
 
 // WorkedTwice returns the number of messages that were processed more than once. For a log, it
@@ -88,11 +95,11 @@ func (r *Record) WorkedTwice() int {
 	return count
 }
 
-// WorksAtOnce returns how often two clients processed a message at the same time. For a log,
-// these are two members of a group.
+// WorksAtOnce returns the number of times that two clients processed the same message concurrently.
+// For a log, only members of the same consumer group are compared.
 func (r *Record) WorksAtOnce() int {
 	count := 0
-	earlier := make(map[Work][]Work) // by message
+	earlier := make(map[Work][]Work) // keyed by message
 	for _, a := range r.Worked {
 		message := Work{Queue: a.Queue, Group: a.Group, Value: a.Value}
 		for _, b := range earlier[message] {
@@ -105,14 +112,14 @@ func (r *Record) WorksAtOnce() int {
 	return count
 }
 
-// Series is a number that changes over time.
+// Series is a named time series. Its value changes to To[i] at time At[i].
 type Series struct {
 	Name string
 	At   []time.Duration
 	To   []int
 }
 
-// Record works out what became of the messages.
+// Record returns a summary of what happened to each message.
 func (ev *Evidence) Record() *Record {
 	t := tracer{
 		Evidence: ev, record: &Record{Worked: ev.Transcript.Work, Drained: ev.Drained}, traces: make(map[queueValue]*Trace),
@@ -177,7 +184,8 @@ func (r *Record) count(t *Trace, drained bool) {
 	}
 }
 
-// reordered counts messages that were delivered after a younger one of the same client.
+// reordered returns the number of messages that were delivered after a newer message from the same
+// producer.
 func reordered(all []Trace) int {
 	byMaker := make(map[queueMessage][]Trace)
 	for _, t := range all {

@@ -5,8 +5,8 @@ import (
 	"quorumlab/mq"
 )
 
-// mayBeGone returns how many confirmed messages of a queue may legitimately never have been
-// delivered, neither there nor as dead letters.
+// mayBeGone returns the maximum number of a queue's confirmed messages that may legitimately never
+// have been delivered, either from that queue or as dead letters.
 func (ck checker) mayBeGone(queue string, lost []linearizability.Message) (gone uint64) {
 	for _, next := range ck.Topology.deadLetterPath(queue) {
 		gone += ck.mayVanishIn(next, lost)
@@ -14,8 +14,9 @@ func (ck checker) mayBeGone(queue string, lost []linearizability.Message) (gone 
 	return gone
 }
 
-// mayVanishIn adds up three numbers: messages that a queue says it dropped, messages
-// requested by clients that got no answer, and removed messages, as clients were told.
+// mayVanishIn returns the number of messages that may legitimately have disappeared from one queue.
+// This is the sum of the messages that the queue reports as discarded, those requested by
+// at-most-once receives that had no response, and those removed by purges or deletions.
 func (ck checker) mayVanishIn(queue string, lost []linearizability.Message) (gone uint64) {
 	o := ck.Topology.Queues[queue]
 	unheard := uint64(0)
@@ -30,18 +31,18 @@ func (ck checker) mayVanishIn(queue string, lost []linearizability.Message) (gon
 	limit := limitOf(o)
 	if ck.expires(queue) || limitsLength(o) && o.Overflow == mq.DropHead || limit > 0 && unheard > 0 {
 		gone += ck.Audit.Queues[queue].Discarded
-		if ck.removes(queue, true, endOfTime) { // it has lost the number of dropped messages
+		if ck.removes(queue, true, endOfTime) { // deleting the queue reset its Discarded counter
 			gone = uint64(len(lost))
 		}
 	}
 	return gone + ck.removed(queue, lost)
 }
 
-// removed returns how many of the lost messages a purge or the deletion of a queue may have
-// removed.
+// removed returns the maximum number of lost messages that can be explained by purges or deletions
+// of the queue.
 func (ck checker) removed(queue string, lost []linearizability.Message) uint64 {
 	told, possible := uint64(0), uint64(0)
-	var since int64 // when the last removal ended
+	var since int64 // logical time at which the last removal completed
 	for _, r := range ck.removals {
 		switch {
 		case r.queue != queue:
@@ -60,7 +61,7 @@ func (ck checker) removed(queue string, lost []linearizability.Message) uint64 {
 	return min(told, possible)
 }
 
-// sentAt returns when each message was first sent.
+// sentAt returns the logical time at which each message was first sent.
 func (ck checker) sentAt() map[queueValue]int64 {
 	calls := make(map[queueValue]int64)
 	for _, e := range ck.enqueues {
@@ -72,8 +73,8 @@ func (ck checker) sentAt() map[queueValue]int64 {
 	return calls
 }
 
-// removes reports whether a client may have removed messages of a queue, or the queue itself,
-// before a time.
+// removes reports whether a client may have purged or deleted the queue before the given logical
+// time. If wholeOnly is set, purges are ignored.
 func (ck checker) removes(queue string, wholeOnly bool, before int64) bool {
 	for _, r := range ck.removals {
 		if r.queue == queue && (r.whole || !wholeOnly) && r.call < before {
@@ -83,5 +84,5 @@ func (ck checker) removes(queue string, wholeOnly bool, before int64) bool {
 	return false
 }
 
-// endOfTime is later than every event.
+// endOfTime is a logical time that is later than every event.
 const endOfTime = int64(1) << 62

@@ -10,11 +10,12 @@ import (
 	"quorumlab/mq/reference"
 )
 
-// reportsToOwners checks that clients report every answer to their owners, at once and unchanged. A consumer
-// may also report a lease that has ended by its own clock.
+// reportsToOwners checks that the client library reports every response to the application,
+// immediately and unchanged. A consumer may additionally report that a lease has expired according
+// to its local clock.
 func (ck checker) reportsToOwners() {
 	leaseEnd := ck.leaseEnds()
-	observations := make(map[int][]response) // by answer
+	observations := make(map[int][]response) // keyed by the transcript index of the response
 	for _, t := range ck.Transcript.Told {
 		late := false
 		switch what := t.What.(type) {
@@ -52,21 +53,21 @@ func (ck checker) reportsToOwners() {
 	}
 }
 
-// response is a report to an owner. Late means that it is about a lease that has ended by the
-// consumer's clock.
+// response is an event that the client library reported to the application. If late is set, the
+// event reports a lease that had expired according to the consumer's clock.
 type response struct {
 	what any
 	late bool
 }
 
-// holding is a lease that a client has.
+// holding identifies a lease held by a client.
 type holding struct {
 	machine int
 	mq.Lease
 }
 
-// leaseEnds returns when consumers may consider their leases ended. They count from their first
-// request.
+// leaseEnds returns the earliest time at which a consumer may consider each of its leases expired.
+// Consumers measure a lease from their first attempt to send the receive.
 func (ck checker) leaseEnds() map[holding]time.Duration {
 	all := make(map[holding]time.Duration)
 	asked := make(map[int]time.Duration)
@@ -79,7 +80,7 @@ func (ck checker) leaseEnds() map[holding]time.Duration {
 			asked[a.Machine] = a.Called
 		}
 		if a.End == 0 {
-			continue // it may be a repetition in a new session
+			continue // the next receive may be a retry in a new session
 		}
 		received, _ := c.Result(a.Answer)
 		for _, d := range received.Deliveries {
@@ -93,8 +94,8 @@ func (ck checker) leaseEnds() map[holding]time.Duration {
 	return all
 }
 
-// matchesReports reports whether an owner got the expected reports in order. Others may only be about
-// leases that have ended by the consumer's clock.
+// matchesReports reports whether the application received the expected events in order. The only
+// extra events allowed are lease expirations detected by the consumer's local clock.
 func matchesReports(want []any, observations []response) bool {
 	for _, w := range observations {
 		switch {
@@ -107,7 +108,8 @@ func matchesReports(want []any, observations []response) bool {
 	return len(want) == 0
 }
 
-// expectedReports returns what a client must report about an answer.
+// expectedReports returns the events that the client library must report to the application for a's
+// response.
 func (a Asked) expectedReports() []any {
 	switch c := a.Command.(type) {
 	case mq.Receive:
@@ -140,8 +142,8 @@ func (a Asked) expectedReports() []any {
 	return nil
 }
 
-// stored returns the reports of a producer. It doesn't report messages that it sends again by
-// itself.
+// stored returns the events that a producer must report for a publish response. The producer does
+// not report errors that it handles by retrying.
 func (a Asked) stored(n mq.Number, messages [][]byte, c mq.Confirmation, err error) []any {
 	switch code := a.code(err); code {
 	case 0:
@@ -153,8 +155,8 @@ func (a Asked) stored(n mq.Number, messages [][]byte, c mq.Confirmation, err err
 	}
 }
 
-// settled returns the reports of a consumer. If one of several leases is invalid, it asks about
-// each of them.
+// settled returns the events that a consumer must report for a settlement response. If a
+// multi-lease settlement fails, the consumer reports nothing, and retries each lease individually.
 func (a Asked) settled(leases []mq.Lease, how mq.Settlement, err error) (want []any) {
 	code := a.code(err)
 	if code != 0 && len(leases) > 1 {
@@ -166,7 +168,7 @@ func (a Asked) settled(leases []mq.Lease, how mq.Settlement, err error) (want []
 	return want
 }
 
-// code returns the error code of a refused command, or zero.
+// code returns the error code of a rejected command, or zero if the command succeeded.
 func (a Asked) code(err error) mq.Code {
 	if a.Refused {
 		return mq.ErrRefused
@@ -174,7 +176,7 @@ func (a Asked) code(err error) mq.Code {
 	return CodeOf(err)
 }
 
-// CodeOf returns the code of an error of package mq, or zero.
+// CodeOf returns the mq.Code in err's chain, or zero if there is none.
 func CodeOf(err error) (code mq.Code) {
 	errors.As(err, &code)
 	return code

@@ -2,16 +2,16 @@ package mqjudge
 
 import "time"
 
-// recordPlace identifies a record.
+// recordPlace identifies a record by log, partition and offset.
 type recordPlace struct {
 	log       string
 	partition uint32
 	offset    uint64
 }
 
-// retention checks that logs keep the right records, by the offsets that they report. Clients
-// only know the service's time from fetched records, which say when they were appended. So a
-// partition was asked after one record was appended, and before another one was.
+// retention checks that the offset ranges that logs report are consistent with their retention
+// policies. Clients learn the service time only from the timestamps of fetched records, so the time
+// of a fetch is bounded by the appends that preceded and followed it.
 func (ck checker) retention() {
 	published := make(map[recordPlace]time.Duration)
 	for _, f := range ck.fetches {
@@ -43,7 +43,7 @@ func (ck checker) retention() {
 	}
 }
 
-// ages checks the answer of a log that removes old records.
+// ages checks a fetch response against the log's age-based retention policy.
 func (ck checker) ages(f fetched, age time.Duration, keep uint64, published map[recordPlace]time.Duration) {
 	first, firstKnown := published[recordPlace{f.log, f.partition, f.Start}]
 	firstKnown = firstKnown && f.Start < f.End

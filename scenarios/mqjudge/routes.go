@@ -6,8 +6,9 @@ import (
 	"quorumlab/mq/reference"
 )
 
-// route works out where publishes to an exchange went, if bindings changed in between. Queues
-// that were certainly not bound don't store the message. If that is uncertain, so is the outcome.
+// route corrects the outcomes of publishes to exchanges if bindings changed during the run. An
+// enqueue fails if its queue was definitely not bound, and has an unknown outcome if the binding
+// may or may not have existed.
 func (ev *Evidence) route() {
 	stable, made := true, make(map[mq.Bind]bool)
 	for _, b := range ev.bindings {
@@ -37,8 +38,8 @@ func (ev *Evidence) reconsider(e *enqueue) {
 	}
 }
 
-// bound reports whether the target of a publish was certainly bound, or certainly not, during the
-// whole interval.
+// bound reports whether e's target was definitely bound, or definitely unbound, for the entire
+// duration of the publish.
 func (ev *Evidence) bound(e *enqueue) (is, isNot bool) {
 	isNot = true
 	for _, b := range ev.Topology.bindings {
@@ -51,8 +52,9 @@ func (ev *Evidence) bound(e *enqueue) (is, isNot bool) {
 	return is, isNot
 }
 
-// certain reports whether a binding certainly existed, or certainly did not, during an interval.
-// The last change came before, and none may have happened since. There are no bindings at first.
+// certain reports whether binding b was definitely in the given state throughout an interval. This
+// requires that a change to that state completed before the interval, and that no opposite change
+// can have followed it. Initially, no bindings exist.
 func (ev *Evidence) certain(of interval, b mq.Bind, bound bool) bool {
 	since, known := int64(0), !bound
 	for _, x := range ev.bindings {
@@ -70,12 +72,12 @@ func (ev *Evidence) certain(of interval, b mq.Bind, bound bool) bool {
 	return known
 }
 
-// about reports whether a change affects a binding. Deleting a queue affects all of its bindings.
+// about reports whether r affects binding b. Deleting a queue affects all of its bindings.
 func (r rebinding) about(b mq.Bind) bool {
 	return r.Bind == b || r.Exchange == "" && r.Queue == b.Queue
 }
 
-// routing checks the number of queues and logs to which a publish went.
+// routing checks that each publish was routed to the expected number of queues and logs.
 func (ck checker) routing() {
 	told := make(map[attempt]bool)
 	check := func(e *enqueue) {
@@ -112,15 +114,15 @@ func (ck checker) routing() {
 	}
 }
 
-// attempt describes a publish.
+// attempt identifies a publish command.
 type attempt struct {
 	machine       int
 	call          int64
 	exchange, key string
 }
 
-// exchanges checks that an exchange is described as it was declared, and is missing only before that
-// or after a deletion.
+// exchanges checks that DescribeExchange responses match the exchange's declaration, and that an
+// exchange is reported missing only before it is declared or after it is deleted.
 func (ck checker) exchanges() {
 	for a := range ck.shared() {
 		c, ok := a.Command.(mq.DescribeExchange)

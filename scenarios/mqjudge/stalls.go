@@ -9,21 +9,24 @@ import (
 	"quorumlab/mq"
 )
 
-// Consumer is a client that receives from a queue.
+// Consumer describes a client that receives from a queue, and the periods during which it was down
+// or paused. Consumer is exported for Quorumlab's own packages.
 type Consumer struct {
 	Machine      int
 	Queue        string
-	Down, Paused []Period // in order
+	Down, Paused []Period // in chronological order
 }
 
-// Stall is a period in which a queue has work, and no running consumer does any.
+// Stall is a period during which a queue has pending messages but no running consumer is processing
+// any. Stall is exported for Quorumlab's own packages.
 type Stall struct {
 	Period
-	// NoConsumer has the parts of it in which all consumers of the queue are down or paused.
+	// NoConsumer lists the intervals within the stall during which all of the queue's consumers
+	// were down or paused.
 	NoConsumer []Period
 }
 
-// stalls returns those of all queues, by their starts.
+// stalls returns the stalls of all queues, sorted by start time.
 func (t *tracer) stalls() (all []Stall) {
 	for i, c := range t.Consumers {
 		if slices.IndexFunc(t.Consumers, func(first Consumer) bool { return first.Queue == c.Queue }) == i {
@@ -46,7 +49,8 @@ func (t *tracer) stallsOf(queue string) (stalls []Stall) {
 	}
 	attended = merged(attended)
 	ready, unfinished := t.waitsIn(queue)
-	// The queue goes on leasing messages to consumers that are away. Those messages are not ready, but they wait too.
+	// The queue continues to lease messages to consumers that are down or paused. Those messages
+	// are not ready, but they still count as waiting.
 	waiting := merged(append(ready, without(unfinished, attended)...))
 	for _, p := range without(waiting, merged(busy)) {
 		stalls = append(stalls, Stall{p, without([]Period{p}, attended)})
@@ -54,7 +58,8 @@ func (t *tracer) stallsOf(queue string) (stalls []Stall) {
 	return stalls
 }
 
-// waitsIn returns when a confirmed message of a queue waited for its first lease, and when one was not finished.
+// waitsIn returns the periods during which any confirmed message in the queue was waiting for its
+// first lease (ready), or had not yet been settled or removed (unfinished).
 func (t *tracer) waitsIn(queue string) (ready, unfinished []Period) {
 	for _, name := range t.names {
 		m := t.traces[name]
@@ -64,7 +69,7 @@ func (t *tracer) waitsIn(queue string) (ready, unfinished []Period) {
 		gone := cmp.Or(m.Removed, m.Settled)
 		switch {
 		case gone > 0:
-		case t.Drained: // it has vanished, or its acknowledgement got no answer
+		case t.Drained: // the message was lost, or its acknowledgement had no response
 			gone = max(m.Times.Ended, m.Delivered)
 		default:
 			gone = t.End
@@ -79,9 +84,9 @@ func (t *tracer) waitsIn(queue string) (ready, unfinished []Period) {
 	return merged(ready), merged(unfinished)
 }
 
-// holdsOf returns when a consumer had a message to work on.
+// holdsOf returns the periods during which a consumer held at least one message.
 func (t *tracer) holdsOf(c Consumer) (holds []Period) {
-	starts := make(map[string][]time.Duration) // by value
+	starts := make(map[string][]time.Duration) // keyed by message body
 	for _, w := range t.record.Worked {
 		if w.Machine == c.Machine {
 			holds = append(holds, Period{w.Began, w.Ended})
@@ -94,7 +99,7 @@ func (t *tracer) holdsOf(c Consumer) (holds []Period) {
 			settled[s.lease] = true
 		}
 	}
-	for _, d := range t.deliveries { // work that was cut short has no record
+	for _, d := range t.deliveries { // interrupted processing is not recorded in Worked
 		if d.machine != c.Machine || settled[d.lease] {
 			continue
 		}
@@ -109,7 +114,8 @@ func (t *tracer) holdsOf(c Consumer) (holds []Period) {
 	return merged(holds)
 }
 
-// merged returns the time that some periods cover, in order and without overlaps. It reuses their memory.
+// merged returns the union of periods as a sorted list without overlaps. It overwrites its
+// argument.
 func merged(periods []Period) []Period {
 	slices.SortFunc(periods, func(a, b Period) int { return cmp.Compare(a.Start, b.Start) })
 	result := periods[:0]
@@ -125,7 +131,8 @@ func merged(periods []Period) []Period {
 	return result
 }
 
-// without returns the parts of some periods that lie outside others, which are merged.
+// without returns the portions of periods that do not overlap others, which must be sorted and
+// disjoint.
 func without(periods, others []Period) (rest []Period) {
 	for _, p := range periods {
 		i := sort.Search(len(others), func(i int) bool { return others[i].End > p.Start })

@@ -6,8 +6,9 @@ import (
 	"quorumlab/mq"
 )
 
-// subscription is a Subscribe. If it was accepted, it certainly lasts from its answer to the event
-// until. Whatever its outcome, it has certainly ended at the event gone.
+// subscription bounds the lifetime of a Subscribe command's effect, in logical time. If the command
+// was accepted, the subscription definitely existed from the response until the time in until.
+// Whatever the outcome, it had definitely ended by the time in gone.
 type subscription struct {
 	Asked
 	mq.Subscribe
@@ -47,8 +48,8 @@ func (ev *Evidence) subscription(a Asked, c mq.Subscribe) subscription {
 	return s
 }
 
-// subscriptions checks that an exclusive subscription is a lock: it excludes all others, and a
-// subscription is refused for no other reason.
+// subscriptions checks that an exclusive subscription behaves as a lock: it excludes all other
+// subscriptions, and a subscription fails with mq.ErrInUse only if there may be such a conflict.
 func (ck checker) subscriptions() {
 	var all []subscription
 	for a := range ck.shared() {

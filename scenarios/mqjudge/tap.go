@@ -8,25 +8,25 @@ import (
 	"quorumlab/rsm"
 )
 
-// Listen makes a client whose messages are recorded. Each call starts a new life of the machine
-// with this number.
+// Listen calls boot to create a client, and records the client's requests and responses in the
+// transcript. Each call starts a new incarnation of the given machine.
 func (t *Transcript) Listen(env node.Env, machine int, boot func(node.Env) node.Handler) node.Handler {
-	delete(t.meant, machine) // it was meant by a process that has ended
+	delete(t.meant, machine) // discard any intent recorded by the previous incarnation
 	tap := &tap{Env: env, transcript: t, machine: machine, open: make(map[rsm.ClientID]int)}
 	return tapped{boot(tap), tap}
 }
 
-// tap is an environment that records a client's messages.
+// tap is a node.Env that records a client's requests and responses.
 type tap struct {
 	node.Env
 	transcript *Transcript
 	machine    int
-	open       map[rsm.ClientID]int // the number of each session since the last boot
+	open       map[rsm.ClientID]int // session number for each client ID used since boot
 	calls      []openCall
 	exited     bool
 }
 
-// openCall is a command without an answer.
+// openCall is a command that is awaiting its response.
 type openCall struct {
 	client   rsm.ClientID
 	sequence uint64
@@ -42,14 +42,15 @@ func (t *tap) Send(to node.ID, m node.Message) {
 	t.Env.Send(to, m)
 }
 
-// Exit implements node.Env. Messages sent after it are lost.
+// Exit implements node.Env. Messages sent after Exit never leave the machine, so they are not
+// recorded.
 func (t *tap) Exit(reason error) {
 	t.exited = true
 	t.Env.Exit(reason)
 }
 
-// recordRequest records a new command. A client that repeats it in a new session no longer waits
-// for the old one.
+// recordRequest records a request unless it is a retransmission. If the client resends a command in
+// a new session, the old session's request is no longer considered pending.
 func (t *tap) recordRequest(r rsm.Request) {
 	for _, c := range t.calls {
 		if c.client == r.Client && c.sequence == r.Sequence {
@@ -58,7 +59,7 @@ func (t *tap) recordRequest(r rsm.Request) {
 	}
 	command, err := mq.Decode(r.Command)
 	if err != nil {
-		panic(err) // the client made it
+		panic(err) // our own client encoded the command, so it must be valid
 	}
 	kind := reflect.TypeOf(command)
 	kept := t.calls[:0]
@@ -81,7 +82,7 @@ func (t *tap) recordRequest(r rsm.Request) {
 	delete(t.transcript.meant, t.machine)
 }
 
-// recordReply records the answer to an open command.
+// recordReply records the response to a pending command.
 func (t *tap) recordReply(r rsm.Reply) {
 	if r.Status == rsm.NotLeader {
 		return
@@ -98,7 +99,7 @@ func (t *tap) recordReply(r rsm.Reply) {
 	}
 }
 
-// tapped passes a client's messages to its tap.
+// tapped wraps a client's handler so that incoming replies are also passed to its tap.
 type tapped struct {
 	node.Handler
 	tap *tap

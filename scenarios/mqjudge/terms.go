@@ -8,11 +8,11 @@ import (
 	"quorumlab/mq"
 )
 
-// leaseExpiry is when a lease ends by itself, in the service's time. Clients only know the earliest and
-// the latest possible time.
+// leaseExpiry holds the earliest and latest service times at which a lease may expire. Clients
+// cannot always determine the exact time.
 type leaseExpiry struct{ earliest, latest time.Duration }
 
-// time checks that the service's time never goes back between two answers.
+// time checks that the service time reported in responses never goes backwards.
 func (ck checker) time() {
 	type reading struct {
 		interval
@@ -32,7 +32,7 @@ func (ck checker) time() {
 	byEnd = slices.Clone(byCall)
 	slices.SortFunc(byCall, func(a, b reading) int { return cmp.Compare(a.call, b.call) })
 	slices.SortFunc(byEnd, func(a, b reading) int { return cmp.Compare(a.end, b.end) })
-	var latest reading // of the commands that had been answered
+	var latest reading // highest reading among the commands completed so far
 	for _, r := range byCall {
 		for ; len(byEnd) > 0 && byEnd[0].end < r.call; byEnd = byEnd[1:] {
 			if byEnd[0].now > latest.now {
@@ -47,22 +47,23 @@ func (ck checker) time() {
 	}
 }
 
-// never is the latest end of a lease if that is not known.
+// never is the upper bound used for a lease whose expiry time is unknown.
 const never = time.Duration(1<<63 - 1)
 
-// expiryOf returns the term of a delivery's lease, given its settlements. A changed
-// timeout counts from the change.
+// expiryOf returns bounds on the expiry time of d's lease, given its settlements. An extension's
+// timeout is measured from the time at which it was granted.
 func expiryOf(d delivery, said []settlement) leaseExpiry {
 	t := leaseExpiry{d.now + d.length, d.now + d.length}
 	changed := d.now
-	for _, s := range said { // the last granted request counts
+	for _, s := range said { // the last extension granted takes precedence
 		switch {
 		case s.lease != d.lease || s.how != mq.Extending || !s.known || s.err != nil || s.now < changed:
-		case s.now == changed && changed > d.now: // it is unknown which of the two came first
+		case s.now == changed && changed > d.now: // two extensions at the same time may have been applied in either order
 			t.earliest, t.latest = min(t.earliest, s.now+s.timeout), max(t.latest, s.now+max(s.timeout, 1))
 		default:
 			changed = s.now
-			t = leaseExpiry{s.now + s.timeout, s.now + max(s.timeout, 1)} // it follows another change at the same time
+			// the lease may outlive other commands with the same service time
+			t = leaseExpiry{s.now + s.timeout, s.now + max(s.timeout, 1)}
 		}
 	}
 	for _, s := range said {

@@ -6,22 +6,25 @@ import (
 	"quorumlab/mq"
 )
 
-// Times says where a message has spent its time, up to the end of its last delivery. For a record of a log, that
-// is its first processing, and each fetch counts as a lease. It is zero for a message that was never delivered.
+// Times breaks down a message's latency, up to the end of its last delivery. For a log record, it
+// covers the time until the record is first processed, and treats each fetch as a lease. It is zero
+// for a message that was never delivered.
 type Times struct {
-	// These are lengths in the service's time, which stands still while there is no leader. The rest of the
-	// time from Trace.Sent to Received went into sending and replicating commands.
-	Blocked    time.Duration // until a full queue had room
-	Queued     time.Duration // from being stored until the first lease
-	Redelivery time.Duration // from the first lease until the last
-	Unknown    time.Duration // some of these, but it is not known which
+	// These durations are measured in service time, which does not advance while there is no
+	// leader. The remaining time between Trace.Sent and Received was spent sending and replicating
+	// commands.
+	Blocked    time.Duration // waiting for space in a full queue
+	Queued     time.Duration // from storage until the first lease
+	Redelivery time.Duration // from the first lease until the last lease
+	Unknown    time.Duration // time that cannot be attributed to one of the components above
 
-	// These are the moments at which the last consumer got the message, began to work on it, and was done.
+	// Received, Began and Ended are the virtual times at which the last consumer received the
+	// message, started processing it, and finished.
 	Received, Began, Ended time.Duration
-	Consumer               int // the number of that client
+	Consumer               int // client number of the last consumer
 }
 
-// timeMessages adds the Times to the messages of queues.
+// timeMessages computes the Times of each message in a queue.
 func (t *tracer) timeMessages() {
 	work := make(map[Work][]Work)
 	for _, w := range t.record.Worked {
@@ -41,7 +44,8 @@ func (t *tracer) timeMessages() {
 			if w.Began >= d.ended && w.Ended <= last.settled {
 				times.Began = w.Began
 				times.Ended = w.Ended
-			} else if w.Began >= d.ended && w.Began <= last.settled && times.Ended == d.ended { // a handler goes on after it has settled
+				// a handler may keep running after it settles the message
+			} else if w.Began >= d.ended && w.Began <= last.settled && times.Ended == d.ended {
 				times.Began = w.Began
 				times.Ended = last.settled
 			}
@@ -65,13 +69,15 @@ func (t *tracer) timeMessages() {
 	}
 }
 
-// lastDelivery is a delivery, with the moment at which its consumer settled it for good.
+// lastDelivery is a message's final delivery, with the time at which the consumer acknowledged or
+// rejected it.
 type lastDelivery struct {
 	delivery
 	settled time.Duration
 }
 
-// lastDeliveries returns for each message the delivery that was acknowledged or rejected, or else the latest.
+// lastDeliveries returns each message's final delivery: the delivery that was acknowledged or
+// rejected or, failing that, the most recent.
 func (t *tracer) lastDeliveries() map[queueValue]lastDelivery {
 	settled := make(map[queueLease]settlement)
 	for _, s := range t.settled {

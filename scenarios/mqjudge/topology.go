@@ -8,8 +8,8 @@ import (
 	"quorumlab/mq"
 )
 
-// Topology is what was declared. The checks use it to work out where messages go, without asking
-// the service.
+// Topology describes the declared queues, logs, exchanges and bindings. The checks use it to
+// compute message routing independently of the service.
 type Topology struct {
 	Queues    map[string]mq.QueueOptions
 	Logs      map[string]mq.LogOptions
@@ -19,6 +19,7 @@ type Topology struct {
 	declarations []mq.Command
 }
 
+// NewTopology returns the topology that the given declarations create.
 func NewTopology(declarations []mq.Command) Topology {
 	t := Topology{
 		Queues: make(map[string]mq.QueueOptions), Logs: make(map[string]mq.LogOptions),
@@ -39,7 +40,7 @@ func NewTopology(declarations []mq.Command) Topology {
 	return t
 }
 
-// namesAsDeadLetters reports whether a queue is the DeadLetters of another.
+// namesAsDeadLetters reports whether any queue uses the given queue as its dead-letter queue.
 func (t Topology) namesAsDeadLetters(queue string) bool {
 	for _, o := range t.Queues {
 		if o.DeadLetters == queue {
@@ -49,7 +50,7 @@ func (t Topology) namesAsDeadLetters(queue string) bool {
 	return false
 }
 
-// deadLetterPath returns a queue, the queue for its dead letters, and so on.
+// deadLetterPath returns the given queue followed by its chain of dead-letter queues.
 func (t Topology) deadLetterPath(queue string) (path []string) {
 	for ; queue != "" && !slices.Contains(path, queue); queue = t.Queues[queue].DeadLetters {
 		path = append(path, queue)
@@ -57,14 +58,15 @@ func (t Topology) deadLetterPath(queue string) (path []string) {
 	return path
 }
 
-// sourcesOf returns a queue, and the queues whose dead letters may reach it.
+// sourcesOf returns the given queue and all queues whose dead letters can reach it.
 func (t Topology) sourcesOf(queue string) []string {
 	return slices.DeleteFunc(slices.Sorted(maps.Keys(t.Queues)), func(source string) bool {
 		return !slices.Contains(t.deadLetterPath(source), queue)
 	})
 }
 
-// targets returns the queues and logs that get a message published to an exchange, each once.
+// targets returns the distinct queues and logs to which an exchange routes messages with the given
+// key.
 func (t Topology) targets(exchange, key string) (names []string) {
 	if exchange == "" {
 		return []string{key}
@@ -77,7 +79,7 @@ func (t Topology) targets(exchange, key string) (names []string) {
 	return names
 }
 
-// matches reports whether a key matches a pattern.
+// matches reports whether a routing key matches a binding pattern in an exchange of the given type.
 func matches(kind mq.ExchangeType, pattern, key string) bool {
 	switch kind {
 	case mq.Fanout:
@@ -90,8 +92,8 @@ func matches(kind mq.ExchangeType, pattern, key string) bool {
 	return pattern == key
 }
 
-// matchWords matches word by word. # stands for any number of words, and one stands for a single
-// word.
+// matchWords reports whether words matches pattern. In the pattern, "#" matches any number of
+// words, and the wildcard given by the argument one matches exactly one word.
 func matchWords(pattern, words []string, one string) bool {
 	if len(pattern) == 0 {
 		return len(words) == 0

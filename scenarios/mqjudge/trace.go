@@ -9,38 +9,47 @@ import (
 	"quorumlab/mq"
 )
 
-// Trace is the life of a message in a queue or log. Times are zero if the event did not happen. If its queue
-// delivers at most once, a message is Settled when its consumer has processed it.
+// Trace records the lifecycle of a message in one queue or log. A time is zero if the event did not
+// occur. In an at-most-once queue, Settled is the time at which the consumer finished processing
+// the message.
 type Trace struct {
 	Queue, Value                              string
-	Machine                                   int // the client that made it
+	Machine                                   int // number of the client that created the message
 	Made, Sent, Confirmed, Delivered, Settled time.Duration
 	Deliveries                                int
-	Dead                                      bool      // it was delivered as a dead letter
-	Reason                                    mq.Reason // why, or zero
-	Poison                                    bool      // no consumer can process it
+	Dead                                      bool      // the message was delivered as a dead letter
+	Reason                                    mq.Reason // why the message was dead-lettered; zero if it was not
+	Poison                                    bool      // the message is a poison message, which consumers fail to process
 	Times                                     Times
 
-	// A record of a log counts as delivered when a member of a group has processed it. Committed is when the last
-	// group had committed an offset behind it.
+	// Committed is the time by which all consumer groups had committed an offset past this log
+	// record. A log record counts as Delivered once a group member has processed it.
 	Committed time.Duration
 
-	// Discarded means that the message was confirmed and delivered, but is lost all the same. A queue has removed
-	// it without an acknowledgement, a rejection or a dead letter, for example at its delivery limit. Or a log no
-	// longer has it at the end. Or it was delivered at most once, and its consumer crashed before processing it.
+	// Discarded reports that the message was confirmed and delivered, but was nevertheless lost.
+	// This happens if:
+	//
+	//   - a queue removed it without an acknowledgement, rejection or dead letter, for example at
+	//     the delivery limit;
+	//   - it is missing from its log at the end of the run; or
+	//   - it was delivered at most once, and the consumer crashed before processing it.
 	Discarded bool
-	// Held means that it was delivered at most once, and the run ended before its consumer had processed it.
+	// Held reports that the message was delivered by an at-most-once queue, and the run ended
+	// before the consumer processed it.
 	Held bool
-	// Removed is when its queue gave it up, for example because it was full. Only scenarios record that.
+	// Removed is the time at which the queue discarded or dead-lettered the message, for example
+	// because the queue was full. It is recorded only in runs of scenarios.
 	Removed time.Duration
-	// ByHandler means that a consumer's handler has published it, and not a producer.
+	// ByHandler reports that the message was published by a consumer's handler rather than by a
+	// producer.
 	ByHandler bool
 }
 
-// good reports whether a consumer could have processed this dead letter, see [Record.DeadGood].
+// good reports whether the message reached its delivery limit although it was not a poison message;
+// see [Record.DeadGood].
 func (t *Trace) good() bool { return t.Reason == mq.ReasonDeliveryLimit && !t.Poison }
 
-// why returns the reason for a dead letter.
+// why returns a label for the reason that the message was dead-lettered.
 func (t *Trace) why() string {
 	switch {
 	case t.good():
@@ -56,12 +65,12 @@ type tracer struct {
 	*Evidence
 	record       *Record
 	traces       map[queueValue]*Trace
-	names        []queueValue // of the traces, in order
+	names        []queueValue // keys of traces, in creation order
 	depth, again map[string][]step
-	dead         map[string][]step // by queue and reason
+	dead         map[string][]step // keyed by queue and reason
 }
 
-// trace returns the trace of a message, and makes it if necessary.
+// trace returns the trace of a message, creating it if necessary.
 func (t *tracer) trace(queue, value string) *Trace {
 	name := queueValue{queue, value}
 	if t.traces[name] == nil {
@@ -94,8 +103,8 @@ func (t *tracer) delivered(queue, value string, at time.Duration) *Trace {
 	return trace
 }
 
-// deliver adds all deliveries. Records of a log count as delivered to a group when its members
-// have processed them.
+// deliver adds all deliveries to the traces. A log record counts as delivered to a consumer group
+// once a member has processed it.
 func (t *tracer) deliver() {
 	last := make(map[queueMessage]time.Duration)
 	for _, d := range t.deliveries {
@@ -115,30 +124,30 @@ func (t *tracer) deliver() {
 		}
 		last[name] = d.ended
 	}
-	times := make(map[Work]int) // how often a group has processed a record
+	times := make(map[Work]int) // number of times that each group has processed each record
 	for _, w := range t.record.Worked {
 		if w.Group == "" {
 			continue
 		}
 		trace, name := t.delivered(w.Queue, w.Value, w.Ended), Work{Queue: w.Queue, Group: w.Group, Value: w.Value}
 		times[name]++
-		if times[name] < trace.Deliveries { // another group has processed it too, which is no duplicate
+		if times[name] < trace.Deliveries { // processing by a different group is not a duplicate
 			trace.Deliveries--
 		}
 	}
 }
 
-// died adds the delivery of a dead letter.
+// died records the delivery of a dead letter.
 func (t *tracer) died(trace *Trace, d delivery) {
 	if trace.Dead {
-		return // it was delivered before
+		return // redelivery of the dead letter
 	}
 	trace.Dead, trace.Reason = true, d.reason
 	name := d.origin + ": " + trace.why()
 	t.dead[name] = append(t.dead[name], step{d.ended, 1})
 }
 
-// settle adds all settlements.
+// settle adds all settlements to the traces.
 func (t *tracer) settle() {
 	_, deliveries := t.byMessage()
 	for _, s := range t.settled {
@@ -154,8 +163,8 @@ func (t *tracer) settle() {
 	}
 }
 
-// markDiscarded finds the delivered messages that are gone from a drained queue, although no consumer can have
-// settled their last delivery.
+// markDiscarded flags the delivered messages that are missing from a drained queue even though no
+// consumer can have settled their last delivery.
 func (t *tracer) markDiscarded() {
 	if !t.Drained {
 		return
@@ -174,10 +183,12 @@ func (t *tracer) markDiscarded() {
 	}
 }
 
-// settleWithoutLeases ends the messages that were delivered at most once. It needs their Times.
+// settleWithoutLeases determines the final state of each at-most-once message. It must be called
+// after timeMessages.
 func (t *tracer) settleWithoutLeases() {
 	for _, w := range t.Held {
-		if trace := t.traces[queueValue{w.Queue, w.Value}]; trace != nil { // a dead letter has none in this queue
+		// a dead letter is traced under its original queue
+		if trace := t.traces[queueValue{w.Queue, w.Value}]; trace != nil {
 			trace.Held = true
 		}
 	}
@@ -188,7 +199,7 @@ func (t *tracer) settleWithoutLeases() {
 	}
 	for _, w := range t.record.Worked {
 		if trace := t.traces[queueValue{w.Queue, w.Value}]; trace != nil && t.isAtMostOnce(w.Queue) {
-			trace.Held = false // a publisher may have sent it twice
+			trace.Held = false // the publisher may have sent a duplicate, which was processed
 			trace.Discarded = false
 		}
 	}
@@ -204,15 +215,17 @@ func (t *tracer) isAtMostOnce(queue string) bool {
 	return t.Topology.Queues[queue].Contract == mq.AtMostOnce
 }
 
-// overflowed reports whether a full queue has refused or dropped a message. Without a dead letter, that can't be
-// told from the end of a time to live.
+// overflowed reports whether the message was rejected or dropped because its queue was full. Unless
+// the message was dead-lettered, a drop cannot be distinguished from TTL expiry, so it is not
+// counted in a queue with a TTL.
 func (t *tracer) overflowed(trace *Trace) bool {
 	options := t.Topology.Queues[trace.Queue]
 	vanished := t.Drained && trace.Deliveries == 0 && (trace.Confirmed == 0 || options.TTL == 0)
 	return trace.Reason == mq.ReasonLength || options.MaxLength > 0 && vanished
 }
 
-// addDepth adds a message to the depth of its queue, from its confirmation until it was settled or given up.
+// addDepth counts a message in its queue's depth, from its confirmation until it is settled or
+// removed.
 func (t *tracer) addDepth(trace *Trace) {
 	options, isQueue := t.Topology.Queues[trace.Queue]
 	if !isQueue || trace.Confirmed == 0 {

@@ -9,8 +9,9 @@ import (
 	"quorumlab/mq"
 )
 
-// LogRecord returns the Record of a log with one group, whose clients keep the traces themselves. It is
-// drained if the group has processed all that the log has.
+// LogRecord builds the [Record] for a log with a single consumer group, from traces that the
+// clients collected themselves. The drained argument reports whether the group processed every
+// record in the log.
 func LogRecord(traces []Trace, worked []Work, drained bool) *Record {
 	r := &Record{Messages: traces, Worked: worked, Reordered: reordered(traces), Drained: drained}
 	lag := make(map[string][]step)
@@ -25,7 +26,7 @@ func LogRecord(traces []Trace, worked []Work, drained bool) *Record {
 	return r
 }
 
-// followLogs adds the Times of the records of logs, and when they were committed.
+// followLogs computes the Times and the commit time of each log record.
 func (t *tracer) followLogs() {
 	grouped := make(map[string]bool)
 	for g := range t.CommitsFirst {
@@ -41,7 +42,8 @@ func (t *tracer) followLogs() {
 				continue
 			}
 			reads[name] = append(reads[name], readOf(f, r, trace))
-			if !grouped[f.log] && trace.Deliveries == 0 { // a reader without a group only fetches
+			// a reader without a group only fetches, so the fetch counts as the delivery
+			if !grouped[f.log] && trace.Deliveries == 0 {
 				t.delivered(name.queue, name.value, f.ended)
 				t.timeRecord(trace, Work{Machine: f.machine, Began: f.ended, Ended: f.ended}, reads[name])
 			}
@@ -60,14 +62,16 @@ func (t *tracer) followLogs() {
 	}
 }
 
-// read is a record on its way to a client.
+// read describes one fetch of a record by a client.
 type read struct {
 	machine  int
-	waited   time.Duration // since it was stored
+	waited   time.Duration // time between the record being stored and being read
 	received time.Duration
 }
 
-// readOf estimates the wait of a record that was not pushed: its confirmation has had the same way as the answer.
+// readOf returns the read of record r by fetch f. If the record was polled rather than pushed, its
+// wait is estimated by assuming that the confirmation and the fetch response had the same network
+// delay.
 func readOf(f fetched, r mq.Record, trace *Trace) read {
 	if f.push != nil {
 		return read{f.machine, f.push.at - r.Published, f.ended}
@@ -75,7 +79,7 @@ func readOf(f fetched, r mq.Record, trace *Trace) read {
 	return read{f.machine, max(0, f.ended-cmp.Or(trace.Confirmed, f.ended)), f.ended}
 }
 
-// groupsOfMembers returns the group that each client has asked to join.
+// groupsOfMembers maps each client to the consumer group that it last tried to join.
 func (ev *Evidence) groupsOfMembers() map[int]string {
 	groups := make(map[int]string)
 	for _, a := range ev.Transcript.Asked {
@@ -86,7 +90,7 @@ func (ev *Evidence) groupsOfMembers() map[int]string {
 	return groups
 }
 
-// idleMembers returns how many more members the groups have than their logs have partitions.
+// idleMembers returns the total number of group members in excess of their log's partition count.
 func (ev *Evidence) idleMembers() (idle int) {
 	joined := make(map[int]Group)
 	for _, a := range ev.Transcript.Asked {
@@ -104,7 +108,8 @@ func (ev *Evidence) idleMembers() (idle int) {
 	return idle
 }
 
-// timeRecord adds the Times to a record, given its first processing and the reads of that group.
+// timeRecord computes the Times of a log record, given the first time it was processed and the
+// reads by that consumer group.
 func (t *tracer) timeRecord(trace *Trace, w Work, reads []read) {
 	var last read
 	for _, r := range reads {
@@ -127,7 +132,8 @@ func (t *tracer) timeRecord(trace *Trace, w Work, reads []read) {
 	trace.Times = times
 }
 
-// commitLog has the answered commits that raised the offset of a group in a partition, in order.
+// commitLog lists, in order, the acknowledged commits that advanced each group's offset in each
+// partition.
 type commitLog map[owner][]answeredCommit
 
 type answeredCommit struct {
@@ -152,7 +158,8 @@ func (ev *Evidence) commits() commitLog {
 	return all
 }
 
-// passed returns when all groups of a log had committed an offset behind a record, or zero.
+// passed returns the time by which all of a log's groups had committed past the given offset, or
+// zero if any group never did.
 func (l commitLog) passed(groups map[Group]bool, log string, partition uint32, offset uint64) (at time.Duration) {
 	for g := range groups {
 		if g.Log != log {

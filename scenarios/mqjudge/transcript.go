@@ -7,17 +7,18 @@ import (
 	"quorumlab/mq/reference"
 )
 
-// Transcript is what all clients of a run asked and were answered. It is recorded at the clients'
-// network, so it doesn't depend on the client library. Clients add themselves what they do with
-// the messages.
+// Transcript records the commands and responses of all clients in a run. These are captured at the
+// clients' network interface, independently of the client library. The clients themselves record
+// how they create, process and settle messages.
 type Transcript struct {
-	Asked []Asked           // in the order of their calls, except for the receives of a Channel
-	Made  map[string]Making // by message
+	Asked []Asked           // in invocation order, except for a Channel's implicit receives
+	Made  map[string]Making // keyed by message body
 	Work  []Work
 	Said  []Said
 	Told  []Told
-	// Leased is when each message was first leased, in the service's time, by queue and number. No check
-	// uses it, because a consumer that has crashed doesn't know it. See [Times].
+	// Leased holds the service time at which each message was first leased, keyed by queue and
+	// message number. It is used only to compute [Times]. The checks ignore it, because a consumer
+	// that crashed may never have observed the lease.
 	Leased map[string]map[uint64]time.Duration
 
 	now      func() time.Duration
@@ -25,11 +26,11 @@ type Transcript struct {
 	sessions int
 	channels []*Channel
 	removed  map[queueValue]givenUp
-	answered map[int]int    // the index in Asked of each client's last answer
-	meant    map[int]string // what each client is about to ask
+	answered map[int]int    // index in Asked of each client's most recently completed command
+	meant    map[int]string // command that each client intends to send next
 }
 
-// NewTranscript begins a transcript. The function returns the virtual time.
+// NewTranscript returns an empty transcript. The now function must return the current virtual time.
 func NewTranscript(now func() time.Duration) *Transcript {
 	return &Transcript{
 		now: now, Made: make(map[string]Making), Leased: make(map[string]map[uint64]time.Duration),
@@ -37,40 +38,44 @@ func NewTranscript(now func() time.Duration) *Transcript {
 	}
 }
 
-// Asked is a command of a client. Call and End order all events at clients.
+// Asked is a command that a client sent, with its response. Call and End are logical timestamps
+// that order all client events, and Called and Ended are the corresponding virtual times.
 type Asked struct {
-	Machine       int // the number of the client
-	Session       int // a number for each session of the run
+	Machine       int // client number
+	Session       int // session number, unique within the run
 	Command       mq.Command
-	Meant         string // the command as the client announced it (Mean), if it did
-	Call, End     int64  // End is 0 without an answer
+	Meant         string // intended command, if the client recorded it with Transcript.Mean
+	Call, End     int64  // End is 0 if there was no response
 	Called, Ended time.Duration
 	Answer        []byte
-	Refused       bool // the service will never apply it
+	Refused       bool // the service rejected the command and will never apply it
 
-	push *push // nil unless it stands for records that the service has pushed
+	push *push // non-nil if this entry represents records pushed by the service
 }
 
-// push says when the service has read some records, by its own clock.
+// push holds the service time at which pushed records were read.
 type push struct{ at time.Duration }
 
-// Making says when a message was made, and by which client.
+// Making records when a message was created, and by which client.
 type Making struct {
 	At      time.Duration
-	Machine int  // the number of the client
-	Number  int  // the number of the message among the client's
-	Poison  bool // no consumer can process it
-	// Blocked is how long it waited for room in a full queue, in the service's time.
+	Machine int  // client number
+	Number  int  // message number within that client
+	Poison  bool // the message is a poison message, which consumers fail to process
+	// Blocked is how long the message waited for space in a full queue, in service time.
 	Blocked time.Duration
-	// ByHandler means that a consumer's handler has made it. Unlike a producer, that forgets it in a crash.
+	// ByHandler reports that a consumer's handler created the message. Unlike a producer, a handler
+	// does not resend the message after a crash.
 	ByHandler bool
 }
 
-// givenUp is when a queue has given up a message, in virtual time and in the service's time.
+// givenUp holds the virtual time and the service time at which a queue discarded or dead-lettered a
+// message.
 type givenUp struct{ at, serviceTime time.Duration }
 
-// Remove records that a queue has given up a message, and reports whether that is news. No check uses it,
-// because no client sees it. See [Trace.Removed].
+// Remove records that a queue has discarded or dead-lettered a message, and reports whether this is
+// the first report of that event. Clients cannot observe removals, so the checks ignore them; see
+// [Trace.Removed].
 func (t *Transcript) Remove(m mq.Movement) (isNew bool) {
 	name := queueValue{m.Queue, m.Body}
 	if before, known := t.removed[name]; known && before.serviceTime >= m.At {
@@ -85,7 +90,8 @@ func (t *Transcript) tick() int64 {
 	return t.clock
 }
 
-// Said is how the owner of a consumer settles a lease. The consumer must tell the service.
+// Said is a settlement that the application requested. The consumer library must forward it to the
+// service.
 type Said struct {
 	Machine int
 	Queue   string
@@ -94,19 +100,20 @@ type Said struct {
 	Timeout time.Duration // for Extending and Postponing
 }
 
-// Told is what a client reports to its owner: [Delivered], [Settled], [Confirmed] or [Refused].
+// Told is an event that the client library reported to the application. What is a [Delivered],
+// [Settled], [Confirmed] or [Refused] value.
 type Told struct {
 	Machine int
 	At      time.Duration
-	Answer  int // the index in Asked of the client's last answer, or -1
+	Answer  int // index in Asked of the client's most recently completed command, or -1
 	What    any
 }
 
-// These are the reports of clients to their owners. A code of zero means success.
+// Events that the client library reports to the application. A zero Code indicates success.
 type (
-	// Delivered is a message that a consumer gives to its owner. Repeated means that the consumer
-	// acknowledges it again by itself, because it remembers that the owner did. Done means that
-	// it should remember that.
+	// Delivered reports that a consumer received a message. Repeated is true if the consumer
+	// recognised the message as already acknowledged, and acknowledged it again automatically. Done
+	// is true if the consumer was expected to recognise it.
 	Delivered struct {
 		mq.Delivery
 		Repeated, Done bool
@@ -117,13 +124,13 @@ type (
 		How  mq.Settlement
 		Code mq.Code
 	}
-	// Confirmed means that messages are stored.
+	// Confirmed reports that messages have been stored.
 	Confirmed struct {
 		mq.Number
 		Messages [][]byte
 		mq.Confirmation
 	}
-	// Refused means that messages are not stored.
+	// Refused reports that messages were rejected and have not been stored.
 	Refused struct {
 		mq.Number
 		Messages [][]byte
@@ -131,10 +138,11 @@ type (
 	}
 )
 
-// Mean records what a client is about to ask. What it sends may differ.
+// Mean records the command that a client intends to send next, so that it can be compared with the
+// command actually sent.
 func (t *Transcript) Mean(machine int, c mq.Command) { t.meant[machine] = reference.Text(c) }
 
-// Tell records a report of a client to its owner.
+// Tell records an event that the client library reported to the application.
 func (t *Transcript) Tell(machine int, what any) {
 	at, any := t.answered[machine]
 	if !any {
@@ -143,7 +151,7 @@ func (t *Transcript) Tell(machine int, what any) {
 	t.Told = append(t.Told, Told{machine, t.now(), at, what})
 }
 
-// Work is the time in which a client processed a message.
+// Work is an interval during which a client processed a message.
 type Work struct {
 	Machine      int
 	Queue, Group string

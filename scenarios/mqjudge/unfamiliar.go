@@ -10,10 +10,11 @@ import (
 
 const deadLetterExchange = "DeadLetterExchange"
 
-// unsupportedOptions returns the options that were used, and that the rules for shared queues don't know.
-// The rules would take their effects for violations. Such options are checked for walkers.
+// unsupportedOptions returns the names of the options in use that the rules for shared queues do
+// not support. The rules would misreport their effects as violations. These options are tested by
+// walkers instead.
 func (ev *Evidence) unsupportedOptions() (names []string) {
-	subscribes := false // without a subscription, two options have no effect
+	subscribes := false // a queue's AutoDelete and SingleActive options have no effect without a subscription
 	for a := range ev.shared() {
 		_, is := a.Command.(mq.Subscribe)
 		subscribes = subscribes || is
@@ -52,19 +53,21 @@ func (ev *Evidence) unsupportedOptions() (names []string) {
 	return names
 }
 
-// onlyDeadLettersDiffer reports whether some unfamiliar options change no more than where dead letters go.
+// onlyDeadLettersDiffer reports whether the given unsupported options affect nothing but
+// dead-letter routing.
 func onlyDeadLettersDiffer(unsupported []string) bool {
 	return len(unsupported) == 0 || slices.Equal(unsupported, []string{deadLetterExchange})
 }
 
-// checksWithoutDeadLetters lists the rules that hold wherever dead letters go.
+// checksWithoutDeadLetters lists the rules that do not depend on dead-letter routing.
 var checksWithoutDeadLetters = []func(checker){
 	checker.leases, checker.settling, checker.routing, checker.counts, checker.logs, checker.retention, checker.groups,
 	checker.leasedQueues,
 }
 
-// FollowDeadLetterExchanges lets all rules check a run with dead-letter exchanges, if each works like the option
-// DeadLetters. The caller must have emptied the queues until no more dead letters arrived.
+// FollowDeadLetterExchanges enables all rules for a run that uses dead-letter exchanges, provided
+// that each exchange is equivalent to a fixed DeadLetters queue. Otherwise, it does nothing. The
+// caller must have drained the queues until no more dead letters arrived.
 func (ev *Evidence) FollowDeadLetterExchanges() {
 	for a := range ev.shared() {
 		switch a.Command.(type) {
@@ -88,8 +91,9 @@ func (ev *Evidence) FollowDeadLetterExchanges() {
 	ev.followsExchanges = true
 }
 
-// deadLetterTarget returns the queue to which an exchange routes all dead letters of a queue. It is known only
-// if the bindings came before the messages, and a dead letter goes no further.
+// deadLetterTarget returns the single queue to which a queue's dead-letter exchange routes all its
+// dead letters. The target is known only if the bindings were created before any message was
+// published, and the target does not forward dead letters itself.
 func (ev *Evidence) deadLetterTarget(queue string) (target string, known bool) {
 	o := ev.Topology.Queues[queue]
 	kind, declared := ev.Topology.exchanges[o.DeadLetterExchange]

@@ -8,8 +8,9 @@ import (
 	"quorumlab/mq"
 )
 
-// storedValues checks that each stored value is a linearizable register. FindValues reads every name
-// that it asks for, whether it returns the name or not.
+// storedValues checks that each stored value behaves as a linearizable register. A FindValues
+// command counts as a read of every name that matches its filter, including names that it does not
+// return.
 func (ck checker) storedValues() {
 	var h linearizability.History
 	names := make(map[string]bool)
@@ -54,7 +55,7 @@ func (ck checker) storedValues() {
 	}
 }
 
-// registerValue returns the content of a register. An empty value is none.
+// registerValue converts a stored value to a register value. An empty value is represented as nil.
 func registerValue(b []byte) any {
 	if len(b) == 0 {
 		return nil

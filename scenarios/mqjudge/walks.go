@@ -10,11 +10,11 @@ import (
 	"quorumlab/mq/reference"
 )
 
-// walks checks the answers to walkers. A walker is the only client of its queues, so the
-// reference predicts its answers. The service chooses message numbers and generations, so these
-// are translated. Times are not compared.
+// walks checks the responses to walkers. A walker is the only client of its queues, so the
+// reference model can predict its responses. Message numbers and generations are chosen by the
+// service, so they are mapped to the model's values. Times are not compared.
 func (ck checker) walks() {
-	walks := make(map[int]*walkChecker) // by session
+	walks := make(map[int]*walkChecker) // keyed by session
 	for _, a := range ck.Transcript.Asked {
 		if !ck.isWalker(a.Machine) {
 			continue
@@ -25,7 +25,7 @@ func (ck checker) walks() {
 			walks[a.Session] = w
 		}
 		if a.End == 0 || a.Refused || w.lost {
-			w.lost = true // later answers depend on whether it was applied
+			w.lost = true // later responses depend on whether this command was applied
 			continue
 		}
 		c, got := w.translated(a.Command), reference.Result(a.Command, a.Answer)
@@ -39,30 +39,32 @@ func (ck checker) walks() {
 	}
 }
 
-// isWalker reports whether a client is the only one that uses its queues.
+// isWalker reports whether a client is a walker, and therefore the only user of its queues.
 func (ev *Evidence) isWalker(number int) bool { return slices.Contains(ev.Walkers, number) }
 
-// queueLease identifies a lease. That of a walker has the reference's message number.
+// queueLease identifies a lease in a queue. For a walker, it uses the reference model's message
+// number.
 type queueLease struct {
 	queue string
 	mq.Lease
 }
 
-// walkChecker follows one walker.
+// walkChecker checks one walker session against the reference model.
 type walkChecker struct {
 	reference   reference.Machine
-	messages    map[queueMessage]uint64 // the reference's number for each of the service's
-	generations map[uint64]uint64       // the same for generations
+	messages    map[queueMessage]uint64 // maps the service's message numbers to the model's
+	generations map[uint64]uint64       // maps the service's generations to the model's
 	since       map[queueLease]time.Duration
-	gateways    mq.GatewayID // the highest ID so far
+	gateways    mq.GatewayID // highest gateway ID seen so far
 	lost        bool
 }
 
-// maxSkipped is more gateways than other clients begin between two of a walker.
+// maxSkipped is an upper bound on the number of gateways that other clients open between two
+// gateways of the same walker.
 const maxSkipped = 1 << 16
 
-// skipGateways lets the reference use up the IDs of other clients' gateways, so that it gives a new
-// one the same ID as the service.
+// skipGateways advances the reference model past the gateway IDs allocated to other clients, so
+// that the model assigns the same ID as the service.
 func (w *walkChecker) skipGateways(got any) {
 	switch got := got.(type) {
 	case []any:
@@ -78,7 +80,8 @@ func (w *walkChecker) skipGateways(got any) {
 	}
 }
 
-// translated returns a command with the reference's numbers.
+// translated returns c with its message numbers and generations mapped to those of the reference
+// model.
 func (w *walkChecker) translated(c mq.Command) mq.Command {
 	leases := func(queue string, of []mq.Lease) []mq.Lease {
 		all := slices.Clone(of)
@@ -119,8 +122,9 @@ func (w *walkChecker) translated(c mq.Command) mq.Command {
 	return c
 }
 
-// firstWrong describes what is wrong with an answer, or returns "". Of a batch, it returns the first
-// command with a wrong answer.
+// firstWrong compares a response with the expected response, and returns a description of the
+// difference, or "" if they match. For a batch, it returns the first command with an incorrect
+// response.
 func (w *walkChecker) firstWrong(c mq.Command, got, want any) (command mq.Command, wrong string) {
 	results, isList := got.([]any)
 	right, shouldBeList := want.([]any)
@@ -140,13 +144,14 @@ func (w *walkChecker) firstWrong(c mq.Command, got, want any) (command mq.Comman
 	return c, ""
 }
 
-// compare describes what is wrong with the answer to a single command, or returns "".
+// compare compares the response to a single command with the expected response. It returns a
+// description of the difference, or "" if they match.
 func (w *walkChecker) compare(c mq.Command, got, want any) (wrong string) {
 	if within, ok := c.(mq.ReceiveWithin); ok {
 		c = within.Receive
 	}
 	if c, ok := c.(mq.Extend); ok && c.Timeout == mq.MaxLease && got == mq.ErrBadOption {
-		return "" // time has passed in the service, but not in the reference
+		return "" // time advances in the service, but not in the reference model
 	}
 	wrong = difference.Describe(withoutChoices(got), withoutChoices(want), reference.Text)
 	if wrong != "" {
@@ -167,8 +172,8 @@ func (w *walkChecker) compare(c mq.Command, got, want any) (wrong string) {
 	return ""
 }
 
-// withoutChoices returns an answer without what the service chooses: times, message numbers and
-// generations.
+// withoutChoices returns a response with the values that the service is free to choose cleared:
+// times, message numbers and generations.
 func withoutChoices(answer any) any {
 	switch a := answer.(type) {
 	case mq.Received:
@@ -210,7 +215,8 @@ func deliveryWithoutChoices(d mq.Delivery) mq.Delivery {
 	return d
 }
 
-// mayLast reports whether extended leases end within MaxLease from their beginning.
+// mayLast reports whether every lease that c extends would still expire within mq.MaxLease of its
+// start.
 func (w *walkChecker) mayLast(c mq.Extend, now time.Duration) bool {
 	return !slices.ContainsFunc(c.Leases, func(l mq.Lease) bool {
 		since, known := w.since[queueLease{c.Queue, l}]
@@ -218,7 +224,8 @@ func (w *walkChecker) mayLast(c mq.Extend, now time.Duration) bool {
 	})
 }
 
-// compareNumbers describes the first delivery whose number belongs to another message, or returns "".
+// compareNumbers describes the first delivery whose message number belongs to a different message,
+// or returns "" if there is none.
 func (w *walkChecker) compareNumbers(queue string, got mq.Received, want []mq.Delivery) string {
 	for i, d := range got.Deliveries {
 		w.since[queueLease{queue, want[i].Lease}] = got.Now
@@ -239,7 +246,8 @@ func (w *walkChecker) compareGeneration(got, want uint64) string {
 	return fmt.Sprintf("Generation = %d, which contradicts an earlier answer", got)
 }
 
-// isMessage reports whether a message can correspond to a number of the reference.
+// isMessage maps a message to its number in the reference model, and reports whether this is
+// consistent with earlier responses.
 func (w *walkChecker) isMessage(name queueMessage, number uint64) bool {
 	if known, any := w.messages[name]; any {
 		return known == number
@@ -248,8 +256,8 @@ func (w *walkChecker) isMessage(name queueMessage, number uint64) bool {
 	return true
 }
 
-// isGeneration reports whether a generation can correspond to one of the reference. Each must be
-// higher than those before.
+// isGeneration maps the service's generation got to the model's generation want, and reports
+// whether this is consistent with earlier responses. The mapping must be strictly increasing.
 func (w *walkChecker) isGeneration(got, want uint64) bool {
 	if known, any := w.generations[got]; any {
 		return known == want

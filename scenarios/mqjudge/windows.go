@@ -9,29 +9,32 @@ import (
 	"quorumlab/linearizability"
 )
 
-// Porcupine tries each order of concurrent publishes, so it can't check the whole history of a busy queue.
-// It checks windows instead. A window has all operations on a few messages of one queue, some receives that
-// found the queue empty, and some receives without an answer.
+// Porcupine tries every ordering of concurrent publishes, so it cannot check the whole history of a
+// busy queue. It checks windows instead. A window contains all operations on a few messages in one
+// queue, together with some of the receives that found the queue empty or had no response.
 //
-// Each window of a linearizable history is linearizable, for the models Queue and LeasedQueue. Take an order
-// that explains the whole history, and strike out the operations on all other messages, including the
-// unanswered receives that took one of those or nothing. What remains respects real time. After each operation,
-// the queue is the original one without the other messages, so each answer stays right:
+// For the Queue and LeasedQueue models, every window of a linearizable history is itself
+// linearizable. To see this, take a linearization of the whole history and delete the operations on
+// all other messages, including any pending receives that took another message or no message. The
+// remaining order still respects real time. After each operation, the queue's state is the original
+// state minus the other messages, so every response remains valid:
 //
-//  1. An enqueue, an acknowledgement and the end of a lease depend only on their own message.
-//  2. A receive took the oldest ready message. That is still the oldest among fewer messages.
-//  3. A receive that found no ready message finds none among fewer. It changes nothing, so it may be left out.
-//  4. A message can be received once for each enqueue, and once for each end of a lease. That limits the number
-//     of unanswered receives that remain. They are interchangeable and never return, so the earliest ones of
-//     the history can stand in for them.
+//  1. An enqueue, acknowledgement or lease expiry depends only on its own message.
+//  2. A receive took the oldest ready message, which is still the oldest when others are removed.
+//  3. An empty receive is still empty when messages are removed. It changes no state, so it may
+//     also be omitted.
+//  4. A message can be received once per enqueue and once per lease expiry, which bounds the number
+//     of pending receives that remain. Pending receives are interchangeable and never return, so
+//     the earliest ones in the history can substitute for them.
 //
-// The argument fails for a log, whose offsets count all records, so a log has no windows. It would also fail
-// for a model with a length limit or priorities. Ours have neither; see queueHistory.
+// This argument does not hold for logs, because an offset depends on all earlier records, so logs
+// are not split into windows. It would also fail for a model with a length limit or priorities, but
+// our models have neither; see queueHistory.
 //
-// The converse is false: a contradiction may need distant messages, and two windows may use the same
-// unanswered receive. So the fast checker still sees the whole history.
+// The converse is false: a violation may involve messages in different windows, and two windows may
+// rely on the same pending receive. The fast checker therefore still checks the whole history.
 
-// windowSize is the number of messages in a window. Neighbouring windows share half of them.
+// windowSize is the number of messages in a window. Adjacent windows overlap by half.
 const windowSize = 4
 
 // windows yields the windows of each queue in a history.
@@ -48,10 +51,11 @@ func windows(h linearizability.History, size int) iter.Seq[linearizability.Histo
 	}
 }
 
-// queueOperations is the history of one queue. Each list is in the order of the calls.
+// queueOperations is the history of one queue, grouped by message. Each list is in invocation
+// order.
 type queueOperations struct {
 	messages          []linearizability.History
-	empty, unanswered linearizability.History // receives
+	empty, unanswered linearizability.History // receives that returned no message or had no response
 }
 
 func splitByMessage(h linearizability.History) (queues []*queueOperations) {
@@ -90,7 +94,7 @@ func splitByMessage(h linearizability.History) (queues []*queueOperations) {
 
 func compareCalls(a, b linearizability.Operation) int { return cmp.Compare(a.Call, b.Call) }
 
-// messageOf returns the message that an operation names in its input or its answer.
+// messageOf returns the body of the message that appears in op's input or output, if any.
 func messageOf(op linearizability.Operation) (value string, named bool) {
 	switch in := op.Input.(type) {
 	case linearizability.Enqueue:
@@ -104,12 +108,12 @@ func messageOf(op linearizability.Operation) (value string, named bool) {
 	return value, named && op.Outcome == linearizability.OutcomeOK
 }
 
-// window returns the window of some messages. Of the empty receives, it has those that are most likely wrong:
-// the first one after each time that a message became ready.
+// window returns the window for the given messages. It includes only the empty receives that are
+// most likely to reveal a violation: the first after each time that a message became ready.
 func (q *queueOperations) window(messages []linearizability.History) linearizability.History {
 	h := slices.Concat(messages...)
 	var empty []int
-	unseen := 0 // the most deliveries that no client can have seen
+	unseen := 0 // upper bound on the deliveries that no client observed
 	for _, op := range h {
 		switch op.Input.(type) {
 		case linearizability.Enqueue, linearizability.Expire:

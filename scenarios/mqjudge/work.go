@@ -10,7 +10,7 @@ import (
 	"quorumlab/mq"
 )
 
-// unprocessed checks that receivers only acknowledge messages that were processed.
+// unprocessed checks that receivers acknowledge only messages that have been processed.
 func (ck checker) unprocessed() {
 	ended := make(map[queueValue]time.Duration)
 	for _, w := range ck.Transcript.Work {
@@ -33,8 +33,8 @@ func (ck checker) unprocessed() {
 	}
 }
 
-// unsent checks that publishers send all their messages until they know the outcome. At the end,
-// each message must be stored or refused, and its publisher must know that.
+// unsent checks that publishers retry every message until they learn its outcome. By the end of the
+// run, each message must have been confirmed or rejected.
 func (ck checker) unsent() {
 	if !ck.Drained {
 		return
@@ -67,21 +67,21 @@ func (ck checker) unsent() {
 	}
 }
 
-// numberedMessage is a message with its producer's number.
+// numberedMessage is a message body with its producer ID and sequence number.
 type numberedMessage struct {
 	mq.Number
 	value string
 }
 
-// renumbered checks that publishers keep the number of a message when they send it again.
-// Otherwise it could be stored twice. They may only change it when they are told that the number
-// belongs to another stored message.
+// renumbered checks that publishers reuse a message's sequence number when they resend it, since
+// the message could otherwise be stored twice. A publisher may switch to a new number only after
+// the service reports that the old number belongs to a different message.
 func (ck checker) renumbered() {
 	if ck.RepeatsValues {
 		return
 	}
-	newest := make(map[numberedMessage]uint64) // the last number of each producer's message
-	taken := make(map[numberedMessage]int64)   // when a producer was told that a number is taken
+	newest := make(map[numberedMessage]uint64) // last sequence number used for each producer and message
+	taken := make(map[numberedMessage]int64)   // when a producer learned that a sequence number was already in use
 	for _, a := range ck.Transcript.Asked {
 		number, values, err := sending(a)
 		if number.Producer == 0 || ck.isWalker(a.Machine) {
@@ -104,8 +104,8 @@ func (ck checker) renumbered() {
 	}
 }
 
-// sending returns the messages in a publisher's command, with their number and the outcome. It is
-// for publish commands only.
+// sending returns the sequence number, message bodies and error of a Publish or Append command. It
+// returns zero values for other commands.
 func sending(a Asked) (number mq.Number, values []string, err error) {
 	switch c := a.Command.(type) {
 	case mq.Publish:
@@ -124,20 +124,20 @@ func sending(a Asked) (number mq.Number, values []string, err error) {
 	return number, values, err
 }
 
-// groupMemberName names a member of a group.
+// groupMemberName identifies a member of a consumer group.
 type groupMemberName struct {
 	Group
 	member mq.ConsumerID
 }
 
-// lastHeartbeat is the last sign of life of a group member.
+// lastHeartbeat is a group member's most recent successful join or heartbeat.
 type lastHeartbeat struct {
 	interval
 	timeout time.Duration
 }
 
-// sessions checks that group members stay members if they send heartbeats in time. Servers
-// measure that with their clocks, so it is only certain if those were correct.
+// sessions checks that a group member is not evicted while it sends heartbeats in time. Servers
+// time sessions with their own clocks, so the check is skipped if the run had clock faults.
 func (ck checker) sessions() {
 	if ck.ClocksFail {
 		return
@@ -150,7 +150,7 @@ func (ck checker) sessions() {
 			leaves[name] = append(leaves[name], a.interval())
 		}
 	}
-	for _, a := range ck.Transcript.Asked { // in the order of calls; a member has one command under way at a time
+	for _, a := range ck.Transcript.Asked { // in invocation order; a member has at most one pending command
 		if ck.isWalker(a.Machine) {
 			continue
 		}
