@@ -17,34 +17,38 @@ import (
 	"quorumlab/plots"
 )
 
-// Comparison has the results of scenarios that ran on Raft and Paxos from the same seed.
+// Comparison contains the results of running a set of scenarios on Raft and Paxos with the same
+// seed.
 type Comparison struct {
 	Seed  uint64
 	Pairs []Pair
 }
 
-// compared lists the protocols of a Pair. Its page and its sentences are made for two.
+// compared lists the protocols in a Pair. The comparison page and its text assume that there are
+// exactly two.
 var compared = []lab.Protocol{lab.Raft, lab.Paxos}
 
-// Pair is one scenario on Raft and Paxos.
+// Pair contains the results and figures for one scenario, run on both Raft and Paxos.
 type Pair struct {
 	Scenario lab.Scenario
 	Results  []*lab.Result // Raft, then Paxos
-	Pictures []string      // names of the PNG files; each also exists as SVG, PDF and CSV
-	Insets   []Inset       // the same pictures for a page
-	// Playback is a part of a page. It shows both runs in the player with one cursor, and below it
-	// their histories, faults and configurations. It needs the script of the Frame.
+	Pictures []string      // PNG file names; each figure is also saved as SVG, PDF and CSV
+	Insets   []Inset       // the same figures, for embedding in an HTML page
+	// Playback is an HTML fragment that shows both runs in the player with a shared cursor,
+	// followed by their histories, faults and configurations. The enclosing page must include the
+	// script from [Frame].
 	Playback template.HTML
 }
 
-// Inset is a picture inside a page.
+// Inset is a figure that is embedded in an HTML page as a data URL.
 type Inset struct {
 	Title   string
 	Data    template.URL
-	Caption string // one sentence; may be empty
+	Caption string // optional one-sentence caption
 }
 
-// Verdict returns the worst verdict of all runs.
+// Verdict returns the worst verdict of all the runs. A violation takes precedence over an unknown
+// verdict.
 func (c *Comparison) Verdict() linearizability.Verdict {
 	worst := linearizability.VerdictOK
 	for _, pair := range c.Pairs {
@@ -60,15 +64,16 @@ func (c *Comparison) Verdict() linearizability.Verdict {
 	return worst
 }
 
-// Compare runs scenarios on Raft and Paxos from the same seed and writes plots of each pair of
-// runs into an existing folder. Zero workers means one per core. The result doesn't depend on the
-// number of workers. Compare calls progress after each step, from one goroutine at a time.
+// Compare runs each scenario on Raft and Paxos with the same seed, and writes figures for each pair
+// of runs to dir, which must exist. If workers is zero, Compare uses one worker per core; the
+// result does not depend on the number of workers. If progress is not nil, it is called after each
+// step, never concurrently.
 func Compare(chosen []lab.Scenario, seed uint64, workers int, dir string, progress func(done, all int)) (*Comparison, error) {
 	if progress == nil {
 		progress = func(int, int) {}
 	}
 	c := &Comparison{Seed: seed}
-	overviews := make([][]*lab.Overview, len(chosen)) // of each pair
+	overviews := make([][]*lab.Overview, len(chosen)) // indexed by pair, then by protocol
 	for _, s := range chosen {
 		c.Pairs = append(c.Pairs, Pair{Scenario: s, Results: make([]*lab.Result, len(compared))})
 	}
@@ -89,8 +94,8 @@ func Compare(chosen []lab.Scenario, seed uint64, workers int, dir string, progre
 		func(done int) { progress(runs+done, all) })
 }
 
-// draw writes the pictures of one scenario: latency over time for each protocol, then the
-// distribution of latencies and the throughput of both. It also builds the playback.
+// draw writes the figures for one scenario: a space-time diagram and latency over time for each
+// protocol, then the latency distribution and throughput of both. It also sets p.Playback.
 func (p *Pair) draw(dir string, overviews []*lab.Overview) error {
 	var runs []plots.Run
 	save := func(name, command, caption string, f *plots.Figure) error {

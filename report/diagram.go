@@ -17,14 +17,14 @@ import (
 	"quorumlab/sim"
 )
 
-// Limits of a space-time diagram.
+// Size limits for space-time diagrams.
 const (
-	maxFigureEvents   = 350    // events in a picture
-	maxReportEvents   = 10_000 // events in a page
-	maxDiagramClients = 16     // clients with a line
+	maxFigureEvents   = 350    // events in a standalone diagram, by default
+	maxReportEvents   = 10_000 // events in an HTML report
+	maxDiagramClients = 16     // clients that are given a lifeline
 )
 
-// spaceTime repeats the run and draws the messages in a window.
+// spaceTime replays the run and returns a space-time diagram of the time window w.
 func (r runRenderer) spaceTime(w lab.Window, o *lab.Overview) plots.Diagram {
 	limit := maxFigureEvents
 	if w.Length > 0 {
@@ -41,12 +41,12 @@ type diagram struct {
 	plots.Diagram
 	close    *lab.CloseUp
 	hosts    hosts.Names
-	machines []node.ID       // machines with a line, from top to bottom
-	inFlight map[uint64]int  // arrows of messages in flight, by message
-	lineOf   map[node.ID]int // lines, by machine
+	machines []node.ID       // machines that have a lifeline, from top to bottom
+	inFlight map[uint64]int  // arrow index of each in-flight message, by message ID
+	lineOf   map[node.ID]int // lifeline index of each machine
 }
 
-// diagram draws a close-up.
+// diagram builds a space-time diagram from the recorded events in c.
 func (r runRenderer) diagram(s lab.Stretch, o *lab.Overview, c *lab.CloseUp) *diagram {
 	d := &diagram{
 		Diagram: plots.Diagram{
@@ -85,7 +85,8 @@ func (r runRenderer) diagram(s lab.Stretch, o *lab.Overview, c *lab.CloseUp) *di
 	return d
 }
 
-// chooseMachines gives a line to each server and to each client with an event, up to a limit.
+// chooseMachines selects the machines to draw: every server, and up to maxDiagramClients of the
+// clients that have events in the window.
 func (d *diagram) chooseMachines() {
 	for i := range d.close.Servers {
 		d.machines = append(d.machines, node.ID(i+1))
@@ -104,7 +105,7 @@ func (d *diagram) chooseMachines() {
 	d.machines = append(d.machines, clients...)
 }
 
-// stretches are the periods in which a server had one role and term.
+// stretches converts a server's role changes into periods of constant role and term.
 func stretches(track []lab.Turn, shades map[uint64]int, end time.Duration) []plots.Stretch {
 	var all []plots.Stretch
 	for i, t := range track {
@@ -117,7 +118,7 @@ func stretches(track []lab.Turn, shades map[uint64]int, end time.Duration) []plo
 	return all
 }
 
-// partOf returns how to draw a server.
+// partOf returns the role to draw for a server in state v.
 func partOf(v lab.View) plots.Part {
 	if !v.Up {
 		return plots.Down
@@ -133,10 +134,10 @@ func partOf(v lab.View) plots.Part {
 	return plots.Plain
 }
 
-// shadesOf gives each term or ballot a different shade from the previous one, and each leader a
-// different shade from the previous leader.
+// shadesOf assigns a colour index to each term or ballot. Consecutive terms get different colours,
+// and so do consecutive terms that had a leader.
 func shadesOf(o *lab.Overview) map[uint64]int {
-	const count = 5 // shades in pictures
+	const count = 5 // number of colours that package plots cycles through
 	led := make(map[uint64]bool)
 	for _, track := range o.Tracks {
 		for _, t := range track {
@@ -161,7 +162,7 @@ func shadesOf(o *lab.Overview) map[uint64]int {
 	return shades
 }
 
-// calls returns the operations of a client.
+// calls returns the operations of the named client.
 func (r runRenderer) calls(name string, blamed map[int64]bool) []plots.Call {
 	var all []plots.Call
 	for _, o := range r.Operations {
@@ -174,7 +175,7 @@ func (r runRenderer) calls(name string, blamed map[int64]bool) []plots.Call {
 	return all
 }
 
-// add draws an event.
+// add adds an event to the diagram, unless its machine has no lifeline.
 func (d *diagram) add(index int, e *sim.Event) {
 	line, shown := d.lineOf[e.Machine]
 	if !shown {
@@ -209,7 +210,8 @@ func (d *diagram) add(index int, e *sim.Event) {
 	}
 }
 
-// send adds the arrow of a message in flight.
+// send adds an arrow for an in-flight message and returns its index. It returns false if either
+// endpoint has no lifeline.
 func (d *diagram) send(index int, e *sim.Event, from, to node.ID, at time.Duration) (arrow int, shown bool) {
 	source, known := d.lineOf[from]
 	target, knownToo := d.lineOf[to]
@@ -242,9 +244,10 @@ func (d *diagram) lose(index int, e *sim.Event) {
 	}
 }
 
-// finishFlight returns the arrow of a message that is no longer in flight.
+// finishFlight records that a message is no longer in flight and returns the index of its arrow,
+// creating the arrow if necessary.
 func (d *diagram) finishFlight(index int, e *sim.Event, from, to node.ID) (arrow int, shown bool) {
-	if arrow, shown = d.inFlight[e.MessageID]; !shown { // it was sent before the window, or is a duplicate
+	if arrow, shown = d.inFlight[e.MessageID]; !shown { // sent before the window, or a duplicate
 		sent, known := d.close.SentAt[e.MessageID]
 		if !known {
 			sent = d.sentBefore(e)
@@ -255,7 +258,8 @@ func (d *diagram) finishFlight(index int, e *sim.Event, from, to node.ID) (arrow
 	return arrow, shown
 }
 
-// sentBefore returns when the original of a duplicate was sent.
+// sentBefore returns the time at which the original copy of a duplicated message was sent, or the
+// start of the window if that is unknown.
 func (d *diagram) sentBefore(e *sim.Event) time.Duration {
 	for i := range d.close.Events {
 		if o := &d.close.Events[i]; o.Kind == sim.Sent && o.MessageID == e.MessageID {

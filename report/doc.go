@@ -1,6 +1,6 @@
-// Package report draws results of package lab: a page with a recording for the player, plots, and
-// comparisons of protocols.
+// Package report renders the results of package lab as HTML reports with an embedded player, as
+// figures, and as protocol comparisons.
 //
-// To get pages and pictures from [lab.Result.WriteArtifacts] and [lab.Result.WriteReport], import
-// this package. [Page] is the frame of all pages.
+// Import this package to enable the HTML and figure output of [lab.Result.WriteArtifacts] and
+// [lab.Result.WriteReport]. [Page] provides a common layout for HTML pages.
 package report

@@ -10,14 +10,15 @@ import (
 	"quorumlab/plots"
 )
 
-// Time to show before the leader crashes, and after the next one is elected.
+// How much of the run the animation shows before the leader crashes, and after its successor is
+// elected.
 const (
 	beforeCrash   = 8 * time.Millisecond
 	afterElection = 4 * time.Millisecond
 )
 
-// election draws the first election after a crash of the leader, as a moving picture. ok is false if
-// there was none.
+// election returns an animation of the first election that follows a leader crash. If the run has
+// no such election, ok is false.
 func (r runRenderer) election(o *lab.Overview) (a plots.Animation, ok bool) {
 	for i, next := range r.Leaders {
 		if i == 0 {
@@ -32,7 +33,7 @@ func (r runRenderer) election(o *lab.Overview) (a plots.Animation, ok bool) {
 	return a, false
 }
 
-// animation draws the messages between servers in a period.
+// animation returns an animation of the messages that servers exchange between start and end.
 func (r runRenderer) animation(start, end time.Duration, o *lab.Overview) plots.Animation {
 	s := r.Between(start, end, o.Times)
 	d := r.diagram(s, o, r.CloseUp(s.First, s.Last))

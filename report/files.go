@@ -7,8 +7,8 @@ import (
 	"strings"
 )
 
-// fileKinds describes the files of a run, the important ones first. A name is the end of a file's name,
-// without its extension.
+// fileKinds describes the output files of a run, in order of importance. Each name is a file name
+// suffix, without the extension.
 var fileKinds = []struct{ name, content string }{
 	{"violation", "The operations that contradict each other"},
 	{"replay", "The failing run, for the commands replay and shrink"},
@@ -30,7 +30,7 @@ var fileKinds = []struct{ name, content string }{
 
 var fileFormats = []string{"html", "png", "svg", "pdf", "csv", "json", "jsonl", "txt"}
 
-// listedFile is something that a run has written, in one or more formats.
+// listedFile is an output of a run, with a link for each format in which it was saved.
 type listedFile struct {
 	Content string
 	Formats []fileLink
@@ -38,7 +38,7 @@ type listedFile struct {
 
 type fileLink struct{ Format, Address string }
 
-// siblingFiles lists the files of the run whose page has this path.
+// siblingFiles lists the run's other output files, given the path of its HTML report.
 func siblingFiles(page string) (files []listedFile) {
 	prefix, ofRun := strings.CutSuffix(page, "-report.html")
 	if !ofRun {

@@ -25,21 +25,22 @@ var (
 	frame = template.Must(template.New("frame").Parse(frameSource))
 )
 
-// PageFrame is the style, the script and the security policy of a page.
+// PageFrame contains the style sheet, script and Content Security Policy that HTML pages share.
 type PageFrame struct {
 	Style  template.CSS
-	Script template.JS // shows the Playback of a Pair; belongs at the end of the body
-	Policy string      // allows no other script and nothing from the network
+	Script template.JS // displays a Pair's Playback; place it at the end of the body
+	Policy string      // blocks all other scripts and all network requests
 }
 
-// Frame returns the frame that all pages share. [Page.Save] writes whole pages with it.
+// Frame returns the style sheet, script and security policy for an HTML page. To write a complete
+// page that uses them, call [Page.Save].
 func Frame() PageFrame { return sharedFrame() }
 
 var sharedFrame = sync.OnceValue(func() PageFrame {
 	player, scripts := page.Player()
 	packed, err := page.Pack([]byte(player))
 	if err != nil {
-		panic(err) // writing to memory doesn't fail
+		panic(err) // writing to memory cannot fail
 	}
 	script := "const PLAYER = \"" + packed + "\";\n" + reportScript
 	sum := sha256.Sum256([]byte(script))
@@ -50,14 +51,15 @@ var sharedFrame = sync.OnceValue(func() PageFrame {
 	}
 })
 
-// Page is a page to be written.
+// Page describes an HTML page whose body is generated from a template.
 type Page struct {
 	Title    string
-	Template *template.Template // of the body
-	Data     any                // for the template
+	Template *template.Template // template for the page body
+	Data     any                // passed to Template
 }
 
-// Save writes the page to each of the paths. It is a single file, which needs neither a network nor another file.
+// Save renders the page and writes it to each of the paths. The result is a self-contained HTML
+// file that works offline.
 func (p Page) Save(paths ...string) error {
 	var body, page bytes.Buffer
 	if err := p.Template.Execute(&body, p.Data); err != nil {
@@ -82,11 +84,12 @@ func (p Page) Save(paths ...string) error {
 	return nil
 }
 
-// Inline turns an SVG picture into a URL that contains it. Escaping a few characters takes a
-// quarter less space than base64.
+// Inline returns a data URL that contains an SVG image. It percent-encodes only a few characters,
+// which makes the URL a quarter shorter than with base64.
 func Inline(svg []byte) template.URL {
 	return template.URL("data:image/svg+xml," + urlEscaper.Replace(string(svg)))
 }
 
-// urlEscaper escapes the characters that end a URL or are dropped from it.
+// urlEscaper escapes the characters that have a special meaning in a data URL or that browsers
+// would strip from it.
 var urlEscaper = strings.NewReplacer("%", "%25", "#", "%23", "\n", "%0A", "\t", "%09")

@@ -9,7 +9,7 @@ import (
 	"quorumlab/play/page"
 )
 
-// operationsPage is the data of a page with operations, see play/page/history/history.js.
+// operationsPage is the JSON input for the history page. See play/page/history/history.js.
 type operationsPage struct {
 	Title string          `json:"title"`
 	Why   string          `json:"why"`
@@ -17,27 +17,29 @@ type operationsPage struct {
 	Rows  []operationsRow `json:"rows"`
 }
 
-// operationsRow is a row of such a page: a client or a kind of fault.
+// operationsRow is a row of the history page. It shows either one client or one kind of fault.
 type operationsRow struct {
 	Name  string           `json:"name"`
 	Items []operationsItem `json:"items"`
 }
 
-// operationsItem is an operation or a fault. From and To count the moments of the page.
+// operationsItem is an operation or fault on the history page. From and To are indexes into the
+// sorted list of distinct timestamps.
 type operationsItem struct {
 	Text   string `json:"text"`
 	Answer string `json:"answer"`
 	Says   string `json:"says"`
-	Mark   string `json:"mark"` // wrong, because, fault or nothing
+	Mark   string `json:"mark"` // "wrong", "because", "fault" or ""
 	From   int    `json:"from"`
-	To     int    `json:"to"` // zero if the end is unknown
+	To     int    `json:"to"` // zero if the operation never returned
 }
 
-// maxShown limits the number of operations in a page.
+// maxShown is the maximum number of operations on a history page.
 const maxShown = 60
 
-// HistoryPage returns a page with the operations that prove a violation. The explanation may be empty,
-// and text is shown below the picture.
+// HistoryPage returns an HTML page that shows the operations that prove a violation. If the
+// explanation e is empty, a generic explanation is used. The text argument is displayed below the
+// diagram.
 func HistoryPage(r linearizability.Report, e linearizability.Explanation, text string, annotations []linearizability.Annotation) ([]byte, error) {
 	data := operationsPage{Title: "This history is not linearizable", Why: e.String(), Text: text, Rows: []operationsRow{}}
 	if r.Sequential {
@@ -50,7 +52,7 @@ func HistoryPage(r linearizability.Report, e linearizability.Explanation, text s
 		data.Why = "No order of the operations explains their answers."
 	}
 	core := slices.Clone(r.Core)
-	if len(core) > maxShown { // the last return completes the violation
+	if len(core) > maxShown { // keep the end, because the last response completes the violation
 		core = core[len(core)-maxShown:]
 		data.Why += fmt.Sprintf(" The last %d operations are shown.", maxShown)
 	}
@@ -96,7 +98,7 @@ func HistoryPage(r linearizability.Report, e linearizability.Explanation, text s
 	return page.History(data)
 }
 
-// add adds an item to the row with a name.
+// add appends an item to the named row, creating the row if necessary.
 func (p *operationsPage) add(name string, item operationsItem) {
 	i := slices.IndexFunc(p.Rows, func(r operationsRow) bool { return r.Name == name })
 	if i < 0 {

@@ -13,23 +13,24 @@ import (
 	"quorumlab/sim"
 )
 
-// labeller is the driver of recorded programs that have their own names for clients. Those of the servers are
-// in lab.Protocol.
+// labeller is implemented by the workload drivers of recorded programs that use custom client
+// names. Custom server names come from lab.Protocol instead.
 type labeller interface {
-	// ClientNames returns the names. Service is that of the driver's auditor if it serves the servers,
-	// or else empty.
+	// ClientNames returns the names of the clients. If the driver's auditor also provides a service
+	// to the servers, service is the name of that service; otherwise it is empty.
 	ClientNames() (clients []string, service string)
-	// Figures returns lines of text for the top of the report.
+	// Figures returns summary statistics, as lines of text to show at the top of the report.
 	Figures() string
 }
 
-// labels are the answers of a labeller. The zero value keeps the names of the simulator.
+// labels holds the values returned by a labeller. The zero value selects the simulator's default
+// names.
 type labels struct {
 	clients          []string
 	service, figures string
 }
 
-// hosts returns the user's names of the servers.
+// hosts returns the user-defined server names.
 func (r runRenderer) hosts() hosts.Names { return r.Protocol.Hosts }
 
 func labelsOf(r *lab.Result) (l labels) {
@@ -51,7 +52,7 @@ func labelsOf(r *lab.Result) (l labels) {
 	return l
 }
 
-// client returns the name of a client, counted from 1.
+// client returns the name of a client. Clients are numbered from 1.
 func (l labels) client(number int) string {
 	if number < 1 || number > len(l.clients) {
 		return sim.Name(workload.ClientID(number))
@@ -59,7 +60,7 @@ func (l labels) client(number int) string {
 	return l.clients[number-1]
 }
 
-// renameClients renames the clients in the player.
+// renameClients applies the custom client names to a recording for the player.
 func (l labels) renameClients(run *recordedRun) {
 	if l.clients != nil {
 		run.Recording.Clients = l.clients
@@ -67,12 +68,13 @@ func (l labels) renameClients(run *recordedRun) {
 	}
 }
 
-// showService gives the service its own place after the servers. The player draws all clients as one,
-// and the simulator has the service after them.
+// showService moves the service to a separate position directly after the servers. The simulator
+// numbers the service after the clients, so the player, which draws all clients as one box, would
+// otherwise hide it among them.
 func (l labels) showService(run *recordedRun) {
 	r := &run.Recording
 	if l.service == "" {
-		r.Clients = append(slices.Clip(r.Clients), "services") // its start is an event
+		r.Clients = append(slices.Clip(r.Clients), "services") // needs a name because it has a start event
 		return
 	}
 	index, old := len(r.Servers), len(r.Servers)+len(l.clients)

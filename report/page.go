@@ -31,42 +31,42 @@ var (
 	runsTemplate = template.Must(template.New("runs").Parse(runsSource))
 )
 
-// runPage is the data of what a page has below the player.
+// runPage is the template data for the part of an HTML report that appears below the player.
 type runPage struct {
 	Result   *lab.Result
 	Summary  lab.Summary
 	Command  string
 	Figures  string  // see labeller
-	Note     string  // says which part of the run is in the player
-	Pieces   []piece // of a long script
+	Note     string  // describes which part of the run the player shows
+	Pieces   []piece // links to the recordings of a long script
 	Pictures []reportPicture
 	Slowest  *slowest
 	Core     string
 	History  []historyRow
-	Omitted  int // operations that are not in the table
+	Omitted  int // number of operations omitted from History
 	Faults   []string
 	Shrunk   *shrunk
 	Config   string
 	States   []string
-	Files    []listedFile // beside the page
+	Files    []listedFile // other output files in the report's directory
 }
 
-// reportPicture is a picture inside a page.
+// reportPicture is a figure that is embedded in an HTML report.
 type reportPicture struct {
 	Title string
 	Data  template.URL
 }
 
-// historyRow is an operation in the table of a page.
+// historyRow is one operation in the report's client history table.
 type historyRow struct {
-	Called, Ended float64 // seconds
+	Called, Ended float64 // in seconds
 	Client        string
 	Operation     string
 	Outcome       string
 	Blamed        bool
 }
 
-// shrunk is the result of a short search for a smaller run.
+// shrunk is the result of a brief attempt to shrink a failing run.
 type shrunk struct {
 	Faults   []string
 	From     int
@@ -74,10 +74,10 @@ type shrunk struct {
 	Runs     int
 	Replay   string
 	Complete bool
-	Checked  []string // results of other programs for the same run
+	Checked  []string // results of cross-checking the shrunk run
 }
 
-// writeReport writes the page of the run.
+// writeReport writes the run's HTML report to path.
 func (r runRenderer) writeReport(path string, w lab.Window, o *lab.Overview, pictures []namedFigure) error {
 	s := r.Stretch(w, o.Times, maxReportEvents)
 	below := r.page(s, len(o.Times))
@@ -107,7 +107,7 @@ func (r runRenderer) writeReport(path string, w lab.Window, o *lab.Overview, pic
 	return maybe.WriteFile(path, text, 0o644)
 }
 
-// runsReport returns what a page has below the player.
+// runsReport renders the part of an HTML report that appears below the player.
 func runsReport(runs ...runPage) (template.HTML, error) {
 	var b strings.Builder
 	err := runsTemplate.Execute(&b, struct {
@@ -117,8 +117,8 @@ func runsReport(runs ...runPage) (template.HTML, error) {
 	return template.HTML(b.String()), err
 }
 
-// page returns the data of a page without pictures. The player shows a stretch of the
-// run, which has a number of events.
+// page returns the report's template data, except for the figures. The player shows the range s,
+// and events is the total number of events in the run.
 func (r runRenderer) page(s lab.Stretch, events int) runPage {
 	page := runPage{Result: r.Result, Summary: r.Summary(), Command: shell.WithoutPath(r.Command()), Config: r.readableConfiguration(), States: r.States}
 	if s.Note != "" {
@@ -139,10 +139,11 @@ func (r runRenderer) page(s lab.Stretch, events int) runPage {
 	return page
 }
 
-// embeddedFigures are the pictures in a page. The player shows what the others are about.
+// embeddedFigures lists the figures to embed in an HTML report. The others are omitted because the
+// player shows the same information.
 var embeddedFigures = []string{"latency", "quantiles", "throughput", "distribution", "queues"}
 
-// inlinePictures turns figures into pictures inside a page.
+// inlinePictures renders the figures listed in embeddedFigures as data URLs.
 func inlinePictures(all []namedFigure) ([]reportPicture, error) {
 	var pictures []reportPicture
 	for _, p := range all {
@@ -158,18 +159,19 @@ func inlinePictures(all []namedFigure) ([]reportPicture, error) {
 	return pictures, nil
 }
 
-// readableConfiguration returns the configuration with one field per line.
+// readableConfiguration returns the run's configuration, formatted with one field per line.
 func (r runRenderer) readableConfiguration() string {
 	text := r.Configuration()
 	var b bytes.Buffer
-	if json.Indent(&b, []byte(text), "", "  ") != nil { // it is not JSON
+	if json.Indent(&b, []byte(text), "", "  ") != nil { // not valid JSON
 		return text
 	}
 	return b.String()
 }
 
-// historyRows lists a limited number of operations: those near the violation, or those called at
-// or after a time. Operations that are part of the violation are always listed.
+// historyRows returns a limited number of operations for the history table, and the number omitted.
+// It selects the operations around the violation if there is one, and otherwise the operations from
+// time at onwards. Operations involved in the violation are always included.
 func (r runRenderer) historyRows(at time.Duration, labels labels) (rows []historyRow, omitted int) {
 	const maxRows = 200
 	blamed := make(map[int64]bool)
@@ -198,17 +200,20 @@ func (r runRenderer) historyRows(at time.Duration, labels labels) (rows []histor
 	return rows, omitted
 }
 
-// Limits of the short search for a smaller run: maxShrinkRuns, or fewer if the runs are long. They
-// don't depend on the speed of the machine, so that equal runs have equal reports.
+// Limits for shrinking a failure while writing its report. We allow maxShrinkRuns attempts, or
+// fewer if the run sends many messages. The limits are not time-based, so that the report does not
+// depend on the speed of the machine.
 const (
 	maxShrinkRuns       = 100
 	minShrinkRuns       = 12
-	shrinkMessageBudget = 600_000 // about 1.5 s of one core
+	shrinkMessageBudget = 600_000 // about 1.5 s on one core
 )
 
-// shrinkWithinSecond searches for a smaller run for about a second.
+// shrinkWithinSecond spends roughly a second of CPU time shrinking the failing run. It returns nil
+// if the run cannot be shrunk.
 func (r runRenderer) shrinkWithinSecond() *shrunk {
-	if r.Protocol.Programs != nil { // their runs take too long, and their process would draw another world for another seed
+	// programs are too slow, and their process would generate a different world for another seed
+	if r.Protocol.Programs != nil {
 		return nil
 	}
 	runs := max(min(shrinkMessageBudget/max(r.Stats.MessagesSent, 1), maxShrinkRuns), minShrinkRuns)
@@ -227,7 +232,7 @@ func (r runRenderer) shrinkWithinSecond() *shrunk {
 	return found
 }
 
-// Judged explains the verdict.
+// Judged returns a short explanation of the verdict.
 func (r runPage) Judged() string {
 	switch {
 	case r.Result.Violation != "":
@@ -240,14 +245,15 @@ func (r runPage) Judged() string {
 	return "the clients' results are correct, no invariant was violated, and the service recovered from the faults"
 }
 
-// Foreign reports whether the command doesn't know the implementation, so that only its test can
-// run it.
+// Foreign reports whether the protocol is not built into the quorumlab command, in which case only
+// the user's test can run it.
 func (r runPage) Foreign() bool {
 	_, err := lab.ProtocolByName(r.Result.Protocol.Name)
 	return err != nil
 }
 
-// OnFile returns the command line for a replay file.
+// OnFile returns the command line that applies the given subcommand to a replay file. For a
+// protocol that is not built in, it returns a go test command instead.
 func (r runPage) OnFile(command string) string {
 	if r.Foreign() {
 		return shell.GoTest("", testflags.Name("schedule"), "FILE")

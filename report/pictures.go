@@ -12,13 +12,13 @@ import (
 	"quorumlab/plots"
 )
 
-// namedFigure is a figure and the name of its file.
+// namedFigure is a figure and the suffix of its file name.
 type namedFigure struct {
 	name   string
 	figure *plots.Figure
 }
 
-// pictures returns all pictures of a run. It leaves out those that would be empty.
+// pictures returns the figures for a run, omitting any that would be empty.
 func (r runRenderer) pictures(o *lab.Overview) []namedFigure {
 	run := r.Plot()
 	all := []namedFigure{{"throughput", plots.ThroughputOverTime(run)}}
@@ -33,7 +33,8 @@ func (r runRenderer) pictures(o *lab.Overview) []namedFigure {
 	if r.Messages != nil {
 		all = append(all, namedFigure{"queues", queueFigure(r.Messages, run)})
 	}
-	// Servers keep running after the last operation of the clients.
+	// The remaining figures cover the whole run, because servers keep running after the last client
+	// operation.
 	run.Length = r.Length
 	if lifelines := r.lifelines(o); anyRole(lifelines) {
 		all = append(all, namedFigure{"leaders", plots.Roles(run, lifelines...)})
@@ -51,8 +52,8 @@ func (r runRenderer) pictures(o *lab.Overview) []namedFigure {
 	return all
 }
 
-// takesTime reports whether any operation has a latency. Publishing to a broker with at-most-once
-// delivery takes no time.
+// takesTime reports whether the list is empty or any operation has a non-zero latency. All
+// latencies are zero when publishing to a broker with at-most-once delivery.
 func takesTime(operations []plots.Operation) bool {
 	return len(operations) == 0 || slices.ContainsFunc(operations, func(o plots.Operation) bool { return o.Latency > 0 })
 }
@@ -64,7 +65,7 @@ func anyRole(lifelines []plots.Lifeline) bool {
 	})
 }
 
-// lifelines returns the roles of the servers over the whole run.
+// lifelines returns each server's roles over the whole run.
 func (r runRenderer) lifelines(o *lab.Overview) []plots.Lifeline {
 	var all []plots.Lifeline
 	shades := shadesOf(o)
@@ -74,7 +75,8 @@ func (r runRenderer) lifelines(o *lab.Overview) []plots.Lifeline {
 	return all
 }
 
-// logsOf returns the logs of the servers over time, or nil if the protocol doesn't report them.
+// logsOf returns the state of each server's log over time, or nil if the protocol does not report
+// it.
 func (r runRenderer) logsOf(o *lab.Overview) (logs []plots.Log) {
 	known := false
 	for i := range o.Servers {
@@ -92,7 +94,7 @@ func (r runRenderer) logsOf(o *lab.Overview) (logs []plots.Log) {
 	return logs
 }
 
-// countsOf returns the number of messages of each type.
+// countsOf returns the number of messages sent and lost, by type.
 func countsOf(o *lab.Overview) (counts []plots.MessageCount) {
 	for _, name := range slices.Sorted(maps.Keys(o.Sent)) {
 		counts = append(counts, plots.MessageCount{Type: name, Sent: o.Sent[name], Lost: o.Lost[name]})
@@ -100,7 +102,8 @@ func countsOf(o *lab.Overview) (counts []plots.MessageCount) {
 	return counts
 }
 
-// clocksOf returns the errors of the clocks, and whether there were any.
+// clocksOf returns each server's clock offset over time, and reports whether any offset was ever
+// non-zero.
 func (r runRenderer) clocksOf(o *lab.Overview) (g plots.Gauge, wrong bool) {
 	g.Label = "clock ahead (ms)"
 	for i := range o.Servers {

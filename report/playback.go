@@ -10,7 +10,8 @@ import (
 	"quorumlab/play/page"
 )
 
-// recordedRun is a run for the player: see recorded.js in package page.
+// recordedRun is the JSON form of a run that is embedded in a page for the player. See recorded.js
+// in package page.
 type recordedRun struct {
 	Recording play.Recording `json:"recording"`
 	Details   []play.Detail  `json:"details"`
@@ -18,14 +19,15 @@ type recordedRun struct {
 	Path      *play.Path     `json:"path,omitempty"`
 }
 
-// shownCause says when a failing run went wrong: see cause.js in package page.
+// shownCause tells the player when a failing run went wrong. See cause.js in package page.
 type shownCause struct {
 	*lab.Cause
 	When  string `json:"when"`
 	Rates string `json:"rates"`
 }
 
-// recordParts records parts of runs for the player, which shows several runs with one cursor.
+// recordParts records a range of events from each run. The player shows the recordings side by
+// side, with a shared cursor.
 func recordParts(runs []*lab.Result, overviews []*lab.Overview, parts []lab.Stretch) (all []recordedRun, recorded []*play.Run) {
 	for i, s := range parts {
 		recorded = append(recorded, play.Part(runs[i], overviews[i].Times, s.First, s.Last, s.Focus))
@@ -40,7 +42,7 @@ func recordParts(runs []*lab.Result, overviews []*lab.Overview, parts []lab.Stre
 	return all, recorded
 }
 
-// addCause adds the cause of the run's failure, if there is one.
+// addCause adds the cause of the failure to a recording, if a cause is known.
 func (r runRenderer) addCause(run *recordedRun) {
 	if c := r.ShortCause(); c != nil {
 		run.Cause = &shownCause{c, c.When(), c.Rates()}
@@ -52,11 +54,12 @@ func pack(name string, runs []recordedRun) (page.Recording, error) {
 	return page.Recording{Name: name, Data: data}, err
 }
 
-// maxPairEvents is the number of events of each run in a page with many pairs.
+// maxPairEvents is the maximum number of events recorded per run on a comparison page, which may
+// contain many pairs of runs.
 const maxPairEvents = 1000
 
-// commonWindow chooses a period that all runs show: around the violation if a run failed, else around
-// the first fault.
+// commonWindow chooses a time range to show for all the runs. The range surrounds the violation if
+// a run failed, and the first fault otherwise.
 func commonWindow(runs []*lab.Result, overviews []*lab.Overview) []lab.Stretch {
 	first := 0
 	for i, r := range runs {
@@ -69,7 +72,7 @@ func commonWindow(runs []*lab.Result, overviews []*lab.Overview) []lab.Stretch {
 	start, end := s.Start, s.End
 	for i, r := range runs {
 		other := r.Stretch(lab.Window{At: max(s.Focus, 1)}, overviews[i].Times, maxPairEvents)
-		if max(start, other.Start) < min(end, other.End) { // otherwise the other run ended before this period
+		if max(start, other.Start) < min(end, other.End) { // skip a run that ended before the range
 			start, end = max(start, other.Start), min(end, other.End)
 		}
 	}
@@ -82,11 +85,11 @@ func commonWindow(runs []*lab.Result, overviews []*lab.Overview) []lab.Stretch {
 	return parts
 }
 
-// packedClass marks the script element of a Playback.
+// packedClass is the attribute that identifies the script element containing a Playback.
 const packedClass = `class="packed"`
 
-// record returns the Playback of a pair. It is compressed, and the script of the Frame opens it when
-// the reader wants to see it. Without this, a page with many pairs would be ten times as large.
+// record builds the pair's Playback. The content is compressed, and the script from Frame unpacks
+// it on demand. Without compression, a page with many pairs would be ten times as large.
 func (p *Pair) record(overviews []*lab.Overview) (template.HTML, error) {
 	parts := commonWindow(p.Results, overviews)
 	runs, _ := recordParts(p.Results, overviews, parts)
@@ -102,7 +105,8 @@ func (p *Pair) record(overviews []*lab.Overview) (template.HTML, error) {
 	if err != nil {
 		return "", err
 	}
-	// Marshal escapes "<", which could end the script.
+	// The JSON is safe to embed: json.Marshal escapes "<", so the data cannot close the script
+	// element.
 	inside := page.Report(report) + `<script type="application/json" class="recording">` + string(recording.Data) + "</script>\n"
 	packed, err := page.Pack([]byte(inside))
 	title := template.HTMLEscapeString(titleOf(p.Scenario))

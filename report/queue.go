@@ -5,7 +5,7 @@ import (
 	"quorumlab/scenarios/mqjudge"
 )
 
-// queueFigure draws the state of a message queue as far as its clients can know it.
+// queueFigure plots the state of a message queue over time, as observed by its clients.
 func queueFigure(m *mqjudge.Record, run plots.Run) *plots.Figure {
 	gauge := func(heading, label string, all []mqjudge.Series) plots.Gauge {
 		g := plots.Gauge{Heading: heading, Label: label}

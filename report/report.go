@@ -21,10 +21,10 @@ func init() {
 	})
 }
 
-// runRenderer is a result with methods that draw it.
+// runRenderer wraps a lab.Result with methods that render its figures and report.
 type runRenderer struct{ *lab.Result }
 
-// artifacts returns the page and the pictures of a run.
+// artifacts returns the run's HTML report and figure files.
 func (r runRenderer) artifacts(w lab.Window) []lab.Artifact {
 	o := r.Overview()
 	pictures := r.pictures(o)
@@ -46,8 +46,8 @@ func (r runRenderer) artifacts(w lab.Window) []lab.Artifact {
 	return files
 }
 
-// extensionsOf returns the formats of a picture. The pictures that papers show are also PDF, and have their
-// numbers beside them.
+// extensionsOf returns the file formats in which to save a figure. The figures that typically
+// appear in papers are also saved as PDF, with their data in a CSV file.
 func extensionsOf(figure string) []string {
 	if figure == "latency" || figure == "distribution" || figure == "throughput" {
 		return []string{".png", ".svg", ".pdf", ".csv"}
@@ -55,10 +55,12 @@ func extensionsOf(figure string) []string {
 	return []string{".png", ".svg"}
 }
 
-// titleOf returns what pictures call a scenario. A user's own often has no Title.
+// titleOf returns the scenario name to show in figures. User-defined scenarios often have no Title,
+// so it falls back to the Name.
 func titleOf(s lab.Scenario) string { return cmp.Or(s.Title, s.Name, "A run") }
 
-// describe sets the title of a picture, and the command that draws it again as its caption.
+// describe adds the scenario to a figure's title, and sets the caption to the seed and the command
+// that reproduces the figure.
 func describe(f *plots.Figure, s lab.Scenario, seed uint64, command string) {
 	subject, rest, _ := strings.Cut(f.Title, ": ")
 	f.Title = fmt.Sprintf("%s (%s, %s)", titleOf(s), rest, strings.ToLower(subject))

@@ -9,26 +9,28 @@ import (
 	"quorumlab/play/page"
 )
 
-// A script may wait for minutes, in which its servers only exchange heartbeats. If it has too many events for one
-// recording, the page gets one for each group of steps, and none for the time between them.
+// A test script may wait for minutes while its servers only exchange heartbeats. If the run has too
+// many events for one recording, the report contains a separate recording for each group of steps,
+// and skips the idle time in between.
 
 const (
-	maxScriptEvents = 2 * maxReportEvents // enough for a wait of a minute
+	maxScriptEvents = 2 * maxReportEvents // enough for a one-minute wait
 	maxScriptPieces = 12
-	afterStep       = time.Second // shows what follows from a step, such as an election
+	afterStep       = time.Second // long enough to show a step's effects, such as an election
 )
 
-// piece is a link to one recording of a script.
+// piece is a link to one of the recordings of a long script.
 type piece struct{ Address, Label string }
 
-// scriptStretches returns those that have the steps of a script. It reports whether they have all.
+// scriptStretches returns the event ranges that contain the script's steps, and reports whether
+// they cover every step.
 func (r runRenderer) scriptStretches(times []time.Duration) (all []lab.Stretch, complete bool) {
 	if len(times) <= maxScriptEvents {
 		return []lab.Stretch{r.Stretch(lab.Window{}, times, maxScriptEvents)}, true
 	}
 	for _, step := range r.stepTimes() {
 		s := r.Between(step, min(step+afterStep, r.Length), times)
-		s.First = max(s.First-1, 1) // a recording begins at its first event
+		s.First = max(s.First-1, 1) // include one earlier event, since playback starts at the first
 		s.Last = min(s.Last, s.First+maxReportEvents)
 		s.Focus = step
 		last := len(all) - 1
@@ -45,7 +47,7 @@ func (r runRenderer) scriptStretches(times []time.Duration) (all []lab.Stretch, 
 	return all, true
 }
 
-// stepTimes returns when operations and faults began and ended, in order.
+// stepTimes returns the start and end times of all operations and faults, in ascending order.
 func (r runRenderer) stepTimes() []time.Duration {
 	steps := []time.Duration{0}
 	for _, o := range r.Operations {
@@ -59,8 +61,8 @@ func (r runRenderer) stepTimes() []time.Duration {
 	return slices.Compact(steps)
 }
 
-// recordScript returns the recordings of a script, and adds their links to its page. The one without a name is
-// shown first. That is the beginning, or the time of the violation.
+// recordScript returns the recordings for a test script, and adds links to them to the report. The
+// player opens the unnamed recording first, which shows the start of the run or the violation.
 func (r runRenderer) recordScript(o *lab.Overview, below *runPage) (recordings []page.Recording, err error) {
 	stretches, complete := r.scriptStretches(o.Times)
 	opening := stretches[0]

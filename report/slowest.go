@@ -11,35 +11,40 @@ import (
 	"quorumlab/play/page"
 )
 
-// slowest is the critical path of a run's slowest operation, as a page has it below the player.
+// slowest is the template data for the report section that shows the critical path of the slowest
+// operation.
 type slowest struct {
 	Title      string
 	Start      string
 	Length     string
-	Address    string // shows it in the player
+	Address    string // URL fragment that opens the path in the player
 	Parts      []slowestRow
 	Steps      []slowestRow
-	OtherSteps int // that are not listed
+	OtherSteps int // number of steps omitted from Steps
 }
 
-// slowestRow is a part or a step of the path.
+// slowestRow is a table row that shows one latency component or one step of the critical path.
 type slowestRow struct {
 	Name, Place, Detail string
 	Time                string
 	Fill                play.Fill
-	Bar                 template.CSS // its colour, and its place on the way from call to answer
+	Bar                 template.CSS // the bar's colour and its position between request and response
 }
 
-// maxSteps limits the table. A client that asks again for seconds causes thousands of steps.
+// maxSteps limits the length of the step table. A client that retries for several seconds can
+// produce thousands of steps.
 const maxSteps = 200
 
-// slowestName is that of the recording which a page gets if its first one doesn't contain the path.
+// slowestName names the extra recording that a report includes if its main recording does not cover
+// the critical path.
 const slowestName = "slowest"
 
-// slowestPath returns the path of the slowest operation, or nil if its causes are not known.
+// slowestPath returns the critical path of the slowest operation, or nil if the cause of its
+// latency is unknown.
 func slowestPath(run *play.Run) (p *play.Path) {
-	// The search calls methods of the user's servers at new moments. If one panics, the user needs the rest of the
-	// report all the more.
+	// Finding the path calls methods on the user's servers at times when the original run did not.
+	// If a method panics, skip this section, because the user needs the rest of the report to debug
+	// the problem.
 	defer func() {
 		if recover() != nil {
 			p = nil
@@ -51,7 +56,8 @@ func slowestPath(run *play.Run) (p *play.Path) {
 	return p
 }
 
-// recordWithSlowest records a stretch of the run for the player, and the slowest operation too if it lies outside.
+// recordWithSlowest records the range s for the player. If the slowest operation lies outside that
+// range, it adds a second recording that covers the operation.
 func (r runRenderer) recordWithSlowest(o *lab.Overview, s lab.Stretch) ([]page.Recording, *slowest, error) {
 	runs := []*lab.Result{r.Result}
 	first, recorded := recordParts(runs, []*lab.Overview{o}, []lab.Stretch{s})
@@ -80,17 +86,19 @@ func (r runRenderer) recordWithSlowest(o *lab.Overview, s lab.Stretch) ([]page.R
 	return []page.Recording{one, two}, shown, err
 }
 
-// stretchAround returns the events of a path and some before and after it, as many as a page may have.
+// stretchAround returns the range of events that covers a critical path with a small margin,
+// limited to maxReportEvents.
 func (r runRenderer) stretchAround(p *play.Path, times []time.Duration) lab.Stretch {
 	margin := (p.End - p.Start) / 10
 	s := r.Between(max(p.Start-margin, 0), p.End+margin, times)
-	s.First = max(s.First-1, 1) // a recording begins at its first event
+	s.First = max(s.First-1, 1) // include one earlier event, since playback starts at the first
 	s.Last = min(s.Last+1, s.First+maxReportEvents-1, uint64(len(times)))
 	s.Focus = p.Start
 	return s
 }
 
-// rolesOf returns the roles in the whole run, which the diagram needs if a path is longer than its recording.
+// rolesOf returns each server's roles over the whole run. The player's diagram needs them if a
+// critical path extends beyond its recording.
 func rolesOf(o *lab.Overview) [][]play.Turn {
 	roles := make([][]play.Turn, len(o.Tracks))
 	for server, track := range o.Tracks {

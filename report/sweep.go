@@ -10,7 +10,8 @@ import (
 	"quorumlab/plots"
 )
 
-// sweepArtifacts draws how latency and the longest gap without an answer vary between seeds.
+// sweepArtifacts returns a figure that shows how latency and the longest response gap vary between
+// seeds.
 func sweepArtifacts(w *lab.Sweep, s lab.Scenario, p lab.Protocol, command string) []lab.Artifact {
 	var names []string
 	spread := plots.Spread{}

@@ -12,8 +12,8 @@ import (
 	"quorumlab/plots"
 )
 
-// comparisonArtifacts returns the figure of the latencies of one seed on several protocols. It returns nothing if no
-// operation takes time.
+// comparisonArtifacts returns a figure that compares the latencies of multiple protocols for the
+// same seed. It returns nil if no operation has a non-zero latency.
 func comparisonArtifacts(results []*lab.Result) (files []lab.Artifact) {
 	var runs []plots.Run
 	var gaps, slowest, commands []string
@@ -51,7 +51,8 @@ func comparisonArtifacts(results []*lab.Result) (files []lab.Artifact) {
 	return files
 }
 
-// slowestMessage returns the longest time from a publish to its acknowledgement, once there has been a leader.
+// slowestMessage formats the longest publish-to-acknowledgement latency, ignoring messages
+// published before the first leader was elected.
 func slowestMessage(run plots.Run) string {
 	var slowest plots.Operation
 	for _, m := range run.Messages {

@@ -12,11 +12,12 @@ import (
 	"quorumlab/plots"
 )
 
-// maxAround limits the number of operations in the picture of a violation.
+// maxAround is the maximum number of operations in the figure for a violation.
 const maxAround = 120
 
-// DrawViolation draws the operations that contradict each other and the nearest other operations
-// on the same key. Annotations appear as faults, or as leader changes if their lane is "leaders".
+// DrawViolation returns a figure of the conflicting operations, together with nearby operations on
+// the same key. Annotations in the "leaders" lane are drawn as leader changes, and all others as
+// faults.
 func DrawViolation(h linearizability.History, report linearizability.Report, annotations []linearizability.Annotation) *plots.Figure {
 	around, blamed := operationsAround(h, report)
 	timeline := plots.Timeline{Name: "violation and nearby operations"}
@@ -46,8 +47,8 @@ func DrawViolation(h linearizability.History, report linearizability.Report, ann
 	return plots.Intervals(timeline)
 }
 
-// operationsAround chooses the operations to draw, in the order of their calls, and reports which
-// are part of the violation.
+// operationsAround selects the operations to draw, ordered by invocation time. The parallel slice
+// blamed indicates which of them are involved in the violation.
 func operationsAround(h linearizability.History, report linearizability.Report) (around linearizability.History, blamed []bool) {
 	type opKey struct {
 		client int
@@ -89,8 +90,8 @@ func operationsAround(h linearizability.History, report linearizability.Report) 
 	return around, blamed
 }
 
-// distance returns how far a time is from the nearest of several sorted times. It may exceed the
-// range of int64.
+// distance returns the distance from t to the nearest time in sorted. The result is unsigned
+// because it may overflow int64.
 func distance(sorted []int64, t int64) uint64 {
 	i, _ := slices.BinarySearch(sorted, t)
 	nearest := ^uint64(0)
