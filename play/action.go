@@ -11,42 +11,44 @@ import (
 	"quorumlab/sim"
 )
 
-// Action is something that a user can do to a run. It adds a fault at the current moment.
+// Action is something that the user can do to a run in the player, such as crashing a server. Each
+// action injects a fault at the current time.
 type Action struct {
 	Kind   string  `json:"kind"`
 	Label  string  `json:"label"`
-	Target string  `json:"target"` // server, link, client, message or cluster
+	Target string  `json:"target"` // "server", "link", "client", "message" or "cluster"
 	Fields []Field `json:"fields"`
 
 	fault func(o operands) sim.Fault
 }
 
-// Field is a value of an action that the user can change.
+// Field is a parameter of an [Action] that the user can edit.
 type Field struct {
 	Name  string `json:"name"`
 	Label string `json:"label"`
-	Type  string `json:"type"` // duration
+	Type  string `json:"type"` // always "duration"
 	Value string `json:"value"`
 }
 
-// operands say when an action happens, and to which machine or link.
+// operands specifies when an action occurs and which machines or link it applies to.
 type operands struct {
 	at         time.Duration
-	from, to   sim.Target // both are the same two machines if both directions of a link are meant
+	from, to   sim.Target // link endpoints; for a two-way action, each contains both machines
 	side, peer sim.Target
 	oneWay     bool
 	by         time.Duration
-	nth        int  // of a message
+	nth        int  // which message to drop; see sim.Drop
 	requests   bool // see Recording.Requests
 }
 
-// untilEnd is from the time of the action until the end of the run, or until a recovery.
+// untilEnd returns an open-ended span, which lasts from the action until a recovery or the end of
+// the run.
 func (o operands) untilEnd() sim.Span { return sim.Between(o.at, 0) }
 
-// durationField is the field for a duration.
+// durationField returns the fields for an action whose only parameter is a duration.
 func durationField(label, value string) []Field { return []Field{{"by", label, "duration", value}} }
 
-// wipeDuration is how long a wiped server takes to come back.
+// wipeDuration is how long a server stays down when its disk is wiped.
 const wipeDuration = 500 * time.Millisecond
 
 var actions = []Action{
@@ -107,22 +109,24 @@ func (o operands) recovery(of sim.Part) sim.Fault {
 	return sim.Recovery{Instant: sim.At(o.at), Target: o.side, Of: of}
 }
 
-// request is an action as the page sends it. Machines are indices, see [Recording].
+// request is the JSON form of an action, as sent by the page. Machines are identified by index; see
+// [Recording].
 type request struct {
 	Kind   string `json:"kind"`
 	Server int    `json:"server"`
 	Peer   int    `json:"peer"`
 	OneWay bool   `json:"oneWay"`
 	By     string `json:"by"`
-	With   []int  `json:"with"` // other servers on the side of Server
+	With   []int  `json:"with"` // other servers in the same partition as Server
 	Nth    int    `json:"nth"`  // see sim.Drop
 
-	// An action of a picture has a verb with its values, and the name of a machine.
+	// For an action in a service diagram, Do contains the verb and its arguments, and Target names
+	// the machine.
 	Do     []string   `json:"do"`
 	Target sim.Target `json:"target"`
 }
 
-// fault returns the fault that performs an action after the last event up to a time.
+// fault converts an action request to a fault that starts just after time at.
 func (r *Run) fault(q request, at time.Duration) (sim.Fault, error) {
 	if len(q.Do) > 0 {
 		f := picture.Fault(r.timeAfter(at), q.Target, q.Do)
@@ -169,7 +173,7 @@ func (r *Run) fault(q request, at time.Duration) (sim.Fault, error) {
 	return fault, sim.Schedule{fault}.Validate()
 }
 
-// target returns the machine with an index.
+// target converts a machine index, as used by the page, to a fault target.
 func (r *Run) target(machine int) (sim.Target, error) {
 	switch servers := len(r.Servers); {
 	case machine >= 0 && machine < servers:
@@ -180,9 +184,9 @@ func (r *Run) target(machine int) (sim.Target, error) {
 	return "", fmt.Errorf("there is no machine %d", machine)
 }
 
-// timeAfter returns a time after all events up to a given time, and before the next one if possible.
-// It has few digits, for short links. Clients stop at the end of the scenario's duration, so nothing
-// can be added later.
+// timeAfter returns a time that is later than at and, if possible, earlier than the next event. It
+// prefers round values, to keep links short. The time is capped at the scenario's duration, because
+// the clients stop then.
 func (r *Run) timeAfter(at time.Duration) time.Duration {
 	at = max(0, min(at, r.result.Scenario.Duration-1))
 	next := time.Duration(math.MaxInt64)

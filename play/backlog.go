@@ -13,28 +13,29 @@ import (
 	"quorumlab/scenarios/mqjudge"
 )
 
-// backlog is the answer to the call of that name: how many messages wait in a run with one queue, and
-// for how long. The figures of docs/course/backlog.js show it. All times are in seconds.
+// backlog is the result of the "backlog" call. It describes the queue length and wait times in a
+// run with a single queue, for the figures in docs/course/backlog.js. All times are in seconds.
 type backlog struct {
 	Duration float64         `json:"duration"`
-	Samples  []backlogSample `json:"samples"` // one for each backlogInterval, from time zero
-	Waits    []backlogWait   `json:"waits"`   // in the order in which the work begins
+	Samples  []backlogSample `json:"samples"` // one per backlogInterval, starting at time zero
+	Waits    []backlogWait   `json:"waits"`   // in the order in which processing starts
 	MeanWait float64         `json:"meanWait"`
 }
 
-// backlogSample says where the messages are at one moment.
+// backlogSample counts the messages in each state at one point in time.
 type backlogSample struct {
-	Blocked int   `json:"blocked"` // made, and not yet stored
-	Queued  int   `json:"queued"`  // stored, and not yet delivered
-	Busy    []int `json:"busy"`    // the numbers of the clients that hold a message
+	Blocked int   `json:"blocked"` // created but not yet stored
+	Queued  int   `json:"queued"`  // stored but not yet delivered
+	Busy    []int `json:"busy"`    // numbers of the clients that are processing a message
 
-	// These count from the start.
+	// Done, Dropped and Refused are cumulative counts since the start of the run.
 	Done    int `json:"done"`
 	Dropped int `json:"dropped"`
 	Refused int `json:"refused"`
 }
 
-// backlogWait is the time from when a message is made until a consumer begins its work.
+// backlogWait records how long a message waited between its creation and the start of its
+// processing.
 type backlogWait struct {
 	Began  float64 `json:"began"`
 	Waited float64 `json:"waited"`
@@ -62,7 +63,8 @@ func handleBacklog(name string, input []byte) (any, error) {
 	return backlogOf(a.Link)
 }
 
-// backlogOf runs a link. It leaves out the end of the run, in which consumers hurry to empty the queue.
+// backlogOf runs the scenario that a link identifies and summarises its backlog. It ignores the
+// final phase of the run, in which the consumers drain the queue.
 func backlogOf(link string) (*backlog, error) {
 	l, err := ParseLink(link)
 	if err != nil {
@@ -99,7 +101,8 @@ func backlogOf(link string) (*backlog, error) {
 	return b, nil
 }
 
-// queueLimit returns the setting queue-limit of a valid link, or zero.
+// queueLimit returns the value of the queue-limit setting in a valid link, or zero if it is not
+// set.
 func queueLimit(l Link) (limit int) {
 	for _, setting := range l.Set {
 		if name, value, _ := strings.Cut(setting, "="); strings.TrimSpace(name) == "queue-limit" {
@@ -109,19 +112,20 @@ func queueLimit(l Link) (limit int) {
 	return limit
 }
 
-// messageTimes has the times at which a message moves on. It leaves the queue when a consumer begins
-// to work on it, or when the queue drops it.
+// messageTimes records when a message changes state. A message leaves the queue when a consumer
+// starts processing it, or when the queue drops it.
 type messageTimes struct {
 	created, stored, left, done time.Duration
 
-	refused  bool // instead of being stored
-	consumer int  // the number of the client that works on it; zero if there is none
+	refused  bool // whether the queue rejected the message instead of storing it
+	consumer int  // number of the client that processed the message, or zero
 }
 
-// messageTimesOf returns the lives of all messages.
+// messageTimesOf returns the state change times of every message in a run. The limit is the queue's
+// maximum length.
 func messageTimesOf(record *mqjudge.Record, limit int) []messageTimes {
 	work := make(map[string]mqjudge.Work)
-	for _, w := range slices.Backward(record.Worked) { // the first work on a message counts
+	for _, w := range slices.Backward(record.Worked) { // iterate backwards so that the first attempt takes precedence
 		work[w.Value] = w
 	}
 	var stored, refused []messageTimes
@@ -133,8 +137,8 @@ func messageTimesOf(record *mqjudge.Record, limit int) []messageTimes {
 		w := work[t.Value]
 		stored = append(stored, messageTimes{created: t.Made, stored: t.Confirmed, left: w.Began, done: w.Ended, consumer: w.Machine})
 	}
-	// No client sees when a full queue drops a message. That is when as many younger ones have
-	// arrived as the queue can hold.
+	// Clients cannot observe when a full queue drops a message, so we infer the time: a message is
+	// dropped once enough newer messages have arrived to fill the queue.
 	slices.SortStableFunc(stored, func(a, b messageTimes) int { return cmp.Compare(a.stored, b.stored) })
 	for i := range stored {
 		if stored[i].consumer == 0 {

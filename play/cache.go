@@ -7,22 +7,23 @@ import (
 	"quorumlab/lab"
 )
 
-// cachedRun is a run in the memory of an engine. The rest of it may not be recorded yet.
+// cachedRun is a run in the engine's cache. It may be only partly recorded.
 type cachedRun struct {
-	link Link // without the position
+	link Link // the run's link, without a position
 	tape *lab.Tape
-	run  *Run // describes what was recorded when it was last needed, or nil
+	run  *Run // cached result of describe, or nil
 }
 
-// maxCachedRuns is the number of runs in memory: the one on the screen, one to compare it with, and
-// those to which undo and redo lead.
+// maxCachedRuns is the size of the run cache. It allows for the run on screen, a second run for
+// comparison, and the targets of undo and redo.
 const maxCachedRuns = 4
 
-// eventsAfterPosition is the number of events behind a position with which the page can begin. Recording them takes
-// about 20 ms in a browser.
+// eventsAfterPosition is the number of events to record beyond the requested position before the
+// page starts playback. Recording them takes about 20 ms in a browser.
 const eventsAfterPosition = 2000
 
-// describe describes what is recorded.
+// describe returns a Run for the events recorded so far, reusing the previous result if nothing has
+// changed.
 func (c *cachedRun) describe() *Run {
 	now := c.tape.Now()
 	if c.tape.Over() {
@@ -41,7 +42,7 @@ func (c *cachedRun) recordAll() *Run {
 	return c.describe()
 }
 
-// recordEvents records at least the events up to a number.
+// recordEvents continues recording until the given event number has been reached.
 func (c *cachedRun) recordEvents(event uint64) *Run {
 	if missing := int64(event) - int64(len(c.tape.Events)); missing > 0 {
 		c.tape.Record(math.MaxInt64, int(missing))
@@ -49,20 +50,21 @@ func (c *cachedRun) recordEvents(event uint64) *Run {
 	return c.describe()
 }
 
-// recordPast records at least one event after a time.
+// recordPast continues recording until at least one event after time at has been recorded.
 func (c *cachedRun) recordPast(at time.Duration) *Run {
 	c.tape.Record(at, math.MaxInt)
 	c.tape.Record(math.MaxInt64, 1)
 	return c.describe()
 }
 
-// recordingAt returns the recording with the position of a link. If the page wants it soon, the recording may end
-// somewhere behind that position.
+// recordingAt returns the run's Recording, positioned as specified by the link. If early is set,
+// recording may stop shortly after that position so that the page can start sooner.
 func (c *cachedRun) recordingAt(l Link, early bool) (Recording, error) {
 	if kind, _, at, err := parsePosition(l.At); early && err == nil && kind == "" {
 		c.tape.Record(at, math.MaxInt)
 	}
-	for events := eventsAfterPosition; early && !c.tape.Over(); events *= 2 { // each description takes time, too
+	// double the batch, because describe is expensive too
+	for events := eventsAfterPosition; early && !c.tape.Over(); events *= 2 {
 		c.tape.Record(math.MaxInt64, events)
 		if p, err := c.describe().Find(l.At); err == nil && p.At < c.tape.Now() {
 			break
@@ -80,7 +82,7 @@ func (c *cachedRun) recordingAt(l Link, early bool) (Recording, error) {
 	r.Play = l.Command()
 	var err error
 	if r.Position, err = c.run.Find(l.At); early {
-		err = nil // the page says so, and begins at the start
+		err = nil // the page reports the bad position and starts at the beginning
 	}
 	return r, err
 }

@@ -7,37 +7,38 @@ import (
 	"quorumlab/lab"
 )
 
-// Catalogue is what a page offers.
+// Catalogue lists the scenarios, protocols and actions that the player offers.
 type Catalogue struct {
 	Scenarios []Scenario `json:"scenarios"`
 	Protocols []Protocol `json:"protocols"`
 	Actions   []Action   `json:"actions"`
 }
 
-// Scenario is a scenario of the catalogue.
+// Scenario describes a scenario in the player's [Catalogue].
 type Scenario struct {
 	Name      string   `json:"name"`
-	Group     string   `json:"group"` // of the menu
+	Group     string   `json:"group"` // heading in the scenario menu
 	Title     string   `json:"title"`
 	About     string   `json:"about"`
-	Servers   int      `json:"servers"` // zero if it depends on the seed
+	Servers   int      `json:"servers"` // zero if the cluster size depends on the seed
 	Protocols []string `json:"protocols"`
-	// Subject is "consensus" or "queues". The first scenario of each is the place to begin.
+	// Subject is "consensus" or "queues". The first scenario for each subject is its default.
 	Subject string `json:"subject"`
-	// Playground means that nothing happens until the user acts.
+	// Playground indicates an interactive scenario, in which nothing happens until the user acts.
 	Playground bool `json:"playground"`
-	// HasTerms means that new runs are on equal terms, unless their link has terms=own.
+	// HasTerms indicates that the scenario supports the terms setting. New runs then use the
+	// matched configuration, unless their link specifies terms=own.
 	HasTerms bool `json:"hasTerms"`
 }
 
-// Protocol is a protocol of the catalogue.
+// Protocol describes a protocol in the player's [Catalogue].
 type Protocol struct {
 	Name   string `json:"name"`
 	Family string `json:"family"`
 	Title  string `json:"title"`
 }
 
-// menuGroup is a group of the menu of scenarios.
+// menuGroup is a section of the scenario menu.
 type menuGroup struct {
 	title      string
 	subject    string
@@ -59,17 +60,18 @@ func menuGroups() []menuGroup {
 	}
 }
 
-// lessonSandboxes returns the variants of the sandbox to which lessons lead.
+// lessonSandboxes returns the sandbox variants that the lessons link to.
 func lessonSandboxes() (all []lab.Scenario) {
 	for _, name := range []string{"sandbox-single", "sandbox-reads"} {
-		s, _ := lab.ByName(name) // they are built in
+		s, _ := lab.ByName(name) // cannot fail for built-in scenarios
 		all = append(all, s)
 	}
 	return all
 }
 
-// isAboutQueues reports whether a scenario has a queue, a log or a broker. These have clients of their own,
-// but a swarm gets them only together with its seed.
+// isAboutQueues reports whether a scenario involves a queue, log or broker. Such scenarios normally
+// have a custom workload driver, but a swarm only gets its driver once the seed is chosen, so we
+// list the swarms by name.
 func isAboutQueues(s lab.Scenario) bool {
 	swarms := []string{"queue-swarm", lab.InSync.Scenario, lab.MQTT.Scenario}
 	return s.Workload.Driver != nil && s.Name != lab.Synod.Scenario || slices.Contains(swarms, s.Name)

@@ -7,22 +7,25 @@ import (
 	"time"
 )
 
-// challenge is the task at the end of a lesson. The student acts in the player, and the link of the run
-// is the answer.
+// challenge is the task at the end of a lesson. The student solves it in the player, and the link
+// to the resulting run is submitted for checking.
 type challenge struct {
-	linkPrefix string // the beginning of the links that count
-	solved     string // what the student has done
-	// reached returns when the run has done it. A challenge in step mode has shown instead.
+	linkPrefix string // prefix that a solution's link must have
+	solved     string // feedback shown when the challenge is solved
+	// reached reports whether and when a timed run achieves the goal. Challenges in step mode set
+	// stepsSolved instead.
 	reached     func(r *Run) (at time.Duration, ok bool)
 	stepsSolved func(s Steps) bool
-	// hint says what a run still needs if it hasn't. In step mode, unshown does.
+	// hint describes what is still missing from an unsolved run. Challenges in step mode set
+	// stepHint instead.
 	hint     func(r *Run) string
 	stepHint func(s Steps) string
-	// backlogHint belongs to a challenge in a figure with sliders. It says what is still wrong, or nothing.
+	// backlogHint is set for challenges that use the interactive backlog figure. It describes the
+	// remaining problem, or returns "" if the challenge is solved.
 	backlogHint func(b *backlog) string
 }
 
-// verdict is the answer to the call challenge.
+// verdict is the result of the "challenge" call.
 type verdict struct {
 	Solved bool   `json:"solved"`
 	Text   string `json:"text"`
@@ -32,8 +35,8 @@ const notYet = "Challenge: not solved yet."
 
 func unsolved(hint string) verdict { return verdict{Text: notYet + " " + hint} }
 
-// handleChallenge judges a link. Only what has happened up to its position counts, so that the student
-// sees the result before being told.
+// handleChallenge checks whether a link solves a challenge. It considers only the events up to the
+// link's position, so that students see the outcome before they are told about it.
 func (e *Engine) handleChallenge(name string, input []byte) (any, error) {
 	var a struct{ Name, Link string }
 	if err := json.Unmarshal(input, &a); err != nil {

@@ -13,7 +13,8 @@ import (
 	"quorumlab/trace"
 )
 
-// challenges has the challenge of each lesson in docs/course, by the name of its file.
+// challenges contains the challenge for each lesson in docs/course, keyed by the lesson's file name
+// without its number and extension.
 var challenges = map[string]challenge{
 	"one-message":     {linkPrefix: "sandbox/raft/", reached: answeredByThree, hint: missingForThree, solved: "Three of five servers are enough."},
 	"a-bad-network":   {linkPrefix: "sandbox/raft/", reached: sentThreeTimes, hint: missingRepetition, solved: "The request arrived three times, and was applied once."},
@@ -34,7 +35,7 @@ var challenges = map[string]challenge{
 	"a-log":              {linkPrefix: "log-playground/", reached: processedTwice, hint: missingSecondProcessing, solved: "The group went back to its last commit."},
 }
 
-// turnAt returns the role of a server at a time.
+// turnAt returns a server's role and term at the given time.
 func turnAt(turns []Turn, at time.Duration) (now Turn) {
 	for _, t := range turns {
 		if t.At <= at {
@@ -44,7 +45,7 @@ func turnAt(turns []Turn, at time.Duration) (now Turn) {
 	return now
 }
 
-// count returns the number of servers of which something is true at a time.
+// count returns the number of servers whose state at the given time satisfies the predicate.
 func (r *Run) count(at time.Duration, is func(Turn) bool) (servers int) {
 	for _, turns := range r.Roles {
 		if is(turnAt(turns, at)) {
@@ -61,14 +62,15 @@ func answered(o lab.Operation) bool { return o.Outcome == linearizability.Outcom
 
 func isRead(o lab.Operation) bool { return o.Input == linearizability.Read{} }
 
-// writtenBetween reports whether a write was confirmed between two times.
+// writtenBetween reports whether a write was acknowledged between from and to.
 func (r *Run) writtenBetween(from, to time.Duration) bool {
 	return slices.ContainsFunc(r.result.Operations, func(o lab.Operation) bool {
 		return !isRead(o) && answered(o) && o.Ended > from && o.Ended < to
 	})
 }
 
-// answeredByThree looks for an answer that leaves or arrives while two servers are down.
+// answeredByThree looks for a successful reply that is sent or delivered while at least two servers
+// are down.
 func answeredByThree(r *Run) (time.Duration, bool) {
 	for _, e := range r.closeUp.Events {
 		reply, ok := e.Message.(rsm.Reply)
@@ -83,7 +85,7 @@ func answeredByThree(r *Run) (time.Duration, bool) {
 	return 0, false
 }
 
-// sentThreeTimes looks for a request that a leader has confirmed three times.
+// sentThreeTimes looks for a request that a leader has acknowledged three times.
 func sentThreeTimes(r *Run) (time.Duration, bool) {
 	confirmed := make(map[[2]uint64]int)
 	for _, e := range r.closeUp.Events {
@@ -116,7 +118,7 @@ func chosenDespiteA(s Steps) bool {
 	return hasAcceptedA(s) && len(chosen) == 1 && chosen[0].Value == "B"
 }
 
-// lastState returns the state of a server, or that in which it has crashed.
+// lastState returns a server's current state or, if it has crashed, the state on its disk.
 func lastState(s trace.Server) trace.Server {
 	if s.Disk != nil {
 		return *s.Disk
@@ -133,9 +135,10 @@ func twoLeaders(r *Run) (time.Duration, bool) {
 	return 0, false
 }
 
-// readWaits looks for a read that reaches a leader and gets no answer, after a newer leader has confirmed a write.
+// readWaits looks for a read that reaches a deposed leader and receives no response, after a newer
+// leader has acknowledged a write.
 func readWaits(r *Run) (time.Duration, bool) {
-	const long = 300 * time.Millisecond // several times what a read takes
+	const long = 300 * time.Millisecond // several times the normal read latency
 	for _, e := range r.closeUp.Events {
 		request, ok := e.Message.(rsm.Request)
 		if !ok || e.Kind != sim.Delivered || !bytes.Equal(request.Command, rsm.Get("x")) {

@@ -12,13 +12,14 @@ import (
 	"quorumlab/trace"
 )
 
-// logPosition is an index or slot in the log of one server.
+// logPosition identifies a log index (or Paxos slot) on one server.
 type logPosition struct {
 	server int
 	index  uint64
 }
 
-// overwritten looks for an entry that a server replaces. The new one may have a lower term.
+// overwritten looks for a log entry that a server replaces with an entry from another term, which
+// may be lower.
 func overwritten(r *Run) (time.Duration, bool) {
 	terms := make(map[logPosition]uint64)
 	for _, change := range r.closeUp.Entries {
@@ -34,17 +35,18 @@ func overwritten(r *Run) (time.Duration, bool) {
 	return 0, false
 }
 
-// slots follows the logs of Paxos through a run.
+// slots tracks the accepted and chosen values in the Paxos logs over the course of a run.
 type slots struct {
 	majority int
 	entries  map[logPosition]lab.Entry
-	accepted map[slotBallot]map[int]bool // by which servers
+	accepted map[slotBallot]map[int]bool // servers that accepted each proposal
 	chosen   map[uint64]string
 }
 
 type slotBallot struct{ slot, ballot uint64 }
 
-// apply takes a change of a log. A value is chosen once a majority has accepted it, whether or not a server knows.
+// apply records a change to a server's log. A value is chosen as soon as a majority has accepted
+// it, even if no server knows this yet.
 func (s *slots) apply(change lab.EntryChange) {
 	s.entries[logPosition{change.Server, change.Place}] = change.Entry
 	if change.Entry.Mark == 0 {
@@ -60,7 +62,7 @@ func (s *slots) apply(change lab.EntryChange) {
 	}
 }
 
-// lacksChosen reports whether a server lacks a chosen value.
+// lacksChosen reports whether any chosen value is missing from a server's log.
 func (s *slots) lacksChosen(server int) bool {
 	for slot, value := range s.chosen {
 		if s.entries[logPosition{server, slot}].Text != value {
@@ -70,22 +72,23 @@ func (s *slots) lacksChosen(server int) bool {
 	return false
 }
 
-// electedWithoutValue looks for a server that lacks a chosen value while it runs for election, and wins
-// that election. It may get the value just before it wins, together with the promises.
+// electedWithoutValue looks for a server that is missing a chosen value as a candidate, and then
+// wins that election. We check the log during the candidacy because the server may learn the value
+// from the promises just before it wins.
 func electedWithoutValue(r *Run) (time.Duration, bool) {
 	c := r.candidacies()
 	return c.wonAt, c.wonAt > 0
 }
 
-// candidacies is what becomes of the servers that lack a chosen value.
+// candidacies summarises what happens in elections to servers that are missing a chosen value.
 type candidacies struct {
-	chosen     bool          // any value is
-	wonAt      time.Duration // when such a server first wins, or zero
-	loser      string        // the last one that has run for election
-	winner     string        // the first server that wins after that
-	caughtUp   string        // a candidate that had lacked a value when it restarted, but no longer does
-	early      string        // a server that has replaced the first leader before any value was chosen
-	passedOver string        // a running server that lacked a value when another one won
+	chosen     bool          // whether any value has been chosen
+	wonAt      time.Duration // when such a server first wins an election, or zero
+	loser      string        // the most recent such server to become a candidate
+	winner     string        // the first server to win after loser's candidacy
+	caughtUp   string        // a candidate that was missing a value on restart, but has caught up
+	early      string        // a server that replaced the first leader before any value was chosen
+	passedOver string        // a follower that was missing a value when another server won
 }
 
 func (r *Run) candidacies() (c candidacies) {
@@ -144,8 +147,8 @@ func firstLeaderInstallsSnapshot(s Steps) bool {
 
 const oldMembers = 3
 
-// committedWithoutOldMembers looks for a command that raises the highest commit index of the run while
-// the first three servers are down.
+// committedWithoutOldMembers reports whether any command in the trace advances the highest commit
+// index while the three original servers are down.
 func committedWithoutOldMembers(s Steps) bool {
 	isUp := func(server trace.Server) bool { return server.Up }
 	world := trace.New(trace.Raft)
@@ -166,7 +169,7 @@ func committedWithoutOldMembers(s Steps) bool {
 	return false
 }
 
-// commandsSoFar returns the commands that lead to the current moment.
+// commandsSoFar returns the trace's commands up to and including the current step.
 func commandsSoFar(s Steps) []string {
 	now := s.Moments[s.At-1]
 	var commands []string

@@ -10,12 +10,13 @@ import (
 	"quorumlab/trace"
 )
 
-// Each function here names the first thing that an unsolved challenge still needs. In a timed run, it looks at
-// the whole run as it would go on without further actions.
+// The hint functions in this file describe the first requirement that an unsolved challenge does
+// not meet. For a timed run, they examine the whole run as it would continue if the student took no
+// further action.
 
 const noRequest = "The client has sent no request."
 
-// elections returns the moments at which a server begins to lead.
+// elections returns the role changes in which a server becomes leader.
 func (r *Run) elections() []Turn {
 	return slices.DeleteFunc(slices.Concat(r.Roles...), func(t Turn) bool { return !leads(t) })
 }

@@ -9,9 +9,10 @@ import (
 	"quorumlab/internal/worlds/picture"
 )
 
-// overloadIsHandled wants short waits, and no message that disappears without the producer's knowledge.
+// overloadIsHandled checks that wait times are short and that no message is dropped without
+// notifying the producer. It returns a hint, or "" if both conditions hold.
 func overloadIsHandled(b *backlog) (hint string) {
-	const maxWaitSeconds = 2 // seconds
+	const maxWaitSeconds = 2
 	switch {
 	case b.end().Dropped > 0:
 		return "Orders disappear, and the producer isn't told."
@@ -21,10 +22,10 @@ func overloadIsHandled(b *backlog) (hint string) {
 	return ""
 }
 
-// processedTwice looks for a copy of a message that is processed again. Each queue and each subscriber of
-// MQTT has a copy of its own.
+// processedTwice looks for a copy of a message that is processed more than once. Each queue and
+// each MQTT subscriber has a separate copy.
 func processedTwice(r *Run) (time.Duration, bool) {
-	from := make(map[[2]string]string) // by message and consumer: the queue or partition
+	from := make(map[[2]string]string) // source queue or partition, keyed by message and consumer
 	processed := make(map[[2]string]bool)
 	for _, s := range r.Steps() {
 		at := [2]string{s.Message, s.To()}
@@ -46,7 +47,8 @@ func processedTwice(r *Run) (time.Duration, bool) {
 	return 0, false
 }
 
-// outlivesLeader looks for a message that a queue stores before the leader crashes, and delivers afterwards.
+// outlivesLeader looks for a message that a queue stores before the leader crashes and delivers
+// after the crash.
 func outlivesLeader(r *Run) (time.Duration, bool) {
 	stored := make(map[string]time.Duration)
 	for _, s := range r.Steps() {

@@ -14,48 +14,50 @@ import (
 	"quorumlab/sim"
 )
 
-// Detail describes some events of a run one by one, with the state of the servers.
+// Detail describes a range of events in a run, numbered First to Last, together with the resulting
+// changes in server state.
 type Detail struct {
 	First  uint64                   `json:"first"`
 	Last   uint64                   `json:"last"`
 	Events []Event                  `json:"events"`
-	SentAt map[uint64]time.Duration `json:"sentAt"` // of messages sent before First, by ID
-	Base   []lab.ServerState        `json:"base"`   // of each server before First
+	SentAt map[uint64]time.Duration `json:"sentAt"` // send times of messages sent before First, by message ID
+	Base   []lab.ServerState        `json:"base"`   // each server's state before First
 	States []lab.ServerState        `json:"states"`
-	// Entries are changes of logs. Those before First have event -1. Events are counted from 0.
+	// Entries lists the changes to the servers' logs. Each change refers to its event by an index
+	// into Events, or by -1 if the change occurred before First.
 	Entries    []lab.EntryChange   `json:"entries"`
-	Insights   []lab.InsightChange `json:"insights"`   // likewise
-	Operations []Operation         `json:"operations"` // those of the clients, in the order of their calls
+	Insights   []lab.InsightChange `json:"insights"`   // indexed like Entries
+	Operations []Operation         `json:"operations"` // client operations, in order of invocation
 	Picture    *Scene              `json:"picture,omitempty"`
 }
 
-// Event is an event of a run.
+// Event is the JSON form of a simulator event.
 type Event struct {
 	At      time.Duration `json:"t"`
 	Kind    string        `json:"k"`
-	Machine int           `json:"m"` // -1 for a fault
+	Machine int           `json:"m"` // machine index, or -1 for a fault
 	Peer    int           `json:"p"`
-	ID      uint64        `json:"id,omitempty"` // of the message, the same for its duplicates
-	Name    string        `json:"n,omitempty"`  // of the message type or the timer
+	ID      uint64        `json:"id,omitempty"` // message ID, which duplicates share
+	Name    string        `json:"n,omitempty"`  // message type or timer name
 	Text    string        `json:"x,omitempty"`
-	Plain   string        `json:"s,omitempty"`  // see node.Explainer
-	Label   string        `json:"l,omitempty"`  // beside the message in pictures
-	Beat    bool          `json:"h,omitempty"`  // the message is a heartbeat
-	Refusal bool          `json:"no,omitempty"` // see node.Refuser
+	Plain   string        `json:"s,omitempty"`  // plain-English description; see node.Explainer
+	Label   string        `json:"l,omitempty"`  // short label drawn next to the message
+	Beat    bool          `json:"h,omitempty"`  // whether the message is a heartbeat
+	Refusal bool          `json:"no,omitempty"` // whether the message is a rejection; see node.Refuser
 
 	Reason string `json:"r,omitempty"` // why the message was dropped
-	Fault  string `json:"f,omitempty"` // the label of the fault that begins or ends
-	Ends   bool   `json:"z,omitempty"` // that fault ends
+	Fault  string `json:"f,omitempty"` // label of the fault that starts or ends
+	Ends   bool   `json:"z,omitempty"` // true if the fault ends, false if it starts
 }
 
-// chunk is the number of events in the details that the page asks for.
+// chunk is the number of events in each Detail that the page requests.
 const chunk = 1000
 
-// maxDetailEvents is the largest number of events in a Detail.
+// maxDetailEvents is the maximum number of events in a Detail.
 const maxDetailEvents = 10_000
 
-// Detail describes the events with the given numbers, or fewer if there are too many or if they are
-// not in memory.
+// Detail describes the events numbered first to last. The range is clamped to the events that are
+// in memory, and to at most 10,000 events.
 func (r *Run) Detail(first, last uint64) Detail {
 	last = min(last, r.before+uint64(len(r.closeUp.Events)))
 	first = max(min(first, last), r.before+1)
@@ -88,7 +90,8 @@ func (r *Run) Detail(first, last uint64) Detail {
 	return d
 }
 
-// addValuesRead lets the answers to reads say their values, without which a stale read looks like any other.
+// addValuesRead adds the returned value to the description of each read response. Without the
+// value, a stale read would look like any other read.
 func (r *Run) addValuesRead(d *Detail) {
 	for _, o := range r.result.Operations {
 		if o.Ended < d.Events[0].At || o.Ended > d.Events[len(d.Events)-1].At || !isRead(o) || !answered(o) {
@@ -107,7 +110,8 @@ func (r *Run) addValuesRead(d *Detail) {
 	}
 }
 
-// addSentAt adds when the messages were sent that arrive in a detail but left before it.
+// addSentAt fills in d.SentAt for the messages that are delivered or dropped within d but were sent
+// before it.
 func (r *Run) addSentAt(d *Detail, begin int) {
 	sent, missing := make(map[uint64]bool), make(map[uint64]bool)
 	for _, e := range d.Events {
@@ -132,7 +136,8 @@ func (r *Run) addSentAt(d *Detail, begin int) {
 	}
 }
 
-// addInsights adds the insights of a detail, after the last one of each server before it.
+// addInsights fills in d.Insights with each server's initial insight, followed by the changes
+// within the range.
 func (r *Run) addInsights(d *Detail, begin, end int) {
 	d.Insights = make([]lab.InsightChange, len(d.Base))
 	for i := range d.Insights {
@@ -150,10 +155,12 @@ func (r *Run) addInsights(d *Detail, begin, end int) {
 	}
 }
 
-// shownEntries is how many entries at the end of each log are known before the first event of a detail.
+// shownEntries is the number of entries at the end of each log that a Detail includes in its
+// initial state.
 const shownEntries = 48
 
-// nearAnEnd reports whether a place is near the end of any log. The page shows these places of all logs.
+// nearAnEnd reports whether a log index is near the end of any server's log. The page shows these
+// indexes for every server.
 func nearAnEnd(position uint64, ends []uint64) bool {
 	return slices.ContainsFunc(ends, func(last uint64) bool { return position+shownEntries > last && position < last+shownEntries/4 })
 }
@@ -196,7 +203,7 @@ func (r *Run) addEntries(d *Detail, begin, end int) {
 	}
 }
 
-// event describes the event with an index, counted from 0.
+// event converts the recorded event at index i to its JSON form.
 func (r *Run) event(i int) Event {
 	e := &r.closeUp.Events[i]
 	shown := Event{At: e.At, Kind: e.Kind.String(), Machine: r.machine(e.Machine), Peer: r.machine(e.Peer), ID: e.MessageID}
@@ -238,12 +245,13 @@ func (r *Run) event(i int) Event {
 	return shown
 }
 
-// commandText describes a command of the state machine.
+// commandText returns a human-readable description of a state machine command.
 func (r *Run) commandText(command []byte) string {
 	return cmp.Or(r.closeUp.RequestText(rsm.Request{Command: command}), fmt.Sprintf("%d bytes", len(command)))
 }
 
-// sending returns the event in which a message is sent, or an empty one.
+// sending returns the event that sent the message with the given ID, or the zero Event if there is
+// none.
 func (r *Run) sending(id uint64) sim.Event {
 	for _, e := range r.closeUp.Events {
 		if e.Kind == sim.Sent && e.MessageID == id {
@@ -253,7 +261,7 @@ func (r *Run) sending(id uint64) sim.Event {
 	return sim.Event{}
 }
 
-// fields returns a line "name: value" for each field of a message.
+// fields formats a message's fields, with one "name: value" line per field.
 func (r *Run) fields(id uint64) string {
 	return describe.Fields(r.sending(id).Message, r.commandText)
 }

@@ -1,5 +1,6 @@
-// Package play is the player: a page in which users watch a run and change it.
+// Package play implements the engine behind the player, a web page in which users watch a run and
+// inject faults into it.
 //
-// A [Recording] describes a whole run, and a [Detail] its events one by one. Both are what the
-// page gets as JSON.
+// A [Recording] summarises a whole run, and a [Detail] describes a range of its events. Both are
+// sent to the page as JSON.
 package play

@@ -10,31 +10,32 @@ import (
 	"quorumlab/trace"
 )
 
-// Engine answers the calls of a page. It keeps the last runs in memory, so that a step in a run
-// doesn't repeat it. It is not safe for concurrent use.
+// Engine handles API calls from the player page. It caches recent runs so that stepping through a
+// run does not require simulating it again. The zero value is ready to use. An Engine is not safe
+// for concurrent use.
 type Engine struct {
-	Protocols []trace.Protocol // for step mode, besides the built-in ones
+	Protocols []trace.Protocol // additional protocols to offer in step mode
 
-	runs     []*cachedRun    // the latest last
-	studies  []*runningStudy // the latest last
-	prepared []prepared      // for the next action of the user
+	runs     []*cachedRun    // most recent last
+	studies  []*runningStudy // most recent last
+	prepared []prepared      // partial runs, precomputed for the user's next action
 }
 
-// arguments are those of all calls about simulated runs.
+// arguments contains the parameters of every call that handleRun supports.
 type arguments struct {
 	Link  string `json:"link"`
 	First uint64 `json:"first"`
 	Last  uint64 `json:"last"`
-	Soon  bool   `json:"soon"` // the page can begin before the whole run is recorded
+	Soon  bool   `json:"soon"` // whether the page can start before the run is fully recorded
 
 	At     time.Duration `json:"at"`
 	Action request       `json:"action"`
-	Index  int           `json:"index"` // of a fault, from 1
+	Index  int           `json:"index"` // fault number, starting at 1
 	As     string        `json:"as"`
-	ID     uint64        `json:"id"` // of a message
+	ID     uint64        `json:"id"` // message ID
 }
 
-// Call answers one call. Arguments and result are JSON.
+// Call handles the named API call. Both the input and the result are JSON.
 func (e *Engine) Call(name string, input []byte) ([]byte, error) {
 	handler := e.handleRun
 	switch {
@@ -54,7 +55,7 @@ func (e *Engine) Call(name string, input []byte) ([]byte, error) {
 	return json.Marshal(result)
 }
 
-// handleRun answers the calls about simulated runs.
+// handleRun handles the calls that query or modify a simulated run.
 func (e *Engine) handleRun(name string, input []byte) (any, error) {
 	var a arguments
 	if len(input) > 0 {
@@ -70,7 +71,7 @@ func (e *Engine) handleRun(name string, input []byte) (any, error) {
 		return nil, err
 	}
 	path := l.Path
-	l.Path = "" // it doesn't change the run
+	l.Path = "" // the highlighted path does not affect the run
 	cached, err := e.run(l)
 	if err != nil {
 		return nil, err
@@ -96,7 +97,7 @@ func (e *Engine) handleRun(name string, input []byte) (any, error) {
 	return nil, fmt.Errorf("%q is no call", name)
 }
 
-// act adds a fault at a time.
+// act injects the fault for a user action, and returns the recording of the modified run.
 func (e *Engine) act(l Link, run *Run, a arguments) (any, error) {
 	f, err := run.fault(a.Action, a.At)
 	if err != nil {
@@ -107,7 +108,7 @@ func (e *Engine) act(l Link, run *Run, a arguments) (any, error) {
 	return e.changedRecording(l, a.Soon)
 }
 
-// remove removes one of the faults that the user has added.
+// remove deletes a fault that the user added, and returns the recording of the modified run.
 func (e *Engine) remove(l Link, run *Run, a arguments) (any, error) {
 	if a.Index < 1 || a.Index > len(run.Faults) || !run.Faults[a.Index-1].Own {
 		return nil, fmt.Errorf("fault %d was not added by you, so it can't be removed", a.Index)
@@ -123,14 +124,14 @@ func (e *Engine) changedRecording(l Link, soon bool) (any, error) {
 		return nil, err
 	}
 	recording, err := cached.recordingAt(l, soon)
-	if err != nil { // the position was that of the fault
+	if err != nil { // the position may refer to a fault that no longer exists
 		l.At = ""
 		return cached.recordingAt(l, soon)
 	}
 	return recording, nil
 }
 
-// run returns the run of a link from memory, or begins it.
+// run returns the cached run for a link, or starts a new run and adds it to the cache.
 func (e *Engine) run(l Link) (*cachedRun, error) {
 	l.At = ""
 	for _, cached := range e.runs {

@@ -2,13 +2,15 @@ package play
 
 import "quorumlab/internal/study/critical"
 
-// Fill is the look of a part of a time. It is the same as in the figures of a study.
+// Fill is the colour and pattern used to draw a latency component. It matches the fill used in
+// study figures.
 type Fill struct {
 	Colour  string `json:"colour"`
-	Pattern string `json:"pattern"` // plain, hatched or dotted
+	Pattern string `json:"pattern"` // "plain", "hatched" or "dotted"
 }
 
-// partColours are those of package plots, which is too large for the browser. A test compares them.
+// partColours duplicates the palette in package plots, which is too large to include in the
+// WebAssembly build. A test checks that the two match.
 var partColours = []string{"#88CCEE", "#DDCC77", "#117733", "#AA4499", "#44AA99", "#882255", "#999933", "#332288", "#CC6677"}
 
 var partPatterns = []string{"plain", "hatched", "dotted"}
@@ -23,13 +25,13 @@ func fillOf(part critical.Part) Fill {
 	return Fill{partColours[series%len(partColours)], partPatterns[series/len(partColours)%len(partPatterns)]}
 }
 
-// namedFill is the look of a part with its name.
+// namedFill is the name of a latency component together with its Fill.
 type namedFill struct {
 	Name string `json:"name"`
 	Fill
 }
 
-// allFills lists the parts in the order of bars and legends.
+// allFills returns the fill for each latency component, in the order used by bars and legends.
 func allFills() (all []namedFill) {
 	for _, part := range critical.Parts() {
 		all = append(all, namedFill{string(part), fillOf(part)})

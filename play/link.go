@@ -11,7 +11,8 @@ import (
 	"quorumlab/sim"
 )
 
-// Link names a run and a position in it. As text it is the part of the page's address after '#':
+// Link identifies a run and a position within it. Its string form is the fragment of the player's
+// URL, which follows the '#':
 //
 //	leader-crash/raft/7?v=2
 //	leader-crash/raft/7?v=2&at=election&faults=crash,start=3s,target=S1
@@ -21,38 +22,43 @@ type Link struct {
 	Scenario string
 	Protocol string
 	Seed     uint64
-	At       string       // the name of a position, see [Run.Find]; empty is the beginning
-	Set      []string     // settings that differ from the scenario's, see [lab.Scenario.With]
-	Faults   sim.Schedule // that the user has added to those of the scenario
-	Path     string       // the name of a critical path to mark, or empty
-	// Version is 2 for a run with the defaults of [lab.Run]. Zero means a link from before release 0.6, which
-	// keeps the options and the clients that it had. Version 3 is needed only if faults with random roles get in each
-	// other's way: they avoid that, as in [lab.Run], while in version 2 each draws its servers by itself.
+	At       string       // named position (see [Run.Find]); empty means the start
+	Set      []string     // overrides for the scenario's settings; see [lab.Scenario.With]
+	Faults   sim.Schedule // faults that the user added to the scenario
+	Path     string       // name of a critical path to highlight, if any
+	// Version selects the defaults for the run. Version 2 uses the defaults of [lab.Run], and zero
+	// denotes a link from before release 0.6, which keeps its original options and clients. Version
+	// 3 is needed only if faults that target randomly chosen servers would interfere with each
+	// other. In version 3, as in [lab.Run], such faults coordinate their choices, whereas in
+	// version 2 each fault chooses independently.
 	Version int
 }
 
-// linkVersion is the version of new links.
+// linkVersion is the version that NewLink assigns.
 const linkVersion = 2
 
-// rolesVersion is that of links whose faults choose their servers together, and whose clients may shuffle them.
+// rolesVersion is the link version in which faults coordinate their choice of servers, and clients
+// may shuffle the server list.
 const rolesVersion = 3
 
-// NewLink returns the link of the run that [lab.Run] makes of a named scenario.
+// NewLink returns the link to the run that [lab.Run] produces for a built-in scenario, protocol and
+// seed.
 func NewLink(scenario, protocol string, seed uint64) Link {
 	return Link{Scenario: scenario, Protocol: protocol, Seed: seed, Version: linkVersion}
 }
 
 const linkExample = "leader-crash/raft/7?v=2"
 
-// maxLink limits the length of a link. Browsers take at least 64,000 characters.
+// maxLink is the maximum length of a link. Browsers accept URLs of at least 64,000 characters.
 const maxLink = 32_000
 
-// ParseLink reads a link, or the address of a page with a link behind '#'.
+// ParseLink parses and validates a link. It also accepts a full URL whose fragment is a link.
 func ParseLink(text string) (l Link, err error) {
 	if len(text) > maxLink {
 		return l, fmt.Errorf("link: has %d characters, but at most %d are allowed", len(text), maxLink)
 	}
-	if before, after, found := strings.Cut(text, "#"); found && !strings.Contains(before, "faults=") { // a binding key may have one
+	// a fault's binding key may contain '#'
+	if before, after, found := strings.Cut(text, "#"); found && !strings.Contains(before, "faults=") {
 		text = after
 	}
 	path, query, _ := strings.Cut(strings.TrimSpace(text), "?")
@@ -97,8 +103,9 @@ func ParseLink(text string) (l Link, err error) {
 	return l, l.validate()
 }
 
-// splitSettings splits at semicolons, except for those between the faults of the setting "faults". A fault
-// has a comma after its kind, where a setting has its equals sign.
+// splitSettings splits a list of settings at semicolons, but keeps the "faults" setting intact even
+// though it also uses semicolons as separators. We can tell the two apart because a fault's kind is
+// followed by a comma, whereas a setting's name is followed by an equals sign.
 func splitSettings(text string) (settings []string) {
 	for part := range strings.SplitSeq(text, ";") {
 		name, _, _ := strings.Cut(part, "=")
@@ -135,10 +142,12 @@ func (l Link) validate() error {
 	return nil
 }
 
-// Unknown is the error for a scenario or protocol that this program doesn't have.
+// Unknown is the error returned when a link names a scenario or protocol that is not built into
+// this program.
 type Unknown struct{ error }
 
-// resolve finds the scenario and the protocol.
+// resolve looks up the link's scenario and protocol, and applies the link's version defaults and
+// settings.
 func (l Link) resolve() (s lab.Scenario, p lab.Protocol, err error) {
 	if s, err = lab.ByName(l.Scenario); err != nil {
 		return s, p, Unknown{err}
@@ -158,7 +167,8 @@ func (l Link) resolve() (s lab.Scenario, p lab.Protocol, err error) {
 	return s, p, s.Suits(p)
 }
 
-// settingsFor returns the link's settings. An old link that names no terms has the packages' own.
+// settingsFor returns the settings to apply to s. If an unversioned link has settings but does not
+// specify terms, we add terms=own to preserve its original behaviour.
 func (l Link) settingsFor(s lab.Scenario) []string {
 	namesTerms := func(setting string) bool { return strings.HasPrefix(strings.TrimSpace(setting), "terms") }
 	if l.Version >= linkVersion || len(l.Set) == 0 || slices.ContainsFunc(l.Set, namesTerms) || !hasTerms(s) {
@@ -167,7 +177,7 @@ func (l Link) settingsFor(s lab.Scenario) []string {
 	return append(slices.Clip(l.Set), "terms=own")
 }
 
-// hasTerms reports whether a scenario has the setting "terms".
+// hasTerms reports whether a scenario supports the "terms" setting.
 func hasTerms(s lab.Scenario) bool {
 	return slices.ContainsFunc(s.Settable(), func(t lab.Setting) bool { return t.Name == "terms" })
 }
@@ -196,7 +206,8 @@ func (l Link) String() string {
 	return text
 }
 
-// Setting returns what to run: a scenario with the faults of the link, and a protocol.
+// Setting returns the scenario and protocol that the link identifies. The scenario includes the
+// link's settings and faults.
 func (l Link) Setting() (s lab.Scenario, p lab.Protocol, err error) {
 	if s, p, err = l.resolve(); err == nil && len(l.Faults) > 0 {
 		s, err = s.WithMoreFaults(l.Seed, l.Faults)
@@ -204,7 +215,7 @@ func (l Link) Setting() (s lab.Scenario, p lab.Protocol, err error) {
 	return s, p, err
 }
 
-// Record runs the link and records everything.
+// Record performs the run that the link identifies, and records all of its events.
 func (l Link) Record() (*Run, error) {
 	s, p, err := l.Setting()
 	if err != nil {
@@ -214,5 +225,5 @@ func (l Link) Record() (*Run, error) {
 	return newRun(result, closeUp, len(l.Faults)), nil
 }
 
-// Command returns the command line that opens the link.
+// Command returns the command line that opens the link in the player.
 func (l Link) Command() string { return shell.Quorumlab("play", l.String()) }

@@ -10,22 +10,24 @@ import (
 	"quorumlab/node"
 )
 
-// Mark is an interesting moment of a run.
+// Mark is a notable event in a run, such as an election or a crash, to which the player can jump.
 type Mark struct {
 	At     time.Duration `json:"at"`
 	Event  uint64        `json:"event"`
 	Kind   string        `json:"kind"`
-	Server int           `json:"server"` // -1 for none
+	Server int           `json:"server"` // server index, or -1 if not applicable
 	Text   string        `json:"text"`
-	Name   string        `json:"name"` // the name of the position
+	Name   string        `json:"name"` // position name for use in links; see [Run.Find]
 
-	entry uint64 // that is committed
+	entry uint64 // the new commit index, for a commit mark
 }
 
-// Commit is a mark of the kind commit: when, after which event, by which server and up to which entry.
+// Commit is the compact form of a commit [Mark]. Its elements are the time, the event number, the
+// server index and the new commit index.
 type Commit [4]uint64
 
-// splitMarks puts the marks into the recording. The page gives commits their texts and names.
+// splitMarks divides the marks between the recording's Marks and Commits. The page generates the
+// text and name for each commit itself.
 func (r *Run) splitMarks() {
 	r.Marks, r.Commits = []Mark{}, []Commit{}
 	for _, m := range r.marks {
@@ -37,8 +39,8 @@ func (r *Run) splitMarks() {
 	}
 }
 
-// marksOf lists the interesting moments: elections and commits from the state of the servers, and
-// the others from the events.
+// marksOf returns the notable events in a run. Elections and commits are derived from server state
+// changes, and the other marks come directly from events.
 func marksOf(r *Run) []Mark {
 	marks := []Mark{}
 	add := func(event int, kind narrator.Kind, server int, text string) {
@@ -78,7 +80,7 @@ func marksOf(r *Run) []Mark {
 	count := make(map[string]int)
 	for i, m := range marks {
 		if r.before > 0 && m.Kind != "violation" {
-			continue // it is unknown how many there were before
+			continue // cannot number the mark without the earlier events
 		}
 		count[m.Kind]++
 		marks[i].Name = m.Kind

@@ -8,7 +8,7 @@ import (
 	"quorumlab/linearizability"
 )
 
-// Operation is an operation of a client.
+// Operation is the JSON form of a client operation.
 type Operation struct {
 	Client  int           `json:"client"`
 	Call    time.Duration `json:"call"`
@@ -18,12 +18,13 @@ type Operation struct {
 	Reply   string        `json:"reply"`
 }
 
-// lastOperations is how many operations before a detail it contains, even if they have ended.
+// lastOperations is the number of already completed operations that a Detail includes for context.
 const lastOperations = 8
 
-// Operations returns the operations that are called or pending in a period, and some before them.
+// Operations returns the client operations that are pending at any time between start and end,
+// along with the last few that ended earlier.
 func (r *Run) Operations(start, end time.Duration) []Operation {
-	all := r.result.Operations // in the order of their calls
+	all := r.result.Operations // sorted by invocation time
 	shown, called := []Operation{}, 0
 	for called < len(all) && all[called].Called <= end {
 		called++

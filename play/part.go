@@ -9,12 +9,12 @@ import (
 	"quorumlab/lab"
 )
 
-// Part records the events with the given numbers of a run that has ended. It opens at the focus. Times
-// are those of all events of the run. The run is repeated, so this works with any protocol and any
-// scenario.
+// Part records the events numbered first to last of a finished run, and positions the cursor at
+// focus. The times argument must contain the time of every event in the run. Part replays the run
+// from r, so it works with any protocol and scenario.
 func Part(r *lab.Result, times []time.Duration, first, last uint64, focus time.Duration) *Run {
 	last = min(last, uint64(len(times)))
-	if first > last { // nothing happened then; show the event before, if there is one
+	if first > last { // the range is empty, so show the preceding event, if any
 		first = max(last, 1)
 		last = min(first, uint64(len(times)))
 	}
@@ -29,11 +29,11 @@ func Part(r *lab.Result, times []time.Duration, first, last uint64, focus time.D
 	return run
 }
 
-// Versus separates the links of two runs side by side.
+// Versus is the separator between the links of two runs that are shown side by side.
 const Versus = "~vs~"
 
-// CommandFor returns the command line that opens recorded runs side by side, at the position of the first
-// one. It returns nothing if one of them has no link.
+// CommandFor returns the command line that opens the runs side by side in the player, at the first
+// run's position. It returns "" if any run has no link.
 func CommandFor(runs ...*Run) string {
 	var links []string
 	for i, r := range runs {
@@ -49,7 +49,7 @@ func CommandFor(runs ...*Run) string {
 	return shell.Quorumlab("play", strings.Join(links, Versus))
 }
 
-// Details returns the details of all events in memory, in the chunks that the page expects.
+// Details describes all the events that are in memory, split into the chunks that the page expects.
 func (r *Run) Details() []Detail {
 	first, end := r.before+1, r.before+uint64(len(r.closeUp.Events))
 	var details []Detail

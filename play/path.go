@@ -10,43 +10,46 @@ import (
 	"quorumlab/internal/study/critical"
 )
 
-// SlowestPath is the name of the critical path of a run's slowest operation.
+// SlowestPath is the name that selects the critical path of a run's slowest operation.
 const SlowestPath = "slowest"
 
-// pathName matches that name, and those of [study.Example].
+// pathName matches SlowestPath and the path names used by [study.Example].
 var pathName = regexp.MustCompile(`^(` + SlowestPath + `|[a-z]{1,20}(:C?[0-9]{1,19}){1,3})$`)
 
-// Path is a critical path for the page: what a period has waited for, step by step.
+// Path is the JSON form of a critical path: the chain of waits that accounts for the time from
+// Start to End.
 type Path struct {
-	Name  string        `json:"name"` // for links
+	Name  string        `json:"name"` // identifies the path in links
 	Title string        `json:"title"`
 	Start time.Duration `json:"start"`
 	End   time.Duration `json:"end"`
-	Steps []PathStep    `json:"steps"` // each begins where the one before it ends
-	Parts []PathPart    `json:"parts"` // in the order in which they first occur
+	Steps []PathStep    `json:"steps"` // each step starts where the previous step ends
+	Parts []PathPart    `json:"parts"` // latency components, in order of first occurrence
 }
 
-// PathStep is a period in which a path waits for one thing.
+// PathStep is a segment of a critical path that has a single cause, such as a disk sync or a
+// message in flight.
 type PathStep struct {
 	Start  time.Duration `json:"start"`
 	End    time.Duration `json:"end"`
 	Part   string        `json:"part"`
 	Detail string        `json:"detail"`
-	// From and To are the same machine, unless a message is under way. They are -1 if no machine is to blame.
+	// From and To are machine indexes, which differ only if the step is a message in flight. Both
+	// are -1 if the step cannot be attributed to a machine.
 	From    int    `json:"from"`
 	To      int    `json:"to"`
-	Message uint64 `json:"message"` // its ID, or zero
+	Message uint64 `json:"message"` // message ID, or zero
 }
 
-// PathPart is the total time of a path's steps of one kind.
+// PathPart is the total time that a critical path spends in one latency component.
 type PathPart struct {
 	Name string        `json:"name"`
 	Time time.Duration `json:"time"`
 	Fill Fill          `json:"fill"`
 }
 
-// CriticalPath repeats the run to find the path with a name. It returns nil if the run has no such path, or
-// can't be repeated.
+// CriticalPath replays the run to compute the named critical path. It returns nil if the run has no
+// such path or cannot be replayed.
 func (r *Run) CriticalPath(name string) *Path {
 	traced, err := study.Trace(r.result)
 	if err != nil {
@@ -73,12 +76,12 @@ func (r *Run) CriticalPath(name string) *Path {
 	return p
 }
 
-// IsExplained reports whether the cause of any step is known.
+// IsExplained reports whether at least one step of the path has a known cause.
 func (p *Path) IsExplained() bool {
 	return slices.ContainsFunc(p.Parts, func(part PathPart) bool { return part.Name != string(critical.Unassigned) })
 }
 
-// linkTo returns the link that opens an example just before its moment.
+// linkTo returns a link that opens a study's example run just before the point of interest.
 func linkTo(e study.Example) (Link, error) {
 	l, err := ParseLink(e.Result.Link())
 	lead := e.Path.Length() / 25

@@ -7,27 +7,29 @@ import (
 	"quorumlab/lab"
 )
 
-// Outline lists the steps in the picture of a service, so that the page can find one without its
-// details. Package internal/worlds/picture describes pictures.
+// Outline is an index of the steps in a service diagram, which lets the page locate a step without
+// loading every [Detail]. Service diagrams are documented in package internal/worlds/picture.
 type Outline struct {
-	First    int      `json:"first"`    // the number of the first step in the lists
-	Events   []uint64 `json:"events"`   // after which each step happens
-	Messages []string `json:"messages"` // that each step is about
-	Opening  int      `json:"opening"`  // the step to show if a link has no position
-	// Inside means that the run breaks an invariant of the servers, so the page begins with them.
+	First    int      `json:"first"`    // number of the first step in Events and Messages
+	Events   []uint64 `json:"events"`   // for each step, the event after which it occurs
+	Messages []string `json:"messages"` // for each step, the message that it concerns
+	Opening  int      `json:"opening"`  // step to show if the link has no position
+	// Inside indicates that the run violates a server invariant, so the page should show the
+	// servers first.
 	Inside bool `json:"inside"`
 	Ladder bool `json:"ladder"`
 }
 
-// Scene has the steps of a [Detail], after the last one before it, and all that they show.
+// Scene contains the service diagram steps for a [Detail], starting with the last step before it,
+// and the diagram elements that those steps display.
 type Scene struct {
 	First int             `json:"first"`
 	Steps []picture.Step  `json:"steps"`
 	Parts []picture.Shown `json:"parts"`
 }
 
-// Steps returns what has happened in the queue, the log or the MQTT broker of a run. Other runs have
-// no steps.
+// Steps returns the sequence of events in the run's queue, log or MQTT broker. It returns nil if
+// the run has no such service.
 func (r *Run) Steps() []picture.Step {
 	if r.closeUp.Picture == nil {
 		return nil
@@ -35,8 +37,8 @@ func (r *Run) Steps() []picture.Step {
 	return r.closeUp.Picture.Steps
 }
 
-// stepsOf returns the range of the steps that are current at some time from right before one event to
-// right after another.
+// stepsOf returns the half-open range of steps that are displayed at any point from just before
+// event first to just after event last.
 func (r *Run) stepsOf(first, last uint64) (begin, end int) {
 	steps := r.Steps()
 	until := func(event uint64) int {

@@ -8,13 +8,14 @@ import (
 	"time"
 )
 
-// positions are the names of positions that count the marks of a kind: vote is the first vote, and
-// vote:3 the third.
+// positions lists the kinds of mark that can be used as positions. For example, "vote" is the first
+// vote and "vote:3" is the third.
 var positions = []string{"election", "vote", "commit", "crash", "restart", "timeout", "fault", "violation", "note"}
 
 const positionForms = "want one of election, vote, commit, crash, restart, timeout, fault:2, end:2 (of that fault), violation, event:512, or a time such as 1.25s"
 
-// parsePosition splits the name of a position. A time has no kind.
+// parsePosition parses a position name into a kind and a number. If the position is a time, it
+// returns the time and an empty kind.
 func parsePosition(name string) (kind string, number uint64, at time.Duration, err error) {
 	kind, count, numbered := strings.Cut(name, ":")
 	if !slices.Contains(positions, kind) && kind != "event" && kind != "end" {
@@ -32,7 +33,8 @@ func parsePosition(name string) (kind string, number uint64, at time.Duration, e
 	return kind, number, 0, nil
 }
 
-// CheckPosition returns an error if no position has this name in any run.
+// CheckPosition returns an error if name is not a syntactically valid position. It does not check
+// that the position exists in any particular run.
 func CheckPosition(name string) error {
 	if name == "" {
 		return nil
@@ -41,7 +43,9 @@ func CheckPosition(name string) error {
 	return err
 }
 
-// Find returns the position with a name. The empty name is the beginning.
+// Find resolves a position name, such as "election", "fault:2" or "1.25s". The empty string denotes
+// the start of the run. Find returns an error if the name is invalid or the run has no such
+// position.
 func (r *Run) Find(name string) (Position, error) {
 	if name == "" {
 		return Position{}, nil

@@ -10,24 +10,27 @@ import (
 	"quorumlab/sim"
 )
 
-// While the user thinks, the page gives the engine time to work: first on the rest of the run on the
-// screen, then on recordings of the same run that stop at the cursor or before. The next action of the
-// user continues one of them, see [lab.Tape.AddFaults], which is much faster than a new run.
+// While the user is idle, the page lets the engine work in the background. The engine first
+// finishes recording the current run, and then prepares partial recordings of the same run that
+// stop at or before the cursor. The user's next action resumes a prepared recording (see
+// [lab.Tape.AddFaults]), which is much faster than starting a new run.
 
-// prepared is a recording that has stopped. It has all faults of its link.
+// prepared is a paused recording whose schedule includes all of its link's faults.
 type prepared struct {
-	link Link // without the position
+	link Link // the run's link, without a position
 	tape *lab.Tape
 }
 
-// maxPrepared is the number of recordings that wait. There are two for the cursor, so that a second action
-// can follow at once, and one for earlier positions.
+// maxPrepared is the number of paused recordings to keep. Two stop at the cursor, so that a second
+// action can follow the first immediately, and one stops earlier in case the user rewinds.
 const maxPrepared = 3
 
-// maxLag is how far a prepared recording may be from the cursor. The rest takes about 10 ms in a browser.
+// maxLag is how far a prepared recording may lag behind the cursor. Catching up takes about 10 ms
+// in a browser.
 const maxLag = 100 * time.Millisecond
 
-// eventsPerCall is the number of events that the engine records before it answers other calls: about 20 ms of work.
+// eventsPerCall returns the number of events to record before yielding to other calls, which
+// corresponds to about 20 ms of work.
 func eventsPerCall() int {
 	if runtime.GOARCH == "wasm" {
 		return 1000
@@ -35,14 +38,14 @@ func eventsPerCall() int {
 	return 10_000
 }
 
-// Progress is the answer to the call work.
+// Progress is the result of the "work" call, which performs background work.
 type Progress struct {
-	Recording *Recording `json:"recording"` // once the whole run is recorded
-	More      bool       `json:"more"`      // whether there is more to do
+	Recording *Recording `json:"recording"` // set once the run is fully recorded, if the page is waiting for it
+	More      bool       `json:"more"`      // whether background work remains
 }
 
-// work does a piece of the work that can be done before the user asks for it. The page may still wait for
-// the whole recording.
+// work performs one slice of background work. The waits argument indicates that the page is still
+// waiting for the complete recording.
 func (e *Engine) work(cached *cachedRun, at time.Duration, waits bool) (Progress, error) {
 	if !cached.tape.Over() {
 		cached.tape.Record(math.MaxInt64, eventsPerCall())
@@ -58,7 +61,8 @@ func (e *Engine) work(cached *cachedRun, at time.Duration, waits bool) (Progress
 	return Progress{More: more}, err
 }
 
-// tape returns a recording of a run: a prepared one that has come as far as possible, or else a new one.
+// tape returns a recording for the link's run. It resumes the most advanced compatible prepared
+// recording, or starts a new one if there is none.
 func (e *Engine) tape(l Link) (*lab.Tape, error) {
 	s, p, err := l.Setting()
 	if err != nil {
@@ -74,12 +78,13 @@ func (e *Engine) tape(l Link) (*lab.Tape, error) {
 	return lab.NewTape(s, p, l.Seed), nil
 }
 
-// sortPrepared puts the recordings that have come furthest first.
+// sortPrepared sorts the prepared recordings so that the most advanced comes first.
 func (e *Engine) sortPrepared() {
 	slices.SortFunc(e.prepared, func(a, b prepared) int { return int(b.tape.Now() - a.tape.Now()) })
 }
 
-// leadsTo reports whether the run of a link is the same up to now.
+// leadsTo reports whether the run identified by l is identical to the prepared run up to the point
+// where it is paused.
 func (p prepared) leadsTo(l Link) bool {
 	known := len(p.link.Faults)
 	return p.link.Scenario == l.Scenario && p.link.Protocol == l.Protocol && p.link.Seed == l.Seed &&
@@ -88,19 +93,20 @@ func (p prepared) leadsTo(l Link) bool {
 		!slices.ContainsFunc(l.Faults[known:], func(f sim.Fault) bool { start, _ := f.Window(); return start <= p.tape.Now() })
 }
 
-// prepare does a piece of the work for the next action at a time. It reports whether there is more to do.
+// prepare performs one slice of the work needed to prepare for an action at the given time. It
+// reports whether work remains.
 func (e *Engine) prepare(l Link, at time.Duration) (more bool, err error) {
 	e.sortPrepared()
 	e.prepared = slices.DeleteFunc(e.prepared, func(one prepared) bool { return !one.leadsTo(l) })
 	next, beyond := 0, 0
 	for _, target := range [maxPrepared]time.Duration{at, at, at / 2} {
 		for next < len(e.prepared) && e.prepared[next].tape.Now() > target {
-			beyond = next // it stays until there are too many, in case that the cursor returns
+			beyond = next // keep it until we need the slot, in case the cursor moves forward again
 			next++
 		}
 		switch {
 		case next == len(e.prepared):
-			if len(e.prepared) == maxPrepared { // so one of them is beyond
+			if len(e.prepared) == maxPrepared { // evict a recording that is past the target
 				e.prepared = slices.Delete(e.prepared, beyond, beyond+1)
 			}
 			return true, e.begin(l)
@@ -112,7 +118,7 @@ func (e *Engine) prepare(l Link, at time.Duration) (more bool, err error) {
 	return false, nil
 }
 
-// begin prepares another recording.
+// begin starts a new prepared recording.
 func (e *Engine) begin(l Link) error {
 	s, p, err := l.Setting()
 	if err != nil {
@@ -122,7 +128,7 @@ func (e *Engine) begin(l Link) error {
 	return nil
 }
 
-// advance continues a prepared recording, up to a time.
+// advance records one more batch of events in prepared recording i, stopping no later than until.
 func (e *Engine) advance(i int, l Link, until time.Duration) error {
 	one := &e.prepared[i]
 	if len(one.link.Faults) < len(l.Faults) {

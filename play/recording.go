@@ -12,8 +12,9 @@ import (
 	"quorumlab/sim"
 )
 
-// Recording describes a run for the page. Times are in nanoseconds. Servers are counted from 0
-// and events from 1. Machines are the servers, followed by the clients.
+// Recording is the summary of a run that is sent to the player page. Times are in nanoseconds.
+// Servers are numbered from 0, and events from 1. Machine indexes refer to the list of servers
+// followed by the clients.
 type Recording struct {
 	Link        string `json:"link"`
 	Scenario    string `json:"scenario"`
@@ -21,64 +22,67 @@ type Recording struct {
 	Family      string `json:"family"`
 	Seed        string `json:"seed"`
 	Title       string `json:"title"`
-	About       string `json:"about"` // what to watch
+	About       string `json:"about"` // description of the scenario and what to look for
 	Fingerprint string `json:"fingerprint"`
 
-	Verdict  string        `json:"verdict"` // ok, violation or unknown
-	Failure  string        `json:"failure"` // what is wrong, or empty
-	Why      string        `json:"why"`     // which answer was wrong, if that explains the failure
+	Verdict  string        `json:"verdict"` // "ok", "violation" or "unknown"
+	Failure  string        `json:"failure"` // description of the violation, if any
+	Why      string        `json:"why"`     // which response was incorrect, if that explains the failure
 	FailedAt time.Duration `json:"failedAt"`
 
 	Length  time.Duration `json:"length"`
 	Events  uint64        `json:"events"`
 	Servers []string      `json:"servers"`
 	Clients []string      `json:"clients"`
-	// Messages are the message types, the most important first.
+	// Messages lists the message types, most important first.
 	Messages   []string         `json:"messages"`
 	Legend     node.Legend      `json:"legend"`
 	Faults     []Fault          `json:"faults"`
-	Marks      []Mark           `json:"marks"`   // without commits
-	Commits    []Commit         `json:"commits"` // of which there can be thousands
-	Roles      [][]Turn         `json:"roles"`   // by server
+	Marks      []Mark           `json:"marks"`   // all marks except commits
+	Commits    []Commit         `json:"commits"` // stored compactly, because there can be thousands
+	Roles      [][]Turn         `json:"roles"`   // role changes, indexed by server
 	Invariants []node.Invariant `json:"invariants"`
 	Broken     *Broken          `json:"broken"`
-	// Expected has the spans of broken expectations.
+	// Expected lists the periods during which an expectation was not met.
 	Expected []ExpectedSpan `json:"expected,omitempty"`
 	Position Position       `json:"position"`
-	Live     bool           `json:"live"` // whether the engine can change the run
-	Play     string         `json:"play"` // the command that opens it, or empty
-	// Requests means that the clients send a request to any server on demand, see sim.Request.
+	Live     bool           `json:"live"` // whether the user can add faults to the run
+	Play     string         `json:"play"` // command line that opens the run, if any
+	// Requests indicates that clients can send a request to any server on demand. See
+	// [sim.Request].
 	Requests bool `json:"requests"`
-	// Picture is nil unless the run has a service that describes itself.
+	// Picture is the outline of the service diagram, or nil if the run's service does not provide a
+	// diagram.
 	Picture *Outline `json:"picture,omitempty"`
-	// Recorded is how far the run is recorded, if there is more to come. Length is then the one that the
-	// run will probably have.
+	// Recorded is the time up to which the run has been recorded, or zero if the recording is
+	// complete. While the recording is incomplete, Length is an estimate.
 	Recorded time.Duration `json:"recorded,omitempty"`
 
-	// The page gets details in chunks of this number of events. Times has the time of the first event
-	// of each chunk, so that the page finds the chunk of a time.
+	// Chunk is the number of events in each [Detail] that the page loads. Times contains the time
+	// of the first event in each chunk, so that the page can find the chunk for a given time.
 	Chunk uint64          `json:"chunk"`
 	Times []time.Duration `json:"times"`
 }
 
-// Fault is a fault of a run, in the order of their beginnings.
+// Fault describes a fault in a [Recording]. Faults are numbered in order of start time.
 type Fault struct {
-	Index   int           `json:"index"` // from 1, as in the position fault:2
+	Index   int           `json:"index"` // starts at 1, as in the position "fault:2"
 	Kind    string        `json:"kind"`
 	Label   string        `json:"label"`
 	Text    string        `json:"text"`
 	Start   time.Duration `json:"start"`
 	End     time.Duration `json:"end"`
-	Servers []int         `json:"servers"` // those that it names
-	Links   [][2]int      `json:"links"`   // those between servers that it cuts or slows, if known
-	Own     bool          `json:"own"`     // whether the user added it
-	// Repairs is the part of its servers or links in which a recovery ends earlier faults.
+	Servers []int         `json:"servers"` // servers that the fault targets
+	Links   [][2]int      `json:"links"`   // server-to-server links that are affected, if known
+	Own     bool          `json:"own"`     // whether the user added the fault
+	// Repairs is set for a recovery. It identifies the component, such as the disk or the network
+	// links, on which earlier faults end.
 	Repairs sim.Part `json:"repairs,omitempty"`
 	Affects sim.Part `json:"affects,omitempty"` // see sim.Traits
 	ByType  bool     `json:"byType,omitempty"`
 	Pauses  bool     `json:"pauses,omitempty"`
 	Wipes   bool     `json:"wipes,omitempty"`
-	Damages bool     `json:"damages,omitempty"` // the disk may lose what was synced
+	Damages bool     `json:"damages,omitempty"` // whether the disk may lose synced data
 }
 
 // Turn is a change of a server's role or term.
@@ -90,45 +94,48 @@ type Turn struct {
 	Term     string        `json:"term"`
 }
 
-// ExpectedSpan is the span of a broken expectation.
+// ExpectedSpan is a period during which an expectation was not met.
 type ExpectedSpan struct {
 	Start time.Duration `json:"start"`
 	End   time.Duration `json:"end"`
 	Label string        `json:"label"`
 }
 
-// Broken says which invariant a run breaks, and when.
+// Broken identifies the invariant that a run violates, and the time and event at which the
+// violation occurs.
 type Broken struct {
 	Name  string        `json:"name"`
 	At    time.Duration `json:"at"`
 	Event uint64        `json:"event"`
 }
 
-// Position is a place in a run: a time, and the last event up to it.
+// Position is a point in a run, given as a time and the number of the last event at or before that
+// time.
 type Position struct {
 	At    time.Duration `json:"at"`
 	Event uint64        `json:"event"`
 }
 
-// Run is a run with its events in memory.
+// Run is a [Recording] together with the recorded events, from which it produces details on demand.
 type Run struct {
 	Recording
 	result  *lab.Result
-	marks   []Mark          // with commits
-	closeUp *lab.CloseUp    // all events, or those of a part
-	before  uint64          // events before the first one in memory
-	times   []time.Duration // of all events of the run
-	order   []int           // index in the schedule of each fault in Faults
+	marks   []Mark          // all marks, including commits
+	closeUp *lab.CloseUp    // recorded events; only a subrange for a Part
+	before  uint64          // number of events that precede the recorded range
+	times   []time.Duration // time of every event in the run
+	order   []int           // schedule index of each element of Faults
 }
 
-// Record runs a scenario that may not be in any catalogue, and records everything.
+// Record runs a scenario and records all of its events. Unlike [Link.Record], it accepts scenarios
+// and protocols that are not built in.
 func Record(s lab.Scenario, p lab.Protocol, seed uint64) *Run {
 	result, closeUp := lab.Record(s, p, seed)
 	return newRun(result, closeUp, 0)
 }
 
-// newRun describes a run of which everything is recorded. The last own faults of its schedule are the
-// user's.
+// newRun builds a Run from a recording that starts at the first event. The own argument is the
+// number of faults at the end of the schedule that the user added.
 func newRun(r *lab.Result, closeUp *lab.CloseUp, own int) *Run {
 	times := make([]time.Duration, len(closeUp.Events))
 	for i := range closeUp.Events {
@@ -167,7 +174,7 @@ func describeRun(run *Run, own int) *Run {
 	return run
 }
 
-// rolesOf lists when the role or the term of each server changed.
+// rolesOf returns the changes in each server's role or term.
 func rolesOf(closeUp *lab.CloseUp) [][]Turn {
 	roles := make([][]Turn, closeUp.Servers)
 	for _, s := range slices.Concat(closeUp.Base, closeUp.States) {
@@ -189,7 +196,8 @@ func rolesOf(closeUp *lab.CloseUp) [][]Turn {
 	return roles
 }
 
-// messagesOf lists the message types: those that the protocol names, in its order, or all.
+// messagesOf returns the message types that the protocol declares, in its order. If the protocol
+// declares none, it returns every type that was sent.
 func messagesOf(closeUp *lab.CloseUp) []string {
 	names := append([]string{}, closeUp.Messages...)
 	if len(names) > 0 {
@@ -203,13 +211,13 @@ func messagesOf(closeUp *lab.CloseUp) []string {
 	return names
 }
 
-// eventAt returns the number of the last event up to a time.
+// eventAt returns the number of the last event at or before the given time.
 func (r *Run) eventAt(at time.Duration) uint64 {
 	i, _ := slices.BinarySearch(r.times, at+1)
 	return uint64(i)
 }
 
-// hosts returns the user's names of the servers.
+// hosts returns the user-defined server names.
 func (r *Run) hosts() hosts.Names { return r.result.Protocol.Hosts }
 
 func (r *Run) nameMachines() {
@@ -227,12 +235,12 @@ func (r *Run) nameMachines() {
 	}
 }
 
-// firstClient is the ID of C1. Servers have smaller ones.
+// firstClient is the node ID of client C1. All server IDs are lower.
 const firstClient = 1001
 
 func isServer(id node.ID) bool { return id < firstClient }
 
-// machine returns the index of a machine on the page, or -1 for none.
+// machine converts a node ID to the machine index used by the page. The zero ID maps to -1.
 func (r *Run) machine(id node.ID) int {
 	if isServer(id) {
 		return int(id) - 1
@@ -262,7 +270,7 @@ func (r *Run) addFaults(own int) {
 			named = r.closeUp.Affected[a].Servers
 			links := r.closeUp.Affected[a].Links
 			if t.ByType && len(links) == len(r.Servers)*(len(r.Servers)-1) {
-				links = nil // it is about some messages, not about links
+				links = nil // the fault targets message types rather than specific links
 			}
 			for _, link := range links {
 				shown.Links = append(shown.Links, [2]int{int(link[0]) - 1, int(link[1]) - 1})
@@ -277,7 +285,7 @@ func (r *Run) addFaults(own int) {
 	}
 }
 
-// repairedBy returns the directed links between servers that a recovery repairs.
+// repairedBy returns the directed server-to-server links that a recovery restores.
 func (r *Run) repairedBy(f sim.Fault) [][2]int {
 	links := [][2]int{}
 	target, t := sim.TargetOf(f), sim.TraitsOf(f)
@@ -294,7 +302,8 @@ func (r *Run) repairedBy(f sim.Fault) [][2]int {
 	return links
 }
 
-// includesServer reports whether a target names a server. The empty target means all.
+// includesServer reports whether a fault target includes the given server. An empty target includes
+// every server.
 func includesServer(t sim.Target, server int) bool {
 	return t == "" || t == sim.All || t.Includes(sim.Machine(node.ID(server+1)))
 }

@@ -8,15 +8,15 @@ import (
 	"quorumlab/internal/text/shell"
 )
 
-// Saved is a file for the user.
+// Saved is a file for the user to download from the player.
 type Saved struct {
 	Name string `json:"name"`
 	Text string `json:"text"`
-	// Command repeats the run, with the same fingerprint.
+	// Command is a command line that reproduces the run with the same fingerprint.
 	Command string `json:"command"`
 }
 
-// save returns the run as a file: a schedule of its faults, or a replay file with everything.
+// save exports the run as a link, a fault schedule or a complete replay file.
 func (c *cachedRun) save(l Link, as string) (Saved, error) {
 	r := c.recordAll()
 	var content any
@@ -38,8 +38,9 @@ func (c *cachedRun) save(l Link, as string) (Saved, error) {
 	return s, err
 }
 
-// scheduleCommand returns the command line that repeats a run whose faults are saved in a file. If the scenario
-// and the file don't describe the whole run, the command has the link instead.
+// scheduleCommand returns the command line that reproduces a run from its saved fault schedule. If
+// the run also depends on settings or legacy defaults, the command uses the link instead of the
+// file.
 func scheduleCommand(l Link, file string) string {
 	if l.Version < linkVersion || len(l.Set) > 0 {
 		return shell.Quorumlab("run", l.String())

@@ -11,38 +11,40 @@ import (
 	"quorumlab/trace"
 )
 
-// Steps is a trace at one of its moments, as the step mode of the page shows it.
+// Steps is the state of the player's step mode: a trace, and the view of the cluster at the current
+// step.
 type Steps struct {
 	Protocol string     `json:"protocol"`
-	Trace    string     `json:"trace"`   // the file, with the results of this program
-	Differs  int        `json:"differs"` // the first line whose command has other results in the file; zero if none
+	Trace    string     `json:"trace"`   // text of the trace file, updated with the actual results
+	Differs  int        `json:"differs"` // first line whose actual results differ from the file, or zero
 	Commands []Command  `json:"commands"`
 	Moments  []Moment   `json:"moments"`
-	At       int        `json:"at"` // the current moment, from 1
+	At       int        `json:"at"` // current position in Moments, starting at 1
 	View     trace.View `json:"view"`
-	// Before is the view at the moment before, or nil at the first one.
+	// Before is the view at the previous step, or nil at the first step.
 	Before *trace.View `json:"before"`
-	// Warnings are those of the current command, and of the typed state.
+	// Warnings contains the warnings about the current command and about any user-specified state.
 	Warnings []string `json:"warnings,omitempty"`
 }
 
-// Command is a command of a trace.
+// Command is a single command in a trace.
 type Command struct {
 	Do      string `json:"do"`
-	Comment string `json:"comment"` // the text before it in the file
+	Comment string `json:"comment"` // comment that precedes the command in the file
 }
 
-// Moment follows a command, or one of the messages that it delivers.
+// Moment is a point at which step mode can stop: after a command, or after one of the messages that
+// the command delivers.
 type Moment struct {
-	Command int    `json:"command"` // from 0
-	Do      string `json:"do"`      // the command, or the part of it that ends here
+	Command int    `json:"command"` // index into Steps.Commands
+	Do      string `json:"do"`      // the command, or the portion executed so far
 	Results string `json:"results"`
 
-	Delivered int  `json:"delivered,omitempty"` // the number of the message that arrives or is blocked; 0 if none
-	Answered  bool `json:"answered,omitempty"`  // a server answers the client
+	Delivered int  `json:"delivered,omitempty"` // number of the message that is delivered or blocked, or zero
+	Answered  bool `json:"answered,omitempty"`  // whether a server responds to the client
 }
 
-// stepCatalogue is what the page offers in step mode.
+// stepCatalogue lists the protocols and example traces available in step mode.
 type stepCatalogue struct {
 	Protocols []stepProtocol  `json:"protocols"`
 	Examples  []trace.Example `json:"examples"`
@@ -54,12 +56,12 @@ type stepProtocol struct {
 	Servers int    `json:"servers"`
 }
 
-// protocols returns those with a step mode.
+// protocols returns the protocols that support step mode.
 func (e *Engine) protocols() []trace.Protocol {
 	return append([]trace.Protocol{trace.Raft, trace.Paxos, trace.Synod}, e.Protocols...)
 }
 
-// handleStep answers the calls of step mode. They keep nothing between them.
+// handleStep handles the calls for step mode. These calls are stateless.
 func (e *Engine) handleStep(name string, input []byte) (any, error) {
 	if name == "step.catalogue" {
 		c := stepCatalogue{Examples: trace.Examples()}
@@ -80,7 +82,7 @@ func (e *Engine) handleStep(name string, input []byte) (any, error) {
 	return e.step(a.Protocol, a.Trace, a.At, a.Do)
 }
 
-// step is StepThrough with the name of a protocol.
+// step is like StepThrough, but looks up the protocol by name.
 func (e *Engine) step(protocol, text string, at int, do string) (Steps, error) {
 	var names []string
 	for _, p := range e.protocols() {
@@ -92,9 +94,10 @@ func (e *Engine) step(protocol, text string, at int, do string) (Steps, error) {
 	return Steps{}, fmt.Errorf("protocol %.40q has no step mode; choose %s", protocol, strings.Join(names, " or "))
 }
 
-// StepThrough returns a trace at a moment. The moment 0 stands for the first one after the
-// servers have started, and -1 for the last one. If do is not empty, this command follows,
-// and replaces the rest of the trace if that continues in another way.
+// StepThrough executes a trace and returns its state at step number at. An at of 0 selects the
+// first step after the servers have been set up, and -1 selects the last step. If do is not empty,
+// it is executed as the next command; unless the trace already continues with that command, the
+// rest of the trace is discarded.
 func StepThrough(p trace.Protocol, text string, at int, do string) (Steps, error) {
 	script, err := trace.Parse(text)
 	if err != nil {
@@ -126,16 +129,16 @@ func StepThrough(p trace.Protocol, text string, at int, do string) (Steps, error
 	script.Steps, script.After = append(script.Steps, trace.Step{Command: do}), ""
 	s = Steps{Protocol: p.Name, At: -1}
 	if err := s.run(p, &script); err != nil {
-		return Steps{}, errors.Unwrap(err) // the line is not one of the user's
+		return Steps{}, errors.Unwrap(err) // drop the line number, which would mean nothing to the user
 	}
 	return s, nil
 }
 
-// run executes a script, lists its moments, and keeps the view at one of them: at the last
-// one if there is no moment At.
+// run executes a script, filling in s.Moments and capturing the view at step s.At. If s.At is out
+// of range, it uses the last step.
 func (s *Steps) run(p trace.Protocol, script *trace.Script) error {
 	w := trace.New(p)
-	opening := afterLogs(*script) // the page skips the moments before it, so it has their warnings too
+	opening := afterLogs(*script) // the page skips the setup steps, so show their warnings here
 	add := func(command int, do, results string) {
 		delivered, answered := w.LastStep()
 		s.Moments = append(s.Moments, Moment{command, do, results, delivered, answered})
@@ -169,7 +172,7 @@ func (s *Steps) run(p trace.Protocol, script *trace.Script) error {
 			s.Warnings = append(s.Warnings, w.Warnings()...)
 		}
 	}
-	if s.At < 1 || s.At > len(s.Moments) { // only now is it known which moment is the last
+	if s.At < 1 || s.At > len(s.Moments) { // rerun, now that we know which step is the last
 		*s = Steps{Protocol: s.Protocol, Differs: s.Differs, At: len(s.Moments)}
 		return s.run(p, script)
 	}
@@ -181,7 +184,8 @@ func (s *Steps) run(p trace.Protocol, script *trace.Script) error {
 	return nil
 }
 
-// afterLogs returns the moment after the commands that only set up the servers.
+// afterLogs returns the number of the step that follows the initial cluster and log commands, which
+// only set up the servers.
 func afterLogs(script trace.Script) int {
 	at := 1
 	for at < len(script.Steps) && strings.HasPrefix(script.Steps[at].Text(), "log ") {
@@ -190,7 +194,7 @@ func afterLogs(script trace.Script) int {
 	return at
 }
 
-// comment returns the text of a comment without its signs and line breaks.
+// comment strips the '#' markers from comment lines and joins them into a single line.
 func comment(lines string) string {
 	var words []string
 	for line := range strings.Lines(lines) {

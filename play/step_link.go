@@ -8,9 +8,10 @@ import (
 	"quorumlab/trace"
 )
 
-// StepLink reads a link to step mode, or the address of a page with one. It returns "" for a
-// link to a run. A link names an example or has the commands of a trace, with + for spaces and
-// ; between commands, and the moment at which to open it:
+// StepLink validates and returns a step mode link, which may be given as a full URL. It returns ""
+// if text is not a step mode link. The link specifies the step at which to open, and either the
+// name of an example or the commands of a trace. In commands, + stands for a space and ; is the
+// separator:
 //
 //	step/figure-7/12
 //	step/raft/2/cluster+n=3;timeout+server=1
@@ -32,7 +33,8 @@ func StepLink(text string) (string, error) {
 	return text, nil
 }
 
-// stepsOf returns the trace of a link at its moment. The link has at least two parts.
+// stepsOf executes the trace that a step mode link identifies, and returns its state at the link's
+// step. The link must contain at least one slash.
 func (e *Engine) stepsOf(link string) (s Steps, err error) {
 	words, at := strings.SplitN(link, "/", 4), 0
 	if len(words) > 2 && words[2] != "" {
@@ -53,8 +55,8 @@ func (e *Engine) stepsOf(link string) (s Steps, err error) {
 	return s, fmt.Errorf("there is no example %.40q; choose one of %s", words[1], strings.Join(names, " "))
 }
 
-// StepsTo returns the link to the end of a trace that breaks an invariant of a protocol. It returns nothing
-// if the trace doesn't.
+// StepsTo returns a step mode link to the end of a trace that violates one of the protocol's
+// invariants. It returns "" if the trace is invalid or violates no invariant.
 func StepsTo(protocol string, commands []string) string {
 	steps, err := (&Engine{}).step(protocol, strings.Join(commands, "\n"), -1, "")
 	if err != nil || steps.View.Broken == "" {

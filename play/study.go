@@ -12,7 +12,7 @@ import (
 	"quorumlab/lab"
 )
 
-// studyChoices is what the page for studies offers.
+// studyChoices lists the scenarios, settings and metrics that the study page offers.
 type studyChoices struct {
 	Scenarios []studyScenario `json:"scenarios"`
 	Settings  []lab.Setting   `json:"settings"`
@@ -41,7 +41,7 @@ func offeredStudies() studyChoices {
 		for _, setting := range s.Settable() {
 			offered.Settings = append(offered.Settings, setting.Name)
 		}
-		if len(offered.Settings) > 0 { // a swarm has none
+		if len(offered.Settings) > 0 { // skip swarms, which have no settings
 			c.Scenarios = append(c.Scenarios, offered)
 		}
 	}
@@ -51,33 +51,36 @@ func offeredStudies() studyChoices {
 	return c
 }
 
-// runningStudy is a study that a page has begun.
+// runningStudy is the state of a study that a page has started.
 type runningStudy struct {
-	request string // in JSON
+	request string // the JSON-encoded request, used as the cache key
 	plan    *study.Plan
-	done    int          // the number of its runs that have ended
-	table   *study.Table // that the page has, or nil
+	done    int          // number of completed runs
+	table   *study.Table // results most recently sent to the page, or nil
 
-	// After the last run come those of the control experiments.
-	nextControl func() (int, bool) // makes one, and reports whether there was any
-	stop        func()             // frees nextControl
-	controls    int                // the number that have ended
-	complete    *study.Table       // nil until all have
+	// The control experiments run after all of the study's main runs have finished.
+	nextControl func() (int, bool) // performs one control run; returns false if none remain
+	stop        func()             // releases the iterator behind nextControl
+	controls    int                // number of completed control runs
+	complete    *study.Table       // final results; nil until all control runs are done
 }
 
-// maxCachedStudies lets a few tabs share an engine, and the browser's Back show a study at once.
+// maxCachedStudies is large enough for a few tabs to share an engine, and for the browser's Back
+// button to show an earlier study immediately.
 const maxCachedStudies = 4
 
-// studyProgress is the answer to each call of a study.
+// studyProgress is the result of each "study" call.
 type studyProgress struct {
 	Done    int    `json:"done"`
 	Runs    int    `json:"runs"`
 	Command string `json:"command"`
-	// Controls counts the runs of control experiments. Done stays below Runs until these have ended too.
+	// Controls is the number of completed runs in control experiments. Done remains less than Runs
+	// until the control experiments have finished too.
 	Controls int `json:"controls"`
-	// Results is nil if the page already has those of the seeds that have ended.
+	// Results is nil if there are no new results since the page's last update.
 	Results *studyResults `json:"results"`
-	// Failed is the link of a run that is not correct, and Failure says why. The study ends there.
+	// If a run fails its checks, the study stops. Failed is then the link to that run, and Failure
+	// describes the problem.
 	Failed  string `json:"failed"`
 	Failure string `json:"failure"`
 }
@@ -88,38 +91,42 @@ type studyResults struct {
 	Panels []study.Panel `json:"panels"`
 	Views  []study.View  `json:"views"`
 
-	// A reader who stopped at a verdict that they like would be misled, so the rest waits for the last seed.
+	// The remaining fields are set only after the last seed, because readers who stopped at a
+	// favourable interim verdict would be misled.
 	Sentence     string      `json:"sentence"`
 	Explanations []string    `json:"explanations"`
-	Notes        []string    `json:"notes"`  // such as why a protocol is left out
-	Method       []string    `json:"method"` // and what was checked
+	Notes        []string    `json:"notes"`  // for example, why a protocol was excluded
+	Method       []string    `json:"method"` // the method, followed by the checks performed
 	Text         string      `json:"text"`
 	Files        []studyFile `json:"files"`
 }
 
-// studyFile is a CSV file to save.
+// studyFile is a CSV file that the user can download.
 type studyFile struct {
 	Label string `json:"label"`
 	Name  string `json:"name"`
 	Text  string `json:"text"`
 }
 
-// minChartSeeds is the number of seeds from which a mean has an interval.
+// minChartSeeds is the number of seeds needed before results are shown. A confidence interval
+// requires at least two.
 const minChartSeeds = 2
 
-// studyArguments are those of the calls about a study.
+// studyArguments contains the parameters of the study calls.
 type studyArguments struct {
 	Request study.Request `json:"request"`
-	Known   int           `json:"known"` // the number of seeds whose results the page has
+	Known   int           `json:"known"` // number of seeds for which the page already has results
 
-	// These choose a run: a typical one of a point, one that has a part, or the one with a seed.
+	// Point, Part and Seed select an example run for a data point: the run with the given Seed, a
+	// run that shows the latency component Part, or by default a typical run.
 	Point int    `json:"point"`
 	Part  string `json:"part"`
 	Seed  uint64 `json:"seed"`
 }
 
-// handleStudy makes one more run of a study. The page calls it until all have ended. So it can show each
-// seed as it arrives, and begin another study at any time.
+// handleStudy handles the study calls. Each "study" call performs a single run, and the page
+// repeats the call until the study is complete. This lets the page update after each seed, and
+// switch to another study at any time.
 func (e *Engine) handleStudy(name string, input []byte) (any, error) {
 	if name == "study-choices" {
 		return offeredStudies(), nil
@@ -160,7 +167,7 @@ func (e *Engine) handleStudy(name string, input []byte) (any, error) {
 	return progress, nil
 }
 
-// advance makes the next run, if there is one.
+// advance performs the study's next run, if any remain.
 func (s *runningStudy) advance() error {
 	if s.done < s.plan.Runs() {
 		if err := s.plan.Run(s.done); err != nil {
@@ -183,7 +190,7 @@ func (s *runningStudy) advance() error {
 	return nil
 }
 
-// investigate makes the control experiments. After each run, it yields how many have ended.
+// investigate runs the control experiments. After each run, it yields the number of runs completed.
 func (s *runningStudy) investigate(yield func(int) bool) {
 	table := s.plan.Table()
 	err := table.Investigate(func(n int, run func(int) error) error {
@@ -202,7 +209,7 @@ func (s *runningStudy) investigate(yield func(int) bool) {
 	}
 }
 
-// link returns the link to a run of a point.
+// link returns the link to an example run for one of the study's data points.
 func (s *runningStudy) link(a studyArguments) (string, error) {
 	if s.table == nil {
 		return "", errors.New("the engine no longer has this study; reload the page")
@@ -241,7 +248,7 @@ func resultsOf(t *study.Table, complete bool) *studyResults {
 	return r
 }
 
-// study returns the study of a request from memory, or begins it.
+// study returns the cached study for a request, or starts a new study and adds it to the cache.
 func (e *Engine) study(r study.Request) (*runningStudy, error) {
 	key, err := json.Marshal(r)
 	if err != nil {

@@ -14,17 +14,17 @@ import (
 	"sync"
 )
 
-// Recording is a recording inside a page.
+// Recording is a recorded run to embed in a standalone page.
 type Recording struct {
-	Name string // for the menu and the address, if there are several
-	Data []byte // JSON, see recorded.js
+	Name string // identifies the recording in the menu and URL, if there are several
+	Data []byte // JSON in the format that recorded.js expects
 }
 
-// placeholder is where recordings belong in a Player.
+// placeholder marks the point in the page at which recordings are inserted.
 const placeholder = `<template id="recordings"></template>`
 
-// File returns the player as a single HTML file with recordings inside. It needs neither a network nor
-// another file. Report is HTML that the page shows below the player, or nothing.
+// File returns the player as a self-contained HTML file with the given recordings embedded. The
+// file works offline. If report is not empty, it is displayed below the player.
 func File(title string, report template.HTML, recordings ...Recording) ([]byte, error) {
 	var inside strings.Builder
 	inside.WriteString(Report(report))
@@ -40,7 +40,8 @@ func File(title string, report template.HTML, recordings ...Recording) ([]byte, 
 	return []byte(strings.Replace(page, placeholder, inside.String(), 1)), nil
 }
 
-// Report returns the part of a page below the player.
+// Report wraps text in the section element that appears below the player. It returns "" if text is
+// empty.
 func Report(text template.HTML) string {
 	if text == "" {
 		return ""
@@ -48,7 +49,7 @@ func Report(text template.HTML) string {
 	return "<section id=\"report\">" + string(text) + "</section>\n"
 }
 
-// Pack compresses data for a script element.
+// Pack compresses data with gzip and encodes it in base64, for embedding in a script element.
 func Pack(data []byte) (string, error) {
 	var b bytes.Buffer
 	z, err := gzip.NewWriterLevel(&b, gzip.DefaultCompression)
@@ -66,18 +67,22 @@ func Pack(data []byte) (string, error) {
 
 var (
 	externalRef = regexp.MustCompile(`<(script src|link rel="stylesheet" href|link rel="icon" href)="([^"]*)">(</script>)?\n`)
-	siteLink    = regexp.MustCompile(`<a href="(course/|docs/|study\.html).*\n`) // these pages exist only on the site
-	// omitted are the files that only a page with an engine needs.
+	// links to pages that exist only in the full site
+	siteLink = regexp.MustCompile(`<a href="(course/|docs/|study\.html).*\n`)
+	// omitted lists the files that standalone pages exclude, because they are only useful with an
+	// engine.
 	omitted = map[string]bool{"engine.js": true, "step.js": true, "step-scene.js": true, "step-chosen.js": true, "step-answer.js": true, "lesson.js": true, "lesson-steps.js": true, "step.css": true}
 )
 
-// Player returns the page as a single file without recordings. They belong in the place of the template
-// "recordings". Scripts lists the sources that a Content-Security-Policy has to allow.
+// Player returns the player as a self-contained page without any recordings. The caller inserts
+// recordings by replacing the template element with the ID "recordings". The second result lists
+// the script hashes that a Content-Security-Policy must allow.
 var Player = sync.OnceValues(func() (page, scripts string) { return single("index.html") })
 
-// History returns a page that shows a few operations of clients, see history/history.js for the data.
+// History returns a self-contained page that visualises a few client operations. See
+// history/history.js for the format of data.
 func History(data any) ([]byte, error) {
-	text, err := json.Marshal(data) // without characters that end a script element
+	text, err := json.Marshal(data) // escapes characters that could close the script element
 	if err != nil {
 		return nil, err
 	}
@@ -85,9 +90,10 @@ func History(data any) ([]byte, error) {
 	return []byte(strings.Replace(page, placeholder, `<script type="application/json" id="data">`+string(text)+"</script>", 1)), nil
 }
 
-// single returns a page with everything that it needs inside, and the sources of its scripts.
+// single inlines the scripts, style sheets and icon of the given HTML file. It returns the
+// resulting page and the hashes of its scripts.
 func single(index string) (page, scripts string) {
-	// The scripts in the head become one, and so do those in the body.
+	// Merge the scripts in the head into one element, and the scripts in the body into another.
 	join := func(part string) string {
 		var script strings.Builder
 		part = externalRef.ReplaceAllStringFunc(part, func(element string) string {
@@ -124,7 +130,7 @@ func read(name string) string {
 		text, err = history.ReadFile(name)
 	}
 	if err != nil {
-		panic(err) // the program contains it
+		panic(err) // the files are embedded, so this is a programming error
 	}
 	return string(text)
 }

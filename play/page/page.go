@@ -1,14 +1,16 @@
-// Package page has the files of the player's page. Open them with quorumlab play.
+// Package page embeds the HTML, CSS and JavaScript files of the player. Run "quorumlab play" to
+// open the player in a browser.
 package page
 
 import "embed"
 
-// Files are those that a browser needs, besides engine.js, which connects the page with an engine.
+// Files contains the player's static files. It does not include engine.js, which connects the page
+// to an engine and must be supplied by the site.
 //
 //go:embed *.html *.css *.js *.svg
 var Files embed.FS
 
-// history has the files of another page, which needs no engine, see History.
+// history contains the files for the page that History returns, which does not need an engine.
 //
 //go:embed history/*.html history/*.css history/*.js
 var history embed.FS

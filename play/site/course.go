@@ -11,7 +11,7 @@ import (
 	"quorumlab/play/internal/course"
 )
 
-// coursePages returns the files of the course and the manual, by path.
+// coursePages returns the generated files for the course and the manual, keyed by site path.
 var coursePages = sync.OnceValues(func() (map[string][]byte, error) { return course.Files(quorumlab.Docs, quorumlab.Exercises) })
 
 func serveCourse(w http.ResponseWriter, r *http.Request) {

@@ -1,3 +1,4 @@
-// Package site publishes the player's page: [Handler] serves it with an engine that runs in this
-// program, and [Write] writes a folder for any web server, in which the engine is WebAssembly.
+// Package site publishes the player as a website. [Handler] serves the site with an engine that
+// runs in the current process, and [Write] generates a static site whose engine runs in the browser
+// as WebAssembly.
 package site

@@ -25,8 +25,10 @@ var engineScript string
 //go:embed worker.js
 var workerScript string
 
-// Write writes the page and the course into a folder that works on any web server, and without one. The folder
-// may have an earlier site. Pages and pictures that the user has added to it or changed are kept.
+// Write generates a static site that contains the player and the course in dir. The site can be
+// served by any web server or opened directly from disk. The directory must be new or empty, or
+// contain a previously generated site; any pages and images that the user has added or modified are
+// preserved.
 func Write(ctx context.Context, dir string) error {
 	if err := replaceable(dir); err != nil {
 		return err
@@ -35,7 +37,8 @@ func Write(ctx context.Context, dir string) error {
 	if err != nil {
 		return err
 	}
-	// The engine comes first, because it marks the folder as a site, even if the disk is full afterwards.
+	// Write the engine first, because its presence identifies the directory as a site. A retry then
+	// works even if a later write fails.
 	if err := writeFile(dir, engineName, files[engineName]); err != nil {
 		return err
 	}
@@ -58,7 +61,8 @@ func writeFile(dir, name string, content []byte) error {
 	return outfile.WriteFile(file, content)
 }
 
-// replaceable returns an error if a folder is neither empty nor looks like a site. Its files would be published by mistake.
+// replaceable returns an error unless dir is missing, is empty, or looks like a generated site.
+// This prevents unrelated files from being published by accident.
 func replaceable(dir string) error {
 	entries, err := os.ReadDir(dir)
 	if errors.Is(err, fs.ErrNotExist) || err == nil && len(entries) == 0 {
@@ -90,8 +94,8 @@ func replaceable(dir string) error {
 	return nil
 }
 
-// initialResponses returns the answers to the first calls of a page without a link, as JSON. With them, the page
-// can be used before the engine has been loaded.
+// initialResponses precomputes the JSON responses to the calls that the page issues when it is
+// opened without a link. These make the page usable before the engine has finished loading.
 func initialResponses() ([]byte, error) {
 	var engine play.Engine
 	responses := make(map[string]json.RawMessage)
@@ -117,7 +121,7 @@ func initialResponses() ([]byte, error) {
 	return json.Marshal(responses)
 }
 
-// contents returns the files of the folder.
+// contents returns the site's files, keyed by path.
 func contents(ctx context.Context) (map[string][]byte, error) {
 	program, err := programScript(ctx)
 	if err != nil {

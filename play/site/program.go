@@ -16,8 +16,9 @@ import (
 	"quorumlab/play/page"
 )
 
-// programScript returns a script with the compiled engine, from the user's cache if possible. A page that is
-// opened from a file can load scripts, but no other files.
+// programScript returns a script that embeds the compiled engine, using the user's cache directory
+// to avoid recompiling. The engine must be wrapped in a script because a page opened from a file:
+// URL can load scripts but cannot fetch other files.
 func programScript(ctx context.Context) ([]byte, error) {
 	cached := ""
 	if dir, err := os.UserCacheDir(); err == nil {
@@ -40,12 +41,13 @@ func programScript(ctx context.Context) ([]byte, error) {
 	}
 	script := fmt.Appendf(nil, "play.compiled = %s;\n", text)
 	if cached != "" && os.MkdirAll(filepath.Dir(cached), 0o755) == nil {
-		_ = maybe.WriteFile(cached, script, 0o644) // without a cache, the next build takes as long
+		_ = maybe.WriteFile(cached, script, 0o644) // best effort: on failure, the next call recompiles
 	}
 	return script, nil
 }
 
-// compile returns the engine as WebAssembly, and the script that Go programs need in browsers.
+// compile builds the engine for WebAssembly. It returns the binary and Go's wasm_exec.js support
+// script.
 func compile(ctx context.Context) (program, support []byte, err error) {
 	dir, err := os.MkdirTemp("", "quorumlab-")
 	if err != nil {
@@ -72,7 +74,7 @@ func compile(ctx context.Context) (program, support []byte, err error) {
 	return program, support, err
 }
 
-// runGo runs the user's go command, to compile for browsers.
+// runGo runs the user's go command with the environment set to target js/wasm.
 func runGo(ctx context.Context, dir string, arguments ...string) (output string, err error) {
 	c := exec.CommandContext(ctx, "go", arguments...)
 	c.Dir, c.Env = dir, append(os.Environ(), "GOOS=js", "GOARCH=wasm", "GOWORK=off", "GOFLAGS=")

@@ -12,13 +12,14 @@ import (
 	"quorumlab/trace"
 )
 
-// Handler serves the page and the course, with an engine that runs in this program. Step mode offers the given
-// protocols besides the built-in ones.
+// Handler returns an HTTP handler that serves the player and the course, with an engine that runs
+// in the current process. Step mode offers the given protocols in addition to the built-in ones.
 func Handler(protocols ...trace.Protocol) http.Handler {
 	return HandlerOf(page.Files, protocols...)
 }
 
-// HandlerOf is Handler with the page in another folder, for its development.
+// HandlerOf is like [Handler], but serves the player's files from the given file system. It is
+// useful when developing the player.
 func HandlerOf(files fs.FS, protocols ...trace.Protocol) http.Handler {
 	engine := play.Engine{Protocols: protocols}
 	var mu sync.Mutex
@@ -49,7 +50,7 @@ func HandlerOf(files fs.FS, protocols ...trace.Protocol) http.Handler {
 	return local(mux)
 }
 
-// Recording serves a page with a recording inside.
+// Recording returns an HTTP handler that serves a self-contained page with an embedded recording.
 func Recording(page []byte) http.Handler {
 	return local(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		w.Header().Set("Content-Type", "text/html; charset=utf-8")
@@ -57,7 +58,8 @@ func Recording(page []byte) http.Handler {
 	}))
 }
 
-// local refuses requests that other pages make through the user's browser.
+// local wraps a handler to reject cross-origin requests and requests for any host other than
+// localhost, so that other websites cannot reach it through the user's browser.
 func local(next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		host, _, _ := strings.Cut(r.Host, ":")
@@ -69,7 +71,7 @@ func local(next http.Handler) http.Handler {
 	})
 }
 
-// servedEngine connects the page with the engine of the server.
+// servedEngine is the engine.js script that forwards the page's calls to the server over HTTP.
 const servedEngine = `const calls = new URL("call/", document.currentScript.src);
 play.connect(async (name, args) => {
   const answer = await fetch(calls + name, {method: "POST", body: JSON.stringify(args ?? {})});

@@ -1,7 +1,7 @@
 //go:build js && wasm
 
-// Command wasm is the engine of the player for browsers. It runs in a worker, see worker.js in
-// package site.
+// Command wasm is the WebAssembly build of the player's engine. It runs in a web worker; see
+// worker.js in package site.
 package main
 
 import (

@@ -1,22 +1,25 @@
-// Package course makes web pages of the lessons and the manual, from the Markdown in the folder docs.
+// Package course generates the web pages for the lessons and the manual from the Markdown files in
+// the docs directory.
 //
-// A command that opens a link in the player becomes a button. A lesson shows these runs beside its
-// text, beginning with the first one. The first run below the heading "Challenge" starts the
-// challenge that package play has under the name of the lesson. A lesson without runs has no player.
+// Each code block that opens a link in the player becomes a button. A lesson displays these runs
+// next to its text, starting with the first. The first run under the heading "Challenge" starts the
+// challenge that package play defines for that lesson. A lesson without runs has no player.
 //
-// Two kinds of comment connect the text with the player:
+// Two kinds of HTML comment connect the text to the player:
 //
 //	<!-- player: shows=roles,logs buttons=request,crash span=70ms -->
 //	1. The request reaches S1. <!-- at: 413ms -->
 //
-// The first one says what the lesson has introduced, for all runs up to the next such comment. The player
-// leaves out the rest; introduced.js in package page lists the parts. Span is the time that a space-time
-// diagram shows. The second one makes an item of a list a step of the run above it, at a time or at a
-// moment of step mode.
+// A player comment lists the features that the lesson has introduced so far, and applies to all
+// runs until the next player comment. The player hides all other features; see introduced.js in
+// package page for their names. The span option sets the time range of a space-time diagram. An at
+// comment links a list item to a point in the preceding run, given as a time or as a step number in
+// step mode.
 //
-// The name of a lesson's file begins with its number, with a q for the track on queues. It is an address, so
-// moved.go keeps the old one if it changes. The lesson's track is the section of the contents that lists it.
-// A lesson can load a script or a style sheet of its own from docs/course.
+// A lesson's file name starts with its number, which is prefixed with q in the queues track. The
+// name is part of the lesson's URL, so if it changes, add a redirect in moved.go. A lesson's track
+// is the section of the table of contents that lists it. Lessons can also load custom scripts and
+// style sheets from docs/course.
 package course
 
 import (
@@ -33,22 +36,23 @@ import (
 //go:embed page.html course.css course.js
 var assets embed.FS
 
-// lessonPath matches the path of a lesson. Its name is what follows the number.
+// lessonPath matches the path of a lesson's Markdown file, and captures the name that follows the
+// lesson number.
 var lessonPath = regexp.MustCompile(`^docs/course/[\dq]\d-(.+)\.md$`)
 
-// page is what page.html shows.
+// page is the template data for page.html.
 type page struct {
 	Title   string
 	Body    template.HTML
-	Root    string // leads from the page to the top of the site
-	Lesson  string // its name, or empty
-	Track   string // of the lesson
-	Section string // its folder in docs, whose link the header marks
-	Player  bool   // whether the player is beside the text
+	Root    string // relative path from the page to the site root
+	Lesson  string // lesson name, or empty if the page is not a lesson
+	Track   string // track that the lesson belongs to
+	Section string // subdirectory of docs, which determines the highlighted header link
+	Player  bool   // whether to show the player next to the text
 }
 
-// Files returns the files of the site by path, given file systems with parts of the folder docs.
-// The player is expected at the top of the site.
+// Files generates the site's files, keyed by path, from file systems that each contain part of the
+// docs directory. The generated pages expect the player to be at the site root.
 func Files(parts ...fs.FS) (map[string][]byte, error) {
 	layout, err := template.ParseFS(assets, "page.html")
 	if err != nil {
@@ -75,7 +79,7 @@ func Files(parts ...fs.FS) (map[string][]byte, error) {
 	return files, addOldAddresses(files)
 }
 
-// sources has the pages and pictures, by their path in the project.
+// sources contains the Markdown files and their assets, keyed by repository path.
 type sources map[string][]byte
 
 func read(parts []fs.FS) (sources, error) {
@@ -109,7 +113,7 @@ func write(layout *template.Template, docs sources, name string, markdown []byte
 	return b.Bytes(), err
 }
 
-// trackOf returns the heading under which the contents list a lesson.
+// trackOf returns the heading under which a lesson is listed in the course's table of contents.
 func (s sources) trackOf(lesson string) string {
 	sections := strings.Split(string(s["docs/course/README.md"]), "\n## ")
 	for _, section := range sections[1:] {
@@ -121,7 +125,8 @@ func (s sources) trackOf(lesson string) string {
 	return ""
 }
 
-// sitePath returns where the site has a file of the project, or nothing if it doesn't have it.
+// sitePath converts a repository path to the corresponding site path. It returns "" if the file is
+// not published.
 func sitePath(name string) string {
 	if !strings.HasPrefix(name, "docs/") {
 		return ""

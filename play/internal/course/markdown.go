@@ -16,7 +16,8 @@ import (
 	"github.com/yuin/goldmark/text"
 )
 
-// markdown keeps HTML, with which the lessons hide their answers. It reads only our own docs.
+// markdown is configured to pass raw HTML through, because the lessons use HTML to hide their
+// solutions. This is safe because we only render our own documentation.
 var markdown = goldmark.New(
 	goldmark.WithExtensions(extension.Table),
 	goldmark.WithParserOptions(parser.WithAutoHeadingID()),
@@ -32,10 +33,10 @@ var (
 	stepComment   = regexp.MustCompile(`^<!-- at: (\S+) -->$`)
 )
 
-// render sets the title and the body of the page.
+// render converts the Markdown source to HTML, and sets the page's title and body.
 func (p *page) render(docs sources, name string, source []byte) error {
 	document := markdown.Parser().Parse(text.NewReader(source))
-	var nodes []ast.Node // the tree must not change during a walk
+	var nodes []ast.Node // collect the nodes first, since Walk cannot handle a changing tree
 	ast.Walk(document, func(n ast.Node, entering bool) (ast.WalkStatus, error) {
 		if entering {
 			nodes = append(nodes, n)
@@ -43,7 +44,7 @@ func (p *page) render(docs sources, name string, source []byte) error {
 		return ast.WalkContinue, nil
 	})
 	label := "Show this run"
-	var options []string // of the last comment for the player
+	var options []string // options from the most recent player comment
 	for _, n := range nodes {
 		switch n := n.(type) {
 		case *ast.Heading:
@@ -70,7 +71,7 @@ func (p *page) render(docs sources, name string, source []byte) error {
 			}
 		case *ast.RawHTML:
 			if m := stepComment.FindSubmatch(n.Segments.Value(source)); m != nil {
-				n.Parent().Parent().SetAttributeString("data-at", m[1]) // the item has a block of text
+				n.Parent().Parent().SetAttributeString("data-at", m[1]) // the comment's grandparent is the list item
 			}
 		case *ast.FencedCodeBlock:
 			m := playCommand.FindSubmatch(n.Lines().Value(source))
@@ -90,8 +91,8 @@ func (p *page) render(docs sources, name string, source []byte) error {
 	return err
 }
 
-// resolve returns where a link of a page leads on the site. It is nil for a file that the site
-// doesn't have, such as source code.
+// resolve rewrites a Markdown link to point to the corresponding page on the site. It returns nil
+// if the target is not published, as with source code.
 func (p *page) resolve(docs sources, from string, link []byte) []byte {
 	file, anchor, _ := strings.Cut(string(link), "#")
 	if file == "" || strings.Contains(file, ":") {
@@ -106,7 +107,7 @@ func (p *page) resolve(docs sources, from string, link []byte) []byte {
 	return []byte(strings.TrimSuffix(p.Root+sitePath(file)+"#"+anchor, "#"))
 }
 
-// linkToItself lets a click on a picture open it in its full size.
+// linkToItself wraps an image in a link, so that clicking the image opens it at full size.
 func linkToItself(image *ast.Image) {
 	link, parent := ast.NewLink(), image.Parent()
 	link.Destination = image.Destination
@@ -115,7 +116,7 @@ func linkToItself(image *ast.Image) {
 	link.AppendChild(link, image)
 }
 
-// unlink replaces a link by its text.
+// unlink replaces a link with its text.
 func unlink(link *ast.Link) {
 	parent := link.Parent()
 	for link.HasChildren() {
@@ -124,7 +125,8 @@ func unlink(link *ast.Link) {
 	parent.RemoveChild(parent, link)
 }
 
-// addButton adds a link to the player behind its command. Lessons need no Go, so they lose the command.
+// addButton inserts a button that opens the player after the corresponding command. In lessons, the
+// button replaces the command, so that students do not need to install Go.
 func (p *page) addButton(command ast.Node, label string, link []byte) *ast.Link {
 	button := ast.NewLink()
 	button.Destination = []byte(p.Root + "index.html#" + string(link))
@@ -140,7 +142,8 @@ func (p *page) addButton(command ast.Node, label string, link []byte) *ast.Link 
 	return button
 }
 
-// setOptions gives the button of a run the options of the player. A button for a diagram says so.
+// setOptions stores the player options in a button's data attributes. If a span is set, it also
+// relabels the button to indicate that it opens a diagram.
 func setOptions(button *ast.Link, options []string) error {
 	for _, option := range options {
 		m := playerOption.FindStringSubmatch(option)

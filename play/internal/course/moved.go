@@ -7,8 +7,8 @@ import (
 	"regexp"
 )
 
-// moved lists the files that release 0.5 had directly in docs, by their present folder. Their old
-// addresses have to keep working.
+// moved lists the files that were directly under docs in release 0.5, keyed by their current
+// directory. Their old URLs must keep working.
 var moved = map[string][]string{
 	"guide":       {"extending.html", "queue.html", "scenarios.html", "scenarios.png", "studies.html"},
 	"reference":   {"faults.html", "faults.png", "plugins.html", "queue.svg", "steps.html", "studies.svg", "swarm.html", "sweeps.html", "terms.html"},
@@ -19,7 +19,7 @@ var moved = map[string][]string{
 	"development": {"architecture.html"},
 }
 
-// renumbered has the present name of each file of the course that release 0.6 had under another number.
+// renumbered maps the names that course files had in release 0.6 to their current names.
 var renumbered = map[string]string{
 	"08a-why-queues.html":        "q1-why-queues.html",
 	"09-a-queue.html":            "q2-a-queue.html",
@@ -31,14 +31,15 @@ var renumbered = map[string]string{
 	"13-a-log.html":              "q7-a-log.html",
 }
 
-// splitOff lists the further pages that have sections of an old page.
+// splitOff maps an old page to the additional pages that now contain some of its sections.
 var splitOff = map[string][]string{
 	"queue.html":     {"reference/queues.html", "reference/queue-scripts.html"},
 	"studies.html":   {"reference/studies.html", "reference/settings.html", "reference/measures.html"},
 	"extending.html": {"reference/protocols.html"},
 }
 
-// A published site has no server that could redirect, and only a script can see the anchor of an address.
+// redirectPage redirects in JavaScript, because a static site cannot send HTTP redirects and only a
+// script can read the URL fragment.
 var redirectPage = template.Must(template.New("").Parse(`<!doctype html>
 <html lang="en">
 <meta charset="utf-8">
@@ -52,15 +53,16 @@ location.replace((sections[location.hash] ?? {{.Page}}) + location.hash);
 </html>
 `))
 
-// redirect is what redirectPage shows. Its paths are relative to the old address.
+// redirect is the template data for redirectPage. Its paths are relative to the old URL.
 type redirect struct {
 	Page     string
-	Sections map[string]string // the page of each anchor that Page lacks
+	Sections map[string]string // new page for each anchor that is no longer in Page
 }
 
 var headingID = regexp.MustCompile(`<h\d id="([^"]+)"`)
 
-// addOldAddresses adds a redirect for each page that has moved, and a copy of each such picture.
+// addOldAddresses keeps old URLs working by adding a redirect for each moved page and a copy of
+// each moved image.
 func addOldAddresses(files map[string][]byte) error {
 	for dir, names := range moved {
 		for _, name := range names {
@@ -81,7 +83,7 @@ func addOldAddresses(files map[string][]byte) error {
 func keepAddress(files map[string][]byte, dir, old string, to redirect) error {
 	content := files[path.Join(dir, to.Page)]
 	if content == nil {
-		return nil // the site has only a part of the manual
+		return nil // this site includes only part of the manual
 	}
 	if path.Ext(old) == ".html" {
 		var b bytes.Buffer
