@@ -125,16 +125,16 @@ func (p *Pair) draw(dir string, overviews []*lab.Overview) error {
 	}
 	for i, f := range plots.LatenciesOverTime(runs...) {
 		r := p.Results[i]
-		caption := fmt.Sprintf("With %s, the longest time without an answer is %s, once there has been a leader.", r.Protocol.Family, r.Summary().Gap())
+		caption := fmt.Sprintf("With %s, the longest response gap after the first leader is elected is %s.", r.Protocol.Family, r.Summary().Gap())
 		if err := save("latency-"+r.Protocol.Name, r.Command(), caption, f); err != nil {
 			return err
 		}
 	}
 	command := shell.Quorumlab("compare", p.Scenario.Name, "--seed", strconv.FormatUint(p.Results[0].Seed, 10))
-	if err := save("distribution", command, "A lower curve means faster answers. The slowest answers are on the right.", plots.LatencyDistribution(runs...)); err != nil {
+	if err := save("distribution", command, "A lower curve means lower latency. The tail latency is on the right.", plots.LatencyDistribution(runs...)); err != nil {
 		return err
 	}
-	if err := save("throughput", command, "A gap means that no client got an answer.", plots.ThroughputOverTime(runs...)); err != nil {
+	if err := save("throughput", command, "A drop to zero means that no client received a response.", plots.ThroughputOverTime(runs...)); err != nil {
 		return err
 	}
 	var err error

@@ -40,6 +40,6 @@ func (r runRenderer) animation(start, end time.Duration, o *lab.Overview) plots.
 	servers := d.close.Servers
 	d.Lifelines = d.Lifelines[:servers]
 	d.Arrows = slices.DeleteFunc(d.Arrows, func(a plots.Arrow) bool { return a.From >= servers || a.To >= servers })
-	d.Title = "An election after the leader crashes, with " + cmp.Or(r.Protocol.Family, r.Protocol.Name)
+	d.Title = "Leader election after a crash, with " + cmp.Or(r.Protocol.Family, r.Protocol.Name)
 	return plots.Animation(d.Diagram)
 }

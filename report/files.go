@@ -10,22 +10,22 @@ import (
 // fileKinds describes the output files of a run, in order of importance. Each name is a file name
 // suffix, without the extension.
 var fileKinds = []struct{ name, content string }{
-	{"violation", "The operations that contradict each other"},
-	{"replay", "The failing run, for the commands replay and shrink"},
+	{"violation", "The conflicting operations"},
+	{"replay", "The failing run, for the replay and shrink commands"},
 	{"events", "The last events before the violation"},
-	{"latency", "Each latency over time, with the faults"},
+	{"latency", "Latency of each operation over time, with faults"},
 	{"distribution", "Latency by percentile"},
 	{"throughput", "Operations per second"},
-	{"queues", "The length of each queue, redeliveries and dead letters"},
-	{"leaders", "Which server was leader when"},
-	{"election", "An election, animated"},
-	{"spacetime", "Each message, in a space-time diagram"},
-	{"quantiles", "Percentiles of latency over time"},
-	{"replication", "The log of each server over time"},
-	{"messages", "The number of messages of each type"},
-	{"clocks", "The error of each clock"},
-	{"history", "What the clients saw, for the command check"},
-	{"schedule", "The faults, for run --schedule"},
+	{"queues", "Queue lengths, redeliveries and dead letters"},
+	{"leaders", "Leaders and terms over time"},
+	{"election", "Animation of a leader election"},
+	{"spacetime", "Space-time diagram of the messages"},
+	{"quantiles", "Latency percentiles over time"},
+	{"replication", "Each server's log over time"},
+	{"messages", "Message counts by type"},
+	{"clocks", "Each server's clock error"},
+	{"history", "The client history, for the check command"},
+	{"schedule", "The fault schedule, for run --schedule"},
 }
 
 var fileFormats = []string{"html", "png", "svg", "pdf", "csv", "json", "jsonl", "txt"}

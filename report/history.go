@@ -49,12 +49,12 @@ func HistoryPage(r linearizability.Report, e linearizability.Explanation, text s
 		data.Title += fmt.Sprintf(": key %q", r.Key)
 	}
 	if data.Why == "" {
-		data.Why = "No order of the operations explains their answers."
+		data.Why = "No ordering of the operations is consistent with their results."
 	}
 	core := slices.Clone(r.Core)
 	if len(core) > maxShown { // keep the end, because the last response completes the violation
 		core = core[len(core)-maxShown:]
-		data.Why += fmt.Sprintf(" The last %d operations are shown.", maxShown)
+		data.Why += fmt.Sprintf(" Only the last %d operations are shown.", maxShown)
 	}
 	var times []int64
 	for _, op := range core {
@@ -80,9 +80,9 @@ func HistoryPage(r linearizability.Report, e linearizability.Explanation, text s
 	slices.SortStableFunc(core, func(a, b linearizability.Operation) int { return cmp.Compare(a.Client, b.Client) })
 	for _, op := range core {
 		item := operationsItem{Text: fmt.Sprint(op.Input), From: at(op.Call)}
-		item.Says = fmt.Sprintf("%v, called at %s, ", op.Input, r.Time(op.Call))
+		item.Says = fmt.Sprintf("%v, invoked at %s, ", op.Input, r.Time(op.Call))
 		if op.Outcome == linearizability.OutcomeUnknown {
-			item.Says += "has no answer. It may have happened."
+			item.Says += "received no response and may or may not have taken effect."
 		} else {
 			item.Answer, item.To = op.Answer(), max(at(op.Return), item.From+1)
 			item.Says += fmt.Sprintf("returned %s at %s.", item.Answer, r.Time(op.Return))

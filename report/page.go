@@ -122,7 +122,7 @@ func runsReport(runs ...runPage) (template.HTML, error) {
 func (r runRenderer) page(s lab.Stretch, events int) runPage {
 	page := runPage{Result: r.Result, Summary: r.Summary(), Command: shell.WithoutPath(r.Command()), Config: r.readableConfiguration(), States: r.States}
 	if s.Note != "" {
-		page.Note = fmt.Sprintf("events %d to %d of %d, from %v to %v of %v", s.First, s.Last, events, s.Start.Round(time.Microsecond), s.End.Round(time.Microsecond), r.Length.Round(time.Microsecond))
+		page.Note = fmt.Sprintf("events %d to %d of %d, from %v to %v in a run of %v", s.First, s.Last, events, s.Start.Round(time.Microsecond), s.End.Round(time.Microsecond), r.Length.Round(time.Microsecond))
 	}
 	if r.Report.Verdict == linearizability.VerdictViolation {
 		page.Core = r.Report.String()
@@ -238,11 +238,11 @@ func (r runPage) Judged() string {
 	case r.Result.Violation != "":
 		return strings.TrimSuffix(r.Result.Failure.String(), ": ")
 	case r.Summary.Verdict == "unknown":
-		return "a checker reached no verdict"
+		return "a checker was unable to reach a verdict"
 	case r.Result.Scenario.Workload.Client == nil:
 		return "no checker found a violation"
 	}
-	return "the clients' results are correct, no invariant was violated, and the service recovered from the faults"
+	return "all client results are correct, no invariant was violated, and the service recovered from the faults"
 }
 
 // Foreign reports whether the protocol is not built into the quorumlab command, in which case only

@@ -105,7 +105,7 @@ func countsOf(o *lab.Overview) (counts []plots.MessageCount) {
 // clocksOf returns each server's clock offset over time, and reports whether any offset was ever
 // non-zero.
 func (r runRenderer) clocksOf(o *lab.Overview) (g plots.Gauge, wrong bool) {
-	g.Label = "clock ahead (ms)"
+	g.Label = "clock offset (ms)"
 	for i := range o.Servers {
 		s := plots.GaugeSeries{Name: r.hosts().Of(node.ID(i + 1))}
 		for _, sample := range o.Samples {

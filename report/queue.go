@@ -20,10 +20,10 @@ func queueFigure(m *mqjudge.Record, run plots.Run) *plots.Figure {
 	}
 	var gauges []plots.Gauge
 	for _, g := range []plots.Gauge{
-		gauge("Confirmed but not acknowledged", "messages", m.Depth),
-		gauge("Redeliveries so far", "deliveries", m.Redeliveries),
-		gauge("Dead letters so far", "messages", m.DeadLetters),
-		gauge("Lag of the consumer group", "records", m.Lag),
+		gauge("Confirmed but not yet acknowledged", "messages", m.Depth),
+		gauge("Cumulative redeliveries", "deliveries", m.Redeliveries),
+		gauge("Cumulative dead letters", "messages", m.DeadLetters),
+		gauge("Consumer group lag", "records", m.Lag),
 	} {
 		if len(g.Series) > 0 {
 			gauges = append(gauges, g)

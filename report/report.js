@@ -16,7 +16,7 @@
       frame.src = URL.createObjectURL(new Blob([player.replace(`<template id="recordings"></template>`, () => runs)], { type: "text/html" }));
       script.replaceWith(frame);
     } catch {
-      script.replaceWith("This part needs a browser with DecompressionStream. All major browsers have had it since 2023.");
+      script.replaceWith("The player requires a browser that supports DecompressionStream, as all major browsers have since 2023.");
     }
   }
   for (const script of document.querySelectorAll("script.packed")) {

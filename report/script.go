@@ -74,9 +74,9 @@ func (r runRenderer) recordScript(o *lab.Overview, below *runPage) (recordings [
 	if err != nil || len(o.Times) <= maxScriptEvents {
 		return recordings, err
 	}
-	below.Note = "the steps in parts, without the idle time"
+	below.Note = "the script's steps as separate recordings, skipping the idle time between them"
 	if !complete {
-		below.Note = "only the first steps, in parts"
+		below.Note = "only the script's first steps, as separate recordings"
 	}
 	for i, s := range stretches {
 		runs, _ := recordParts([]*lab.Result{r.Result}, []*lab.Overview{o}, []lab.Stretch{s})

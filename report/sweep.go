@@ -25,11 +25,11 @@ func sweepArtifacts(w *lab.Sweep, s lab.Scenario, p lab.Protocol, command string
 	}
 	spread.Name = fmt.Sprintf("%s, %d runs", cmp.Or(p.Family, p.Name), runs)
 	f := plots.Spreads(fmt.Sprintf("%s (variation between seeds, %s)", titleOf(s), cmp.Or(p.Family, p.Name)),
-		plots.Axis{Label: "latencies of a run, its longest gap without an answer, and its start", Names: names},
+		plots.Axis{Label: "per-run latency, longest response gap and time to first leader", Names: names},
 		plots.Axis{Label: "time (ms)", Log: true}, plots.Boxes, spread)
-	f.Caption = "Latencies and gaps leave out the operations that were called before the first leader existed. " +
-		"An operation without an answer counts with the time that its client waited. " +
-		"A percentile leaves out the runs that have fewer than five operations beyond it.\n" +
+	f.Caption = "Latencies and response gaps exclude operations invoked before the first leader was elected. " +
+		"For an operation without a response, the latency is the time that the client waited. " +
+		"Each percentile excludes runs in which fewer than five operations exceed it.\n" +
 		fmt.Sprintf("%d seeds from %d: %s", w.Seeds, w.FirstSeed, shell.WithoutPath(command))
 	name := fmt.Sprintf("seeds-from-%d", w.FirstSeed)
 	return []lab.Artifact{{Name: name + ".png", Write: f.Save}, {Name: name + ".svg", Write: f.Save}, {Name: name + ".pdf", Write: f.Save}}

@@ -23,8 +23,8 @@ func comparisonArtifacts(results []*lab.Result) (files []lab.Artifact) {
 			run.Name = fmt.Sprintf("%s (%s)", run.Name, r.Protocol.Name)
 		}
 		runs = append(runs, run)
-		gaps = append(gaps, r.Summary().Gap()+" with "+run.Name)
-		slowest = append(slowest, slowestMessage(run)+" with "+run.Name)
+		gaps = append(gaps, run.Name+" "+r.Summary().Gap())
+		slowest = append(slowest, run.Name+" "+slowestMessage(run))
 		commands = append(commands, shell.WithoutPath(r.Command()))
 	}
 	if !slices.ContainsFunc(runs, func(run plots.Run) bool { return len(run.Operations) > 0 && takesTime(run.Operations) }) {
@@ -32,17 +32,17 @@ func comparisonArtifacts(results []*lab.Result) (files []lab.Artifact) {
 	}
 	first := results[0]
 	f := plots.LatencyOfRuns(runs...)
-	f.Title = "In this run, the longest time without an answer is " + strings.Join(gaps, ", and ")
+	f.Title = "Longest response gap in this run: " + strings.Join(gaps, ", ")
 	if !slices.ContainsFunc(runs, func(run plots.Run) bool { return len(run.Messages) == 0 }) {
-		f.Title = "In this run, the slowest message takes " + strings.Join(slowest, ", and ")
+		f.Title = "Slowest message in this run: " + strings.Join(slowest, ", ")
 	}
 	if first.Scenario.Title != "" {
 		f.Title, f.Finding = first.Scenario.Title, f.Title+"."
 	}
-	const caption = "%s, seed %d. The time before the first leader is left out."
+	const caption = "%s, seed %d. Excludes the time before the first leader was elected."
 	f.Caption = fmt.Sprintf(caption, names.Count(first.Scenario.Servers, "server"), first.Seed)
 	if len(runs) > 1 {
-		f.Caption += " One run doesn't show which protocol is faster."
+		f.Caption += " A single run does not show which protocol is faster."
 	}
 	f.Description = strings.Join(commands, "\n")
 	for _, extension := range extensionsOf("latency") {
