@@ -61,12 +61,12 @@ var actions = []Action{
 	{"wipe", "Wipe its disk", "server", []Field{}, func(o operands) sim.Fault {
 		return sim.Wipe{Span: sim.Between(o.at, o.at+wipeDuration), Target: o.side}
 	}},
-	{"isolate", "Cut off", "server", []Field{}, func(o operands) sim.Fault { return sim.Partition{Span: o.untilEnd(), Side: o.side} }},
+	{"isolate", "Isolate", "server", []Field{}, func(o operands) sim.Fault { return sim.Partition{Span: o.untilEnd(), Side: o.side} }},
 	{"reconnect", "Reconnect", "server", []Field{}, func(o operands) sim.Fault { return o.recovery(sim.PartLinks) }},
 	{"expire", "Expire its next timer", "server", []Field{}, func(o operands) sim.Fault {
 		return sim.Expiry{Instant: sim.At(o.at), Target: o.side}
 	}},
-	{"slow-disk", "Slow its disk down", "server", durationField("Each sync takes longer by", "50ms"), func(o operands) sim.Fault {
+	{"slow-disk", "Slow down its disk", "server", durationField("Extra time per sync", "50ms"), func(o operands) sim.Fault {
 		return sim.SlowDisk{Span: o.untilEnd(), Target: o.side, PerSync: sim.Constant(o.by)}
 	}},
 	{"full-disk", "Fill its disk", "server", []Field{}, func(o operands) sim.Fault { return sim.FullDisk{Span: o.untilEnd(), Target: o.side} }},
@@ -84,7 +84,7 @@ var actions = []Action{
 		}
 		return cut
 	}},
-	{"slow", "Slow down", "link", durationField("Each message takes longer by", "50ms"), func(o operands) sim.Fault {
+	{"slow", "Slow down", "link", durationField("Extra delay per message", "50ms"), func(o operands) sim.Fault {
 		return sim.Filter{Span: o.untilEnd(), From: o.from, To: o.to, Delay: sim.Constant(o.by)}
 	}},
 	{"heal", "Heal", "link", []Field{}, func(o operands) sim.Fault {
@@ -96,7 +96,7 @@ var actions = []Action{
 		}
 		return sim.Expiry{Instant: sim.At(o.at), Target: o.side}
 	}},
-	{"drop", "Lose the message", "message", []Field{}, func(o operands) sim.Fault {
+	{"drop", "Drop the message", "message", []Field{}, func(o operands) sim.Fault {
 		return sim.Drop{Instant: sim.At(o.at), From: o.side, To: o.peer, Nth: o.nth}
 	}},
 	{"split", "Split the network", "cluster", []Field{}, func(o operands) sim.Fault { return sim.Partition{Span: o.untilEnd(), Side: o.side} }},
@@ -134,7 +134,7 @@ func (r *Run) fault(q request, at time.Duration) (sim.Fault, error) {
 	}
 	i := slices.IndexFunc(actions, func(a Action) bool { return a.Kind == q.Kind })
 	if i < 0 {
-		return nil, fmt.Errorf("action: kind: %q is unknown", q.Kind)
+		return nil, fmt.Errorf("action: kind: unknown action %q", q.Kind)
 	}
 	a := actions[i]
 	o := operands{at: r.timeAfter(at), oneWay: q.OneWay, nth: q.Nth, requests: r.Requests}
@@ -166,7 +166,7 @@ func (r *Run) fault(q request, at time.Duration) (sim.Fault, error) {
 			q.By = f.Value
 		}
 		if o.by, err = time.ParseDuration(q.By); err != nil {
-			return nil, fmt.Errorf("%s: %.40q is not a duration such as 50ms or 1.5s", f.Label, q.By)
+			return nil, fmt.Errorf("%s: invalid value %.40q; want a duration such as 50ms or 1.5s", f.Label, q.By)
 		}
 	}
 	fault := a.fault(o)

@@ -75,14 +75,14 @@ func backlogOf(link string) (*backlog, error) {
 		return nil, err
 	}
 	if l.Scenario != "queue-simple" || s.Duration > maxBacklogDuration {
-		return nil, fmt.Errorf("link: want a run of queue-simple that lasts at most %v", maxBacklogDuration)
+		return nil, fmt.Errorf("link: want a queue-simple run that lasts at most %v", maxBacklogDuration)
 	}
 	r := lab.Run(s, p, l.Seed)
 	switch {
 	case r.Err != nil:
 		return nil, r.Err
 	case r.Violation != "":
-		return nil, fmt.Errorf("the run has a violation: %s", r.Violation)
+		return nil, fmt.Errorf("the run failed with a violation: %s", r.Violation)
 	}
 	b := &backlog{Duration: s.Duration.Seconds(), Waits: []backlogWait{}}
 	messages := messageTimesOf(r.Messages, queueLimit(l))

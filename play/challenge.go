@@ -45,9 +45,9 @@ func (e *Engine) handleChallenge(name string, input []byte) (any, error) {
 	c, ok := challenges[a.Name]
 	switch {
 	case !ok:
-		return nil, fmt.Errorf("there is no challenge %.40q", a.Name)
+		return nil, fmt.Errorf("unknown challenge %.40q", a.Name)
 	case !strings.HasPrefix(a.Link, c.linkPrefix):
-		return verdict{Text: "This is another run. Start the challenge again."}, nil
+		return verdict{Text: "This run is not part of the challenge. Start the challenge again."}, nil
 	case c.stepsSolved != nil:
 		return e.checkSteps(c, a.Link)
 	case c.backlogHint != nil:
@@ -69,7 +69,7 @@ func (e *Engine) handleChallenge(name string, input []byte) (any, error) {
 	case !ok:
 		return unsolved(c.hint(run)), nil
 	case at > now.At:
-		return verdict{Text: "Challenge: play on, and see what happens."}, nil
+		return verdict{Text: "Challenge: keep playing to see what happens."}, nil
 	}
 	return verdict{true, "Solved. " + c.solved}, nil
 }

@@ -17,22 +17,22 @@ import (
 // without its number and extension.
 var challenges = map[string]challenge{
 	"one-message":     {linkPrefix: "sandbox/raft/", reached: answeredByThree, hint: missingForThree, solved: "Three of five servers are enough."},
-	"a-bad-network":   {linkPrefix: "sandbox/raft/", reached: sentThreeTimes, hint: missingRepetition, solved: "The request arrived three times, and was applied once."},
-	"what-is-correct": {linkPrefix: "sandbox-reads/backup/", reached: lostWrite, hint: missingLostWrite, solved: "A write was confirmed, and a later read found nothing."},
+	"a-bad-network":   {linkPrefix: "sandbox/raft/", reached: sentThreeTimes, hint: missingRepetition, solved: "The request arrived three times but was applied only once."},
+	"what-is-correct": {linkPrefix: "sandbox-reads/backup/", reached: lostWrite, hint: missingLostWrite, solved: "A write was acknowledged, but a later read found no value."},
 	"one-value":       {linkPrefix: "step/synod/", stepsSolved: chosenDespiteA, stepHint: missingChoice, solved: "B is chosen. A was accepted, but never by a majority."},
-	"a-leader":        {linkPrefix: "sandbox/raft/", reached: twoLeaders, hint: missingSecondLeader, solved: "Two servers believe that they lead, in different terms."},
+	"a-leader":        {linkPrefix: "sandbox/raft/", reached: twoLeaders, hint: missingSecondLeader, solved: "Two servers each believe that they are the leader, in different terms."},
 	"raft":            {linkPrefix: "sandbox/raft/", reached: overwritten, hint: missingOverwrite, solved: "A leader replaced an entry that was never committed."},
-	"paxos":           {linkPrefix: "sandbox/paxos/", reached: electedWithoutValue, hint: missingElection, solved: "The new leader learns the command from the acceptors."},
-	"cut-off":         {linkPrefix: "sandbox-reads/raft/", reached: readWaits, hint: missingWaitingRead, solved: "The old leader can't confirm that it leads, so it doesn't answer."},
-	"snapshots":       {linkPrefix: "step/raft/", stepsSolved: firstLeaderInstallsSnapshot, stepHint: missingSnapshot, solved: "S1 has the result of commands whose entries it never got."},
-	"members":         {linkPrefix: "step/raft/", stepsSolved: committedWithoutOldMembers, stepHint: missingCommit, solved: "The cluster works without any of its first three servers."},
+	"paxos":           {linkPrefix: "sandbox/paxos/", reached: electedWithoutValue, hint: missingElection, solved: "The new leader learns the missing command from the acceptors."},
+	"cut-off":         {linkPrefix: "sandbox-reads/raft/", reached: readWaits, hint: missingWaitingRead, solved: "The old leader cannot confirm that it is still the leader, so it does not respond."},
+	"snapshots":       {linkPrefix: "step/raft/", stepsSolved: firstLeaderInstallsSnapshot, stepHint: missingSnapshot, solved: "S1's state now reflects commands whose log entries it never received."},
+	"members":         {linkPrefix: "step/raft/", stepsSolved: committedWithoutOldMembers, stepHint: missingCommit, solved: "The cluster works without any of its three original servers."},
 
-	"why-queues":         {linkPrefix: "queue-simple/", backlogHint: overloadIsHandled, solved: "A short queue keeps the wait short, and the producer knows which orders were refused."},
-	"a-queue":            {linkPrefix: "queue-", reached: processedTwice, hint: missingSecondProcessing, solved: "One message was processed twice: at least once, not exactly once."},
+	"why-queues":         {linkPrefix: "queue-simple/", backlogHint: overloadIsHandled, solved: "A short queue keeps wait times low, and the producer knows which orders were rejected."},
+	"a-queue":            {linkPrefix: "queue-", reached: processedTwice, hint: missingSecondProcessing, solved: "One message was processed twice: delivery is at least once, not exactly once."},
 	"a-replicated-queue": {linkPrefix: "queue-", reached: outlivesLeader, hint: missingSurvivor, solved: "The message outlived the leader that confirmed it."},
-	"routing":            {linkPrefix: "queue-playground/", reached: copiedByDirect, hint: missingCopy, solved: "Two bindings with the same key made two copies."},
-	"mqtt":               {linkPrefix: "mqtt-playground/", reached: processedTwice, hint: missingSecondProcessing, solved: "The subscriber got one message twice, as QoS 1 allows."},
-	"a-log":              {linkPrefix: "log-playground/", reached: processedTwice, hint: missingSecondProcessing, solved: "The group went back to its last commit."},
+	"routing":            {linkPrefix: "queue-playground/", reached: copiedByDirect, hint: missingCopy, solved: "Two bindings with the same key produced two copies."},
+	"mqtt":               {linkPrefix: "mqtt-playground/", reached: processedTwice, hint: missingSecondProcessing, solved: "The subscriber received one message twice, as QoS 1 allows."},
+	"a-log":              {linkPrefix: "log-playground/", reached: processedTwice, hint: missingSecondProcessing, solved: "The consumer group resumed from its last committed offset."},
 }
 
 // turnAt returns a server's role and term at the given time.

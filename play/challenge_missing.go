@@ -14,7 +14,7 @@ import (
 // not meet. For a timed run, they examine the whole run as it would continue if the student took no
 // further action.
 
-const noRequest = "The client has sent no request."
+const noRequest = "The client has not sent a request."
 
 // elections returns the role changes in which a server becomes leader.
 func (r *Run) elections() []Turn {
@@ -41,48 +41,48 @@ func missingForThree(r *Run) string {
 	}
 	switch {
 	case maxDown < 2:
-		return "Two servers have to be down at once."
+		return "Two servers must be down at the same time."
 	case len(r.result.Operations) == 0:
 		return noRequest
 	case r.count(r.Length, isDown) > 2:
-		return "Too many servers are down for a majority."
+		return "Too many servers are down to form a majority."
 	}
-	return "No request is answered while two servers are down."
+	return "No request completes while two servers are down."
 }
 
 func missingRepetition(r *Run) string {
 	if len(r.result.Operations) == 0 {
 		return noRequest
 	}
-	return "No request is confirmed three times. The client repeats one only while it has no answer."
+	return "No request is acknowledged three times. The client only retries until it receives a response."
 }
 
 func missingLostWrite(r *Run) string {
 	readsLater := func(o lab.Operation) bool { return isRead(o) && answered(o) && r.writtenBetween(0, o.Called) }
 	switch {
 	case !r.writtenBetween(0, r.Length):
-		return "No write is confirmed."
+		return "No write is acknowledged."
 	case !slices.ContainsFunc(r.result.Operations, readsLater):
-		return "A write is confirmed, but no read after it is answered."
+		return "A write is acknowledged, but no later read completes."
 	}
-	return "The read finds a value. It has to go to a server that no write has reached."
+	return "The read returns a value. Send it to a server that has not received any write."
 }
 
 func missingChoice(s Steps) string {
 	switch {
 	case slices.ContainsFunc(s.View.Chosen, func(c trace.Choice) bool { return c.Value != "B" }):
-		return "Another value than B is chosen, and stays chosen. Go back, or start again."
+		return "A value other than B has been chosen, and a chosen value can never change. Go back or start again."
 	case !hasAcceptedA(s):
-		return "No acceptor has the value A."
+		return "No acceptor holds the value A."
 	}
-	return "An acceptor has A, but no majority has accepted B."
+	return "An acceptor holds A, but B has not been accepted by a majority."
 }
 
 func missingSecondLeader(r *Run) string {
 	if !r.hasNewLeader() {
 		return "No second leader is elected."
 	}
-	return "The old leader has crashed or stepped down before the new one is elected."
+	return "The old leader crashes or steps down before the new leader is elected."
 }
 
 func missingOverwrite(r *Run) string {
@@ -90,9 +90,9 @@ func missingOverwrite(r *Run) string {
 	case len(r.result.Operations) == 0:
 		return noRequest
 	case !r.hasNewLeader():
-		return "No new leader is elected, and a leader never replaces its own entries."
+		return "No new leader is elected, and a leader never overwrites its own entries."
 	}
-	return "The new leader has to lack an entry, and then reach a server that has it."
+	return "The new leader must be missing an entry, and must then contact a server that has that entry."
 }
 
 func missingElection(r *Run) string {
@@ -101,17 +101,17 @@ func missingElection(r *Run) string {
 	case !c.chosen:
 		return "No command is chosen."
 	case c.loser != "" && c.winner != "" && c.winner != c.loser:
-		return fmt.Sprintf("%s lacks a command and runs for election, but %s wins. Go back, and expire the timer of %[1]s at another moment.", c.loser, c.winner)
+		return fmt.Sprintf("%s is missing a command and starts an election, but %s wins. Go back and expire %[1]s's timer at a different time.", c.loser, c.winner)
 	case c.loser != "":
-		return c.loser + " lacks a command and runs for election, but doesn't win that attempt."
+		return c.loser + " is missing a command and starts an election, but does not win it."
 	case c.caughtUp != "":
-		return c.caughtUp + " gets the command before it runs for election. Keep it away until the old leader is down."
+		return c.caughtUp + " receives the command before it starts an election. Keep it down or isolated until the old leader has crashed."
 	case c.passedOver != "":
-		return c.passedOver + " lacks a command, but another server is elected before it runs. Expire its timers until it prepares a ballot."
+		return c.passedOver + " is missing a command, but another server is elected first. Expire its timers until it starts a new ballot."
 	case c.early != "":
-		return c.early + " is elected before any command is chosen. Wait until the client has its answer, and only then crash the leader."
+		return c.early + " is elected before any command is chosen. Wait until the client receives its response before you crash the leader."
 	}
-	return "No server that lacks a chosen command runs for election."
+	return "No server starts an election while it is missing a chosen command."
 }
 
 func missingWaitingRead(r *Run) string {
@@ -123,9 +123,9 @@ func missingWaitingRead(r *Run) string {
 		return missingSecondLeader(r)
 	}
 	if !writes {
-		return "The new leader confirms no write."
+		return "The new leader has not acknowledged a write."
 	}
-	return "After the write, a read has to reach the old leader, and wait there."
+	return "After the write, a read must reach the old leader and wait there."
 }
 
 func missingSnapshot(s Steps) string {
@@ -134,13 +134,13 @@ func missingSnapshot(s Steps) string {
 	kept := lastState(first)
 	switch {
 	case i < 0:
-		return "Another server than S1 has to lead."
+		return "A server other than S1 must be the leader."
 	case others[i].First <= kept.First+uint64(len(kept.Entries)):
-		return others[i].Name + " has to take a snapshot of entries that S1 lacks."
+		return others[i].Name + " must take a snapshot that covers entries that S1 is missing."
 	case !first.Up:
 		return "S1 is down."
 	}
-	return others[i].Name + " has the snapshot, and its messages have to reach S1."
+	return others[i].Name + " has taken the snapshot. Now deliver its messages to S1."
 }
 
 func missingCommit(s Steps) string {
@@ -156,11 +156,11 @@ func missingCommit(s Steps) string {
 	}
 	switch {
 	case len(running) > 0:
-		return "Of the first three servers, these still run: " + strings.Join(running, ", ") + "."
+		return "These original servers are still running: " + strings.Join(running, ", ") + "."
 	case !slices.ContainsFunc(servers, func(server trace.Server) bool { return server.Role == "leader" }):
-		return "No new server leads. One can win only if the change of members was complete."
+		return "None of the new servers is the leader. A new server can win an election only if the membership change has completed."
 	}
-	return "The leader has committed nothing since the last old server crashed."
+	return "The leader has not committed anything since the last original server crashed."
 }
 
 const noMessage = "No message is published."
@@ -172,7 +172,7 @@ func missingSecondProcessing(r *Run) string {
 	case !r.hasStep(picture.Processed):
 		return "No message is processed."
 	}
-	return "No message is processed again. That needs a sender that doesn't learn of its first success."
+	return "No message is processed twice. For that to happen, a sender must not find out that its first attempt succeeded."
 }
 
 func missingSurvivor(r *Run) string {
@@ -182,14 +182,14 @@ func missingSurvivor(r *Run) string {
 	case !r.leaderCrashes(0, r.Length):
 		return "No leader crashes."
 	}
-	return "A message has to be stored before the leader crashes, and delivered afterwards."
+	return "A message must be stored before the leader crashes, and delivered afterwards."
 }
 
 func missingCopy(r *Run) string {
 	for _, s := range r.Steps() {
 		if s.Kind == picture.Stored && slices.Contains(s.Route, "exchange direct") {
-			return "The exchange direct puts each message into only one queue."
+			return "The direct exchange routes each message to only one queue."
 		}
 	}
-	return "No message reaches a queue through the exchange direct."
+	return "No message reaches a queue through the direct exchange."
 }

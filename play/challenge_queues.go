@@ -15,7 +15,7 @@ func overloadIsHandled(b *backlog) (hint string) {
 	const maxWaitSeconds = 2
 	switch {
 	case b.end().Dropped > 0:
-		return "Orders disappear, and the producer isn't told."
+		return "Orders are dropped without the producer being notified."
 	case b.maxWait() > maxWaitSeconds:
 		return fmt.Sprintf("An order waits for %.1f s.", b.maxWait())
 	}

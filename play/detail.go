@@ -102,7 +102,7 @@ func (r *Run) addValuesRead(d *Detail) {
 			if e := &d.Events[i]; e.Kind == "delivered" && e.Name == "Reply" && e.Machine == len(r.Servers)+o.Machine-1 {
 				e.Plain = "the value " + o.Answer()
 				if o.Output == nil {
-					e.Plain = `the answer "no value"`
+					e.Plain = `the response "no value"`
 				}
 				break
 			}

@@ -94,7 +94,7 @@ func (e *Engine) handleRun(name string, input []byte) (any, error) {
 	case "save":
 		return cached.save(l, a.As)
 	}
-	return nil, fmt.Errorf("%q is no call", name)
+	return nil, fmt.Errorf("unknown call %q", name)
 }
 
 // act injects the fault for a user action, and returns the recording of the modified run.
@@ -111,7 +111,7 @@ func (e *Engine) act(l Link, run *Run, a arguments) (any, error) {
 // remove deletes a fault that the user added, and returns the recording of the modified run.
 func (e *Engine) remove(l Link, run *Run, a arguments) (any, error) {
 	if a.Index < 1 || a.Index > len(run.Faults) || !run.Faults[a.Index-1].Own {
-		return nil, fmt.Errorf("fault %d was not added by you, so it can't be removed", a.Index)
+		return nil, fmt.Errorf("cannot remove fault %d: only faults that you added can be removed", a.Index)
 	}
 	own := run.order[a.Index-1] - (len(run.result.Faults) - len(l.Faults))
 	l.Faults = slices.Delete(slices.Clone(l.Faults), own, own+1)

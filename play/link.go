@@ -55,7 +55,7 @@ const maxLink = 32_000
 // ParseLink parses and validates a link. It also accepts a full URL whose fragment is a link.
 func ParseLink(text string) (l Link, err error) {
 	if len(text) > maxLink {
-		return l, fmt.Errorf("link: has %d characters, but at most %d are allowed", len(text), maxLink)
+		return l, fmt.Errorf("link: too long (%d characters); the maximum is %d", len(text), maxLink)
 	}
 	// a fault's binding key may contain '#'
 	if before, after, found := strings.Cut(text, "#"); found && !strings.Contains(before, "faults=") {
@@ -68,7 +68,7 @@ func ParseLink(text string) (l Link, err error) {
 	}
 	l.Scenario, l.Protocol = words[0], words[1]
 	if l.Seed, err = strconv.ParseUint(words[2], 10, 64); err != nil {
-		return l, fmt.Errorf("link: seed: %.40q is not a whole number, as in %s", words[2], linkExample)
+		return l, fmt.Errorf("link: seed: invalid value %.40q; want a non-negative integer, as in %s", words[2], linkExample)
 	}
 	seen := make(map[string]bool)
 	for parameter := range strings.SplitSeq(query, "&") {
@@ -77,13 +77,13 @@ func ParseLink(text string) (l Link, err error) {
 		}
 		name, value, _ := strings.Cut(parameter, "=")
 		if seen[name] {
-			return l, fmt.Errorf("link: %s: given twice", name)
+			return l, fmt.Errorf("link: %s: specified more than once", name)
 		}
 		seen[name] = true
 		switch name {
 		case "v":
 			if value != strconv.Itoa(linkVersion) && value != strconv.Itoa(rolesVersion) {
-				return l, fmt.Errorf("link: v: %.40q is unknown; want v=%d, or a newer Quorumlab", value, linkVersion)
+				return l, fmt.Errorf("link: v: unknown version %.40q; use v=%d, or upgrade Quorumlab", value, linkVersion)
 			}
 			l.Version, _ = strconv.Atoi(value)
 		case "at":
@@ -97,7 +97,7 @@ func ParseLink(text string) (l Link, err error) {
 				return l, fmt.Errorf("link: faults: %w", err)
 			}
 		default:
-			return l, fmt.Errorf("link: %.40q is unknown; want at=POSITION, set=SETTINGS, faults=FAULTS or path=slowest", name)
+			return l, fmt.Errorf("link: unknown parameter %.40q; want at=POSITION, set=SETTINGS, faults=FAULTS or path=slowest", name)
 		}
 	}
 	return l, l.validate()
@@ -137,7 +137,7 @@ func (l Link) validate() error {
 		return fmt.Errorf("link: at: %w", err)
 	}
 	if l.Path != "" && !pathName.MatchString(l.Path) {
-		return fmt.Errorf("link: path: %.60q is not the name of a path; want slowest, or a link from the page Plots", l.Path)
+		return fmt.Errorf("link: path: invalid path name %.60q; use slowest, or copy a link from the Plots page", l.Path)
 	}
 	return nil
 }

@@ -12,7 +12,7 @@ import (
 // vote and "vote:3" is the third.
 var positions = []string{"election", "vote", "commit", "crash", "restart", "timeout", "fault", "violation", "note"}
 
-const positionForms = "want one of election, vote, commit, crash, restart, timeout, fault:2, end:2 (of that fault), violation, event:512, or a time such as 1.25s"
+const positionForms = "want one of election, vote, commit, crash, restart, timeout, fault:2, end:2 (the end of fault 2), violation, event:512, or a time such as 1.25s"
 
 // parsePosition parses a position name into a kind and a number. If the position is a time, it
 // returns the time and an empty kind.
@@ -20,14 +20,14 @@ func parsePosition(name string) (kind string, number uint64, at time.Duration, e
 	kind, count, numbered := strings.Cut(name, ":")
 	if !slices.Contains(positions, kind) && kind != "event" && kind != "end" {
 		if at, err = time.ParseDuration(name); err != nil || at < 0 {
-			return "", 0, 0, fmt.Errorf("%.40q is not a position; %s", name, positionForms)
+			return "", 0, 0, fmt.Errorf("invalid position %.40q; %s", name, positionForms)
 		}
 		return "", 0, at, nil
 	}
 	number = 1
 	if numbered || kind == "event" {
 		if number, err = strconv.ParseUint(count, 10, 63); err != nil || number == 0 {
-			return "", 0, 0, fmt.Errorf("%.40q is not a position: behind %s: there has to be a number, from 1; %s", name, kind, positionForms)
+			return "", 0, 0, fmt.Errorf("invalid position %.40q: \"%s:\" must be followed by a positive integer; %s", name, kind, positionForms)
 		}
 	}
 	return kind, number, 0, nil

@@ -31,7 +31,7 @@ func (c *cachedRun) save(l Link, as string) (Saved, error) {
 		content = r.result.Freeze()
 		s.Command = shell.Quorumlab("replay", s.Name)
 	default:
-		return s, fmt.Errorf("as: %q is not one of schedule, replay, link", as)
+		return s, fmt.Errorf("as: invalid value %q; want schedule, replay or link", as)
 	}
 	text, err := json.MarshalIndent(content, "", "  ")
 	s.Text = string(text) + "\n"

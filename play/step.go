@@ -91,7 +91,7 @@ func (e *Engine) step(protocol, text string, at int, do string) (Steps, error) {
 		}
 		names = append(names, p.Name)
 	}
-	return Steps{}, fmt.Errorf("protocol %.40q has no step mode; choose %s", protocol, strings.Join(names, " or "))
+	return Steps{}, fmt.Errorf("protocol %.40q does not support step mode; choose %s", protocol, strings.Join(names, " or "))
 }
 
 // StepThrough executes a trace and returns its state at step number at. An at of 0 selects the
@@ -104,7 +104,7 @@ func StepThrough(p trace.Protocol, text string, at int, do string) (Steps, error
 		return Steps{}, err
 	}
 	if len(script.Steps) == 0 {
-		return Steps{}, errors.New("the trace has no commands; type first: cluster n=3")
+		return Steps{}, errors.New("the trace contains no commands; start with a command such as: cluster n=3")
 	}
 	if at == 0 {
 		at = afterLogs(script)

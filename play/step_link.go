@@ -39,7 +39,7 @@ func (e *Engine) stepsOf(link string) (s Steps, err error) {
 	words, at := strings.SplitN(link, "/", 4), 0
 	if len(words) > 2 && words[2] != "" {
 		if at, err = strconv.Atoi(words[2]); err != nil {
-			return s, fmt.Errorf("%.40q is not the number of a moment, as in step/figure-7/12", words[2])
+			return s, fmt.Errorf("invalid step number %.40q; want an integer, as in step/figure-7/12", words[2])
 		}
 	}
 	if len(words) == 4 {
@@ -52,7 +52,7 @@ func (e *Engine) stepsOf(link string) (s Steps, err error) {
 		}
 		names = append(names, example.Name)
 	}
-	return s, fmt.Errorf("there is no example %.40q; choose one of %s", words[1], strings.Join(names, " "))
+	return s, fmt.Errorf("unknown example %.40q; choose one of %s", words[1], strings.Join(names, " "))
 }
 
 // StepsTo returns a step mode link to the end of a trace that violates one of the protocol's

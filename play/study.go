@@ -212,7 +212,7 @@ func (s *runningStudy) investigate(yield func(int) bool) {
 // link returns the link to an example run for one of the study's data points.
 func (s *runningStudy) link(a studyArguments) (string, error) {
 	if s.table == nil {
-		return "", errors.New("the engine no longer has this study; reload the page")
+		return "", errors.New("this study is no longer in the engine's cache; reload the page")
 	}
 	var e study.Example
 	var err error
@@ -239,8 +239,8 @@ func resultsOf(t *study.Table, complete bool) *studyResults {
 	r.Method = append([]string{t.Method()}, t.Checks()...)
 	r.Text = t.Numbers()
 	r.Files = []studyFile{
-		{"the numbers", t.FileName() + ".csv", string(t.CSV())},
-		{"each run", t.FileName() + "-runs.csv", string(t.RunsCSV())},
+		{"the results", t.FileName() + ".csv", string(t.CSV())},
+		{"the per-run data", t.FileName() + "-runs.csv", string(t.RunsCSV())},
 	}
 	for _, v := range r.Views {
 		r.Files = append(r.Files, studyFile{"the " + v.Name, t.FileName() + "-" + v.Name + ".csv", string(v.CSV())})

@@ -81,7 +81,7 @@ func replaceable(dir string) error {
 			ours = slices.Contains([]string{".", "course", "docs"}, top)
 		}
 		if err == nil && !ours {
-			return fmt.Errorf("%s: has a file that doesn't belong to the player: %s; choose a new or an empty folder", dir, name)
+			return fmt.Errorf("%s: contains a file that is not part of the player: %s; choose a new or empty directory", dir, name)
 		}
 		return err
 	})
@@ -89,7 +89,7 @@ func replaceable(dir string) error {
 		return err
 	}
 	if _, err := os.Stat(filepath.Join(dir, engineName)); err != nil {
-		return fmt.Errorf("%s: has other files; choose a new or an empty folder", dir)
+		return fmt.Errorf("%s: contains unrelated files; choose a new or empty directory", dir)
 	}
 	return nil
 }

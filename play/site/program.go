@@ -83,7 +83,7 @@ func runGo(ctx context.Context, dir string, arguments ...string) (output string,
 	out, err := c.Output()
 	switch {
 	case errors.Is(err, exec.ErrNotFound):
-		return "", errors.New("compiling the player for browsers needs the go command, which is not in the PATH; install it from https://go.dev/dl")
+		return "", errors.New("compiling the player to WebAssembly requires the go command, which was not found in PATH; install it from https://go.dev/dl")
 	case ctx.Err() != nil:
 		return "", ctx.Err()
 	case err != nil:

@@ -64,7 +64,7 @@ func local(next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		host, _, _ := strings.Cut(r.Host, ":")
 		if origin := r.Header.Get("Origin"); host != "127.0.0.1" && host != "localhost" || origin != "" && origin != "http://"+r.Host {
-			http.Error(w, "this page is only for this computer", http.StatusForbidden)
+			http.Error(w, "this page only accepts same-origin requests to localhost", http.StatusForbidden)
 			return
 		}
 		next.ServeHTTP(w, r)

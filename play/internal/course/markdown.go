@@ -148,7 +148,7 @@ func setOptions(button *ast.Link, options []string) error {
 	for _, option := range options {
 		m := playerOption.FindStringSubmatch(option)
 		if m == nil {
-			return fmt.Errorf("player: %q is unknown; want shows=PARTS, buttons=ACTIONS or span=70ms", option)
+			return fmt.Errorf("player: invalid option %q; want shows=PARTS, buttons=ACTIONS or span=70ms", option)
 		}
 		button.SetAttributeString("data-"+m[1], []byte(m[2]))
 		if m[1] == "span" {
