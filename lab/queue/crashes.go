@@ -100,7 +100,7 @@ func (d *driver) Downtimes() (bands []data.Band) {
 	for _, consumer := range d.consumers() {
 		for i, down := range d.crashes.down[workload.ClientID(consumer.Machine)] {
 			if down.exited {
-				label := fmt.Sprintf("C%d crashes by itself", consumer.Machine)
+				label := fmt.Sprintf("C%d exits", consumer.Machine)
 				bands = append(bands, data.Band{Start: down.start, End: consumer.Down[i].End, Label: label})
 			}
 		}

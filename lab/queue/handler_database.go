@@ -21,9 +21,9 @@ func (t *task) read(key string) (r row, found bool) {
 func (t *task) get(key string) string {
 	r, found := t.read(key)
 	if found {
-		t.logStep("read %s as %s%s", quoted(key), quoted(r.value), t.otherWriter(r.writer))
+		t.logStep("read %s = %s%s", quoted(key), quoted(r.value), t.otherWriter(r.writer))
 	} else {
-		t.logStep("found no %s in the database", quoted(key))
+		t.logStep("did not find %s in the database", quoted(key))
 	}
 	return r.value
 }
@@ -40,7 +40,7 @@ func (t *task) set(key, value string) {
 func (t *task) compareAndSet(key, old, value string) bool {
 	r, _ := t.read(key)
 	if r.value != old {
-		t.logStep("could not change %s from %s, because it was %s%s", quoted(key), quoted(old), quoted(r.value), t.otherWriter(r.writer))
+		t.logStep("failed to change %s from %s, because its value was %s%s", quoted(key), quoted(old), quoted(r.value), t.otherWriter(r.writer))
 		return false
 	}
 	t.write(key, value)
@@ -64,7 +64,7 @@ func (t *task) otherWriter(writer *origin) string {
 	if writer == nil || writer == t.message.origin {
 		return ""
 	}
-	return fmt.Sprintf(" (by a job of %q)", writer.body)
+	return fmt.Sprintf(" (by the job for %q)", writer.body)
 }
 
 // quoted quotes a user-supplied string for a timeline, truncating it if it is long.

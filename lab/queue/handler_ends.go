@@ -45,7 +45,7 @@ func (d *driver) recordRemoval(m mq.Movement) {
 	}
 	message := d.messageOf(m.Body)
 	life := message.life
-	life.Add(d.Now(), fmt.Sprintf("The queue %s gave up %q (%v).", m.Queue, message.text, m.Reason))
+	life.Add(d.Now(), fmt.Sprintf("Queue %s removed %q (reason: %v).", m.Queue, message.text, m.Reason))
 	life.MarkLast(effects.Removal)
 	life.Disturbed = true
 	isDeadLetter := false
@@ -61,7 +61,7 @@ func (d *driver) recordRemoval(m mq.Movement) {
 		life.Excused = true
 	case m.Reason != mq.ReasonDeliveryLimit, m.DeadLettered, isDeadLetter, message.poison, life.BadEnd != nil:
 	default:
-		const format = "the queue %s discarded %q at its delivery limit of %d, because no handler had acknowledged or rejected it in time"
+		const format = "queue %s discarded %q at its delivery limit of %d, because no handler acknowledged or rejected it in time"
 		life.BadEnd = &effects.BadEnd{At: d.Now(), Text: fmt.Sprintf(format, m.Queue, message.text, d.deliveryLimit(m.Queue))}
 	}
 }
@@ -98,7 +98,7 @@ func (t *task) halt(why string) {
 func (d *driver) markLoops() {
 	mark := func(m *handledMessage, format string, arguments ...any) {
 		if m.life.BadEnd == nil {
-			text := fmt.Sprintf("%q never came to an end. After %v, ", m.body, d.Now().Round(time.Second)) + fmt.Sprintf(format, arguments...)
+			text := fmt.Sprintf("%q never completed: after %v, ", m.body, d.Now().Round(time.Second)) + fmt.Sprintf(format, arguments...)
 			m.life.BadEnd = &effects.BadEnd{At: m.life.End(), Text: text}
 		}
 	}
@@ -106,18 +106,18 @@ func (d *driver) markLoops() {
 		m := d.handlers.messages[body]
 		for _, stored := range m.copies {
 			if stored.endedAt == 0 && stored.latest >= loopingAttempts {
-				mark(m, "the queue %s had delivered it %d times", stored.queue, stored.latest)
+				mark(m, "queue %s had delivered it %d times", stored.queue, stored.latest)
 			}
 		}
 		isOpen := len(m.copies) == 0 || m.copies[len(m.copies)-1].endedAt == 0
 		if isOpen && m.ancestors >= loopingAttempts*len(d.topology.Queues) {
-			mark(m, "handlers had published it %d times", m.ancestors)
+			mark(m, "handlers had republished it %d times", m.ancestors)
 		}
 	}
 	for _, w := range d.handlers.workers {
 		for _, t := range w.tasks {
 			if !w.crashed && t.calls >= loopingCalls && t.leases && !t.released && t.leaseEnds < d.Now() {
-				mark(t.message, "its handler had made %d calls, and had lost the lease", t.calls)
+				mark(t.message, "its handler had made %d calls and its lease had expired", t.calls)
 			}
 		}
 	}

@@ -60,11 +60,11 @@ func (t *task) validatePublish(queue, text string) error {
 	}
 	switch {
 	case !declared:
-		return fmt.Errorf("the queue %.80q is not declared; %s", queue, names.Suggest(queue, sortedKeys(d.topology.Queues)))
+		return fmt.Errorf("queue %.80q is not declared; %s", queue, names.Suggest(queue, sortedKeys(d.topology.Queues)))
 	case options.TTL == 0 && !slices.ContainsFunc(d.Roles, consumes):
-		return fmt.Errorf("the queue %q has no consumer; add one", queue)
+		return fmt.Errorf("queue %q has no consumer; add a consumer for it", queue)
 	case len(text) > maxTextBytes:
-		return fmt.Errorf("the text has %d bytes; want at most %d", len(text), maxTextBytes)
+		return fmt.Errorf("the message is %d bytes long; want at most %d", len(text), maxTextBytes)
 	}
 	return nil
 }
@@ -72,7 +72,7 @@ func (t *task) validatePublish(queue, text string) error {
 // publish publishes a new message and blocks until the queue confirms it.
 func (t *task) publish(queue, text string) {
 	if t.message.descendants >= maxDescendants {
-		t.halt(fmt.Sprintf("%q never came to an end. It has led to %d other messages, which is the limit", t.message.body, maxDescendants))
+		t.halt(fmt.Sprintf("%q never completed: it reached the limit of %d follow-up messages", t.message.body, maxDescendants))
 	}
 	p := &t.publishes
 	p.waiting = append(p.waiting, t)

@@ -52,7 +52,7 @@ const maxCalls = 10_000
 
 // errOutsideHandler is the panic value for invalid use of a Job. It is also used internally to
 // unwind the handler of a crashed machine, but that panic is recovered before the user sees it.
-var errOutsideHandler = errors.New("a Job was used in another goroutine, or after its handler had ended; call its methods in the handler itself, without go")
+var errOutsideHandler = errors.New("a Job was used from another goroutine or after its handler returned; call its methods directly from the handler")
 
 func (t *task) begin() {
 	t.began = t.driver.Now()
@@ -118,7 +118,7 @@ func (t *task) call(do func()) {
 	t.active = false
 	t.calls++
 	if t.calls > maxCalls {
-		t.halt(fmt.Sprintf("%q never came to an end. Its handler has made %d calls for one job, which is the limit", t.message.body, maxCalls))
+		t.halt(fmt.Sprintf("%q never completed: its handler exceeded the limit of %d calls per job", t.message.body, maxCalls))
 	}
 	do()
 	t.pass(t.driver.handlers.callingSite())
@@ -144,7 +144,7 @@ func (t *task) sleep(d time.Duration) {
 func (t *task) logStep(format string, arguments ...any) {
 	subject := fmt.Sprintf("C%d", t.number)
 	if t.delivery.Attempt < t.message.copyOf(t.Queue, t.delivery).latest {
-		subject += fmt.Sprintf(", still in attempt %d,", t.delivery.Attempt)
+		subject += fmt.Sprintf(", still handling attempt %d,", t.delivery.Attempt)
 	}
 	t.message.life.Add(t.driver.Now(), fmt.Sprintf("%s %s.", subject, fmt.Sprintf(format, arguments...)))
 }
@@ -159,7 +159,7 @@ func (t *task) applyEffect(name, withKey string) {
 	}
 	life.Effects[name] = append(life.Effects[name], t.driver.Now())
 	t.acted = true
-	t.logStep("had the effect %q%s%s", name, withKey, again)
+	t.logStep("performed the effect %q%s%s", name, withKey, again)
 	life.MarkLast(effects.Effect)
 	t.env.Note(fmt.Sprintf("effect %q for %q%s", name, t.message.text, again))
 }
@@ -179,7 +179,7 @@ func (t *task) applyEffectOnce(name, key string) (first bool) {
 	t.message.life.AddKey(use)
 	if user != nil {
 		t.message.life.SawOthers = t.message.life.SawOthers || user != t.message.origin
-		t.logStep("skipped the effect %q, because the key %s was already used%s", name, quoted(key), t.otherWriter(user))
+		t.logStep("skipped the effect %q, because the key %s had already been used%s", name, quoted(key), t.otherWriter(user))
 		return false
 	}
 	t.driver.handlers.usedKeys[named] = t.message.origin
@@ -204,29 +204,29 @@ func (t *task) settle(how mq.Settlement, timeout time.Duration) error {
 	t.wait(t.due) // the result is already available if the consumer knows that the lease has expired
 	switch {
 	case t.answer != nil && !errors.Is(t.answer, mq.ErrLeaseExpired) && !errors.Is(t.answer, mq.ErrSettled):
-		t.logStep("got an error from the queue: %v", t.answer)
+		t.logStep("received an error from the queue: %v", t.answer)
 	case t.answer != nil && how == mq.Extending:
-		t.logStep("was too late to ask for more time, because %s", whyTooLate(t.answer))
+		t.logStep("could not extend the lease: %s", whyTooLate(t.answer))
 	case t.answer != nil && how == mq.Rejecting:
-		t.logStep("was too late to reject it, because %s", whyTooLate(t.answer))
+		t.logStep("sent its rejection too late: %s", whyTooLate(t.answer))
 	case t.answer != nil:
-		t.logStep("was too late to acknowledge it, because %s", whyTooLate(t.answer))
+		t.logStep("sent its acknowledgement too late: %s", whyTooLate(t.answer))
 	case how == mq.Extending:
 		t.leaseEnds = t.driver.Now() + timeout
-		t.logStep("set the lease to end in %v", timeout)
+		t.logStep("extended the lease to expire in %v", timeout)
 	case how == mq.Rejecting:
-		t.logStep("rejected it")
+		t.logStep("rejected the message")
 	default:
-		t.logStep("acknowledged it")
+		t.logStep("acknowledged the message")
 	}
 	return t.answer
 }
 
 func whyTooLate(answer error) string {
 	if errors.Is(answer, mq.ErrSettled) {
-		return "the message was already gone"
+		return "the message had already been removed"
 	}
-	return "the lease had ended"
+	return "the lease had expired"
 }
 
 // finish cleans up a task after its handler has returned.
@@ -236,7 +236,7 @@ func (t *task) finish() {
 		return
 	}
 	if t.leases {
-		t.logStep("returned from its handler without an acknowledgement")
+		t.logStep("returned from its handler without acknowledging the message")
 	}
 	t.consumer.Forget(t.delivery.Lease)
 }
@@ -249,12 +249,12 @@ func (t *task) recordCrash() {
 	where := t.where()
 	switch {
 	case !t.leases:
-		t.logStep("crashed %s. The queue delivers at most once", where)
+		t.logStep("crashed %s. The queue is at-most-once, so it will not redeliver the message", where)
 		t.driver.handlers.lost = append(t.driver.handlers.lost, mqjudge.Work{Queue: t.Queue, Value: string(t.delivery.Body)})
 	case !t.released:
-		t.logStep("crashed %s, and had not acknowledged", where)
+		t.logStep("crashed %s, before acknowledging the message", where)
 	case t.settling:
-		t.logStep("crashed %s, while its acknowledgement or rejection was under way", where)
+		t.logStep("crashed %s, while its acknowledgement or rejection was in flight", where)
 	default:
 		t.logStep("crashed %s", where)
 	}
@@ -277,7 +277,7 @@ func (t *task) markStruck() {
 
 func (t *task) where() string {
 	if t.place == nil {
-		return "before its handler began"
+		return "before its handler started"
 	}
 	return t.place.String()
 }

@@ -205,9 +205,9 @@ func (r *receiver) logDelivery(d mq.Delivery) {
 	case d.Attempt > 1:
 		sentence = fmt.Sprintf("%s, and %s (attempt %d)", r.whyRedelivered(d), sentence, d.Attempt)
 	case stored.isDeadLetter:
-		sentence += ", as a dead letter"
+		sentence += " as a dead letter"
 	case m.publishesTo(r.Queue) > 1:
-		sentence = "The producer had sent it again, and " + sentence
+		sentence = "The producer resent the message, and " + sentence
 	}
 	if r.handler == nil {
 		sentence += ". This consumer has no handler"
@@ -234,9 +234,9 @@ func (r *receiver) recordArrival(d mq.Delivery) {
 func (r *receiver) whyRedelivered(d mq.Delivery) string {
 	previous := mq.Lease{Message: d.Message, Attempt: d.Attempt - 1}
 	if number, ok := r.driver.handlers.returned[queueLease{r.Queue, previous}]; ok {
-		return fmt.Sprintf("C%d had returned it", number)
+		return fmt.Sprintf("C%d returned the message", number)
 	}
-	return "The lease had ended"
+	return "The lease expired"
 }
 
 // completeJournal returns the journal, after adding entries for confirmed messages that never
@@ -248,9 +248,9 @@ func (d *driver) completeJournal() effects.Journal {
 	for _, t := range d.messages.Messages {
 		if d.drained && t.Confirmed > 0 && t.Deliveries == 0 && t.Removed == 0 {
 			m := d.messageOf(t.Value)
-			sentence := fmt.Sprintf("The queue %s was empty, and no consumer had received %q.", t.Queue, m.text)
+			sentence := fmt.Sprintf("Queue %s was empty, but no consumer had received %q.", t.Queue, m.text)
 			if d.topology.Queues[t.Queue].Contract == mq.AtMostOnce {
-				sentence += " The queue delivers at most once."
+				sentence += " The queue is at-most-once."
 			}
 			m.life.Add(d.drainedAt, sentence)
 			m.life.Disturbed = true

@@ -123,7 +123,7 @@ func (j *Job) settle(how mq.Settlement, timeout time.Duration) (err error) {
 // unit, such as 50.
 func checkDuration(method string, d time.Duration) {
 	if d < time.Microsecond || d > time.Hour {
-		panic(fmt.Errorf("job.%s: the time is %v; want 1µs to 1h, such as 50*time.Millisecond", method, d))
+		panic(fmt.Errorf("job.%s: invalid duration %v; want 1µs to 1h, such as 50*time.Millisecond", method, d))
 	}
 }
 

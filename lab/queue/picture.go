@@ -120,7 +120,7 @@ func destination(c mq.Command) (box string, bodies [][]byte) {
 // addClient adds a client and its link to the diagram, inferring the client's role from command c.
 func (n *narrator) addClient(number int, c mq.Command) {
 	name := clientBox(number)
-	box := picture.Box{Title: "Consumer " + name, Shape: picture.Process, Column: consumerColumn, Empty: "waits"}
+	box := picture.Box{Title: "Consumer " + name, Shape: picture.Process, Column: consumerColumn, Empty: "waiting"}
 	var link picture.Link
 	switch c := c.(type) {
 	case mq.Publish, mq.Append:
@@ -196,9 +196,9 @@ func (n *narrator) Look(id node.ID, h node.Handler) {
 			n.leader, n.term = id, term
 			n.showServers()
 			if !first {
-				n.board.Say(picture.Via("", "", sim.Name(id)).Says("%s is the new leader, and the clients turn to it.", sim.Name(id)))
+				n.board.Say(picture.Via("", "", sim.Name(id)).Says("%s is the new leader, and the clients switch to it.", sim.Name(id)))
 			} else {
-				n.board.Say(picture.Via("", "", sim.Name(id)).Says("%s is the leader, so the queue is ready for messages.", sim.Name(id)))
+				n.board.Say(picture.Via("", "", sim.Name(id)).Says("%s is elected leader, so the queue can now accept messages.", sim.Name(id)))
 			}
 		}
 	}
@@ -222,7 +222,7 @@ func (n *narrator) Look(id node.ID, h node.Handler) {
 		message := label([]byte(w.Value))
 		n.release(w.Machine, message)
 		if n.record.Made[w.Value].Poison {
-			n.board.Say(picture.Via("", message, clientBox(w.Machine)).Says("%s fails to process %s, which is poisoned.", clientBox(w.Machine), message))
+			n.board.Say(picture.Via("", message, clientBox(w.Machine)).Says("%s fails to process the poison message %s.", clientBox(w.Machine), message))
 		} else {
 			n.board.Process(clientBox(w.Machine), w.Queue+" "+w.Group, message)
 		}
@@ -280,9 +280,9 @@ func (n *narrator) sent(a *mqjudge.Asked) {
 		case !publishes:
 			n.board.Say(step.Says("%s sends %s to partition %d.", name, message, a.Command.(mq.Append).Partition))
 		case c.Exchange == "":
-			n.board.Say(step.Says("%s publishes %s to the queue “%s”.", name, message, c.Key))
+			n.board.Say(step.Says("%s publishes %s to queue “%s”.", name, message, c.Key))
 		default:
-			n.board.Say(step.Says("%s publishes %s to the exchange “%s”, with the routing key “%s”.", name, message, c.Exchange, c.Key))
+			n.board.Say(step.Says("%s publishes %s to exchange “%s” with routing key “%s”.", name, message, c.Exchange, c.Key))
 		}
 	}
 	if queue, _, leases := settlementOf(a.Command); leases != nil {
@@ -302,9 +302,9 @@ func (n *narrator) answered(a *mqjudge.Asked) {
 		message := label(body)
 		n.release(a.Machine, message)
 		if failed {
-			n.board.Say(picture.Via(picture.Dropped, message, from, name).As("refusal").Says("%s is refused, and %s learns that it is not stored.", message, name))
+			n.board.Say(picture.Via(picture.Dropped, message, from, name).As("rejected").Says("%s is rejected, and %s learns that it was not stored.", message, name))
 		} else {
-			n.board.Say(picture.Via("", message, from, name).As("confirm").Says("%s gets the confirmation for %s, and need not send it again.", name, message))
+			n.board.Say(picture.Via("", message, from, name).As("confirm").Says("%s receives the publisher confirm for %s, so it does not need to resend it.", name, message))
 		}
 	}
 	switch c := a.Command.(type) {
@@ -321,7 +321,7 @@ func (n *narrator) answered(a *mqjudge.Asked) {
 			if step := picture.Via(picture.Delivered, item.Message, queueBox(c.Queue), name); d.Redelivered() {
 				n.board.Say(step.Says("%s receives %s, marked as redelivered.", name, item.Message))
 			} else {
-				n.board.Say(step.Says("%s receives %s and begins to work on it.", name, item.Message))
+				n.board.Say(step.Says("%s receives %s and starts processing it.", name, item.Message))
 			}
 		}
 	case mq.Fetch:
@@ -331,12 +331,12 @@ func (n *narrator) answered(a *mqjudge.Asked) {
 			if n.groups[a.Machine] != "" {
 				n.hold(a.Machine, picture.Item{Message: message, Place: int64(r.Offset), Note: fmt.Sprint("offset ", r.Offset)})
 			}
-			n.board.Say(picture.Via(picture.Delivered, message, partitionBox(c.Log, c.Partition), name).Says("%s reads %s at offset %d, and the log keeps it.", name, message, r.Offset))
+			n.board.Say(picture.Via(picture.Delivered, message, partitionBox(c.Log, c.Partition), name).Says("%s reads %s at offset %d. The record stays in the log.", name, message, r.Offset))
 		}
 	case mq.Commit:
 		if failed {
 			n.showItems(a.Machine, nil)
-			n.board.Say(picture.Via(picture.Dropped, "", name, partitionBox(c.Log, c.Partition)).As("commit").Says("The log refuses the offset that %s wants to commit.", name))
+			n.board.Say(picture.Via(picture.Dropped, "", name, partitionBox(c.Log, c.Partition)).As("commit").Says("The log rejects %s's offset commit.", name))
 		}
 	}
 }

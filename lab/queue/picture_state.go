@@ -223,9 +223,9 @@ func (n *narrator) narrateCommand(c mq.Command, answer []byte) {
 		switch step := picture.Via(picture.Dropped, message, name, queueBox(queue)).As("too late"); {
 		case message == "":
 		case len(leases) == 1:
-			n.board.Say(step.Says("Queue “%s” refuses the answer of %s for %s, because that lease is over.", queue, name, message))
+			n.board.Say(step.Says("Queue “%s” rejects %s's request to settle %s, because the lease has already ended.", queue, name, message))
 		default:
-			n.board.Say(step.Says("Queue “%s” refuses the answer of %s for %d messages, because one of the leases is over.", queue, name, len(leases)))
+			n.board.Say(step.Says("Queue “%s” rejects %s's request to settle %d messages, because one of the leases has already ended.", queue, name, len(leases)))
 		}
 	}
 	switch c := c.(type) {
@@ -236,18 +236,18 @@ func (n *narrator) narrateCommand(c mq.Command, answer []byte) {
 			switch message := label(body); {
 			case err != nil || n.order(cmp.Or(c.Exchange, c.Key)) < 0:
 			case published.Duplicate:
-				n.board.Say(picture.Via("", message, to).Says("The producer's number shows that %s is a repetition, so it is not stored again.", message))
+				n.board.Say(picture.Via("", message, to).Says("The producer's sequence number shows that %s is a duplicate, so it is not stored again.", message))
 			case published.Copies == 0:
 				n.board.Say(picture.Via(picture.Lost, message, to).Says("No binding matches “%s”, so the exchange drops %s.", c.Key, message))
 			}
 		}
 	case mq.Bind:
 		if d, _ := c.Result(answer); d.Created && n.order(c.Exchange) >= 0 {
-			n.board.Say(picture.Via("", "", exchangeBox(c.Exchange), queueBox(c.Queue)).Says("A new binding leads from the exchange “%s” to “%s”.", c.Exchange, c.Queue))
+			n.board.Say(picture.Via("", "", exchangeBox(c.Exchange), queueBox(c.Queue)).Says("Exchange “%s” now has a new binding to “%s”.", c.Exchange, c.Queue))
 		}
 	case mq.Unbind:
 		if !isRejected(answer) && n.order(c.Exchange) >= 0 {
-			n.board.Say(picture.Via("", "", exchangeBox(c.Exchange)).Says("A binding from the exchange “%s” to “%s” is removed.", c.Exchange, c.Queue))
+			n.board.Say(picture.Via("", "", exchangeBox(c.Exchange)).Says("A binding from exchange “%s” to “%s” is removed.", c.Exchange, c.Queue))
 		}
 	}
 }
@@ -285,7 +285,7 @@ func (n *narrator) ended(accepted []mq.Command, queue string, m mqview.Message, 
 		n.board.Say(step.As("reject").Says("%s rejects %s.", holder, message))
 	default:
 		if m.Leased && (stays || m.Deadline <= n.state.Now) {
-			n.board.Say(picture.Via(picture.Expired, message, box).Says("The lease of %s runs out, so “%s” takes %s back.", holder, queue, message))
+			n.board.Say(picture.Via(picture.Expired, message, box).Says("%s's lease expires, so “%s” takes %s back.", holder, queue, message))
 		}
 	}
 	isItsDeadLetter := func(dead mqview.Message) bool { return dead.DiedIn == queue && dead.DiedAt == m.Place }
@@ -295,7 +295,7 @@ func (n *narrator) ended(accepted []mq.Command, queue string, m mqview.Message, 
 	}
 	n.board.Show(itemID(queue, m.Place))
 	if taken && !m.Leased {
-		n.board.Say(picture.Via("", message, box).Says("Queue “%s” deletes %s, and waits for no acknowledgement.", queue, message))
+		n.board.Say(picture.Via("", message, box).Says("Queue “%s” deletes %s on delivery, without waiting for an acknowledgement.", queue, message))
 	} else {
 		n.board.Say(picture.Via(picture.Lost, message, box).Says("Queue “%s” discards %s.", queue, message))
 	}
@@ -308,7 +308,7 @@ func (n *narrator) stored(c mq.Command, queue string, m mqview.Message) {
 	switch p, _ := c.(mq.Publish); {
 	case m.DiedIn != "":
 		n.board.Show(itemID(m.DiedIn, m.DiedAt))
-		n.board.Say(picture.Via(picture.DeadLettered, message, queueBox(m.DiedIn), box).Says("Queue “%s” gives up %s (%s), and moves it to “%s” as a dead letter.", m.DiedIn, message, m.Reason, queue))
+		n.board.Say(picture.Via(picture.DeadLettered, message, queueBox(m.DiedIn), box).Says("Queue “%s” dead-letters %s (%s), moving it to “%s”.", m.DiedIn, message, m.Reason, queue))
 	case p.Exchange != "":
 		n.board.Say(picture.Via(picture.Stored, message, exchangeBox(p.Exchange), box).Says("A binding matches “%s”, so “%s” stores %s.", p.Key, queue, message))
 	default:
@@ -337,9 +337,9 @@ func (n *narrator) leased(queue string, m, old mqview.Message) {
 	}
 	switch step := picture.Via("", message, queueBox(queue)); {
 	case !same:
-		n.board.Say(step.Says("Queue “%s” leases %s to %s for %v, and hides it from other consumers.", queue, message, n.holderName(m.Holder), seconds(m.Deadline-m.Since)))
+		n.board.Say(step.Says("Queue “%s” leases %s to %s for %v, hiding it from other consumers.", queue, message, n.holderName(m.Holder), seconds(m.Deadline-m.Since)))
 	case old.Deadline != m.Deadline:
-		n.board.Say(step.Says("%s changes its lease of %s to end in %v.", n.holderName(m.Holder), message, seconds(m.Deadline-n.state.Now)))
+		n.board.Say(step.Says("%s renews its lease on %s, which now expires in %v.", n.holderName(m.Holder), message, seconds(m.Deadline-n.state.Now)))
 	}
 }
 
@@ -370,12 +370,12 @@ func (n *narrator) logChanged(old, l mqview.Log) {
 			box := partitionBox(l.Name, uint32(i))
 			parts = append(parts, picture.Mark{Box: box, Place: int64(g.Committed[i]), Label: g.Name})
 			if owner != 0 {
-				parts, shares = append(parts, picture.Link{From: box, To: clientBox(int(owner))}), append(shares, fmt.Sprintf("%s reads %d", clientBox(int(owner)), i))
+				parts, shares = append(parts, picture.Link{From: box, To: clientBox(int(owner))}), append(shares, fmt.Sprintf("%s reads partition %d", clientBox(int(owner)), i))
 			}
 		}
 		n.board.Show("group "+l.Name+" "+g.Name, parts...)
 		if was.Generation != g.Generation {
-			n.board.Say(picture.Step{}.Says("The partitions of “%s” are assigned again: %s.", g.Name, cmp.Or(strings.Join(shares, ", "), "it has no members")))
+			n.board.Say(picture.Step{}.Says("Group “%s” rebalances: %s.", g.Name, cmp.Or(strings.Join(shares, ", "), "it has no members")))
 		}
 		for i, offset := range g.Committed {
 			p, member := l.Partitions[i], clientBox(int(g.Owners[i]))

@@ -289,11 +289,11 @@ func (c *playgroundConsumer) Receive(from node.ID, m node.Message) {
 			c.queues[c.number] = values[0]
 		}
 		c.consume()
-		c.env.Note(step.Says("%s begins to consume from “%s”.", name, c.queues[c.number]))
+		c.env.Note(step.Says("%s starts consuming from “%s”.", name, c.queues[c.number]))
 	case c.consumer == nil:
 	case verb == loseVerb:
 		c.next[c.number] = verb
-		c.env.Note(step.Says("The next acknowledgement of %s will be lost.", name))
+		c.env.Note(step.Says("%s's next acknowledgement will be lost.", name))
 	case verb == rejectVerb:
 		c.next[c.number] = verb
 		c.env.Note(step.Says("%s will reject its next message.", name))
@@ -324,7 +324,7 @@ func (c *playgroundConsumer) finish() {
 	}
 	c.record.Work = append(c.record.Work, mqjudge.Work{Machine: c.number, Queue: queue, Value: value, Began: c.began, Ended: c.Now()})
 	if instead == loseVerb {
-		c.env.Note(picture.Via(picture.Dropped, value, name, queueBox(queue)).As("ack").Says("The acknowledgement of %s is lost, so “%s” doesn't know that the work is done.", value, queue))
+		c.env.Note(picture.Via(picture.Dropped, value, name, queueBox(queue)).As("ack").Says("The acknowledgement for %s is lost, so “%s” doesn't know that the message was processed.", value, queue))
 		c.consumer.Forget(c.job.Lease)
 		return
 	}

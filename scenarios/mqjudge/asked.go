@@ -15,7 +15,7 @@ import (
 func (ck checker) intendedCommands() {
 	for _, a := range ck.Transcript.Asked {
 		if a.Meant != "" && a.Meant != reference.Text(a.Command) {
-			ck.reportViolation(otherCommand, "C%d was asked for %s at %v, but sent %s", a.Machine, a.Meant, a.Called, reference.Text(a.Command))
+			ck.reportViolation(otherCommand, "C%d intended to send %s at %v, but sent %s", a.Machine, a.Meant, a.Called, reference.Text(a.Command))
 			return
 		}
 		plan, made := ck.Plans[a.Machine]
@@ -23,7 +23,7 @@ func (ck checker) intendedCommands() {
 			continue
 		}
 		if got := planOf(a.Command, plan); !reflect.DeepEqual(got, plan) {
-			ck.reportViolation(otherCommand, "C%d is configured for %s, but sent %s at %v", a.Machine, reference.Text(plan), reference.Text(a.Command), a.Called)
+			ck.reportViolation(otherCommand, "C%d is configured to send %s, but sent %s at %v", a.Machine, reference.Text(plan), reference.Text(a.Command), a.Called)
 			return
 		}
 	}
@@ -96,13 +96,13 @@ func (ck checker) sentAsGiven() {
 			end, sent := stored[value]
 			switch before := last[a.Machine]; {
 			case !given || making.Machine != a.Machine:
-				ck.reportViolation(sentContentRule, "C%d sent %q at %v, but its owner had not published that", a.Machine, value, a.Called)
+				ck.reportViolation(sentContentRule, "C%d sent %q at %v, but the application never published that message", a.Machine, value, a.Called)
 				return
 			case sent && end != 0 && end < a.Call:
-				ck.reportViolation(sentContentRule, "C%d sent %s again at %v, although it knew that the message was stored", a.Machine, value, a.Called)
+				ck.reportViolation(sentContentRule, "C%d resent %s at %v, although the message had already been confirmed", a.Machine, value, a.Called)
 				return
 			case !sent && making.At < before.At:
-				ck.reportViolation(sentContentRule, "C%d sent its message %d before the older %s, at %v", a.Machine, before.Number, value, a.Called)
+				ck.reportViolation(sentContentRule, "C%d sent its message %d before the older message %s, which it sent at %v", a.Machine, before.Number, value, a.Called)
 				return
 			}
 			if !sent {
@@ -128,7 +128,7 @@ func (ck checker) polling() {
 			continue
 		}
 		if since, any := empty[a.Session]; any && a.Called > since+2*maxPoll {
-			ck.reportViolation(latePoll, "C%d was told at %v that queue %s is empty, and asked again at %v; it should ask within %v", a.Machine, since, c.Queue, a.Called, maxPoll)
+			ck.reportViolation(latePoll, "C%d received an empty response at %v from queue %s, but did not poll again until %v; its maximum polling interval is %v", a.Machine, since, c.Queue, a.Called, maxPoll)
 			return
 		}
 		delete(empty, a.Session)

@@ -82,7 +82,7 @@ func (ck checker) batches() {
 			want = i + 1
 		}
 		if err != nil || len(answers) != want && (fenced || len(a.Answer) < mq.MaxBatchAnswer) {
-			ck.reportViolation(batchRule, "C%d sent a batch at %v and got %d answers instead of %d", a.Machine, a.Called, len(answers), want)
+			ck.reportViolation(batchRule, "C%d sent a batch at %v and received %d responses instead of %d", a.Machine, a.Called, len(answers), want)
 		}
 	}
 }

@@ -157,7 +157,7 @@ func (ev *Evidence) closeChannels() {
 func (ck checker) pushing() {
 	for _, c := range ck.Transcript.channels {
 		if a := c.withheld; a != nil {
-			ck.reportViolation(withheldMessage, "C%d had room for a message of queue %s, but got it only with its heartbeat of %v",
+			ck.reportViolation(withheldMessage, "C%d had credit for a message from queue %s, but received it only in response to its heartbeat at %v",
 				a.Machine, a.Command.(mq.Receive).Queue, a.Called)
 			return
 		}

@@ -33,7 +33,7 @@ func (ck checker) orderedSettlements() {
 		again := told
 		again.Lease.Attempt = 0
 		if !said[told] && !done[again] {
-			ck.reportViolation(settlementRule, "C%d told queue %s at %v that it is %s message %d, attempt %d, but its owner had not said that",
+			ck.reportViolation(settlementRule, "C%d sent queue %s a request at %v %s message %d (attempt %d), but the application had not requested this",
 				s.machine, s.queue, s.called, settlementWord(s.how), s.lease.Message, s.lease.Attempt)
 			return
 		}
@@ -50,7 +50,7 @@ func settlementWord(how mq.Settlement) string {
 	case mq.Rejecting:
 		return "rejecting"
 	}
-	return "extending its lease of"
+	return "extending the lease on"
 }
 
 // prefetch checks that a consumer never passes more messages to the application than its prefetch
@@ -74,7 +74,7 @@ func (ck checker) prefetch() {
 		for _, c := range list {
 			held += c.by
 			if held > ck.Holds[machine] {
-				ck.reportViolation(prefetch, "C%d received %s from queue %s at %v while it had %d others, but may only have %d in all", machine, c.Value, c.Queue, c.at, held-1, ck.Holds[machine])
+				ck.reportViolation(prefetch, "C%d received %s from queue %s at %v while holding %d other messages, but its prefetch limit is %d", machine, c.Value, c.Queue, c.at, held-1, ck.Holds[machine])
 				break
 			}
 		}
@@ -115,7 +115,7 @@ func (ck checker) readers() {
 				continue
 			}
 			if c.Offset > next[r] && c.Offset > f.Start {
-				ck.reportViolation("poll-skip", "C%d should read %s from offset %d on, but asked for %d at %v and skipped records", a.Machine, partitionKey(c.Log, c.Partition), next[r], c.Offset, a.Called)
+				ck.reportViolation("poll-skip", "C%d skipped records in %s: it should have read from offset %d, but requested offset %d at %v", a.Machine, partitionKey(c.Log, c.Partition), next[r], c.Offset, a.Called)
 				return
 			}
 			next[r] = c.Offset + uint64(len(f.Records))

@@ -38,20 +38,20 @@ func (ck checker) counts() {
 		}{
 			{"published", q.Published, ck.published(queue)},
 			{"delivered", q.Delivered, ck.delivered(queue, 1)},
-			{"delivered again", q.Redelivered, ck.delivered(queue, 2)},
+			{"redelivered", q.Redelivered, ck.delivered(queue, 2)},
 			{"acknowledged", q.Acknowledged, ck.said(queue, mq.Acknowledging)},
 			{"returned", q.Returned, ck.said(queue, mq.Returning)},
 			{"rejected", q.Rejected, ck.said(queue, mq.Rejecting)},
 			{"purged", q.Purged, ck.purged(queue)},
 		} {
 			if c.told < c.seen.lower || c.told > c.seen.upper {
-				ck.reportViolation(statisticsAdd, "queue %s reports that %d messages were %s, but clients saw %d to %d",
+				ck.reportViolation(statisticsAdd, "queue %s reports that %d messages were %s, but clients observed between %d and %d",
 					queue, c.told, c.name, c.seen.lower, c.seen.upper)
 			}
 		}
 		ended := q.Acknowledged + q.Returned + q.Rejected + q.LeasesExpired
 		if q.Options.Contract != mq.AtMostOnce && q.Delivered != ended+q.Leased {
-			ck.reportViolation(statisticsAdd, "queue %s reports %d leases, of which %d have ended", queue, q.Delivered, ended)
+			ck.reportViolation(statisticsAdd, "queue %s reports %d leases granted and %d ended, which does not match its number of active leases", queue, q.Delivered, ended)
 		}
 		target := q.Options.DeadLetters
 		if q.Options.DeadLetterExchange != "" {
@@ -61,7 +61,7 @@ func (ck checker) counts() {
 			target = ck.Topology.Queues[queue].DeadLetters
 		}
 		if target == "" && q.DeadLettered > 0 || target != "" && q.Discarded > 0 {
-			ck.reportViolation(deadLetters, "queue %s sent %d dead letters to queue %q, and discarded %d", queue, q.DeadLettered, target, q.Discarded)
+			ck.reportViolation(deadLetters, "queue %s reports %d dead letters (its dead-letter queue is %q) and %d discarded messages, which contradicts its configuration", queue, q.DeadLettered, target, q.Discarded)
 		}
 	}
 }

@@ -24,17 +24,17 @@ func (ck checker) deadLettersOnce() {
 		}
 		origin, name := queueMessage{d.origin, d.number}, queueMessage{d.queue, d.lease.Message}
 		if earlier, any := died[origin]; any && earlier != name {
-			ck.reportViolation(deadLetters, "message %d of queue %s (%s) became a dead letter twice", origin.number, origin.queue, d.value)
+			ck.reportViolation(deadLetters, "message %d in queue %s (%s) was dead-lettered twice", origin.number, origin.queue, d.value)
 		}
 		died[origin] = name
 		if s, any := granted[origin]; any {
-			ck.reportViolation(deadLetters, "message %d of queue %s (%s) became a dead letter, although C%d had acknowledged it", origin.number, origin.queue, d.value, s.machine)
+			ck.reportViolation(deadLetters, "message %d in queue %s (%s) was dead-lettered, although C%d had acknowledged it", origin.number, origin.queue, d.value, s.machine)
 		}
 		if why := ck.deadLetterProblem(d, all[origin], said[origin]); why != "" {
-			ck.reportViolation(deadLetters, "message %d of queue %s (%s) died: %v after %d deliveries, %s", origin.number, origin.queue, d.value, d.reason, d.died, why)
+			ck.reportViolation(deadLetters, "message %d in queue %s (%s) was dead-lettered with reason \"%v\" after %d deliveries, %s", origin.number, origin.queue, d.value, d.reason, d.died, why)
 		}
 		if want := ck.Topology.Queues[d.origin].DeadLetters; want != d.queue {
-			ck.reportViolation(deadLetters, "a dead letter of queue %s went to %s instead of %q", d.origin, d.queue, want)
+			ck.reportViolation(deadLetters, "a dead letter from queue %s was routed to %s instead of %q", d.origin, d.queue, want)
 		}
 	}
 }
@@ -45,18 +45,18 @@ func (ck checker) deadLetterProblem(dead delivery, alive []delivery, said []sett
 	o := ck.Topology.Queues[dead.origin]
 	switch {
 	case dead.reason == mq.ReasonTTL && ck.effectiveTTL(dead.origin, dead.value) == 0:
-		return "and the queue keeps its messages for ever"
+		return "but it had no TTL"
 	case dead.reason == mq.ReasonLength && (!limitsLength(o) || o.Overflow != mq.DropHead):
-		return "and the queue gives none up for its length"
+		return "but the queue does not drop messages when it is full"
 	case dead.reason == mq.ReasonDeliveryLimit && dead.died != limitOf(o):
-		return fmt.Sprintf("and the limit is %d", limitOf(o))
+		return fmt.Sprintf("but the delivery limit is %d", limitOf(o))
 	}
 	for _, d := range alive {
 		if d.lease.Attempt > dead.died {
-			return fmt.Sprintf("and it was delivered as attempt %d", d.lease.Attempt)
+			return fmt.Sprintf("but it was also delivered as attempt %d", d.lease.Attempt)
 		}
 		if ttl := ck.effectiveTTL(dead.origin, dead.value); dead.reason == mq.ReasonTTL && dead.publish < d.publish+ttl {
-			return fmt.Sprintf("and it was stored at %v, died at %v, and could live for %v", d.publish, dead.publish, ttl)
+			return fmt.Sprintf("but it was stored at %v and dead-lettered at %v, before its TTL of %v expired", d.publish, dead.publish, ttl)
 		}
 	}
 	if dead.reason != mq.ReasonRejected {
@@ -67,5 +67,5 @@ func (ck checker) deadLetterProblem(dead delivery, alive []delivery, said []sett
 			return ""
 		}
 	}
-	return "and no consumer had rejected it then"
+	return "but no consumer rejected that delivery"
 }

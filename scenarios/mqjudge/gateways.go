@@ -100,17 +100,17 @@ func (ck checker) gatewayLifetimes() {
 	}
 	for a := range ck.shared() {
 		if id, ok := a.opened(); ok && (id == 0 || ck.gateways[id].renewals[0].Call != a.Call) {
-			ck.reportViolation(gatewayRule, "C%d began a gateway at %v and got the ID %d, which is not new", a.Machine, a.Called, id)
+			ck.reportViolation(gatewayRule, "C%d opened a gateway at %v and received ID %d, which is not a new ID", a.Machine, a.Called, id)
 		}
 	}
 	for _, id := range slices.Sorted(maps.Keys(ck.gateways)) {
 		switch g := ck.gateways[id]; {
 		case g.ended.End == 0:
 		case g.ended.End < g.alive.Call:
-			ck.reportViolation(gatewayRule, "gateway %d had ended at %v, but the %T that C%d sent for it at %v was accepted",
+			ck.reportViolation(gatewayRule, "gateway %d had ended by %v, but the %T that C%d sent through it at %v was accepted",
 				id, g.ended.Ended, g.alive.Command, g.alive.Machine, g.alive.Called)
 		case !ck.ClocksFail && !slices.ContainsFunc(g.renewals, g.mayHaveLapsed):
-			ck.reportViolation(gatewayRule, "gateway %d had ended at %v, although its timeout had not passed", id, g.ended.Ended)
+			ck.reportViolation(gatewayRule, "gateway %d had ended by %v, before its timeout expired", id, g.ended.Ended)
 		}
 	}
 }

@@ -30,9 +30,9 @@ func (ck checker) groups() {
 			switch {
 			case s.queue != name.Log || s.outcome == linearizability.OutcomeFailed:
 			case first && n > attempts[linearizability.Message{Key: partitionKey(s.queue, s.partition), Value: s.value}]:
-				ck.reportViolation(duplicateRecord, "group %s commits offsets first, but processed %s %d times", name.Name, s.value, n)
+				ck.reportViolation(duplicateRecord, "group %s commits offsets before processing, but processed %s %d times", name.Name, s.value, n)
 			case !first && n == 0 && s.outcome == linearizability.OutcomeOK && ck.Drained && !ck.retains(s.queue):
-				ck.reportViolation(lostRecord, "group %s has committed offsets up to the end of log %s, but never processed %s, at offset %d",
+				ck.reportViolation(lostRecord, "group %s committed offsets up to the end of log %s, but never processed %s at offset %d",
 					name.Name, name.Log, s.value, s.offset)
 			}
 		}
@@ -71,13 +71,13 @@ func (ck checker) owners() {
 			for _, p := range joined.Partitions {
 				o := owner{group, joined.Generation, p.Partition}
 				if other, any := member[o]; any && other != c.Member {
-					ck.reportViolation(groupExclusion, "partition %d of log %s belongs to members %d and %d of group %s in generation %d",
+					ck.reportViolation(groupExclusion, "partition %d of log %s was assigned to both members %d and %d of group %s in generation %d",
 						p.Partition, c.Log, other, c.Member, c.Group, joined.Generation)
 				}
 				member[o] = c.Member
 				for _, before := range committed[owner{group, 0, p.Partition}] {
 					if before.end < a.Call && (!p.Committed || p.Offset < before.offset) {
-						ck.reportViolation(committedOffset, "group %s had committed offset %d of %s, but member %d was told %d",
+						ck.reportViolation(committedOffset, "group %s had committed offset %d in %s, but member %d was told to resume from offset %d",
 							c.Group, before.offset, partitionKey(c.Log, p.Partition), c.Member, p.Offset)
 					}
 				}
@@ -91,7 +91,7 @@ func (ck checker) owners() {
 			committed[o] = append(committed[o], progress{c.Offset, a.End})
 			for _, join := range newest[group] {
 				if join.end < a.Call && join.offset > c.Generation {
-					ck.reportViolation(groupExclusion, "group %s accepted a commit of generation %d after it had reached generation %d", c.Group, c.Generation, join.offset)
+					ck.reportViolation(groupExclusion, "group %s accepted a commit from generation %d after reaching generation %d", c.Group, c.Generation, join.offset)
 				}
 			}
 		}

@@ -135,11 +135,11 @@ func (ev *Evidence) Judge() Findings {
 		j.found.Undecided = true
 		if onlyDeadLettersDiffer(unsupported) {
 			rules = checksWithoutDeadLetters
-			j.note("Only leases, counts and order were checked, because the rules don't know where the DeadLetterExchange sends a message. " +
-				"A lost dead letter would go unnoticed. For all rules, use the option DeadLetters.")
+			j.note("Only leases, counts and ordering were checked, because the checker cannot follow messages through a DeadLetterExchange. " +
+				"A lost dead letter would go unnoticed. To enable all checks, use the DeadLetters option instead.")
 		} else {
 			rules = nil
-			j.note("Only the servers were checked, because the rules for queues don't know the option %s.", strings.Join(unsupported, " or "))
+			j.note("Only the servers were checked, because the queue checker does not support the %s option.", strings.Join(unsupported, " or "))
 		}
 	}
 	for _, check := range rules {

@@ -25,12 +25,12 @@ func (ck checker) deliveriesDiffer() {
 				leased = 0
 			}
 			if d.told != leased {
-				ck.reportViolation(leaseExclusion, "message %d of queue %s (%s) was leased to C%d for %v instead of %v",
+				ck.reportViolation(leaseExclusion, "message %d in queue %s (%s) was leased to C%d for %v instead of %v",
 					name.number, name.queue, d.value, d.machine, d.told, leased)
 			}
 			first := all[name][0]
 			if d.value != first.value || d.key != first.key || d.publish != first.publish {
-				ck.reportViolation(unexpectedMessage, "message %d of queue %s is %s with key %s, stored at %v, and was %s with key %s, stored at %v",
+				ck.reportViolation(unexpectedMessage, "message %d in queue %s changed between deliveries: it is %s with key %s, stored at %v, but was first delivered as %s with key %s, stored at %v",
 					name.number, name.queue, d.value, d.key, d.publish, first.value, first.key, first.publish)
 			}
 			want, known := keys[queueValue{d.origin, d.value}]
@@ -38,7 +38,7 @@ func (ck checker) deliveriesDiffer() {
 				want = []string{replaced}
 			}
 			if known && !ck.mayHaveDiedTwice(d) && !slices.Contains(want, d.key) {
-				ck.reportViolation(unexpectedMessage, "message %d of queue %s (%s) has key %s, but was published with %s", name.number, name.queue, d.value, d.key, want[0])
+				ck.reportViolation(unexpectedMessage, "message %d in queue %s (%s) has key %s, but was published with key %s", name.number, name.queue, d.value, d.key, want[0])
 			}
 		}
 	}
@@ -55,10 +55,10 @@ func (ck checker) leases() {
 			said := ck.settlementsOf(before)
 			switch {
 			case d.lease == before.lease:
-				ck.reportViolation(leaseExclusion, "message %d of queue %s (%s) was delivered twice as attempt %d, to C%d and C%d",
+				ck.reportViolation(leaseExclusion, "message %d in queue %s (%s) was delivered twice as attempt %d, to C%d and C%d",
 					name.number, name.queue, d.value, d.lease.Attempt, before.machine, d.machine)
 			case d.now < expiryOf(before, said).earliest && !mayBeReleased(said, before, d):
-				ck.reportViolation(leaseExclusion, "message %d of queue %s (%s) was leased to C%d from %v to %v, but at %v it was delivered to C%d",
+				ck.reportViolation(leaseExclusion, "message %d in queue %s (%s) was leased to C%d from %v to %v, but was redelivered at %v to C%d",
 					name.number, name.queue, d.value, before.machine, before.now, expiryOf(before, said).earliest, d.now, d.machine)
 			}
 		}
@@ -91,28 +91,28 @@ func (ck checker) settling() {
 		}
 		name := queueMessage{s.queue, s.lease.Message}
 		what := func() string {
-			return fmt.Sprintf("C%d's lease of message %d of queue %s, attempt %d", s.machine, name.number, name.queue, s.lease.Attempt)
+			return fmt.Sprintf("C%d's settlement of message %d in queue %s (attempt %d)", s.machine, name.number, name.queue, s.lease.Attempt)
 		}
 		switch {
 		case s.err == nil:
 			if d, found := firsts[name].after(s.lease.Attempt); found && d.end < s.call {
-				ck.reportViolation(settledTwice, "%s was accepted, although C%d had received attempt %d before", what(), d.machine, d.lease.Attempt)
+				ck.reportViolation(settledTwice, "%s was accepted, although C%d had already received attempt %d", what(), d.machine, d.lease.Attempt)
 			}
 			if s.how == mq.Returning || s.how == mq.Extending {
 				continue
 			}
 			if earlier, any := granted[name]; any {
-				ck.reportViolation(settledTwice, "%s was accepted after C%d had settled the message as attempt %d", what(), earlier.machine, earlier.lease.Attempt)
+				ck.reportViolation(settledTwice, "%s was accepted, although C%d had already settled the message in attempt %d", what(), earlier.machine, earlier.lease.Attempt)
 			}
 			granted[name] = s
 		case errors.Is(s.err, mq.ErrUnknownQueue) && ck.removes(s.queue, true, s.end):
 		case errors.Is(s.err, mq.ErrUnknownLease) || errors.Is(s.err, mq.ErrNotHolder) || errors.Is(s.err, mq.ErrUnknownQueue) ||
 			errors.Is(s.err, mq.ErrBadOption):
-			ck.reportViolation(settledTwice, "%s was rejected as unknown: %v", what(), s.err)
+			ck.reportViolation(settledTwice, "%s was rejected as invalid: %v", what(), s.err)
 		case errors.Is(s.err, mq.ErrSettled) && !ck.mayBeSettled(s, all[name], said[name]):
-			ck.reportViolation(settledTwice, "%s was rejected as already settled, but no client had settled it", what())
+			ck.reportViolation(settledTwice, "%s was rejected as a duplicate, but no client had settled the message", what())
 		case errors.Is(s.err, mq.ErrLeaseExpired) && ck.expiredEarly(s, all[name], ck.settlementsByLease()[queueLease{s.queue, s.lease}]):
-			ck.reportViolation(settledTwice, "%s was rejected as over at %v, but it had not ended", what(), s.ended)
+			ck.reportViolation(settledTwice, "%s was rejected as expired at %v, but the lease had not expired", what(), s.ended)
 		}
 	}
 }
@@ -192,11 +192,11 @@ func (ck checker) unknownReceives(queue string) bool {
 func (ck checker) limits() {
 	for _, d := range ck.deliveries {
 		if ttl := ck.effectiveTTL(d.queue, d.value); ttl > 0 && d.now >= d.publish+ttl {
-			ck.reportViolation(timeToLive, "message %d of queue %s (%s) was stored at %v and delivered at %v, but expires after %v",
+			ck.reportViolation(timeToLive, "message %d in queue %s (%s) was stored at %v and delivered at %v, although its TTL is %v",
 				d.lease.Message, d.queue, d.value, d.publish, d.now, ttl)
 		}
 		if limit := limitOf(ck.Topology.Queues[d.queue]); limit > 0 && d.lease.Attempt > limit {
-			ck.reportViolation(deliveryLimit, "message %d of queue %s (%s) was delivered as attempt %d, and the limit is %d",
+			ck.reportViolation(deliveryLimit, "message %d in queue %s (%s) was delivered as attempt %d, but the delivery limit is %d",
 				d.lease.Message, d.queue, d.value, d.lease.Attempt, limit)
 		}
 	}

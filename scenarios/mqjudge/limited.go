@@ -106,7 +106,7 @@ func (ck checker) lengths() {
 		for _, c := range list {
 			messages, bytes = messages+c.messages, bytes+c.bytes
 			if o.MaxLength > 0 && uint64(messages) > o.MaxLength || o.MaxBytes > 0 && uint64(bytes) > o.MaxBytes {
-				ck.reportViolation(lengthLimit, "queue %s had %d messages with %d bytes; it may have %s", queue, messages, bytes, lengthText(o))
+				ck.reportViolation(lengthLimit, "queue %s held %d messages totalling %d bytes, but its limit is %s", queue, messages, bytes, lengthText(o))
 				break
 			}
 		}

@@ -47,7 +47,7 @@ func (ck checker) leasedQueues() {
 			timeout = searchTimeout
 		}
 		if decided := ck.decide(model, ck.queueHistory(queue, unsupported), timeout); !decided {
-			ck.note("Queue %q was checked only by rules, because the search for an order of its operations took too long.", queue)
+			ck.note("Queue %q was checked against the queue rules but not for linearizability, because the search timed out.", queue)
 			ck.found.Undecided = ck.found.Undecided || ck.Checker == linearizability.CheckerPorcupine
 		}
 	}
@@ -127,7 +127,7 @@ func crossCheckWindows(model linearizability.Model, h linearizability.History) (
 		case err != nil:
 			return false, err
 		case report.Verdict == linearizability.VerdictViolation:
-			return false, fmt.Errorf("%w: the checkers disagree on queue %q: the fast checker accepts its history, but this part is not linearizable:\n%v",
+			return false, fmt.Errorf("%w: the checkers disagree on queue %q: the fast checker accepts its history, but this window is not linearizable:\n%v",
 				linearizability.ErrCertificate, report.Key, report)
 		case report.OverBudget || report.Verdict != linearizability.VerdictOK:
 			return false, nil

@@ -15,7 +15,7 @@ func (ck checker) logs() {
 	for _, f := range ck.fetches {
 		for i, r := range f.Records {
 			if r.Offset != f.offset+uint64(i) {
-				ck.reportViolation("poll-skip", "C%d asked %s for records from offset %d on, and got offset %d instead of %d",
+				ck.reportViolation("poll-skip", "C%d fetched %s from offset %d, but received offset %d instead of %d",
 					f.machine, partitionKey(f.log, f.partition), f.offset, r.Offset, f.offset+uint64(i))
 				return
 			}
@@ -34,11 +34,11 @@ func (ck checker) logs() {
 			})
 		}
 		if len(e.Operations) > 0 {
-			ck.reportViolation(e.Name, "%d operations, such as %v on %s", len(e.Operations), e.Operations[0], e.Operations[0].Key)
+			ck.reportViolation(e.Name, "%d operations are affected, such as %v on %s", len(e.Operations), e.Operations[0], e.Operations[0].Key)
 		}
 	}
 	if ck.Drained && check.Unseen > 0 {
-		ck.reportViolation("lost-write", "%d acknowledged sends are missing from the log, or lie behind its end", check.Unseen)
+		ck.reportViolation("lost-write", "%d acknowledged records are missing from the log, or have offsets beyond its end", check.Unseen)
 	}
 	for _, n := range attempts {
 		if n > 1 {

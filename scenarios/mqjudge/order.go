@@ -107,7 +107,7 @@ func (ck checker) inOrder() {
 func (ck checker) checkNotOvertaken(d delivery, place placing, among iter.Seq[placed], certain func(x placed) bool) {
 	for x := range among {
 		if certain(x) && place.before(x.placing) {
-			ck.reportViolation(messageOrder, "queue %s: %s was delivered while %s was ready, which was published before it and came later, as attempt %d at %v",
+			ck.reportViolation(messageOrder, "queue %s delivered %s while the older message %s was ready; that message was delivered later, as attempt %d at %v",
 				d.queue, x.value, d.value, d.lease.Attempt, d.called.Round(time.Microsecond))
 			return
 		}
@@ -122,6 +122,6 @@ func (ck checker) producers() {
 	case err != nil:
 		ck.reportViolation("History", "%v", err)
 	case len(wrong) > 0:
-		ck.reportViolation(producerOrder, "%v was delivered before %v, which its producer had sent first", wrong[0][0].Output, wrong[0][1].Output)
+		ck.reportViolation(producerOrder, "%v was delivered before %v, which the same producer sent first", wrong[0][0].Output, wrong[0][1].Output)
 	}
 }

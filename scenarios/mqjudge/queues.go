@@ -19,10 +19,10 @@ func (ck checker) totalQueue() {
 		return
 	}
 	if len(total.Unexpected) > 0 {
-		ck.reportViolation(unexpectedMessage, "never published: %v", firstFew(total.Unexpected))
+		ck.reportViolation(unexpectedMessage, "messages were delivered but never published: %v", firstFew(total.Unexpected))
 	}
 	if len(total.Duplicated) > 0 {
-		ck.reportViolation(duplicateMessage, "delivered more often than published: %v", firstFew(total.Duplicated))
+		ck.reportViolation(duplicateMessage, "messages were delivered more often than they were published: %v", firstFew(total.Duplicated))
 	}
 	if !ck.Drained {
 		return
@@ -33,7 +33,7 @@ func (ck checker) totalQueue() {
 	}
 	for _, queue := range slices.Sorted(maps.Keys(lost)) {
 		if gone := ck.mayBeGone(queue, lost[queue]); uint64(len(lost[queue])) > gone {
-			ck.reportViolation(lostMessage, "queue %s has confirmed and never delivered %s: %v%s",
+			ck.reportViolation(lostMessage, "queue %s confirmed but never delivered %s: %v%s",
 				queue, names.Count(len(lost[queue]), "message"), firstFew(lost[queue]), describeAllowed(gone))
 		}
 	}
@@ -45,7 +45,7 @@ func describeAllowed(gone uint64) string {
 	if gone == 0 {
 		return ""
 	}
-	return fmt.Sprintf("; its own rules explain only %d", gone)
+	return fmt.Sprintf("; at most %d may legitimately have been dropped", gone)
 }
 
 // firstFew formats up to five elements of all as a comma-separated list.

@@ -98,7 +98,7 @@ func (p knownPriorities) behind(name queueMessage) rank {
 func (ck checker) notPurged(name queueMessage, d delivery, since int64, purges []removal) {
 	for _, p := range purges {
 		if p.call > since && p.end < d.call {
-			ck.reportViolation(purgedMessage, "queue %s: message %d (%s) was ready when the queue was purged at %v, but was delivered as attempt %d at %v",
+			ck.reportViolation(purgedMessage, "queue %s: message %d (%s) was ready when the queue was purged at %v, but was still delivered, as attempt %d at %v",
 				name.queue, name.number, d.value, p.called.Round(time.Microsecond), d.lease.Attempt, d.called.Round(time.Microsecond))
 			return
 		}
@@ -148,13 +148,13 @@ func (ck checker) inTurn(name queueMessage, d delivery, priorities knownPrioriti
 			own, known := priorities[name]
 			other, alsoKnown := priorities[queueMessage{name.queue, number}]
 			if known && alsoKnown && (other < own || other == own && number > name.number) {
-				ck.reportViolation(queueOrder, "queue %s: message %d was delivered while message %d (%s) was ready, which came later, as attempt %d at %v",
+				ck.reportViolation(queueOrder, "queue %s delivered message %d while message %d (%s) was ready ahead of it; that message was delivered later, as attempt %d at %v",
 					name.queue, number, name.number, d.value, d.lease.Attempt, d.called.Round(time.Microsecond))
 				return false
 			}
 		}
 		if n := len(r.numbers); n < r.max {
-			ck.reportViolation(withheldMessage, "queue %s delivered %d of %d messages requested at %v while message %d (%s) was ready, which was delivered as attempt %d at %v",
+			ck.reportViolation(withheldMessage, "queue %s delivered only %d of the %d messages requested at %v, although message %d (%s) was ready; that message was delivered later, as attempt %d at %v",
 				name.queue, n, r.max, r.called.Round(time.Microsecond), name.number, d.value, d.lease.Attempt, d.called.Round(time.Microsecond))
 			return false
 		}

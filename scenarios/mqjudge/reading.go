@@ -12,7 +12,7 @@ import (
 
 // errBatchRejected is the error recorded for every lease in a multi-lease settlement that failed. A
 // single invalid lease prevents all of them from being settled.
-var errBatchRejected = errors.New("one of several leases is not good")
+var errBatchRejected = errors.New("one of the leases in the request is invalid")
 
 // attemptKey groups the attempts to publish one message. Unless Case.RepeatsValues is set, a
 // producer that uses sequence numbers never reuses a body, so attempts with the same body belong to

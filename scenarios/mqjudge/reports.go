@@ -21,7 +21,7 @@ func (ck checker) reportsToOwners() {
 		switch what := t.What.(type) {
 		case Delivered:
 			if what.Repeated != what.Done {
-				ck.reportViolation(ownerReportRule, "C%d received message %d, attempt %d, at %v. Its owner had acknowledged it: %v, but the client assumed %v",
+				ck.reportViolation(ownerReportRule, "C%d received message %d (attempt %d) at %v and deduplicated it incorrectly (already acknowledged: %v, treated as a duplicate: %v)",
 					t.Machine, what.Message, what.Attempt, t.At, what.Done, what.Repeated)
 				return
 			}
@@ -46,7 +46,7 @@ func (ck checker) reportsToOwners() {
 			for _, w := range observations[place] {
 				got = append(got, w.what)
 			}
-			ck.reportViolation(ownerReportRule, "C%d got an answer at %v and should have reported %s to its owner, but reported %s",
+			ck.reportViolation(ownerReportRule, "C%d received a response at %v and should have reported %s to the application, but reported %s",
 				a.Machine, a.Ended, reference.Text(want), reference.Text(got))
 			return
 		}

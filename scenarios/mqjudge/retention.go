@@ -18,10 +18,10 @@ func (ck checker) retention() {
 		for i, r := range f.Records {
 			at := recordPlace{f.log, f.partition, r.Offset}
 			if before, known := published[at]; known && before != r.Published {
-				ck.reportViolation(retention, "the record at offset %d of %s was appended at %v, and at %v", r.Offset, partitionKey(f.log, f.partition), before, r.Published)
+				ck.reportViolation(retention, "the record at offset %d in %s was returned with two different timestamps, %v and %v", r.Offset, partitionKey(f.log, f.partition), before, r.Published)
 			}
 			if i > 0 && r.Published < f.Records[i-1].Published {
-				ck.reportViolation(retention, "the record at offset %d of %s was appended at %v, before the one before it", r.Offset, partitionKey(f.log, f.partition), r.Published)
+				ck.reportViolation(retention, "the record at offset %d in %s has timestamp %v, which is earlier than that of the previous record", r.Offset, partitionKey(f.log, f.partition), r.Published)
 			}
 			published[at] = r.Published
 		}
@@ -32,11 +32,11 @@ func (ck checker) retention() {
 		length := f.End - f.Start
 		switch {
 		case f.Start > f.End:
-			ck.reportViolation(retention, "%s begins at offset %d and ends at %d", key, f.Start, f.End)
+			ck.reportViolation(retention, "%s has start offset %d, which is greater than its end offset %d", key, f.Start, f.End)
 		case o.RetainCount > 0 && length > o.RetainCount:
-			ck.reportViolation(retention, "%s has %d records, but should keep %d", key, length, o.RetainCount)
+			ck.reportViolation(retention, "%s contains %d records, but should retain at most %d", key, length, o.RetainCount)
 		case o.RetainAge == 0 && f.Start > 0 && (o.RetainCount == 0 || length < o.RetainCount):
-			ck.reportViolation(retention, "%s has %d records, offset %d to %d, but should not remove old ones", key, length, f.Start, f.End)
+			ck.reportViolation(retention, "%s contains only %d records (offsets %d to %d), but its retention policy does not allow older records to be deleted", key, length, f.Start, f.End)
 		case o.RetainAge > 0:
 			ck.ages(f, o.RetainAge, o.RetainCount, published)
 		}
@@ -60,11 +60,11 @@ func (ck checker) ages(f fetched, age time.Duration, keep uint64, published map[
 		switch {
 		case !known:
 		case firstKnown && s.end < f.call && at >= first+age:
-			ck.reportViolation(retention, "%s has the record at offset %d of %v, when another was appended at %v before, and the age is %v",
+			ck.reportViolation(retention, "%s still contains the record at offset %d (appended at %v), although another record had been appended at %v and the retention period is %v",
 				partitionKey(f.log, f.partition), f.Start, first, at, age)
 			return
 		case goneKnown && s.call > f.end && at < gone+age:
-			ck.reportViolation(retention, "%s lacks the record at offset %d of %v, when another was appended at %v afterwards, and the age is %v",
+			ck.reportViolation(retention, "%s deleted the record at offset %d (appended at %v) too early: another record was appended afterwards at %v, and the retention period is %v",
 				partitionKey(f.log, f.partition), f.Start-1, gone, at, age)
 			return
 		}

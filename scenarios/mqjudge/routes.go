@@ -102,7 +102,7 @@ func (ck checker) routing() {
 			}
 		}
 		if e.copies < minCopies || e.copies > maxCopies {
-			ck.reportViolation(routing, "C%d published to exchange %q with key %s (%s, for example) and was told that this went to %d queues and logs, but %d to %d are bound",
+			ck.reportViolation(routing, "C%d published to exchange %q with key %s (for example, %s), and the response reports %d destinations, but between %d and %d queues and logs were bound",
 				e.machine, e.exchange, e.key, e.value, e.copies, minCopies, maxCopies)
 		}
 	}
@@ -143,7 +143,7 @@ func (ck checker) exchanges() {
 			}
 		}
 		if a.accepted() && !declared || a.refusedWith(mq.ErrUnknownExchange) && confirmed && !deleted {
-			ck.reportViolation(routing, "C%d asked for exchange %q at %v and got %s, which is not what was declared",
+			ck.reportViolation(routing, "C%d queried exchange %q at %v and received %s, which does not match its declaration",
 				a.Machine, c.Exchange, a.Called, reference.Text(reference.Result(c, a.Answer)))
 		}
 	}

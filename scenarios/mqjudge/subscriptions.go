@@ -65,9 +65,9 @@ func (ck checker) subscriptions() {
 		possible := func(o subscription) bool { return conflicts(o) && o.Call < s.End && s.Call < o.gone }
 		switch {
 		case s.accepted() && slices.ContainsFunc(all, certain):
-			ck.reportViolation(subscriptionRule, "C%d subscribed to queue %s at %v beside another consumer, although one of them is exclusive", s.Machine, s.Queue, s.Called)
+			ck.reportViolation(subscriptionRule, "C%d subscribed to queue %s at %v while another consumer was subscribed, although one of the subscriptions is exclusive", s.Machine, s.Queue, s.Called)
 		case s.refusedWith(mq.ErrInUse) && !slices.ContainsFunc(all, possible):
-			ck.reportViolation(subscriptionRule, "C%d could not subscribe to queue %s at %v, although no other consumer excluded it", s.Machine, s.Queue, s.Called)
+			ck.reportViolation(subscriptionRule, "C%d could not subscribe to queue %s at %v, although there was no conflicting subscription", s.Machine, s.Queue, s.Called)
 		}
 	}
 }

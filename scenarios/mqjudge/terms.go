@@ -40,7 +40,7 @@ func (ck checker) time() {
 			}
 		}
 		if r.now < latest.now {
-			ck.reportViolation(serviceTime, "a command sent at %v was answered at %v in the service's time, but %v had already been reported at %v",
+			ck.reportViolation(serviceTime, "the service time went backwards: a command sent at %v returned service time %v, but service time %v had already been reported at %v",
 				r.called, r.now, latest.now, latest.ended)
 			return
 		}

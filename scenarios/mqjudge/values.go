@@ -46,7 +46,7 @@ func (ck checker) storedValues() {
 			h = append(h, a.interval().operation(name, linearizability.Read{}, linearizability.OutcomeOK, value))
 		}
 		if len(found.Values) > 0 {
-			ck.reportViolation(valueRule, "C%d asked for the values %q after %q at %v and got %q, which doesn't match, is out of order or was never set",
+			ck.reportViolation(valueRule, "C%d requested the values matching %q after %q at %v and received %q, which does not match, is out of order or was never set",
 				a.Machine, c.Filter, c.After, a.Called, found.Values[0].Name)
 		}
 	}

@@ -32,7 +32,7 @@ func (ck checker) walks() {
 		w.skipGateways(got)
 		command, wrong := w.firstWrong(a.Command, got, w.reference.Apply(c))
 		if wrong != "" {
-			ck.reportViolation(walked, "C%d, the only user of its queues, sent %s at %v and was answered with %s",
+			ck.reportViolation(walked, "C%d, the only user of its queues, sent %s at %v and received %s",
 				a.Machine, reference.Text(command), a.Called, wrong)
 			return
 		}
@@ -162,7 +162,7 @@ func (w *walkChecker) compare(c mq.Command, got, want any) (wrong string) {
 		return w.compareNumbers(c.(mq.Receive).Queue, got, want.(mq.Received).Deliveries)
 	case mq.Extended:
 		if !w.mayLast(w.translated(c).(mq.Extend), got.Now) {
-			return "an extension beyond the longest lease"
+			return "an extension beyond the maximum lease duration"
 		}
 	case mq.Joined:
 		return w.compareGeneration(got.Generation, want.(mq.Joined).Generation)
@@ -231,9 +231,9 @@ func (w *walkChecker) compareNumbers(queue string, got mq.Received, want []mq.De
 		w.since[queueLease{queue, want[i].Lease}] = got.Now
 		switch {
 		case !w.isMessage(queueMessage{queue, d.Message}, want[i].Message):
-			return fmt.Sprintf("Deliveries[%d].Message = %d, the number of another message", i, d.Message)
+			return fmt.Sprintf("Deliveries[%d].Message = %d, which is the number of a different message", i, d.Message)
 		case d.Death != nil && !w.isMessage(queueMessage{d.Death.Queue, d.Death.Message}, want[i].Death.Message):
-			return fmt.Sprintf("Deliveries[%d].Death.Message = %d, the number of another message", i, d.Death.Message)
+			return fmt.Sprintf("Deliveries[%d].Death.Message = %d, which is the number of a different message", i, d.Death.Message)
 		}
 	}
 	return ""
@@ -243,7 +243,7 @@ func (w *walkChecker) compareGeneration(got, want uint64) string {
 	if w.isGeneration(got, want) {
 		return ""
 	}
-	return fmt.Sprintf("Generation = %d, which contradicts an earlier answer", got)
+	return fmt.Sprintf("Generation = %d, which contradicts an earlier response", got)
 }
 
 // isMessage maps a message to its number in the reference model, and reports whether this is

@@ -26,7 +26,7 @@ func (ck checker) unprocessed() {
 		}
 		value := values[queueMessage{s.queue, s.lease.Message}]
 		if end, any := ended[queueValue{s.queue, value}]; !any || end > s.called {
-			ck.reportViolation(unworkedMessage, "C%d acknowledged message %d of queue %s (%s) at %v, but no client had processed it",
+			ck.reportViolation(unworkedMessage, "C%d acknowledged message %d in queue %s (%s) at %v, but no client had processed it",
 				s.machine, s.lease.Message, s.queue, value, s.called)
 			return
 		}
@@ -58,10 +58,10 @@ func (ck checker) unsent() {
 		switch making := ck.Transcript.Made[value]; {
 		case making.ByHandler:
 		case !sent[value]:
-			ck.reportViolation(lostMessage, "C%d never sent %s, made at %v", making.Machine, value, making.At)
+			ck.reportViolation(lostMessage, "C%d never sent %s, which was created at %v", making.Machine, value, making.At)
 			return
 		case !known[value]:
-			ck.reportViolation(lostMessage, "C%d sent %s, made at %v, but gave up without knowing whether it is stored", making.Machine, value, making.At)
+			ck.reportViolation(lostMessage, "C%d sent %s (created at %v), but gave up without learning whether it was stored", making.Machine, value, making.At)
 			return
 		}
 	}
@@ -92,7 +92,7 @@ func (ck checker) renumbered() {
 			before, any := newest[name]
 			told, may := taken[numberedMessage{mq.Number{Producer: number.Producer, Sequence: before}, value}]
 			if any && before != number.Sequence && !(may && told < a.Call) {
-				ck.reportViolation(duplicateMessage, "C%d sent %s with number %d, and at %v with %d, although it had not been told that another message is stored as %d",
+				ck.reportViolation(duplicateMessage, "C%d sent %s with sequence number %d and resent it at %v with number %d, although the service had not reported that number %d was in use",
 					a.Machine, value, before, a.Called, number.Sequence, before)
 				return
 			}
@@ -179,7 +179,7 @@ func (ck checker) sessions() {
 		early := any && errors.Is(err, mq.ErrUnknownMember) && a.End != 0 && a.Call > last.end && a.Ended < last.called+last.timeout
 		has := func(left interval) bool { return left.call < a.End && (left.end == 0 || left.end > last.call) }
 		if early && !slices.ContainsFunc(leaves[name], has) {
-			ck.reportViolation(groupSession, "member %d of group %s sent a heartbeat at %v, may be silent for %v, but was no longer a member at %v",
+			ck.reportViolation(groupSession, "member %d of group %s sent a heartbeat at %v and has a session timeout of %v, but had been evicted by %v",
 				name.member, name.Name, last.called, last.timeout, a.Ended)
 			return
 		}
