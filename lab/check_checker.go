@@ -7,20 +7,22 @@ import (
 	"quorumlab/scenarios/mqjudge"
 )
 
-// WithChecker returns the scenario with another checker of linearizability. By default, both Porcupine
-// and the fast checker examine each run. In a swarm, Porcupine examines only a sample of the seeds.
+// WithChecker returns a copy of the scenario that uses the linearizability checker c. By default,
+// both Porcupine and the fast checker examine every run, except in a swarm, where Porcupine
+// examines only a sample of the seeds.
 func (s Scenario) WithChecker(c linearizability.Checker) Scenario {
 	s.chosenChecker = c
 	return s
 }
 
-// checker returns the checker for the history of a run.
+// checker returns the linearizability checker that the run's plan selects.
 func (r *Result) checker() linearizability.Checker { return r.planned().checker }
 
-// overBudget is the note for linearizability.Report.OverBudget.
+// overBudget is the note that a run reports when linearizability.Report.OverBudget is set.
 const overBudget = "Porcupine ran out of steps, so the fast checker decided alone."
 
-// recordChecker adds to the evidence which checkers have accepted a history with some answered operations.
+// recordChecker records in the run's evidence which linearizability checkers accepted the history.
+// The answered argument is the number of completed operations in the history.
 func (r *Result) recordChecker(report linearizability.Report, answered int) {
 	switch {
 	case report.Verdict != linearizability.VerdictOK:
@@ -36,13 +38,14 @@ func (r *Result) recordChecker(report linearizability.Report, answered int) {
 	}
 }
 
-// queueDriver is the driver of the clients of a message queue.
+// queueDriver is implemented by workload drivers that run and check message queue clients.
 type queueDriver interface {
 	ChooseCheckers(checker linearizability.Checker, ordersLeases bool)
 	Judged() (*mqjudge.Evidence, mqjudge.Findings)
 }
 
-// recordQueueChecks adds to the evidence which histories of queues and logs were checked.
+// recordQueueChecks records in the run's evidence which queue and log histories the checkers
+// accepted, along with any notes or error that they produced.
 func (r *Result) recordQueueChecks(found mqjudge.Findings) {
 	r.Err = found.Err
 	for _, a := range found.Accepted {

@@ -13,12 +13,13 @@ import (
 
 func isCrashPoint(f sim.Fault) bool { return sim.TraitsOf(f).OnlyPrograms }
 
-// missedCrashPoint returns the first one that has struck no handler, or nil.
+// missedCrashPoint returns the first scheduled crash point fault that did not interrupt any
+// consumer handler, or nil if there is no such fault.
 func (r *Result) missedCrashPoint() sim.Fault {
 	if r.handlers == nil {
 		return nil
 	}
-	for _, f := range r.plan.schedule { // r.Faults has them as they were aimed afterwards
+	for _, f := range r.plan.schedule { // not r.Faults, in which the targets have already been resolved
 		struck := func(h sim.Hit) bool { return h.Fault == f && len(h.Machines) > 0 }
 		if isCrashPoint(f) && !slices.ContainsFunc(r.hits, struck) {
 			return f
@@ -29,7 +30,8 @@ func (r *Result) missedCrashPoint() sim.Fault {
 
 var errMissedCrash = errors.New("the replay has no verdict, because one of its crashes did not happen")
 
-// requireCrashPoints takes the verdict from a replay that has passed without one of them.
+// requireCrashPoints changes the verdict of a passing replay to unknown if one of its crash point
+// faults never fired, because the replay then did not repeat the original run.
 func (r *Result) requireCrashPoints() {
 	if missed := r.missedCrashPoint(); missed != nil && r.Verdict == linearizability.VerdictOK {
 		r.Verdict = linearizability.VerdictUnknown
@@ -37,7 +39,8 @@ func (r *Result) requireCrashPoints() {
 	}
 }
 
-// recordOfHit is recordOf, and also knows the lines of the handlers.
+// recordOfHit is like recordOf, but also reports a crash point fault that names a source line that
+// no consumer handler reached.
 func (r *Result) recordOfHit(h sim.Hit) evidence.Fault {
 	if line := sourceLineOf(h.Fault); line != "" && r.handlers != nil && !r.handlers.HandlersReached(line) {
 		return evidence.Fault{Obstacle: evidence.InSchedule, Why: "No handler has called its Job in that line. Change After."}
@@ -45,7 +48,8 @@ func (r *Result) recordOfHit(h sim.Hit) evidence.Fault {
 	return recordOf(h)
 }
 
-// sourceLineOf returns the line after which a fault strikes, if it names one.
+// sourceLineOf returns the source line after which a crash point fault fires, or "" if f does not
+// specify a line.
 func sourceLineOf(f sim.Fault) string {
 	if !isCrashPoint(f) {
 		return ""

@@ -8,11 +8,11 @@ import (
 	"quorumlab/linearizability"
 )
 
-// Evidence returns what the run did and checked: whom each fault hit, how many operations were answered,
-// how many confirmed writes were read, and which checks ran.
+// Evidence reports what the run exercised and checked: which machines each fault affected, how many
+// operations completed, how many acknowledged writes were later read, and which checks ran.
 //
-// The Verdict only says whether a checker has objected. Tests, sweeps and studies also add up the evidence
-// of their runs, and don't pass without enough of it.
+// The Verdict field indicates only whether a checker found a violation. Tests, sweeps and studies
+// also accumulate the evidence from their runs, and do not pass unless it is sufficient.
 func (r *Result) Evidence() evidence.Evidence {
 	if r.recovery != nil {
 		return r.evidenceWithRecovery()
@@ -24,7 +24,8 @@ func (r *Result) Evidence() evidence.Evidence {
 	}
 	e.Add(r.checks)
 	e.Operations = r.countOperations()
-	// The clients of a playground wait for the user, and some clients of our queue are checked without a history.
+	// An empty history is acceptable in two cases: playground clients act only on user input, and
+	// some queue clients in a swarm are checked without a history.
 	mayRecordNothing := len(s.verbs) > 0 || r.Messages != nil && s.spotChecks
 	e.OwnClients = s.Workload.Driver != nil && s.hasClients() && !mayRecordNothing
 	e.NothingPublished = e.OwnClients && e.Called == 0 && r.Messages != nil
@@ -38,7 +39,8 @@ func (r *Result) Evidence() evidence.Evidence {
 	if e.WritesConfirmed > 0 && e.WritesRead == 0 && s.Workload.Driver == nil {
 		e.AddNote("No confirmed write was followed by a read, so a lost write may have gone unnoticed.")
 	}
-	if r.handlers == nil && r.losesMessagesAsAllowed() { // with handlers, the expectations decide
+	// if consumers have handlers, the expectations check for lost messages
+	if r.handlers == nil && r.losesMessagesAsAllowed() {
 		e.AddNote("Confirmed messages were lost, which the options of their queue allow. The measure losses counts them.")
 	}
 	if r.handlers != nil && len(s.expectations) == 0 && s.wantsEffects {
@@ -50,7 +52,8 @@ func (r *Result) Evidence() evidence.Evidence {
 	return e
 }
 
-// addIgnored records something that the run has not done, although its scenario asks for it.
+// addIgnored records that the run ignored part of its scenario. If the user did not write that
+// part, the sentence is only a note. Otherwise, it counts as missing evidence.
 func (p *plan) addIgnored(e *evidence.Evidence, sentence string) {
 	if p.excusesIgnored {
 		e.AddNote(sentence)
@@ -59,8 +62,10 @@ func (p *plan) addIgnored(e *evidence.Evidence, sentence string) {
 	}
 }
 
-// losesMessagesAsAllowed reports whether a pass could be mistaken for a queue that has lost nothing. A script
-// shows each step, and a swarm draws such options on purpose.
+// losesMessagesAsAllowed reports whether a passing run lost messages in a way that the queue's
+// options permit. This deserves a note, because users may assume that a pass means no loss. Scripts
+// and swarms are exempt, because a script shows every step and a swarm chooses lossy options
+// deliberately.
 func (r *Result) losesMessagesAsAllowed() bool {
 	hasQueue := r.Messages != nil && len(r.Messages.Depth) > 0
 	if !hasQueue || r.Verdict != linearizability.VerdictOK || r.repeat != nil || r.plan.spotChecks {
@@ -69,40 +74,42 @@ func (r *Result) losesMessagesAsAllowed() bool {
 	return r.Messages.Lost+r.Messages.Discarded > 0
 }
 
-// countOperations counts the operations of the clients, and the final reads.
+// countOperations counts the client operations of the run, including the final reads.
 func (r *Result) countOperations() evidence.Operations {
 	counts := r.commands.count(r.Operations, r.finalReads)
 	if r.plan.Workload.Driver == nil {
 		return counts
 	}
-	// A consumer may wait for ever at an empty queue. Only the driver knows if that is wrong.
+	// A consumer may legitimately block forever on an empty queue, so ignore reads that never
+	// completed. Only the driver can tell whether such a wait is a bug.
 	counts.Reads = counts.ReadsAnswered
-	// Publishers need not ask for confirmations. A delivery shows just as well that a write has worked.
+	// Publisher confirms are optional. Without them, a delivered message is sufficient proof that a
+	// write succeeded.
 	if counts.WritesConfirmed == 0 && slices.ContainsFunc(r.Operations, r.delivers) {
 		counts.Writes = 0
 	}
 	return counts
 }
 
-// delivers reports whether an operation has read something that was written.
+// delivers reports whether o is a completed read that returned a non-zero value.
 func (r *Result) delivers(o Operation) bool {
 	return isCompleted(&o) && r.commands.accessOf(o.Input) == readAccess && o.Output != nil && !reflect.ValueOf(o.Output).IsZero()
 }
 
-// access is what an operation does to the state of a service.
+// access classifies an operation as a read, a write or neither.
 type access int
 
 const (
-	otherAccess access = iota // such as an acknowledgement, or a command that only its driver knows
+	otherAccess access = iota // for example, an acknowledgement or a driver-specific command
 	readAccess
 	writeAccess
 )
 
-// commandKinds says of each linearizability.Command in a history whether it is read-only. Other inputs
-// show that by their type.
+// commandKinds records whether each linearizability.Command in a history is read-only. Other inputs
+// need no entry, because their type identifies them as reads or writes.
 type commandKinds map[linearizability.Command]bool
 
-// add records the kind of an operation.
+// add records whether the invocation is read-only, if its input is a linearizability.Command.
 func (k *commandKinds) add(i *Invocation) {
 	command, ok := i.Input.(linearizability.Command)
 	if !ok {
@@ -132,7 +139,8 @@ func (k commandKinds) accessOf(input linearizability.Input) access {
 	return writeAccess
 }
 
-// lastReads returns for each key when its last answered read was called, in the time of the history.
+// lastReads returns the call time of the last completed read of each key. The times are the
+// history's logical timestamps, not virtual times.
 func (k commandKinds) lastReads(histories ...[]Operation) map[string]int64 {
 	last := make(map[string]int64)
 	for _, operations := range histories {

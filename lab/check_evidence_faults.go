@@ -12,7 +12,7 @@ import (
 	"quorumlab/sim"
 )
 
-// addFaults adds what the faults of the run did.
+// addFaults records in e whether each of the run's faults took effect and, if not, why.
 func (r *Result) addFaults(e *evidence.Evidence) {
 	for _, h := range r.hits {
 		e.AddHit(evidence.LeaderCrashed, h.LeaderCrashes)
@@ -23,7 +23,7 @@ func (r *Result) addFaults(e *evidence.Evidence) {
 	}
 	s := &r.plan
 	if s.Faults == nil || r.repeat != nil {
-		return // a script lists its faults itself
+		return // scripts record their faults separately
 	}
 	if s.spotChecks && len(s.listedFaults) == 0 {
 		return
@@ -46,7 +46,9 @@ func (r *Result) addFaults(e *evidence.Evidence) {
 		if builtIn[f] && record.Obstacle != "" {
 			record.Obstacle = evidence.InNamedScenario
 		}
-		if !record.Listed && !(fixed[f] && begun[f].MissedLeader) { // the user can't change it, or it differs by seed
+		// Omit the advice if the user cannot change the fault, or if the fault varies between
+		// seeds.
+		if !record.Listed && !(fixed[f] && begun[f].MissedLeader) {
 			record.Miss = ""
 		}
 		e.AddFault(record)
@@ -79,7 +81,8 @@ func (r *Result) addFaults(e *evidence.Evidence) {
 	}
 }
 
-// writtenFaults maps the faults whose types of messages were translated for this protocol to those of the scenario.
+// writtenFaults maps each message filter, as it was injected after translating its message types
+// for this protocol, to the original fault in the scenario.
 func (r *Result) writtenFaults() map[sim.Fault]sim.Fault {
 	written := make(map[sim.Fault]sim.Fault)
 	for i, f := range r.plan.schedule {
@@ -90,8 +93,8 @@ func (r *Result) writtenFaults() map[sim.Fault]sim.Fault {
 	return written
 }
 
-// isRedundantCopy reports whether a fault with a random target adds nothing to an equal one. Others may add up, as jumps of a
-// clock do.
+// isRedundantCopy reports whether h is a duplicate of an earlier fault with a random target and had
+// no additional effect. Faults with a cumulative effect, such as clock jumps, are never redundant.
 func isRedundantCopy(h, first sim.Hit) bool {
 	t := sim.TraitsOf(h.Fault)
 	addsUp := t.Triggered || t.Stops == "" && t.Cuts == "" && !t.Pauses
@@ -99,17 +102,21 @@ func isRedundantCopy(h, first sim.Hit) bool {
 	return isSame && !addsUp && schedules.HasRandomTarget(h.Fault)
 }
 
-// hadIntendedEffect reports whether a fault has had the effect that its user meant.
+// hadIntendedEffect reports whether a fault took effect as intended: it affected a machine, it
+// found the leader if it targeted the leader, and any administrative request that it sent
+// succeeded.
 func (r *Result) hadIntendedEffect(h sim.Hit) bool {
 	return len(h.Machines) > 0 && !r.missedLeader(h) && (!isRequest(h.Fault) || r.whyNotGranted(h) == "")
 }
 
-// missedLeader reports whether a fault of the leader has hit another server.
+// missedLeader reports whether a fault that targeted the leader affected a different server
+// instead. It returns false for leaderless protocols.
 func (r *Result) missedLeader(h sim.Hit) bool {
 	return h.MissedLeader && !r.Protocol.Promises().NoLeader
 }
 
-// withIntendedEffect returns the evidence of a fault that has begun, without a hit if that was not the one that its user meant.
+// withIntendedEffect adjusts the evidence record of an injected fault. If the fault did not have
+// its intended effect, the returned record counts it as ineffective and gives the reason.
 func (r *Result) withIntendedEffect(h sim.Hit, record evidence.Fault) evidence.Fault {
 	switch {
 	case record.Obstacle != "", r.hadIntendedEffect(h):
@@ -126,7 +133,7 @@ func (r *Result) withIntendedEffect(h sim.Hit, record evidence.Fault) evidence.F
 	return record
 }
 
-// whyNoLeader says what to change in a fault that has found no leader.
+// whyNoLeader explains that there was no leader when the fault f started, and suggests a fix.
 func (r *Result) whyNoLeader(f sim.Fault) string {
 	const missed = "No server was leader when it began, so it hit a random one. "
 	start, _ := f.Window()
@@ -141,7 +148,8 @@ func (r *Result) whyNoLeader(f sim.Fault) string {
 	return missed + fmt.Sprintf("Let it begin after the election, for example at %v.", later)
 }
 
-// isSpecific reports whether a fault names something that only some protocols have.
+// isSpecific reports whether a fault is protocol-specific, meaning that it names a message type, a
+// timer or a file.
 func isSpecific(f sim.Fault) bool {
 	return typesOf(f) != "" || slices.ContainsFunc([]string{"Timer", "File"}, func(name string) bool {
 		field := reflect.Indirect(reflect.ValueOf(f)).FieldByName(name)
@@ -149,13 +157,15 @@ func isSpecific(f sim.Fault) bool {
 	})
 }
 
-// maxNamedFaults limits the faults that the evidence lists one by one. Files of results have it for each seed.
+// maxNamedFaults is the maximum number of faults that the evidence lists individually. The limit
+// keeps result files small, because they store the evidence for every seed.
 const maxNamedFaults = 100
 
-// earliestEnd is long before a cluster has done anything. A fault that is over by then has times without a unit.
+// earliestEnd is much shorter than the startup time of any cluster. If a fault ends sooner than
+// this, the user probably wrote its times without a unit.
 const earliestEnd = 100 * time.Microsecond
 
-// recordOf returns the evidence of a fault that has begun.
+// recordOf returns the evidence record for a fault that was injected.
 func recordOf(h sim.Hit) evidence.Fault {
 	start, end := h.Fault.Window()
 	switch {
@@ -173,7 +183,7 @@ func recordOf(h sim.Hit) evidence.Fault {
 	}
 	for _, name := range h.UnknownTypes {
 		if slices.Contains(slices.Concat(Raft.Messages, Raft.rareMessages, Paxos.Messages, Paxos.rareMessages), name) {
-			continue // it is spelled correctly
+			continue // a valid Raft or Paxos message type, not a typo
 		}
 		if record.UnknownTypes == nil {
 			record.UnknownTypes = make(map[string]int)
@@ -183,13 +193,13 @@ func recordOf(h sim.Hit) evidence.Fault {
 	return record
 }
 
-// fixedFaults returns those of a run's faults that every seed has. Each of them must be able to hit. Of random
-// faults, it is enough that some of each kind are.
+// fixedFaults returns the subset of the requested faults that occur in every seed. Each fixed fault
+// must be able to take effect, whereas random faults need only do so for some faults of each kind.
 func (p *plan) fixedFaults(requested sim.Schedule) map[sim.Fault]bool {
 	if !p.comparesSeeds {
 		return setOf(p.listedFaults)
 	}
-	const comparedSeeds = 30 // a coin is unlikely to fall the same way so often
+	const comparedSeeds = 30 // a random choice is unlikely to repeat this many times
 	requested = slices.Clone(requested)
 	for seed := uint64(1); seed <= comparedSeeds && len(requested) > 0; seed++ {
 		if drawn := p.faultsOf(seed); !slices.Equal(drawn, requested) {
@@ -200,7 +210,8 @@ func (p *plan) fixedFaults(requested sim.Schedule) map[sim.Fault]bool {
 	return setOf(requested)
 }
 
-// faultName returns the name under which the evidence of all seeds counts a fault.
+// faultName returns the name under which a fault's evidence is aggregated across seeds. Fixed
+// faults are named individually, and random faults are grouped by kind.
 func faultName(f sim.Fault, fixed bool) string {
 	switch {
 	case fixed:
@@ -211,7 +222,7 @@ func faultName(f sim.Fault, fixed bool) string {
 	return f.Kind()
 }
 
-// typesOf returns the types of messages that a fault names, if any.
+// typesOf returns the message types that a fault targets, or "" if it does not filter by type.
 func typesOf(f sim.Fault) string {
 	if !sim.TraitsOf(f).ByType {
 		return ""
@@ -219,16 +230,17 @@ func typesOf(f sim.Fault) string {
 	return reflect.ValueOf(f).FieldByName("Types").String()
 }
 
-// isRepair reports whether an entry of a schedule isn't meant to hit anything.
+// isRepair reports whether a schedule entry is a repair or a marker rather than a real fault. Such
+// entries are not expected to affect any machine.
 func isRepair(f sim.Fault) bool {
 	t := sim.TraitsOf(f)
 	return t.Heals != "" || t.Repairs != "" || t.Marker
 }
 
-// restartsMachines reports whether an entry of a schedule lets machines run again.
+// restartsMachines reports whether a schedule entry restarts machines that are down.
 func restartsMachines(f sim.Fault) bool { return sim.TraitsOf(f).Repairs == sim.PartPower }
 
-// whyExcluded explains why keepGuarantees has removed or changed a fault.
+// whyExcluded explains why keepGuarantees removed or modified the fault f.
 func (g Guarantees) whyExcluded(f sim.Fault) string {
 	switch t := sim.TraitsOf(f); {
 	case t.Successor != "":
@@ -243,11 +255,12 @@ func (g Guarantees) whyExcluded(f sim.Fault) string {
 	return "It was left out or aimed at other servers, so that not too many are down. Change MaxDown or NoDisk in the Guarantees."
 }
 
-// addLateFaults adds the faults that only the longer run of a result has seen.
+// addLateFaults records in e any faults that start after the original run ends, and were therefore
+// injected only in the longer recovery run.
 func (r *Result) addLateFaults(e *evidence.Evidence) {
 	s := &r.plan
 	end := s.Duration
-	if s.Workload.Driver != nil { // its clients go on until their work is done
+	if s.Workload.Driver != nil { // a custom driver's clients continue past Duration until they finish
 		end = r.Length
 	}
 	for _, h := range r.recovery.hits {

@@ -10,10 +10,11 @@ import (
 	"quorumlab/node"
 )
 
-// unnamedInvariants stands for those of a checker that is no node.InvariantLister.
+// unnamedInvariants is the placeholder name for the invariants of a checker that does not implement
+// node.InvariantLister.
 const unnamedInvariants = "(unnamed)"
 
-// namesOf returns the names of the invariants that a checker checks.
+// namesOf returns the names of the invariants that checker verifies.
 func namesOf(checker Invariants) (all []string) {
 	switch checker := checker.(type) {
 	case nil:
@@ -31,7 +32,7 @@ func namesOf(checker Invariants) (all []string) {
 	return all
 }
 
-// invariantNames returns the names of the protocol's own invariants.
+// invariantNames returns the names of the protocol-specific invariants.
 func (p Protocol) invariantNames() []string {
 	if p.Invariants == nil {
 		return nil
@@ -39,8 +40,8 @@ func (p Protocol) invariantNames() []string {
 	return namesOf(p.newInvariants())
 }
 
-// addInvariants adds the invariants that were checked. The evidence has other fields for
-// linearizability and liveness.
+// addInvariants records in e which invariants the run checked. It omits linearizability and
+// liveness, which have separate fields in the evidence.
 func (r *Result) addInvariants(e *evidence.Evidence) {
 	s := &r.plan
 	var inside []string
@@ -65,7 +66,8 @@ func (r *Result) addInvariants(e *evidence.Evidence) {
 	}
 }
 
-// validateOnly returns an error if Only names an invariant that none of some protocols has.
+// validateOnly returns an error if the invariant passed to Only is not defined for any of the
+// protocols.
 func (s Scenario) validateOnly(protocols []Protocol) error {
 	if s.only == "" {
 		return nil

@@ -7,8 +7,8 @@ import (
 	"quorumlab/internal/history/evidence"
 )
 
-// evidenceWithRecovery returns the evidence of the longer run. It counts only the operations of the
-// first one, unless those show too little.
+// evidenceWithRecovery returns the evidence from the longer recovery run. The operation counts come
+// from the original run, unless it had no acknowledged write or no completed read.
 func (r *Result) evidenceWithRecovery() evidence.Evidence {
 	e := r.recovery.Evidence()
 	r.addExpectations(&e)
@@ -23,7 +23,8 @@ func (r *Result) evidenceWithRecovery() evidence.Evidence {
 	return e
 }
 
-// bites calls the scenario's Bites. It is enough if the longer run has exercised the scenario.
+// bites calls the scenario's Bites function. It returns nil if either the original run or the
+// longer recovery run exercised the intended behaviour.
 func (r *Result) bites() error {
 	err := r.Scenario.Bites(r)
 	if _, broken := errors.AsType[*callbackError](err); broken {

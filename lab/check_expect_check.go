@@ -12,8 +12,9 @@ import (
 	"quorumlab/lab/internal/expect"
 )
 
-// Check is an expectation of your own. The claim completes the words "expected …". The function gets the result of
-// each run to which no other checker has objected, and must not change it. Runs may call it at the same time.
+// Check returns a custom expectation. The claim describes it in reports, where it follows the word
+// "expected". The check function is called with the result of each run that passes all other
+// checks. It must not modify the result, and it may be called concurrently for different runs.
 //
 //	lab.Check("two elections", func(t *lab.CheckT, r *lab.Result) {
 //		assert.Equal(t, 2, r.LeaderChanges())
@@ -31,49 +32,50 @@ func Check(claim string, check func(t *CheckT, r *Result)) Expectation {
 	return x
 }
 
-// CheckT collects the failures of a [Check]. Its methods are like those of testing.T, so testify's assert and require
-// accept it. The test's own T would not do, because shrinking makes many runs that fail.
+// CheckT records the failures of a [Check] function. Its methods mirror those of testing.T, so it
+// works with testify's assert and require packages. Checks cannot use the test's own testing.T,
+// because shrinking deliberately performs many failing runs.
 type CheckT struct {
 	failures []string
 	stopped  bool
 }
 
-// Helper does nothing.
+// Helper does nothing. It exists for compatibility with testing.T.
 func (t *CheckT) Helper() {}
 
-// Error records a failure.
+// Error records a failure with a message formatted as by fmt.Sprintln. The check continues.
 func (t *CheckT) Error(arguments ...any) { t.Errorf("%s", fmt.Sprintln(arguments...)) }
 
-// Errorf records a failure.
+// Errorf records a failure with a message formatted as by fmt.Sprintf. The check continues.
 func (t *CheckT) Errorf(format string, arguments ...any) {
 	t.failures = append(t.failures, fmt.Sprintf(format, arguments...))
 }
 
-// Fatal records a failure, and ends the check.
+// Fatal is equivalent to Error followed by FailNow.
 func (t *CheckT) Fatal(arguments ...any) {
 	t.Error(arguments...)
 	t.FailNow()
 }
 
-// Fatalf records a failure, and ends the check.
+// Fatalf is equivalent to Errorf followed by FailNow.
 func (t *CheckT) Fatalf(format string, arguments ...any) {
 	t.Errorf(format, arguments...)
 	t.FailNow()
 }
 
-// FailNow ends the check as failed.
+// FailNow marks the check as failed and stops it by calling runtime.Goexit.
 func (t *CheckT) FailNow() {
 	t.stopped = true
 	runtime.Goexit()
 }
 
-// run calls a check in a goroutine of its own, which FailNow can end.
+// run calls check in a separate goroutine, so that FailNow can stop it with runtime.Goexit.
 func (t *CheckT) run(check func(*CheckT, *Result), r *Result) expect.Outcome {
 	if r.Violation != "" || r.Err != nil {
 		return expect.Outcome{Status: expect.Untested, Text: "The run has failed in another way."}
 	}
 	own := *r
-	own.Operations = slices.Clone(r.Operations) // it is tempting to sort or filter them
+	own.Operations = slices.Clone(r.Operations) // checks are likely to sort or filter this slice in place
 	mistake := "It ended its goroutine, as require does with the test's own t. Use the t that the Check gets."
 	done := make(chan struct{})
 	go func() {
@@ -96,7 +98,8 @@ func (t *CheckT) run(check func(*CheckT, *Result), r *Result) expect.Outcome {
 	return expect.Outcome{}
 }
 
-// describe returns the failures. Those of testify begin with a line break, and list our own calls too.
+// describe formats the recorded failures. Messages from testify start with a newline and include a
+// stack trace, so describe supplies a headline and removes our own stack frames.
 func (t *CheckT) describe() string {
 	_, thisFile, _, _ := runtime.Caller(0)
 	lines := strings.Split(strings.Join(t.failures, "\n"), "\n")

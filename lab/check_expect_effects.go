@@ -12,29 +12,33 @@ import (
 	"quorumlab/scenarios/mqjudge"
 )
 
-// ExactlyOnce is [AtLeastOnce] and [AtMostOnce] together.
+// ExactlyOnce expects each message published to the queue to produce the named effect exactly once.
+// It combines [AtLeastOnce] and [AtMostOnce].
 func ExactlyOnce(queue, effect string) Expectation {
 	return effectClaim{queue: queue, effect: effect, needed: true, unique: true}.expectation("exactly")
 }
 
-// AtLeastOnce expects that each message that a queue has confirmed to a producer has an effect in some handler,
-// see [Consumer.Handle]. That may be the handler of a later queue. A poisoned message needs no effect, but any other
-// does, also if it is rejected or dropped.
+// AtLeastOnce expects every message that the queue confirms to a producer to produce the named
+// effect in a consumer's handler (see [Consumer.Handle]). The handler may belong to a downstream
+// queue. Poison messages are exempt, but all other messages need the effect, even if they are
+// rejected or dropped.
 //
-// A message must also come to a good end. It fails if a queue discards it at its delivery limit, or if the handlers
-// repeat it for ever.
+// The expectation also fails if a queue discards a message at its delivery limit, or if the
+// handlers retry a message forever.
 func AtLeastOnce(queue, effect string) Expectation {
 	return effectClaim{queue: queue, effect: effect, needed: true}.expectation("at least")
 }
 
-// AtMostOnce expects that no message that a producer publishes to a queue has an effect twice, see [Consumer.Handle].
-// The effects of the messages that its handlers publish count too. Each key of a [Job]'s EffectOnce is an effect of
-// its own, but a repeated message may not have more keys than it has without faults.
+// AtMostOnce expects that no message published to the queue by a producer produces the named effect
+// more than once (see [Consumer.Handle]). This includes the effects of any messages that its
+// handlers publish in turn. Each key passed to a [Job]'s EffectOnce method counts as a separate
+// effect, but a redelivered message must not use more keys than it does in a fault-free run.
 func AtMostOnce(queue, effect string) Expectation {
 	return effectClaim{queue: queue, effect: effect, unique: true}.expectation("at most")
 }
 
-// effectClaim says how often each message of a queue has an effect.
+// effectClaim specifies how many times each message in a queue must produce an effect: at least
+// once if needed is set, and at most once if unique is set.
 type effectClaim struct {
 	queue, effect  string
 	needed, unique bool
@@ -55,7 +59,7 @@ func (c effectClaim) check(r *Result) expect.Outcome {
 	if record == nil || record.Journal == nil {
 		return expect.Outcome{Status: expect.Untested, Text: "No consumer has a handler. Give one to a Consumer of Queues.Scenario, with Handle."}
 	}
-	if message, endless := record.Journal.Endless(); endless { // the other messages were cut short
+	if message, endless := record.Journal.Endless(); endless { // the run ended before the other messages were processed
 		if !c.needed {
 			return expect.Outcome{Status: expect.Untested, Text: "A handler did not come to an end."}
 		}
@@ -112,15 +116,17 @@ func (r *Result) badEnd(message string) expect.Outcome {
 	return r.brokenBy(message, end.At, end.Text, fmt.Sprintf("%q was not acknowledged", message))
 }
 
-// brokenBy adds the story of a message to a text. The subject is its label in a plot.
+// brokenBy returns a failed outcome whose description is text followed by the message's timeline.
+// The subject labels the failure in plots.
 func (r *Result) brokenBy(message string, at time.Duration, text, subject string) expect.Outcome {
 	lifecycle := r.Messages.Journal.Of(message)
 	text += ":\n" + r.timelineOf(lifecycle)
 	return expect.Outcome{Status: expect.Broken, At: at, Text: text, Subject: subject, Since: lifecycle.Start()}
 }
 
-// timelineOf adds the faults during the life of a message. A pause, for example, explains why a lease has ended. A crash
-// in an earlier job may explain what the database has.
+// timelineOf returns a message's timeline, followed by the faults that may have affected the
+// message. For example, a pause explains an expired lease, and a crash in an earlier job may
+// explain the contents of the database.
 func (r *Result) timelineOf(lifecycle *effects.Life) string {
 	const maxFaults = 3
 	var faults []string
@@ -143,7 +149,8 @@ func (r *Result) timelineOf(lifecycle *effects.Life) string {
 	return lifecycle.Story() + "\n   Faults in that time: " + strings.Join(faults, "; ") + "."
 }
 
-// spellingHint names a similar effect if no message has had this one.
+// spellingHint suggests a similarly named effect if no message produced c.effect. Otherwise, it
+// returns "".
 func (c effectClaim) spellingHint(journal effects.Journal) string {
 	known := journal.Names()
 	if similar := names.Similar(c.effect, known); similar != "" && !slices.Contains(known, c.effect) {

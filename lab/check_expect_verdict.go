@@ -16,7 +16,8 @@ import (
 	"quorumlab/rsm"
 )
 
-// recordForExpectations begins to follow the run, if an expectation is about a span of time.
+// recordForExpectations starts recording the state of the servers if any expectation applies to a
+// time span.
 func (s *simulation) recordForExpectations() {
 	p := s.plan
 	if !slices.ContainsFunc(p.expectations, Expectation.isTimed) {
@@ -31,8 +32,9 @@ func (s *simulation) recordForExpectations() {
 	s.seen = expect.NewRecorder(s.world, schedules.Servers(p.Servers+p.Spares), times)
 }
 
-// checkExpectations is called once the other checkers have seen a run, whose clients have called until a time. The
-// longer runs of further checks are not what the user has described, so they have no expectations.
+// checkExpectations evaluates the scenario's expectations after the other checks have run. The
+// until argument is the time at which the clients stopped issuing operations. Expectations describe
+// the run that the user configured, so they are not evaluated for the longer follow-up runs.
 func (s *simulation) checkExpectations(r *Result, until time.Duration) {
 	if len(s.plan.expectations) == 0 || r.Err != nil {
 		return
@@ -66,7 +68,8 @@ func (s *simulation) seenIn(r *Result, until time.Duration) *expect.Run {
 	}
 }
 
-// decisiveTimeout returns the scenario's Timeout, or zero if a longer one would not make the clients wait longer.
+// decisiveTimeout returns the operation timeout if that timeout determines when clients give up. It
+// returns zero if clients exhaust their retries first, or if they belong to a custom driver.
 func (p *plan) decisiveTimeout() time.Duration {
 	runsOutOfTries := p.times.tries > 0 && p.times.timeOfTries() <= p.times.patience
 	if p.Workload.Driver != nil || runsOutOfTries {
@@ -75,7 +78,7 @@ func (p *plan) decisiveTimeout() time.Duration {
 	return p.times.patience
 }
 
-// checkedExpectation is an expectation with what a run says about it.
+// checkedExpectation pairs an expectation with its outcome in a run.
 type checkedExpectation struct {
 	Expectation
 	expect.Outcome
@@ -85,14 +88,15 @@ func (e checkedExpectation) violation() string {
 	return visible(fmt.Sprintf("expected %s, but %s", e.text, e.Text))
 }
 
-// brokenExpectations returns them in the order in which they broke.
+// brokenExpectations returns the violated expectations in chronological order.
 func (r *Result) brokenExpectations() []checkedExpectation {
 	broken := slices.DeleteFunc(slices.Clone(r.expectations), func(x checkedExpectation) bool { return x.Status != expect.Broken })
 	slices.SortStableFunc(broken, func(a, b checkedExpectation) int { return cmp.Compare(a.At, b.At) })
 	return broken
 }
 
-// BrokenSpans returns the spans of broken expectations, and of the messages that broke them, for pictures.
+// BrokenSpans returns the time intervals that plots highlight for violated expectations. These are
+// the span of each expectation, and the lifetime of any message that caused a violation.
 func (r *Result) BrokenSpans() (bands []data.Band) {
 	for _, x := range r.brokenExpectations() {
 		if x.isTimed() {
@@ -106,10 +110,11 @@ func (r *Result) BrokenSpans() (bands []data.Band) {
 	return bands
 }
 
-// awaitedRequests returns the operations that are owed an answer. A consumer may wait for ever, so those of a queue are
-// its messages, each from when it was made until its first confirmation.
+// awaitedRequests returns the requests that require a response. For a queue, only publishes
+// qualify, because a consumer may legitimately wait forever. All attempts to publish a message form
+// a single request, which lasts from the message's creation until its first confirmation.
 func (r *Result) awaitedRequests() (all []expect.Request) {
-	indexes := make(map[linearizability.Input]int) // of messages
+	indexes := make(map[linearizability.Input]int) // each message's index in all
 	for _, o := range r.Operations {
 		q := expect.Request{
 			Client: workload.ClientID(o.Machine), Key: o.Key, Input: o.Input,
@@ -144,7 +149,8 @@ func (p *plan) describeCommand(command []byte) string {
 	return "a request"
 }
 
-// addExpectations adds what the run says about each expectation.
+// addExpectations records in e whether each expectation that was not violated was met or remained
+// untested.
 func (r *Result) addExpectations(e *evidence.Evidence) {
 	for _, x := range r.expectations {
 		if x.Status != expect.Broken {
@@ -158,8 +164,9 @@ func (e checkedExpectation) evidence() evidence.Expectation {
 	return evidence.Expectation{Claim: visible(e.text), Met: oneIf(met), Untested: oneIf(!met), Why: visible(e.Text)}
 }
 
-// requireTestedExpectations takes the verdict from a run that says nothing about an expectation. In a test or a study, it
-// is enough that other seeds put it to the test.
+// requireTestedExpectations changes a passing verdict to unknown if an expectation could not be
+// evaluated, or if a standalone run never exercised it. In a test or a study, other seeds may
+// exercise the expectation instead.
 func (r *Result) requireTestedExpectations() {
 	standsAlone := r.plan.standsAlone && !r.Scenario.AllowNoEvidence
 	for _, x := range r.expectations {

@@ -6,8 +6,9 @@ import (
 	"quorumlab/internal/history/effects"
 )
 
-// isAboutHandlers reports whether a Check has failed because of the handlers, and not of the servers. That is so if
-// a fault has struck at a place, or if the Check says something else without their database and their effects.
+// isAboutHandlers reports whether the consumer handlers, rather than the servers, caused a Check to
+// fail. We blame the handlers if the run has a crash point fault, or if the Check's outcome changes
+// when the handlers' database and effects are removed from the result.
 func (r *Result) isAboutHandlers(x checkedExpectation) bool {
 	if r.handlers == nil {
 		return false
@@ -22,7 +23,8 @@ func (r *Result) isAboutHandlers(x checkedExpectation) bool {
 	return x.check(&without, nil).Text != x.Text
 }
 
-// violationHasMessageTimeline reports whether the violation goes on with the story of a message in the hands of handlers.
+// violationHasMessageTimeline reports whether the violation text already includes the timeline of a
+// message that the consumer handlers processed.
 func (r *Result) violationHasMessageTimeline() bool {
 	if r.handlers == nil || r.Messages == nil {
 		return false
@@ -35,7 +37,8 @@ func (r *Result) violationHasMessageTimeline() bool {
 	return r.Failure.Judge == Expected && len(broken) > 0 && broken[0].aboutEffects
 }
 
-// panickedMessage returns the message whose handler has ended the run with a panic, if there is one.
+// panickedMessage returns the message that a consumer handler was processing when it panicked, and
+// reports whether such a panic ended the run.
 func (r *Result) panickedMessage() (message string, found bool) {
 	if r.handlers == nil || r.Messages == nil {
 		return "", false

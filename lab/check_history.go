@@ -7,7 +7,7 @@ import (
 	"quorumlab/linearizability"
 )
 
-// history returns the operations for the checker.
+// history converts operations to the form that the linearizability checker accepts.
 func history(operations []Operation) linearizability.History {
 	h := make(linearizability.History, len(operations))
 	for i, o := range operations {
@@ -16,7 +16,7 @@ func history(operations []Operation) linearizability.History {
 	return h
 }
 
-// machinesOf returns the machine on which each client of a history ran, as pictures name it.
+// machinesOf maps each client number in a history to the display name of its machine, such as "C1".
 func machinesOf(operations []Operation) map[int]string {
 	names := make(map[int]string)
 	for _, o := range operations {
@@ -27,7 +27,8 @@ func machinesOf(operations []Operation) map[int]string {
 	return names
 }
 
-// timesOf returns the virtual times of the calls and returns in a history.
+// timesOf maps the logical timestamp of each call and return in a history to its formatted virtual
+// time.
 func timesOf(operations []Operation) map[int64]string {
 	times := make(map[int64]string, 2*len(operations))
 	for _, o := range operations {

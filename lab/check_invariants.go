@@ -13,31 +13,35 @@ import (
 	"quorumlab/rsm"
 )
 
-// Invariants that are checked for any protocol.
+// Names of the protocol-independent invariants.
 const (
-	// ReplicasAgree: after the same writes, replicas apply the same next write and give the same
-	// answer. Reads don't count, because a leader may answer them alone. Protocols without a
-	// leader are not checked: their servers may apply independent commands in different orders.
+	// ReplicasAgree requires replicas that have applied the same writes to apply the same next
+	// write and return the same response. Reads are excluded, because a leader may serve them
+	// locally. Leaderless protocols are not checked, because their servers may apply independent
+	// commands in different orders.
 	ReplicasAgree = revealed.ReplicasAgree
-	// OneLeaderPerTerm: a term has at most one leader, see node.Status.
+	// OneLeaderPerTerm requires that each term has at most one leader, as reported by
+	// [node.Status].
 	OneLeaderPerTerm = revealed.OneLeaderPerTerm
-	// DamageHasACause: a server finds damage only on a disk that a fault has damaged.
+	// DamageHasACause requires that a server reports disk corruption only if a fault has corrupted
+	// its disk.
 	DamageHasACause = revealed.DamageHasACause
-	// NoPanic: the program of a server never panics. Without other invariants, the server then
-	// restarts and the run goes on.
+	// NoPanic requires that servers never panic. If invariant checks are disabled, a server that
+	// panics is restarted and the run continues.
 	NoPanic = "No Panic"
 )
 
-// Invariants of a Workload with a Reference.
+// Names of the invariants that are checked if the Workload has a Reference.
 const (
-	// StateEquality: replicas have the same state after the same number of commands.
+	// StateEquality requires that replicas have identical state after applying the same number of
+	// commands.
 	StateEquality = replicas.StateEquality
-	// RightAnswer: commands get the right answers.
+	// RightAnswer requires that the response to each command matches the reference implementation.
 	RightAnswer = replicas.RightAnswer
 )
 
-// setUpInvariants sets up the invariants of a run, and returns the constructor of the replicated
-// state machines. Some invariants watch those machines.
+// setUpInvariants creates the run's invariant checkers. It returns the state machine constructor
+// that the servers must use, which wraps machine if a checker needs to observe the replicas.
 func (s *simulation) setUpInvariants(protocol Protocol, machine func() rsm.StateMachine) func() rsm.StateMachine {
 	p := s.plan
 	if inner := machine; s.revealed != nil && p.followsReplicas(protocol) {
@@ -70,26 +74,27 @@ func (s *simulation) setUpInvariants(protocol Protocol, machine func() rsm.State
 	return machine
 }
 
-// followsReplicas reports whether runs check ReplicasAgree.
+// followsReplicas reports whether the run checks the ReplicasAgree invariant.
 func (p *plan) followsReplicas(protocol Protocol) bool {
 	return p.needsReplicasCompared(protocol) && p.whyNotCompared(protocol) == ""
 }
 
-// needsReplicasCompared reports whether replicas must agree, and no stricter invariant of ours checks that.
-// Only machines of the usual clients are wrapped: others may have methods beyond rsm.StateMachine, which
-// a wrapper would hide.
+// needsReplicasCompared reports whether the protocol's replicas must agree and no stricter built-in
+// invariant already checks that they do. It returns false for workloads with a custom driver,
+// because wrapping their state machines would hide any methods beyond rsm.StateMachine.
 func (p *plan) needsReplicasCompared(protocol Protocol) bool {
 	g := protocol.Promises()
 	if g.NoLeader || g.MayForget || p.Workload.Driver != nil || protocol.Programs != nil {
 		return false
 	}
-	if p.Servers+p.Spares == 1 { // it may apply a command before its disk holds it, as long as the answer waits
+	if p.Servers+p.Spares == 1 { // a lone server may apply a command before syncing, if it delays the response
 		return false
 	}
 	return p.outsideOnly || protocol.Invariants == nil || !comparesLogs(protocol.Invariants())
 }
 
-// comparesLogs reports whether a checker is that of our Raft or Paxos, or contains one of them.
+// comparesLogs reports whether checker is, or contains, the built-in invariant checker for Raft or
+// Paxos.
 func comparesLogs(checker Invariants) bool {
 	switch checker := checker.(type) {
 	case typed[*raft.Server], typed[*paxos.Server]:
@@ -100,7 +105,8 @@ func comparesLogs(checker Invariants) bool {
 	return false
 }
 
-// whyNotCompared says why the state machines can't be watched, or nothing.
+// whyNotCompared explains why the replicas' state machines cannot be observed. It returns "" if
+// they can be.
 func (p *plan) whyNotCompared(protocol Protocol) string {
 	switch {
 	case protocol.fixed || p.Workload.Machine == nil:
@@ -111,7 +117,8 @@ func (p *plan) whyNotCompared(protocol Protocol) string {
 	return ""
 }
 
-// allInvariants checks several sets of invariants.
+// allInvariants combines multiple invariant checkers, and returns the first violation that any of
+// them finds.
 type allInvariants []Invariants
 
 // Check implements Invariants.
@@ -144,8 +151,8 @@ func (all allInvariants) Invariants() (listed []node.Invariant) {
 	return listed
 }
 
-// CheckedInvariants lists what the run was checked for: the protocol's own invariants, and those that
-// every protocol has.
+// CheckedInvariants returns the invariants that were checked in the run, including both
+// protocol-specific and protocol-independent invariants.
 func (r *Result) CheckedInvariants() []node.Invariant {
 	s, p := r.planned(), r.Protocol
 	var all []node.Invariant
@@ -172,13 +179,14 @@ func (r *Result) CheckedInvariants() []node.Invariant {
 			all = append(all, node.Invariant{Name: i.name, Text: i.text})
 		}
 	}
-	if s.Workload.Driver != nil { // the service is what the run is about
+	if s.Workload.Driver != nil { // a custom driver's guarantees matter most, so list them first
 		return append(s.historyInvariants(), all...)
 	}
 	return append(all, s.historyInvariants()...)
 }
 
-// historyInvariants lists what is checked of what clients see.
+// historyInvariants returns the safety and liveness properties that are checked against the client
+// history.
 func (p *plan) historyInvariants() []node.Invariant {
 	safety := []node.Invariant{{Name: "Linearizability", Text: "Clients see the operations as if each happened at one moment between its call and its answer."}}
 	liveness := node.Invariant{Name: "Liveness", Text: "Once the faults are over, every operation is answered."}
@@ -191,7 +199,8 @@ func (p *plan) historyInvariants() []node.Invariant {
 	return append(safety, liveness)
 }
 
-// hasTerms reports whether the servers report terms and leaders, so that OneLeaderPerTerm is checked.
+// hasTerms reports whether any server reports both its term and its leadership, which the
+// OneLeaderPerTerm check requires.
 func (s *simulation) hasTerms() bool {
 	for i := range s.plan.Servers {
 		h := s.world.Handler(node.ID(i + 1))
@@ -203,14 +212,14 @@ func (s *simulation) hasTerms() bool {
 	return false
 }
 
-// Only returns the scenario with a single invariant. A stricter invariant would otherwise end the
-// run before this one breaks. A panic of the protocol still ends the run.
+// Only returns a copy of the scenario that checks only the named invariant. This is useful when a
+// stricter invariant would otherwise end the run first. A panic in the protocol still ends the run.
 func (s Scenario) Only(invariant string) Scenario {
 	s.only = invariant
 	return s
 }
 
-// singleInvariant checks a single invariant.
+// singleInvariant wraps a checker and ignores violations of all but one invariant.
 type singleInvariant struct {
 	all       Invariants
 	invariant string
@@ -224,10 +233,12 @@ func (s singleInvariant) Check(id node.ID, server node.Handler) error {
 // CheckAll implements Invariants.
 func (s singleInvariant) CheckAll() error { return s.among(s.all.CheckAll()) }
 
-// joinedErrors is the result of errors.Join.
+// joinedErrors is implemented by errors that wrap multiple errors, such as the result of
+// errors.Join.
 type joinedErrors interface{ Unwrap() []error }
 
-// among finds the invariant's violation in an error, which may join several.
+// among filters err, which may wrap multiple errors, by discarding violations of other invariants.
+// It returns the first remaining error, or nil.
 func (s singleInvariant) among(err error) error {
 	if several, ok := err.(joinedErrors); ok {
 		for _, e := range several.Unwrap() {
@@ -243,8 +254,8 @@ func (s singleInvariant) among(err error) error {
 	return err
 }
 
-// OutsideOnly returns the scenario without invariants. A run then goes on until clients see what
-// is wrong, or service doesn't resume.
+// OutsideOnly returns a copy of the scenario with invariant checks disabled. A buggy run then
+// continues until clients observe incorrect behaviour or the service fails to recover.
 func (s Scenario) OutsideOnly() Scenario {
 	s.outsideOnly = true
 	return s

@@ -10,11 +10,12 @@ import (
 	"quorumlab/linearizability"
 )
 
-// measuredFrom returns the time from which on operations count in latencies and gaps: when the first leader
-// existed. Raft waits for a timeout before its first election, while in Paxos the first request starts one.
-// That would decide the tail of a short run.
+// measuredFrom returns the start of the measurement interval for latencies and response gaps, which
+// is when the first leader was elected. Raft waits for a timeout before its first election, whereas
+// in Paxos the first request triggers an election. That difference would otherwise dominate the
+// tail latency of a short run.
 //
-// It is zero if there was no leader while clients were calling.
+// It returns zero if no leader was elected while the clients were active.
 func (r *Result) measuredFrom() time.Duration {
 	if len(r.Leaders) == 0 || r.Leaders[0].At >= r.Scenario.Duration {
 		return 0
@@ -22,7 +23,7 @@ func (r *Result) measuredFrom() time.Duration {
 	return r.Leaders[0].At
 }
 
-// servedHistory returns the part of the result that is measured.
+// servedHistory extracts the data from which latencies and response gaps are computed.
 func (r *Result) servedHistory() served.History {
 	h := served.History{
 		Operations: r.Operations,
@@ -38,7 +39,7 @@ func (r *Result) servedHistory() served.History {
 	return h
 }
 
-// measure adds the latencies and the gap to a summary.
+// measure fills in the latency percentiles and the longest response gap in s.
 func (r *Result) measure(s *Summary) {
 	run, from := served.New(r.servedHistory()), r.measuredFrom()
 	sample := served.Latencies(run.Requests, served.Span{Start: from, End: served.Forever})
@@ -50,8 +51,9 @@ func (r *Result) measure(s *Summary) {
 	s.GapAtLeast = atLeast
 }
 
-// Gap returns the longest time in which clients waited and none got an answer, as text: "216 ms", or
-// "≥ 2000 ms" if the run ended first.
+// Gap formats the longest response gap, which is the longest period in which clients were waiting
+// but received no response. It returns a string such as "216 ms", or "≥ 2000 ms" if the run ended
+// during a gap.
 func (s Summary) Gap() string {
 	text := fmt.Sprintf("%.0f ms", s.gapMs())
 	if s.GapAtLeast {
@@ -61,20 +63,22 @@ func (s Summary) Gap() string {
 }
 
 func (s Summary) gapMs() float64 {
-	if s.GapMs == nil { // an earlier release has saved the summary
+	if s.GapMs == nil { // the summary was saved by a release before 0.5
 		return s.LongestGapMs
 	}
 	return *s.GapMs
 }
 
-// LongestGap returns the longest time between two answers, after the first leader. It includes time in which
-// no client was waiting. The gap that runs and studies print doesn't, see [Summary.GapMs].
+// LongestGap returns the longest interval between consecutive responses after the first election.
+// Unlike the response gap that runs and studies print (see [Summary.GapMs]), it includes periods in
+// which no client was waiting.
 func (r *Result) LongestGap() time.Duration {
 	from := r.measuredFrom()
 	if from == 0 {
 		return r.longestGapFrom(0)
 	}
-	// Clients that called too early are waiting to try again. If they take longer than one try, that is a gap.
+	// Clients that sent requests before the election are waiting to retry. Allow them one request
+	// timeout before the delay counts as a gap.
 	start := from + r.planned().times.try
 	if i := slices.IndexFunc(r.Operations, func(o Operation) bool { return o.Called >= from }); i >= 0 {
 		start = min(start, r.Operations[i].Called)
@@ -98,7 +102,7 @@ func (r *Result) longestGapFrom(start time.Duration) time.Duration {
 	return longest
 }
 
-// LatencyMs are quantiles of latency in milliseconds.
+// LatencyMs contains latency percentiles in milliseconds.
 type LatencyMs struct {
 	P50 float64 `json:"p50"`
 	P95 float64 `json:"p95"`
@@ -115,27 +119,32 @@ func latencyMs(s latency.Sample) LatencyMs {
 	}
 }
 
-// LatencyCounts says which operations are behind the latencies of a run. Failed operations are not, and neither
-// are receives that wait for a message, or publishes that expect no answer.
+// LatencyCounts counts the operations from which a run's latency percentiles are computed. It
+// excludes failed operations, receives that wait for a message, and publishes that expect no
+// response.
 type LatencyCounts struct {
 	Answered int `json:"answered"`
-	// Unanswered operations rank above all answered ones. Their latency is the time that the client waited,
-	// but at least that of the slowest answer.
+	// Unanswered is the number of operations without a response, which rank above all completed
+	// operations. The latency of such an operation is the time that the client waited, or the
+	// latency of the slowest completed operation if that is greater.
 	Unanswered int `json:"unanswered"`
-	// Early operations were called before the first leader existed, and are left out.
+	// Early is the number of operations that started before the first leader was elected. They are
+	// excluded from the percentiles.
 	Early int `json:"early"`
 }
 
-// latencyCounts returns the operations behind the latencies.
+// latencyCounts returns the number of operations, with and without a response, in the latency
+// sample.
 func (s Summary) latencyCounts() latency.Counts {
-	if s.LatencyOf == (LatencyCounts{}) && s.LatencyMs.Max > 0 { // an earlier release has saved the summary
+	if s.LatencyOf == (LatencyCounts{}) && s.LatencyMs.Max > 0 { // the summary was saved by an earlier release
 		return latency.Counts{Answered: s.Operations.OK}
 	}
 	return latency.Counts{Answered: s.LatencyOf.Answered, Unanswered: s.LatencyOf.Unanswered}
 }
 
-// Percentile returns the 50th, 95th, 99th or 100th percentile of latency as text, such as "5.2 ms". It is "no
-// answer" if the operation at that rank got none, and "-" if fewer than five operations are beyond it.
+// Percentile formats the 50th, 95th, 99th or 100th latency percentile, for example as "5.2 ms". If
+// the operation at that rank received no response, the result says so instead. Percentile returns
+// "-" for any other percentile, or if fewer than five operations rank above the percentile.
 func (s Summary) Percentile(percent int) string {
 	l := s.LatencyMs
 	value, known := map[int]float64{50: l.P50, 95: l.P95, 99: l.P99, 100: l.Max}[percent]
@@ -145,7 +154,8 @@ func (s Summary) Percentile(percent int) string {
 	return s.latencyCounts().Text(percent, fmt.Sprintf("%.1f ms", value))
 }
 
-// FirstLeader returns the time until the first leader as text, such as "187 ms", or "-" if there was none.
+// FirstLeader formats the time at which the first leader was elected, for example as "187 ms". It
+// returns "-" if there never was a leader.
 func (s Summary) FirstLeader() string {
 	if s.FirstLeaderMs == nil {
 		return "-"

@@ -9,10 +9,11 @@ import (
 	"quorumlab/linearizability"
 )
 
-// livenessFailure is the class of a service that doesn't answer when it has to.
+// livenessFailure is the failure class for a service that does not respond while it must be
+// available.
 var livenessFailure = Class{Judge: Live, Invariant: "Liveness"}
 
-// forLiveness returns the run as package liveness judges it.
+// forLiveness converts the result to the input of the liveness checker.
 func (r *Result) forLiveness() *liveness.Run {
 	p := &r.plan
 	run := &liveness.Run{
@@ -44,15 +45,18 @@ func (k commandKinds) kindOf(input linearizability.Input) liveness.Kind {
 	return ""
 }
 
-// livenessDeadline returns the time from which every operation of the run needed an answer, or false if there is none.
+// livenessDeadline returns the time after which every operation must receive a response, and
+// reports whether the run has such a deadline.
 func (r *Result) livenessDeadline() (from time.Duration, due bool) { return r.forLiveness().DueFrom() }
 
-// isExcusedAtEnd reports whether a correct protocol might not serve at the end of the run.
+// isExcusedAtEnd reports whether the faults still active at the end of the run could make even a
+// correct protocol unavailable.
 func (r *Result) isExcusedAtEnd() bool {
 	return r.forLiveness().Excuse(r.periods[len(r.periods)-1]) != ""
 }
 
-// judgeLiveness returns what a run without a violation shows about liveness.
+// judgeLiveness runs the liveness check. It returns an empty finding if the run has already failed
+// or does not require responses.
 func (r *Result) judgeLiveness() liveness.Finding {
 	switch {
 	case r.Violation != "" || r.Err != nil || !r.plan.mustRespond:
@@ -64,7 +68,9 @@ func (r *Result) judgeLiveness() liveness.Finding {
 	return liveness.Finding{}
 }
 
-// recordOutage records a violation, or a missed time limit that simulateStandstill has to examine. The outage may be nil.
+// recordOutage records an outage as a liveness violation. If the cluster may merely be slow, it
+// records a missed deadline instead, which simulateStandstill examines later. A nil outage is
+// ignored.
 func (r *Result) recordOutage(o *liveness.Outage) {
 	if o == nil || r.Violation != "" {
 		return
@@ -84,7 +90,8 @@ func (r *Result) recordOutage(o *liveness.Outage) {
 	r.Unanswered = unanswered
 }
 
-// recordPeriods records the other outages, or else whether service has resumed.
+// recordPeriods records any remaining outages in found. If the run has no violation and missed no
+// deadline, it records whether the service recovered.
 func (r *Result) recordPeriods(found liveness.Finding) {
 	for _, o := range found.Others {
 		r.recordOutage(&o)
@@ -98,15 +105,17 @@ func (r *Result) recordPeriods(found liveness.Finding) {
 	}
 }
 
-// slowness is a missed time limit that is not yet a violation.
+// slowness describes a missed liveness deadline. It becomes a violation only if the cluster turns
+// out to have stalled.
 type slowness struct {
 	class      Class
 	text       string
-	unanswered *Operation    // or nil
-	until      time.Duration // the end of the period in which it was seen
+	unanswered *Operation    // may be nil
+	until      time.Duration // end of the period in which the deadline was missed
 }
 
-// excuse records a missed time limit, if it is the first.
+// excuse records a missed liveness deadline without failing the run. TooSlow describes the first
+// missed deadline, and r.slow keeps the latest for the stall check.
 func (r *Result) excuse(s slowness) {
 	if r.slow == nil || r.slow.until < s.until {
 		r.slow = &s
@@ -115,8 +124,9 @@ func (r *Result) excuse(s slowness) {
 	r.TooSlow = cmp.Or(r.TooSlow, firstLine)
 }
 
-// checkServers reports a membership change that does not complete, or a server that does not
-// catch up, although all faults ended long enough ago. Under an endless fault, it may only be slow.
+// checkServers records a violation if a membership change has not completed, or a server has not
+// caught up, well after the last fault ended. If a fault never ends, a lagging server is recorded
+// only as slow.
 func (r *Result) checkServers() {
 	if r.Violation != "" || !r.plan.mustRespond {
 		return

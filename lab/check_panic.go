@@ -7,7 +7,7 @@ import (
 	"quorumlab/sim"
 )
 
-// stackOf is the stack trace of the panic that ended a run, or nil.
+// stackOf returns the stack trace of the panic that caused failure, or nil if there was no panic.
 func stackOf(failure error) []byte {
 	var inHandler interface{ HandlerStack() []byte }
 	if errors.As(failure, &inHandler) {
@@ -19,12 +19,13 @@ func stackOf(failure error) []byte {
 	return nil
 }
 
-// PanicCalls returns the calls that led to the panic that ended the run, the innermost first, each
-// with its place in the source. It is empty if there was no panic.
+// PanicCalls returns the stack frames of the panic that ended the run, innermost first, each with
+// its file and line. It returns nil if there was no panic.
 func (r *Result) PanicCalls() []string { return panicFrames(r.stack) }
 
-// raisedAt is the place in the source where a panic without an invariant ended the run. Two panics
-// are the same failure only if they have the same place.
+// raisedAt returns the innermost stack frame of the panic that ended the run, or "" if the run did
+// not fail with a plain panic. Two panics count as the same failure only if they were raised at the
+// same location.
 func (r *Result) raisedAt() string {
 	if r.Failure != (Class{Judge: Inside, Invariant: "panic"}) && r.Failure != (Class{Judge: Outside, Invariant: NoPanic}) {
 		return ""
@@ -35,7 +36,7 @@ func (r *Result) raisedAt() string {
 	return ""
 }
 
-// panicFrames are the calls that led to a panic, the innermost first.
+// panicFrames extracts the frames that led to a panic from a stack trace, innermost first.
 func panicFrames(stack []byte) []string {
 	_, calls, found := bytes.Cut(stack, []byte("\npanic("))
 	if !found {
@@ -44,5 +45,5 @@ func panicFrames(stack []byte) []string {
 	return frames(calls)
 }
 
-// maxFrames limits how many calls of a stack are shown.
+// maxFrames is the maximum number of stack frames to print.
 const maxFrames = 12

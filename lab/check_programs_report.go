@@ -8,25 +8,26 @@ import (
 	"quorumlab/sim"
 )
 
-// programsReporter is implemented by Programs that have a part in the report of their run.
+// programsReporter is implemented by Programs that customise the failure report of their run.
 type programsReporter interface {
-	// States describes each server.
+	// States returns a description of each server's state.
 	States() []string
-	// DescribeFailure replaces the text of the failure that has ended the run.
+	// DescribeFailure returns the message to print for the failure that ended the run.
 	DescribeFailure(f *sim.Failure) string
-	// ExplainUnanswered says what the client knows about an operation that got no answer in time.
+	// ExplainUnanswered describes, from the client's point of view, an operation that received no
+	// response in time.
 	ExplainUnanswered(o Operation) string
-	// Reports says whether an event belongs among the last events of a report.
+	// Reports reports whether e should appear in the failure report's list of recent events.
 	Reports(e *sim.Event) bool
 }
 
-// reporter returns the programs of the run, if they have a part in its report.
+// reporter returns the run's programs if they implement programsReporter, and nil otherwise.
 func (s *simulation) reporter() programsReporter {
 	p, _ := s.programs.(programsReporter)
 	return p
 }
 
-// describeFailure returns the text of the failure that has ended the run.
+// describeFailure returns the message for the failure that ended the run.
 func (r *Result) describeFailure(failure error) string {
 	f, ok := errors.AsType[*sim.Failure](failure)
 	switch {
@@ -38,7 +39,8 @@ func (r *Result) describeFailure(failure error) string {
 	return failure.Error()
 }
 
-// locate returns the words with which the text of a failure says when and where it was noticed, or nothing.
+// locate returns a suffix for a failure message that states when and on which machine the failure
+// was detected. It returns "" if failure is not a *sim.Failure.
 func (r *Result) locate(failure error) string {
 	if f, ok := errors.AsType[*sim.Failure](failure); ok {
 		return fmt.Sprintf(" (at %v on %s)", f.At, r.Protocol.hosts().Of(f.Machine))
@@ -46,7 +48,8 @@ func (r *Result) locate(failure error) string {
 	return ""
 }
 
-// explainUnanswered returns a line to add to a violation of liveness, or nothing.
+// explainUnanswered returns an extra line for a liveness violation, in which the programs under
+// test explain why o received no response. It returns "" if the run has no programsReporter.
 func (r *Result) explainUnanswered(o Operation) string {
 	if r.reporter == nil {
 		return ""
@@ -54,5 +57,5 @@ func (r *Result) explainUnanswered(o Operation) string {
 	return "\n" + r.reporter.ExplainUnanswered(o)
 }
 
-// hosts returns the user's names of the servers.
+// hosts returns the user-defined server names.
 func (p Protocol) hosts() hosts.Names { return p.Hosts }

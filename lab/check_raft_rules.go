@@ -13,30 +13,37 @@ import (
 	"quorumlab/rsm"
 )
 
-// RaftRules checks any Raft against the rules of the paper, after every step. Set it as the Invariants of a
-// [Protocol] or a [Scenario]. It replaces no other check.
+// RaftRules returns a checker that verifies the rules of the Raft paper after every step of any
+// Raft implementation. To use it, assign RaftRules to the Invariants field of a [Protocol] or
+// [Scenario]. All other checks still run.
 //
-// The rules are the five properties of Figure 3, and these: a committed entry is on a majority and never changes,
-// no server can win an election without it, a term that a server has sent never goes back, and a server has one
-// vote in each term. Other protocols, such as Paxos, break them.
+// It checks the five properties in Figure 3 of the paper, and these additional rules:
+//   - A committed entry is stored on a majority of servers and never changes.
+//   - A server that is missing a committed entry cannot win an election.
+//   - A server's term never drops below a term that it has sent in a message.
+//   - A server casts at most one vote per term.
 //
-// The server needs the methods Status and LogEntry, see [node.Status]. Its messages tell their term in a field Term.
-// The request for a vote has Candidacy in its [node.Content], and the answer is a [node.Voter]. A pre-vote and its
-// answer have PreVote in their Content. If the servers tell too little for a rule, the run gets no verdict, and
-// its error says what to add.
+// Other protocols, such as Paxos, do not follow these rules.
 //
-// The two rules that count servers are left out if the [Guarantees] have ChangesMembers or RepairsDisks.
-// With NoDisk or MayForget, so are those about terms and votes.
+// The server must implement the Status and LogEntry methods (see [node.Status]), and its messages
+// must carry their term in a field named Term. A vote request must set Candidacy in its
+// [node.Content], and the response must implement [node.Voter]. Pre-vote requests and responses
+// must set PreVote in their Content. If the servers expose too little information to check a rule,
+// the run has no verdict, and its error explains what is missing.
+//
+// The two rules that depend on a majority are skipped if the [Guarantees] include ChangesMembers or
+// RepairsDisks. With NoDisk or MayForget, the rules about terms and votes are skipped as well.
 func RaftRules() Invariants { return &raftRules{rules: raftrules.All} }
 
-// raftRules connects a checker to the servers of a run.
+// raftRules adapts a raftrules.Checker to the Invariants interface.
 type raftRules struct {
 	rules   raftrules.Rules
-	checker *raftrules.Checker // nil until watch
-	exited  []bool             // by server, from S1 on
+	checker *raftrules.Checker // nil until withRaftRules is called
+	exited  []bool             // indexed by server ID - 1
 }
 
-// newInvariants returns a checker for one run of a protocol that has Invariants.
+// newInvariants creates the protocol's invariant checker for one run, disabling any Raft rules that
+// conflict with the protocol's guarantees. p.Invariants must not be nil.
 func (p Protocol) newInvariants() Invariants {
 	checker := p.Invariants()
 	g := p.Promises()
@@ -51,7 +58,7 @@ func (p Protocol) newInvariants() Invariants {
 	return checker
 }
 
-// raftRulesIn returns the parts of a checker that are RaftRules.
+// raftRulesIn returns all the RaftRules checkers nested in checker.
 func raftRulesIn(checker Invariants) (found []*raftRules) {
 	switch checker := checker.(type) {
 	case *raftRules:
@@ -66,7 +73,8 @@ func raftRulesIn(checker Invariants) (found []*raftRules) {
 	return found
 }
 
-// isOnlyRaftRules reports whether a checker has no part that the user has written.
+// isOnlyRaftRules reports whether checker consists solely of RaftRules, with no user-defined
+// invariants.
 func isOnlyRaftRules(checker Invariants) bool {
 	if all, ok := checker.(allInvariants); ok {
 		return len(raftRulesIn(all)) == len(all)
@@ -75,7 +83,9 @@ func isOnlyRaftRules(checker Invariants) bool {
 	return ok
 }
 
-// withRaftRules returns servers whose messages the RaftRules in a checker see. The members are the first of the servers.
+// withRaftRules wraps the server factory so that any RaftRules in checker can observe the messages
+// that servers send. The members argument is the size of the initial membership, and servers also
+// includes the spares.
 func withRaftRules(checker Invariants, server node.Factory, members, servers int, w Workload) node.Factory {
 	for _, r := range raftRulesIn(checker) {
 		r.checker = raftrules.New(raftrules.Config{Rules: r.rules, Members: members, SeesMessages: true, Describe: entryDescriber(w)})
@@ -85,7 +95,8 @@ func withRaftRules(checker Invariants, server node.Factory, members, servers int
 	return server
 }
 
-// entryDescriber returns a function that says what an entry does, in the words of the state machine if it has any.
+// entryDescriber returns a function that formats a log entry. It uses the state machine's
+// description of the command, if one is available.
 func entryDescriber(w Workload) func(node.LogEntry) string {
 	return func(e node.LogEntry) string {
 		if e.Command != "" && w.Machine != nil {
@@ -97,7 +108,8 @@ func entryDescriber(w Workload) func(node.LogEntry) string {
 	}
 }
 
-// logDescriber returns what describes the commands in the log of a state machine, or nil.
+// logDescriber returns a describer for the commands in m's log, or nil if m cannot describe its
+// commands.
 func logDescriber(m rsm.StateMachine) rsm.CommandDescriber {
 	describer, _ := m.(rsm.CommandDescriber)
 	if queue, ok := m.(channel.Queue); ok && describer != nil {
@@ -113,7 +125,7 @@ func (r *raftRules) watch(server node.Factory) node.Factory {
 		r.checker.Starting(id)
 		sent := func(to node.ID, m node.Message) {
 			if int(to) > len(r.exited) {
-				to = 0 // a client
+				to = 0 // the recipient is a client
 			}
 			if !r.exited[id-1] {
 				r.checker.Sent(id, to, m)
@@ -123,8 +135,9 @@ func (r *raftRules) watch(server node.Factory) node.Factory {
 	}
 }
 
-// watchedEnv tells what a server does. It has functions instead of the checker, because an exploration would
-// take the checker for a part of the server's state.
+// watchedEnv wraps an environment to report when a server sends a message or exits. It stores
+// callbacks rather than the checker itself, because an exploration would treat the checker as part
+// of the server's state.
 type watchedEnv struct {
 	node.Env
 	sent  func(to node.ID, m node.Message)
@@ -163,7 +176,8 @@ func (r *raftRules) CheckAll() error {
 // Invariants implements node.InvariantLister.
 func (r *raftRules) Invariants() []node.Invariant { return r.rules.List() }
 
-// brokenRules are the violations of one step. People read the first, and [Scenario.Only] may ask for another.
+// brokenRules contains all the rule violations found in one step. Error reports only the first, but
+// [Scenario.Only] may select another through Unwrap.
 type brokenRules []error
 
 func (b brokenRules) Error() string   { return b[0].Error() }
@@ -180,7 +194,7 @@ func explainViolations(violations []raftrules.Violation) error {
 	return all
 }
 
-// breaksRaftRules reports whether a run has failed at one of the RaftRules.
+// breaksRaftRules reports whether the run failed because it violated one of the RaftRules.
 func (r *Result) breaksRaftRules() bool {
 	if r.Protocol.Invariants == nil || r.Failure.Judge != Inside {
 		return false
@@ -190,15 +204,16 @@ func (r *Result) breaksRaftRules() bool {
 	})
 }
 
-// uncheckedRules says why RaftRules could not check a run. Other seeds would have the same reason.
+// uncheckedRules is the error returned when RaftRules cannot check a run. The cause does not depend
+// on the seed.
 type uncheckedRules struct{ reason error }
 
 func (u uncheckedRules) Error() string {
 	return fmt.Sprintf("no verdict: RaftRules could not be checked, because %v", u.reason)
 }
 
-// requireRaftRules takes the verdict from a run whose servers have told too little for the RaftRules in its checker.
-// The failure is the one that has ended the run, or nil.
+// requireRaftRules changes the verdict to unknown if the servers exposed too little information for
+// the RaftRules in checker. The failure argument is the error that ended the run, or nil.
 func (r *Result) requireRaftRules(checker Invariants, failure error) {
 	unchecked, hidden := errors.AsType[uncheckedRules](failure)
 	if hidden {

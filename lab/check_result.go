@@ -12,72 +12,76 @@ import (
 	"quorumlab/sim"
 )
 
-// Result is the outcome of a run: what happened, and the verdict.
+// Result contains the verdict of a run and a record of what happened in it.
 type Result struct {
 	Scenario    Scenario
 	Protocol    Protocol
 	Seed        uint64
 	Verdict     linearizability.Verdict
-	Violation   string // the first one, or empty
-	Failure     Class  // of the violation; zero if there is none
-	Fingerprint uint64
-	Length      time.Duration   // in virtual time
-	Operations  []Operation     // in the order of their calls
-	Messages    *mqjudge.Record // of a message queue, or nil
-	Leaders     []Leadership
-	Faults      sim.Schedule
+	Violation   string          // description of the first violation, or empty if there is none
+	Failure     Class           // class of the violation, or zero if there is none
+	Fingerprint uint64          // hash of the run's events, which is equal for identical runs
+	Length      time.Duration   // length of the run in virtual time
+	Operations  []Operation     // client operations, ordered by call time
+	Messages    *mqjudge.Record // message records if the service is a queue, otherwise nil
+	Leaders     []Leadership    // the elected leaders, in chronological order
+	Faults      sim.Schedule    // the fault schedule of the run
 	Stats       sim.Stats
-	Marks       map[string]int         // situations reached, see sim.World.Marks
-	States      []string               // of each server at the end
-	Report      linearizability.Report // of the linearizability checker
-	// Err says why the scenario is invalid or beyond the limits, or why an expectation was not checked.
-	// The verdict is unknown then.
+	Marks       map[string]int         // how often each coverage point was reached; see sim.World.Marks
+	States      []string               // description of each server's final state
+	Report      linearizability.Report // the linearizability checker's report
+	// Err is non-nil if the scenario is invalid, the run exceeded a limit, or an expectation could
+	// not be checked. The verdict is then unknown.
 	Err error
-	// TooSlow says what was not done in time, or is empty. Such a run would be a violation of liveness,
-	// but it did not stand still, and its values may ask too much of any protocol, see [Scenario.With].
+	// TooSlow describes a missed liveness deadline, or is empty. It is set instead of Violation if
+	// the cluster did not stall and the configuration may be too demanding for any protocol. See
+	// [Scenario.With].
 	TooSlow string
-	// Unanswered is the operation that a violation of liveness names, or nil.
+	// Unanswered is the operation that received no response in a liveness violation, or nil.
 	Unanswered *Operation
 
 	plan          plan
-	recovery      *Result   // of the longer run that has shown it, or nil
-	slow          *slowness // behind TooSlow, or nil
+	recovery      *Result   // result of the longer run that checked recovery, or nil
+	slow          *slowness // details of TooSlow, or nil
 	requests      requestLog
-	checks        evidence.Evidence // what the checkers add to Evidence
+	checks        evidence.Evidence // evidence contributed by the checkers
 	hits          []sim.Hit
 	periods       []sim.Period
 	commands      commandKinds
-	finalReads    []Operation // unless they are among Operations
-	driverServers bool        // the workload's driver has made the servers
-	endedCalm     bool        // see untilCalm
+	finalReads    []Operation // nil if the final reads are included in Operations
+	driverServers bool        // whether the workload's driver created the servers
+	endedCalm     bool        // whether the run ended early; see untilCalm
 	serverCalls   int
 
 	expectations []checkedExpectation
 
-	seenAt          time.Duration     // when a plug-in's clients saw the violation, or zero
-	noticedAt       time.Duration     // when a check found it during the run, or zero
-	logs            map[string][]byte // of programs, by the name of the file
-	reporter        programsReporter  // or nil
-	location        string            // the end of the violation that says when and where it was noticed
-	stack           []byte            // of the panic that ended the run, or nil
-	membershipStuck string            // why a membership change is overdue, or empty
-	behind          string            // which server has not caught up, or empty
+	seenAt          time.Duration     // when a client or an expectation saw the violation, or zero
+	noticedAt       time.Duration     // when a check detected the violation during the run, or zero
+	logs            map[string][]byte // output of external programs, keyed by file name
+	reporter        programsReporter  // may be nil
+	location        string            // suffix of Violation that gives its time and machine
+	stack           []byte            // stack trace of the panic that ended the run, or nil
+	membershipStuck string            // description of an overdue membership change, or empty
+	behind          string            // description of a server that has not caught up, or empty
 	hasTerms        bool              // whether the servers report terms and leaders
-	victims         []victim          // of the faults that name a role
-	choices         []sim.Choice      // the servers of the listed faults' roles
-	correctedRoles  bool              // they differ from those that each fault would draw by itself
+	victims         []victim          // servers affected by faults that target a role
+	choices         []sim.Choice      // servers to which the roles in the listed faults resolved
+	correctedRoles  bool              // whether choices differs from resolving each fault independently
 
-	repeat func(w watcher) // repeats a run that no seed determines, or nil
+	repeat func(w watcher) // repeats a run that a seed cannot reproduce, such as a script; may be nil
 
-	handlers           handlerDriver                  // or nil
-	passesCrashes      bool                           // it fails by a pause at a place, and Test has tried the crashes first
-	checkBlamesHandler bool                           // the failure is that of a Check, see isAboutHandlers
-	downtimes          []data.Band                    // see downtimeRecorder
-	uncheckedQueue     string                         // why the clients of a queue got no verdict, if that is known
-	queueHistory       func() linearizability.History // or nil
+	handlers handlerDriver // nil if no consumer has a handler
+	// whether the run fails with a pause at a crash point, after Test tried crashes
+	passesCrashes bool
+	// whether the consumer handlers caused a Check to fail; see isAboutHandlers
+	checkBlamesHandler bool
+	downtimes          []data.Band                    // periods in which consumers were down; see downtimeRecorder
+	uncheckedQueue     string                         // why the queue's history has no verdict, if known
+	queueHistory       func() linearizability.History // returns the full queue history; may be nil
 }
 
-// planned returns the plan of the run, also for a Result that its caller has put together.
+// planned returns the run's plan. If the caller constructed the Result by hand, planned derives a
+// plan from its scenario and seed.
 func (r *Result) planned() *plan {
 	if r.plan.Faults == nil {
 		return &r.Scenario.draft(r.Seed).plan
@@ -85,17 +89,18 @@ func (r *Result) planned() *plan {
 	return &r.plan
 }
 
-// LeaderChanges returns how often a new leader replaced an earlier one.
+// LeaderChanges returns the number of times that a leader was elected after the first election.
 func (r *Result) LeaderChanges() int { return max(0, len(r.Leaders)-1) }
 
-// MessagesPerOperation returns the number of messages per answered operation. It includes
-// elections, heartbeats and retries.
+// MessagesPerOperation returns the number of messages sent per completed operation, including
+// messages for elections, heartbeats and retries.
 func (r *Result) MessagesPerOperation() float64 {
 	return float64(r.Stats.MessagesSent) / float64(max(1, r.outcomes().OK))
 }
 
-// FailedAt returns when the failure became visible: with the last of the operations that show it,
-// if clients saw it, when an expectation broke, and otherwise at the end of the run.
+// FailedAt returns the virtual time at which the failure became visible. For a violation that
+// clients observed, this is when the last operation involved ended. For an expectation, it is when
+// the expectation was violated. Otherwise, it is the end of the run.
 func (r *Result) FailedAt() time.Duration {
 	if r.Failure.Judge == Expected {
 		return r.seenAt
@@ -116,22 +121,24 @@ func (r *Result) FailedAt() time.Duration {
 	return cmp.Or(r.seenAt, end, r.Length)
 }
 
-// seenBy is FailedAt, or earlier if a check noticed the failure and let the run go on.
+// seenBy is like FailedAt, but returns the time of detection if a check found the failure while the
+// run was in progress.
 func (r *Result) seenBy() time.Duration { return cmp.Or(r.noticedAt, r.FailedAt()) }
 
-// Leadership says when a server became leader, as the server itself reports it.
+// Leadership records that a server became the leader, as reported by the server itself.
 type Leadership struct {
 	At     time.Duration
 	Leader node.ID
 	Term   uint64
 }
 
-// leaderLog records the leaders of a run.
+// leaderLog records the sequence of leaders in a run.
 type leaderLog struct {
 	changes []Leadership
 }
 
-// afterCall records a server that has become leader in a newer term.
+// afterCall records the server as the new leader if it claims leadership in a later term than the
+// previous leader.
 func (l *leaderLog) afterCall(now time.Duration, id node.ID, h node.Handler) {
 	leader, ok := h.(node.Leader)
 	if !ok {
@@ -144,16 +151,16 @@ func (l *leaderLog) afterCall(now time.Duration, id node.ID, h node.Handler) {
 	l.changes = append(l.changes, Leadership{now, id, term})
 }
 
-// watcher observes a repeated run.
+// watcher observes a run that is being repeated to record its details.
 type watcher interface {
 	sim.Observer
-	// begin is called before the first event, and afterCall after each call of a handler. Describe returns
-	// the content of a server's state machine.
+	// begin is called before the first event, and afterCall is called after each handler call. The
+	// describe function returns the contents of a server's state machine.
 	begin(w observed, describe func(id node.ID) string)
 	afterCall(id node.ID, h node.Handler)
 }
 
-// observed is what a watcher asks a world.
+// observed contains the methods of a simulated world that a watcher may call.
 type observed interface {
 	Now() time.Duration
 	Handler(id node.ID) node.Handler
@@ -161,7 +168,7 @@ type observed interface {
 	Affected(f sim.Fault) (machines []node.ID, links [][2]node.ID)
 }
 
-// invalidResult returns the result of a run that can't happen.
+// invalidResult returns the result for a run that could not start because of err.
 func (p *plan) invalidResult(err error) *Result {
 	return &Result{Scenario: p.scenario, Protocol: p.protocol, Seed: p.seed, Verdict: linearizability.VerdictUnknown, Err: err, plan: *p}
 }

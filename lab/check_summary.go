@@ -9,50 +9,55 @@ import (
 	"quorumlab/sim"
 )
 
-// Summary is a result in numbers, as `quorumlab run --json` prints it. New fields may be added,
-// but fields are never renamed.
+// Summary contains the statistics of a run, in the form that `quorumlab run --json` prints. Future
+// releases may add fields, but will not rename them.
 type Summary struct {
 	Scenario          string          `json:"scenario"`
 	Protocol          string          `json:"protocol"`
 	Seed              uint64          `json:"seed"`
 	Verdict           string          `json:"verdict"`   // "ok", "violation" or "unknown"
 	Violation         string          `json:"violation"` // empty if there is none
-	Judge             string          `json:"judge"`     // which checker found it: "inside", "outside", "live", or empty
-	Invariant         string          `json:"invariant"` // the invariant that is broken, or empty
+	Judge             string          `json:"judge"`     // kind of check that failed, such as "inside"; see [Judge]
+	Invariant         string          `json:"invariant"` // name of the violated invariant, or empty
 	Fingerprint       string          `json:"fingerprint"`
 	VirtualSeconds    float64         `json:"virtualSeconds"`
 	Operations        OperationCounts `json:"operations"`
-	LatencyMs         LatencyMs       `json:"latencyMs"` // of the operations in LatencyOf
+	LatencyMs         LatencyMs       `json:"latencyMs"` // percentiles of the operations counted in LatencyOf
 	LeaderChanges     int             `json:"leaderChanges"`
-	LongestGapMs      float64         `json:"longestGapMs"` // between two answers; see GapMs
+	LongestGapMs      float64         `json:"longestGapMs"` // longest interval between responses; see GapMs
 	Messages          MessageCounts   `json:"messages"`
-	Crashes           int             `json:"crashes"` // of whole machines
-	Exits             int             `json:"exits"`   // processes that ended themselves, while their machines kept running
+	Crashes           int             `json:"crashes"` // number of machine crashes
+	Exits             int             `json:"exits"`   // number of process exits on machines that kept running
 	UnsyncedBytesLost int             `json:"unsyncedBytesLost"`
-	Artifacts         []string        `json:"artifacts"`        // paths of the files written
-	Faults            sim.Schedule    `json:"faults"`           // in the format of --schedule
-	Config            any             `json:"config,omitempty"` // of a swarm
+	Artifacts         []string        `json:"artifacts"`        // paths of the files written for this run
+	Faults            sim.Schedule    `json:"faults"`           // in the format that --schedule accepts
+	Config            any             `json:"config,omitempty"` // configuration of a swarm run
 	Marks             map[string]int  `json:"marks"`
-	// GapMs is the longest time in which clients waited and none got an answer, as in a study. It is nil in the
-	// files of releases before 0.5. GapAtLeast means that a gap had not ended when the run did.
+	// GapMs is the longest response gap: the longest period in which clients were waiting but
+	// received no response. Studies use the same definition. GapMs is nil in files written before
+	// release 0.5. GapAtLeast reports whether the run ended during a gap, in which case GapMs is a
+	// lower bound.
 	GapMs      *float64 `json:"gapMs,omitempty"`
 	GapAtLeast bool     `json:"gapAtLeast,omitempty"`
-	// FirstLeaderMs is the time until the first leader existed; nil if there never was one.
+	// FirstLeaderMs is the time at which the first leader was elected, or nil if there never was a
+	// leader.
 	FirstLeaderMs *float64 `json:"firstLeaderMs,omitempty"`
-	// LatencyOf counts the operations behind LatencyMs.
+	// LatencyOf counts the operations from which LatencyMs is computed.
 	LatencyOf LatencyCounts `json:"latencyOf"`
-	// Retried counts operations for which clients had to ask more than once. It is zero for
-	// message queues.
+	// Retried is the number of operations that took at least one request timeout, after which
+	// clients retry. It is zero for message queues.
 	Retried int `json:"retried"`
-	// Queue describes the messages of a message queue; nil if there is none.
+	// Queue contains message statistics if the service is a message queue, and is nil otherwise.
 	Queue *QueueCounts `json:"queue,omitempty"`
-	// Error says why the run is invalid or beyond the limits, if it is.
+	// Error is the text of [Result.Err], or empty if the run had no error.
 	Error string `json:"error,omitempty"`
-	// TooSlow is that of [Result].
+	// TooSlow is a copy of [Result.TooSlow].
 	TooSlow string `json:"tooSlow,omitempty"`
-	// Evidence is that of [Result.Evidence]. It is nil in the files of releases before 0.5.
+	// Evidence is the value returned by [Result.Evidence]. It is nil in files written before
+	// release 0.5.
 	Evidence *evidence.Evidence `json:"evidence,omitempty"`
-	// Judgement says whether that is enough for a pass. Only a command that makes a single run sets it.
+	// Judgement reports whether the evidence is sufficient for a pass. It is set only by commands
+	// that perform a single run.
 	Judgement *evidence.Judgement `json:"judgement,omitempty"`
 }
 
@@ -63,7 +68,7 @@ type OperationCounts struct {
 	Unknown int `json:"unknown"`
 }
 
-// MessageCounts counts messages by fate.
+// MessageCounts counts the network messages that were sent, delivered, dropped and duplicated.
 type MessageCounts struct {
 	Sent       int `json:"sent"`
 	Delivered  int `json:"delivered"`
@@ -71,7 +76,7 @@ type MessageCounts struct {
 	Duplicated int `json:"duplicated"`
 }
 
-// Summary returns the result in numbers.
+// Summary computes the statistics of the run.
 func (r *Result) Summary() Summary {
 	s := Summary{
 		Scenario:       r.Scenario.Name,

@@ -9,36 +9,37 @@ import (
 	"quorumlab/scenarios/mqjudge"
 )
 
-// QueueCounts counts the messages of a queue, and the records of its logs, as clients saw them.
-// New fields may be added, but fields are never renamed.
+// QueueCounts contains statistics about queue messages and log records, as observed by the clients.
+// Future releases may add fields, but will not rename them.
 type QueueCounts struct {
-	Confirmed      int `json:"confirmed"`      // their publishers were told that they are stored
-	Delivered      int `json:"delivered"`      // at least once
-	NeverDelivered int `json:"neverDelivered"` // although confirmed: lost, expired or purged
-	Duplicated     int `json:"duplicated"`     // delivered more than once
-	Reordered      int `json:"reordered"`      // delivered after a younger message of the same publisher
-	// Redelivered counts deliveries after a message's first. RedeliveredAfterMs has the times
-	// since the previous delivery. A sweep only has the count.
+	Confirmed      int `json:"confirmed"`      // messages for which the publisher received a confirmation
+	Delivered      int `json:"delivered"`      // messages delivered at least once
+	NeverDelivered int `json:"neverDelivered"` // confirmed messages that were lost, expired or purged
+	Duplicated     int `json:"duplicated"`     // messages delivered more than once
+	Reordered      int `json:"reordered"`      // messages delivered after a later message from the same publisher
+	// Redelivered is the number of deliveries other than each message's first. RedeliveredAfterMs
+	// summarises the delays between consecutive deliveries of a message, and is nil in the totals
+	// of a sweep.
 	Redelivered        int        `json:"redelivered"`
 	RedeliveredAfterMs *LatencyMs `json:"redeliveredAfterMs,omitempty"`
 
-	WorkedTwice int `json:"workedTwice"` // messages that consumers worked on more than once
-	WorksAtOnce int `json:"worksAtOnce"` // how often two consumers worked on a message at the same time
-	Refused     int `json:"refused"`     // acknowledgements and similar requests after the lease had ended
+	WorkedTwice int `json:"workedTwice"` // messages that consumers processed more than once
+	WorksAtOnce int `json:"worksAtOnce"` // times that two consumers processed a message concurrently
+	Refused     int `json:"refused"`     // acknowledgements and similar requests rejected after the lease expired
 
-	// DeadLetters counts delivered dead letters, and DeadLettersBy counts them by reason.
-	// GoodDeadLetters are messages that a consumer could have processed. They reached the
-	// delivery limit because their consumers returned them, were too slow, or crashed, for
-	// example on a poisoned message beside them.
+	// DeadLetters is the number of dead letters delivered, and DeadLettersBy breaks that number
+	// down by reason. GoodDeadLetters counts the dead letters that a consumer could have processed.
+	// Such messages reach the delivery limit because their consumers return them, are too slow, or
+	// crash, for example on a poison message that was prefetched with them.
 	DeadLetters     int            `json:"deadLetters"`
 	DeadLettersBy   map[string]int `json:"deadLettersBy,omitempty"`
 	GoodDeadLetters int            `json:"goodDeadLetters"`
 
-	MaxDepth int `json:"maxDepth"` // largest number of messages in a queue, waiting or leased
-	MaxLag   int `json:"maxLag"`   // largest number of records that a group had not committed
+	MaxDepth int `json:"maxDepth"` // peak number of waiting and leased messages in a queue
+	MaxLag   int `json:"maxLag"`   // peak number of records that a consumer group had not committed
 }
 
-// queueCounts returns the counts of a record, or nil if there is none.
+// queueCounts computes the statistics for m. It returns nil if m is nil.
 func queueCounts(m *mqjudge.Record) *QueueCounts {
 	if m == nil {
 		return nil
@@ -70,7 +71,7 @@ func highest(all []mqjudge.Series) (result int) {
 	return result
 }
 
-// plus adds the counts of another run. Either may be nil.
+// plus returns the combined statistics of c and other, either of which may be nil.
 func (c *QueueCounts) plus(other *QueueCounts) *QueueCounts {
 	if other == nil {
 		return c
@@ -103,7 +104,7 @@ func (c *QueueCounts) plus(other *QueueCounts) *QueueCounts {
 	return &sum
 }
 
-// String returns the lines that `quorumlab run` prints. It is empty for nil.
+// String formats the statistics as `quorumlab run` prints them. It returns "" if c is nil.
 func (c *QueueCounts) String() string {
 	if c == nil {
 		return ""

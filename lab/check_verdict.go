@@ -10,19 +10,19 @@ import (
 	"quorumlab/node"
 )
 
-// Judge is a kind of checker.
+// Judge identifies the kind of check that found a violation.
 type Judge string
 
-// The kinds of checkers.
+// The kinds of check.
 const (
-	Inside   Judge = "inside"   // the invariants of the protocol
-	Outside  Judge = "outside"  // what clients saw
-	Live     Judge = "live"     // whether service resumes after the faults
-	Expected Judge = "expected" // the user's own expectations
+	Inside   Judge = "inside"   // invariant check: the servers' internal state is consistent
+	Outside  Judge = "outside"  // history check: the responses that clients observe are correct
+	Live     Judge = "live"     // liveness check: the service recovers after the faults end
+	Expected Judge = "expected" // the scenario's user-defined expectations
 )
 
-// Class is the kind of a failure: which checker found it, and the invariant that is broken. Runs
-// that fail in the same class probably show the same bug.
+// Class identifies a kind of failure by the check that found it and the invariant that was
+// violated. Runs that fail with the same class probably expose the same bug.
 type Class struct {
 	Judge     Judge  `json:"judge"`
 	Invariant string `json:"invariant"`
@@ -35,8 +35,8 @@ func (c Class) String() string {
 	return fmt.Sprintf("%s: %s", c.Judge, c.Invariant)
 }
 
-// classOf returns the class of a failure. Malformed answers count as found from outside, because
-// clients see them. So does what servers reveal of themselves.
+// classOf returns the class of a failure. Malformed responses are classified as Outside because
+// clients observe them, and so are violations found in the status that servers report.
 func classOf(failure error) Class {
 	c := Class{Inside, "panic"}
 	if v, ok := errors.AsType[*node.Violation](failure); ok {
@@ -56,7 +56,7 @@ const (
 	endless            = "Messages Without End"
 )
 
-// validate returns an error for classes that no checker reports.
+// validate returns an error if c has an unknown Judge or an empty Invariant.
 func (c Class) validate() error {
 	judges := []Judge{Inside, Outside, Live, Expected}
 	if !slices.Contains(judges, c.Judge) {
@@ -68,7 +68,8 @@ func (c Class) validate() error {
 	return nil
 }
 
-// checkHistory checks that the clients' history is linearizable.
+// checkHistory checks that the client history is linearizable, and sets the verdict unless the run
+// already has a violation.
 func (r *Result) checkHistory() {
 	verdict := r.checkLinearizability()
 	if r.Violation == "" {
@@ -76,11 +77,12 @@ func (r *Result) checkHistory() {
 	}
 }
 
-// checkLinearizability returns the verdict on the clients' history, and records a violation.
+// checkLinearizability checks the client history, records any violation in r, and returns the
+// verdict.
 func (r *Result) checkLinearizability() linearizability.Verdict {
 	report, err := r.checker().Check(r.plan.Workload.Model, history(r.Operations), historyTimeout)
 	if errors.Is(err, linearizability.ErrCertificate) || r.checker().Validate() != nil {
-		r.Err = err // not the protocol's fault
+		r.Err = err // a problem with the checker, not the protocol
 		return linearizability.VerdictUnknown
 	}
 	if err != nil {
@@ -108,7 +110,8 @@ func onKey(key string) string {
 	return fmt.Sprintf(" on key %q", key)
 }
 
-// violate records a violation, unless the run may only have been slow.
+// violate records a violation. If it is a liveness violation in a cluster that may merely be slow,
+// violate records a missed deadline instead.
 func (r *Result) violate(class Class, what string) {
 	if class.Judge == Live && class.Invariant != endless && r.plan.mayBeSlow {
 		r.excuse(slowness{class: class, text: what, until: r.Length})
@@ -117,7 +120,7 @@ func (r *Result) violate(class Class, what string) {
 	r.fail(class, what)
 }
 
-// fail records a violation, if it is the first.
+// fail records a violation, unless the result already has one.
 func (r *Result) fail(class Class, what string) {
 	if r.Violation == "" {
 		class.Invariant = visible(class.Invariant)
@@ -127,7 +130,8 @@ func (r *Result) fail(class Class, what string) {
 	}
 }
 
-// recordFailure records the failure that has ended a run, if it is not nil.
+// recordFailure records the error that ended the run as a violation. It does nothing if failure is
+// nil.
 func (r *Result) recordFailure(failure error) {
 	if failure != nil {
 		r.stack = stackOf(failure)

@@ -10,20 +10,21 @@ import (
 	"quorumlab/sim"
 )
 
-// victim is the server that a fault's role meant when the fault began.
+// victim records the server to which a fault's target role resolved when the fault started.
 type victim struct {
 	fault  sim.Fault
 	server node.ID
-	leader node.ID // at that time, or zero
+	leader node.ID // the leader when the fault started, or zero
 }
 
-// victimLog records which servers the faults with a role have hit.
+// victimLog records which server was affected by each fault that targets a role.
 type victimLog struct {
 	world *sim.World
 	all   []victim
 }
 
-// roleOf returns the target of a fault if it is a role of one server, and else "".
+// roleOf returns the fault's target if it is a role that selects a single server, such as
+// sim.Leader. Otherwise, it returns "".
 func roleOf(f sim.Fault) sim.Target {
 	traits := sim.TraitsOf(f)
 	for _, target := range []sim.Target{traits.Cuts, traits.Stops, sim.TargetOf(f)} {
@@ -34,7 +35,8 @@ func roleOf(f sim.Fault) sim.Target {
 	return ""
 }
 
-// Observe records the victim of a fault that begins. The fault has had no effect yet.
+// Observe records the server that a starting fault targets. It is called before the fault takes
+// effect.
 func (l *victimLog) Observe(e *sim.Event) {
 	f := e.Note.(sim.Fault)
 	role := roleOf(f)
@@ -46,13 +48,15 @@ func (l *victimLog) Observe(e *sim.Event) {
 	}
 }
 
-// FaultLabel returns the label of a fault for pictures. If the fault has hit a server by its role, the label
-// names the server, because the role may soon be another's: "S1 down (was leader)".
+// FaultLabel returns the label for a fault in plots. If the fault targeted a role, the label names
+// the affected server, as in "S1 down (was leader)", because the role may soon pass to another
+// server.
 func (r *Result) FaultLabel(f sim.Fault) string {
 	return r.Protocol.hosts().Replace(r.labelWithVictim(f))
 }
 
-// labelWithVictim is FaultLabel with the names of the simulator.
+// labelWithVictim is like FaultLabel, but uses the simulator's server names instead of
+// Protocol.Hosts.
 func (r *Result) labelWithVictim(f sim.Fault) string {
 	label := f.Label()
 	i := slices.IndexFunc(r.victims, func(v victim) bool { return v.fault == f })

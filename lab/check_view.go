@@ -5,20 +5,21 @@ import (
 	"quorumlab/node"
 )
 
-// View describes a server at a moment, in the terms of its protocol.
+// View is a snapshot of a server's role, term and log indexes, named in the terminology of its
+// protocol.
 type View struct {
 	Up        bool      `json:"up"`
-	Kind      node.Role `json:"kind"`
-	Role      string    `json:"role"`
-	Reign     uint64    `json:"-"`     // term or ballot; zero is none
-	Term      string    `json:"term"`  // the same as text
-	First     uint64    `json:"first"` // index in the log; zero if there is no log
+	Kind      node.Role `json:"kind"`  // protocol-independent role
+	Role      string    `json:"role"`  // display name of the role, or "down"
+	Reign     uint64    `json:"-"`     // term or ballot, or zero if there is none
+	Term      string    `json:"term"`  // display name of the term or ballot
+	First     uint64    `json:"first"` // index of the oldest log entry, or zero if there is no log
 	Last      uint64    `json:"last"`
 	Committed uint64    `json:"committed"`
 	Applied   uint64    `json:"applied"`
 }
 
-// Label returns role and term.
+// Label returns the server's role, followed by its term if it has one.
 func (v View) Label() string {
 	if v.Term == "" {
 		return v.Role
@@ -26,7 +27,7 @@ func (v View) Label() string {
 	return v.Role + ", " + v.Term
 }
 
-// viewOf describes a handler. It is nil if the machine is down.
+// viewOf returns the current view of the server h. A nil handler means that the machine is down.
 func viewOf(h node.Handler) View {
 	if h == nil {
 		return View{Role: "down"}
@@ -38,7 +39,8 @@ func viewOf(h node.Handler) View {
 	}
 }
 
-// logEntryOf returns the entry at a place between First and Last of a server's view.
+// logEntryOf returns the log entry at index, which must lie between First and Last in the server's
+// view. It returns the zero entry if h does not report its log.
 func logEntryOf(h node.Handler, index uint64) node.LogEntry {
 	if s, ok := h.(node.LogReporter); ok {
 		return s.LogEntry(index)
@@ -46,10 +48,10 @@ func logEntryOf(h node.Handler, index uint64) node.LogEntry {
 	return node.LogEntry{}
 }
 
-// Entry is an entry of a server's log. Two entries at the same place differ if their marks
+// Entry is an entry in a server's log. Two entries at the same index conflict if their Mark fields
 // differ.
 type Entry struct {
-	Mark uint64 `json:"-"`    // the term, or the ballot
-	Term string `json:"term"` // the same as text
+	Mark uint64 `json:"-"`    // term or ballot of the entry
+	Term string `json:"term"` // display name of the term or ballot
 	Text string `json:"text"`
 }

@@ -9,8 +9,9 @@ import (
 	"quorumlab/sim"
 )
 
-// explainAmnesia adds to a violation that a fault has destroyed synced data, if the protocol needs that data.
-// The violation is real, but it is no bug.
+// explainAmnesia appends an explanation to the violation if an earlier fault destroyed synced data
+// on which the protocol relies. Such a violation is real, but does not indicate a bug in the
+// protocol.
 func (r *Result) explainAmnesia() {
 	g := r.Protocol.Promises()
 	if r.Violation == "" || g.NoDisk || g.MayForget || r.Protocol.Programs != nil {
@@ -25,7 +26,7 @@ func (r *Result) explainAmnesia() {
 	}
 	f := r.hits[i].Fault
 	name := f.String()
-	if r.repeat != nil { // the faults of a script have no times
+	if r.repeat != nil { // faults in a script have no scheduled times
 		name = schedules.WithoutTimes(f)
 	}
 	headline, _, _ := strings.Cut(r.Violation, "\n")
@@ -33,7 +34,7 @@ func (r *Result) explainAmnesia() {
 	r.Violation = headline + why + r.Violation[len(headline):]
 }
 
-// whyAmnesia says what a fault destroys, and what to use instead.
+// whyAmnesia explains how the fault f destroys synced data, and suggests an alternative.
 func whyAmnesia(f sim.Fault) string {
 	switch t := sim.TraitsOf(f); {
 	case t.Wipes:

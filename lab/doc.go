@@ -1,4 +1,4 @@
-// Package lab tests Raft, Paxos, a message queue or your own protocol under faults.
+// Package lab tests Raft, Paxos, a message queue or your own protocol under simulated faults.
 //
 //	func TestNewLeader(t *testing.T) {
 //		down := sim.Between(time.Second, 3*time.Second)
@@ -9,57 +9,67 @@
 //		})
 //	}
 //
-// Most tests need only these names:
+// The package is large, but most tests need only these twelve names:
 //
-//   - [Test] runs a scenario with many seeds, as above, and shrinks a failure.
-//   - [Scenario] describes a cluster, and lists its faults in Schedule.
-//   - [Expectation] says what each run has to show.
-//   - [Check] makes an expectation of your own function.
-//   - [Load] describes clients.
-//   - [Scenario.With] changes settings, such as the latency.
-//   - [Queues] makes a scenario with producers and consumers.
-//   - [Job] is what a consumer's handler gets for each message.
-//   - [ExactlyOnce] expects each message to have its effect once.
-//   - [Protocol] puts your own servers in the place of [Raft] and [Paxos].
-//   - [Run] makes one run, and returns its [Result].
-//   - [NewScript] lets you choose each operation and fault yourself.
+//   - [Test] runs a scenario with many seeds, as shown above, and shrinks any failure to a minimal
+//     run.
+//   - [Scenario] describes a cluster, its clients, and the faults to inject.
+//   - [Expectation] is a property that every run must satisfy, such as a latency limit.
+//   - [Check] turns a function that you write into an expectation.
+//   - [Load] specifies how often a client sends requests.
+//   - [Scenario.With] changes settings, such as the network latency.
+//   - [Queues] builds a message queue scenario with producers and consumers.
+//   - [Job] is passed to a consumer's handler for each message.
+//   - [ExactlyOnce] expects each message to produce an effect exactly once.
+//   - [Protocol] lets you test your own servers instead of [Raft] and [Paxos].
+//   - [Run] performs a single run and returns its [Result].
+//   - [NewScript] lets you issue operations and inject faults one step at a time.
 //
-// The file example_test.go shows them in use, and docs/guide teaches them. The faults are in
-// [quorumlab/sim], and studies in [quorumlab/scenarios/comparison]. To get pages and plots from
-// go test -artifacts, import _ "quorumlab/report".
+// See example_test.go for examples, and docs/guide for tutorials. Faults are defined in
+// [quorumlab/sim], and studies in [quorumlab/scenarios/comparison]. To make go test -artifacts
+// write HTML reports and plots, import _ "quorumlab/report".
 //
 // # Runs
 //
-// A [Scenario] describes a cluster, its clients, and the faults drawn from the seed of a run.
-// The same scenario, protocol and seed always give the same [Result]; [Prove] checks that.
+// A run simulates one [Scenario] with one protocol and one seed. The seed determines every random
+// choice, so the same scenario, protocol and seed always produce the same [Result]. Use [Prove] to
+// verify that a protocol is deterministic.
 //
-// A client asks one server, follows redirects to the leader, and tries another server after a
-// timeout. If it gets no answer at all, the outcome of its operation is unknown: it may have
-// happened. Closed-loop clients wait for their answers. Open-loop clients call as a Poisson
-// process, so an outage delays all operations that are due in it.
+// A client sends each request to one server, follows redirects to the leader, and retries on
+// another server after a timeout. If the client never receives a response, the operation's outcome
+// is unknown, because it may have taken effect. A closed-loop client waits for each response before
+// it sends the next request. An open-loop client issues requests as a Poisson process, so an outage
+// delays every request that arrives during it.
 //
-// The scenarios swarm and queue-swarm draw their whole configuration from the seed: cluster
-// size, settings, workload, and which faults occur how often ([Swarm], [QueueSwarm]). Disk
-// damage stays within what the protocol promises to survive. After the faults, a quorum is
-// healed, and service has to resume.
+// The swarm and queue-swarm scenarios generate their entire configuration from the seed, including
+// the cluster size, the protocol settings, the workload, and the kinds and frequency of faults (see
+// [Swarm] and [QueueSwarm]). They inject only as much disk corruption as the protocol guarantees to
+// survive. When the faults end, a quorum is restored and the service must recover.
 //
 // # Checks
 //
-// Every run is checked in three ways. The first failure found is the result's [Class].
+// Every run is subject to three kinds of check. The result's Failure field contains the [Class] of
+// the first violation found.
 //
-//   - Inside: the protocol's invariants hold after every event.
-//   - Outside: the history of the clients is linearizable, or keeps what the service promises.
-//   - Live: once the faults are over, every operation is answered, the membership can be
-//     changed, and no server is left behind.
+//   - Invariant checks ([Inside]) verify the protocol's invariants after every event.
+//   - History checks ([Outside]) verify that the client history is linearizable, or that it
+//     satisfies the service's own guarantees.
+//   - Liveness checks ([Live]) verify that, after the faults end, every operation receives a
+//     response, the membership can be changed, and every server catches up.
 //
-// A pass also needs evidence: answers, confirmed writes, and faults that can hit something. See
-// [Result.Evidence]. [Scenario.Bites] and [Scenario.Promises] can require more.
+// To pass, a test must also show that it exercised the system: operations must complete, writes
+// must be acknowledged, and faults must take effect. See [Result.Evidence]. [Scenario.Bites] and
+// [Scenario.Promises] add requirements that are specific to a scenario.
 //
-// # Further tools
+// # Advanced use
 //
-//   - your own commands, clients and checkers: [Workload], [quorumlab/lab/workload]
-//   - what your protocol promises: [Guarantees]
-//   - the built-in scenarios: [Catalogue], [ByName]
-//   - many seeds outside a test: [RunBatch]
-//   - a smaller failure, and its cause: [Shrink], [FindCause]
+//   - To define your own commands, clients or checkers, see [Workload] and
+//     [quorumlab/lab/workload].
+//   - To declare which faults your protocol tolerates, see [Guarantees].
+//   - To run a built-in scenario, see [Catalogue] and [ByName].
+//   - To run many seeds outside a test, see [RunBatch].
+//   - To minimise a failure and locate its cause, see [Shrink] and [FindCause].
+//
+// Most of the other exported names in this package exist for Quorumlab's own commands, and tests
+// rarely need them.
 package lab

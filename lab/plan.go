@@ -11,58 +11,59 @@ import (
 	"quorumlab/sim"
 )
 
-// plan is everything that decides one run. It says what to do, and never where the scenario came from. Only resolve
-// makes a plan, and nothing changes it: a run that differs, such as a longer one, has a copy. A field with the name of
-// one of Scenario has its meaning, but always has its final value.
+// plan contains everything that determines one run. It specifies what to do, and never records
+// where the scenario came from. Plans are created by resolve and are then immutable, so a modified
+// run, such as a longer recovery run, uses a copy. A field with the same name as a Scenario field
+// has the same meaning, but always contains the resolved value.
 type plan struct {
 	protocol Protocol
 	seed     uint64
-	branch   *branch // where the run begins to differ from that of its seed, or nil
+	branch   *branch // point at which the run diverges from its seed, or nil
 	switches Switches
-	mirrors  bool // see Replay.Mirror
+	mirrors  bool // whether the run is a mirror; see Replay.Mirror
 
-	// The cluster.
+	// Cluster configuration.
 	Servers     int
 	Spares      int
 	World       sim.Config
 	Settings    Settings
 	Config      any
-	firstLeader node.ID // zero is any
-	drawsTies   bool    // see options.WithTies
+	firstLeader node.ID // server that must win the first election, or zero for any
+	drawsTies   bool    // whether the seed decides which server wins ties; see options.WithTies
 
-	// The clients.
+	// Client configuration.
 	Workload Workload
 	Clients  []Load
 	Roam     bool
 	clientRules
 
-	// The faults.
+	// Faults and administrative requests.
 	schedule       sim.Schedule
 	Transfers      time.Duration
 	TransfersUntil time.Duration
 	Changes        Changes
 
-	// The times.
+	// Run length and liveness deadlines.
 	Duration time.Duration
 	Settle   time.Duration
 	Due      time.Duration
-	// endsPromptly means that the run doesn't wait for what may take long: for clients that late faults hold up,
-	// or for a follower that catches up under an endless fault.
+	// endsPromptly prevents the run from being extended for slow recoveries, such as clients that
+	// are delayed by late faults, or a follower that is catching up under a permanent fault.
 	endsPromptly bool
 
-	// The checks.
+	// Checks to perform.
 	expectations []Expectation
 	SafetyOnly   bool
 	checkRules
 	furtherChecks
 
-	// For reports and the evidence.
-	scenario     Scenario                           // shows these values
-	set          []string                           // the settings, as name=value
-	Faults       func(*rand.Rand, int) sim.Schedule // as they were asked for, whatever the protocol guarantees
-	listedFaults sim.Schedule                       // those that the user has listed for every seed
-	namedFaults  sim.Schedule                       // those of a named scenario
-	unusedFields []string                           // see unusedBy
+	// Values used by reports and evidence.
+	scenario     Scenario                           // the scenario, with the resolved values in its fields
+	set          []string                           // the applied settings, as name=value
+	Faults       func(*rand.Rand, int) sim.Schedule // the requested faults, before guarantees are applied
+	listedFaults sim.Schedule                       // faults that the user listed for every seed
+	namedFaults  sim.Schedule                       // faults that come from a built-in scenario
+	unusedFields []string                           // notes about ignored fields; see unusedBy
 	evidenceRules
 	listedRules
 
@@ -70,7 +71,8 @@ type plan struct {
 	endings
 }
 
-// resolve returns the plan of a run. With an error, the plan only describes what was asked for.
+// resolve computes the plan for running protocol p in scenario s with the given seed. If it returns
+// an error, the plan is suitable only for describing the requested run.
 func resolve(s Scenario, p Protocol, seed uint64) (*plan, error) {
 	d := newDraft(s.drawnFor(seed), p, seed)
 	d.keepGuarantees()
@@ -79,36 +81,40 @@ func resolve(s Scenario, p Protocol, seed uint64) (*plan, error) {
 	d.scenario = d.written.withoutChecks().showing(d.showRun)
 	d.finishWorld()
 	resolved := d.plan
-	if d.mirrors { // the original run was valid, and each new map takes one of the programs' random numbers
+	// Skip validation. The original run was valid, and in the process of a program under test each
+	// new map consumes one of the program's random numbers.
+	if d.mirrors {
 		return &resolved, nil
 	}
 	return &resolved, cmp.Or(d.validate(), d.validateService(), d.validateOptions(d.protocol), d.validateExpectations())
 }
 
-// draft is a plan while it is being resolved. Unlike the plan, it knows where the scenario came from.
+// draft is a plan that is still being resolved. Unlike a plan, it records where the scenario came
+// from and what the user changed.
 type draft struct {
 	plan
 	written    *Scenario
-	overridden overrides // the fields of written that the user has specified
+	overridden overrides // the fields of written that the user specified
 
 	provenance
 	purpose      purpose
 	legacy       legacyDefaults
 	hasPrograms  bool
-	replayed     bool // a replay fixes the machines, the faults and the length
-	userDuration bool // the user has set it
-	userFaults   bool // they are no longer those of a named scenario
-	unchanged    bool // all values are those of a named scenario
+	replayed     bool // whether a replay determines the machines, faults and duration
+	userDuration bool // whether the user set the duration
+	userFaults   bool // whether the faults differ from those of a built-in scenario
+	unchanged    bool // whether all values match a built-in scenario
 
-	stretch   time.Duration // the factor of a named scenario's times
-	edited    Settings      // before resolveOptions
+	stretch   time.Duration // factor by which a built-in scenario's times are scaled
+	edited    Settings      // the value of Settings before resolveOptions
 	clients   clientOptions
 	filters   []operationFilter
 	valueSize int
 	burst     addedBurst
 }
 
-// newDraft resolves a drawn scenario, except for what depends on the protocol's guarantees.
+// newDraft resolves a scenario that drawnFor has returned, except for the values that depend on the
+// protocol's guarantees.
 func newDraft(s Scenario, p Protocol, seed uint64) *draft {
 	if err := cmp.Or(s.validateSigns(), s.validateSchedule()); err != nil {
 		s = Scenario{Name: s.Name, provenance: provenance{invalid: err}, harness: s.harness}
@@ -118,9 +124,11 @@ func newDraft(s Scenario, p Protocol, seed uint64) *draft {
 	d.fillDefaults()
 	d.chooseTerms()
 	d.applyEdits()
-	d.fillDefaults() // an assignment may have cleared a field
+	d.fillDefaults() // again, because an assignment may have cleared a field
 	d.resolveOptions()
-	d.drawsTies = !d.interactive // there the user makes the elections, and plain ballots are easier to follow
+	// In interactive runs the user triggers the elections, and plain ballot numbers are easier to
+	// follow.
+	d.drawsTies = !d.interactive
 	d.resolveClients()
 	d.stretchTimes()
 	d.resolveFaults()
@@ -132,7 +140,7 @@ func newDraft(s Scenario, p Protocol, seed uint64) *draft {
 	return d
 }
 
-// draft resolves the run of a seed as far as that needs no protocol.
+// draft resolves the protocol-independent parts of the run with the given seed.
 func (s Scenario) draft(seed uint64) *draft { return newDraft(s.drawnFor(seed), Protocol{}, seed) }
 
 func copyFields(s *Scenario, p Protocol, seed uint64) *draft {
@@ -161,13 +169,13 @@ func copyFields(s *Scenario, p Protocol, seed uint64) *draft {
 	}}
 }
 
-// readOrigin finds out where the scenario came from, and what the user has changed in it.
+// readOrigin determines where the scenario came from and which of its fields the user changed.
 func (d *draft) readOrigin(p Protocol) {
 	s := d.written
 	d.provenance = s.provenance
 	d.purpose = s.purpose
 	d.hasPrograms = p.Programs != nil || s.hasPrograms()
-	d.isSwarm = s.isSwarm || s.varied && d.hasPrograms // package programs draws its faults with Vary
+	d.isSwarm = s.isSwarm || s.varied && d.hasPrograms // package programs generates random faults with Vary
 	d.chooseLegacyDefaults()
 	d.overridden = s.overrides()
 	d.userDuration = d.overridden.duration
@@ -177,32 +185,38 @@ func (d *draft) readOrigin(p Protocol) {
 	}
 }
 
-// finishWorld is called after the scenario has shown the user's World.
+// finishWorld sets the World fields that the harness controls. It must be called after World has
+// been copied to d.scenario, so that users do not see these values.
 func (d *draft) finishWorld() {
 	d.World.Seed = d.seed
-	if d.purpose != forScript { // a script restarts servers as the user's World says
+	if d.purpose != forScript { // scripts honour the restart settings in the user's World
 		d.World.RestartAfter = restartAfter
-		d.World.PanicsExit = d.outsideOnly // a wrong answer to a client would be better evidence
+		// Without invariant checks, keep running after a panic, because an incorrect response to a
+		// client is stronger evidence of a bug.
+		d.World.PanicsExit = d.outsideOnly
 	}
 }
 
-// reject makes the plan invalid, unless the error is nil. The first error counts.
+// reject marks the plan as invalid if err is not nil. Only the first error is kept.
 func (d *draft) reject(err error) { d.invalid = cmp.Or(d.invalid, err) }
 
-// withoutChecks returns the plan of the same events, which takes less time.
+// withoutChecks returns a copy of the plan with checks disabled. The copy produces the same events,
+// but runs faster.
 func (p plan) withoutChecks() *plan {
 	p.unchecked = true
 	p.protocol.Invariants = nil
 	return &p
 }
 
-// faultsOf returns the faults that a seed asks for.
+// faultsOf returns the faults that the scenario requests for a seed, before the protocol's
+// guarantees are applied.
 func (p *plan) faultsOf(seed uint64) sim.Schedule { return p.Faults(faultStream(seed), p.Servers) }
 
 func faultStream(seed uint64) *rand.Rand { return rand.New(rand.NewPCG(seed, 0)) }
 
-// variant returns the plan of the same run with another schedule, another Duration, and further clients. Both runs have
-// the same events until the first of these differences. Each further check makes its run this way.
+// variant returns a copy of the plan with a different schedule and duration, and any additional
+// clients. The two runs are identical until one of these changes takes effect. Follow-up checks use
+// variant to derive their runs.
 func (p plan) variant(schedule sim.Schedule, duration time.Duration, clients ...Load) *plan {
 	p.schedule = schedule
 	p.Duration = duration
@@ -212,7 +226,7 @@ func (p plan) variant(schedule sim.Schedule, duration time.Duration, clients ...
 	return &p
 }
 
-// machines returns all servers, and those among them that the cluster begins with.
+// machines returns the IDs of all servers, including spares, and the IDs of the initial members.
 func (p *plan) machines() (servers, members []node.ID) {
 	servers = schedules.Servers(p.Servers + p.Spares)
 	return servers, servers[:p.Servers:p.Servers]

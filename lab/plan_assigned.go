@@ -18,24 +18,27 @@ import (
 //
 // No other file may access these copies or import package assigned, which TestHiddenStateOfLab enforces.
 
-// shownFields are those in which a scenario may show resolved values.
+// shownFields lists the Scenario fields that may be overwritten with resolved values.
 var shownFields = []string{
 	"Servers", "Spares", "World", "Workload", "Clients", "Settings", "Transfers", "Changes", "Schedule", "Faults", "Duration",
 	"Bites", "Promises", "Settle", "Due", "SafetyOnly", "Vary", "Config",
 }
 
-// showing returns a written scenario with the values that a function puts into its fields.
+// showing returns a copy of the written scenario s after show has stored resolved values in its
+// fields. The copy remembers both the original and the resolved values, so that asWritten can undo
+// the change.
 func (s Scenario) showing(show func(*Scenario)) Scenario {
 	written := s
 	show(&s)
 	shown := s
-	s.Clients = slices.Clone(s.Clients) // so that a change of an element is noticed
+	s.Clients = slices.Clone(s.Clients) // so that we detect assignments to an element
 	s.edits.written = &written
 	s.edits.shown = &shown
 	return s
 }
 
-// asWritten undoes showing. What the user has assigned since then stays, and wins over earlier edits.
+// asWritten reverses the effect of showing. It keeps any fields that the user has assigned in the
+// meantime, and these take precedence over earlier edits.
 func (s Scenario) asWritten() Scenario {
 	written, shown := s.edits.written, s.edits.shown
 	if written == nil {
@@ -47,7 +50,7 @@ func (s Scenario) asWritten() Scenario {
 func (s Scenario) restored(written, shown *Scenario) Scenario {
 	s.edits.written = nil
 	s.edits.shown = nil
-	if !assigned.Same(s.Vary, shown.Vary) { // Vary returns complete scenarios, which carry their edits with them
+	if !assigned.Same(s.Vary, shown.Vary) { // the scenarios that Vary returns already include their edits
 		s.edits = s.edits.afterReplacingVary()
 		return s
 	}
@@ -64,14 +67,15 @@ func (s Scenario) restored(written, shown *Scenario) Scenario {
 	return s
 }
 
-// assign makes the current value of a field win over the edits so far. If several settings change parts
-// of the field, the assignment is one more edit.
+// assign records that the user assigned a field, so that its current value overrides all earlier
+// edits. If settings can modify parts of the field, the assignment is appended to the list of edits
+// to preserve their order.
 func (s *Scenario) assign(field string, current, shown *Scenario) {
 	e := &s.edits
 	switch field {
 	case "World", "Settings":
 		if e.list == nil && !assigned.Differs(s, shown, field) {
-			break // the user saw what was written
+			break // no edit affects the field, so copy it directly
 		}
 		for _, path := range assigned.Parts(current, shown, field) {
 			e.add(edit{path: path, assigned: assigned.Field(current, path)})
@@ -109,8 +113,8 @@ func applyAssignment[T Scenario | plan](target *T, e edit) {
 	assigned.Field(target, e.path).Set(e.assigned)
 }
 
-// named marks a scenario as one of ours. Its Faults, Duration, Due, Bites and Promises then follow
-// what the user changes, as long as the user leaves them alone.
+// named marks s as a built-in scenario. Its Faults, Duration, Due, Bites and Promises then adapt to
+// the user's changes, unless the user overrides those fields.
 func named(s Scenario) Scenario {
 	s.initialDuration = s.Duration
 	origin := s
@@ -189,7 +193,7 @@ func (s *Scenario) sharedWith(drawn *Scenario) sharedFields {
 // sameExpectation reports whether one expectation is a copy of the other.
 func sameExpectation(a, b Expectation) bool { return assigned.Same(a, b) }
 
-// hasFields reports whether settings fix the fields of a swarm.
+// hasFields reports whether s is a swarm in which settings fix fields of the random configuration.
 func (s Scenario) hasFields() bool {
 	return s.swarm != nil && assigned.Same(s.asWritten().Vary, s.swarm.vary)
 }
@@ -230,7 +234,7 @@ func (d *draft) overridesLoss() bool {
 
 // Built-in protocols and workloads also contain hidden copies of their functions; see plan_builtin.go.
 
-// isBuiltIn reports whether the protocol runs our own servers.
+// isBuiltIn reports whether p still runs the servers of a built-in protocol.
 func (p Protocol) isBuiltIn() bool {
 	return p.original != nil && assigned.Same(p.Server, p.original.Server)
 }

@@ -14,8 +14,8 @@ import (
 	"quorumlab/node"
 )
 
-// callbackError says that a function of the user has panicked or ended its goroutine. It is a mistake in the test,
-// not in the service.
+// callbackError reports that a user-supplied function panicked or called runtime.Goexit. This
+// indicates a bug in the test rather than in the service.
 type callbackError struct {
 	name   string
 	ending watchdog.Ending
@@ -28,7 +28,7 @@ func (e *callbackError) Error() string {
 	return fmt.Sprintf("%s ended its goroutine, as t.FailNow, require and runtime.Goexit do%s", e.name, e.callsOf("runtime.Goexit"))
 }
 
-// callsOf lists the calls that led to a function of the runtime, each on a new line.
+// callsOf formats the stack frames that led to the given runtime function, one per line.
 func (e *callbackError) callsOf(function string) string {
 	_, calls, _ := bytes.Cut(e.ending.Stack, []byte("\n"+function+"("))
 	calls, _, _ = bytes.Cut(calls, []byte("\nquorumlab/internal/system/watchdog."))
@@ -39,7 +39,8 @@ func (e *callbackError) callsOf(function string) string {
 	return lines.String()
 }
 
-// callUser calls code that runs a function of the user. If that doesn't return, the result is a *callbackError.
+// callUser runs call, which invokes a user-supplied function. If call panics or exits its
+// goroutine, callUser returns a *callbackError.
 func callUser(name string, call func() error) (err error) {
 	if ending := watchdog.Catch(func() { err = call() }); !ending.Returned {
 		return newCallbackError(name, ending)
@@ -47,7 +48,9 @@ func callUser(name string, call func() error) (err error) {
 	return err
 }
 
-// newCallbackError describes how a function ended. It repeats the panic with which a guard ends the process.
+// newCallbackError returns an error that describes how a user-supplied function terminated. If a
+// guard panicked to stop the process from exhausting its memory, newCallbackError re-raises that
+// panic.
 func newCallbackError(name string, ending watchdog.Ending) error {
 	if v, ok := ending.Panic.(*node.Violation); ok && v.Invariant == memoryIsBounded {
 		panic(v)
@@ -55,8 +58,8 @@ func newCallbackError(name string, ending watchdog.Ending) error {
 	return &callbackError{name, ending}
 }
 
-// frames are the calls of a stack, the innermost first, up to where the simulator called a handler.
-// Each has its file and line. Calls of the Go runtime are omitted.
+// frames parses a stack trace and returns its frames, innermost first, each with its file and line.
+// It omits Go runtime frames, and stops where the simulator called the handler.
 func frames(stack []byte) (lines []string) {
 	here, _ := os.Getwd()
 	in := bufio.NewScanner(bytes.NewReader(stack))
@@ -65,7 +68,7 @@ func frames(stack []byte) (lines []string) {
 		if !in.Scan() || strings.HasPrefix(function, "quorumlab/sim.(*World)") {
 			break
 		}
-		if at := strings.LastIndexByte(function, '('); at > 0 { // the arguments are only numbers
+		if at := strings.LastIndexByte(function, '('); at > 0 { // drop the arguments, which are only raw numbers
 			function = function[:at]
 		}
 		if strings.HasPrefix(function, "runtime.") || !strings.Contains(function, ".") {
@@ -83,8 +86,8 @@ func frames(stack []byte) (lines []string) {
 	return lines
 }
 
-// visible escapes the control characters of a text, which may come from a user. A terminal
-// would obey them.
+// visible escapes all control characters in text except newlines and tabs, so that user-supplied
+// strings cannot send commands to the terminal.
 func visible(text string) string {
 	var b strings.Builder
 	for _, r := range text {

@@ -8,26 +8,28 @@ import (
 	"quorumlab/linearizability"
 )
 
-// checkRules say how a run is checked.
+// checkRules specifies how a run is checked.
 type checkRules struct {
-	unchecked bool // see Measure
+	unchecked bool // skip all checks; see Measure
 
 	checker           linearizability.Checker
-	requiresPorcupine bool // the user has asked for it, so no run may save its time
-	ordersLeases      bool // see mqjudge.Case
+	requiresPorcupine bool // the user chose Porcupine, so runs must not skip it to save time
+	ordersLeases      bool // check the order of queue leases; see mqjudge.Case
 
-	mayWrapMachine bool // no Invariants of the user depend on the type of the state machine
-	neverRejected  bool // the commands give a server no reason to refuse them, as those of a bounded buffer do
-	trustsServers  bool // their messages are known to end
-	callLimit      int  // of the servers' handlers; zero means that it follows from the length
+	mayWrapMachine bool // user-defined Invariants do not depend on the state machine's type
+	neverRejected  bool // servers have no valid reason to reject a command, such as a full buffer
+	trustsServers  bool // the servers are known not to send messages in an endless loop
+	callLimit      int  // maximum number of server handler calls; if zero, derived from the run length
 
-	mustRespond   bool           // to all requests, or to all messages of a queue; a script says itself which it expects
-	checksServers bool           // once the faults are over, each has to catch up, and the members can change
-	mayBeSlow     bool           // see plan_slowness.go
-	liveness      liveness.Rules // when and how service is required
+	// mustRespond requires a response to every request, or delivery of every queue message. It is
+	// false for scripts, which state the responses that they expect.
+	mustRespond   bool
+	checksServers bool           // after the faults, servers must catch up and membership changes must succeed
+	mayBeSlow     bool           // a correct cluster may miss the deadlines; see plan_slowness.go
+	liveness      liveness.Rules // when the service must be available
 }
 
-// chooseChecks decides how the run is checked.
+// chooseChecks sets the checkRules for the run.
 func (d *draft) chooseChecks() {
 	d.chooseChecker()
 	d.mayWrapMachine = hasBuiltInMachine(d.Workload)
@@ -42,8 +44,9 @@ func (d *draft) chooseChecks() {
 	d.chooseLiveness()
 }
 
-// porcupineInterval is the distance between the seeds of a swarm that Porcupine checks, from seed 1 on.
-// Their many unknown outcomes can make the search take longer than the run.
+// porcupineInterval specifies that Porcupine checks every 25th seed of a swarm, starting at seed 1.
+// Swarm runs contain many operations with unknown outcomes, so Porcupine's search can take longer
+// than the run itself.
 const porcupineInterval = 25
 
 func (d *draft) chooseChecker() {
@@ -59,7 +62,8 @@ func (d *draft) chooseChecker() {
 
 func (d *draft) hasOnlyDrawnFaults() bool { return d.isSwarm && len(d.listedFaults) == 0 }
 
-// chooseLiveness decides when service is required. In a study, an outage while a server is away is a measurement.
+// chooseLiveness decides when the service must be available. In a study, an outage while a server
+// is down is a measurement rather than a failure.
 func (d *draft) chooseLiveness() {
 	measures := d.purpose == forStudy
 	d.liveness = liveness.Rules{
@@ -70,23 +74,26 @@ func (d *draft) chooseLiveness() {
 	switch {
 	case measures, d.Due > 0:
 		d.liveness.WhileFaulty = liveness.NoPeriod
-	case d.isSwarm: // it promises nothing until it heals a quorum
+	case d.isSwarm: // a swarm requires no availability until it restores a quorum
 		d.liveness.WhileFaulty = liveness.PeriodsUnlessDue
 	default:
 		d.liveness.WhileFaulty = liveness.EachPeriod
 	}
 }
 
-// furtherChecks say which checks may continue a run that has passed, or make another one.
+// furtherChecks specifies which follow-up checks may extend or repeat a run that has passed.
 type furtherChecks struct {
-	mayAddClients  bool // for the final reads, and to ask each server; a replay has all its clients
-	mayLengthen    bool // a longer run may end the endless faults
-	checksRecovery bool // a longer run shows that the service recovers, if this one is too short for that
-	checksStall    bool // a run that may only be slow goes on without load
-	isOwnControl   bool // a service that Raft can't replicate must work again if it has worked before
+	mayAddClients  bool // allow extra clients for final reads and probes; false for replays
+	mayLengthen    bool // allow a longer run that ends any permanent faults
+	checksRecovery bool // if the run is too short to show recovery, perform a longer run
+	checksStall    bool // if the run misses a deadline, continue it without load to detect a stall
+	// isOwnControl applies to services that cannot run on Raft as a control. If set, such a service
+	// must recover if it worked earlier in the run.
+	isOwnControl bool
 }
 
-// chooseFurtherChecks leaves out those that would cost too much: in a swarm, in a study, and for programs.
+// chooseFurtherChecks selects the follow-up checks. Some are too expensive for swarms, studies or
+// external programs, and are disabled there.
 func (d *draft) chooseFurtherChecks() {
 	measures := d.purpose == forStudy
 	d.mayAddClients = !d.replayed
@@ -96,17 +103,18 @@ func (d *draft) chooseFurtherChecks() {
 	d.isOwnControl = d.runsOn == ""
 }
 
-// evidenceRules say what a pass has to show.
+// evidenceRules specifies the evidence that a run must provide in order to pass.
 type evidenceRules struct {
-	// spotChecks means that the run is one of many random ones, and need not show everything. Only the listed faults
-	// must have an effect, and only keys that were never read get a final read.
+	// spotChecks relaxes the requirements for a run that is one of many random runs. Only the
+	// listed faults must take effect, and the final reads cover only keys that were never read
+	// after a write.
 	spotChecks    bool
-	comparesSeeds bool // a fault that Faults returns for every seed counts as listed
-	wantsChange   bool // one of Changes has to succeed
-	wantsTransfer bool // one of Transfers has to succeed
-	wantsCalls    bool // each of the clients' Calls has to be made
-	wantsEffects  bool // an expectation has to be about the effects of handlers
-	standsAlone   bool // no other seed can put an expectation to the test
+	comparesSeeds bool // treat a fault as listed if Faults returns it for every seed
+	wantsChange   bool // at least one request from Changes must succeed
+	wantsTransfer bool // at least one request from Transfers must succeed
+	wantsCalls    bool // every operation in the clients' Calls must be issued
+	wantsEffects  bool // if consumers have handlers, note when no expectation checks their effects
+	standsAlone   bool // this is a single run, so no other seed can exercise an expectation
 }
 
 func (d *draft) chooseEvidence() {
@@ -121,10 +129,11 @@ func (d *draft) chooseEvidence() {
 	}
 }
 
-// isChosen reports whether the user has chosen a value that a swarm would draw.
+// isChosen reports whether the value of a configuration field was specified, rather than chosen at
+// random by a swarm.
 func (d *draft) isChosen(field string) bool { return !d.isSwarm || d.fixedFields[field] != "" }
 
-// service says what the servers need, and how the clients behave.
+// service describes the cluster's quorum requirements and its clients to the liveness checker.
 func (p *plan) service() liveness.Service {
 	return liveness.Service{
 		Servers:        p.Servers,
@@ -138,7 +147,8 @@ func (p *plan) service() liveness.Service {
 	}
 }
 
-// neededOf returns how many of some members must be healthy for the protocol to serve.
+// neededOf returns how many servers must be healthy for a cluster with the given number of members
+// to be available.
 func (p *plan) neededOf(members int) int {
 	quorum := max(options.Quorums(p.Settings, members))
 	return max(quorum, members-p.protocol.Promises().MostDown(members))

@@ -11,49 +11,52 @@ import (
 	"quorumlab/rsm"
 )
 
-// clientRules say how the clients of a run behave.
+// clientRules specifies how the clients of a run behave.
 type clientRules struct {
 	times         clientTimes
-	firstElection time.Duration // a time by which a new cluster almost always has a leader
-	clientsWait   bool          // open loops begin after that election
-	// followsLeader means that a client stays with the leader until a server tells it otherwise, and keeps its rate.
-	// Without it, all its sessions turn to another server after a timeout, and it waits for firstElection in full.
+	firstElection time.Duration // time by which a new cluster has almost always elected a leader
+	clientsWait   bool          // whether open-loop clients wait for the first election
+	// followsLeader makes a client keep using the known leader until it is redirected, and maintain
+	// its request rate under load. If false, one timeout moves all of the client's sessions to
+	// another server, and the client always waits until firstElection.
 	followsLeader bool
-	// allowsSilence means that servers need not report or answer. Clients then don't wait for an election that no server
-	// would report, and don't count timeouts at other servers as the time of an answer. A leader needs no term.
+	// allowsSilence permits servers that do not report their status or do not respond. Clients then
+	// do not wait for an election that no server would report, and exclude timeouts at other
+	// servers from their response time estimates. Leaders are also not required to report a term.
 	allowsSilence  bool
-	reusesSessions bool // clients begin anew after a crash
-	readsAtEnd     bool // the final reads are part of the run
-	// shufflesServers means that the seed decides in which order clients try the servers. Otherwise it would matter
-	// how far away the server is that has the next number after the leader's, or whether a fault hits it too.
+	reusesSessions bool // whether a client reuses its session IDs after a crash
+	readsAtEnd     bool // whether the final reads are part of the run
+	// shufflesServers randomises the order in which clients try the servers. With a fixed order,
+	// results would depend on the location of the server numbered after the leader, and on whether
+	// a fault also affects that server.
 	shufflesServers bool
 
-	// Those of a queue.
+	// The remaining fields apply only to queue clients.
 	channels    channel.Offer
-	keepsPace   bool            // consumers don't hurry when the producers stop
-	extraDrain  time.Duration   // that they get then, beyond the Drain of the workload
-	queueProbes []time.Duration // see queueProber
+	keepsPace   bool            // consumers do not speed up when the producers stop
+	extraDrain  time.Duration   // time to drain the queues, in addition to the workload's Drain
+	queueProbes []time.Duration // times at which a queueProber queries the servers
 }
 
-// clientTimes says how long clients wait.
+// clientTimes contains the clients' timeouts and retry policy.
 type clientTimes struct {
-	try      time.Duration // for an answer, before they ask again
-	pause    time.Duration // after a server that knows no leader
-	patience time.Duration // for an operation, before they give up
-	expected time.Duration // the patience, if an expectation has raised it
-	backoff  time.Duration // before the first retry, on average
-	tries    int           // that may time out, before they give up; zero is any number
-	adapts   bool          // try grows while all answers are slow
+	try      time.Duration // timeout for a single attempt
+	pause    time.Duration // delay before retrying when a server does not know the leader
+	patience time.Duration // timeout for a whole operation, including retries
+	expected time.Duration // patience required by an expectation, or zero
+	backoff  time.Duration // mean backoff before the first retry
+	tries    int           // maximum number of attempts that may time out; zero means unlimited
+	adapts   bool          // whether try increases while all responses are slow
 }
 
-// clientOptions are the settings of clients that have no field.
+// clientOptions contains the client settings that have no corresponding Scenario field.
 type clientOptions struct {
-	timeout time.Duration // zero unless the user has set it
-	backoff time.Duration // the mean pause before the first retry
-	tries   int           // one more than the retries; zero is any number
+	timeout time.Duration // timeout for a single attempt; zero unless set by the user
+	backoff time.Duration // mean backoff before the first retry
+	tries   int           // number of retries plus one; zero means unlimited
 }
 
-// resolveClients decides how the clients behave.
+// resolveClients sets the clients' timeouts and behaviour.
 func (d *draft) resolveClients() {
 	d.times = d.clientTimes()
 	d.allowsSilence = !d.legacy.requiresReports
@@ -62,7 +65,8 @@ func (d *draft) resolveClients() {
 		return
 	}
 	d.shufflesServers = d.distinguishesServers() && !d.legacy.orderedServers
-	// Early requests would pile up, and could overload a cluster that can bear the rate itself.
+	// Requests sent before the first election would accumulate, and could overload a cluster that
+	// can otherwise sustain the request rate.
 	d.clientsWait = !d.Settings.EarlyRequests && !d.interactive
 	if !d.isSwarm && d.rescalesBuiltInWorkload() {
 		d.filters = slices.Insert(d.filters, 0, withoutSwaps)
@@ -73,7 +77,7 @@ func (p *plan) distinguishesServers() bool {
 	return p.firstLeader != 0 || len(p.World.Network.Regions.Servers) > 0
 }
 
-// finishClients decides what depends on the final length of the run, or on its checks.
+// finishClients sets the client options that depend on the run's final duration or on its checks.
 func (d *draft) finishClients() {
 	d.filterOperations()
 	d.padValues()
@@ -84,8 +88,8 @@ func (d *draft) finishClients() {
 		BuiltIn:      d.builtInClients && (!d.showsPolling || d.legacy.alwaysBuiltInQueue),
 		Heartbeat:    d.clientHeartbeat(),
 	}
-	d.keepsPace = !d.endsPromptly && len(d.verbs) == 0 // the consumers of a playground wait for the user
-	if d.mayBeSlow && d.builtInClients {               // their Drain is meant for the values of the named scenario
+	d.keepsPace = !d.endsPromptly && len(d.verbs) == 0 // playground consumers wait for user input
+	if d.mayBeSlow && d.builtInClients {               // the workload's Drain assumes the built-in scenario's load
 		d.extraDrain = max(0, overloadedDrain-d.Workload.Drain)
 	}
 }
@@ -102,24 +106,26 @@ func (d *draft) timeOfFirstElection() time.Duration {
 	return wait
 }
 
-// clientHeartbeat is the time after which an idle consumer makes sure that it has missed nothing.
+// clientHeartbeat returns the interval at which an idle consumer checks that it has not missed a
+// message.
 func (p *plan) clientHeartbeat() time.Duration {
 	election, _ := options.Timeouts(p.Settings)
 	return max(election, 3*p.times.try/2)
 }
 
-// maxResponseTime limits what clients allow for. With a very long tail of delays, a run would wait for days.
+// maxResponseTime caps the response time estimate from which client timeouts are derived. Without
+// it, a latency distribution with a very long tail could make clients wait for days.
 const maxResponseTime = 5 * time.Minute
 
-// clientTimes returns the times of the clients. They follow from the other
-// times of the scenario. With the defaults, that gives the same as the constants.
+// clientTimes derives the client timeouts from the scenario's election timeout and expected
+// response times. With the default settings, the results equal the constants in run_session.go.
 func (d *draft) clientTimes() clientTimes {
 	t := clientTimes{try: tryTimeout, pause: redirectPause, patience: patience}
 	if d.followsLeader {
 		election, _ := options.Timeouts(d.Settings)
 		typical, slow := d.responseTimes()
-		// A client asks again before an election is over, and sooner on a very fast network. But it
-		// always leaves a working cluster enough time.
+		// A client retries before an election timeout elapses, and sooner on a very fast network,
+		// but always allows a healthy cluster enough time to respond.
 		t.try = min(2*election/3, max(20*typical, election/50))
 		t.pause = max(t.try, typical) / 5
 		t.try = max(t.try, 3*min(slow, maxResponseTime)/2)
@@ -133,14 +139,15 @@ func (d *draft) clientTimes() clientTimes {
 	if replay := d.written.edits.replay; replay != nil {
 		t.expected = replay.timeout
 	} else if limit := d.written.maxExpectedWait(); limit > t.patience && d.written.Timeout == 0 {
-		t.expected = limit + t.try // so that the report can tell a late answer from none
+		t.expected = limit + t.try // so that reports can distinguish a late response from none
 	}
 	t.patience = max(t.patience, t.expected)
 	return t
 }
 
-// timeOfTries returns how long an operation takes at most if each try times out. Without a limit, there is time
-// for four tries. With one, there is some more for redirects, so that the limit is what ends the operation.
+// timeOfTries returns the maximum duration of an operation in which every attempt times out. If
+// retries are unlimited, it allows for four attempts. Otherwise, it adds time for redirects, so
+// that the retry limit rather than the timeout ends the operation.
 func (t clientTimes) timeOfTries() time.Duration {
 	tries := cmp.Or(t.tries, 4)
 	all := time.Duration(tries) * t.try
@@ -153,7 +160,7 @@ func (t clientTimes) timeOfTries() time.Duration {
 	return all
 }
 
-// meanBackoff returns the mean pause before a retry. The first one has number 1.
+// meanBackoff returns the mean delay before the given retry. Retries are numbered from 1.
 func (t clientTimes) meanBackoff(retry int) time.Duration {
 	const maxDoublings = 5
 	return t.backoff << min(retry-1, maxDoublings)
@@ -163,8 +170,9 @@ func (t clientTimes) config(servers []node.ID, maxPause time.Duration) rsm.Clien
 	return rsm.ClientConfig{Servers: servers, Timeout: t.try, Pause: t.pause, MaxPause: maxPause}
 }
 
-// responseTimes estimates how long the furthest client usually waits for an idle cluster, and how long
-// it waits if each step is slow and has to wait for an earlier command.
+// responseTimes estimates the response time for the most distant client. The typical estimate
+// assumes an idle cluster. The slow estimate assumes that every step is slow and that the request
+// queues behind an earlier command.
 func (p *plan) responseTimes() (typical, slow time.Duration) {
 	var distance time.Duration
 	for _, trip := range p.World.Network.Regions.RoundTrips {
@@ -185,14 +193,14 @@ func (p *plan) responseTimes() (typical, slow time.Duration) {
 	return typical, slow
 }
 
-// hasClients reports whether some client makes operations.
+// hasClients reports whether at least one client issues operations.
 func (p *plan) hasClients() bool {
 	return slices.ContainsFunc(p.Clients, func(l Load) bool { return !l.Silent() })
 }
 
-// timeout is how long a client tries.
+// timeout returns how long a client retries an operation before giving up.
 func (p *plan) timeout() time.Duration { return p.times.patience }
 
-// drain is how long a run goes on after the last operation is called. Each operation is then
-// answered or given up.
+// drain returns how long the run continues after the last operation starts, which is long enough
+// for every operation to complete or time out.
 func (p *plan) drain() time.Duration { return p.timeout() + 100*time.Millisecond }

@@ -14,13 +14,15 @@ const (
 	defaultName     = "scenario"
 	defaultServers  = 3
 	defaultDuration = 12 * time.Second
-	// With fewer keys, an outage leaves so many unknown outcomes on each that Porcupine gives up.
+	// With fewer keys, an outage leaves so many operations with unknown outcomes on each key that
+	// Porcupine exceeds its search budget.
 	defaultKeys = 16
 )
 
-// WithDefaults returns the scenario with the defaults in its fields: three servers in a data centre, five
-// clients of a key-value store, no faults, and 12 seconds. Every run has these defaults anyway. But the
-// result has Faults, so [Test] draws no swarm for it.
+// WithDefaults returns a copy of the scenario with the defaults filled in: three servers in one
+// data centre, five clients of a key-value store, no faults, and a duration of 12 seconds. Runs
+// apply these defaults anyway, but the copy has a non-nil Faults field, so [Test] does not generate
+// random faults for it. A scenario with Vary is returned unchanged.
 func (s Scenario) WithDefaults() Scenario {
 	if s.Vary != nil {
 		return s
@@ -32,7 +34,7 @@ func (s Scenario) WithDefaults() Scenario {
 	return s.showingEdits(true)
 }
 
-// fillDefaults gives a value to each field that a run needs.
+// fillDefaults assigns a default value to each required field that is unset.
 func (d *draft) fillDefaults() {
 	d.Servers = cmp.Or(d.Servers, defaultServers)
 	if d.Faults == nil {
@@ -62,7 +64,9 @@ func (d *draft) fillLoad(keys int) {
 	d.Duration = cmp.Or(d.Duration, defaultDuration)
 }
 
-// fillScriptDefaults chooses times that a reader can follow. A script has no load, and ends with its last line.
+// fillScriptDefaults sets the defaults for a script, using constant latencies that are easy to
+// follow. A script needs no clients or duration, because it issues its own requests and ends after
+// its last step.
 func (d *draft) fillScriptDefaults() {
 	if d.Workload.Machine == nil {
 		d.Workload = KeyValueWorkload(1, false)
@@ -75,13 +79,15 @@ func (d *draft) fillScriptDefaults() {
 	d.World.RestartAfter = cmp.Or(d.World.RestartAfter, restartAfter)
 }
 
-// hasTimes reports whether a world says how long something takes. Whatever it leaves out then takes no time.
+// hasTimes reports whether w specifies any latency, sync time, CPU cost or regional round-trip
+// time. If it does, the unspecified delays are zero rather than defaults.
 func hasTimes(w sim.Config) bool {
 	var none sim.Distribution
 	return w.Network.Latency != none || w.Disk.Sync != none || w.CPU != sim.CPU{} || len(w.Network.Regions.RoundTrips) > 0
 }
 
-// choseTimes reports whether a swarm or an applied setting has chosen the world's times. Zero is then meant.
+// choseTimes reports whether a swarm or a setting has specified the world's delays, in which case a
+// zero delay is intentional.
 func (d *draft) choseTimes() bool {
 	return d.isSwarm && !d.hasPrograms || slices.ContainsFunc(d.set, func(applied string) bool {
 		name, _, _ := strings.Cut(applied, "=")
@@ -89,8 +95,8 @@ func (d *draft) choseTimes() bool {
 	})
 }
 
-// localNetwork is the world of the catalogue: a data centre in which a message
-// takes about a millisecond and a disk sync about as long.
+// localNetwork returns the simulator configuration of the built-in scenarios: a data centre in
+// which messages and disk syncs take about a millisecond each.
 func localNetwork() sim.Config {
 	return sim.Config{
 		Network: sim.Network{Latency: sim.LogNormal(time.Millisecond, 0.3)},
@@ -98,10 +104,11 @@ func localNetwork() sim.Config {
 	}
 }
 
-// isEmptyWorkload reports whether there is no workload.
+// isEmptyWorkload reports whether w has no client, driver or state machine.
 func isEmptyWorkload(w Workload) bool { return w.Client == nil && w.Driver == nil && w.Machine == nil }
 
-// removeLoad removes everything that would send requests beside those of a script.
+// removeLoad removes all clients and background requests, so that a script is the only source of
+// requests.
 func (d *draft) removeLoad() {
 	d.Clients = nil
 	d.Roam = false
@@ -116,7 +123,7 @@ func (d *draft) removeLoad() {
 	d.unusedFields = d.unusedBy(d.protocol)
 }
 
-// replicatesQueue reports whether the state machine is that of package mq.
+// replicatesQueue reports whether the workload's state machine is an mq.Machine.
 func (p *plan) replicatesQueue() bool {
 	if p.Workload.Machine == nil {
 		return false
@@ -125,8 +132,8 @@ func (p *plan) replicatesQueue() bool {
 	return is
 }
 
-// mixedClients returns four closed-loop clients, which wait for each answer, and one open-loop
-// client, which sends requests at a constant rate.
+// mixedClients returns the default clients: four closed-loop clients, which wait for each response,
+// and one open-loop client, which sends 50 requests per second on average.
 func mixedClients() []Load {
 	closed := Load{Sessions: 1, Think: defaultThinkTime}
 	return []Load{closed, closed, closed, closed, {Rate: 50}}

@@ -15,7 +15,8 @@ import (
 	"quorumlab/sim"
 )
 
-// driverContext returns what a plug-in knows of a run. A branch changes the seed during the run.
+// driverContext returns the context that is passed to a custom workload driver. The seed is a
+// pointer because a branch changes it during the run.
 func (p *plan) driverContext(servers []node.ID, seed *uint64, now func() time.Duration) workload.Context {
 	return workload.Context{
 		Servers: servers, Loads: p.Clients, Until: p.Duration, Now: now,
@@ -24,8 +25,8 @@ func (p *plan) driverContext(servers []node.ID, seed *uint64, now func() time.Du
 	}
 }
 
-// serversOfClients returns all servers, in the order in which clients try them. A workload of the user, or one with its
-// own servers, may give a meaning to that order.
+// serversOfClients returns all servers in the order in which clients try them. The order is not
+// shuffled for a custom driver, other than a queue's, because the driver may depend on it.
 func (p *plan) serversOfClients() []node.ID {
 	servers, _ := p.machines()
 	if p.shufflesServers && (p.Workload.Driver == nil || p.replicatesQueue()) {
@@ -34,7 +35,8 @@ func (p *plan) serversOfClients() []node.ID {
 	return servers
 }
 
-// driverCreatesServers reports whether the workload's driver makes the servers too.
+// driverCreatesServers reports whether the workload's driver creates the servers as well as the
+// clients.
 func (p *plan) driverCreatesServers() bool { return driverIs[workload.Service](p) }
 
 func driverIs[T any](p *plan) bool {
@@ -46,7 +48,8 @@ func driverIs[T any](p *plan) bool {
 	return ok
 }
 
-// handlerDriver has consumers that may run a user's function. Only HandlerClients works if none does.
+// handlerDriver is implemented by drivers whose consumers can run user-defined handlers. If no
+// consumer has a handler, only HandlerClients may be called.
 type handlerDriver interface {
 	HandlerClients() []int
 	StartHandlers(w *sim.World)
@@ -58,7 +61,7 @@ type handlerDriver interface {
 	PauseWasTooShort() bool
 }
 
-// handlersOf returns nil for a driver without handlers.
+// handlersOf returns d as a handlerDriver, or nil if none of its consumers has a handler.
 func handlersOf(d workload.Driver) handlerDriver {
 	if h, ok := d.(handlerDriver); ok && len(h.HandlerClients()) > 0 {
 		return h
@@ -66,7 +69,7 @@ func handlersOf(d workload.Driver) handlerDriver {
 	return nil
 }
 
-// handlerMachines returns the clients that have a handler.
+// handlerMachines returns the IDs of the clients that run a consumer handler.
 func (d *draft) handlerMachines() (machines []node.ID) {
 	if d.Workload.Driver == nil || d.hasPrograms {
 		return nil
@@ -80,7 +83,8 @@ func (d *draft) handlerMachines() (machines []node.ID) {
 	return machines
 }
 
-// validateCrashPoints returns an error for one that can't strike, in a scenario with handlers.
+// validateCrashPoints returns an error if the scenario has consumer handlers and a crash point
+// fault that can never affect them.
 func (d *draft) validateCrashPoints() error {
 	for i, f := range d.schedule {
 		traits := sim.TraitsOf(f)
@@ -101,7 +105,7 @@ func (d *draft) validateCrashPoints() error {
 	return nil
 }
 
-// hasPrograms reports whether the scenario is that of package programs.
+// hasPrograms reports whether the scenario tests external programs through package programs.
 func (s Scenario) hasPrograms() bool {
 	return slices.ContainsFunc(s.Protocols, func(p Protocol) bool { return p.Programs != nil })
 }

@@ -13,49 +13,54 @@ import (
 	"quorumlab/sim"
 )
 
-// Expectation is a claim about each run of a [Scenario]. A run that breaks it is a violation. If nothing puts it to
-// the test, there is no verdict.
+// Expectation is a property that every run of a [Scenario] must satisfy. A run that does not
+// satisfy it is a violation. If no run exercises the expectation, the test has no verdict.
 //
-// A span includes its start, but not its end. One without an end lasts until the clients stop.
+// Time spans include their start but not their end. A span without an end lasts until the clients
+// stop.
 //
-// A role such as sim.Leader means the servers that the last fault with this role has hit. So after a crash of
-// the leader, sim.Leader is the crashed server, and sim.Followers are the others. Likewise, sim.Majority is the rest of
-// a fault's minority. If no fault names the leader, it is the one at the start of the span. See also [sim.HitBy].
+// A role such as sim.Leader refers to the servers that were affected by the most recent fault with
+// that role. For example, after a fault crashes the leader, sim.Leader is the crashed server and
+// sim.Followers are the other servers. Similarly, sim.Majority refers to the servers outside the
+// minority that a fault selected. If no fault targets the leader, sim.Leader is the leader at the
+// start of the span. See also [sim.HitBy].
 type Expectation struct {
-	text    string // it follows the word "expected", and identifies the expectation in a replay
+	text    string // description that follows "expected"; also identifies the expectation in replays
 	scope   scope
 	span    sim.Span
-	servers sim.Target    // or empty
-	limit   time.Duration // within which clients need their answers, or zero
+	servers sim.Target    // may be empty
+	limit   time.Duration // maximum response time, or zero
 	invalid error
 
-	asksServers bool // see run_probes.go
-	needsLag    bool // it compares the servers at the end of its span with those a little earlier
+	asksServers bool // whether every server must be probed; see run_probes.go
+	needsLag    bool // whether to record the servers' progress shortly before the span ends
 	check       func(r *Result, seen *expect.Run) expect.Outcome
 
-	aboutEffects bool // of a queue's handlers
-	isCheck      bool // a function of the user's
-	needsGoodEnd bool // each message must be acknowledged or rejected
+	aboutEffects bool // whether it concerns the effects of consumer handlers
+	isCheck      bool // whether it calls a user-defined function
+	needsGoodEnd bool // whether every message must be acknowledged or rejected
 }
 
-// scope says for which runs an expectation is meant, and so what shrinking may change.
+// scope specifies the runs to which an expectation applies, which limits what shrinking may change.
 type scope uint8
 
 const (
-	anyRun   scope = iota // like an invariant
-	thisSpan              // these faults and servers, with any clients
-	thisRun               // these clients too
+	anyRun   scope = iota // applies to any run, like an invariant
+	thisSpan              // requires the same faults and servers, but allows other clients
+	thisRun               // requires the same faults, servers and clients
 )
 
-// String returns the claim, such as "no answers from S1 or S2 between 1 s and 4 s".
+// String returns the description of the expectation, such as "no answers from S1 or S2 between 1 s
+// and 4 s".
 func (e Expectation) String() string { return e.text }
 
 func (e Expectation) class() Class { return Class{Expected, visible(e.text)} }
 
 func (e Expectation) isTimed() bool { return e.scope == thisSpan }
 
-// AnswersWithin expects that each request that is made in a span gets its answer within a limit, including its
-// retries. A refusal is no answer. The requests of a queue or log are the messages that wait for a confirmation.
+// AnswersWithin expects every request issued during the span to receive a response within the
+// limit, including any retries. A rejection does not count as a response. For a queue or log, the
+// expectation applies to published messages that await a confirmation.
 func AnswersWithin(span sim.Span, limit time.Duration) Expectation {
 	return Expectation{
 		text:    fmt.Sprintf("answers within %s %s", expect.Time(limit), expect.Span(span)),
@@ -67,8 +72,10 @@ func AnswersWithin(span sim.Span, limit time.Duration) Expectation {
 	}
 }
 
-// NoAnswersFrom expects that during a span, some servers answer no request that is made in it. They may refuse it, or
-// name another server. Clients soon avoid such servers, so the run is repeated with one more client, which asks them all.
+// NoAnswersFrom expects that, during the span, the given servers complete none of the requests
+// issued in that span. They may still reject or redirect requests. Because clients quickly learn to
+// avoid such servers, the run is repeated with an additional client that sends requests to every
+// server.
 func NoAnswersFrom(span sim.Span, servers sim.Target) Expectation {
 	return Expectation{
 		text:        fmt.Sprintf("no answers from %s %s", expect.Target(servers, "or"), expect.Span(span)),
@@ -81,8 +88,9 @@ func NoAnswersFrom(span sim.Span, servers sim.Target) Expectation {
 	}
 }
 
-// LeaderCount expects that at each moment of a span, exactly so many of some servers consider themselves the leader.
-// A paused leader still does. The servers must implement [node.Leader].
+// LeaderCount expects that, throughout the span, exactly count of the given servers consider
+// themselves the leader. A paused leader still counts as a leader. The servers must implement
+// [node.Leader].
 func LeaderCount(span sim.Span, servers sim.Target, count int) Expectation {
 	x := Expectation{
 		text:    fmt.Sprintf("%s among %s %s", names.Count(count, "leader"), expect.Target(servers, "and"), expect.Span(span)),
@@ -98,8 +106,9 @@ func LeaderCount(span sim.Span, servers sim.Target, count int) Expectation {
 	return x
 }
 
-// LeaderStays expects that there is a leader at the start of a span, that it stays, and that no server wins an
-// election. The servers must implement [node.Leader].
+// LeaderStays expects that there is a leader at the start of the span, that it remains the leader
+// throughout, and that no server wins an election during the span. The servers must implement
+// [node.Leader].
 func LeaderStays(span sim.Span) Expectation {
 	return Expectation{
 		text:    "the same leader " + expect.Span(span),
@@ -110,9 +119,10 @@ func LeaderStays(span sim.Span) Expectation {
 	}
 }
 
-// CaughtUpBy expects that at a moment, some servers run and have caught up. Under load, followers always lag a little. So
-// they need only have applied what any server had applied one election timeout and one request earlier. The servers
-// must report Applied in their [node.Status].
+// CaughtUpBy expects the given servers to be running and up to date at the deadline. Followers
+// always lag slightly under load, so a server is up to date if it has applied everything that any
+// server had applied one election timeout plus one response time earlier. The servers must report
+// Applied in their [node.Status].
 func CaughtUpBy(deadline time.Duration, servers sim.Target) Expectation {
 	return Expectation{
 		text:     fmt.Sprintf("%s to have caught up by %s", expect.Target(servers, "and"), expect.Time(deadline)),
@@ -127,7 +137,8 @@ func CaughtUpBy(deadline time.Duration, servers sim.Target) Expectation {
 	}
 }
 
-// lagBefore returns the time whose entries a healthy follower has applied by a moment.
+// lagBefore returns the latest time whose entries a healthy follower must have applied by the
+// deadline.
 func (p *plan) lagBefore(deadline time.Duration) time.Duration {
 	timeout, _ := options.Timeouts(p.Settings)
 	answer, _ := p.responseTimes()
@@ -147,7 +158,8 @@ func validateSpan(span sim.Span) error {
 	return nil
 }
 
-// validatePositive also refuses a number that lacks its unit.
+// validatePositive returns an error unless d is between earliestEnd and one hour. The lower bound
+// catches durations that were written without a unit.
 func validatePositive(what string, d time.Duration) error {
 	if d < earliestEnd || d > time.Hour {
 		return fmt.Errorf("%s is %v; want a time from %v to 1h, such as 500*time.Millisecond", what, d, earliestEnd)
@@ -163,7 +175,8 @@ func validateServers(servers sim.Target) error {
 	return nil
 }
 
-// validateExpectations returns an error for the first one that is invalid, or names a server that the run lacks.
+// validateExpectations returns an error for the first expectation that is invalid or refers to a
+// nonexistent server.
 func (p *plan) validateExpectations() error {
 	for i, x := range p.expectations {
 		if x.check == nil {

@@ -9,7 +9,8 @@ import (
 	"quorumlab/sim"
 )
 
-// resolveFaults chooses the faults, and makes the run long enough for them.
+// resolveFaults combines the faults from all sources, and extends the run to cover them if
+// necessary.
 func (d *draft) resolveFaults() {
 	e := &d.written.edits
 	if !d.userFaults && !d.isSwarm {
@@ -37,8 +38,8 @@ func (d *draft) resolveFaults() {
 	d.locateFaults()
 }
 
-// adaptNamedFaults makes the faults of a named scenario follow the user's values. The user's loss replaces
-// the scenario's own.
+// adaptNamedFaults scales the faults of a built-in scenario to the run's stretched times. If the
+// user has set the message loss, it also removes the loss that the faults would add.
 func (d *draft) adaptNamedFaults() {
 	draw, stretch := d.Faults, d.stretch
 	noLoss := d.overridesLoss() && d.followsLeader
@@ -56,7 +57,8 @@ func (d *draft) adaptNamedFaults() {
 	d.unchanged = d.unchanged && slices.Equal(d.namedFaults, draw(faultStream(d.seed), d.Servers))
 }
 
-// resolveDue adapts the Due of a named scenario, which is written for its own faults and for majorities.
+// resolveDue scales the Due time of a built-in scenario. That deadline assumes the scenario's own
+// faults and majority quorums, so it is cleared if the user has changed either.
 func (d *draft) resolveDue() {
 	e := &d.written.edits
 	switch {
@@ -68,8 +70,9 @@ func (d *draft) resolveDue() {
 	}
 }
 
-// replaceFaults gives the run a list of faults. Users who stall a disk until 2 s expect it to work from
-// then on. But a run of a swarm must stay the same if it gets its own faults from a file.
+// replaceFaults replaces the run's faults with a fixed list. A user who stalls a disk until 2 s
+// expects it to work from then on, so user-defined faults also end any slow work in progress.
+// However, a swarm run must not change if its own faults are loaded from a file.
 func (d *draft) replaceFaults(faults sim.Schedule) {
 	if d.slowWorkLasts {
 		drawn := texts(d.faultsOf(d.seed))
@@ -80,7 +83,7 @@ func (d *draft) replaceFaults(faults sim.Schedule) {
 	d.listFaults(always(faults), faults)
 }
 
-// addSchedule adds the faults of the field Schedule to the others.
+// addSchedule appends the faults in the scenario's Schedule field to the run's other faults.
 func (d *draft) addSchedule(schedule sim.Schedule) {
 	if len(schedule) == 0 {
 		return
@@ -91,11 +94,11 @@ func (d *draft) addSchedule(schedule sim.Schedule) {
 	d.slowWorkLasts = d.slowWorkLasts && !maySlowWork(schedule)
 }
 
-// unscheduledFaults draws the faults without those of the field Schedule.
+// unscheduledFaults generates the run's faults, excluding those listed in the Schedule field.
 func (d *draft) unscheduledFaults(r *rand.Rand, servers int) sim.Schedule {
 	faults := slices.Clone(d.Faults(r, servers))
 	for _, f := range d.written.Schedule {
-		located := d.located(sim.Schedule{f}, len(d.Clients))[0] // a region has become its machines, except in a script
+		located := d.located(sim.Schedule{f}, len(d.Clients))[0] // except in scripts, regions have been replaced by machines
 		i := max(slices.Index(faults, f), slices.Index(faults, located))
 		if i >= 0 {
 			faults = slices.Delete(faults, i, i+1)
@@ -113,7 +116,8 @@ func (d *draft) addFaults(added addedFaults) {
 	d.listFaults(always(slices.Concat(own, added.schedule)), slices.Concat(d.written.Schedule, added.schedule))
 }
 
-// listFaults makes all the faults of the run. The listed ones are the user's, and need evidence.
+// listFaults sets the function that generates all of the run's faults. The listed faults are the
+// subset that the user specified, and that must therefore take effect.
 func (d *draft) listFaults(all func(*rand.Rand, int) sim.Schedule, listed sim.Schedule) {
 	d.Faults = all
 	d.listedFaults = listed
@@ -121,7 +125,7 @@ func (d *draft) listFaults(all func(*rand.Rand, int) sim.Schedule, listed sim.Sc
 	d.Config = swarm.WithOtherFaults(d.Config)
 }
 
-// maySlowWork reports whether a schedule may make syncs or calls take longer.
+// maySlowWork reports whether any of the faults can slow down disk syncs or handler calls.
 func maySlowWork(faults sim.Schedule) bool {
 	return slices.ContainsFunc(faults, func(f sim.Fault) bool {
 		traits := sim.TraitsOf(f)
@@ -129,6 +133,7 @@ func maySlowWork(faults sim.Schedule) bool {
 	})
 }
 
-// endsSlowWork reports whether slow work ends with its fault. The faults that are drawn for programs
-// stall a single sync, by ending before it does.
+// endsSlowWork reports whether slowed work returns to normal speed when its fault ends. This is
+// never the case for external programs, whose random faults stall a single sync by ending before
+// that sync completes.
 func (p *plan) endsSlowWork() bool { return p.protocol.Programs == nil && !p.slowWorkLasts }

@@ -11,10 +11,11 @@ import (
 	"quorumlab/rsm"
 )
 
-// Each entry point uses each field of a scenario, or refuses it. This file has what they share.
+// Every entry point must either use each Scenario field or report that it cannot. This file
+// contains the logic that the entry points share.
 
-// extended returns a protocol with the Invariants and Guarantees of the scenario, unless those describe
-// its Server.
+// extended returns p with the scenario's Invariants and Guarantees added. If the scenario has a
+// Server, those fields describe that server instead, and p is returned unchanged.
 func (s Scenario) extended(p Protocol) Protocol {
 	if s.Server != nil {
 		return p
@@ -29,7 +30,7 @@ func (s Scenario) extended(p Protocol) Protocol {
 	return p
 }
 
-// with returns the guarantees with each field that is set in others.
+// with returns g, overridden by every non-zero field of other.
 func (g Guarantees) with(other Guarantees) Guarantees {
 	return Guarantees{
 		SafetyOnly:     g.SafetyOnly || other.SafetyOnly,
@@ -42,8 +43,9 @@ func (g Guarantees) with(other Guarantees) Guarantees {
 	}
 }
 
-// withoutChecks returns the scenario after its Invariants and Guarantees have gone into the protocols. They
-// must not apply twice, nor to the control of a shrinking search.
+// withoutChecks clears the scenario's Invariants and Guarantees after they have been merged into
+// its protocols. Otherwise, they would apply twice, and would also apply to the control protocol
+// during shrinking.
 func (s Scenario) withoutChecks() Scenario {
 	if s.Server == nil {
 		s.Invariants = nil
@@ -52,14 +54,16 @@ func (s Scenario) withoutChecks() Scenario {
 	return s
 }
 
-// implementation returns the protocol that is known only by the scenario's Server.
+// implementation returns a Protocol built from the scenario's Server, Invariants and Guarantees
+// fields.
 func (s Scenario) implementation() Protocol {
 	p := implementation(s.Server, s.Invariants)
 	p.Guarantees = s.Guarantees
 	return p
 }
 
-// implementation is a protocol that is known only by its factory of servers.
+// implementation returns a Protocol that creates its servers with the given factory, ignoring the
+// membership, state machine and settings.
 func implementation(server node.Factory, invariants func() Invariants) Protocol {
 	return Protocol{
 		Name: "server", Family: "Server", Title: "the implementation under test",
@@ -70,18 +74,19 @@ func implementation(server node.Factory, invariants func() Invariants) Protocol 
 	}
 }
 
-// drawnFields are those that come from the scenario that Vary returns.
+// drawnFields lists the fields that a run takes from the scenario returned by Vary.
 var drawnFields = []string{
 	"Servers", "Spares", "World", "Workload", "Clients", "Roam", "Settings", "Transfers", "TransfersUntil",
 	"Changes", "Faults", "Duration", "Settle", "Timeout", "Due",
 }
 
-// has reports whether a field of the scenario is set.
+// has reports whether the named field has a non-zero value.
 func (s *Scenario) has(field string) bool {
 	return !reflect.ValueOf(s).Elem().FieldByName(field).IsZero()
 }
 
-// validateVaried returns an error for a field that is set beside Vary, and that Vary doesn't pass on.
+// validateVaried returns an error if the scenario has Vary and sets a field that would therefore be
+// ignored.
 func (s Scenario) validateVaried() error {
 	if s.Vary == nil || s.hasPrograms() {
 		return nil
@@ -90,7 +95,7 @@ func (s Scenario) validateVaried() error {
 		return errors.New("the scenario that Vary returns has Invariants, which have no effect there: set them beside Vary")
 	}
 	unused := slices.DeleteFunc(slices.Clone(drawnFields), func(field string) bool { return !s.has(field) })
-	if !s.overrides().workload { // the catalogue has set it, not the user
+	if !s.overrides().workload { // the built-in scenario set Workload, not the user
 		unused = slices.DeleteFunc(unused, func(field string) bool { return field == "Workload" })
 	}
 	for seed := uint64(1); seed <= validatedSeeds && len(unused) > 0 && !s.hasFields(); seed++ {
@@ -106,7 +111,8 @@ func (s Scenario) validateVaried() error {
 	return fmt.Errorf("%s has no effect beside Vary: set it in the scenario that Vary returns", unused[0])
 }
 
-// unusedBy returns a note for each field that has no effect on a protocol. It may have one on others.
+// unusedBy returns a note for each scenario field that has no effect on protocol p. The same field
+// may still affect other protocols.
 func (d *draft) unusedBy(p Protocol) (notes []string) {
 	if d.ignored != "" {
 		notes = append(notes, d.ignored)

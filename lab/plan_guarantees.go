@@ -8,45 +8,49 @@ import (
 	"quorumlab/sim"
 )
 
-// Guarantees is what an implementation promises. Runs stay within it: they neither do what
-// the implementation can't survive nor expect what it doesn't offer.
+// Guarantees describes the faults that an implementation tolerates and the features that it
+// supports. Runs do not inject faults that the implementation cannot survive, or expect behaviour
+// that it does not offer.
 //
-// The zero value is what most replicated state machines promise: correct answers whatever
-// fails, and service as soon as a majority of the servers works again. Servers keep their
-// state on disk, so all of them may stop at once. The members stay the same, and disks keep
-// what was synced.
+// The zero value describes a typical replicated state machine, which responds correctly under any
+// faults and becomes available again once a majority of its servers works. Its servers store their
+// state on disk, so they may all crash at the same time. It assumes a fixed membership, and disks
+// that never lose synced data.
 type Guarantees struct {
-	// SafetyOnly promises correct answers, but not that the service comes back.
+	// SafetyOnly specifies that responses are always correct, but that the service might not
+	// recover from faults.
 	SafetyOnly bool
-	// MaxDown is how many servers may be down at once: a number, [Minority] or [NoServer].
-	// Zero is any number.
+	// MaxDown is the maximum number of servers that may be down at the same time. It can be a
+	// positive number, [Minority] or [NoServer]. Zero means no limit.
 	MaxDown int
-	// NoDisk says that a server loses its state when it stops, and gets it back from the
-	// others. At most a minority may be down or recovering at once. The disk may hold what
-	// tells a restart from a first start. Runs have no disk faults.
+	// NoDisk specifies that a server loses its state when it crashes, and recovers the state from
+	// its peers. At most a minority of servers may be down or recovering at the same time. A server
+	// may still use its disk to distinguish a restart from its first boot. Runs inject no disk
+	// faults.
 	NoDisk bool
-	// NoLeader says that all servers are equal. Nothing asks them to hand over leadership,
-	// faults aimed at the leader hit any server, and replicas may apply commands in different
-	// orders.
+	// NoLeader specifies that the protocol is leaderless. Runs request no leadership transfers,
+	// faults that target the leader affect a random server, and replicas may apply commands in
+	// different orders.
 	NoLeader bool
-	// ChangesMembers promises to do what rsm.ChangeMembership asks for. Other clusters keep
-	// their members and have no spare machines.
+	// ChangesMembers specifies that the servers support rsm.ChangeMembership. If false, runs keep
+	// the membership fixed and create no spare machines.
 	ChangesMembers bool
-	// RepairsDisks promises that a server whose disk was damaged notices it, and then is
-	// repaired by the others or exits. Other servers have no such damage.
+	// RepairsDisks specifies that a server detects disk corruption, and then either repairs its
+	// data from its peers or exits. If false, runs do not corrupt disks.
 	RepairsDisks bool
-	// MayForget says that servers may lose commands that they have answered. Replicas need
-	// not agree. Such a service is there for comparison.
+	// MayForget specifies that servers may lose acknowledged commands, so replicas are not required
+	// to agree. Such services are useful as a baseline for comparison.
 	MayForget bool
 }
 
-// Values of Guarantees.MaxDown.
+// Special values of Guarantees.MaxDown.
 const (
-	Minority = -1 // f of 2f+1 servers, or of 2f+2
+	Minority = -1 // at most f servers in a cluster of 2f+1 or 2f+2
 	NoServer = -2
 )
 
-// Promises returns what the protocol promises: its Guarantees and the older fields.
+// Promises returns the protocol's effective guarantees, which combine the Guarantees field with the
+// deprecated Reconfigures, Repairs and Forgets fields.
 func (p Protocol) Promises() Guarantees {
 	g := p.Guarantees
 	g.ChangesMembers = g.ChangesMembers || p.Reconfigures
@@ -55,7 +59,8 @@ func (p Protocol) Promises() Guarantees {
 	return g
 }
 
-// MostDown returns how many servers of a cluster may be down at once.
+// MostDown returns the maximum number of servers that may be down at the same time in a cluster of
+// the given size.
 func (g Guarantees) MostDown(servers int) int {
 	maxDown := servers
 	switch {
@@ -70,17 +75,18 @@ func (g Guarantees) MostDown(servers int) int {
 	return maxDown
 }
 
-// keepGuarantees draws the schedule, and leaves out what the protocol doesn't promise.
+// keepGuarantees generates the fault schedule, and then removes any faults and requests that exceed
+// the protocol's guarantees.
 func (d *draft) keepGuarantees() {
 	g := d.protocol.Promises()
 	r := faultStream(d.seed)
 	d.schedule = d.Faults(r, d.Servers)
 	d.SafetyOnly = d.SafetyOnly || g.SafetyOnly
-	if d.purpose == forScript { // it checks each of its faults itself
+	if d.purpose == forScript { // a script validates each fault as it is injected
 		d.removeLoad()
 		return
 	}
-	if !d.mirrors { // otherwise the faults are already those of a run
+	if !d.mirrors { // a mirror's faults come from a real run, and are already filtered
 		d.unusedFields = d.unusedBy(d.protocol)
 		if !g.ChangesMembers {
 			d.Changes = Changes{}
@@ -94,10 +100,10 @@ func (d *draft) keepGuarantees() {
 	d.Spares = max(d.Spares, d.schedule.Servers()-d.Servers)
 }
 
-// limit returns a schedule that stays within the guarantees.
+// limit removes or retargets faults so that the schedule stays within the guarantees.
 func (g Guarantees) limit(schedule sim.Schedule, servers, spares int, r *rand.Rand) sim.Schedule {
 	if schedule.Validate() != nil {
-		return schedule // for the error
+		return schedule // leave it intact, so that validation reports the error
 	}
 	schedule = g.withoutUnknownRequests(schedule)
 	if !g.RepairsDisks {
@@ -112,8 +118,8 @@ func (g Guarantees) limit(schedule sim.Schedule, servers, spares int, r *rand.Ra
 	return schedule
 }
 
-// withoutUnknownRequests returns a schedule without the requests that a protocol doesn't promise to
-// understand.
+// withoutUnknownRequests returns a copy of schedule without the leadership transfers and membership
+// changes that the protocol does not support.
 func (g Guarantees) withoutUnknownRequests(schedule sim.Schedule) sim.Schedule {
 	return slices.DeleteFunc(slices.Clone(schedule), func(f sim.Fault) bool {
 		t := sim.TraitsOf(f)

@@ -101,22 +101,24 @@ func (e *edits) afterReplacingVary() edits {
 	return edits{}
 }
 
-// ForOldLink returns a copy of the scenario that uses the defaults and the clients of release 0.5, as a link without
-// a version does.
+// ForOldLink returns a copy of the scenario that uses the defaults and client behaviour of release
+// 0.5, which apply to links without a version parameter.
 func (s Scenario) ForOldLink() Scenario {
 	s = s.asWritten()
 	s.edits.version = version1
 	return s.showingEdits(false)
 }
 
-// ForLinkOfVersion2 returns a copy of the scenario that behaves like a link with v=2: each fault chooses the servers
-// for its roles without considering the other faults, and clients try the servers in numerical order.
+// ForLinkOfVersion2 returns a copy of the scenario that behaves like a link with v=2: each fault
+// chooses the servers for its roles without considering the other faults, and clients try the
+// servers in numerical order. It is exported for Quorumlab's own packages.
 func (s Scenario) ForLinkOfVersion2() Scenario {
 	s.edits.version = older(s.edits.version, version2)
 	return s
 }
 
-// fillOldDefaults is fillDefaults for version 1. Run gave none to a scenario with Faults and a Workload.
+// fillOldDefaults implements fillDefaults for version 1, in which Run applied no defaults to a
+// scenario that had both faults and a workload.
 func (d *draft) fillOldDefaults() {
 	const keys = 4
 	s := d.written
@@ -130,7 +132,8 @@ func (d *draft) fillOldDefaults() {
 	d.fillLoad(keys)
 }
 
-// keepOldOptions gives the options that release 0.6 has added the values that were in effect before.
+// keepOldOptions sets the protocol options introduced in release 0.6 to the values that reproduce
+// the earlier behaviour.
 func (d *draft) keepOldOptions() {
 	if d.Settings.EqualTerms && d.Settings.Plain {
 		options.SplitPlain(&d.Settings)
@@ -141,17 +144,20 @@ func (d *draft) keepOldOptions() {
 	}
 }
 
-// stretchedInVersion1 reports whether a named scenario followed its settings.
+// stretchedInVersion1 reports whether version 1 scaled the times of a built-in scenario with these
+// settings.
 func (d *draft) stretchedInVersion1() bool { return d.Settings.EqualTerms && d.set != nil }
 
-// noteOldLoad is called for the settings clients and rate, which always removed compare-and-set.
+// noteOldLoad preserves the version 1 behaviour of the clients and rate settings, which always
+// removed compare-and-set operations from the workload.
 func (d *draft) noteOldLoad() {
 	if d.legacy.restatingChanges {
 		d.filters = append(d.filters, withoutSwaps)
 	}
 }
 
-// replaysOldOutage reports whether the run repeats a failure of liveness that was judged by its schedule alone.
+// replaysOldOutage reports whether the run replays a liveness failure from version 1, which checked
+// liveness against the fault schedule alone.
 func (d *draft) replaysOldOutage() bool {
 	f := d.written.edits.replay
 	return f != nil && f.legacy().scheduleLiveness && f.Failure.Judge == Live

@@ -12,23 +12,23 @@ import (
 	"quorumlab/sim"
 )
 
-// The limits of a run whose faults or configuration come from a file, a link or --set. Scenarios in Go
-// have none. Most runs beyond them are refused before they begin. How much a cluster has to do depends
-// on the protocol too, so the others end when they have become too large.
+// Resource limits for runs whose faults or configuration come from a file, a link or --set.
+// Scenarios written in Go are not limited. Most oversized runs are rejected before they start, but
+// the amount of work also depends on the protocol, so the rest are stopped when they reach a limit.
 const (
 	maxRunDuration = 3 * time.Hour
-	maxArrivals    = 2_000_000 // operations that don't wait for answers, and requests for transfers
+	maxArrivals    = 2_000_000 // open-loop operations; leadership transfers are limited to a tenth of this
 	maxSessions    = 10_000
 	maxEvents      = 40_000_000
-	maxRecorded    = 5_000_000 // events of a Tape, which stay in memory
-	maxPending     = 2_000_000 // events at once
+	maxRecorded    = 5_000_000 // events recorded by a Tape, which keeps them in memory
+	maxPending     = 2_000_000 // events pending at the same time
 	maxBoots       = 20_000
 )
 
-// errTooLarge ends a run without a verdict.
+// errTooLarge ends a run that exceeds a resource limit. The run has no verdict.
 var errTooLarge = errors.New("the run is too large")
 
-// validate returns an error if a run is invalid, or beyond the limits.
+// validate returns an error if the run is invalid or would exceed the resource limits.
 func (d *draft) validate() error {
 	if d.invalid != nil {
 		return d.invalid
@@ -47,7 +47,7 @@ func (d *draft) validate() error {
 	return d.validateLimits(d.schedule)
 }
 
-// validateSigns returns an error for a negative number or time.
+// validateSigns returns an error if a count or duration in the scenario is negative.
 func (s *Scenario) validateSigns() error {
 	for _, field := range []string{"Servers", "Spares", "Duration", "Settle", "Timeout", "Due", "Transfers"} {
 		if value := reflect.ValueOf(s).Elem().FieldByName(field); value.Int() < 0 {
@@ -57,7 +57,8 @@ func (s *Scenario) validateSigns() error {
 	return nil
 }
 
-// validateLimits returns an error if a run with valid faults is beyond the limits.
+// validateLimits returns an error if the run would exceed the resource limits. The faults must
+// already be valid.
 func (p *plan) validateLimits(faults sim.Schedule) error {
 	if err := faults.ValidateLimits(min(p.length(), maxRunDuration)); err != nil {
 		return err
@@ -76,14 +77,14 @@ func (p *plan) validateLimits(faults sim.Schedule) error {
 		return fmt.Errorf("clients: %d sessions are more than %d", sessions, maxSessions)
 	case rate*seconds > maxArrivals:
 		return fmt.Errorf("clients: a rate of %g for %v makes more than %d operations; want a lower rate or a shorter run", rate, p.Duration, maxArrivals)
-	case p.Transfers > 0 && int(p.Duration/p.Transfers) > maxArrivals/10: // each goes to all servers
+	case p.Transfers > 0 && int(p.Duration/p.Transfers) > maxArrivals/10: // each transfer request is sent to every server
 		return fmt.Errorf("transfers: every %v is too often; want at least %v in a run of %v", p.Transfers, p.Duration/(maxArrivals/10), p.Duration)
 	}
 	return nil
 }
 
-// validateService returns an error if the clients of the scenario can't talk to the protocol. It allows more than
-// Suits does, because users may rename their copies of both.
+// validateService returns an error if the scenario's clients are incompatible with the protocol. It
+// is more permissive than Suits, because users may rename their copies of a scenario or protocol.
 func (d *draft) validateService() error {
 	p := d.protocol
 	builtIn, isBuiltIn := d.written.builtInValues()

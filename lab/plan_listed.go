@@ -7,18 +7,20 @@ import (
 	"quorumlab/sim"
 )
 
-// listedRules say what follows for the faults that the user has listed, unlike those that are drawn or built in.
+// listedRules contains the rules for faults that the user listed explicitly, as opposed to random
+// or built-in faults.
 type listedRules struct {
-	choices      []sim.Choice // the faults whose roles mean what a person means, see sim.World.CoordinateRoles
-	dueFaults    sim.Schedule // each must do its job in some seed
-	fixedAreDue  bool         // so must those that Faults returns for every seed
-	requestsDue  bool         // and some request of Changes and of Transfers
-	probedFaults sim.Schedule // a further run asks every server during these
-	// excusesIgnored means that a field without an effect is only a note, because the user hasn't written it.
+	choices      []sim.Choice // faults whose roles are resolved consistently; see sim.World.CoordinateRoles
+	dueFaults    sim.Schedule // faults that must each take effect in at least one seed
+	fixedAreDue  bool         // whether faults that Faults returns for every seed must also take effect
+	requestsDue  bool         // whether Changes and Transfers must each succeed at least once
+	probedFaults sim.Schedule // faults during which a follow-up run probes every server
+	// excusesIgnored reports an ignored field as a note rather than as missing evidence, because
+	// the user did not set the field.
 	excusesIgnored bool
 }
 
-// chooseListedRules is called once the faults are resolved.
+// chooseListedRules sets the listedRules for the run. It must be called after resolveFaults.
 func (d *draft) chooseListedRules() {
 	s, e := d.written, &d.written.edits
 	d.excusesIgnored = d.replayed || !d.isSwarm && s.isNamedAsWritten()
@@ -27,11 +29,11 @@ func (d *draft) chooseListedRules() {
 		return
 	}
 	own := slices.Concat(d.replacingFaults(), s.Schedule)
-	var added sim.Schedule // by the player
+	var added sim.Schedule // faults added in the player
 	for _, more := range e.added {
 		added = append(added, more.schedule...)
 	}
-	if d.purpose != forScript { // its clients come later
+	if d.purpose != forScript { // a script adds its clients later, so their regions are not yet known
 		own = d.located(own, len(d.Clients))
 		added = d.located(added, len(d.Clients))
 	}
@@ -48,19 +50,20 @@ func (d *draft) chooseListedRules() {
 	}
 }
 
-// isNamedAsWritten reports whether a scenario is one of ours, and the user has assigned to none of the fields that a run
-// may ignore.
+// isNamedAsWritten reports whether s is a built-in scenario in which the user has not overridden
+// any field that a run might ignore.
 func (s *Scenario) isNamedAsWritten() bool {
 	return s.ignored == "" && !slices.ContainsFunc(s.overrides().drawnFields, func(field string) bool { return field != "Duration" })
 }
 
-// replacingFaults returns the faults of WithFaults or of a file, without those that one of our scenarios has anyway. So
-// a run stays the same if it gets its own faults from a file.
+// replacingFaults returns the faults supplied by WithFaults or a schedule file, excluding any that
+// the built-in scenario already contains. The exclusion ensures that a run does not change if its
+// own faults are loaded from a file.
 func (d *draft) replacingFaults() sim.Schedule {
 	s := d.written
 	origin, _ := s.builtInValues()
 	switch {
-	case s.edits.faults == nil, d.hasPrograms && d.varied: // package programs draws its faults that way
+	case s.edits.faults == nil, d.hasPrograms && d.varied: // package programs supplies its random faults this way
 		return nil
 	case origin.faults == nil:
 		return s.edits.faults.schedule
@@ -69,7 +72,8 @@ func (d *draft) replacingFaults() sim.Schedule {
 	return slices.DeleteFunc(slices.Clone(s.edits.faults.schedule), func(f sim.Fault) bool { return builtIn[f] })
 }
 
-// maxExpectedWait returns the highest limit of the expectations about answers, or zero.
+// maxExpectedWait returns the largest response time limit among the scenario's expectations, or
+// zero if there is none.
 func (s *Scenario) maxExpectedWait() (longest time.Duration) {
 	for _, x := range s.Expect {
 		longest = max(longest, x.limit)

@@ -13,9 +13,9 @@ import (
 	"quorumlab/sim"
 )
 
-// withProtocolMessages replaces the message types of Raft and Paxos in a schedule with those of the
-// protocol that have the same purpose. If the protocol doesn't say what its messages are for, the seed
-// decides which of them are affected together.
+// withProtocolMessages replaces the Raft and Paxos message types in a schedule with the types that
+// serve the same purpose in p. If p does not declare the purposes of its messages, its types are
+// divided into groups at random, using the seed.
 func (p Protocol) withProtocolMessages(schedule sim.Schedule, seed uint64) sim.Schedule {
 	if len(p.Messages) == 0 {
 		return schedule
@@ -33,12 +33,13 @@ func (p Protocol) withProtocolMessages(schedule sim.Schedule, seed uint64) sim.S
 	})
 }
 
-// withPurpose replaces message types of Raft and Paxos with those that the protocol lists for the same
-// purpose. Without any, the types stay, and the fault affects no message.
+// withPurpose translates a list of Raft and Paxos message types to the types that p declares for
+// the same purpose. If p declares none, the list is returned unchanged, and the fault will match no
+// messages.
 func (p Protocol) withPurpose(types string) string {
 	sorted := options.SortedTypes(types)
 	if !slices.ContainsFunc(sorted, func(name string) bool { return !slices.Contains(p.Messages, name) }) {
-		return types // the run was saved with them
+		return types // already translated, as in a saved run
 	}
 	for purpose, own := range p.purposes {
 		if own != "" && slices.Equal(sorted, options.SortedTypes(options.MessagesFor(node.Purpose(purpose)))) {
@@ -48,7 +49,8 @@ func (p Protocol) withPurpose(types string) string {
 	return types
 }
 
-// withTypes replaces the message types of each fault in a schedule.
+// withTypes returns a copy of schedule in which replaced has been applied to the message types of
+// each fault.
 func withTypes(schedule sim.Schedule, replaced func(types string) string) sim.Schedule {
 	schedule = slices.Clone(schedule)
 	for i, f := range schedule {
@@ -62,8 +64,8 @@ func withTypes(schedule sim.Schedule, replaced func(types string) string) sim.Sc
 	return schedule
 }
 
-// typeGroup splits message types into as many groups as Raft and Paxos have, and returns one. If
-// there are fewer types than groups, some groups are equal.
+// typeGroup divides types into as many groups as Raft and Paxos have, and returns the group with
+// the given index. If there are fewer types than groups, some groups contain the same type.
 func typeGroup(types []string, group int) (chosen []string) {
 	if len(types) < options.BetweenServers {
 		return types[group%len(types) : group%len(types)+1]
@@ -75,14 +77,14 @@ func typeGroup(types []string, group int) (chosen []string) {
 	return chosen
 }
 
-// MessageName returns the type of a message, without its package.
+// MessageName returns the name of a message's type, without the package qualifier.
 func MessageName(m node.Message) string { return describe.Type(m) }
 
-// MessageText returns the type and the fields of a message, up to a limit.
+// MessageText formats a message's type and fields, truncating the result if it is long.
 func MessageText(m node.Message) string {
 	text := describe.Value(m)
 	maxLength := 300
-	if _, whole := m.(node.TypeNamer); whole { // its text is all that a reader can learn about it
+	if _, whole := m.(node.TypeNamer); whole { // allow more, because the text is the only description of such a message
 		maxLength = 2000
 	}
 	if runes := []rune(text); len(runes) > maxLength {
@@ -91,8 +93,8 @@ func MessageText(m node.Message) string {
 	return text
 }
 
-// translated replaces the protocol's message types in a schedule with those of Raft and Paxos.
-// Otherwise such faults would not affect the control.
+// translated replaces p's message types in a schedule with the corresponding Raft and Paxos types,
+// so that message filters also affect a control run.
 func (p Protocol) translated(schedule sim.Schedule) sim.Schedule {
 	return withTypes(schedule, func(own string) string {
 		first, _, _ := strings.Cut(own, "+")
@@ -108,10 +110,11 @@ func (p Protocol) translated(schedule sim.Schedule) sim.Schedule {
 	})
 }
 
-// unfiltered are the characters that the names in a [sim.Filter] can't have.
+// unfiltered lists the characters that are not allowed in a [sim.Filter] type name.
 const unfiltered = ".* +{}"
 
-// typeName is the name of a message's type in a [sim.Filter], or empty if a filter can't name it.
+// typeName returns the name by which a [sim.Filter] refers to m's type, or "" if a filter cannot
+// refer to that type.
 func typeName(m node.Message) string {
 	name, _, _ := strings.Cut(MessageName(m), "[")
 	if strings.ContainsAny(name, unfiltered) {

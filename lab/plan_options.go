@@ -5,8 +5,9 @@ import (
 	"quorumlab/lab/internal/swarm"
 )
 
-// chooseTerms sets the options that a run has unless the user changes them. With terms=own, Raft and Paxos
-// have those of their DefaultConfig.
+// chooseTerms selects the default protocol options, which the user's settings may then override.
+// Raft and Paxos normally use a matched configuration, but with terms=own each uses its package's
+// DefaultConfig.
 func (d *draft) chooseTerms() {
 	terms := d.written.edits.valueOf(termsName)
 	drawsOptions := swarm.IsConfiguration(d.Config)
@@ -21,7 +22,8 @@ func (d *draft) chooseTerms() {
 	d.followsLeader = !d.legacy.ownTerms || d.Settings.EqualTerms
 }
 
-// resolveOptions replaces the fields that stand for others, so that no reader has to know them.
+// resolveOptions expands shorthand options, such as Plain and NoBackoff, into the individual
+// options that they imply, so that later code can ignore them.
 func (d *draft) resolveOptions() {
 	d.edited = d.Settings
 	d.unchanged = d.hasNamedValues()
@@ -37,10 +39,11 @@ func (d *draft) resolveOptions() {
 	}
 	plain := d.Settings.Plain
 	options.SplitPlain(&d.Settings)
-	d.Settings.Plain = plain // for a user's protocol
+	d.Settings.Plain = plain // a user-defined protocol may read Plain
 }
 
-// chosenOptions returns the options without those that only follow from others.
+// chosenOptions returns the protocol options that the user specified, omitting any that chooseTerms
+// enabled by default.
 func (d *draft) chosenOptions() Settings {
 	chosen := d.edited
 	if !d.isSet(termsName) {
@@ -50,7 +53,7 @@ func (d *draft) chosenOptions() Settings {
 	return chosen
 }
 
-// choosesProtocolOptions reports whether the user has set an option that only servers read.
+// choosesProtocolOptions reports whether the user has set an option that affects only the servers.
 func (d *draft) choosesProtocolOptions() bool {
 	chosen := d.edited
 	return chosen != Settings{

@@ -9,63 +9,72 @@ import (
 	"quorumlab/sim"
 )
 
-// Protocol is an implementation under test. It answers rsm.Request with rsm.Reply.
+// Protocol describes an implementation under test. Its servers must respond to each rsm.Request
+// with an rsm.Reply.
 type Protocol struct {
-	Name   string // in commands and files
-	Family string // in titles of pictures
-	Title  string // a description in one line
-	// Server returns a function that creates one server of a cluster.
+	Name   string // identifier used in commands and file names
+	Family string // display name used in figure titles
+	Title  string // one-line description
+	// Server returns a factory for the servers of a cluster, given the initial members, a
+	// constructor for the state machine to replicate, and the scenario's settings.
 	Server func(servers []node.ID, machine func() rsm.StateMachine, settings Settings) node.Factory
-	// Invariants returns a new checker for the inside of one cluster. It is nil if the
-	// protocol has no invariants.
+	// Invariants returns a new checker for the internal state of one cluster. It may be nil if the
+	// protocol defines no invariants.
 	Invariants func() Invariants
-	// Guarantees lists what the protocol promises. Runs test nothing else.
+	// Guarantees describes the faults and features that the protocol supports. Runs stay within
+	// these guarantees.
 	Guarantees Guarantees
-	// Messages lists the types of the messages between servers, without their package. The
-	// swarm delays or drops messages of one type. Nil means the types of Raft and Paxos.
-	// [Test] finds the types of other protocols, see WithMessages.
+	// Messages lists the unqualified type names of the messages that servers exchange, so that a
+	// swarm can delay or drop messages by type. If nil, the Raft and Paxos types are used. [Test]
+	// discovers the types of other protocols automatically; see [Protocol.WithMessages].
 	Messages []string
-	// Programs, if set, replaces Server. It starts programs outside the simulator for a run.
-	// See [Replay.Mirror]. If the replay has a Failure, shrinking only asks whether the run shows that one, so
-	// the run need not wait long for a recovery from it.
+	// Programs, if non-nil, is used instead of Server, and starts the external programs for a run
+	// (see [Replay.Mirror]). If r.Failure is set, the run is part of a shrinking search that only
+	// needs to reproduce that failure, so the programs need not wait long for recovery.
 	Programs func(w *sim.World, r Replay) Programs
-	// Switches, if set, says how the goroutines of Programs are interrupted in the run of a seed.
+	// Switches, if non-nil, returns the policy for preempting the programs' goroutines in the run
+	// with the given seed.
 	Switches func(seed uint64) Switches
-	// Performs, if set, reports whether the Programs know a further [sim.Action], besides restart and upgrade.
+	// Performs, if non-nil, reports whether the programs support a [sim.Action] other than restart
+	// and upgrade.
 	Performs func(action string) bool
-	// Hosts, if set, are the user's names of the servers, from S1 on. Reports, pages and pictures show them.
-	// Faults, replay files, traces and JSON fields keep S1, S2 and so on.
+	// Hosts optionally specifies display names for the servers, starting with S1. Reports and
+	// figures use these names, but faults, replay files, traces and JSON fields still use S1, S2
+	// and so on.
 	Hosts []string
-	// Recorded means that the Programs play back one run. Reports can repeat it, but not vary it.
+	// Recorded indicates that the programs play back a single recorded run, which reports can
+	// repeat but not modify.
 	Recorded bool
-	// Scenario names the only scenario that the protocol can run, because it needs its own
-	// clients. Empty means any other scenario.
+	// Scenario names the only scenario that the protocol can run, for protocols that need special
+	// clients. If empty, the protocol can run any general-purpose scenario.
 	Scenario string
-	// TakesWriteQuorum means that Server obeys Settings.WriteQuorum. Other protocols don't run with it.
+	// TakesWriteQuorum indicates that Server honours Settings.WriteQuorum. If false, a run that
+	// sets WriteQuorum is invalid.
 	TakesWriteQuorum bool
 
-	// Reconfigures means that the membership can change.
+	// Reconfigures indicates that the protocol supports membership changes.
 	//
 	// Deprecated: use Guarantees.ChangesMembers.
 	Reconfigures bool
-	// Repairs means that servers notice and repair damaged disks.
+	// Repairs indicates that servers detect and repair disk corruption.
 	//
 	// Deprecated: use Guarantees.RepairsDisks.
 	Repairs bool
-	// Forgets means that servers may lose commands that they have answered.
+	// Forgets indicates that servers may lose acknowledged commands.
 	//
 	// Deprecated: use Guarantees.MayForget.
 	Forgets bool
 
 	original   *Protocol             // the built-in protocol that this one was copied from, or nil
-	fixed      bool                  // Server ignores the members that it is given
-	minServers int                   // the fewest servers that it runs with: one for each role
-	purposes   [node.Purposes]string // of Messages, see node.PurposeLister
-	// rareMessages are types that a run may not send, besides those with a purpose. A filter may name them.
+	fixed      bool                  // whether Server ignores its arguments
+	minServers int                   // minimum cluster size, for protocols that need one server per role
+	purposes   [node.Purposes]string // message types for each purpose; see node.PurposeLister
+	// rareMessages lists additional message types that a filter may name, even though a given run
+	// might never send them.
 	rareMessages []string
 }
 
-// Raft is package raft.
+// Raft is the Raft implementation in package raft.
 var Raft = builtInProtocol(Protocol{
 	Name:   "raft",
 	Family: "Raft",
@@ -82,7 +91,7 @@ var Raft = builtInProtocol(Protocol{
 	Repairs:      true,
 })
 
-// Paxos is package paxos: Multi-Paxos with a stable leader.
+// Paxos is the implementation of Multi-Paxos with a stable leader in package paxos.
 var Paxos = builtInProtocol(Protocol{
 	Name:   "paxos",
 	Family: "Paxos",
@@ -101,7 +110,7 @@ var Paxos = builtInProtocol(Protocol{
 	Repairs:          true,
 })
 
-// typed adapts a checker for one protocol's server type to Invariants.
+// typed adapts a checker for a specific server type S to the Invariants interface.
 type typed[S node.Handler] struct {
 	judge interface {
 		Check(id node.ID, server S) error

@@ -2,61 +2,64 @@ package lab
 
 import "quorumlab/lab/internal/options"
 
-// Settings configure a protocol for a scenario. A protocol ignores settings that it doesn't
-// have. The zero value is the default. The fields are:
+// Settings configures the protocol in a scenario. A protocol ignores any settings that it does not
+// support, and the zero value selects the defaults. The fields are listed below, and have type bool
+// unless another type is shown.
 //
-//   - SnapshotEvery (int) is the number of commands between two snapshots. Zero means the protocol's default.
-//   - SnapshotFileBytes (int) makes snapshots live on the disk, in files of about this length, as in the queue's
-//     server. Zero means that they are also in memory.
-//   - Reads (Reads) is the way to answer read-only requests. Empty means through the log.
-//   - NoPreVote lets a server run for election without asking whether it could win. A server that doesn't hear from
-//     the leader can then depose it, even if the others do.
-//   - NoCheckQuorum lets a leader stay leader without hearing from a quorum.
-//   - EagerCommit makes leaders send a new commit index at once.
-//   - Plain is the same as the setting additions=off, except that a lease keeps the additions that it needs. With
-//     terms=own, in a script and in a swarm, it switches off only batching, pipelining, and writing to the leader's
-//     disk in parallel with the followers'. Raft still skips whole terms when it looks for the last common entry.
-//     Otherwise a follower that is thousands of entries behind would need as many round trips, and no time limit
-//     for recovery would hold.
-//   - InFlight (int) is the maximum number of uncommitted entries or slots. Zero means the protocol's default.
-//   - CandidateBackoff makes servers wait longer after each failed election. Runs have it by default, except with
-//     terms=own and in a script. NoBackoff switches it off.
-//   - OneByOne allows only membership changes of a single server. Paxos doesn't need this limit, but gets the same
-//     changes.
-//   - NoLearning gives new servers a vote at once, before they have caught up.
-//   - DriftBound (float64) is how many times faster one server's clock may run than another's. Leases depend on it.
-//     Zero means the protocol's default.
-//   - StopToChange makes Paxos stop the old configuration at each membership change, instead of using the new one a
-//     window of slots later. It has no effect on Raft.
-//   - FlexibleQuorums makes Paxos's quorums smaller than a majority by one in phase 2, and larger in phase 1. It
-//     has no effect on Raft.
+//   - SnapshotEvery (int) is the number of commands between snapshots. If zero, the protocol's
+//     default is used.
+//   - SnapshotFileBytes (int) stores snapshots only on disk, in files of about this size, as the
+//     queue server does. If zero, snapshots are also kept in memory.
+//   - Reads (Reads) selects how read-only requests are served. If empty, they go through the log.
+//   - NoPreVote lets a server start an election without first checking that it could win. A server
+//     that cannot reach the leader can then depose it, even if the other servers can reach it.
+//   - NoCheckQuorum lets a leader stay in office without hearing from a quorum.
+//   - EagerCommit makes a leader send each new commit index to its followers immediately.
+//   - Plain is equivalent to the setting additions=off, except that lease reads keep the
+//     optimisations that they require. With terms=own, in scripts and in swarms, Plain disables
+//     only batching, pipelining, and writing to the leader's disk in parallel with replication.
+//     Raft still skips whole terms when it searches for the last matching entry. Otherwise, a
+//     follower that is thousands of entries behind would need thousands of round trips, and would
+//     miss any recovery deadline.
+//   - InFlight (int) is the maximum number of uncommitted entries or slots. If zero, the protocol's
+//     default is used.
+//   - CandidateBackoff makes servers wait longer after each failed election. It is enabled by
+//     default, except with terms=own and in scripts. Set NoBackoff to disable it.
+//   - OneByOne restricts each membership change to a single server. Paxos does not need this
+//     restriction, but receives the same changes as Raft.
+//   - NoLearning lets new servers vote immediately, before they have caught up.
+//   - DriftBound (float64) is the maximum ratio between the clock rates of any two servers, on
+//     which leases depend. If zero, the protocol's default is used.
+//   - StopToChange makes Paxos stop the old configuration at each membership change, instead of
+//     activating the new configuration one pipeline window later. It has no effect on Raft.
+//   - FlexibleQuorums makes the Paxos phase 2 quorum one smaller than a majority, and enlarges the
+//     phase 1 quorum to compensate. It has no effect on Raft.
 //   - Named gives the cluster a name, which the servers store on their disks.
-//   - NoBatching makes a leader replicate each command by itself.
-//   - NoPipelining makes a leader wait for answers before it sends more commands.
+//   - NoBatching makes a leader replicate each command separately.
+//   - NoPipelining makes a leader wait for responses before it sends more commands.
 //   - NoParallelWrite makes a leader sync its own log before it sends entries.
-//   - NoReorderBuffer makes a follower of Raft reject entries that have overtaken earlier ones.
-//   - EarlyRequests makes clients with a Rate begin before the first election. A server of Paxos then takes
-//     requests before it leads, and the first one makes it run for election.
-//   - EqualTerms gives Paxos the values of Raft's options, instead of those of its DefaultConfig. Runs have it by
-//     default, except with terms=own and in a script. See docs/reference/terms.md.
-//   - ElectionTimeout (time.Duration) is the shortest time that a server waits for the leader. It waits up to twice
-//     as long. Zero means 150 ms.
-//   - Heartbeat (time.Duration) is the longest time that a leader stays silent. Zero means a third of
-//     ElectionTimeout.
-//   - WriteQuorum (int) is the number of servers that must store a command, the leader included. An election then
-//     needs all other servers, and one more. Zero means majorities. See Protocol.TakesWriteQuorum.
-//   - NoBackoff switches CandidateBackoff off.
-//   - Polling makes the consumers of a queue ask for messages, and publishers send one batch at a time.
-//
-// Those without a type are of type bool.
+//   - NoReorderBuffer makes a Raft follower reject entries that arrive out of order.
+//   - EarlyRequests makes open-loop clients start before the first election. A Paxos server then
+//     accepts requests before it is the leader, and its first request triggers an election.
+//   - EqualTerms configures Paxos to match Raft's options, instead of using paxos.DefaultConfig. It
+//     is enabled by default, except with terms=own and in scripts. See docs/reference/terms.md.
+//   - ElectionTimeout (time.Duration) is the minimum time that a server waits to hear from the
+//     leader. The actual timeout is up to twice as long. If zero, it defaults to 150 ms.
+//   - Heartbeat (time.Duration) is the maximum interval between a leader's messages. If zero, it
+//     defaults to a third of ElectionTimeout.
+//   - WriteQuorum (int) is the number of servers, including the leader, that must store a command.
+//     In a cluster of n servers, an election then requires n-WriteQuorum+1 servers. If zero, both
+//     quorums are majorities. See Protocol.TakesWriteQuorum.
+//   - NoBackoff disables CandidateBackoff.
+//   - Polling makes queue consumers poll for messages, and publishers send one batch at a time.
 type Settings = options.Settings
 
-// Reads is a way to answer read-only requests.
+// Reads specifies how a protocol serves read-only requests.
 type Reads = options.Reads
 
-// The ways.
+// The ways in which a protocol can serve read-only requests.
 const (
-	ReadLog    = options.ReadLog    // through the log, like a write
-	ReadQuorum = options.ReadQuorum // the leader first asks a quorum whether it is still the leader
-	ReadLease  = options.ReadLease  // the leader has a lease, which relies on clocks
+	ReadLog    = options.ReadLog    // replicate the read through the log, like a write
+	ReadQuorum = options.ReadQuorum // the leader first confirms its leadership with a quorum
+	ReadLease  = options.ReadLease  // the leader reads locally while it holds a lease, which relies on clocks
 )

@@ -12,8 +12,8 @@ import (
 	"quorumlab/mq/reference"
 )
 
-// validateMessaging returns an error if the clients of a queue could never finish, whatever the servers do.
-// The run would otherwise blame the servers for that.
+// validateMessaging returns an error if a queue's clients are configured so that they can never
+// finish, even with correct servers. Without this check, the run would blame the servers.
 func (d *draft) validateMessaging() error {
 	m, ok := d.messaging()
 	if !ok || d.replayed || d.purpose == forScript || len(m.Roles) == 0 {
@@ -26,7 +26,7 @@ func (d *draft) validateMessaging() error {
 			return err
 		}
 	}
-	removes := false // some client other than a receiver may empty a queue
+	removes := false // whether a client other than a receiver may empty a queue
 	for _, role := range m.Roles {
 		switch role := role.(type) {
 		case queue.Operator:
@@ -49,13 +49,14 @@ func (d *draft) validateMessaging() error {
 	return declared.validateReceivers(m)
 }
 
-// declaredNames are the names that clients may use.
+// declaredNames contains the queues, logs and exchanges that a scenario has declared.
 type declaredNames struct {
 	queues, logs, exchanges []string
 	options                 map[string]mq.QueueOptions
 }
 
-// add returns an error if the machine refuses a declaration.
+// add applies a declaration to machine and records the declared name. It returns an error if the
+// declaration is invalid.
 func (n *declaredNames) add(machine *mq.Machine, declaration mq.Command) error {
 	if d, ok := declaration.(mq.DeclareQueue); ok {
 		if err := validateDeadLetters(d.Queue, d.Options, n.queues); err != nil {
@@ -64,13 +65,14 @@ func (n *declaredNames) add(machine *mq.Machine, declaration mq.Command) error {
 	}
 	n.note(declaration)
 	if answer := machine.Apply(mq.Encode(declaration)); len(answer) > 0 && answer[0] != 0 {
-		err := mq.Acknowledge{}.Result(answer) // all commands encode errors in the same way
+		err := mq.Acknowledge{}.Result(answer) // all commands use the same error encoding
 		return fmt.Errorf("the declaration %s is refused: %w", reference.Text(declaration), err)
 	}
 	return nil
 }
 
-// validateDeadLetters returns an error unless the dead letters of a queue go to one that was declared before it.
+// validateDeadLetters returns an error if a queue's dead-letter queue is the queue itself or has
+// not been declared earlier.
 func validateDeadLetters(queue string, o mq.QueueOptions, declared []string) error {
 	switch o.DeadLetters {
 	case "":
@@ -127,7 +129,8 @@ func requireName(kind, name string, known []string) error {
 	return fmt.Errorf("the %s %.80q is not declared; %s", kind, name, advice)
 }
 
-// validateReceivers returns an error for a queue that gets messages and keeps them for ever.
+// validateReceivers returns an error if messages are published to a queue that has no consumer and
+// no TTL, because that queue would never drain.
 func (n *declaredNames) validateReceivers(m queue.Messaging) error {
 	received := make(map[string]bool)
 	for _, i := range clientsWith[queue.Receiver](m) {

@@ -12,7 +12,7 @@ import (
 	"quorumlab/sim"
 )
 
-// quorumSize reads a number of servers, or the word majority.
+// quorumSize parses a quorum size, which is either a number of servers or the word "majority".
 func quorumSize(text string) (settingValue, error) {
 	if text == "majority" {
 		return settingValue{text: text, number: math.NaN()}, nil
@@ -24,7 +24,7 @@ func quorumSize(text string) (settingValue, error) {
 	return v, nil
 }
 
-// setWriteQuorum changes the quorums.
+// setWriteQuorum applies the write-quorum setting. The value "majority" restores the default.
 func (d *draft) setWriteQuorum(v settingValue) {
 	d.Settings.WriteQuorum = 0
 	if math.IsNaN(v.number) {
@@ -33,7 +33,8 @@ func (d *draft) setWriteQuorum(v settingValue) {
 	d.Settings.WriteQuorum = int(v.number)
 }
 
-// validateWriteQuorum returns an error unless the quorum fits the cluster for the whole run.
+// validateWriteQuorum returns an error if the write quorum is out of range for the cluster, or if
+// the run also changes the membership.
 func (d *draft) validateWriteQuorum(faults sim.Schedule) error {
 	switch quorum := d.Settings.WriteQuorum; {
 	case quorum == 0:
@@ -45,7 +46,7 @@ func (d *draft) validateWriteQuorum(faults sim.Schedule) error {
 	return nil
 }
 
-// validateOptions returns an error if a protocol lacks what the scenario's settings change.
+// validateOptions returns an error if the scenario uses a setting that protocol p does not support.
 func (d *draft) validateOptions(p Protocol) error {
 	name := cmp.Or(p.Family, p.Name)
 	switch {

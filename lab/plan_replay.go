@@ -8,54 +8,55 @@ import (
 	"quorumlab/sim"
 )
 
-// Replay describes a run completely, except for the code: every fault, client and operation. Each
-// of them can be edited or removed. [Result.Freeze] makes a Replay of a run, and [Shrink] removes
-// what the failure doesn't need.
+// Replay is a complete description of a run, apart from the code under test. It lists every fault,
+// client and operation, so that each can be edited or removed. [Result.Freeze] creates a Replay
+// from a run, and [Shrink] removes everything that is not needed to reproduce the failure.
 //
-// Files have it as JSON. [ReadReplay] checks them strictly.
+// Replays are stored as JSON files, which [ReadReplay] reads and validates strictly.
 type Replay struct {
 	Scenario string
 	Protocol string
-	Bug      string // the planted bug, or empty
+	Bug      string // name of the planted bug, or empty
 	Seed     uint64
-	// Config is the configuration of a swarm's run. The fields below take precedence, and
-	// Schedule has its faults.
+	// Config is the configuration of a swarm run, or nil. The fields below override it, and
+	// Schedule contains the run's faults.
 	Config   swarm.Configuration
 	Servers  int
 	Clients  []Load
-	Duration time.Duration // when clients stop making operations
+	Duration time.Duration // time at which clients stop issuing operations
 	Schedule sim.Schedule
-	// OutsideOnly switches the protocol's invariants off. The run goes on until clients see what
-	// is wrong.
+	// OutsideOnly disables the protocol's invariant checks, so that the run continues until clients
+	// observe the bug.
 	OutsideOnly bool
-	// Only names the single invariant to check. Empty means all.
+	// Only names the single invariant to check. If empty, all invariants are checked.
 	Only string
-	// Switches says how the goroutines of programs are interrupted.
+	// Switches specifies how the goroutines of external programs are preempted.
 	Switches Switches
-	// These describe the failure of the run. The fingerprint tells whether a replay is the same
-	// run.
+	// Failure and Violation describe how the original run failed. Fingerprint identifies that run,
+	// and is used to verify that replaying reproduces it exactly.
 	Failure     Class
 	Violation   string
 	Fingerprint string
 
-	set    []string // the settings that Scenario.With has changed; a swarm has them in Config
-	branch *branch  // where the run begins to differ from the one described above, or nil
+	set    []string // settings applied by Scenario.With; a swarm stores them in Config instead
+	branch *branch  // point at which the run diverges from the description above, or nil
 
-	queueProbes []time.Duration // see queueProber
-	choices     []sim.Choice    // the servers of the listed faults' roles; never in the files of releases before 0.7
-	timeout     time.Duration   // of clients, if an expectation has raised it; likewise
+	queueProbes []time.Duration // times at which a queueProber queries the servers
+	choices     []sim.Choice    // resolved roles of the listed faults; absent from files before release 0.7
+	timeout     time.Duration   // client timeout, if an expectation raised it; absent before release 0.7
 	version     version         // version1 or latestVersion; see plan_legacy.go
 
-	mirrors      bool // see Mirror
-	mayBeSlow    bool // as in the original run, whose load shrinking may have removed
-	slowWorkEnds bool // with its fault; never in the files of releases before 0.5
-	finalReads   bool // the run ends with reads of what is unread, because they have shown its failure
-	newSessions  bool // clients open them after a crash; never in the files of releases before 0.5
+	mirrors      bool // whether this replay is being run by Mirror
+	mayBeSlow    bool // copied from the original run, because shrinking may remove its load
+	slowWorkEnds bool // slowed work ends with its fault; absent from files before release 0.5
+	finalReads   bool // the run ends with the final reads, because they exposed its failure
+	newSessions  bool // clients open new sessions after a crash; absent from files before release 0.5
 
-	shufflesServers bool // see clientRules; never in the files of releases before 0.7
+	shufflesServers bool // see clientRules; absent from files before release 0.7
 }
 
-// follow gives a run the machines, the faults and the length of a replay.
+// follow copies the machines, faults, duration and other recorded choices of the replay f into the
+// draft.
 func (d *draft) follow(f *Replay) {
 	d.replayed = true
 	d.Servers = f.Servers
@@ -74,8 +75,9 @@ func (d *draft) follow(f *Replay) {
 	d.shufflesServers = f.shufflesServers
 }
 
-// expectationsAmong returns those that a replay checks. The replay of a failure may have been shrunk, and then still
-// suits only the expectation that it broke. If that one has been edited since, all count.
+// expectationsAmong returns the expectations that apply to the replay. A failing run may have been
+// shrunk, after which only the expectation that it violated is still meaningful. If the user has
+// since edited that expectation, all expectations apply.
 func (r Replay) expectationsAmong(all []Expectation) []Expectation {
 	if r.Failure == (Class{}) {
 		return all
@@ -87,8 +89,8 @@ func (r Replay) expectationsAmong(all []Expectation) []Expectation {
 	return broken
 }
 
-// withoutReplay returns a written scenario that has the values of its replay in its fields, where edits
-// can change them.
+// withoutReplay detaches the written scenario from its replay. It copies the replay's values into
+// the scenario's fields, so that later edits can change them.
 func (s Scenario) withoutReplay() Scenario {
 	f := s.edits.replay
 	if f == nil {
@@ -103,32 +105,37 @@ func (s Scenario) withoutReplay() Scenario {
 	return s
 }
 
-// control is correct code that runs the candidates of a shrinking search. If it fails a run too,
-// the run says nothing about the code under test.
+// control is a known-correct implementation that also runs each shrinking candidate. If the control
+// fails too, the candidate does not demonstrate a bug in the code under test.
 type control struct {
 	name   string
-	passes func(Replay) (bool, error) // reports whether the control passes a run; an error ends the search
+	passes func(Replay) (bool, error) // reports whether the control passes a run; an error stops shrinking
 }
 
-// withoutBug names the control that is the program under test without its planted bug.
+// withoutBug is the display name of a control that is the program under test without its planted
+// bug.
 const withoutBug = "the program without the bug"
 
-// WithControl sets the control for a program with a planted bug: the same program without the
-// bug. By default the control is our Raft, or our Paxos for Raft, if it can run the scenario.
+// WithControl returns a copy of the scenario that uses passes as the control during shrinking. It
+// is intended for programs with a planted bug, where passes runs the same program without the bug.
+// The default control is the built-in Raft, or Paxos when testing Raft, provided that it can run
+// the scenario.
 func (s Scenario) WithControl(passes func(Replay) (bool, error)) Scenario {
 	s.control = &control{withoutBug, passes}
 	return s
 }
 
-// branch makes a run differ from another one from a moment on. Everything random is drawn from another
-// seed, and some of the faults don't happen.
+// branch makes a run diverge from the original run at time At. From then on, all random choices use
+// a different seed, and some of the faults are omitted.
 type branch struct {
-	At      sim.Duration `json:"at"`
-	Seed    uint64       `json:"seed"`
-	Without []int        `json:"without,omitempty"` // indexes in the schedule; faults that have begun happen anyway
+	At   sim.Duration `json:"at"`
+	Seed uint64       `json:"seed"`
+	// schedule indexes of omitted faults; ignored for faults that start before At
+	Without []int `json:"without,omitempty"`
 }
 
-// faults splits a schedule into the faults that begin before the branch and those that happen later.
+// faults splits a schedule into the faults that start before the branch point and the later faults
+// that the branch keeps.
 func (b *branch) faults(schedule sim.Schedule) (before, later sim.Schedule) {
 	for i, f := range schedule {
 		start, _ := f.Window()

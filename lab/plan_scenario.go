@@ -12,129 +12,156 @@ import (
 	"quorumlab/sim"
 )
 
-// Scenario describes a run: a cluster, its clients, and the faults. Everything random in it
-// comes from the seed of the run. A field that is left out has a default, see [Scenario.WithDefaults].
+// Scenario describes a cluster, its clients, and the faults to inject. All randomness in a run of
+// the scenario derives from the run's seed. Omitted fields have default values; see
+// [Scenario.WithDefaults].
 type Scenario struct {
-	Name  string
-	Title string // what one sees, in a line
-	Story string // what to watch, for a student
+	Name  string // identifier used in subtest names, commands and file names
+	Title string // one-line description of the scenario
+	Story string // explanation for students of what to watch for
 
-	Servers  int        // that the cluster begins with
-	Spares   int        // machines that become members only by a change of the membership
-	World    sim.Config // the seed is the run's; without any time, it is a data centre
-	Workload Workload
-	Clients  []Load
-	// Roam has clients send each operation to a random server instead of the one that answered
-	// last. So they also ask servers that wrongly believe that they lead.
+	Servers int // initial number of servers; if zero, it defaults to 3
+	Spares  int // number of extra servers that can join through a membership change
+	// World configures the simulated network, disks and CPUs. World.Seed is ignored, because each
+	// run has its own seed. If World sets no latency, sync time, CPU cost or regions, messages and
+	// disk syncs take about 1 ms each, as in a data centre.
+	World    sim.Config
+	Workload Workload // operations that the clients issue; defaults to a key-value store
+	Clients  []Load   // load of each client machine; if nil, five default clients are used
+	// Roam makes clients send each operation to a random server instead of the server that last
+	// responded. This exercises servers that wrongly believe that they are the leader.
 	Roam     bool
-	Settings Settings
-	// Transfers is the mean time between requests to hand over leadership; zero is never.
+	Settings Settings // protocol options, such as the election timeout
+	// Transfers is the mean interval between leadership transfer requests. If zero, no transfers
+	// are requested.
 	Transfers time.Duration
-	// TransfersUntil is when these requests end. Zero means at the end of the run.
+	// TransfersUntil is the time at which leadership transfer requests stop. If zero, they continue
+	// until Duration.
 	TransfersUntil time.Duration
-	// Changes says how the membership changes; the zero value is never.
+	// Changes configures random membership changes. The zero value disables them.
 	Changes Changes
 
-	// Schedule lists the faults that every run has. An empty list that is not nil means that there are none.
-	// In a test, each must do its job in some seed: a fault of the leader has to hit a leader, and a filter a message.
+	// Schedule lists the faults to inject in every run. Use an empty, non-nil schedule to test
+	// without any faults. In a test, each listed fault must take effect in at least one seed. For
+	// example, a fault that targets the leader must find a leader, and a filter must match a
+	// message.
 	Schedule sim.Schedule
-	// Faults draws further faults for a run, given the number of servers.
+	// Faults, if non-nil, generates additional faults for each run, given a source of randomness
+	// and the number of servers.
 	Faults func(r *rand.Rand, servers int) sim.Schedule
-	// Expect lists what each run has to show, beyond correct answers and a service that recovers.
+	// Expect lists properties that every run must satisfy, in addition to the standard safety and
+	// liveness checks.
 	Expect []Expectation
-	// Duration is the time in which clients start operations. Zero means 12 s, or long enough to outlast
-	// the faults and expectations. If it is too short to show that the service recovers, a longer run checks that.
+	// Duration is how long clients keep starting operations. If zero, it defaults to 12 s, or
+	// longer if the faults or expectations require it. If Duration is too short to show that the
+	// service recovers, recovery is checked in a separate, longer run.
 	Duration time.Duration
-	// Bites returns an error if the run did not exercise what the scenario is for.
+	// Bites, if non-nil, returns an error if a run did not exercise the behaviour that the scenario
+	// is meant to test.
 	Bites func(r *Result) error
-	// Promises lists, for each protocol, the situations that a test, or a batch of EnoughRuns, must reach.
-	// See sim.World.Marks.
+	// Promises lists the coverage goals for each protocol: events, such as a split vote, that must
+	// occur in at least one run. They are checked in tests, and in sweeps of at least [EnoughRuns]
+	// seeds. See [sim.World.Marks].
 	Promises map[string][]string
-	// Settle is the time to recover after the last fault has ended or a quorum was healed. Every
-	// operation that starts later must be answered. Zero means DefaultSettle, or more if elections are slow.
+	// Settle is the time allowed for recovery after the last fault ends or a quorum is restored.
+	// Every operation that starts after this period must receive a response. If zero, it defaults
+	// to [DefaultSettle], or longer if elections are slow.
 	Settle time.Duration
-	// Timeout is how long a client tries an operation. After that, the outcome is unknown. Zero means
-	// two seconds, or more if the cluster is slow or an expectation allows more.
-	// A Workload with a Driver has its own clients, which don't use it.
+	// Timeout is how long a client retries an operation before giving up and recording its outcome
+	// as unknown. If zero, it defaults to two seconds, or longer if the cluster is slow or an
+	// expectation allows a longer response time. It does not apply to the clients of a Workload
+	// with a Driver.
 	Timeout time.Duration
-	// Due, if it is not zero, is the time from which every operation must be answered, even
-	// while faults go on.
+	// Due, if non-zero, is the liveness deadline: every operation that starts after this time must
+	// receive a response, even if faults are still active.
 	Due time.Duration
-	// SafetyOnly means that the service need not recover.
+	// SafetyOnly disables the liveness checks, so the service is not required to recover from
+	// faults.
 	SafetyOnly bool
-	// AllowNoEvidence lets a test pass although no operation was answered, no write was confirmed,
-	// one of its faults never did its job, a field had no effect, or nothing put an expectation to the test.
-	// See [Result.Evidence].
+	// AllowNoEvidence lets a test pass with insufficient evidence. Normally, a test does not pass
+	// if no operation completed, no write was acknowledged, a fault never took effect, a field was
+	// ignored, or an expectation was never exercised. See [Result.Evidence].
 	AllowNoEvidence bool
 
-	// Vary, if set, returns the scenario of a run from its seed. The cluster, the clients, the
-	// faults and all times then come from that scenario. What to test, such as Invariants, comes from this one.
-	// The Schedule and Expect of both add up.
+	// Vary, if non-nil, generates a scenario for each seed. The cluster, clients, faults and times
+	// then come from the generated scenario, while the fields that specify what to test, such as
+	// Invariants, come from the outer scenario. The Schedule and Expect lists of both scenarios are
+	// combined.
 	Vary func(seed uint64) Scenario
-	// Config is the configuration that the scenario was made from, or nil. It can be printed as JSON.
+	// Config is the configuration from which the scenario was generated, or nil. It must be
+	// encodable as JSON.
 	Config any
-	// Flags is added to the command line that repeats this scenario. It is a space and a flag, or empty.
+	// Flags is appended to the command line that reproduces the scenario. If it is not empty, it
+	// must start with a space.
 	//
 	// Deprecated: use RepeatedBy.
 	Flags string
 
-	// The fields from here on say what to test in this situation. The arguments of Run replace Server,
-	// Protocols and Seeds.
+	// The remaining fields specify what to test in the scenario. [Run] ignores Server, Protocols
+	// and Seeds, and uses its arguments instead.
 
-	// Server makes the implementation under test: any handler that answers rsm.Request
-	// with rsm.Reply. Its cluster is S1, S2 and so on, up to the number of Servers.
+	// Server creates the servers under test, which can be any handlers that respond to an
+	// rsm.Request with an rsm.Reply. The cluster consists of the servers S1 to Sn, where n is
+	// Servers.
 	Server node.Factory
-	// Guarantees is what that implementation promises. Without a Server, the fields that are set here
-	// apply to each protocol, in addition to its own.
+	// Guarantees describes the faults and features that Server supports. If Server is nil, the
+	// non-zero fields apply to each protocol, in addition to the protocol's own guarantees.
 	Guarantees Guarantees
-	// Invariants, if it is not nil, checks the state of that implementation's servers. Without a Server,
-	// it checks each protocol, in addition to the protocol's own invariants.
+	// Invariants, if non-nil, returns a checker for the internal state of the servers that Server
+	// creates. If Server is nil, the checker applies to each protocol, in addition to the
+	// protocol's own invariants.
 	Invariants func() Invariants
-	// Protocols are further implementations to test. Without them and Server, a test runs Raft and Paxos.
+	// Protocols lists the implementations to test in addition to Server. If both fields are empty,
+	// [Test] runs Raft and Paxos.
 	Protocols []Protocol
-	// Seeds is how many seeds to run.
+	// Seeds is the number of seeds that [Test] runs for each protocol. If zero, Test chooses the
+	// number.
 	Seeds int
-	// Set has settings by their names, and means the same as [Scenario.With].
+	// Set maps setting names to values. It is equivalent to passing each entry to [Scenario.With]
+	// as name=value.
 	Set map[string]string
 
-	edits  edits     // what the With methods have changed
-	origin *Scenario // the named scenario that this one was copied from, or nil
+	edits  edits     // changes recorded by the With methods
+	origin *Scenario // the built-in scenario that this one was copied from, or nil
 	provenance
 	extras
 	harness
 }
 
-// provenance says where a scenario came from. Only resolve reads it, and translates it into values of the plan.
+// provenance records where a scenario came from. It is read only while resolving a plan, which
+// translates it into concrete rules for the run.
 type provenance struct {
-	invalid         error             // why it can't run, or nil
-	swarm           *swarmKind        // how Vary draws a configuration whose fields can be fixed, or nil
-	varied          bool              // Vary has returned it
-	ignored         string            // a note about a field that this Vary leaves without effect
-	initialDuration time.Duration     // what its constructor has put into Duration
-	isSwarm         bool              // we have drawn its faults, and not the user; many of them hit nothing
-	fixedFields     map[string]string // of that swarm, by the user's settings
-	slowedByUser    bool              // it is a swarm whose settings may make any cluster slow
-	alwaysEqual     bool              // it has equal terms in scripts and in version 1 too
-	stretches       bool              // its times grow if elections are slow
-	runsOn          string            // the only protocol that suits it
-	interactive     bool              // its clients act only when the user asks
-	builtInClients  bool              // see channel.Offer
-	showsPolling    bool              // its consumers poll as their roles say, although they are built in
-	neverCrashes    bool              // its machines have no code for a restart
-	inSyncEdits     appliers          // those of a run of insync-swarm
+	invalid         error             // why the scenario cannot run, or nil
+	swarm           *swarmKind        // generates the swarm's configuration, or nil if this is not a swarm
+	varied          bool              // whether the scenario was returned by Vary
+	ignored         string            // note about a field that is ignored because of Vary
+	initialDuration time.Duration     // the Duration that the scenario's constructor set
+	isSwarm         bool              // the faults are generated by Quorumlab, and many have no effect
+	fixedFields     map[string]string // swarm fields that the user's settings have fixed
+	slowedByUser    bool              // the user's swarm settings may slow down even a correct cluster
+	alwaysEqual     bool              // use the matched configuration even in scripts and version 1
+	stretches       bool              // scale the scenario's times if elections are slow
+	runsOn          string            // the only protocol that can run the scenario, or empty
+	interactive     bool              // the clients act only on user input
+	builtInClients  bool              // the queue clients are built in; see channel.Offer
+	showsPolling    bool              // the built-in consumers poll as their roles specify
+	neverCrashes    bool              // the machines cannot restart, so crashes are not allowed
+	inSyncEdits     appliers          // functions that apply settings to an insync-swarm run
 }
 
-// extras are the values of our own scenarios for which users have no field. They go into the plan as they are.
+// extras contains options that only built-in scenarios can set. They are copied into the plan
+// unchanged.
 type extras struct {
-	verbs         picture.Verbs // what a sim.Action can make the clients do
-	neverGivesUp  bool          // clients in closed loops never give up
-	maxPause      time.Duration // of a client that finds no leader; zero means that all pauses are equally long
-	ignoresDisks  bool          // no answer waits for a sync, so timeouts don't allow for one
+	verbs         picture.Verbs // client actions that a sim.Action can trigger
+	neverGivesUp  bool          // closed-loop clients retry forever
+	maxPause      time.Duration // maximum backoff while there is no leader; if zero, the delay is constant
+	ignoresDisks  bool          // responses do not wait for syncs, so timeouts exclude the sync time
 	slowWorkLasts bool          // see sim.World.LetSlowWorkOutlastFaults
 	calm          calm
 }
 
-// purpose is the entry point that runs a scenario. docs/reference/terms.md lists what depends on it.
+// purpose identifies the entry point that runs a scenario. See docs/reference/terms.md for the
+// defaults that depend on it.
 type purpose uint8
 
 const (
@@ -144,36 +171,42 @@ const (
 	forScript
 )
 
-// harness says how a run is checked and reported.
+// harness specifies how a run is checked and reported.
 type harness struct {
 	purpose       purpose
-	command       string                    // what to type to repeat the run; empty is the command's own run
-	control       *control                  // correct code that runs the same scenario, or nil
-	chosenChecker linearizability.Checker   // see WithChecker
-	needsLeases   bool                      // the failure of a replay shows only if leases are ordered, see mqjudge.Case
-	countExplored func(evidence.Operations) // gets those of an exploration, or is nil
+	command       string                    // command line that reproduces the run; if empty, it is derived from the run
+	control       *control                  // known-correct implementation to compare with, or nil
+	chosenChecker linearizability.Checker   // set by WithChecker
+	needsLeases   bool                      // a replayed failure requires lease order checking; see mqjudge.Case
+	countExplored func(evidence.Operations) // receives the operation counts of an exploration; may be nil
 	endings
 }
 
-// endings say what may end a run early. They go into the plan as they are.
+// endings specifies the conditions that may end a run early. They are copied into the plan
+// unchanged.
 type endings struct {
-	outsideOnly bool   // no invariant does; only what clients see is checked
-	only        string // the one invariant that does; empty is all
-	limited     bool   // see plan_limits.go
-	guard       *guard // limits of real time and memory, or nil
+	outsideOnly bool   // disable invariant checks, and check only what clients observe
+	only        string // the only invariant to check, or empty for all
+	limited     bool   // enforce the resource limits in plan_limits.go
+	guard       *guard // enforces real-time and memory limits; may be nil
 
-	// giveUpAt, if it is not zero, ends a run without a verdict if no check has noticed anything by then.
+	// giveUpAt, if non-zero, is the time at which the run stops without a verdict, unless a check
+	// has found a violation by then.
 	giveUpAt time.Duration
-	// giveUpAfter, if it is not zero, ends a run without a verdict after so many calls of servers.
+	// giveUpAfter, if non-zero, is the number of server handler calls after which the run stops
+	// without a verdict.
 	giveUpAfter int
-	// expected is the failure that shrinking looks for in a run of programs, or zero. See Protocol.Programs.
+	// expected is the failure that shrinking is trying to reproduce with external programs, or
+	// zero. See Protocol.Programs.
 	expected Class
 }
 
-// EnoughRuns is the number of runs in which a scenario reaches all its promised situations.
+// EnoughRuns is the number of runs within which a scenario is expected to reach all of its coverage
+// goals. See [Scenario.Promises].
 const EnoughRuns = 50
 
-// Missed returns the promised situations that a batch of runs has not marked.
+// Missed returns the scenario's coverage goals for the named protocol that were never reached. The
+// marks argument contains the number of times that each coverage point was reached.
 func (s Scenario) Missed(protocol string, marks map[string]int) []string {
 	var missed []string
 	for _, mark := range s.Promises[protocol] {
@@ -184,24 +217,26 @@ func (s Scenario) Missed(protocol string, marks map[string]int) []string {
 	return missed
 }
 
-// DefaultSettle is much longer than an election.
+// DefaultSettle is the default value of [Scenario.Settle]. It is much longer than a typical
+// election.
 const DefaultSettle = 3 * time.Second
 
-// Replayed returns the scenario for a replay file. Its results show the command that replays the
-// file, with the same Flags.
+// Replayed returns a copy of the scenario for running the replay file at path. Resource limits
+// apply to its runs, and its reports show the command that replays the file, followed by Flags.
 func (s Scenario) Replayed(path string) Scenario {
 	s.limited = true
 	s.command = shell.Quorumlab("replay", shell.File(path)) + s.Flags
 	return s
 }
 
-// RepeatedBy returns the scenario with another command line that repeats its run.
+// RepeatedBy returns a copy of the scenario whose reports show command as the way to reproduce a
+// run.
 func (s Scenario) RepeatedBy(command string) Scenario {
 	s.command = command
 	return s
 }
 
-// texts returns faults as links have them.
+// texts formats each fault in the syntax that links use.
 func texts(faults sim.Schedule) []string {
 	var all []string
 	for _, f := range faults {

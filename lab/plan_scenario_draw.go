@@ -7,15 +7,19 @@ import (
 	"quorumlab/sim"
 )
 
-// swarmKind draws the runs of a swarm, in whose configuration settings can fix fields.
+// swarmKind generates the scenario for each seed of a swarm. Settings can fix individual fields of
+// the random configuration.
 type swarmKind struct {
-	vary func(seed uint64) Scenario // without settings; if the user replaces it, the scenario is no longer this swarm
+	// vary generates a scenario with no fields fixed. If the user replaces Scenario.Vary with a
+	// different function, the scenario is no longer treated as this swarm.
+	vary func(seed uint64) Scenario
 	draw func(seed uint64, fixed map[string]string, legacy legacyDefaults) (Scenario, error)
-	// leaves, if set, reports whether a setting changes the drawn scenario instead of fixing a field.
+	// leaves, if non-nil, reports whether a setting is applied to the generated scenario instead of
+	// fixing a configuration field.
 	leaves func(setting string) bool
 }
 
-// withKind returns the scenario as a swarm.
+// withKind returns a copy of the scenario that is a swarm of the given kind.
 func (s Scenario) withKind(kind swarmKind) Scenario {
 	kind.vary = func(seed uint64) Scenario {
 		drawn, _ := kind.drawWith(seed, edits{})
@@ -26,7 +30,8 @@ func (s Scenario) withKind(kind swarmKind) Scenario {
 	return s
 }
 
-// drawWith returns the run of a seed, and the edits that have not become a part of it.
+// drawWith generates the scenario for a seed, using the edits to fix configuration fields. It also
+// returns the edits that remain to be applied.
 func (k *swarmKind) drawWith(seed uint64, all edits) (Scenario, edits) {
 	left := all
 	fixed := make(map[string]string)
@@ -43,7 +48,8 @@ func (k *swarmKind) drawWith(seed uint64, all edits) (Scenario, edits) {
 	return drawn, left
 }
 
-// drawnFor returns the written scenario of the run with a seed. It has neither Vary nor Set.
+// drawnFor returns the written scenario for the run with the given seed. Vary and Set have been
+// applied, and are nil in the result.
 func (s Scenario) drawnFor(seed uint64) Scenario {
 	s = s.asWritten().recordingSet()
 	var drawn Scenario
@@ -69,23 +75,27 @@ func (s Scenario) drawnFor(seed uint64) Scenario {
 	return s.passOn(drawn)
 }
 
-// isNamedSwarm reports whether a written scenario has the Vary of one of ours.
+// isNamedSwarm reports whether the written scenario still has the Vary function of a built-in
+// scenario.
 func (s Scenario) isNamedSwarm() bool {
 	return s.Vary != nil && !s.overrides().vary
 }
 
-// onlyVaries reports whether a scenario leaves its whole run to Vary. One that has further values may be an
-// edited copy, whose Vary has already done its work.
+// onlyVaries reports whether the scenario has Vary and sets none of the fields that Vary provides.
+// A scenario that also sets such fields may be an edited copy to which Vary has already been
+// applied.
 func (s Scenario) onlyVaries() bool {
 	return s.Vary != nil && !slices.ContainsFunc(drawnFields, s.has)
 }
 
-// ignoredFieldNote returns a note about a field that has no effect, because it is on the wrong side of Vary.
+// ignoredFieldNote returns a note about a field that has no effect because it was set on the outer
+// scenario instead of the one that Vary returns, or vice versa. It returns "" if there is no such
+// field.
 func (s Scenario) ignoredFieldNote(drawn *Scenario) string {
 	if s.edits.replay != nil || s.hasPrograms() {
 		return ""
 	}
-	if s.purpose == forRun { // Test and studies have refused these fields
+	if s.purpose == forRun { // tests and studies have already rejected these fields
 		ours, overridden := s.isNamedSwarm(), s.overrides().drawnFields
 		for _, field := range drawnFields {
 			if s.has(field) && (ours && slices.Contains(overridden, field) || !drawn.has(field)) {
@@ -102,10 +112,11 @@ func (s Scenario) ignoredFieldNote(drawn *Scenario) string {
 	return drawn.ignored
 }
 
-// hasUserFaults reports whether the user has set the field Faults.
+// hasUserFaults reports whether the user has set the Faults field.
 func (s Scenario) hasUserFaults() bool { return s.Faults != nil && s.overrides().faults }
 
-// withUserLoad returns a run of a swarm with the workload and the clients of this scenario, if it has any.
+// withUserLoad returns the generated swarm scenario with its workload and clients replaced by those
+// of s, where s specifies them.
 func (s Scenario) withUserLoad(drawn Scenario) Scenario {
 	if !isEmptyWorkload(s.Workload) {
 		drawn.Workload = s.Workload
@@ -116,7 +127,8 @@ func (s Scenario) withUserLoad(drawn Scenario) Scenario {
 	return drawn
 }
 
-// passOn returns a drawn scenario with the parts of this one that hold for every seed.
+// passOn copies the seed-independent fields of s into the generated scenario, and returns the
+// result.
 func (s Scenario) passOn(drawn Scenario) Scenario {
 	drawn.ignored = s.ignoredFieldNote(&drawn)
 	drawn.Name = s.Name
@@ -146,7 +158,8 @@ func (s Scenario) passOn(drawn Scenario) Scenario {
 	return drawn
 }
 
-// union adds to a drawn list. Vary may return a copy of its scenario, which has these elements already.
+// union returns drawn followed by the elements of added that it does not already contain.
+// Duplicates arise when Vary returns a copy of the outer scenario.
 func union[T any](drawn, added []T, equal func(a, b T) bool) []T {
 	all := slices.Clip(drawn)
 	for _, a := range added {
@@ -157,7 +170,8 @@ func union[T any](drawn, added []T, equal func(a, b T) bool) []T {
 	return all
 }
 
-// allBites returns Bites that require each of some others, which may be nil.
+// allBites combines Bites functions into a single function that returns the first error. Nil
+// functions are skipped.
 func allBites(all ...func(*Result) error) func(*Result) error {
 	return func(r *Result) (err error) {
 		for _, bites := range all {

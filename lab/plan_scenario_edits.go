@@ -9,24 +9,25 @@ import (
 // matter, and a default is never mistaken for a user-specified value. See plan_assigned.go for how edits
 // interact with assignments to the exported fields.
 
-// edits are the changes of a scenario beside its fields.
+// edits records the changes to a scenario that are not stored in its exported fields.
 type edits struct {
 	list     []edit        // oldest first
-	faults   *listedFaults // replace those of the scenario, or nil
+	faults   *listedFaults // faults that replace the scenario's own, or nil
 	added    []addedFaults
-	fromSet  map[string]string // the entries of Scenario.Set that are in the list
-	lengthen bool              // the run outlasts these faults even if Duration is set
-	replay   *Replay           // fixes the machines, the faults and the length, or nil
+	fromSet  map[string]string // the entries of Scenario.Set that have been added to list
+	lengthen bool              // extend the run to cover these faults, even if Duration is set
+	replay   *Replay           // determines the machines, faults and duration; may be nil
 	version  version           // selects the legacy defaults; see plan_legacy.go
 
-	written, shown *Scenario // nil unless the fields show resolved values
+	written, shown *Scenario // nil unless the exported fields contain resolved values
 }
 
-// edit is a setting, or an assignment to a field that an earlier setting may have changed.
+// edit is either a named setting, or an assignment to a field that an earlier setting may have
+// changed.
 type edit struct {
-	name, value string // of a setting
+	name, value string // used for a setting
 
-	path     string // of a field
+	path     string // path of the field, for an assignment
 	assigned reflect.Value
 }
 
@@ -38,7 +39,7 @@ func (e *edits) remove(setting string) {
 	e.list = slices.DeleteFunc(slices.Clone(e.list), func(old edit) bool { return old.name == setting })
 }
 
-// unset takes a setting back.
+// unset removes a setting, along with the faults that it supplied if it is the faults setting.
 func (e *edits) unset(setting string) {
 	if setting == faultsName && e.valueOf(setting) != "" {
 		e.faults = nil
@@ -46,7 +47,7 @@ func (e *edits) unset(setting string) {
 	e.remove(setting)
 }
 
-// settings returns the settings, as name=value.
+// settings returns the recorded settings in the form name=value.
 func (e *edits) settings() (all []string) {
 	for _, one := range e.list {
 		if !one.isAssignment() {
@@ -56,7 +57,7 @@ func (e *edits) settings() (all []string) {
 	return all
 }
 
-// valueOf returns the last value of a setting, or nothing.
+// valueOf returns the most recent value of a setting, or "" if it has not been set.
 func (e *edits) valueOf(setting string) string {
 	for _, one := range slices.Backward(e.list) {
 		if one.name == setting {
@@ -72,7 +73,7 @@ func (e *edits) replaceFaults(faults *listedFaults) {
 	e.added = nil
 }
 
-// then returns the edits, followed by later ones.
+// then returns the result of applying the later edits after e.
 func (e edits) then(later edits) edits {
 	if later.faults != nil {
 		e.replaceFaults(later.faults)
@@ -84,7 +85,8 @@ func (e edits) then(later edits) edits {
 	return e
 }
 
-// showingEdits returns a written scenario whose fields show its edits. Settings show the defaults too.
+// showingEdits returns a copy of the written scenario whose exported fields reflect its edits. The
+// fields also contain the default values if defaults is true or any setting has been applied.
 func (s Scenario) showingEdits(defaults bool) Scenario {
 	defaults = defaults || len(s.edits.list) > 0
 	if s.Vary != nil {
@@ -99,8 +101,8 @@ func (s Scenario) showingEdits(defaults bool) Scenario {
 	return s.showing(d.showFaults)
 }
 
-// hasFaults reports whether the user has said which faults happen, even if these are none. An expectation about
-// a span of time says so too, because it can't be meant for unknown faults.
+// hasFaults reports whether the user has specified the faults, possibly as an empty list. An
+// expectation about a time span also counts, because it would be meaningless with random faults.
 func (s Scenario) hasFaults() bool {
 	s = s.asWritten()
 	_, inSet := s.Set[faultsName]
@@ -108,7 +110,8 @@ func (s Scenario) hasFaults() bool {
 	return listed || s.Faults != nil || s.Vary != nil || slices.ContainsFunc(s.Expect, Expectation.isTimed)
 }
 
-// allNamed is named for a list, whose times grow if elections are slow.
+// allNamed marks each scenario as built in, as named does. It also makes the times of
+// non-interactive scenarios scale with slow elections.
 func allNamed(all ...Scenario) []Scenario {
 	for i, s := range all {
 		s.stretches = !s.interactive

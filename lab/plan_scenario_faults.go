@@ -12,25 +12,26 @@ import (
 	"quorumlab/sim"
 )
 
-// listedFaults are those of WithFaults, of a file, or of the setting "faults".
+// listedFaults contains the faults supplied by WithFaults, a schedule file, or the faults setting.
 type listedFaults struct {
 	schedule sim.Schedule
-	file     string // its path, or empty
+	file     string // path of the schedule file, or empty
 }
 
-// addedFaults are those of WithMoreFaults.
+// addedFaults contains the faults supplied by one call to WithMoreFaults.
 type addedFaults struct {
 	schedule sim.Schedule
-	seed     uint64 // of the faults that they are added to
+	seed     uint64 // seed of the run to which the faults are added
 }
 
-// always returns Faults that are the same for every seed.
+// always returns a Faults function that produces the same schedule for every seed.
 func always(schedule sim.Schedule) func(*rand.Rand, int) sim.Schedule {
 	return func(*rand.Rand, int) sim.Schedule { return schedule }
 }
 
-// WithFaults returns the scenario with other faults instead of its Schedule and Faults. It lasts until they have ended
-// and the service has had time to recover.
+// WithFaults returns a copy of the scenario in which schedule replaces both Schedule and Faults. If
+// necessary, the run is extended until the faults have ended and the service has had time to
+// recover.
 func (s Scenario) WithFaults(schedule sim.Schedule) Scenario {
 	return s.withListedFaults(&listedFaults{schedule: schedule})
 }
@@ -44,8 +45,10 @@ func (s Scenario) withListedFaults(faults *listedFaults) Scenario {
 	return s.showingEdits(showsDefaults)
 }
 
-// WithMoreFaults returns the scenario of the run with a seed, with faults added to its own. The
-// run is the same until the first of them begins, if that is before the clients stop.
+// WithMoreFaults returns the scenario for the given seed, with additional faults. The new run is
+// identical to the original until the first added fault starts, provided that it starts before the
+// clients stop. WithMoreFaults returns an error if the faults are invalid for the cluster or exceed
+// the resource limits.
 func (s Scenario) WithMoreFaults(seed uint64, added sim.Schedule) (Scenario, error) {
 	s = s.drawnFor(seed)
 	if err := newDraft(s, Protocol{}, seed).validateTargets(added); err != nil {
@@ -57,8 +60,9 @@ func (s Scenario) WithMoreFaults(seed uint64, added sim.Schedule) (Scenario, err
 	return s.showingEdits(true), s.draft(seed).validateLimits(added)
 }
 
-// WithScheduleFile returns the scenario with the faults of a file, see sim.Schedule. Whether the
-// file's machines exist may depend on the seed, see Check.
+// WithScheduleFile is like [Scenario.WithFaults], but reads the faults from a file in the format of
+// [sim.Schedule]. If the scenario has Vary, the cluster may differ between seeds, so use
+// [Scenario.Check] to verify that the machines named in the file exist.
 func (s Scenario) WithScheduleFile(path string) (Scenario, error) {
 	file, err := os.Open(path)
 	if err != nil {
@@ -70,7 +74,7 @@ func (s Scenario) WithScheduleFile(path string) (Scenario, error) {
 		return s, fmt.Errorf("%s: %w", path, err)
 	}
 	changed := s.withListedFaults(&listedFaults{schedule, path})
-	if err := changed.Check(0); err != nil && s.Vary == nil { // else a seed may have machines that another has not
+	if err := changed.Check(0); err != nil && s.Vary == nil { // with Vary, the machines depend on the seed
 		return s, err
 	}
 	if err := changed.draft(0).validateLimits(schedule); err != nil {
@@ -81,8 +85,8 @@ func (s Scenario) WithScheduleFile(path string) (Scenario, error) {
 	return changed, nil
 }
 
-// Check returns an error if a schedule from a file names machines that the cluster of
-// this seed doesn't have.
+// Check returns an error if the file passed to [Scenario.WithScheduleFile] names a machine that
+// does not exist in the run with the given seed.
 func (s Scenario) Check(seed uint64) error {
 	listed := s.edits.faults
 	if listed == nil || listed.file == "" {
@@ -94,7 +98,8 @@ func (s Scenario) Check(seed uint64) error {
 	return nil
 }
 
-// validateTargets returns an error if faults name machines or actions that the run doesn't have.
+// validateTargets returns an error if a fault names a machine or action that does not exist in the
+// run.
 func (d *draft) validateTargets(faults sim.Schedule) error {
 	if err := d.located(faults, len(d.Clients)).ValidateFor(d.Servers+d.Spares, len(d.Clients)); err != nil || d.hasPrograms {
 		return err
@@ -102,7 +107,8 @@ func (d *draft) validateTargets(faults sim.Schedule) error {
 	return d.verbs.Check(faults)
 }
 
-// validateSchedule returns an error for an entry that is no fault, although it compiles, or for an ambiguous sim.HitBy.
+// validateSchedule returns an error if Schedule contains an ambiguous sim.HitBy, or an entry that
+// compiles but is not a fault value, such as nil or a pointer.
 func (s *Scenario) validateSchedule() error {
 	for i, f := range s.Schedule {
 		if reflect.ValueOf(f).Kind() != reflect.Struct {

@@ -15,16 +15,17 @@ import (
 	"quorumlab/sim"
 )
 
-// Setting is something that can be changed in any scenario, such as the number of servers. The flags
-// --set and --vary, links of the player and [Scenario.With] all use the same names and values.
+// Setting describes a named scenario parameter, such as the number of servers. The --set and --vary
+// flags, the player's links and [Scenario.With] all accept the same names and values.
 type Setting struct {
 	Name  string `json:"name"`
-	About string `json:"about"` // in one line
-	Label string `json:"label"` // of an axis, without the unit
-	Unit  string `json:"unit"`  // of the numbers that Parse returns; empty for counts and words
-	// Examples are values that make a useful study.
+	About string `json:"about"` // one-line description
+	Label string `json:"label"` // axis label, without the unit
+	Unit  string `json:"unit"`  // unit of the numbers that Parse returns; empty for counts and keywords
+	// Examples lists values that would make a useful study.
 	Examples []string `json:"examples"`
-	// Separator stands between the values of --vary. Empty means a comma.
+	// Separator separates the setting's values in the --vary flag. If empty, it defaults to a
+	// comma.
 	Separator string `json:"separator,omitempty"`
 
 	kind  valueKind
@@ -32,29 +33,29 @@ type Setting struct {
 	apply func(d *draft, v settingValue)
 }
 
-// need is what a scenario must have for a setting to make sense.
+// need identifies the kind of scenario to which a setting applies.
 type need int
 
 const (
 	needsNothing   need = iota
-	needsConsensus      // servers that replicate a state machine, unlike those of Services
-	needsCommands       // the usual clients, which send commands
-	needsQueue          // publishers and consumers of a queue
-	needsLog            // publishers and a consumer group of a log
+	needsConsensus      // servers that replicate a state machine, unlike the protocols in Services
+	needsCommands       // the default clients, which send commands
+	needsQueue          // a queue with publishers and consumers
+	needsLog            // a log with publishers and a consumer group
 	needsInSync         // a log with in-sync replicas
 )
 
-// AllSettings lists the settings that [Scenario.With] knows.
+// AllSettings returns all the settings that [Scenario.With] accepts.
 func AllSettings() []Setting { return slices.Clone(settingsTable) }
 
-// settingsTable is in the order in which settings are applied.
+// settingsTable lists all settings, in the order in which they are applied.
 var settingsTable = slices.Concat(
 	clusterSettings, []Setting{faultsSetting, regionsSetting, leaderSetting},
 	loadSettings, protocolSettings, queueSettings, backlogSettings, logSettings,
 )
 
-// Parse checks a value. It returns the value as links have it, and as a number in the setting's Unit.
-// The number is NaN for a value such as "on".
+// Parse validates a value for the setting. It returns the canonical spelling that links use, and
+// the numeric value in the setting's Unit. The number is NaN for non-numeric values such as "on".
 func (s Setting) Parse(value string) (text string, number float64, err error) {
 	v, err := s.parse(value)
 	return v.text, v.number, err
@@ -68,8 +69,8 @@ func (s Setting) parse(value string) (settingValue, error) {
 	return v, nil
 }
 
-// Settable lists the settings that suit the scenario. It is empty for the swarms of Raft and Paxos,
-// which have the fields of their configuration instead.
+// Settable returns the settings that apply to the scenario. It returns nil for the Raft and Paxos
+// swarms, which accept the fields of their configuration instead.
 func (s Scenario) Settable() []Setting {
 	if s.hasFields() {
 		return nil
@@ -78,7 +79,7 @@ func (s Scenario) Settable() []Setting {
 	return slices.DeleteFunc(AllSettings(), func(t Setting) bool { return t.suits(drawn) != nil })
 }
 
-// suits returns an error if a scenario lacks what the setting changes.
+// suits returns an error if the setting does not apply to the scenario.
 func (s Setting) suits(d *draft) error {
 	if decided, err := s.suitsLog(d); decided {
 		return err
@@ -94,7 +95,8 @@ func (s Setting) suits(d *draft) error {
 	return nil
 }
 
-// hasCustomServers reports whether the scenario is that of one of the Services, or of a plug-in with servers.
+// hasCustomServers reports whether the scenario supplies its own servers, either as one of the
+// Services or through its workload driver.
 func (d *draft) hasCustomServers() bool { return d.runsOn != "" || d.driverCreatesServers() }
 
 // With returns a copy of the scenario with the given settings applied. Each has the form name=value:
@@ -126,7 +128,8 @@ func (s Scenario) With(settings ...string) (Scenario, error) {
 	return changed.showingEdits(true), nil
 }
 
-// recording returns a written scenario with settings among its edits.
+// recording parses the settings and returns a copy of the written scenario with them appended to
+// its edits.
 func (s Scenario) recording(settings []string) (Scenario, error) {
 	if !s.edits.legacy().lastFaultsWin {
 		settings = joinFaults(settings)
@@ -153,8 +156,8 @@ func (s Scenario) recording(settings []string) (Scenario, error) {
 	return s, nil
 }
 
-// setFlags returns the settings as flags of the command. Those of a swarm are sorted, with its faults last, because
-// the parts of a sweep are merged only if their flags are equal.
+// setFlags formats the scenario's settings as --set flags. A swarm's settings are sorted, with the
+// faults last, because the shards of a sweep can be merged only if their flags are identical.
 func (s Scenario) setFlags() (flags string) {
 	settings := s.edits.settings()
 	if s.hasFields() {
@@ -174,7 +177,8 @@ func (s Scenario) setFlags() (flags string) {
 	return flags
 }
 
-// parseSetting reads a setting. If the scenario may be a swarm, it leaves the fields of that as they are.
+// parseSetting parses a setting of the form name=value. If the scenario is or may become a swarm,
+// it also accepts swarm configuration fields, whose values are parsed later.
 func (s Scenario) parseSetting(setting string) (change, error) {
 	name, value, err := cutSetting(setting)
 	if err != nil {
@@ -198,7 +202,8 @@ func (s Scenario) parseSetting(setting string) (change, error) {
 	return c, err
 }
 
-// recordingSet returns a written scenario with the settings of its field Set among its edits.
+// recordingSet returns a copy of the written scenario in which the entries of Set have been moved
+// into its edits.
 func (s Scenario) recordingSet() Scenario {
 	added := maps.Clone(s.Set)
 	for name, value := range s.edits.fromSet {
@@ -224,19 +229,20 @@ func (s Scenario) recordingSet() Scenario {
 	return s
 }
 
-// forEditing returns the written scenario, to which a With method can add. That wins over what is in Set now.
+// forEditing returns the written scenario, ready for a With method to append edits. It records the
+// current entries of Set first, so that the new edits override them.
 func (s Scenario) forEditing() Scenario {
 	s = s.asWritten().withoutReplay()
 	recorded := s.recordingSet()
 	if recorded.invalid != nil {
-		return s // the run reports it
+		return s // the run will report the error
 	}
 	recorded.Set = s.Set
 	recorded.edits.fromSet = maps.Clone(s.Set)
 	return recorded
 }
 
-// withSet is With for the field Set.
+// withSet applies and validates the entries of the Set field, in the same way as With.
 func (s Scenario) withSet() (Scenario, error) {
 	if len(s.Set) == 0 {
 		return s, nil
@@ -248,7 +254,7 @@ func (s Scenario) withSet() (Scenario, error) {
 	}
 	if err := s.validateSettings(); err != nil {
 		unset.Set = nil
-		if own := unset.validateSettings(); own != nil && own.Error() == err.Error() { // another field is wrong
+		if own := unset.validateSettings(); own != nil && own.Error() == err.Error() { // Set did not cause the error
 			return s, err
 		}
 		return s, fmt.Errorf("in Set: %w", err)
@@ -271,7 +277,7 @@ func cutSetting(setting string) (name, value string, err error) {
 	return strings.TrimSpace(name), value, nil
 }
 
-// change is a setting with a value.
+// change pairs a setting with a parsed value.
 type change struct {
 	Setting
 	value settingValue
@@ -279,8 +285,9 @@ type change struct {
 
 func (c change) String() string { return c.Name + "=" + c.value.text }
 
-// Changed returns what [Scenario.With] has changed: the settings, as name=value, and the factor by
-// which it has multiplied the times of a named scenario.
+// Changed returns the settings that [Scenario.With] has applied, in the form name=value, and the
+// factor by which the times of a built-in scenario have been scaled. If the scenario has Vary, it
+// returns nil and 1.
 func (s Scenario) Changed() (settings []string, stretch int) {
 	if s.Vary != nil {
 		return nil, 1
@@ -289,7 +296,8 @@ func (s Scenario) Changed() (settings []string, stretch int) {
 	return d.set, int(d.stretch)
 }
 
-// settingIndex returns the place of a setting in AllSettings, or -1.
+// settingIndex returns the index of the named setting in settingsTable, or -1 if there is no such
+// setting.
 func settingIndex(name string) int {
 	return slices.IndexFunc(settingsTable, func(t Setting) bool { return t.Name == name })
 }
@@ -307,20 +315,23 @@ func parseChange(name, value string) (change, error) {
 	return change{settingsTable[i], v}, err
 }
 
-// validatedSeeds is the number of seeds whose runs are validated when settings change. Faults may name
-// other machines in each.
+// validatedSeeds is the number of seeds that are validated when settings change. One seed is not
+// enough, because the faults may target different machines in each.
 const validatedSeeds = 20
 
-// validateSettings returns an error if runs with the settings would be invalid or beyond the limits.
+// validateSettings returns an error if the scenario's settings would make its runs invalid or
+// exceed the resource limits.
 func (s Scenario) validateSettings() error {
-	if !s.hasFaults() { // Test draws a swarm for it, and other entry points refuse that swarm's fields
+	// Skip swarm fields. Test turns this scenario into a swarm, and the other entry points reject
+	// such fields themselves.
+	if !s.hasFaults() {
 		s.edits.list = slices.DeleteFunc(slices.Clone(s.edits.list), func(e edit) bool {
 			_, err := parseChange(e.name, e.value)
 			return !e.isAssignment() && err != nil
 		})
 	}
 	s.Set = s.edits.fromSet
-	anyWillDo := s.hasFields() && s.edits.faults == nil // if only some runs are beyond the limits, Run says so
+	anyWillDo := s.hasFields() && s.edits.faults == nil // if only some seeds exceed the limits, Run reports them
 	var err error
 	for seed := range uint64(validatedSeeds) {
 		d := s.draft(seed)
@@ -333,7 +344,7 @@ func (s Scenario) validateSettings() error {
 	return err
 }
 
-// validateMachines returns an error if settings have taken away machines that the faults name.
+// validateMachines returns an error if the settings have removed a machine that a fault targets.
 func (d *draft) validateMachines() error {
 	err := d.schedule.ValidateFor(d.Servers+d.Spares, len(d.Clients))
 	if err != nil && (d.isSet("servers") || d.isSet("consumers")) {
@@ -342,7 +353,8 @@ func (d *draft) validateMachines() error {
 	return nil
 }
 
-// checkSwarmField reports whether the scenario swarm has a field, and why it can't have a value.
+// checkSwarmField reports whether the swarm configuration has the named field, and returns an error
+// if it cannot be set to value.
 func checkSwarmField(name, value string) (exists bool, err error) {
 	c := swarm.Swarm{Servers: 1, Clients: 1, OpenRate: 1, Keys: 1, Duration: sim.Duration(time.Second), Recovery: sim.Duration(time.Second)}
 	c.Reads = ReadLog

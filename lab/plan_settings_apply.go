@@ -10,8 +10,9 @@ import (
 	"quorumlab/lab/internal/options"
 )
 
-// applyEdits applies the settings in the order of their table, so the user's order doesn't matter. Only an
-// assignment has its place: it wins over the earlier settings of its field, and later ones win over it.
+// applyEdits applies the settings in the order of settingsTable, so the order in which the user
+// wrote them does not matter. Only field assignments are order-sensitive: an assignment overrides
+// earlier settings for the same field, and is overridden by later settings.
 func (d *draft) applyEdits() {
 	var pending []change
 	for _, e := range d.written.edits.list {
@@ -39,8 +40,9 @@ func (d *draft) applyEdits() {
 	d.reject(d.checkConflicts())
 }
 
-// applyBefore applies the settings that come before the assignment of a field, and returns the others.
-// Those of the load build on each other, so they wait as long as they can.
+// applyBefore applies the pending settings that must precede an assignment to the field at path,
+// and returns the rest. Workload settings depend on each other, so they are deferred for as long as
+// possible.
 func (d *draft) applyBefore(path string, pending []change) (waiting []change) {
 	var due []change
 	for _, c := range pending {
@@ -65,10 +67,10 @@ func (d *draft) apply(changes ...change) {
 	}
 }
 
-// isSet reports whether the user has given a setting.
+// isSet reports whether the user has specified the named setting.
 func (d *draft) isSet(name string) bool { return d.valueOf(name) != "" }
 
-// valueOf returns the last value of a setting so far, or nothing.
+// valueOf returns the most recent value of the named setting, or "" if it has not been set yet.
 func (d *draft) valueOf(name string) string {
 	if i := d.lastEditIndex(name); i >= 0 {
 		return d.set[i][len(name)+1:]
@@ -76,7 +78,7 @@ func (d *draft) valueOf(name string) string {
 	return ""
 }
 
-// lastEditIndex returns where the user has last given a setting, or -1.
+// lastEditIndex returns the index in d.set of the last occurrence of the named setting, or -1.
 func (d *draft) lastEditIndex(name string) int {
 	for i, setting := range slices.Backward(d.set) {
 		if strings.HasPrefix(setting, name+"=") {
@@ -86,7 +88,7 @@ func (d *draft) lastEditIndex(name string) int {
 	return -1
 }
 
-// checkConflicts returns an error for settings that are valid only one at a time.
+// checkConflicts returns an error if settings that are individually valid conflict with each other.
 func (d *draft) checkConflicts() error {
 	timeout, heartbeat := options.Timeouts(d.Settings)
 	switch {

@@ -8,7 +8,7 @@ import (
 	"quorumlab/mq"
 )
 
-// backlogSettings build up a backlog, or limit it.
+// backlogSettings are the settings that create or limit a backlog of messages in a queue.
 var backlogSettings = []Setting{
 	{
 		Name: "burst", About: "the messages that one more publisher sends between 5 s and 6 s",
@@ -35,10 +35,11 @@ const (
 	burstLength = time.Second
 )
 
-// isBurst reports whether a publisher's load is that of setBurst.
+// isBurst reports whether l is the load of the publisher that setBurst added.
 func isBurst(l Load) bool { return len(l.Calls) > 0 && l.Calls[0].At == burstStart }
 
-// setBurst adds a copy of the first publisher. A run that would end too early gets longer.
+// setBurst adds a copy of the first publisher that sends a burst of messages. It extends the run if
+// it would otherwise end before the burst does.
 func setBurst(d *draft, m *queue.Messaging, v settingValue) {
 	removeBurst(d, m)
 	count := int(v.number)
@@ -57,16 +58,16 @@ func setBurst(d *draft, m *queue.Messaging, v settingValue) {
 	m.Roles = append(m.Roles, publisher)
 	d.Clients = append(d.Clients, load)
 	d.burst = addedBurst{client: len(d.Clients)}
-	if d.lastEditIndex("burst") > d.lastEditIndex("duration") { // a later duration is meant as it is
+	if d.lastEditIndex("burst") > d.lastEditIndex("duration") { // a duration that is set after the burst takes precedence
 		d.burst.extension = max(0, burstStart+burstLength-d.Duration)
 		d.Duration += d.burst.extension
 	}
 }
 
-// addedBurst is what setBurst has changed in a scenario.
+// addedBurst records the changes that setBurst made, so that they can be undone.
 type addedBurst struct {
-	client    int           // the number of the publisher, or zero
-	extension time.Duration // of the run
+	client    int           // client number of the added publisher, or zero
+	extension time.Duration // time added to the run's duration
 }
 
 // removeBurst undoes an earlier setBurst.
@@ -88,7 +89,7 @@ func unusedProducer(m queue.Messaging) mq.ProducerID {
 
 func setQueueLimit(_ *draft, m *queue.Messaging, v settingValue) {
 	editQueue(m, func(o *mq.QueueOptions) { o.MaxLength = uint64(v.number) })
-	// A queue refuses a batch as a whole, and a small one would never have room for it.
+	// A queue accepts or rejects a batch as a whole, so a batch might never fit into a small queue.
 	editPublishers(m, func(p *queue.Publisher) { p.Batch = 1 })
 }
 
@@ -104,7 +105,7 @@ func setOverflow(_ *draft, m *queue.Messaging, v settingValue) {
 	editPublishers(m, func(p *queue.Publisher) { p.FullPause = pause })
 }
 
-// editQueue edits the options of the queue from which the consumers receive.
+// editQueue applies edit to the options of the queue from which the consumers receive.
 func editQueue(m *queue.Messaging, edit func(o *mq.QueueOptions)) {
 	name := m.Roles[consumersOf(*m)[0]].(queue.Receiver).Queue
 	m.Declarations = slices.Clone(m.Declarations)

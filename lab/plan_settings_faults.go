@@ -12,7 +12,7 @@ import (
 
 const faultsName = "faults"
 
-// emptyFaults is the value of the setting "faults" for an empty schedule.
+// emptyFaults is the value of the faults setting that specifies an empty schedule.
 const emptyFaults = "none"
 
 var faultsSetting = Setting{
@@ -27,10 +27,10 @@ var faultsSetting = Setting{
 	kind: faultList,
 }
 
-// LinkFaults returns faults as a link has them.
+// LinkFaults formats a schedule in the syntax that links and the faults setting use.
 func LinkFaults(faults sim.Schedule) string { return strings.Join(texts(faults), ";") }
 
-// faultList reads faults as links have them.
+// faultList parses a semicolon-separated list of faults, as formatted by LinkFaults.
 func faultList(text string) (settingValue, error) {
 	const example = "crash,start=2s,end=4s,target=leader"
 	switch {
@@ -52,7 +52,8 @@ func faultList(text string) (settingValue, error) {
 	return settingValue{text: LinkFaults(faults), number: math.NaN(), faults: faults}, faults.Validate()
 }
 
-// joinFaults returns settings in which all faults are in one.
+// joinFaults merges all occurrences of the faults setting into the first, and leaves other settings
+// unchanged.
 func joinFaults(settings []string) (joined []string) {
 	at := -1
 	for _, setting := range settings {
@@ -73,7 +74,8 @@ func joinFaults(settings []string) (joined []string) {
 	return joined
 }
 
-// checkSetFaults returns an error if the setting names machines or actions that the run doesn't have.
+// checkSetFaults returns an error if the faults setting names a machine or action that does not
+// exist in the run, or crashes a machine that cannot restart.
 func (d *draft) checkSetFaults() error {
 	listed := d.written.edits.faults
 	if !d.isSet(faultsName) || listed == nil {
@@ -93,7 +95,8 @@ func (d *draft) checkSetFaults() error {
 	}
 }
 
-// describedWith returns the scenario without the title and the story of its own faults.
+// describedWith returns a copy of the scenario with a generic Title and no Story, because the
+// originals describe faults that have been replaced.
 func (s Scenario) describedWith(faults sim.Schedule) Scenario {
 	s.Story = ""
 	switch {

@@ -12,17 +12,17 @@ import (
 	"quorumlab/sim"
 )
 
-// anyLeader is the value of the setting "leader" that leaves the first election to chance.
+// anyLeader is the value of the leader setting that lets any server win the first election.
 const anyLeader = "any"
 
-// leaderSetting is applied after all others, see resolveLeader.
+// leaderSetting selects the first leader. It is applied by resolveLeader, after all other settings.
 var leaderSetting = Setting{
 	Name: "leader", About: "the server that leads first, or its region",
 	Label: "first leader", Examples: []string{"S1", "S2", "S3"},
 	kind: serverOrRegion, needs: needsConsensus,
 }
 
-// serverOrRegion reads S3, 3, or the name of a region.
+// serverOrRegion parses a server, such as "S3" or "3", or a region name.
 func serverOrRegion(text string) (settingValue, error) {
 	if n, ok := serverNumber(text); ok && n >= 1 {
 		return settingValue{text: "S" + strconv.Itoa(n), number: math.NaN()}, nil
@@ -32,13 +32,15 @@ func serverOrRegion(text string) (settingValue, error) {
 	return settingValue{text: text, number: math.NaN()}, nil
 }
 
-// serverNumber returns the number of a server's name, in which the S is optional.
+// serverNumber parses a server name, with or without the "S" prefix, and reports whether it is
+// valid.
 func serverNumber(name string) (int, bool) {
 	n, err := strconv.ParseUint(strings.TrimPrefix(strings.ToUpper(name), "S"), 10, 16)
 	return int(n), err == nil
 }
 
-// resolveLeader finds the server that the setting "leader" means. That depends on other settings.
+// resolveLeader determines which server the leader setting refers to. It must run after the
+// settings that change the servers and regions.
 func (d *draft) resolveLeader() error {
 	name := d.valueOf("leader")
 	if name == "" || name == anyLeader {
@@ -63,7 +65,8 @@ func (d *draft) resolveLeader() error {
 	return nil
 }
 
-// checkFirstLeader returns an error if the run has not begun with the leader that the user has chosen.
+// checkFirstLeader returns an error if the server that the user chose was not the run's first
+// leader.
 func (r *Result) checkFirstLeader() error {
 	want := r.plan.firstLeader
 	switch {

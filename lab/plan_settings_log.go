@@ -13,7 +13,8 @@ import (
 	"quorumlab/scenarios/insync"
 )
 
-// logSettings suit only logs. What they change depends on the kind of log, see logEdits.
+// logSettings are the settings that apply only to logs. Their implementation depends on the kind of
+// log; see logEdits.
 var logSettings = []Setting{
 	{
 		Name: "partitions", About: "the partitions of a log; publishers choose one at random for each message",
@@ -44,7 +45,7 @@ var logSettings = []Setting{
 
 var acksLevels = map[string]insync.Acks{"0": insync.AcksNone, "1": insync.AcksLeader, "all": insync.AcksAll}
 
-// acksLevel reads the values of Kafka's setting acks, which has -1 as another name for all.
+// acksLevel parses a value of Kafka's acks setting. As in Kafka, -1 is an alias for all.
 func acksLevel(text string) (settingValue, error) {
 	if text == "-1" {
 		text = "all"
@@ -55,11 +56,11 @@ func acksLevel(text string) (settingValue, error) {
 	return settingValue{text: text, number: math.NaN()}, nil
 }
 
-// appliers has the functions that apply settings, by their names.
+// appliers maps setting names to the functions that apply them.
 type appliers map[string]func(d *draft, v settingValue)
 
-// logEdits returns the settings that a scenario takes because it has a log. Some, such as consumers, are
-// also those of a work queue.
+// logEdits returns the appliers for the settings that the scenario's log supports, or nil if it has
+// no log. Some of these settings, such as consumers, also apply to work queues.
 func (d *draft) logEdits() appliers {
 	if _, ok := d.topic(); ok {
 		return topicEdits()
@@ -70,7 +71,8 @@ func (d *draft) logEdits() appliers {
 	return d.inSyncEdits
 }
 
-// applierFor returns the function that applies a setting to a scenario that it suits.
+// applierFor returns the function that applies the setting to d, preferring a log-specific
+// implementation.
 func (s Setting) applierFor(d *draft) func(*draft, settingValue) {
 	if edit := d.logEdits()[s.Name]; edit != nil {
 		return edit
@@ -78,7 +80,8 @@ func (s Setting) applierFor(d *draft) func(*draft, settingValue) {
 	return s.apply
 }
 
-// suitsLog reports whether a setting and a scenario have to do with logs, and if so, whether they fit.
+// suitsLog implements suits for log settings and log scenarios. If decided is false, the log rules
+// do not apply, and the caller must decide.
 func (s Setting) suitsLog(d *draft) (decided bool, err error) {
 	own := d.logEdits()
 	switch {
@@ -94,7 +97,8 @@ func (s Setting) suitsLog(d *draft) (decided bool, err error) {
 	return false, nil
 }
 
-// checkLogConflicts returns an error for settings of a log that are valid only one at a time.
+// checkLogConflicts returns an error if log settings that are individually valid conflict with each
+// other.
 func (d *draft) checkLogConflicts() error {
 	if topic, ok := d.topic(); ok && d.isSet("min-insync") && topic.MinInSync > d.Servers {
 		return fmt.Errorf("min-insync: %d is more than the %d servers, so nothing could be committed; lower it, or set servers", topic.MinInSync, d.Servers)
@@ -102,10 +106,11 @@ func (d *draft) checkLogConflicts() error {
 	return nil
 }
 
-// topicDriver is the driver of a log with in-sync replicas.
+// topicDriver is implemented by the workload driver for a log with in-sync replicas.
 type topicDriver interface{ Configuration() insyncload.Topic }
 
-// topic returns the configuration of a scenario such as insync-simple.
+// topic returns the topic configuration of a scenario with in-sync replicas, such as insync-simple,
+// and reports whether there is one.
 func (p *plan) topic() (t insyncload.Topic, ok bool) {
 	if p.Workload.Driver == nil || len(p.Clients) <= topicConsumer {
 		return t, false
@@ -118,7 +123,7 @@ func (p *plan) topic() (t insyncload.Topic, ok bool) {
 	return d.Configuration(), true
 }
 
-// The places of a topic's producer and first consumer among its clients.
+// The indexes of a topic's producer and first consumer in the list of clients.
 const topicProducer, topicConsumer = 1, 2
 
 func topicEdits() appliers {

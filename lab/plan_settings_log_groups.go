@@ -7,15 +7,17 @@ import (
 	"quorumlab/mq"
 )
 
-// This file applies settings to the logs of package mq.
+// This file applies settings to scenarios that use the replicated logs of package mq.
 
-// hasReplicatedLog reports whether the scenario has publishers and a group that reads a log, with a load for each.
+// hasReplicatedLog reports whether the scenario has publishers and a consumer group that reads a
+// log, and specifies a load for every client.
 func (d *draft) hasReplicatedLog() bool {
 	m, _ := d.messaging()
 	return len(m.Roles) == len(d.Clients) && len(clientsWith[queue.Publisher](m)) > 0 && len(membersOf(m)) > 0
 }
 
-// membersOf returns the positions of the members of the first group. Other readers keep their settings.
+// membersOf returns the client indexes of the members of the first consumer group. Settings do not
+// affect any other log readers.
 func membersOf(m queue.Messaging) (members []int) {
 	var first queue.Follower
 	for _, i := range clientsWith[queue.Follower](m) {
@@ -35,7 +37,7 @@ func (d *draft) replicatedLogEdits() appliers {
 	if m, _ := d.messaging(); !m.Roles[membersOf(m)[0]].(queue.Follower).CommitFirst {
 		all["commit-interval"] = onQueue(setCommitInterval)
 	}
-	if d.hasWorkQueue() { // the other settings are about that
+	if d.hasWorkQueue() { // the remaining settings apply to the work queue instead
 		return all
 	}
 	all["publish-rate"] = onQueue(setPublishRate)
@@ -48,7 +50,7 @@ func (d *draft) replicatedLogEdits() appliers {
 	return all
 }
 
-// onMembers returns the function of a setting that edits each member of the group.
+// onMembers returns an applier that calls edit for each member of the first consumer group.
 func onMembers(edit func(f *queue.Follower, load *Load, v settingValue)) func(*draft, settingValue) {
 	return onQueue(func(d *draft, m *queue.Messaging, v settingValue) {
 		for _, i := range membersOf(*m) {
@@ -60,7 +62,7 @@ func onMembers(edit func(f *queue.Follower, load *Load, v settingValue)) func(*d
 }
 
 func setCommitInterval(_ *draft, m *queue.Messaging, v settingValue) {
-	m.Push = true // also on own terms
+	m.Push = true // even with terms=own
 	for _, i := range membersOf(*m) {
 		f := m.Roles[i].(queue.Follower)
 		f.CommitEvery = v.duration
@@ -69,7 +71,7 @@ func setCommitInterval(_ *draft, m *queue.Messaging, v settingValue) {
 }
 
 func setPartitions(_ *draft, m *queue.Messaging, v settingValue) {
-	m.Push = true // also on own terms
+	m.Push = true // even with terms=own
 	log := m.Roles[membersOf(*m)[0]].(queue.Follower).Log
 	m.Declarations = slices.Clone(m.Declarations)
 	for i, c := range m.Declarations {

@@ -12,8 +12,9 @@ import (
 	"quorumlab/rsm"
 )
 
-// withoutSwaps removes compare-and-set from a workload. With many concurrent operations, checking
-// it needs a search that may never end.
+// withoutSwaps removes compare-and-set operations from a workload. When many operations are
+// concurrent, checking a history that contains compare-and-set requires a search that may not
+// finish.
 var withoutSwaps = operationFilter{choose: func(*rand.Rand) func(Invocation) bool {
 	return func(i Invocation) bool {
 		_, swaps := i.Input.(linearizability.CompareAndSwap)
@@ -21,7 +22,8 @@ var withoutSwaps = operationFilter{choose: func(*rand.Rand) func(Invocation) boo
 	}
 }}
 
-// setReadShare makes a fraction of the operations reads, and the others writes.
+// setReadShare filters the workload so that the given fraction of operations are reads and the rest
+// are writes.
 func (d *draft) setReadShare(share float64) {
 	d.filters = slices.DeleteFunc(d.filters, func(old operationFilter) bool { return old.isReadShare })
 	d.filters = append(d.filters, operationFilter{isReadShare: true, choose: func(r *rand.Rand) func(Invocation) bool {
@@ -30,14 +32,15 @@ func (d *draft) setReadShare(share float64) {
 	}})
 }
 
-// operationFilter makes clients draw each operation again until it is one that they want. This
-// works with any workload, and gives up if the workload has no such operations.
+// operationFilter restricts a workload by rejection sampling: a client generates operations until
+// it finds one that the filter accepts. This works with any workload, and gives up after a fixed
+// number of attempts in case the workload never generates such an operation.
 type operationFilter struct {
 	isReadShare bool
 	choose      func(r *rand.Rand) (wanted func(Invocation) bool)
 }
 
-// filterOperations gives the workload its filters.
+// filterOperations wraps the workload's operation generator with the draft's filters.
 func (d *draft) filterOperations() {
 	original, filters := d.Workload.Client, d.filters
 	if original == nil || filters == nil {
@@ -64,10 +67,11 @@ func (f operationFilter) apply(next Operations) Operations {
 	}
 }
 
-// maxValueSize keeps a run in memory: each server has each value in its log and on its disk.
+// maxValueSize is the upper limit of the value-size setting. It bounds memory use, because every
+// server stores each value both in its log and on its simulated disk.
 const maxValueSize = 65_536
 
-// setValueSize makes each value that a client writes at least so many bytes long.
+// setValueSize sets the minimum size in bytes of the values that clients write.
 func (d *draft) setValueSize(size int) {
 	if builtin.Of(&d.Workload).Kind != builtin.KeyValue {
 		d.reject(errors.New("value-size: this scenario has no key-value store; choose one such as steady"))
@@ -75,7 +79,8 @@ func (d *draft) setValueSize(size int) {
 	d.valueSize = size
 }
 
-// padValues gives the workload the size of its values.
+// padValues wraps the workload's operation generator so that it pads written values to the
+// configured size.
 func (d *draft) padValues() {
 	original, size := d.Workload.Client, d.valueSize
 	if original == nil || size == 0 {

@@ -55,12 +55,13 @@ var queueSettings = []Setting{
 	},
 }
 
-// messagingDriver is the driver of a Messaging.
+// messagingDriver is implemented by the workload driver that queue.Messaging creates.
 type messagingDriver interface{ Configuration() queue.Messaging }
 
-// messaging returns the roles and declarations of a queue's clients, if the scenario has them.
+// messaging returns the client roles and declarations of a queue scenario, and reports whether the
+// scenario has them.
 func (p *plan) messaging() (m queue.Messaging, ok bool) {
-	if p.Workload.Driver == nil || len(p.verbs) > 0 { // the clients of a playground do only what the user asks for
+	if p.Workload.Driver == nil || len(p.verbs) > 0 { // playground clients act only on user input
 		return m, false
 	}
 	ctx := p.driverContext(schedules.Servers(p.Servers), new(uint64), func() time.Duration { return 0 })
@@ -71,13 +72,14 @@ func (p *plan) messaging() (m queue.Messaging, ok bool) {
 	return d.Configuration(), true
 }
 
-// hasWorkQueue reports whether the scenario has publishers and receivers, with a load for each.
+// hasWorkQueue reports whether the scenario has publishers and receivers, and specifies a load for
+// every client.
 func (p *plan) hasWorkQueue() bool {
 	m, _ := p.messaging()
 	return len(m.Roles) == len(p.Clients) && len(clientsWith[queue.Publisher](m)) > 0 && len(clientsWith[queue.Receiver](m)) > 0
 }
 
-// clientsWith returns the positions of the clients that have a role.
+// clientsWith returns the indexes of the clients whose role has type R.
 func clientsWith[R queue.Role](m queue.Messaging) (positions []int) {
 	for i, role := range m.Roles {
 		if _, ok := role.(R); ok {
@@ -87,18 +89,20 @@ func clientsWith[R queue.Role](m queue.Messaging) (positions []int) {
 	return positions
 }
 
-// consumersOf returns the positions of the receivers of the first queue that has any. Those of other
-// queues, such as one for dead letters, keep their settings.
+// consumersOf returns the client indexes of the receivers that share the first receiver's queue.
+// Settings do not affect the receivers of other queues, such as a dead-letter queue.
 func consumersOf(m queue.Messaging) []int {
 	all := clientsWith[queue.Receiver](m)
 	first := m.Roles[all[0]].(queue.Receiver)
 	return slices.DeleteFunc(all, func(i int) bool { return m.Roles[i].(queue.Receiver).Queue != first.Queue })
 }
 
-// overloadedDrain is the time to empty a queue whose settings may have built up a long backlog.
+// overloadedDrain is the time allowed for draining a queue when the user's settings may have
+// created a large backlog.
 const overloadedDrain = 10 * time.Minute
 
-// onQueue returns the function of a setting that edits the roles of a queue's clients.
+// onQueue returns an applier that calls edit on a copy of the queue configuration, and rebuilds the
+// workload if anything changed.
 func onQueue(edit func(d *draft, m *queue.Messaging, v settingValue)) func(*draft, settingValue) {
 	return func(d *draft, v settingValue) {
 		before, _ := d.messaging()
@@ -111,12 +115,12 @@ func onQueue(edit func(d *draft, m *queue.Messaging, v settingValue)) func(*draf
 			return
 		}
 		m.Drain = max(m.Drain, overloadedDrain)
-		m.HashEvery = max(m.HashEvery, 100) // hashing a long backlog after each command takes quadratic time
+		m.HashEvery = max(m.HashEvery, 100) // hashing a large backlog after every command takes quadratic time
 		d.Workload = m.Workload()
 	}
 }
 
-// onConsumers returns the function of a setting that edits each consumer.
+// onConsumers returns an applier that calls edit for each consumer.
 func onConsumers(edit func(r *queue.Receiver, load *Load, v settingValue)) func(*draft, settingValue) {
 	return onQueue(func(d *draft, m *queue.Messaging, v settingValue) {
 		for _, i := range consumersOf(*m) {
@@ -127,7 +131,8 @@ func onConsumers(edit func(r *queue.Receiver, load *Load, v settingValue)) func(
 	})
 }
 
-// setLease changes the lease where the scenario has it: in a consumer, or else in the options of its queue.
+// setLease sets the lease duration on each consumer that specifies its own lease, and otherwise in
+// the queue's options.
 func setLease(d *draft, m *queue.Messaging, v settingValue) {
 	for _, i := range consumersOf(*m) {
 		r := m.Roles[i].(queue.Receiver)
@@ -147,8 +152,8 @@ func setPublishRate(d *draft, m *queue.Messaging, v settingValue) {
 	}
 }
 
-// setConsumers adds copies of the first consumer, or removes the last ones. The other clients keep
-// their numbers, because faults may name them.
+// setConsumers changes the number of consumers by copying the first consumer or removing consumers
+// from the end. The other clients keep their numbers, because faults may refer to them.
 func setConsumers(d *draft, m *queue.Messaging, v settingValue) {
 	d.resizeConsumers(m, consumersOf(*m), int(v.number))
 }
@@ -168,7 +173,7 @@ func (d *draft) removeClients(m *queue.Messaging, positions []int) {
 			d.Clients = d.Clients[:i]
 			continue
 		}
-		m.Roles[i] = queue.Operator{} // a client without a load does nothing, whatever its role
+		m.Roles[i] = queue.Operator{} // a placeholder; without a load, a client does nothing
 		d.Clients[i] = Load{}
 	}
 }

@@ -21,8 +21,9 @@ var regionsSetting = Setting{
 	apply: func(d *draft, v settingValue) { d.setRegions(v.regions) },
 }
 
-// regionList reads SERVERS/CLIENTS:TRIP:TRIP, of which only the servers are needed. A trip is the time of
-// a round trip, for a pair of regions as in A-B=20ms, or for all other pairs.
+// regionList parses a value of the form SERVERS/CLIENTS:TRIP:TRIP, in which only SERVERS is
+// required. Each TRIP specifies a round-trip time, either for one pair of regions, as in A-B=20ms,
+// or for all remaining pairs.
 func regionList(text string) (settingValue, error) {
 	v := settingValue{text: "none", number: math.NaN()}
 	if text == v.text {
@@ -56,10 +57,12 @@ func regionList(text string) (settingValue, error) {
 
 var regionName = regexp.MustCompile(`^[A-Za-z][A-Za-z0-9_]{0,19}$`)
 
-// maxRegions is the length of a list of regions with one for each server of the largest cluster.
+// maxRegions is the maximum length of a region list. It allows one region for each server in the
+// largest cluster.
 const maxRegions = 15
 
-// readRegionNames reads a list of regions, and returns it in the spelling of links too.
+// readRegionNames parses a list of regions. It returns their names, and the canonical spelling of
+// the list that links use.
 func readRegionNames(text string) (names []string, spelled string, err error) {
 	if text == "cloud" {
 		return cloud.Regions(), text, nil
@@ -78,7 +81,8 @@ func readRegionNames(text string) (names []string, spelled string, err error) {
 	return names, strings.Join(names, "+"), nil
 }
 
-// checkRegionNames returns an error for a name that is one of our words in other letters.
+// checkRegionNames returns an error if a region name differs only in case from the keyword "cloud"
+// or "none".
 func checkRegionNames(regions sim.Regions) error {
 	for _, name := range slices.Concat(regions.Servers, regions.Clients) {
 		if word := strings.ToLower(name); word == "cloud" || word == "none" {
@@ -88,7 +92,8 @@ func checkRegionNames(regions sim.Regions) error {
 	return nil
 }
 
-// readRoundTrips reads the user's round trips. The one for all other pairs has no regions.
+// readRoundTrips parses user-specified round-trip times. The default for all remaining pairs is
+// returned as an entry with empty region names.
 func readRoundTrips(texts, regions []string) (trips []sim.RoundTrip, err error) {
 	for _, text := range texts {
 		if strings.Contains(text, "/") {
@@ -131,7 +136,8 @@ func findRoundTrip(trips []sim.RoundTrip, a, b string) (time.Duration, bool) {
 	return 0, false
 }
 
-// roundTripsBetween returns a round trip for each pair of regions: the user's, or else that of the cloud.
+// roundTripsBetween returns the round-trip time for every pair of regions. User-specified times
+// take precedence over the built-in times for cloud regions.
 func roundTripsBetween(regions []string, given []sim.RoundTrip) (trips []sim.RoundTrip, err error) {
 	for i, b := range regions {
 		for _, a := range regions[:i] {
@@ -151,7 +157,8 @@ func roundTripsBetween(regions []string, given []sim.RoundTrip) (trips []sim.Rou
 	return trips, nil
 }
 
-// setRegions places the machines. In version 1, the load may have been set before, and is spread again.
+// setRegions assigns the machines to regions. Version 1 may have applied the load settings first,
+// in which case the load is redistributed across the regions.
 func (d *draft) setRegions(regions sim.Regions) {
 	d.World.Network.Regions = regions
 	if !d.legacy.settingsInOrder || d.clientMachines() == len(d.Clients) {
@@ -166,8 +173,9 @@ func (d *draft) setRegions(regions sim.Regions) {
 	}
 }
 
-// clientMachines returns how many machines share a load that the user sets. Those of the scenario stay,
-// because faults may name them, and each region gets equally many.
+// clientMachines returns the number of client machines across which a user-specified load is
+// spread. It keeps the scenario's existing machines, because faults may refer to them, and rounds
+// up so that every region has the same number.
 func (d *draft) clientMachines() int {
 	regions := d.World.Network.Regions
 	count := len(regions.Clients)
@@ -181,9 +189,10 @@ func (d *draft) clientMachines() int {
 	return (machines + count - 1) / count * count
 }
 
-// locateFaults replaces the regions in targets with their machines, so that no check has to know regions.
+// locateFaults replaces each region in a fault's target with the machines in that region, so that
+// the checks need not deal with regions.
 func (d *draft) locateFaults() {
-	if len(d.World.Network.Regions.Servers) == 0 || d.purpose == forScript { // its clients come later
+	if len(d.World.Network.Regions.Servers) == 0 || d.purpose == forScript { // a script adds its clients later
 		return
 	}
 	draw := d.Faults
@@ -199,7 +208,8 @@ func (p *plan) located(faults sim.Schedule, clients int) sim.Schedule {
 	return faults
 }
 
-// validateFaults returns an error for a malformed fault, or one that names a region without machines.
+// validateFaults returns an error if a fault is malformed or targets a region that contains no
+// machines.
 func (d *draft) validateFaults() error {
 	if d.hasOnlyDrawnFaults() {
 		return d.schedule.Validate()

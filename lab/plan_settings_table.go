@@ -8,7 +8,8 @@ import (
 	"quorumlab/lab/internal/options"
 )
 
-// This file is the table of settings. Those of a queue are in plan_settings_queue.go.
+// This file defines the cluster, client and protocol settings. The queue settings are in
+// plan_settings_queue.go.
 
 var clusterSettings = []Setting{
 	{
@@ -172,14 +173,15 @@ var protocolSettings = []Setting{
 
 const termsName = "terms"
 
-// termsSetting is applied before all others, see chooseTerms.
+// termsSetting selects the default protocol options. It is applied by chooseTerms, before all other
+// settings.
 var termsSetting = Setting{
 	Name: termsName, About: "equal options for Raft and Paxos, or each package's own defaults",
 	Label: "terms", Examples: []string{"own", "equal"},
 	kind: word("equal", "own"), needs: needsConsensus,
 }
 
-// option returns a setting that switches a part of the protocols on or off.
+// option returns a setting that enables or disables a protocol feature.
 func option(name, about string, set func(s *Settings, on bool)) Setting {
 	return Setting{
 		Name: name, About: about,
@@ -192,7 +194,8 @@ func option(name, about string, set func(s *Settings, on bool)) Setting {
 	}
 }
 
-// setAdditions switches all additions, except for those that have been set one by one.
+// setAdditions enables or disables all the optimisations that the additions setting covers, except
+// for any that the user has set individually.
 func (d *draft) setAdditions(on bool) {
 	options.SplitPlain(&d.Settings)
 	d.Settings.NoParallelWrite = !on
@@ -201,7 +204,7 @@ func (d *draft) setAdditions(on bool) {
 			*off = !on
 		}
 	}
-	if !d.Settings.EqualTerms { // otherwise batching is no addition
+	if !d.Settings.EqualTerms { // in the matched configuration, additions does not cover batching
 		set("batching", &d.Settings.NoBatching)
 	} else if !d.isSet("backoff") {
 		d.Settings.CandidateBackoff = on
@@ -213,7 +216,7 @@ func (d *draft) setAdditions(on bool) {
 	set("check-quorum", &d.Settings.NoCheckQuorum)
 }
 
-// setSessions replaces the load by closed-loop sessions.
+// setSessions replaces the scenario's clients with n closed-loop sessions.
 func (d *draft) setSessions(n int) {
 	if !d.hasLoad(n, 0) {
 		d.spreadSessions(n)
@@ -221,7 +224,8 @@ func (d *draft) setSessions(n int) {
 	d.noteOldLoad()
 }
 
-// totalLoad returns the sessions of all closed loops, and the rate of all open ones.
+// totalLoad returns the total number of closed-loop sessions and the total request rate of the
+// open-loop clients.
 func totalLoad(clients []Load) (sessions int, rate float64) {
 	for _, l := range clients {
 		switch {
@@ -235,7 +239,8 @@ func totalLoad(clients []Load) (sessions int, rate float64) {
 	return sessions, rate
 }
 
-// hasLoad reports whether a setting only restates the load. The user's machines then keep their shares.
+// hasLoad reports whether the clients already have the given total sessions and rate. A setting
+// that merely restates these totals does not redistribute the load.
 func (d *draft) hasLoad(sessions int, rate float64) bool {
 	hasSessions, hasRate := totalLoad(d.Clients)
 	hasCalls := slices.ContainsFunc(d.Clients, func(l Load) bool { return l.Calls != nil })
@@ -257,7 +262,8 @@ func (d *draft) spreadSessions(n int) {
 	}
 }
 
-// setRate replaces the load by open-loop clients.
+// setRate replaces the scenario's clients with open-loop clients that have the given total request
+// rate.
 func (d *draft) setRate(rate float64) {
 	if !d.hasLoad(0, rate) {
 		d.spreadRate(rate)
@@ -270,5 +276,6 @@ func (d *draft) spreadRate(rate float64) {
 	d.Clients = slices.Repeat([]Load{{Rate: rate / float64(machines)}}, machines)
 }
 
-// defaultThinkTime is the mean pause of a closed-loop client after an answer.
+// defaultThinkTime is the mean time that a closed-loop client waits between a response and its next
+// request.
 const defaultThinkTime = 20 * time.Millisecond

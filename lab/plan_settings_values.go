@@ -13,10 +13,11 @@ import (
 	"quorumlab/sim"
 )
 
-// settingValue is a value of a Setting. Its kind decides which of the later fields it uses.
+// settingValue is the parsed value of a Setting. The setting's kind determines which of the typed
+// fields is used.
 type settingValue struct {
-	text   string  // in the one spelling that links and files have
-	number float64 // in the unit of the setting, or NaN
+	text   string  // canonical spelling, as used in links and files
+	number float64 // numeric value in the setting's unit, or NaN
 
 	duration     time.Duration
 	distribution sim.Distribution
@@ -25,10 +26,10 @@ type settingValue struct {
 	regions      sim.Regions
 }
 
-// valueKind reads the values of a setting.
+// valueKind parses and validates the value of a setting.
 type valueKind func(text string) (settingValue, error)
 
-// wholeNumber reads a count.
+// wholeNumber returns a parser for integers between low and high, inclusive.
 func wholeNumber(low, high int) valueKind {
 	return func(text string) (settingValue, error) {
 		n, err := strconv.Atoi(text)
@@ -39,7 +40,7 @@ func wholeNumber(low, high int) valueKind {
 	}
 }
 
-// perSecond reads a rate, such as 50 or 50/s.
+// perSecond returns a parser for rates between low and high, such as "50" or "50/s".
 func perSecond(low, high float64) valueKind {
 	return func(text string) (settingValue, error) {
 		rate, err := strconv.ParseFloat(strings.TrimSuffix(text, "/s"), 64)
@@ -50,14 +51,15 @@ func perSecond(low, high float64) valueKind {
 	}
 }
 
-// fraction reads 0.05 or 5%. The number is in percent, and the text has no percent sign, which has
-// another meaning in addresses.
+// fraction parses a fraction such as "0.05" or "5%". The resulting number is a percentage. The
+// canonical text avoids the percent sign, which is an escape character in URLs.
 func fraction(text string) (settingValue, error) {
 	spelled, percent, err := options.ReadFraction(text)
 	return settingValue{text: spelled, number: percent}, err
 }
 
-// timeSpan reads a duration. The number is in multiples of a unit.
+// timeSpan returns a parser for durations between low and high. The resulting number is a multiple
+// of unit.
 func timeSpan(low, high, unit time.Duration) valueKind {
 	return func(text string) (settingValue, error) {
 		d, err := time.ParseDuration(text)
@@ -68,13 +70,15 @@ func timeSpan(low, high, unit time.Duration) valueKind {
 	}
 }
 
-// durationText spells a duration in ASCII, which needs no escapes in an address or a shell.
+// durationText formats a duration in ASCII, so that it needs no escaping in a URL or a shell.
 func durationText(d time.Duration) string { return strings.ReplaceAll(d.String(), "µ", "u") }
 
-// maxDelay limits the constant times of messages and syncs.
+// maxDelay is the maximum constant delay that a setting can specify for messages, syncs or CPU
+// time.
 const maxDelay = time.Minute
 
-// timeOrDistribution reads a constant time, or a distribution of times.
+// timeOrDistribution parses either a constant duration or a distribution such as
+// lognormal(1ms,0.3).
 func timeOrDistribution(text string) (settingValue, error) {
 	if !strings.Contains(text, "(") {
 		v, err := timeSpan(0, maxDelay, time.Millisecond)(text)
@@ -91,7 +95,7 @@ func timeOrDistribution(text string) (settingValue, error) {
 	return settingValue{text: strings.ReplaceAll(d.String(), "µ", "u"), number: math.NaN(), distribution: d}, nil
 }
 
-// onOrOff reads the state of an option.
+// onOrOff parses the value of a boolean setting.
 func onOrOff(text string) (settingValue, error) {
 	on, err := options.ReadSwitch(text)
 	switch {
@@ -103,7 +107,7 @@ func onOrOff(text string) (settingValue, error) {
 	return settingValue{text: "off", number: math.NaN()}, nil
 }
 
-// word reads one of some words.
+// word returns a parser that accepts only the given keywords.
 func word(known ...string) valueKind {
 	return func(text string) (settingValue, error) {
 		if !slices.Contains(known, text) {

@@ -1,27 +1,30 @@
 package lab
 
-// Callers read the resolved values in the fields of a scenario, see plan_scenario_edits.go.
+// This file copies resolved values back into a scenario's exported fields, where callers can read
+// them. See plan_scenario_edits.go.
 
-// showFaults puts the faults into a scenario's fields, with what follows from them.
+// showFaults stores the resolved faults in s, along with the fields that depend on them, such as
+// Duration.
 func (d *draft) showFaults(s *Scenario) {
 	s.Faults = d.Faults
 	if d.replayed {
-		s.Schedule = nil // shrinking may have removed some
+		s.Schedule = nil // shrinking may have removed some of the scheduled faults
 	} else if len(s.Schedule) > 0 {
 		s.Faults = d.unscheduledFaults
 	}
 	s.Duration = d.Duration
 	s.Due = d.Due
 	s.Config = d.Config
-	if !d.unchanged || d.purpose == forStudy { // those of a named scenario describe its original values
+	if !d.unchanged || d.purpose == forStudy { // a built-in scenario's Bites and Promises assume its original values
 		s.Bites = s.userBites()
 		s.Promises = s.userPromises()
 	}
 	s.Bites = allBites((*Result).checkFirstLeader, s.Bites)
 }
 
-// showValues is showFaults with the cluster and the clients. It leaves out the default options, so that
-// the user can replace all Settings without losing them.
+// showValues is like showFaults, but also stores the resolved cluster and client configuration. It
+// omits default protocol options, so that they still apply if the user replaces the whole Settings
+// field.
 func (d *draft) showValues(s *Scenario) {
 	d.showFaults(s)
 	s.Servers = d.Servers
@@ -34,7 +37,8 @@ func (d *draft) showValues(s *Scenario) {
 	}
 }
 
-// showRun puts all values of the run into a scenario's fields.
+// showRun is like showValues, but stores every resolved value of the run, including default
+// protocol options.
 func (d *draft) showRun(s *Scenario) {
 	d.showValues(s)
 	s.Settings = d.Settings

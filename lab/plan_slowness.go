@@ -9,27 +9,30 @@ import (
 	"quorumlab/mq"
 )
 
-// The time limits of liveness hold for a cluster with room to spare. This file decides whether a plan
-// has such a cluster. Only the values count, however the user wrote them. The estimates may be rough: they
-// excuse late answers, but never a standstill (run_standstill.go).
+// The liveness deadlines assume a cluster with spare capacity. This file estimates whether a plan's
+// cluster has that capacity, based on the resolved values rather than on how the user specified
+// them. The estimates can be rough, because they only excuse late responses. A stall is always a
+// violation (see run_standstill.go).
 
-// resolveSlowness decides whether a correct protocol may miss the time limits.
+// resolveSlowness decides whether even a correct protocol might miss the liveness deadlines in this
+// run.
 func (d *draft) resolveSlowness() {
 	f := d.written.edits.replay
 	switch {
 	case f != nil && !f.legacy().unrecordedSlowness:
 		d.mayBeSlow = f.mayBeSlow
 	case d.replaysOldOutage(), d.purpose == forScript, d.hasPrograms && d.set == nil:
-	case d.isSwarm && d.runsOn == "": // it draws only what a cluster can bear
+	case d.isSwarm && d.runsOn == "": // a swarm generates only conditions that a correct cluster can handle
 		d.mayBeSlow = d.slowedByUser
-	case d.unchanged: // our tests show that the limits hold
-	case d.overridden.due && d.purpose != forStudy: // the limit is what the user wants to test
+	case d.unchanged: // our tests verify that built-in scenarios meet the deadlines
+	case d.overridden.due && d.purpose != forStudy: // the user set the deadline in order to test it
 	default:
 		d.mayBeSlow = d.isDemanding() || d.Due > 0 || d.runsOn != ""
 	}
 }
 
-// slowAnyCluster reports whether the settings of a swarm would be demanding in the default scenario.
+// slowAnyCluster reports whether a swarm's settings might cause missed deadlines if they were
+// applied to the default scenario.
 func slowAnyCluster(e edits) bool {
 	if e.list == nil {
 		return false
@@ -43,29 +46,31 @@ func (d *draft) isDemanding() bool {
 }
 
 func (d *draft) hasWeakNetwork() bool {
-	const bearableLoss = 0.05 // the most that the swarm draws
+	const bearableLoss = 0.05 // the highest loss rate that a swarm generates
 	n := d.World.Network
 	return n.Loss+n.Corruption > bearableLoss || n.Bandwidth > 0
 }
 
-// hasSlowElections reports whether a cluster may need many attempts to elect a leader, or lose one for no reason.
+// hasSlowElections reports whether the cluster may need many attempts to elect a leader, or may
+// depose a healthy leader.
 func (d *draft) hasSlowElections() bool {
 	election, heartbeat := options.Timeouts(d.Settings)
 	_, slow := d.responseTimes()
 	longTimeouts := d.electionTime() > plannedElection && d.Settle < 4*d.electionTime()
-	backsOffInVain := d.Settings.NoPreVote && d.Settings.CandidateBackoff // during each outage
+	// failed elections increase the backoff throughout an outage
+	backsOffInVain := d.Settings.NoPreVote && d.Settings.CandidateBackoff
 	return max(slow, heartbeat) > election/2 || longTimeouts || backsOffInVain
 }
 
-// hasImpatientClients reports whether clients may give up before they have found the leader.
+// hasImpatientClients reports whether clients may give up before they find the leader.
 func (d *draft) hasImpatientClients() bool {
 	_, slow := d.responseTimes()
 	t := d.times
 	return t.tries > 0 || t.backoff > 0 || t.try < slow || t.patience < 10*slow || d.clients.timeout > 0 && t.patience < 20*t.try
 }
 
-// mayOverloadServers reports whether the leader may be busy half of the time. After an outage, each
-// request is there several times.
+// mayOverloadServers reports whether the leader's utilisation may exceed 50%. The estimate includes
+// retries, because each request may be pending multiple times after an outage.
 func (d *draft) mayOverloadServers() bool {
 	const messageBytes = 100
 	chosen := d.Settings
@@ -97,8 +102,9 @@ func countCalls(clients []Load) (count int) {
 	return count
 }
 
-// mayOverloadConsumers reports whether a queue may not drain in time: one consumer alone would need too
-// long for all messages, or it may lose messages before it has worked on them.
+// mayOverloadConsumers reports whether a queue might not drain in time, either because a single
+// consumer would take too long to process every message, or because its leases may expire before it
+// processes them.
 func (d *draft) mayOverloadConsumers() bool {
 	m, isQueue := d.messaging()
 	if !isQueue || len(m.Roles) != len(d.Clients) {
@@ -118,7 +124,8 @@ func (d *draft) mayOverloadConsumers() bool {
 	return false
 }
 
-// timeToAcknowledge returns how long a consumer may hold a message, or zero for other clients.
+// timeToAcknowledge returns how long a consumer with the given role may hold a message before
+// acknowledging it. It returns zero if the role is not a consumer.
 func timeToAcknowledge(m queue.Messaging, role queue.Role) time.Duration {
 	switch role := role.(type) {
 	case queue.Follower:
@@ -129,7 +136,7 @@ func timeToAcknowledge(m queue.Messaging, role queue.Role) time.Duration {
 	return 0
 }
 
-// optionsOf returns the options with which a queue is declared.
+// optionsOf returns the options with which the named queue is declared.
 func optionsOf(m queue.Messaging, name string) mq.QueueOptions {
 	for _, c := range m.Declarations {
 		if declared, ok := c.(mq.DeclareQueue); ok && declared.Queue == name {

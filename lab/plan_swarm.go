@@ -10,7 +10,7 @@ import (
 	"quorumlab/sim"
 )
 
-// scenarioOf returns the scenario of a replay's configuration.
+// scenarioOf builds the scenario for a swarm configuration that was stored in a replay.
 func scenarioOf(c swarm.Configuration, seed uint64) Scenario {
 	if queue, ok := c.(*QueueSwarm); ok {
 		return queueSwarmScenario(*queue, seed)
@@ -18,7 +18,7 @@ func scenarioOf(c swarm.Configuration, seed uint64) Scenario {
 	return swarmScenario(*c.(*Swarm), seed)
 }
 
-// swarmScenario returns the scenario of a configuration.
+// swarmScenario builds the scenario for a swarm configuration and seed.
 func swarmScenario(c Swarm, seed uint64) Scenario {
 	run := swarm.RunOf(c, seed)
 	s := Scenario{
@@ -37,7 +37,7 @@ func swarmScenario(c Swarm, seed uint64) Scenario {
 		Roam:       c.Roam,
 		provenance: provenance{isSwarm: true},
 		extras: extras{
-			slowWorkLasts: true, // its delays are short
+			slowWorkLasts: true, // a swarm's delays are short
 			neverGivesUp:  c.Patient,
 			maxPause:      time.Duration(c.MaxPause),
 			calm:          calm{after: time.Duration(c.Duration), lasts: time.Duration(c.Calm)},
@@ -61,25 +61,25 @@ func swarmScenario(c Swarm, seed uint64) Scenario {
 		s.Workload = markedAs(builtin.Of(&s.Workload).Kind, s.Workload)
 	}
 	if c.NoLearning {
-		// New servers vote before they have caught up, so clients may have to wait for them.
-		// Don't add any when clients must get answers.
+		// New servers vote before they have caught up, which can delay clients, so stop the
+		// membership changes before the cluster must be available.
 		s.Changes.Until = time.Duration(c.Duration)
 	}
 	return s
 }
 
-// The names of the random scenarios.
+// Names and title of the swarm scenarios.
 const (
 	swarmName      = "swarm"
 	swarmTitle     = "Random faults, a different mix in each run"
 	queueSwarmName = "queue-swarm"
 )
 
-// queueSwarmScenario returns the scenario of a configuration.
+// queueSwarmScenario builds the scenario for a queue swarm configuration and seed.
 func queueSwarmScenario(c QueueSwarm, seed uint64) Scenario {
 	s := swarmScenario(swarm.ForServers(c), seed)
 	s.Name, s.Config = queueSwarmName, c
-	s.Changes.Insist = false // it ends when the queues are empty
+	s.Changes.Insist = false // the run ends as soon as the queues are empty
 	s.Clients = swarm.Loads(c)
 	s.Workload = swarm.Messaging(c).Workload()
 	s.Duration = time.Duration(c.Duration) + time.Second
@@ -90,19 +90,22 @@ func queueSwarmScenario(c QueueSwarm, seed uint64) Scenario {
 	return s
 }
 
-// Swarm is the configuration of a run of the scenario swarm: the faults and how often they
-// happen, the size of the cluster, and the network. The seed chooses it, because some bugs only
-// show when some of the faults are off (Groce et al., "Swarm Testing", ISSTA 2012). Together
-// with the seed, it determines the run. Each field can be set by its name in JSON.
-// docs/reference/swarm.md explains them, and so does go doc ./lab/internal/swarm Swarm.
+// Swarm is the configuration of one run of the swarm scenario, including the kinds and frequency of
+// faults, the cluster size, and the network. Each seed generates a different configuration, because
+// some bugs appear only when certain faults are disabled (Groce et al., "Swarm Testing", ISSTA
+// 2012). The configuration and the seed together determine the run.
+//
+// Any field can be fixed with a setting that uses the field's JSON name. For a description of the
+// fields, see docs/reference/swarm.md or run go doc ./lab/internal/swarm Swarm.
 type Swarm = swarm.Swarm
 
-// QueueSwarm is the configuration of a run of queue-swarm: a Swarm whose clients use a message
-// queue. Some fields of the Swarm have another meaning: clients is the number of receivers or
-// followers, keys the number of routing keys or partitions, think the mean time to process a
-// message, and openRate the number of messages per second and publisher. compareAndSet has no
-// effect.
+// QueueSwarm is the configuration of one run of the queue-swarm scenario. It extends [Swarm] with
+// message queue clients, and reinterprets some of its fields: clients is the number of consumers,
+// keys is the number of routing keys or partitions, think is the mean processing time per message,
+// and openRate is the number of messages that each publisher sends per second. The compareAndSet
+// field is ignored.
 type QueueSwarm = swarm.QueueSwarm
 
-// alwaysBites is the Bites of a named scenario that every run exercises.
+// alwaysBites is the Bites function for built-in scenarios in which every run exercises the
+// intended behaviour.
 func alwaysBites(*Result) error { return nil }

@@ -11,15 +11,17 @@ import (
 )
 
 const (
-	// DefaultSettle and the named scenarios are written for a cluster that elects a leader in this time.
+	// plannedElection is the election time that DefaultSettle and the built-in scenarios assume.
 	plannedElection = 750 * time.Millisecond
-	// maxStretch keeps the longest scenario within the limits of a run.
+	// maxStretch limits the scaling factor, so that the longest built-in scenario stays within
+	// maxRunDuration.
 	maxStretch = 200
-	// recoveryMargin is how long clients go on after service is due, to show that it has resumed.
+	// recoveryMargin is how long clients keep sending requests after the liveness deadline, to show
+	// that the service has recovered.
 	recoveryMargin = 2 * time.Second
 )
 
-// stretchTimes multiplies the times that the user has not set, if elections are slow.
+// stretchTimes scales up any times that the user has not set, if elections are expected to be slow.
 func (d *draft) stretchTimes() {
 	d.stretch = 1
 	d.endsPromptly = d.isSwarm || d.legacy.fixedTimes
@@ -37,14 +39,14 @@ func (d *draft) stretchTimes() {
 	switch {
 	case d.legacy.fixedTimes:
 		d.Settle *= d.stretch
-	case d.isSwarm: // its configuration has the time
+	case d.isSwarm: // the swarm's configuration specifies the recovery time
 	case !d.overridden.settle:
 		d.Settle *= factor
 	}
 }
 
-// timeForServers returns how much longer a named scenario's faults take with more servers, as when each
-// restarts in turn.
+// timeForServers returns the additional time that a built-in scenario's faults need in a larger
+// cluster, for example in a rolling restart.
 func timeForServers(origin builtInValues, servers int) time.Duration {
 	if servers <= origin.servers || origin.faults == nil {
 		return 0
@@ -57,7 +59,8 @@ func timeForServers(origin builtInValues, servers int) time.Duration {
 	return later.Round(time.Second)
 }
 
-// stretchNamed multiplies the length of a named scenario. If the user has set it, the faults have to fit.
+// stretchNamed scales a built-in scenario's times by factor. If the user has set the duration, the
+// factor is reduced so that the faults still fit within the run.
 func (d *draft) stretchNamed(factor time.Duration) {
 	if d.userDuration {
 		origin, _ := d.written.builtInValues()
@@ -69,31 +72,34 @@ func (d *draft) stretchNamed(factor time.Duration) {
 	d.Duration *= factor
 }
 
-// outlastUserFaults lengthens a Duration that the user has not set.
+// outlastUserFaults extends the run to cover user-specified faults, unless the user has set the
+// duration.
 func (d *draft) outlastUserFaults() {
 	if d.userFaults && !d.userDuration && !d.replayed && d.purpose != forScript {
 		d.outlast(!d.expectsEndlessFaults())
 	}
 }
 
-// expectsEndlessFaults reports whether such faults are a usual part of the runs, so that no run waits for them.
+// expectsEndlessFaults reports whether faults that never end are normal in this scenario, in which
+// case the run is not extended for them.
 func (d *draft) expectsEndlessFaults() bool {
 	switch {
 	case d.isSwarm && d.Config != nil, d.hasPrograms:
-		return true // only a quorum is healed
+		return true // these runs restore only a quorum
 	case d.interactive:
-		return !d.isSet(faultsName) // the user's clicks have no end
+		return !d.isSet(faultsName) // faults added in the player have no end time
 	}
 	return false
 }
 
-// outlastExpectations lengthens a Duration that the user has not set, until each span has ended.
+// outlastExpectations extends the run to the end of every expectation's span, unless the user has
+// set the duration.
 func (d *draft) outlastExpectations() {
 	for _, x := range d.expectations {
 		if !x.isTimed() {
 			continue
 		}
-		d.calm = calm{} // or a swarm's run could end early
+		d.calm = calm{} // otherwise, a swarm run could end before the span does
 		start, end := x.span.Window()
 		if !d.userDuration && !d.replayed {
 			d.Duration = max(d.Duration, cmp.Or(end, start+recoveryMargin))
@@ -101,8 +107,8 @@ func (d *draft) outlastExpectations() {
 	}
 }
 
-// outlast makes the run long enough to show that the service recovers from its faults. It waits
-// for the beginning of an endless fault only if all is true.
+// outlast extends the run so that it can show that the service recovers from the faults. If a fault
+// never ends, the run is extended only if all is true.
 func (d *draft) outlast(all bool) {
 	faults := d.faultsOf(d.seed)
 	from, ends := d.limits().AfterFaults(faults)
@@ -114,8 +120,8 @@ func (d *draft) outlast(all bool) {
 	}
 }
 
-// length is how long a run takes at most, except for servers that are still catching up. Clients that
-// must finish their work get the time for it after the faults.
+// length returns the maximum duration of the run, excluding any extra time for servers to catch up.
+// Clients that must finish their work are given time to do so after the faults end.
 func (p *plan) length() time.Duration {
 	end := p.Duration
 	if p.Workload.Driver != nil && !p.endsPromptly {
@@ -126,17 +132,18 @@ func (p *plan) length() time.Duration {
 	return end + max(p.drain(), p.Workload.Drain)
 }
 
-// electionTime estimates how long it takes to notice that there is no leader, and to elect one.
+// electionTime estimates how long the cluster takes to detect a leader failure and elect a new
+// leader.
 func (p *plan) electionTime() time.Duration {
 	timeout, _ := options.Timeouts(p.Settings)
 	answer, _ := p.responseTimes()
-	if answer > 2*timeout { // the first attempts time out
+	if answer > 2*timeout { // the first few elections will time out
 		return 2*timeout + 6*answer
 	}
 	return 2*timeout + 3*answer
 }
 
-// limits returns the times that the service has.
+// limits returns the deadlines and timeouts that the liveness checker applies.
 func (p *plan) limits() liveness.Limits {
 	return liveness.Limits{
 		Duration: p.Duration, Settle: p.Settle, Due: p.Due,
@@ -144,7 +151,9 @@ func (p *plan) limits() liveness.Limits {
 	}
 }
 
-// recoveryFrom returns when service is due. If a fault never ends, the other servers may still have to serve.
+// recoveryFrom returns the time from which the service should be available, and reports whether all
+// faults end. If a fault is permanent, the time is one settling period after the last change,
+// because the unaffected servers may still be required to serve.
 func (p *plan) recoveryFrom() (from time.Duration, ends bool) {
 	from, ends = p.limits().DueBy(p.schedule)
 	if !ends {
@@ -154,15 +163,16 @@ func (p *plan) recoveryFrom() (from time.Duration, ends bool) {
 	return from, ends
 }
 
-// withTimeToRecover returns the plan of a run whose clients call after service is due. If they are
-// too slow for that, or have only a list of calls, it adds a client.
+// withTimeToRecover returns a longer variant of the plan in which clients issue operations after
+// the liveness deadline. It adds a client if the existing clients send requests too rarely, or only
+// at fixed times.
 func (p *plan) withTimeToRecover() *plan {
 	from, _ := p.recoveryFrom()
 	wait := timeToCall(p.Clients)
 	switch {
 	case wait < maxWaitForCall:
 		if sessions, _ := totalLoad(p.Clients); sessions > 0 && p.Workload.Driver == nil {
-			wait += max(0, p.timeout()-recoveryMargin/2) // a session calls again only when it has given up
+			wait += max(0, p.timeout()-recoveryMargin/2) // a blocked session sends nothing new until it times out
 		}
 		return p.variant(p.schedule, max(p.Duration, from+wait))
 	case p.Workload.Driver != nil:
@@ -176,7 +186,8 @@ func (p *plan) withTimeToRecover() *plan {
 	return p.variant(p.schedule, from+recoveryMargin, added)
 }
 
-// lengthenForPrograms gives a test of programs the time to recover at once. Their runs are too expensive to repeat.
+// lengthenForPrograms includes the recovery time in the first run of a test of external programs,
+// because such runs are too expensive to repeat.
 func (d *draft) lengthenForPrograms() {
 	if from, ends := d.recoveryFrom(); ends && d.hasPrograms && d.purpose == forTest && !d.replayed {
 		wait := timeToCall(d.Clients)
@@ -188,11 +199,12 @@ func (d *draft) lengthenForPrograms() {
 }
 
 const (
-	expectedCalls  = 20 // then no client calls in one of e^20 runs
+	expectedCalls  = 20 // the probability that no operation starts is then e^-20
 	maxWaitForCall = 10 * time.Minute
 )
 
-// timeToCall returns how long it may take until some client calls.
+// timeToCall returns an interval that is long enough for at least one client to start an operation
+// with high probability, up to maxWaitForCall.
 func timeToCall(clients []Load) time.Duration {
 	rate := 0.0
 	for _, l := range clients {

@@ -16,47 +16,52 @@ import (
 	"quorumlab/rsm"
 )
 
-// Workload is what clients ask of the service, and how their history is checked. It has a Name, the Machine
-// that the servers replicate, its Model for the checker, and a Client that makes operations. [workload.Workload]
-// also explains Driver, Drain, Promises, Reference and HashEvery.
+// Workload defines the operations that clients issue and how their history is checked. Its main
+// fields are Name; Machine, which creates the replicated state machine; Model, the specification
+// that the linearizability checker uses; and Client, which generates operations. See
+// [workload.Workload] for the Driver, Drain, Promises, Reference and HashEvery fields.
 type Workload = workload.Workload
 
-// Operations makes a client's next operation. It is a func(r *rand.Rand, number int) Invocation.
+// Operations generates a client's next operation. Its underlying type is func(r *rand.Rand, number
+// int) Invocation.
 type Operations = workload.Operations
 
-// Invocation is an operation. The service gets its Command, which may be ReadOnly. The checker gets its Key,
-// its Input, and the answer as the function Output decodes it. See [workload.Invocation].
+// Invocation describes one client operation. Its Command and ReadOnly fields are sent to the
+// service. The linearizability checker uses its Key and Input fields, and the response as decoded
+// by its Output function. See [workload.Invocation].
 type Invocation = workload.Invocation
 
-// Load is how many operations a client machine makes, and when. Its fields are:
+// Load specifies how many operations a client machine issues, and when. Its fields are:
 //
-//	Sessions int            sessions that each wait for an answer before they call again
-//	Think    time.Duration  their mean pause after an answer
-//	Rate     float64        without Sessions: operations per second, which don't wait for answers
-//	Calls    []Call         operations at given times, instead of the other fields
+//	Sessions int            number of closed-loop sessions, which wait for each response
+//	Think    time.Duration  mean delay between a response and the session's next request
+//	Rate     float64        operations per second of an open-loop client, if Sessions is zero
+//	Calls    []Call         operations at fixed times; overrides the other fields
 type Load = workload.Load
 
-// Call is an operation at a given time. Its fields are the time At, and the Number of the operation among
-// those that the client draws.
+// Call schedules an operation at a fixed time. Its At field is the virtual time, and its Number
+// field selects the operation from the sequence that the client generates.
 type Call = workload.Call
 
-// Operation is a [linearizability.Operation] with more fields: the virtual times at which it was Made, Called
-// and Ended, the client's Machine, and its Number there. See [workload.Operation].
+// Operation extends [linearizability.Operation] with virtual times (Made, Called and Ended), the
+// client that issued it (Machine), and its position in that client's sequence (Number). See
+// [workload.Operation].
 type Operation = workload.Operation
 
-// Invariants checks the inside of a cluster. Its methods are:
+// Invariants checks the internal state of a cluster's servers. Its methods are:
 //
-//	Check(id node.ID, server node.Handler) error  after each call of a server's handler
-//	CheckAll() error                              at the end of a run
+//	Check(id node.ID, server node.Handler) error  called after every call to a server's handler
+//	CheckAll() error                              called at the end of a run
 type Invariants = workload.Invariants
 
-// historyTimeout bounds the search for a linearization. Scenarios of the catalogue need far
-// less. If it expires, the verdict is unknown.
+// historyTimeout limits the real time spent searching for a linearization. If it expires, the
+// verdict is unknown. The built-in scenarios need far less time.
 const historyTimeout = 60 * time.Second
 
-// KeyValueWorkload reads and writes keys at random. Half of the operations are reads. With
-// compareAndSet, every fourth write is a compare-and-set that expects the value that the client
-// saw last. Histories without compare-and-set are checked quickly, however many outcomes are
+// KeyValueWorkload returns a workload that reads and writes random keys in a store with the given
+// number of keys. Half of the operations are reads. If compareAndSet is true, about a quarter of
+// the writes are compare-and-set operations that expect the last value that the client saw.
+// Histories without compare-and-set can be checked quickly, no matter how many outcomes are
 // unknown.
 func KeyValueWorkload(keys int, compareAndSet bool) Workload {
 	return markedAs(builtin.KeyValue, Workload{
@@ -86,12 +91,12 @@ func keyValueOperations(keys int, compareAndSet bool) Operations {
 	}
 }
 
-// clientKey makes the operations of one client on one key.
+// clientKey generates one client's operations on a single key.
 type clientKey struct {
 	name  string
-	read  Invocation // all reads are the same
-	seen  string     // the value that the client read or wrote last
-	known bool       // whether there is one
+	read  Invocation // cached, because all reads of the key are identical
+	seen  string     // the last value that the client read or wrote
+	known bool       // whether seen is valid
 }
 
 func newClientKey(name string) *clientKey {
@@ -132,7 +137,8 @@ func (k *clientKey) swap(value string) Invocation {
 	return Invocation{Key: k.name, Input: input, Command: rsm.CompareAndSet(k.name, k.seen, value), Output: output}
 }
 
-// CounterWorkload increments and reads a counter, equally often.
+// CounterWorkload returns a workload that increments or reads a shared counter with equal
+// probability.
 func CounterWorkload() Workload {
 	return markedAs(builtin.Counter, Workload{
 		Name:    "counter",
@@ -179,17 +185,19 @@ func validateLoad(l Load) error {
 	return nil
 }
 
-// inPieces is a state machine that returns its snapshots in pieces. It tests how protocols handle
-// pieces with machines too small to need them.
+// inPieces wraps a state machine so that it returns its snapshots in pieces. This tests how
+// protocols handle piecewise snapshots without requiring a large state machine.
 type inPieces struct {
 	rsm.StateMachine
 	last [][]byte
 }
 
-// pieceBytes is the length of a piece. It is so short that many snapshots need several files.
+// pieceBytes is the size of a snapshot piece. It is deliberately small, so that many snapshots span
+// multiple files.
 const pieceBytes = 16
 
-// SnapshotPieces implements rsm.Piecewise. Unchanged pieces share their memory.
+// SnapshotPieces implements rsm.Piecewise. Unchanged pieces share memory with the previous
+// snapshot.
 func (p *inPieces) SnapshotPieces() [][]byte {
 	whole := slices.Clone(p.StateMachine.Snapshot())
 	pieces := make([][]byte, 0, len(whole)/pieceBytes+1)
@@ -219,5 +227,5 @@ func (p *inPieces) DescribeCommand(command []byte) string {
 	return ""
 }
 
-// linearizable is the invariant that the clients' answers are checked for.
+// linearizable is the name of the invariant that the client history must satisfy.
 const linearizable = "Linearizability"

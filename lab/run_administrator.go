@@ -11,10 +11,10 @@ import (
 	"quorumlab/sim"
 )
 
-// administrator is the client machine that sends the requests in a schedule: sim.Transfer and
-// sim.Membership. It asks all servers at once, because only the leader acts. It repeats a request for
-// requestTime, until it has succeeded or a later one of its kind replaces it. A refused transfer is not
-// repeated, because clients wait during each attempt.
+// administrator is the client machine that sends the requests for scheduled sim.Transfer and
+// sim.Membership faults. It broadcasts each request to all servers, since only the leader acts on
+// it. It retries for up to requestTime, until the request succeeds or a later request of the same
+// kind replaces it. A rejected transfer is not retried, because each attempt blocks the clients.
 type administrator struct {
 	workload.Idle
 	sim      *simulation
@@ -22,20 +22,21 @@ type administrator struct {
 	requests [2]adminRequest
 }
 
-// adminRequest is a message that is repeated until a time.
+// adminRequest is an administrative request that is retried until a deadline.
 type adminRequest struct {
 	fault   sim.Fault
 	message node.Message
 	until   time.Duration
 }
 
-// The timers of an administrator are also the indexes of its requests.
+// An administrator's timer IDs also serve as indexes into its requests array.
 const (
 	transferRequest node.Timer = iota
 	changeRequest
 )
 
-// Observe takes the request of a fault that begins.
+// Observe is called when a fault starts, and sends the fault's administrative request, if it has
+// one.
 func (a *administrator) Observe(event *sim.Event) {
 	w, f := a.sim.world, event.Note.(sim.Fault)
 	switch t := sim.TraitsOf(f); {
@@ -49,8 +50,8 @@ func (a *administrator) Observe(event *sim.Event) {
 	}
 }
 
-// startRequest begins to send a request. The first one adds the machine, so that the run is the same until
-// then as without requests.
+// startRequest starts sending a request. The administrator's machine is added only for the first
+// request, so that until then the run is identical to a run without requests.
 func (a *administrator) startRequest(f sim.Fault, kind node.Timer, message node.Message) {
 	w, first := a.sim.world, a.requests[transferRequest].until == 0 && a.requests[changeRequest].until == 0
 	a.requests[kind] = adminRequest{f, message, w.Now() + requestTime}
@@ -95,7 +96,7 @@ func (a *administrator) Receive(_ node.ID, m node.Message) {
 	}
 }
 
-// finish stops repeating a request.
+// finish stops retrying a request and records its outcome.
 func (a *administrator) finish(kind node.Timer, reply rsm.AdminReply) {
 	request, log, now := &a.requests[kind], &a.sim.requests, a.sim.world.Now()
 	request.until = now

@@ -19,54 +19,55 @@ import (
 	"quorumlab/node"
 )
 
-// CallLimit is how much real time one call of a handler may take in [Test]. Handlers normally
-// take microseconds.
+// CallLimit is the maximum real time that a single handler call may take in [Test]. Handler calls
+// normally take microseconds.
 const CallLimit = 20 * time.Second
 
-// programsLimit is the same for existing programs. They are compiled code of any size, and package
-// programs notices earlier if they hang.
+// programsLimit replaces CallLimit for external programs. They can do an arbitrary amount of work
+// in one call, and package programs detects hangs sooner by itself.
 const programsLimit = 5 * time.Minute
 
-// checkLimit is how much real time may pass between calls of handlers, while runs are checked.
-// Checkers stop earlier by themselves: see judgeTimeout, and explaining a violation may take as
-// long again. So only something like a String method can exceed it.
+// checkLimit is the maximum real time that may pass without a handler call while runs are being
+// checked. Linearizability checks stop after historyTimeout, and explaining a violation may take as
+// long again, so only something like a hanging String method can exceed this limit.
 const checkLimit = 150 * time.Second
 
-// limits are what runs may use of the real machine. Without them, a handler that waits forever or
-// fills the memory would end the test without a message.
+// limits specifies the real time and memory that runs may use. Without these limits, a handler that
+// blocks forever or exhausts the memory would end the test without a useful message.
 type limits struct {
-	call   time.Duration // one call of a handler
-	memory uint64        // bytes for all runs of the process, without searches of checkers
+	call   time.Duration // maximum duration of one handler call
+	memory uint64        // maximum bytes for all runs in the process, excluding checker searches
 }
 
-// testLimits are far above what handlers need. All cores share the memory.
+// testLimits returns the default limits, which are far above what correct handlers need. The memory
+// limit grows with the number of cores, because parallel runs share it.
 func testLimits() limits {
 	return limits{call: CallLimit, memory: 2<<30 + uint64(runtime.GOMAXPROCS(0))<<28}
 }
 
-// guard watches runs, and ends them if they exceed the limits.
+// guard is a watchdog that stops runs that exceed its time or memory limits.
 type guard struct {
 	limits limits
-	calls  atomic.Uint64                  // of handlers; all in an exploration, otherwise one between two looks
-	looked atomic.Bool                    // no call was counted since the last look
-	full   atomic.Pointer[node.Violation] // set if the memory is full
-	ended  atomic.Bool                    // a run was ended because the memory is full
-	main   chan string                    // receives the name of the goroutine of the guarded function
-	batch  sync.RWMutex                   // like sharedMemory, for the runs of a batch
+	calls  atomic.Uint64                  // handler calls: all in an exploration, otherwise at most one per poll
+	looked atomic.Bool                    // whether no call has been counted since the last poll
+	full   atomic.Pointer[node.Violation] // set once the memory limit is exceeded
+	ended  atomic.Bool                    // whether a run was stopped for exceeding the memory limit
+	main   chan string                    // receives the name of the goroutine that runs the guarded function
+	batch  sync.RWMutex                   // like sharedMemory, but for the runs of a sweep
 
 	mu      sync.Mutex
-	running []string // goroutines that are calling handlers; other runs are being checked
-	over    bool     // the guarded function has ended or was abandoned
+	running []string // goroutines that are calling handlers, rather than checking a run
+	over    bool     // whether the guarded function has returned or been abandoned
 }
 
-// checking counts the guards of this process without a run that is calling handlers. Each of them
-// may be using memory for a search.
+// checking is the number of guards in this process that have no run calling handlers. Each may be
+// running a checker, whose search needs additional memory.
 var checking atomic.Int64
 
-// called notes a call of a handler. It returns an error if the run must end.
+// called records a handler call, and returns an error if the run must stop.
 //
-// One call after each look is enough to show that the runs don't hang. All cores share the guard, and would
-// wait for each other if they counted every call.
+// One call per polling interval is enough to show that the runs are not hanging. Counting every
+// call would cause contention, because all cores share the guard.
 func (g *guard) called() error {
 	if g == nil {
 		return nil
@@ -95,7 +96,8 @@ func (g *guard) checkMemory() error {
 	return nil
 }
 
-// runs says that this goroutine begins to call handlers. Call ends when it stops.
+// runs records that the current goroutine is starting to call handlers. The caller must call the
+// returned function when it has finished.
 func (g *guard) runs() (ends func()) {
 	if g == nil {
 		return func() {}
@@ -121,7 +123,7 @@ func (g *guard) runs() (ends func()) {
 	}
 }
 
-// caller returns a goroutine that is calling handlers, or an empty string.
+// caller returns the name of a goroutine that is calling handlers, or "" if there is none.
 func (g *guard) caller() string {
 	g.mu.Lock()
 	defer g.mu.Unlock()
@@ -131,7 +133,7 @@ func (g *guard) caller() string {
 	return g.running[0]
 }
 
-// finish stops counting the guard.
+// finish marks the guard as finished and removes it from the checking count.
 func (g *guard) finish() {
 	g.mu.Lock()
 	defer g.mu.Unlock()
@@ -141,11 +143,13 @@ func (g *guard) finish() {
 	}
 }
 
-// Guarded runs a function that makes runs of the scenario, with the limits that [Test] has for
-// hanging handlers and for memory. It returns a *node.Violation if a call of a handler exceeds
-// the given real time or the runs fill the memory, and abandons them. If the handler that fills
-// the memory doesn't return, nothing can stop it: then Guarded panics with the *node.Violation.
-// It returns another error if a function panics that is no handler, such as Faults or a model.
+// Guarded calls run with a copy of the scenario whose runs are subject to the same watchdog as in
+// [Test]. If a handler call takes more real time than call, or the runs exceed the memory limit,
+// Guarded abandons the runs and returns a *node.Violation. A handler that exceeds the memory limit
+// and never returns cannot be stopped, so in that case Guarded panics with the *node.Violation.
+//
+// If a function other than a handler panics, such as Faults or a model, Guarded returns an ordinary
+// error.
 func (s Scenario) Guarded(call time.Duration, run func(s Scenario)) error {
 	l := testLimits()
 	l.call = call
@@ -156,7 +160,7 @@ func (s Scenario) guarded(l limits, run func(s Scenario)) error {
 	defer ballast.Hold()()
 	if s.hasPrograms() {
 		l.call = max(l.call, programsLimit)
-		if testflags.Debug != "" { // a debugger stops them
+		if testflags.Debug != "" { // a debugger may suspend the programs indefinitely
 			l.call = schedules.Forever
 		}
 	}
@@ -174,7 +178,8 @@ func (s Scenario) guarded(l limits, run func(s Scenario)) error {
 	return g.end(ending)
 }
 
-// activity changes whenever a handler is called, and when a run begins or ends.
+// activity is a sample of the guard's state. It changes when a handler is called, and when a run
+// starts or ends.
 type activity struct {
 	calls  uint64
 	caller string // a goroutine that is calling handlers, or empty
@@ -186,10 +191,11 @@ func (g *guard) activity() activity {
 	return now
 }
 
-// interval is the time between two looks at the runs.
+// interval returns how often the watchdog polls the runs.
 func (g *guard) interval() time.Duration { return min(g.limits.call/4, 100*time.Millisecond) }
 
-// checkLimits checks the limits. The runs have made no progress for the given time.
+// checkLimits returns an error if the runs have exceeded a time limit, and records whether they
+// have exceeded the memory limit. The still argument is the time since they last made progress.
 func (g *guard) checkLimits(now activity, still time.Duration) error {
 	switch {
 	case now.caller == "" && still > checkLimit:
@@ -201,7 +207,7 @@ func (g *guard) checkLimits(now activity, still time.Duration) error {
 	case still > g.limits.call:
 		return &node.Violation{Invariant: handlersReturn, Detail: fmt.Sprintf("a call of a handler took more than %v of real time%s", g.limits.call, whereIs(now.caller))}
 	}
-	// Checkers may need memory for their searches.
+	// Allow extra memory for each linearizability search that may be running.
 	limit := g.limits.memory + uint64(max(0, checking.Load()))*linearizability.MaxSearchMemory
 	if g.full.Load() == nil && watchdog.HeapExceeds(limit) {
 		g.full.Store(&node.Violation{Invariant: memoryIsBounded, Detail: fmt.Sprintf("the runs of this process use more than %d MiB", g.limits.memory>>20)})
@@ -217,14 +223,15 @@ const (
 	memoryIsBounded = "Memory Is Bounded"
 )
 
-// looksBeforeExit is the number of looks at the same call of a handler after which the process ends if
-// the memory is full. It must end while it can still print the reason.
+// looksBeforeExit is the number of polling intervals for which a handler call may keep running
+// after the memory limit is exceeded. The process then panics, while it still has enough memory to
+// print the reason.
 const looksBeforeExit = 10
 
-// strayGoroutine explains a panic that no handler raised.
+// strayGoroutine is the hint printed for a panic that occurred outside any handler call.
 const strayGoroutine = "No handler was being called. If none of these calls is yours, a handler may have started a goroutine that uses its environment: go test -race finds that."
 
-// end returns the error of a guarded function that has ended.
+// end returns the error, if any, that describes how the guarded function terminated.
 func (g *guard) end(e watchdog.Ending) error {
 	switch _, ofDriver := e.Panic.(driverPanic); {
 	case ofDriver:
@@ -239,7 +246,8 @@ func (g *guard) end(e watchdog.Ending) error {
 	return nil
 }
 
-// goroutineName is the name of the calling goroutine in stack traces.
+// goroutineName returns the name of the calling goroutine as it appears in stack traces, such as
+// "goroutine 7".
 func goroutineName() string {
 	text := make([]byte, 64)
 	text = text[:runtime.Stack(text, false)]
@@ -247,7 +255,8 @@ func goroutineName() string {
 	return string(name)
 }
 
-// whereIs says what a goroutine is waiting for, if anything, and where it is in the source.
+// whereIs returns the state and stack frames of the named goroutine, formatted for appending to an
+// error message.
 func whereIs(name string) string {
 	for stack := range bytes.SplitSeq(watchdog.Stacks(), []byte("\n\n")) {
 		head, calls, _ := bytes.Cut(stack, []byte("\n"))
@@ -256,7 +265,7 @@ func whereIs(name string) string {
 			if inner := runningCoroutine(name); state == "coroutine" && inner != "" {
 				return whereIs(inner)
 			}
-			if strings.HasPrefix(state, "run") { // running, or runnable
+			if strings.HasPrefix(state, "run") { // "running" or "runnable"
 				state = "it is still running"
 			}
 			return fmt.Sprintf(": %s\n%s", state, strings.Join(frames(calls), "\n"))
@@ -265,30 +274,30 @@ func whereIs(name string) string {
 	return ""
 }
 
-// These limits end a run in which messages cause more messages, or timers more timers, and
-// virtual time hardly passes. They are far above what any correct run needs.
+// These limits stop a run in which messages or timers multiply while virtual time barely advances.
+// They are far above what any correct run needs.
 const (
-	maxCalls           = 5_000_000 // in a whole run of a swarm
-	maxCallsPerSecond  = 500_000   // by an unknown implementation
-	maxCallsPerInstant = 500_000   // at one moment
+	maxCalls           = 5_000_000 // in a whole swarm run
+	maxCallsPerSecond  = 500_000   // per virtual second, for a user-defined implementation
+	maxCallsPerInstant = 500_000   // without virtual time advancing
 )
 
-// callLimit counts the calls of the servers' handlers.
+// callLimit counts server handler calls and enforces the limits on them.
 type callLimit struct {
 	limit     int
 	total     int
-	instant   time.Duration // of the last call
-	inInstant int           // calls at that moment
+	instant   time.Duration // virtual time of the last call
+	inInstant int           // number of calls at that virtual time
 }
 
-// callBudget is the limit for the whole run.
+// callBudget returns the maximum number of server handler calls for the whole run.
 func (s *simulation) callBudget() int {
 	p := s.plan
 	switch _, service := s.pluggedIn().(workload.Service); {
 	case !p.mustRespond:
 		return math.MaxInt
 	case service && p.trustsServers:
-		return maxCalls / 10 // its runs are short
+		return maxCalls / 10 // the built-in services have short runs
 	case p.callLimit > 0:
 		return p.callLimit
 	case p.trustsServers:
@@ -297,7 +306,7 @@ func (s *simulation) callBudget() int {
 	return max(maxCalls, int(maxCallsPerSecond*p.length().Seconds()))
 }
 
-// count counts a call, and returns an error if there are too many.
+// count records a handler call at virtual time now, and returns a violation if a limit is exceeded.
 func (l *callLimit) count(now time.Duration) error {
 	if now != l.instant {
 		l.instant, l.inInstant = now, 0

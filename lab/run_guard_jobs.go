@@ -7,14 +7,17 @@ import (
 	"quorumlab/internal/system/watchdog"
 )
 
-// The handler of a queue runs in a coroutine of its run. If it hangs, only the stack of that coroutine has the user's line.
+// A consumer handler runs in a coroutine started by its run. If the handler hangs, the offending
+// line of user code appears only in that coroutine's stack.
 
-// lockLimit is how long such a handler may wait for a lock. No other job of its run goes on meanwhile.
+// lockLimit is the maximum real time for which a consumer handler may block on a mutex. No other
+// job in the same run can proceed in the meantime, so a longer wait indicates a deadlock.
 const lockLimit = 3 * time.Second
 
 const lockedHandler = "a handler waits for a lock that another job holds. Handlers must share no variables; take a lock with job.CompareAndSet"
 
-// runningCoroutine returns the name of the coroutine for which a goroutine waits, or an empty string.
+// runningCoroutine returns the name of the coroutine that the parent goroutine is waiting for, or
+// "" if there is none.
 func runningCoroutine(parent string) string {
 	for stack := range strings.SplitSeq(string(watchdog.Stacks()), "\n\n") {
 		name, state, _ := strings.Cut(stack, " [")

@@ -9,7 +9,7 @@ import (
 	"quorumlab/sim"
 )
 
-// handledRun is what shows whether two runs with handlers are the same.
+// handledRun contains the data needed to compare two runs that have consumer handlers.
 type handledRun struct {
 	fingerprint uint64
 	journal     effects.Journal
@@ -19,17 +19,20 @@ func (h handledRun) equals(b handledRun) bool {
 	return h.fingerprint == b.fingerprint && h.journal.SameStories(b.journal)
 }
 
-// simulateHandlers makes a run with handlers, without checks.
+// simulateHandlers performs an unchecked run with the given faults, and returns its fingerprint and
+// the journal of its consumer handlers.
 func (p plan) simulateHandlers(faults sim.Schedule) handledRun {
 	p.schedule = faults
 	s := p.withoutChecks().setUp()
-	_ = s.run() // a checked run reports the failure
+	_ = s.run() // any failure is reported by the checked run
 	fingerprint := s.world.Fingerprint()
 	s.pluggedIn().Check(workload.End{Faults: faults, Failed: true})
 	return handledRun{fingerprint, s.pluggedIn().(messageRecorder).Messages().Journal}
 }
 
-// checkHandlers completes the journal of the handlers, before the expectations read it.
+// checkHandlers prepares the consumer handlers' journal for the expectations, comparing its effect
+// keys with a fault-free run if necessary. It also fails the run if the handlers retry a message
+// forever and no expectation would report that.
 func (r *Result) checkHandlers() {
 	if r.handlers == nil {
 		return
@@ -45,8 +48,10 @@ func (r *Result) checkHandlers() {
 	}
 }
 
-// downtimeRecorder is a driver that knows when its consumers were down, if the schedule doesn't say so.
+// downtimeRecorder is implemented by drivers that record consumer downtime that cannot be read from
+// the schedule.
 type downtimeRecorder interface{ Downtimes() []data.Band }
 
-// targetsHandlers reports whether a fault waits for a place in a handler. Its span is longer than what it does.
+// targetsHandlers reports whether f fires at a crash point in a consumer handler. The span of such
+// a fault is the period in which it may fire, not the duration of its effect.
 func (r *Result) targetsHandlers(f sim.Fault) bool { return r.handlers != nil && isCrashPoint(f) }

@@ -8,19 +8,20 @@ import (
 	"quorumlab/linearizability"
 )
 
-// recorder writes down what all clients of a run see. It numbers calls and returns in the order
-// in which they happen. The checker uses these numbers as times, because two events may have the
-// same virtual time.
+// recorder records the history of all clients in a run. It assigns consecutive logical timestamps
+// to calls and returns. The linearizability checker uses these rather than virtual times, because
+// two events can occur at the same virtual time.
 type recorder struct {
 	now        func() time.Duration
 	operations []Operation
 	clock      int64
 	processes  int
-	reads      map[string]bool // the read-only commands so far
+	reads      map[string]bool // set of the read-only commands seen so far
 	commands   commandKinds
-	expected   int // about how many operations there will be
-	// mirrors leaves commands nil. In the process of programs, each new map takes one of their random
-	// numbers, so one more would change the runs of saved replays.
+	expected   int // estimated number of operations, for preallocation
+	// mirrors prevents the commands map from being allocated. In the process of a program under
+	// test, each new map consumes one of the program's random numbers, so an extra map would change
+	// the runs of saved replays.
 	mirrors bool
 }
 
@@ -28,9 +29,10 @@ func newRecorder(now func() time.Duration) *recorder {
 	return &recorder{now: now, reads: make(map[string]bool)}
 }
 
-// expectedOperations returns a number that the calls of the open loops rarely exceed.
+// expectedOperations estimates an upper bound on the number of open-loop operations in the run, for
+// preallocating the history.
 func (p *plan) expectedOperations() int {
-	const maxOperations = 20_000 // a run may fail long before its end
+	const maxOperations = 20_000 // do not overallocate, because the run may fail early
 	length := p.Duration
 	if p.calm.lasts > 0 {
 		length = p.calm.after + 2*p.calm.lasts
@@ -40,8 +42,8 @@ func (p *plan) expectedOperations() int {
 	return int(min(mean+3*math.Sqrt(mean), maxOperations))
 }
 
-// process returns a new client number for the history. A client needs one after an operation of
-// unknown outcome, because the old number may still have that operation under way.
+// process returns a new client number for the history. A client needs a new number after an
+// operation with an unknown outcome, because that operation may still be in flight.
 func (r *recorder) process() int {
 	r.processes++
 	return r.processes
@@ -52,17 +54,18 @@ func (r *recorder) tick() int64 {
 	return r.clock
 }
 
-// call records the call of an operation, and returns its place in the history. The outcome is
-// unknown until the operation ends.
+// call records the start of an operation and returns its index in the history. The operation's
+// outcome is unknown until end is called.
 func (r *recorder) call(process int, i Invocation, called time.Duration) int {
-	if i.ReadOnly && !r.reads[string(i.Command)] { // only the assignment copies the command
+	if i.ReadOnly && !r.reads[string(i.Command)] { // unlike the assignment, the lookup does not allocate
 		r.reads[string(i.Command)] = true
 	}
 	if !r.mirrors {
 		r.commands.add(&i)
 	}
 	if n := len(r.operations); n == cap(r.operations) {
-		// Append would add only a quarter, and copy a long history many times.
+		// Double the capacity. For large slices, append grows by only a quarter, which would copy a
+		// long history many times.
 		r.operations = slices.Grow(r.operations, max(n, r.expected))
 	}
 	r.operations = append(r.operations, Operation{
@@ -86,7 +89,7 @@ func (r *recorder) end(index int, outcome linearizability.Outcome, output any) {
 	o.Ended = r.now()
 }
 
-// close ends the recording. Operations still under way keep an unknown outcome.
+// close ends the recording. Operations that are still in flight keep their unknown outcome.
 func (r *recorder) close() {
 	for i := range r.operations {
 		if o := &r.operations[i]; o.Return == 0 {
@@ -95,8 +98,8 @@ func (r *recorder) close() {
 	}
 }
 
-// History returns what clients saw, for a checker. For a queue, it has more than the Operations, see
-// mqjudge.Evidence.History.
+// History returns the client history in the form that package linearizability checks. For a queue,
+// the history can contain more than r.Operations; see mqjudge.Evidence.History.
 func (r *Result) History() linearizability.History {
 	if r.queueHistory != nil {
 		return r.queueHistory()

@@ -2,10 +2,11 @@ package lab
 
 import "time"
 
-// doneInterval is how often the driver is asked whether it is done.
+// doneInterval is the virtual time between polls of the driver's Done method.
 const doneInterval = 100 * time.Millisecond
 
-// advance lets some virtual time pass, at most up to a limit. It reports whether the run goes on.
+// advance runs the next leg of the simulation, stopping early if virtual time reaches limit. It
+// reports whether the run should continue.
 func (s *simulation) advance(limit time.Duration) (more bool, failure error) {
 	if s.world.Now() >= s.leg {
 		if s.leg, more = s.nextLeg(); !more {
@@ -16,7 +17,8 @@ func (s *simulation) advance(limit time.Duration) (more bool, failure error) {
 	return failure == nil, failure
 }
 
-// nextLeg returns the time up to which the run goes on before it is asked again whether it is over.
+// nextLeg returns the end of the next leg, which is the next time at which we check whether the run
+// has finished. It returns false if the run has already finished.
 func (s *simulation) nextLeg() (until time.Duration, more bool) {
 	if s.reader == nil {
 		until, more = s.clientsLeg()
@@ -28,7 +30,7 @@ func (s *simulation) nextLeg() (until time.Duration, more bool) {
 	return s.finalLeg()
 }
 
-// clientsLeg is nextLeg before the final reads.
+// clientsLeg implements nextLeg for the part of the run before the final reads.
 func (s *simulation) clientsLeg() (until time.Duration, more bool) {
 	now, end := s.world.Now(), s.plan.length()+s.overtime
 	switch {
@@ -44,13 +46,15 @@ func (s *simulation) clientsLeg() (until time.Duration, more bool) {
 	return now + doneInterval, s.catchingUp() && now < s.closing
 }
 
-// catchingUp reports whether a server or a membership change needs more time. A queue that is
-// drained has shown that its servers work, so its run does not wait for a membership change.
+// catchingUp reports whether a lagging server or a pending membership change needs more time. Runs
+// with a custom driver do not wait for membership changes, because a drained queue already shows
+// that its servers work.
 func (s *simulation) catchingUp() bool {
 	return s.pluggedIn() == nil && s.membershipStuck() != "" || s.notCaughtUp() != ""
 }
 
-// pass lets virtual time pass up to a moment. If the run reaches its branch, it changes.
+// pass runs the simulation until the given virtual time. If it reaches the plan's branch point on
+// the way, it switches to the branch's seed and faults.
 func (s *simulation) pass(until time.Duration) error {
 	b := s.plan.branch
 	if b == nil || s.branched || until < time.Duration(b.At) {

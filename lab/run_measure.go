@@ -6,11 +6,12 @@ import (
 	"quorumlab/sim"
 )
 
-// MeasureChanged is [Measure] for the control experiments of a study. The function change edits the world and the
-// faults after the scenario has been resolved. So it doesn't matter how the faults were written, and all that follows
-// from them stays the same, such as the length of the run and the timeouts of clients.
+// MeasureChanged is like [Measure], but calls change to modify the world and the faults after the
+// scenario has been resolved. Studies use it for control experiments, because it works regardless
+// of how the faults were specified, and leaves derived values such as the run's duration and the
+// client timeouts unchanged.
 //
-// Unlike that of Measure, the result has the Messages of a queue.
+// Unlike Measure, it also sets the result's Messages field for a queue.
 func MeasureChanged(
 	s Scenario, p Protocol, seed uint64, change func(*sim.Config, *sim.Schedule), prepare func(*sim.World),
 ) (*Result, error) {
@@ -35,11 +36,12 @@ func MeasureChanged(
 	return r, nil
 }
 
-// Measure runs a protocol through a scenario as Run does, with the same clients and faults, but
-// without checkers. That takes a fraction of the time. Before the run begins, prepare gets its
-// world, to observe it or to schedule events.
+// Measure is like [Run], but skips all checks, which makes it much faster. It uses the same clients
+// and faults as Run. Before the run starts, it calls prepare with the simulated world, so that the
+// caller can observe it or schedule events.
 //
-// It returns the error that ended the run, if there is one. The result has no verdict.
+// The result has no verdict. Measure returns an error if the scenario is invalid or a failure ends
+// the run.
 func Measure(s Scenario, p Protocol, seed uint64, prepare func(w *sim.World)) (*Result, error) {
 	planned, err := resolve(s, p, seed)
 	if err != nil {

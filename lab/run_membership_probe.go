@@ -11,37 +11,38 @@ import (
 	"quorumlab/sim"
 )
 
-// A cluster can serve its clients forever and still be unable to change its members: an
-// abandoned change stays under way, or the cluster never leaves a joint configuration, and it
-// refuses all later changes. So when the faults are over, the reconfigurer probes: it asks for
-// one server more or less until a change succeeds.
+// A cluster can serve clients indefinitely and yet be unable to change its membership. For example,
+// an abandoned change may remain pending, or the cluster may never leave a joint configuration, so
+// that it rejects all later changes. Once the faults have ended, the reconfigurer therefore probes
+// the cluster by asking it to add or remove one server until a change succeeds.
 //
-// A change may also take long for good reasons. A new server first catches up (Ongaro's
-// dissertation, §4.2.1). That takes a while if the log is long, the leader sends two entries per
-// round trip, and the members keep adding more. So the probe waits while a new server makes
-// progress.
+// A change can also be legitimately slow, because a new server must first catch up (Ongaro's
+// dissertation, §4.2.1). This takes a while if the log is long, the leader sends only two entries
+// per round trip, and the log keeps growing. The probe therefore keeps waiting as long as a new
+// server is making progress.
 
-// membershipProbe is the state of the probe. The zero value doesn't probe.
+// membershipProbe tracks the check that the membership can still change after the faults. The zero
+// value disables the probe.
 type membershipProbe struct {
-	from       time.Duration    // when it begins
-	members    func() []node.ID // as the leader reports them; none if there is no leader, or they are changing
-	candidates []node.ID        // healthy machines, which may become members
-	applied    func() []uint64  // the last log entry that each machine has applied
-	before     []uint64         // the same, at the last look
-	learnt     time.Duration    // when a new server was last seen to make progress
+	from       time.Duration    // time at which probing starts
+	members    func() []node.ID // members according to the leader; empty without a leader or during a change
+	candidates []node.ID        // healthy machines that may be added as members
+	applied    func() []uint64  // returns each machine's last applied index
+	before     []uint64         // result of applied at the previous poll
+	learnt     time.Duration    // when a new server was last seen making progress
 	begun      bool
-	last       string // the last answer, in words
-	done       bool   // a change succeeded
+	last       string // description of the last rejection
+	done       bool   // whether a change has succeeded
 }
 
-// probing reports whether the probe has begun and no change has succeeded since.
+// probing reports whether the probe has started and is still waiting for a change to succeed.
 func (r *reconfigurer) probing() bool {
 	return r.probe.from > 0 && !r.probe.done && r.now() >= r.probe.from
 }
 
-// sendProbe repeats the request, or makes a new one if the last was answered. A new request
-// starts from the current members. Older requests may include a machine that has been lost
-// since, and could then never succeed.
+// sendProbe retries the pending request, or creates a new request if the previous one received a
+// response. A new request is based on the current membership, because an older request may include
+// a machine that has since been lost, and could then never succeed.
 func (r *reconfigurer) sendProbe() {
 	if !r.probe.begun {
 		r.probe.begun = true
@@ -50,7 +51,7 @@ func (r *reconfigurer) sendProbe() {
 	}
 	r.probe.watch(r.now())
 	if r.requests == 0 {
-		r.members = r.probe.members() // answers may have been lost
+		r.members = r.probe.members() // refresh the membership, since responses may have been lost
 		if len(r.members) == 0 {
 			r.env.SetTimer(0, requestInterval/4)
 			return
@@ -60,8 +61,9 @@ func (r *reconfigurer) sendProbe() {
 	r.send()
 }
 
-// watch notices when a server that is no member yet makes progress. It must still be behind
-// the point that the first server had reached at the last look.
+// watch records the time if a server that is not yet a member has made progress since the previous
+// poll. Progress counts only while that server is still behind the highest index seen at the
+// previous poll.
 func (p *membershipProbe) watch(now time.Duration) {
 	members, before := p.members(), p.before
 	p.before = p.applied()
@@ -76,8 +78,8 @@ func (p *membershipProbe) watch(now time.Duration) {
 	}
 }
 
-// step returns the members with one healthy machine more, or one machine less. Lost machines
-// leave first. If neither is possible, it returns the current members.
+// step returns the current membership with one healthy machine added or one machine removed,
+// removing lost machines first. If neither is possible, it returns the membership unchanged.
 func (r *reconfigurer) step() []node.ID {
 	var steps [][]node.ID
 	for i, id := range r.members {
@@ -101,7 +103,7 @@ func (r *reconfigurer) step() []node.ID {
 	return steps[r.env.Rand().IntN(len(steps))]
 }
 
-// probeCompleted takes the answer to a probe.
+// probeCompleted handles the response to a probe request.
 func (r *reconfigurer) probeCompleted(reply rsm.AdminReply) {
 	switch reply.Status {
 	case rsm.OK:
@@ -114,15 +116,16 @@ func (r *reconfigurer) probeCompleted(reply rsm.AdminReply) {
 	}
 }
 
-// recoveryWindow returns when the faults are over, and by when a membership change must have
-// succeeded: when service is due, plus the time for two clients that wait one after the other.
+// recoveryWindow returns the time at which the faults end, and the deadline for a membership change
+// to succeed. That deadline is the liveness deadline plus two client timeouts. The judged result
+// reports whether the run enforces the deadline.
 func (p *plan) recoveryWindow(faults sim.Schedule) (from, until time.Duration, judged bool) {
 	due, judged := p.limits().AfterFaults(faults)
 	from = max(due, p.Due) - p.Settle
 	return from, from + p.Settle + 2*p.timeout(), judged && !p.SafetyOnly && p.checksServers
 }
 
-// membershipStuck describes why a membership change is overdue, or is empty.
+// membershipStuck describes an overdue membership change, or returns "" if no change is overdue.
 func (s *simulation) membershipStuck() string {
 	p := &s.probe
 	_, until, judged := s.plan.recoveryWindow(s.faults)
@@ -130,11 +133,11 @@ func (s *simulation) membershipStuck() string {
 		return ""
 	}
 	if now := s.world.Now(); now >= until+catchUpLimit && now < p.learnt+time.Second {
-		return "" // a new server is still catching up, long after the clients have stopped
+		return "" // a new server is still catching up, long after the clients stopped
 	}
 	for _, id := range schedules.Servers(s.plan.Servers + s.plan.Spares) {
 		if _, lost := schedules.LostMachines(s.faults)[id]; !lost && !s.world.Healed(id) {
-			return "" // a broken machine may be a member
+			return "" // a machine that is still faulty may be a member
 		}
 	}
 	return fmt.Sprintf("Administrator: membership changes were requested from %v on, and none had succeeded by %v; the last answer was %q",

@@ -15,21 +15,27 @@ import (
 	"quorumlab/sim"
 )
 
-// Clients follow the leader, so they may never ask a server that is cut off and answers from its old state, or one that is
-// expected to be silent. A further client has to do that. It gets a run of its own, so that it changes no measure. It shares
-// the faults of C1, or it could reach servers that none of the user's clients can.
+// Clients follow the leader, so they may never contact an isolated server that would respond with
+// stale data, or a server that is expected not to respond. An additional probe client therefore
+// sends requests to every server. It runs in a separate simulation, so that it does not affect any
+// metric. It is subject to the same faults as C1, because it could otherwise reach servers that
+// none of the user's clients can reach.
 
 const (
-	// probeRounds is how often it asks each server during a span.
+	// probeRounds is the number of times that the probe client contacts each server during a span.
 	probeRounds = 16
-	// maxFaultRounds limits those of all faults together, as long as each fault gets one.
+	// maxFaultRounds limits the total number of rounds across all faults, although each fault has
+	// at least one round.
 	maxFaultRounds = 8 * probeRounds
-	// These are the lowest Numbers of its operations. Like those of a survey, they ask one server after the other.
+	// firstReadProbe and firstWriteProbe are the lowest operation numbers of the probe client. As
+	// in a survey, consecutive numbers are sent to consecutive servers.
 	firstReadProbe  = draws.FirstSurvey + 1<<27
 	firstWriteProbe = draws.FirstSurvey + 1<<28
 )
 
-// simulateProbes returns the result with what that run has shown, or that run if it fails.
+// simulateProbes repeats a passing run with a probe client. If the repeated run does not pass,
+// simulateProbes returns its result. Otherwise, it updates the expectations in r with the probes'
+// findings, and returns r.
 func (r *Result) simulateProbes() *Result {
 	if r.Verdict != linearizability.VerdictOK || !r.plan.mayAddClients {
 		return r
@@ -70,7 +76,8 @@ func (r *Result) simulateProbes() *Result {
 	return r
 }
 
-// withProbes returns the plan of that run. It is nil if none is needed, or if only a driver knows the requests.
+// withProbes returns a variant of the plan with a probe client. It returns nil if no probes are
+// needed, or if the workload has a custom driver whose requests we cannot generate.
 func (p *plan) withProbes() *plan {
 	times, faultTimes := p.probeTimes(), p.faultTimes()
 	var probing *plan
@@ -89,7 +96,7 @@ func (p *plan) withProbes() *plan {
 	return probing
 }
 
-// probeTimes returns when the expectations need each server to be asked.
+// probeTimes returns the times at which every server must be probed to check the expectations.
 func (p *plan) probeTimes() []time.Duration { return timesIn(p.silentSpans(), probeRounds) }
 
 func (p *plan) silentSpans() (spans []sim.Span) {
@@ -101,15 +108,16 @@ func (p *plan) silentSpans() (spans []sim.Span) {
 	return spans
 }
 
-// faultTimes returns when the faults need each server to be asked.
+// faultTimes returns the times at which every server must be probed during the listed faults.
 func (p *plan) faultTimes() []time.Duration {
 	spans := p.faultSpans()
 	rounds := min(probeRounds, maxFaultRounds/max(1, len(spans)))
 	return timesIn(spans, max(1, rounds))
 }
 
-// faultSpans returns the different spans of the probed faults, while clients call. One without an end counts until the
-// cluster has had time to recover from the last change.
+// faultSpans returns the distinct time spans of the probed faults, clipped to the period in which
+// clients are active. A permanent fault is treated as ending one settling period after the last
+// change.
 func (p *plan) faultSpans() (spans []sim.Span) {
 	settled := schedules.LastChange(p.probedFaults) + p.Settle
 	known := make(map[sim.Span]bool)
@@ -126,7 +134,8 @@ func (p *plan) faultSpans() (spans []sim.Span) {
 	return spans
 }
 
-// timesIn spreads some moments evenly over each span.
+// timesIn returns the given number of evenly spaced times within each span, sorted and without
+// duplicates.
 func timesIn(spans []sim.Span, rounds int) (times []time.Duration) {
 	for _, span := range spans {
 		start, end := span.Window()
@@ -138,7 +147,8 @@ func timesIn(spans []sim.Span, rounds int) (times []time.Duration) {
 	return slices.Compact(times)
 }
 
-// endOfProbes returns when the further run has shown what it can: once the last requests have had time for an answer.
+// endOfProbes returns the time at which the probe run can stop, which is when the last probes have
+// had time to complete.
 func (p *plan) endOfProbes() (last time.Duration) {
 	for _, span := range slices.Concat(p.silentSpans(), p.faultSpans()) {
 		last = max(last, time.Duration(span.End))
@@ -146,8 +156,9 @@ func (p *plan) endOfProbes() (last time.Duration) {
 	return last + p.electionTime()
 }
 
-// probeLoad returns a client that sends a read and a write to each server at the moments of expectations and of faults. A
-// model that needs a search gets only reads during faults. Writes that wait together would make that search too long.
+// probeLoad returns the load of a client that sends a read and a write to every server at each of
+// the given times. If checking the workload's model requires a search, the client sends only reads
+// at faultTimes, because many concurrent writes would make the search too slow.
 func (p *plan) probeLoad(times, faultTimes []time.Duration) (load Load) {
 	all := slices.Concat(times, faultTimes)
 	slices.Sort(all)
@@ -166,7 +177,8 @@ func (p *plan) probeLoad(times, faultTimes []time.Duration) (load Load) {
 
 func isProbeLoad(l Load) bool { return len(l.Calls) > 0 && l.Calls[0].Number >= firstReadProbe }
 
-// describeProbes explains a client that the user has not asked for, if the run has one.
+// describeProbes returns a sentence for the failure report that explains the probe client, or "" if
+// the run has no probe client.
 func (p *plan) describeProbes() string {
 	if p.queueProbes == nil && !slices.ContainsFunc(p.Clients, isProbeLoad) {
 		return ""
@@ -174,8 +186,8 @@ func (p *plan) describeProbes() string {
 	return "The test has added the last client, which asks each server. The faults of C1 hit it too."
 }
 
-// queueProber does the same for a queue, whose checkers must know of every change. So it asks a harmless question, once
-// as a read and once through the log.
+// queueProber is the probe client for a queue. The queue checkers must see every state change, so
+// it sends only a query with no side effects, once as a read-only request and once through the log.
 type queueProber struct {
 	workload.Idle
 	env      node.Env

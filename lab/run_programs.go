@@ -8,26 +8,29 @@ import (
 	"quorumlab/sim"
 )
 
-// Programs are the programs of a run that live outside the simulator, see package programs. The
-// world's driver connects them with it.
+// Programs represents the external programs in a run, which execute outside the simulator and are
+// connected to it by the world's driver. See package programs.
 type Programs interface {
-	// Server makes the handler that connects a server's program. Client does the same for a
-	// client machine, whose handler sends its requests to itself.
+	// Server returns the handler that connects a server's program to the simulator. Client does the
+	// same for a client machine, whose inner handler sends its requests to its own machine.
 	Server(env node.Env) node.Handler
 	Client(env node.Env, inner node.Factory) node.Handler
-	// Down describes a machine that is down.
+	// Down returns a description of a machine that is down.
 	Down(id node.ID) string
-	// Close ends the programs. The world may still be examined.
+	// Close terminates the programs. The world can still be inspected afterwards.
 	Close()
 }
 
-// Switches says how the goroutines of programs are interrupted at locks, channel operations, atomics and go
-// statements. With the zero value, each goroutine runs until it waits.
+// Switches specifies how the goroutines of external programs are preempted at locks, channel
+// operations, atomic operations and go statements. With the zero value, each goroutine runs until
+// it blocks.
 type Switches struct {
-	// By is "random", or "pct" for the priorities of Burckhardt et al., "A Randomized Scheduler with
-	// Probabilistic Guarantees of Finding Bugs" (ASPLOS 2010).
+	// By selects the scheduling policy: "random", or "pct" for the priority-based scheduler of
+	// Burckhardt et al., "A Randomized Scheduler with Probabilistic Guarantees of Finding Bugs"
+	// (ASPLOS 2010).
 	By string `json:"by"`
-	// Every is the average number of such operations between two random switches, or two changes of priority.
+	// Every is the mean number of preemption points between random switches or, for "pct", between
+	// priority changes. It must be at least 2.
 	Every int `json:"every"`
 }
 
@@ -44,7 +47,8 @@ func (s Switches) validate() error {
 	return nil
 }
 
-// checkAffected returns an error for a fault that only programs notice, or only other implementations.
+// checkAffected returns an error if a fault cannot affect this kind of protocol, because it applies
+// only to external programs or only to simulated servers.
 func (p Protocol) checkAffected(faults sim.Schedule, hasHandlers bool) error {
 	for i, f := range faults {
 		switch t := sim.TraitsOf(f); {
@@ -57,12 +61,13 @@ func (p Protocol) checkAffected(faults sim.Schedule, hasHandlers bool) error {
 	return nil
 }
 
-// performs reports whether the programs of the protocol know an action.
+// performs reports whether the protocol's programs support the named action.
 func (p Protocol) performs(action string) bool {
 	return action == "restart" || action == "upgrade" || p.Performs != nil && p.Performs(action)
 }
 
-// withPrograms returns the factory of a client machine.
+// withPrograms wraps a client factory to connect the client to the run's external programs, if
+// there are any.
 func (s *simulation) withPrograms(client node.Factory) node.Factory {
 	if s.programs == nil {
 		return client
@@ -70,19 +75,20 @@ func (s *simulation) withPrograms(client node.Factory) node.Factory {
 	return func(env node.Env) node.Handler { return s.programs.Client(env, client) }
 }
 
-// finalChecker is implemented by Programs that have a check of their own at the end.
+// finalChecker is implemented by Programs that perform their own check at the end of a run.
 type finalChecker interface{ Checking() bool }
 
-// programsCheck starts the final check of the programs, if they have one, and reports whether it goes on.
+// programsCheck starts the programs' final check, if they have one, and reports whether it is still
+// running.
 func (s *simulation) programsCheck() bool {
 	p, ok := s.programs.(finalChecker)
 	return ok && p.Checking()
 }
 
-// logKeeper is implemented by Programs that keep what they print.
+// logKeeper is implemented by Programs that capture their output.
 type logKeeper interface{ Logs() map[string][]byte }
 
-// programsLogs returns what the programs have printed, if they keep that.
+// programsLogs returns the programs' captured output, or nil if they do not capture it.
 func (s *simulation) programsLogs() map[string][]byte {
 	if p, ok := s.programs.(logKeeper); ok {
 		return p.Logs()
@@ -90,7 +96,7 @@ func (s *simulation) programsLogs() map[string][]byte {
 	return nil
 }
 
-// close ends the programs and the handlers of the run.
+// close stops the run's consumer handlers and external programs.
 func (s *simulation) close() {
 	if h := handlersOf(s.pluggedIn()); h != nil {
 		h.StopHandlers()
@@ -100,7 +106,8 @@ func (s *simulation) close() {
 	}
 }
 
-// startPrograms starts the programs of the run, if the protocol has any.
+// startPrograms starts the protocol's external programs, if it has any, and returns a copy of the
+// protocol whose servers connect to them.
 func (s *simulation) startPrograms(protocol Protocol) Protocol {
 	if protocol.Programs == nil {
 		return protocol

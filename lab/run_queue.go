@@ -8,16 +8,19 @@ import (
 	"quorumlab/sim"
 )
 
-// pacedDriver has consumers that hurry at the end of a run, to empty their queues.
+// pacedDriver is implemented by drivers whose consumers speed up at the end of a run to drain their
+// queues.
 type pacedDriver interface {
-	// KeepPace delays that for at least a time after the producers have stopped, and returns the new moment.
+	// KeepPace postpones the speed-up until at least d after the producers stop, and returns the
+	// time at which it will start.
 	KeepPace(d time.Duration) (until time.Duration)
 }
 
-// crashWatcher is a driver that needs to know when its consumers are down.
+// crashWatcher is implemented by drivers that need to know when their consumers are down.
 type crashWatcher interface{ WatchCrashes(*sim.World) }
 
-// prepareConsumers is called before the clients boot.
+// prepareConsumers starts the consumer handlers and configures how the consumers drain their
+// queues. It must be called before the clients boot.
 func (s *simulation) prepareConsumers() {
 	p := s.plan
 	if h := handlersOf(s.pluggedIn()); h != nil {
@@ -33,10 +36,12 @@ func (s *simulation) prepareConsumers() {
 	s.overtime = paced.KeepPace(p.Duration) - p.Duration + p.extraDrain
 }
 
-// movementWatcher is a driver that needs to know which messages a queue gives up.
+// movementWatcher is implemented by drivers that need to know when a message enters a queue, or
+// leaves it without being acknowledged.
 type movementWatcher interface{ Moved(mq.Movement) }
 
-// withMovements returns state machines that tell a queue's driver which messages they give up.
+// withMovements wraps a state machine constructor so that each replica reports its mq.Movement
+// events to the driver, if the driver is a movementWatcher.
 func (s *simulation) withMovements(machine func() rsm.StateMachine) func() rsm.StateMachine {
 	driver, ok := s.pluggedIn().(movementWatcher)
 	if !ok || machine == nil {
@@ -51,6 +56,6 @@ func (s *simulation) withMovements(machine func() rsm.StateMachine) func() rsm.S
 	}
 }
 
-// busyHandlers says why a run has no verdict.
+// busyHandlers explains that a run has no verdict because its consumer handlers had not finished.
 const busyHandlers = "The handlers were still busy at the end, so it is unknown whether something was lost. " +
 	"Lower the Rate or the Duration, add consumers, or let the handler acknowledge each message within its lease."

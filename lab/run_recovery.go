@@ -7,17 +7,20 @@ import (
 	"quorumlab/linearizability"
 )
 
-// A run whose clients stop soon after the last fault can't show that the service recovers. It is then
-// repeated with clients that go on for longer. Both runs have the same events up to Duration. The result
-// is that of the first, so no measure has the further operations, unless the longer run fails.
+// If the clients stop soon after the last fault, a run cannot show that the service recovers, so we
+// repeat it with clients that keep going for longer. The two runs are identical up to Duration.
+// Unless the longer run fails, we report the result of the original run, so that the extra
+// operations do not affect any metric.
 
-// simulateRecovery returns the result with the evidence of the longer run, or that run if it fails.
+// simulateRecovery performs a longer run if r is too short to show recovery. If the longer run
+// fails, simulateRecovery returns its result. Otherwise, it attaches the longer run's evidence to r
+// and returns r.
 func (r *Result) simulateRecovery() *Result {
 	if !r.needsRecovery() || r.plan.judgesOwnRecovery() {
 		return r
 	}
 	planned := r.plan.withTimeToRecover()
-	if r.Messages != nil && !planned.requiresPorcupine { // it has just seen most of the same windows
+	if r.Messages != nil && !planned.requiresPorcupine { // Porcupine has just checked most of this history
 		planned.checker = linearizability.CheckerFast
 	}
 	longer := planned.simulateLonger()
@@ -33,9 +36,10 @@ func (r *Result) simulateRecovery() *Result {
 	return r
 }
 
-// simulateRelief returns a longer run without the endless faults if the service stands still in it, and otherwise the
-// result. Under some such faults, such as a partition in one direction, even a correct protocol may not serve. But it
-// must serve again without them.
+// simulateRelief checks that the service recovers once permanent faults are removed. Some permanent
+// faults, such as a one-way partition, can make even a correct protocol unavailable, but the
+// protocol must recover when they end. It returns the result of the longer run if that run violates
+// liveness, and r otherwise.
 func (r *Result) simulateRelief() *Result {
 	longest := cmp.Or(r.recovery, r)
 	if !longest.needsRelief() {
@@ -52,7 +56,8 @@ func (r *Result) simulateRelief() *Result {
 	return relieved
 }
 
-// needsRelief reports whether a run has passed only because an endless fault may explain its outage.
+// needsRelief reports whether the run passed only because a permanent fault might explain its
+// outage.
 func (r *Result) needsRelief() bool {
 	p := &r.plan
 	if !p.mayLengthen || p.SafetyOnly || r.Verdict != linearizability.VerdictOK {
@@ -61,28 +66,31 @@ func (r *Result) needsRelief() bool {
 	return liveness.CanRelieve(p.schedule) && r.forLiveness().StopsWithExcuse()
 }
 
-// simulateLonger makes the run of a variant. The user has not described it, so it has no expectations.
+// simulateLonger performs and checks a longer variant of a run. It skips the expectations, which
+// apply only to the run that the user described.
 func (p *plan) simulateLonger() *Result {
 	s := p.setUp()
 	failure := s.run()
 	return s.simulatePostRunChecks(s.judge(failure))
 }
 
-// needsRecovery reports whether a run has passed without enough calls after service was due.
+// needsRecovery reports whether the run passed with too few operations after the liveness deadline
+// to show that the service recovered.
 func (r *Result) needsRecovery() bool {
 	p := &r.plan
 	if !p.checksRecovery || r.Verdict != linearizability.VerdictOK || r.endedCalm || !p.hasClients() {
 		return false
 	}
 	from, _ := p.recoveryFrom()
-	if p.Workload.Driver != nil { // its clients go on until their work is done
+	if p.Workload.Driver != nil { // a custom driver's clients continue past Duration until they finish
 		return p.Duration < from
 	}
 	late := len(r.Operations) - liveness.SignificantCalls
 	return late < 0 || r.Operations[late].Called < from || p.Duration < from+stillServing
 }
 
-// recoveryJudge is implemented by Invariants that need no longer run, like those of the exercises.
+// recoveryJudge is implemented by Invariants that check recovery themselves and so need no longer
+// run, such as the checkers for the exercises.
 type recoveryJudge interface{ JudgesRecovery() }
 
 func (p *plan) judgesOwnRecovery() bool {

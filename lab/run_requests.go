@@ -10,12 +10,14 @@ import (
 	"quorumlab/sim"
 )
 
-// simulateRequestsAlone finds the listed requests that other faults have prevented. They succeed in a run without those.
+// simulateRequestsAlone identifies the scheduled leadership transfers and membership changes that
+// failed only because of other faults, by retrying each failed request in a run without those
+// faults.
 func (r *Result) simulateRequestsAlone() {
 	if r.Verdict != linearizability.VerdictOK || len(r.plan.dueFaults) == 0 && !r.plan.fixedAreDue {
 		return
 	}
-	r = cmp.Or(r.recovery, r) // the evidence comes from that run
+	r = cmp.Or(r.recovery, r) // the evidence comes from the recovery run, if there is one
 	for _, h := range r.hits {
 		if !isRequest(h.Fault) || len(h.Machines) == 0 {
 			continue
@@ -26,20 +28,21 @@ func (r *Result) simulateRequestsAlone() {
 	}
 }
 
-// simulateAlone reports whether a request takes place without the other faults.
+// simulateAlone reports whether the request h succeeds in a run whose only other faults are the
+// earlier membership changes.
 func (r *Result) simulateAlone(h sim.Hit) (succeeds bool) {
 	start, _ := h.Fault.Window()
 	earlier := r.changesBefore(start)
 	inTime := slices.DeleteFunc(slices.Clone(r.Faults), schedules.BeginsAfter(start+requestTime))
 	if len(inTime) <= len(earlier)+1 {
-		return false // there are none
+		return false // no other fault could have interfered
 	}
 	try := func(successor node.ID) (whyNot string) {
 		request := schedules.WithField(h.Fault, "Target", sim.Machine(successor))
 		alone := r.plan.variant(append(slices.Clip(earlier), request), r.plan.Duration).withoutChecks()
 		alone.giveUpAt = start + requestTime + alone.electionTime()
 		s := alone.setUp()
-		_ = s.run() // only the answer to the request matters
+		_ = s.run() // only the response to the request matters
 		control := s.result()
 		if len(control.hits) <= len(earlier) {
 			return noChange
@@ -48,7 +51,7 @@ func (r *Result) simulateAlone(h sim.Hit) (succeeds bool) {
 	}
 	whyNot := try(h.Machines[0])
 	others := slices.DeleteFunc(r.membersBefore(start), func(id node.ID) bool { return id == h.Machines[0] })
-	if whyNot == alreadyLeader && len(others) > 0 { // only in that run
+	if whyNot == alreadyLeader && len(others) > 0 { // without the other faults, a different server became the leader
 		whyNot = try(others[0])
 	}
 	return whyNot == ""

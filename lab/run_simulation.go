@@ -16,45 +16,46 @@ import (
 	"quorumlab/sim"
 )
 
-// simulation is one run: a cluster, its clients, its faults, and what watches them.
+// simulation contains the state of one run: the cluster, its clients, its faults, and the checkers
+// that observe them.
 type simulation struct {
 	plan        *plan
 	world       *sim.World
-	planned     sim.Schedule // the faults without a branch
-	faults      sim.Schedule // those that happen
+	planned     sim.Schedule // the scheduled faults, ignoring any branch
+	faults      sim.Schedule // the faults that actually occur, after applying any branch
 	branched    bool
-	draws       uint64 // seed of what clients do; a branch changes it
+	draws       uint64 // seed for the clients' operations; a branch changes it
 	driver      driver
 	recorder    *recorder
 	leaders     leaderLog
 	victims     victimLog
-	invariants  Invariants          // nil if there are none
-	revealed    *revealed.Checker   // nil where servers may forget
+	invariants  Invariants          // nil if no invariants are checked
+	revealed    *revealed.Checker   // nil if the run is unchecked
 	starvation  *starvation.Checker // nil if progress is not checked
 	seen        *expect.Recorder    // nil unless an expectation needs it
-	headStart   *headStart          // nil unless the first leader is chosen
+	headStart   *headStart          // nil unless the first leader is specified
 	probe       membershipProbe
 	midway      progress
-	fresh       string // the state of a machine that has applied nothing, if it is known
+	fresh       string // snapshot of a state machine that has applied nothing, if known
 	calls       callLimit
 	clientCalls int
-	eventLimit  uint64 // if the scenario is limited
-	guard       *guard // or nil
+	eventLimit  uint64 // maximum number of events, if the run has resource limits
+	guard       *guard // may be nil
 	programs    Programs
 	requests    requestLog
-	readsAtEnd  bool         // the run goes on with the final reads
-	reader      *finalReader // nil until the clients are done
-	endedCalm   bool         // see untilCalm
+	readsAtEnd  bool         // whether the run continues with the final reads
+	reader      *finalReader // nil until the clients have finished
+	endedCalm   bool         // whether the run ended early; see untilCalm
 
-	leg      time.Duration // when to ask whether the run is over
-	overtime time.Duration // that consumers may need beyond the length of the plan
-	closing  time.Duration // when it ends at the latest, once the clients are done
+	leg      time.Duration // next time at which to check whether the run has finished
+	overtime time.Duration // extra time that consumers may need beyond the plan's length
+	closing  time.Duration // latest end of the run; set when the clients finish
 }
 
-// restartAfter is the downtime of a server whose process ended itself.
+// restartAfter is how long a server stays down after its process exits.
 const restartAfter = 500 * time.Millisecond
 
-// addServers boots the members and the spare servers.
+// addServers adds the initial members and the spare servers to the world.
 func (s *simulation) addServers() {
 	p := s.plan.protocol
 	if service, ok := s.pluggedIn().(workload.Service); ok {
@@ -72,7 +73,8 @@ func (s *simulation) addServers() {
 	}
 }
 
-// addClients boots the driver's clients, and those that move the leadership, change the members or probe a queue.
+// addClients adds the driver's clients to the world, followed by any clients that request
+// leadership transfers, change the membership or probe a queue.
 func (s *simulation) addClients() {
 	p := s.plan
 	servers, members := p.machines()
@@ -104,7 +106,8 @@ func (s *simulation) addClients() {
 	}
 }
 
-// watch is called after each call of a machine's handler. An error ends the run.
+// watch is called after every handler call on any machine. It enforces the run's limits and checks
+// the invariants, and returns an error to end the run.
 func (s *simulation) watch(id node.ID, h node.Handler) error {
 	if err := s.guard.called(); err != nil {
 		return err
@@ -149,7 +152,7 @@ func (s *simulation) foundViolation() bool {
 	return s.revealed != nil && s.revealed.Broken != nil || s.starvation != nil && s.starvation.Broken != nil || s.world.Panicked() != nil
 }
 
-// result describes a run that has ended. It has no verdict yet.
+// result collects the data of a finished run into a Result that has no verdict yet.
 func (s *simulation) result() *Result {
 	_, driverServers := s.pluggedIn().(workload.Service)
 	ran := *s.plan
@@ -186,7 +189,7 @@ func (s *simulation) result() *Result {
 	}
 }
 
-// states describes each server at the end of a run.
+// states returns a description of each server's state at the end of the run.
 func (s *simulation) states() []string {
 	if p := s.reporter(); p != nil {
 		return p.States()
@@ -205,7 +208,7 @@ func (s *simulation) states() []string {
 	return all
 }
 
-// unfinished returns the result of a run that was stopped without a verdict.
+// unfinished returns the result of a run that was stopped early, and therefore has no verdict.
 func (s *simulation) unfinished(why error) *Result {
 	if errors.Is(why, errGivenUp) {
 		return &Result{Protocol: s.plan.protocol, Stats: s.world.Stats(), Verdict: linearizability.VerdictUnknown, Err: why}
@@ -213,11 +216,11 @@ func (s *simulation) unfinished(why error) *Result {
 	s.recorder.close()
 	r := s.result()
 	r.Verdict = linearizability.VerdictUnknown
-	r.Err = errors.Unwrap(why) // without the machine that was running
+	r.Err = errors.Unwrap(why) // remove the wrapper that names the machine that happened to be running
 	return r
 }
 
-// recordNoticed records the first violation of the checks that let the run go on.
+// recordNoticed records the first violation found by the checks that do not stop the run.
 func (s *simulation) recordNoticed(r *Result) {
 	switch panicked := s.world.Panicked(); {
 	case r.Violation != "":

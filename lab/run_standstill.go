@@ -13,27 +13,31 @@ import (
 	"quorumlab/node"
 )
 
-// A run that misses a time limit under demanding values or a mild fault may be slow, or may stand still. To
-// tell these apart, it goes on without load, and with one client that never gives up. If that doesn't help,
-// our Raft and Paxos show whether a quorum could work under the same conditions.
+// A run that misses a liveness deadline under a demanding configuration or a mild fault may be
+// merely slow, or it may have stalled. To distinguish the two, we continue the run with no load
+// except for a single client that retries forever. If the service still does not recover, we run
+// the built-in Raft and Paxos as controls, to find out whether any quorum could make progress under
+// the same conditions.
 
 const (
 	minStallWait = time.Minute
-	maxStallWait = 50 * time.Minute // less than forever
-	// A protocol may take this many times as long as Raft and Paxos.
+	maxStallWait = 50 * time.Minute // must stay below schedules.Forever
+	// slowerThanControl is how many times longer than Raft and Paxos a protocol may take to
+	// recover.
 	slowerThanControl = 10
-	// waitEvents limits the cost of waiting.
+	// waitEvents limits the number of events simulated while waiting for recovery.
 	waitEvents = 5_000_000
 )
 
-// simulateStandstill turns a missed time limit into a violation if the service has stopped for good.
+// simulateStandstill turns a missed liveness deadline into a violation if the service has stalled
+// permanently.
 func (s *simulation) simulateStandstill(r *Result) {
 	if r.slow == nil || r.Violation != "" || r.Err != nil || !s.plan.checksStall {
 		return
 	}
 	r.detachOperations()
 	w := &waiter{sim: s}
-	if r.slow.until < r.Length || s.plan.Workload.Driver != nil { // a driver can check only once
+	if r.slow.until < r.Length || s.plan.Workload.Driver != nil { // a driver's Check method can be called only once
 		frozen := liveness.Frozen(s.plan.schedule, r.slow.until)
 		w = s.plan.variant(frozen, min(s.plan.Duration, r.slow.until)).simulateAndWait()
 	}
@@ -61,8 +65,9 @@ func (s *simulation) simulateStandstill(r *Result) {
 	r.fail(r.slow.class, strings.TrimSpace(fmt.Sprintf("%s. It was not just slow: without load, it still stood still %v later\n%s", headline, w.waited(), states)))
 }
 
-// simulateControls returns how long Raft and Paxos need to recover in this run, or false if one of them doesn't.
-// A service that they can't replicate is its own control: it is able to work if it has done so before.
+// simulateControls returns the time that Raft and Paxos need to recover under the same conditions,
+// or false if either fails to recover. A service that they cannot replicate acts as its own
+// control: we assume that it can recover if it responded earlier in the run.
 func (p *plan) simulateControls(r *Result) (longest time.Duration, possible bool) {
 	if _, isQueue := p.messaging(); p.Workload.Driver != nil && !isQueue {
 		return 0, p.isOwnControl && r.forLiveness().AnsweredBetween(0, r.Length)
@@ -83,23 +88,25 @@ func (p *plan) simulateControls(r *Result) (longest time.Duration, possible bool
 	return longest, true
 }
 
-// simulateWithoutDelays reports whether delays explain an outage. Our Raft and Paxos lengthen their timeouts,
-// but a correct protocol may have fixed ones.
+// simulateWithoutDelays reports whether the service recovers once network and disk delays are
+// removed. The built-in Raft and Paxos adapt their timeouts to long delays, but a correct protocol
+// may use fixed timeouts.
 func (p *plan) simulateWithoutDelays(limit time.Duration) bool {
 	w := p.simulateAndWait()
 	w.sim.world.EndDelays()
 	return w.recoversWithin(limit)
 }
 
-// waiter continues a simulation after its clients have stopped.
+// waiter continues a simulation after its clients have stopped, to see whether the service
+// recovers.
 type waiter struct {
 	sim         *simulation
-	from        time.Duration // zero until it begins
-	first       int           // the place in the history of its client's first operation
-	interrupted bool          // by a failure, or by waitEvents
+	from        time.Duration // start of the wait, or zero if it has not started
+	first       int           // index in the history of the waiting client's first operation
+	interrupted bool          // whether a failure or the waitEvents limit stopped the simulation
 }
 
-// simulateAndWait makes a run without checks, and returns its waiter.
+// simulateAndWait performs an unchecked run, and returns a waiter that can continue it.
 func (p *plan) simulateAndWait() *waiter {
 	s := p.withoutChecks().setUp()
 	return &waiter{sim: s, interrupted: s.run() != nil}
@@ -125,7 +132,8 @@ func (w *waiter) begin() {
 	}
 }
 
-// withPatientClients returns the plan with clients that leave the servers enough time, and ask any number of times.
+// withPatientClients returns a copy of the plan whose clients use generous timeouts and have no
+// retry limit.
 func (p plan) withPatientClients() *plan {
 	_, slow := p.responseTimes()
 	p.times = clientTimes{try: max(tryTimeout, 2*slow), pause: p.times.pause, patience: maxStallWait, adapts: true}
@@ -134,7 +142,8 @@ func (p plan) withPatientClients() *plan {
 
 func (w *waiter) waited() time.Duration { return (w.sim.world.Now() - w.from).Round(time.Second) }
 
-// recoversWithin waits until the service has recovered, or until it has waited for a time in all.
+// recoversWithin continues the simulation until the service recovers or the total wait reaches
+// limit. It reports whether the service recovered.
 func (w *waiter) recoversWithin(limit time.Duration) bool {
 	defer w.sim.guard.runs()()
 	if w.from == 0 {
@@ -149,13 +158,14 @@ func (w *waiter) recoversWithin(limit time.Duration) bool {
 	return false
 }
 
-// hasRecovered reports whether the clients are served, and no server is left behind.
+// hasRecovered reports whether clients are being served and every server has caught up.
 func (w *waiter) hasRecovered() bool {
 	return w.isServed() && !w.sim.catchingUp()
 }
 
-// isServed reports whether a driver's clients are done, or enough operations in a row were answered to
-// include both reads and writes.
+// isServed reports whether a custom driver's clients have finished or, for the default clients,
+// whether enough consecutive operations have completed that they almost certainly include both
+// reads and writes.
 func (w *waiter) isServed() bool {
 	if w.sim.pluggedIn() != nil {
 		return w.sim.driver.Done()
@@ -174,11 +184,12 @@ func (w *waiter) isServed() bool {
 	return false
 }
 
-// progresses reports whether clients that are not served yet have had an answer in the second half of the wait.
-// It ends the wait.
+// progresses reports whether the service is making slow progress: the clients are not yet fully
+// served, but operations completed during the second half of the wait. The waiter must not be
+// continued afterwards.
 func (w *waiter) progresses() bool {
 	if w.isServed() {
-		return false // a server is left behind
+		return false // the clients are served, so the problem is a lagging server
 	}
 	operations := w.sim.recorder.operations
 	if driver := w.sim.pluggedIn(); driver != nil {

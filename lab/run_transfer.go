@@ -8,13 +8,13 @@ import (
 	"quorumlab/rsm"
 )
 
-// transferClient is a client machine that asks now and then for a leadership transfer to a
-// random server. It asks all servers at once, because only the leader acts on it.
+// transferClient is a client machine that requests a leadership transfer to a random server at
+// random intervals. It broadcasts each request to all servers, since only the leader acts on it.
 type transferClient struct {
 	workload.Idle
 	env     node.Env
 	servers []node.ID
-	every   time.Duration // on average
+	every   time.Duration // mean interval between requests
 	until   time.Duration
 	now     func() time.Duration
 	log     *requestLog
