@@ -75,15 +75,15 @@ func (f *bugsFlags) run(c *cobra.Command, names []string) error {
 	if _, err := lookup.Scenario("swarm", f.Set); err != nil {
 		return err
 	}
-	chosen, unread := f.chosen(names)
+	chosen, readErr := f.chosen(names)
 	if len(chosen) == 0 {
-		return unread
+		return readErr
 	}
 	for _, bug := range chosen {
-		unread = errors.Join(unread, errors.Join(bug.Complaints...))
+		readErr = errors.Join(readErr, errors.Join(bug.Complaints...))
 	}
 	if f.list {
-		return errors.Join(f.printList(c.OutOrStdout(), chosen), unread)
+		return errors.Join(f.printList(c.OutOrStdout(), chosen), readErr)
 	}
 	if f.Out != "" {
 		if err := cli.MakeFolder(f.Out); err != nil {
@@ -114,15 +114,15 @@ func (f *bugsFlags) run(c *cobra.Command, names []string) error {
 		err = f.printReport(c.OutOrStdout(), report)
 	}
 	if interrupted != nil {
-		return errors.Join(err, unread, interrupted)
+		return errors.Join(err, readErr, interrupted)
 	}
 	verdict, notPlanted := report.Verdict()
-	return errors.Join(err, unread, cmp.Or(notPlanted, exitWith(verdict)))
+	return errors.Join(err, readErr, cmp.Or(notPlanted, exitWith(verdict)))
 }
 
 // chosen returns the bugs with these names, or all. The error names patches that could not be
 // read.
-func (f *bugsFlags) chosen(names []string) (bugs []planted.Bug, unread error) {
+func (f *bugsFlags) chosen(names []string) (bugs []planted.Bug, readErr error) {
 	if len(names) == 0 {
 		return bugsIn(f.dir)
 	}

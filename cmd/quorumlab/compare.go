@@ -158,17 +158,17 @@ func parseCompared(chosenNames []string) (chosen []lab.Scenario, aspects []compa
 }
 
 func (f *compareFlags) run(c *cobra.Command, chosen []lab.Scenario, aspects []comparison.Aspect) error {
-	side := compareResults{Comparison: &report.Comparison{Seed: uint64(f.seed)}, Report: &comparison.Report{Seed: uint64(f.seed)}}
+	results := compareResults{Comparison: &report.Comparison{Seed: uint64(f.seed)}, Report: &comparison.Report{Seed: uint64(f.seed)}}
 	var err error
-	pictures := f.out
+	figureDir := f.out
 	if len(chosen) > 0 && c.Flags().NArg() == 0 { // those of all scenarios would bury the page
-		pictures = filepath.Join(f.out, "scenarios")
-		if err := cli.MakeFolder(pictures); err != nil {
+		figureDir = filepath.Join(f.out, "scenarios")
+		if err := cli.MakeFolder(figureDir); err != nil {
 			return err
 		}
 	}
 	if len(chosen) > 0 {
-		if side.Comparison, err = report.Compare(chosen, uint64(f.seed), f.workers, pictures, showProgress(c.ErrOrStderr(), "scenarios")); err != nil {
+		if results.Comparison, err = report.Compare(chosen, uint64(f.seed), f.workers, figureDir, showProgress(c.ErrOrStderr(), "scenarios")); err != nil {
 			return err
 		}
 	}
@@ -176,7 +176,7 @@ func (f *compareFlags) run(c *cobra.Command, chosen []lab.Scenario, aspects []co
 		ctx, stop := untilStopped()
 		defer stop()
 		o := comparison.Options{Aspects: aspects, Plain: f.plain, Seed: uint64(f.seed), Workers: f.workers, Progress: showProgress(c.ErrOrStderr(), "measurements")}
-		if side.Report, err = comparison.Run(ctx, o); err != nil {
+		if results.Report, err = comparison.Run(ctx, o); err != nil {
 			return err
 		}
 	}
@@ -185,19 +185,19 @@ func (f *compareFlags) run(c *cobra.Command, chosen []lab.Scenario, aspects []co
 		parts = append(parts, "plain")
 	}
 	name := pageName("compare", parts, uint64(f.seed))
-	if err := writePage(f.out, append([]string{name}, pageNames...), side); err != nil {
+	if err := writePage(f.out, append([]string{name}, pageNames...), results); err != nil {
 		return err
 	}
 	if f.json {
-		err = json.NewEncoder(c.OutOrStdout()).Encode(side)
+		err = json.NewEncoder(c.OutOrStdout()).Encode(results)
 	} else {
-		err = side.print(c.OutOrStdout(), f.details)
+		err = results.print(c.OutOrStdout(), f.details)
 		fmt.Fprintf(c.OutOrStdout(), "Pictures and details: %s\n", filepath.Join(f.out, "index.html"))
-		if pictures != f.out {
-			fmt.Fprintf(c.OutOrStdout(), "That page has everything. For slides, each aspect has a figure beside it,\nand those of single runs are in %s.\n", pictures)
+		if figureDir != f.out {
+			fmt.Fprintf(c.OutOrStdout(), "That page has everything. For slides, each aspect has a figure beside it,\nand those of single runs are in %s.\n", figureDir)
 		}
 	}
-	return errors.Join(err, exitWith(side.Comparison.Verdict()))
+	return errors.Join(err, exitWith(results.Comparison.Verdict()))
 }
 
 // compareResults contains all results of compare.
@@ -207,49 +207,49 @@ type compareResults struct {
 }
 
 // MarshalJSON implements json.Marshaler. Fields are added over time and never renamed.
-func (s compareResults) MarshalJSON() ([]byte, error) {
+func (c compareResults) MarshalJSON() ([]byte, error) {
 	runs := []lab.Summary{}
-	for _, pair := range s.Comparison.Pairs {
+	for _, pair := range c.Comparison.Pairs {
 		for _, r := range pair.Results {
 			runs = append(runs, r.Summary())
 		}
 	}
-	aspects := s.Report.Tables
+	aspects := c.Report.Tables
 	if aspects == nil {
 		aspects = []*comparison.Table{}
 	}
-	return json.Marshal(map[string]any{"seed": s.Comparison.Seed, "runs": runs, "aspects": aspects, "summary": s.Report.Summary()})
+	return json.Marshal(map[string]any{"seed": c.Comparison.Seed, "runs": runs, "aspects": aspects, "summary": c.Report.Summary()})
 }
 
 // print prints the summary, or everything.
-func (s compareResults) print(w io.Writer, details bool) error {
+func (c compareResults) print(w io.Writer, details bool) error {
 	if details {
-		return errors.Join(s.Report.WriteSummary(w), s.printRuns(w), s.Report.WriteText(w), s.printFailures(w))
+		return errors.Join(c.Report.WriteSummary(w), c.printRuns(w), c.Report.WriteText(w), c.printFailures(w))
 	}
-	err := s.Report.WriteSummary(w)
-	if len(s.Comparison.Pairs) > 0 && len(s.Comparison.Pairs) <= fewRuns {
-		err = errors.Join(err, s.printRuns(w))
+	err := c.Report.WriteSummary(w)
+	if len(c.Comparison.Pairs) > 0 && len(c.Comparison.Pairs) <= maxListedScenarios {
+		err = errors.Join(err, c.printRuns(w))
 	}
-	return errors.Join(err, s.printFailures(w))
+	return errors.Join(err, c.printFailures(w))
 }
 
-// fewRuns is the number of scenarios whose results fit on a screen.
-const fewRuns = 6
+// maxListedScenarios is the number of scenarios whose results fit on a screen.
+const maxListedScenarios = 6
 
 // printRuns prints a table of the runs.
-func (s compareResults) printRuns(w io.Writer) error {
-	if len(s.Comparison.Pairs) == 0 {
+func (c compareResults) printRuns(w io.Writer) error {
+	if len(c.Comparison.Pairs) == 0 {
 		return nil
 	}
 	rows := table.New("SCENARIO", "PROTOCOL", "VERDICT", "OK", "P50", "P99", "GAP", "START", "LEADERS")
-	for _, pair := range s.Comparison.Pairs {
+	for _, pair := range c.Comparison.Pairs {
 		for _, r := range pair.Results {
 			s := r.Summary()
 			rows.Add(s.Scenario, s.Protocol, s.Verdict, s.Operations.OK, s.Percentile(50), s.Percentile(99),
 				s.Gap(), s.FirstLeader(), s.LeaderChanges)
 		}
 	}
-	if len(s.Report.Tables) > 0 {
+	if len(c.Report.Tables) > 0 {
 		fmt.Fprintln(w)
 	}
 	if err := rows.WriteText(w); err != nil {
@@ -264,9 +264,9 @@ chance or an option. A "-" means too few operations.
 }
 
 // printFailures prints how many runs were correct, and how to repeat the others.
-func (s compareResults) printFailures(w io.Writer) error {
+func (c compareResults) printFailures(w io.Writer) error {
 	failed := 0
-	for _, pair := range s.Comparison.Pairs {
+	for _, pair := range c.Comparison.Pairs {
 		for _, r := range pair.Results {
 			if r.Verdict != linearizability.VerdictOK {
 				failed++
@@ -274,7 +274,7 @@ func (s compareResults) printFailures(w io.Writer) error {
 			}
 		}
 	}
-	if len(s.Comparison.Pairs) > 0 && failed == 0 {
+	if len(c.Comparison.Pairs) > 0 && failed == 0 {
 		fmt.Fprintln(w, "Both protocols passed every scenario.")
 	}
 	return nil

@@ -60,7 +60,7 @@ func (f *compareFlags) runStudy(c *cobra.Command, arguments []string) error {
 	ctx, stop := untilStopped()
 	defer stop()
 	if f.results != "" {
-		return f.runPart(ctx, c)
+		return f.runShard(ctx, c)
 	}
 	table, err := study.Run(ctx, s, f.workers, showProgress(c.ErrOrStderr(), "runs"))
 	if err != nil {
@@ -69,8 +69,8 @@ func (f *compareFlags) runStudy(c *cobra.Command, arguments []string) error {
 	return f.reportStudy(c, table)
 }
 
-// runPart runs a shard of a study, and saves its results for merge.
-func (f *compareFlags) runPart(ctx context.Context, c *cobra.Command) error {
+// runShard runs a shard of a study, and saves its results for merge.
+func (f *compareFlags) runShard(ctx context.Context, c *cobra.Command) error {
 	which, err := parseShard(cmp.Or(f.shard, "1/1"))
 	if err != nil {
 		return err

@@ -23,14 +23,14 @@ func words(of func() []cobra.Completion) cobra.CompletionFunc {
 }
 
 // onlyOnce completes up to most arguments, and each word only once.
-func onlyOnce(most int, of func() []cobra.Completion) cobra.CompletionFunc {
-	return func(_ *cobra.Command, given []string, typed string) ([]cobra.Completion, cobra.ShellCompDirective) {
-		if len(given) >= most {
+func onlyOnce(maxArgs int, of func() []cobra.Completion) cobra.CompletionFunc {
+	return func(_ *cobra.Command, given []string, prefix string) ([]cobra.Completion, cobra.ShellCompDirective) {
+		if len(given) >= maxArgs {
 			return nil, cobra.ShellCompDirectiveNoFileComp
 		}
 		left := slices.DeleteFunc(of(), func(word cobra.Completion) bool {
 			name, _, _ := strings.Cut(word, "\t")
-			return slices.Contains(given, name) || !strings.HasPrefix(name, typed)
+			return slices.Contains(given, name) || !strings.HasPrefix(name, prefix)
 		})
 		return left, cobra.ShellCompDirectiveNoFileComp
 	}
@@ -110,8 +110,8 @@ func completeFlags(commands []*cobra.Command) {
 		"model":       words(check.Models),
 		"consistency": words(check.Consistencies),
 		"case":        caseWords,
-		"out":         folders,
-		"dir":         folders,
+		"out":         dirs,
+		"dir":         dirs,
 		"schedule":    cobra.FixedCompletions([]cobra.Completion{"json"}, cobra.ShellCompDirectiveFilterFileExt),
 		"set": func(*cobra.Command, []string, string) ([]cobra.Completion, cobra.ShellCompDirective) {
 			return swarmWords(), cobra.ShellCompDirectiveNoSpace | cobra.ShellCompDirectiveNoFileComp
@@ -127,16 +127,16 @@ func completeFlags(commands []*cobra.Command) {
 	}
 }
 
-func folders(*cobra.Command, []string, string) ([]cobra.Completion, cobra.ShellCompDirective) {
+func dirs(*cobra.Command, []string, string) ([]cobra.Completion, cobra.ShellCompDirective) {
 	return nil, cobra.ShellCompDirectiveFilterDirs
 }
 
 // files completes a single file with this extension.
-func files(endings ...string) cobra.CompletionFunc {
+func files(extensions ...string) cobra.CompletionFunc {
 	return func(_ *cobra.Command, given []string, _ string) ([]cobra.Completion, cobra.ShellCompDirective) {
 		if len(given) > 0 {
 			return nil, cobra.ShellCompDirectiveNoFileComp
 		}
-		return endings, cobra.ShellCompDirectiveFilterFileExt
+		return extensions, cobra.ShellCompDirectiveFilterFileExt
 	}
 }

@@ -78,7 +78,7 @@ func TestDocumentedServe(t *testing.T) {
 	// asDocumented removes a pattern from the output, and puts in the default ports and the page's folder.
 	asDocumented := func(p *serveProcess, unwanted string) string {
 		replacements := []string{dir, "data"}
-		for _, d := range doors {
+		for _, d := range listenerFlags {
 			replacements = append(replacements, p.address(d.Name), d.At("127.0.0.1").Address)
 		}
 		output := regexp.MustCompile(unwanted).ReplaceAllString(p.output(), "")

@@ -154,9 +154,9 @@ func validateBudget(flag string, runs int, cpuSeconds float64) error {
 
 // pageName is the name of a page that only the same command replaces.
 func pageName(command string, chosen []string, seed uint64) string {
-	const longest = 100 // name that lists what was chosen
+	const maxLength = 100 // name that lists what was chosen
 	name := strings.Join(append([]string{command}, chosen...), "-")
-	if len(name) > longest {
+	if len(name) > maxLength {
 		name = fmt.Sprintf("%s-%d-parts-%x", command, len(chosen), crc32.ChecksumIEEE([]byte(name)))
 	}
 	return fmt.Sprintf("%s-%d-report.html", name, seed)

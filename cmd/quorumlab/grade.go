@@ -45,7 +45,7 @@ Exit codes: 0 graded, 2 bad input, 3 interrupted.`,
 			}
 			return nil
 		},
-		ValidArgsFunction: folders,
+		ValidArgsFunction: dirs,
 		RunE:              func(c *cobra.Command, arguments []string) error { return runGrade(c, arguments[0], f) },
 	}
 	c.Flags().StringVar(&f.Out, "out", f.Out, "write the table to `FILE`, and pages to a folder beside it")

@@ -174,11 +174,11 @@ func printLists(w io.Writer, chosen []listKind, asJSON bool) error {
 func listJSON(w io.Writer, chosen []listKind) error {
 	all := make(map[string][]listEntry)
 	for _, k := range chosen {
-		things, err := k.all()
+		entries, err := k.all()
 		if err != nil {
 			return err
 		}
-		all[k.name] = things
+		all[k.name] = entries
 	}
 	return json.NewEncoder(w).Encode(all)
 }
@@ -188,7 +188,7 @@ func listJSON(w io.Writer, chosen []listKind) error {
 func listText(w io.Writer, chosen []listKind) error {
 	columns := terminalColumns(w)
 	for i, k := range chosen {
-		things, err := k.all()
+		entries, err := k.all()
 		if err != nil {
 			return err
 		}
@@ -196,17 +196,17 @@ func listText(w io.Writer, chosen []listKind) error {
 			fmt.Fprintln(w)
 		}
 		rows := table.New(k.heading...)
-		longest := 0
-		for _, t := range things {
-			longest = max(longest, len(t.Name))
+		nameWidth := 0
+		for _, t := range entries {
+			nameWidth = max(nameWidth, len(t.Name))
 		}
-		for _, t := range things {
+		for _, t := range entries {
 			title := t.Title
 			if len(chosen) == 1 && t.Source != "" {
 				title += ". " + k.source + ": " + t.Source
 			}
 			name := t.Name
-			for _, line := range fitTerminal(title, columns-longest-2) {
+			for _, line := range fitTerminal(title, columns-nameWidth-2) {
 				rows.Add(name, line)
 				name = ""
 			}

@@ -128,7 +128,7 @@ NO_COLOR=1 turns off colours.`,
 	root.AddCommand(newList(), newRun(), newReplay(), newShrink(), newWhen(), newBugs(), newControl(), newCompare(), newExperiment(), interruptible(newStory()), interruptible(newCheck()), interruptible(newExplore()), newMerge(), newPlay(), newGrade(), newMaelstrom(), newTest(), newServe(), newDrill(), newKeeper())
 	completeFlags(root.Commands())
 	groupCommands(root)
-	finishDefaults(root)
+	configureBuiltins(root)
 	fixExamples(append(root.Commands(), root))
 	return root
 }
@@ -159,9 +159,9 @@ func fixExamples(commands []*cobra.Command) {
 
 var exampleLine = regexp.MustCompile(`(?m)^  quorumlab `)
 
-// finishDefaults makes the commands that the library adds report unknown arguments, as all
+// configureBuiltins makes the commands that the library adds report unknown arguments, as all
 // other commands do.
-func finishDefaults(root *cobra.Command) {
+func configureBuiltins(root *cobra.Command) {
 	root.InitDefaultHelpCmd()
 	root.InitDefaultCompletionCmd()
 	for _, c := range root.Commands() {
@@ -203,8 +203,8 @@ func withSuggestions(err error, word string, known []string, c *cobra.Command) e
 
 var (
 	badValue = regexp.MustCompile(`^invalid argument (".*") for "(?:-., )?(--\S+)" flag: (.*)$`)
-	// wanted describes valid values. The key is how the library's error message begins.
-	wanted = map[string]string{
+	// valueHints describes valid values. The key is how the library's error message begins.
+	valueHints = map[string]string{
 		"strconv.ParseInt":   "want a whole number",
 		"strconv.ParseUint":  "want a whole number that is not negative",
 		"strconv.ParseFloat": "want a number",
@@ -220,5 +220,5 @@ func explainFlagError(err error) error {
 		return err
 	}
 	by, _, _ := strings.Cut(m[3], ": ")
-	return fmt.Errorf("%s: %s: %s", m[2], m[1], cmp.Or(wanted[by], m[3]))
+	return fmt.Errorf("%s: %s: %s", m[2], m[1], cmp.Or(valueHints[by], m[3]))
 }

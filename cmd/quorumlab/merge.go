@@ -257,14 +257,14 @@ func printMerged(w io.Writer, m *lab.Merged) error {
 	return nil
 }
 
-// missingShown limits the missing parts in a report.
-const missingShown = 20
+// maxMissingShown limits the missing parts in a report.
+const maxMissingShown = 20
 
 func printMissing(w io.Writer, parts []shard.Missing) {
-	for _, part := range parts[:min(len(parts), missingShown)] {
+	for _, part := range parts[:min(len(parts), maxMissingShown)] {
 		fmt.Fprintf(w, "  Part %v. To finish it:\n    %s\n", part, part.Command)
 	}
-	if more := len(parts) - missingShown; more > 0 {
+	if more := len(parts) - maxMissingShown; more > 0 {
 		fmt.Fprintf(w, "  %d more parts are missing; --json prints all.\n", more)
 	}
 }

@@ -61,7 +61,7 @@ when you open index.html from the folder. --out needs the Go toolchain.`,
 					handler, arguments = recording, nil
 				}
 			}
-			hash, err := hashOf(arguments, at)
+			hash, err := urlFragment(arguments, at)
 			if err != nil {
 				return err
 			}
@@ -85,9 +85,9 @@ when you open index.html from the folder. --out needs the Go toolchain.`,
 	return c
 }
 
-// hashOf returns the part of the page's address after the host, for links to one run or to two side by
+// urlFragment returns the part of the page's address after the host, for links to one run or to two side by
 // side.
-func hashOf(arguments []string, at string) (string, error) {
+func urlFragment(arguments []string, at string) (string, error) {
 	if len(arguments) == 0 { // the first run of the page
 		if at == "" {
 			return "", nil

@@ -20,12 +20,12 @@ func TestPlayLinks(t *testing.T) {
 		{"steady/raft/1~vs~steady/paxos/1", "1s", "#steady/raft/1?at=1s~vs~steady/paxos/1"},
 		{"step/figure-7/12", "", "#step/figure-7/12"},
 	} {
-		hash, err := hashOf([]string{c.link}, c.at)
+		hash, err := urlFragment([]string{c.link}, c.at)
 		require.NoError(t, err)
 		assert.Equal(t, c.want, hash)
 	}
 	for link, at := range map[string]string{"steady/raft": "", "steady/raft/1": "soon", "steady/raft/1~vs~x": "", "step/figure-7/12": "vote"} {
-		_, err := hashOf([]string{link}, at)
+		_, err := urlFragment([]string{link}, at)
 		assert.Error(t, err, link)
 	}
 }

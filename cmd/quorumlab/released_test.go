@@ -299,7 +299,7 @@ func TestReleasedLinks(t *testing.T) {
 	testflags.OnlySlow(t)
 	for _, line := range slices.Concat(jsonLines(t, released+"/links.jsonl"), jsonLines(t, release03+"/links.jsonl"), jsonLines(t, release04+"/links.jsonl")) {
 		text, want := line.(map[string]any)["link"].(string), line.(map[string]any)["replay"]
-		hash, err := hashOf([]string{"https://example.org/play/#" + text}, "")
+		hash, err := urlFragment([]string{"https://example.org/play/#" + text}, "")
 		require.NoError(t, err, text)
 		assert.Equal(t, "#"+text, hash)
 		if want == nil {

@@ -95,7 +95,7 @@ func (f *replayFlags) run(c *cobra.Command, path string) error {
 		return r.Err
 	}
 	r.Scenario.AllowNoEvidence = true // once its bug is fixed, a shrunk run may have no answer at all
-	summary, _ := judgeRun(r)
+	summary, _ := evaluateRun(r)
 	if summary.Artifacts, err = f.write(c, r); err != nil {
 		return err
 	}

@@ -26,17 +26,17 @@ import (
 
 // runFlags are the flags of run.
 type runFlags struct {
-	protocol string
-	seed     seed
-	seeds    int
-	lasts    time.Duration // 0: until all seeds have run
-	onlyTime bool          // lasts alone limits the number of seeds
-	shard    string
-	results  string
-	set      []string
-	schedule string
-	checker  string
-	json     bool
+	protocol      string
+	seed          seed
+	seeds         int
+	duration      time.Duration // 0: until all seeds have run
+	timeLimitOnly bool          // lasts alone limits the number of seeds
+	shard         string
+	results       string
+	set           []string
+	schedule      string
+	checker       string
+	json          bool
 	artifactFlags
 
 	allowNoEvidence bool
@@ -111,11 +111,11 @@ if one of your faults can't hit anything.
 			if err := f.limitTime(c); err != nil {
 				return err
 			}
-			s, p, err := f.validate(arguments[0], f.lasts > 0 || c.Flags().Changed("seeds"))
+			s, p, err := f.validate(arguments[0], f.duration > 0 || c.Flags().Changed("seeds"))
 			if err != nil {
 				return err
 			}
-			if f.lasts > 0 || c.Flags().Changed("seeds") || f.results != "" {
+			if f.duration > 0 || c.Flags().Changed("seeds") || f.results != "" {
 				return f.runSeeds(c, s, p)
 			}
 			return f.runOnce(c, s, p)
@@ -126,7 +126,7 @@ if one of your faults can't hit anything.
 	flags.StringVar(&f.protocol, "protocol", "raft", "protocol to run; \"list protocols\" shows all")
 	seedFlag(c, &f.seed)
 	flags.IntVar(&f.seeds, "seeds", 0, "number of seeds to run, starting with --seed")
-	flags.DurationVar(&f.lasts, "for", 0, "run seeds for this `TIME`, such as 10m")
+	flags.DurationVar(&f.duration, "for", 0, "run seeds for this `TIME`, such as 10m")
 	flags.StringVar(&f.results, "results", "", "save the summary of each seed to `FILE`, and continue an earlier sweep")
 	flags.StringVar(&f.shard, "shard", "", shard.Usage)
 	flags.StringArrayVar(&f.set, "set", nil, setUsage)
@@ -168,13 +168,13 @@ func (f *runFlags) runLink(c *cobra.Command, text string) error {
 	link.At = ""
 	if len(link.Faults) > 0 {
 		s = s.RepeatedBy(shell.Quorumlab("run", link.String()))
-		s.Title = titleWithOwnFaults(s)
+		s.Title = titleWithCustomFaults(s)
 	}
 	return f.runOnce(c, s, p)
 }
 
-// timedSeeds is the maximum number of seeds with --for alone, and the most that a batch may have.
-const timedSeeds = 10_000_000
+// maxSeeds is the maximum number of seeds with --for alone, and the most that a batch may have.
+const maxSeeds = 10_000_000
 
 // checkedSeeds is the number of seeds for which a schedule is checked before the first run. They have
 // clusters of all common sizes, and checking ten million would take longer than most runs. A later
@@ -185,10 +185,10 @@ const checkedSeeds = 100
 func (f *runFlags) limitTime(c *cobra.Command) error {
 	switch {
 	case !c.Flags().Changed("for"):
-	case f.lasts <= 0:
-		return fmt.Errorf("--for: %v is not positive", f.lasts)
+	case f.duration <= 0:
+		return fmt.Errorf("--for: %v is not positive", f.duration)
 	case !c.Flags().Changed("seeds"):
-		f.seeds, f.onlyTime = timedSeeds, true
+		f.seeds, f.timeLimitOnly = maxSeeds, true
 	}
 	return nil
 }
@@ -241,7 +241,7 @@ func (f *runFlags) scenario(name string) (lab.Scenario, error) {
 	if s, err = s.WithScheduleFile(f.schedule); err != nil {
 		return s, fmt.Errorf("--schedule: %w", err)
 	}
-	s.Title = titleWithOwnFaults(s)
+	s.Title = titleWithCustomFaults(s)
 	return s, nil
 }
 
@@ -258,8 +258,8 @@ func (f *runFlags) withChecker(s lab.Scenario) (lab.Scenario, error) {
 	return s.WithChecker(checker), nil
 }
 
-// titleWithOwnFaults replaces a title such as "Nothing goes wrong", which is about the scenario's faults.
-func titleWithOwnFaults(s lab.Scenario) string { return s.Name + ", with your own faults" }
+// titleWithCustomFaults replaces a title such as "Nothing goes wrong", which is about the scenario's faults.
+func titleWithCustomFaults(s lab.Scenario) string { return s.Name + ", with your own faults" }
 
 func (f *runFlags) runOnce(c *cobra.Command, s lab.Scenario, p lab.Protocol) error {
 	done := showActivity(c.ErrOrStderr(), "running")
@@ -277,7 +277,7 @@ func (f *runFlags) runOnce(c *cobra.Command, s lab.Scenario, p lab.Protocol) err
 	if r.Err != nil {
 		return r.Err
 	}
-	summary, verdict := judgeRun(r)
+	summary, verdict := evaluateRun(r)
 	if summary.Artifacts, err = f.write(c, r); err != nil {
 		return err
 	}
@@ -298,7 +298,7 @@ func (f *runFlags) sweep(c *cobra.Command, s lab.Scenario, p lab.Protocol) (part
 		}
 		return part, err
 	}
-	batch := lab.Batch{First: uint64(f.seed), Count: f.seeds, For: f.lasts, Results: f.results, Program: quorumlab.ID()}
+	batch := lab.Batch{First: uint64(f.seed), Count: f.seeds, For: f.duration, Results: f.results, Program: quorumlab.ID()}
 	if f.shard != "" {
 		which, err := parseShard(f.shard)
 		if err != nil {
@@ -311,8 +311,8 @@ func (f *runFlags) sweep(c *cobra.Command, s lab.Scenario, p lab.Protocol) (part
 	ctx, stop := untilStopped()
 	defer stop()
 	progress := newSweepProgress(batch.Size())
-	if f.lasts > 0 {
-		progress.until = progress.started.Add(f.lasts)
+	if f.duration > 0 {
+		progress.until = progress.started.Add(f.duration)
 	}
 	if stopped := underGuard(c, s, func(s lab.Scenario) {
 		part.Sweep, err = lab.RunBatch(ctx, s, p, batch, progress.show(c.ErrOrStderr()))
@@ -324,12 +324,12 @@ func (f *runFlags) sweep(c *cobra.Command, s lab.Scenario, p lab.Protocol) (part
 	}
 	progress.end()
 	switch {
-	case ctx.Err() != nil && f.onlyTime:
+	case ctx.Err() != nil && f.timeLimitOnly:
 		part.time = max(time.Until(progress.until), time.Second)
-	case ctx.Err() != nil || f.lasts == 0:
+	case ctx.Err() != nil || f.duration == 0:
 		part.Left = batch.Size() - part.Seeds
 	case part.Seeds == 0:
-		return part, fmt.Errorf("--for: %v is too short for one run", f.lasts)
+		return part, fmt.Errorf("--for: %v is too short for one run", f.duration)
 	}
 	return part, nil
 }
@@ -363,7 +363,7 @@ func (f *runFlags) runSeeds(c *cobra.Command, s lab.Scenario, p lab.Protocol) er
 		for _, failure := range part.Earlier {
 			printField(c.OutOrStdout(), "fixed?", failure.Progress())
 		}
-		if part.early() {
+		if part.interrupted() {
 			fmt.Fprintf(c.OutOrStdout(), "  interrupted     %s\n", part.text(f.results))
 		}
 		if missed := s.Missed(p.Name, sweep.Marks); sweep.Seeds >= lab.EnoughRuns && len(missed) > 0 {

@@ -17,8 +17,8 @@ func evidenceFlag(c *cobra.Command, allow *bool) {
 	c.Flags().BoolVar(allow, "allow-no-evidence", false, "pass even if nothing was answered, or a fault never did its job")
 }
 
-// judgeRun returns the summary and the verdict of a single run, which has to give all the evidence itself.
-func judgeRun(r *lab.Result) (lab.Summary, linearizability.Verdict) {
+// evaluateRun returns the summary and the verdict of a single run, which has to give all the evidence itself.
+func evaluateRun(r *lab.Result) (lab.Summary, linearizability.Verdict) {
 	s := r.Summary()
 	if r.Verdict != linearizability.VerdictOK {
 		return s, r.Verdict

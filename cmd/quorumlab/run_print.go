@@ -44,8 +44,8 @@ type partialSweep struct {
 	time  time.Duration // left of a sweep that was interrupted and that only the time limited
 }
 
-// early reports whether the sweep was interrupted.
-func (s partialSweep) early() bool { return s.Left > 0 || s.time > 0 }
+// interrupted reports whether the sweep was interrupted.
+func (s partialSweep) interrupted() bool { return s.Left > 0 || s.time > 0 }
 
 // text says how much is left, and how to continue.
 func (s partialSweep) text(results string) string {
@@ -64,7 +64,7 @@ func (s partialSweep) text(results string) string {
 
 // outcome is the exit code. An interrupted sweep has no verdict unless a seed failed.
 func (s partialSweep) outcome() error {
-	if v := s.Verdict(); v != linearizability.VerdictOK || !s.early() {
+	if v := s.Verdict(); v != linearizability.VerdictOK || !s.interrupted() {
 		return exitWith(v)
 	}
 	return verdictError(exitUnknown)
@@ -94,14 +94,14 @@ func printField(w io.Writer, label, text string) {
 	}
 }
 
-// faultsShown limits the faults in a summary. Most failures shrink to fewer.
-const faultsShown = 10
+// maxFaultsShown limits the faults in a summary. Most failures shrink to fewer.
+const maxFaultsShown = 10
 
 func printFaults(w io.Writer, faults []string) {
-	for _, fault := range faults[:min(len(faults), faultsShown)] {
+	for _, fault := range faults[:min(len(faults), maxFaultsShown)] {
 		fmt.Fprintf(w, "  fault           %s\n", fault)
 	}
-	if more := len(faults) - faultsShown; more > 0 {
+	if more := len(faults) - maxFaultsShown; more > 0 {
 		fmt.Fprintf(w, "                  and %d more; --json prints all\n", more)
 	}
 }
@@ -302,11 +302,11 @@ func printFailedSeeds(w io.Writer, s *lab.Sweep, details bool) {
 	var printed []lab.Summary
 	for _, failure := range s.Failures {
 		text := cmp.Or(failure.Violation, failure.Error)
-		isAlike := func(other lab.Summary) bool {
+		sameKind := func(other lab.Summary) bool {
 			return other.Verdict == failure.Verdict && other.Invariant == failure.Invariant
 		}
 		if !details {
-			if slices.ContainsFunc(printed, isAlike) {
+			if slices.ContainsFunc(printed, sameKind) {
 				continue
 			}
 			text, _, _ = strings.Cut(text, "\n")

@@ -47,11 +47,11 @@ func (p *sweepProgress) line(s *lab.Sweep) string {
 	if len(s.Marks) == 0 {
 		return line // some protocols report no situations
 	}
-	return fmt.Sprintf("%s; %s", line, describeSituations(s.Marks))
+	return fmt.Sprintf("%s; %s", line, describeCoverage(s.Marks))
 }
 
-// describeSituations counts the situations that were reached, alone and during a fault.
-func describeSituations(marks map[string]int) string {
+// describeCoverage counts the situations that were reached, alone and during a fault.
+func describeCoverage(marks map[string]int) string {
 	alone := len(names.MarksAlone(marks))
 	return fmt.Sprintf("%s reached, %d during faults", names.Count(alone, "situation"), len(marks)-alone)
 }

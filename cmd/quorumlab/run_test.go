@@ -63,7 +63,7 @@ func TestRunSaysWhatOKOmits(t *testing.T) {
 	s, err := lab.ByName("steady")
 	require.NoError(t, err)
 	s.Bites = func(*lab.Result) error { return errors.New("no leader has changed") }
-	summary, _ := judgeRun(lab.Run(s, lab.Raft, 1))
+	summary, _ := evaluateRun(lab.Run(s, lab.Raft, 1))
 	assert.Contains(t, summary.Judgement.String(), "no leader has changed")
 }
 
@@ -146,10 +146,10 @@ func TestRunFor(t *testing.T) {
 		var got partialSweep
 		require.NoError(t, json.Unmarshal([]byte(out), &got))
 		assert.Positive(t, got.Seeds)
-		assert.Less(t, got.Seeds, timedSeeds)
+		assert.Less(t, got.Seeds, maxSeeds)
 		assert.Zero(t, got.Left)
 	}
-	require.NoError(t, lab.Batch{Count: timedSeeds}.Validate())
+	require.NoError(t, lab.Batch{Count: maxSeeds}.Validate())
 }
 
 func TestRunSeeds(t *testing.T) {

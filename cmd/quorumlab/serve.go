@@ -19,12 +19,12 @@ type serveOptions struct {
 	server.Config
 	definitions string
 	drill       time.Duration
-	doors       map[string]*string // the addresses for clients, by flag
-	chosen      map[string]bool    // the flags that the user has given
+	addresses   map[string]*string // the addresses for clients, by flag
+	explicit    map[string]bool    // the flags that the user has given
 }
 
 func newServe() *cobra.Command {
-	o := serveOptions{doors: make(map[string]*string)}
+	o := serveOptions{addresses: make(map[string]*string)}
 	child := false
 	c := &cobra.Command{
 		Use:   "serve",
@@ -55,12 +55,12 @@ Exit codes: 0 stopped with Ctrl-C, 2 bad input or a server has failed. With
 				return o.startDrill(c)
 			}
 			shrinkThreadStacks()
-			o.chosen = make(map[string]bool)
-			c.Flags().Visit(func(f *pflag.Flag) { o.chosen[f.Name] = true })
+			o.explicit = make(map[string]bool)
+			c.Flags().Visit(func(f *pflag.Flag) { o.explicit[f.Name] = true })
 			ctx, stop := untilStopped()
 			defer stop()
 			if child {
-				ctx = whileInput(ctx, c.InOrStdin())
+				ctx = untilEOF(ctx, c.InOrStdin())
 			}
 			return o.run(ctx, c.OutOrStdout())
 		},
@@ -78,8 +78,8 @@ Exit codes: 0 stopped with Ctrl-C, 2 bad input or a server has failed. With
 	c.Flags().DurationVar(&o.drill, "drill", 0, "kill servers for this `TIME` while clients work, then check the queue")
 	c.Flags().BoolVar(&child, withParent, false, "stop when the standard input ends")
 	_ = c.Flags().MarkHidden(withParent)
-	for _, d := range doors {
-		o.doors[d.Flag] = c.Flags().String(d.Flag, d.At("127.0.0.1").Address, "`ADDRESS` for "+d.Name+" clients, or none")
+	for _, d := range listenerFlags {
+		o.addresses[d.Flag] = c.Flags().String(d.Flag, d.At("127.0.0.1").Address, "`ADDRESS` for "+d.Name+" clients, or none")
 	}
 	c.Flags().StringVar(&o.Advertise, "kafka-advertise", "", "`HOST:PORT` at which Kafka clients reach this process, if it differs from --kafka")
 	_ = c.RegisterFlagCompletionFunc("protocol", words(broker.Protocols))
@@ -123,7 +123,7 @@ func (o *serveOptions) run(ctx context.Context, out io.Writer) error {
 			slow, ready = nil, nil
 			printDefinitions(out, definitions)
 			fmt.Fprintf(out, "The queue is ready: %s, replicated with %s, data in %s.\n", names.Count(s.Size(), "server"), o.Protocol, o.Dir)
-			o.greet(out, s.Listeners())
+			o.printConnectionHelp(out, s.Listeners())
 			fmt.Fprintln(out, "\nStop it with Ctrl-C.")
 		case <-ctx.Done():
 			return s.Stop()

@@ -19,8 +19,8 @@ import (
 // withParent is a hidden flag of serve. The process then stops when its standard input ends.
 const withParent = "with-parent"
 
-// whileInput returns a context that also ends with the input.
-func whileInput(ctx context.Context, in io.Reader) context.Context {
+// untilEOF returns a context that also ends with the input.
+func untilEOF(ctx context.Context, in io.Reader) context.Context {
 	ctx, end := context.WithCancel(ctx)
 	go func() {
 		_, _ = io.Copy(io.Discard, in)

@@ -86,9 +86,9 @@ func TestTakenDefaultPort(t *testing.T) {
 	require.NoError(t, err)
 	defer taken.Close()
 	o := newServeOptions(t, "none")
-	o.doors["http"], o.chosen = new(taken.Addr().String()), map[string]bool{"http": true}
+	o.addresses["http"], o.explicit = new(taken.Addr().String()), map[string]bool{"http": true}
 	require.ErrorContains(t, o.run(t.Context(), io.Discard), "--http: another program uses this port")
-	o.doors["kafka"], o.chosen = o.doors["http"], nil
+	o.addresses["kafka"], o.explicit = o.addresses["http"], nil
 	ctx, stop := context.WithCancel(t.Context())
 	out := &untilReady{stop: stop}
 	require.NoError(t, o.run(ctx, out))

@@ -10,13 +10,13 @@ import (
 	"quorumlab/internal/server/management"
 )
 
-// door is a flag for the port of a protocol.
-type door struct {
+// listenerFlag is a flag for the port of a protocol.
+type listenerFlag struct {
 	server.Protocol
 	// optional lets serve go on without the port if its default is taken. Older commands don't know it.
 	optional bool
-	// try has commands to try, in which %[1]s is the address.
-	try string
+	// examples has commands to try, in which %[1]s is the address.
+	examples string
 }
 
 var httpProtocol = server.Protocol{Name: "HTTP", Flag: "http", Port: 15672, New: func(b server.Backend) server.Frontend {
@@ -26,47 +26,47 @@ var httpProtocol = server.Protocol{Name: "HTTP", Flag: "http", Port: 15672, New:
 	}
 }}
 
-// doors lists the protocols.
-var doors = []door{{
+// listenerFlags lists the protocols.
+var listenerFlags = []listenerFlag{{
 	Protocol: server.AMQP,
-	try: `AMQP clients connect to amqp://guest:guest@%[1]s. With Debian's package amqp-tools, try:
+	examples: `AMQP clients connect to amqp://guest:guest@%[1]s. With Debian's package amqp-tools, try:
   amqp-declare-queue --url amqp://%[1]s --queue hello
   amqp-publish --url amqp://%[1]s --routing-key hello --body world
   amqp-get --url amqp://%[1]s --queue hello
 `,
 }, {
 	Protocol: server.MQTT,
-	try: `MQTT clients connect to %[1]s. With Debian's package mosquitto-clients, try:
+	examples: `MQTT clients connect to %[1]s. With Debian's package mosquitto-clients, try:
   mosquitto_pub -L mqtt://%[1]s/hello -m world --retain
   mosquitto_sub -L mqtt://%[1]s/hello -C 1
 `,
 }, {
 	Protocol: server.Kafka,
 	optional: true,
-	try: `Kafka clients connect to %[1]s. With Debian's package kcat, try:
+	examples: `Kafka clients connect to %[1]s. With Debian's package kcat, try:
   echo world | kcat -b %[1]s -t hello -P
   kcat -b %[1]s -t hello -C -e
 `,
 }, {
 	Protocol: httpProtocol,
 	optional: true,
-	try:      "HTTP clients connect to %[1]s. To see what is in the queue, open http://%[1]s/\n",
+	examples: "HTTP clients connect to %[1]s. To see what is in the queue, open http://%[1]s/\n",
 }}
 
 // ports returns the ports that the flags ask for.
 func (o *serveOptions) ports() (ports []server.Port) {
-	for _, d := range doors {
-		if address := *o.doors[d.Flag]; address != "none" {
-			ports = append(ports, server.Port{Protocol: d.Protocol, Address: address, Optional: d.optional && !o.chosen[d.Flag]})
+	for _, d := range listenerFlags {
+		if address := *o.addresses[d.Flag]; address != "none" {
+			ports = append(ports, server.Port{Protocol: d.Protocol, Address: address, Optional: d.optional && !o.explicit[d.Flag]})
 		}
 	}
 	return ports
 }
 
-// greet prints what to try. Clients that need a password or certificates get only the address.
-func (o *serveOptions) greet(out io.Writer, listeners map[string]net.Addr) {
+// printConnectionHelp prints what to try. Clients that need a password or certificates get only the address.
+func (o *serveOptions) printConnectionHelp(out io.Writer, listeners map[string]net.Addr) {
 	hasPublicPort := false
-	for _, d := range doors {
+	for _, d := range listenerFlags {
 		listener, open := listeners[d.Flag]
 		if !open {
 			continue
@@ -82,7 +82,7 @@ func (o *serveOptions) greet(out io.Writer, listeners map[string]net.Addr) {
 		if o.Users != "" || o.TLS != "" {
 			fmt.Fprintf(out, "\n%s clients connect to %s\n", d.Name, o.url(d.Flag, address))
 		} else {
-			fmt.Fprintf(out, "\n"+d.try, address)
+			fmt.Fprintf(out, "\n"+d.examples, address)
 		}
 	}
 	if hasPublicPort {

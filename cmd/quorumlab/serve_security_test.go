@@ -89,7 +89,7 @@ func TestGreetingHasAddressesThatWork(t *testing.T) {
 		o := newServeOptions(t, "none")
 		o.Advertise = advertise
 		var out strings.Builder
-		o.greet(&out, map[string]net.Addr{"amqp": &net.TCPAddr{IP: ip, Port: 5672}, "kafka": &net.TCPAddr{IP: ip, Port: 9092}})
+		o.printConnectionHelp(&out, map[string]net.Addr{"amqp": &net.TCPAddr{IP: ip, Port: 5672}, "kafka": &net.TCPAddr{IP: ip, Port: 9092}})
 		return out.String()
 	}
 	for _, all := range []net.IP{net.IPv6unspecified, net.IPv4zero} {

@@ -24,21 +24,21 @@ type untilReady struct {
 	stop context.CancelFunc
 }
 
-func (o *untilReady) Write(text []byte) (int, error) {
+func (u *untilReady) Write(text []byte) (int, error) {
 	if strings.Contains(string(text), "Ctrl-C") {
-		o.stop()
+		u.stop()
 	}
-	return o.Builder.Write(text)
+	return u.Builder.Write(text)
 }
 
 const dataFile = "quorumlab.json"
 
 // newServeOptions returns the options for a new folder, with the same address for all ports.
 func newServeOptions(t *testing.T, address string) *serveOptions {
-	o := &serveOptions{doors: make(map[string]*string)}
+	o := &serveOptions{addresses: make(map[string]*string)}
 	o.Dir, o.Protocol = filepath.Join(t.TempDir(), "data"), "raft"
-	for _, d := range doors {
-		o.doors[d.Flag] = new(address)
+	for _, d := range listenerFlags {
+		o.addresses[d.Flag] = new(address)
 	}
 	return o
 }
@@ -54,7 +54,7 @@ func TestServe(t *testing.T) {
 		out := &untilReady{stop: stop}
 		require.NoError(t, o.run(ctx, out))
 		assert.Contains(t, out.String(), "The queue is ready: 3 servers")
-		for _, d := range doors {
+		for _, d := range listenerFlags {
 			assert.Contains(t, out.String(), d.Name+" clients connect to ")
 		}
 	}
@@ -131,7 +131,7 @@ func TestServeRefuses(t *testing.T) {
 		return renamed
 	}
 	var closed []string // no ports for clients
-	for _, d := range doors {
+	for _, d := range listenerFlags {
 		closed = append(closed, "--"+d.Flag, "none")
 	}
 	unused := filepath.Join(t.TempDir(), "data")

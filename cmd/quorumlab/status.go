@@ -42,8 +42,8 @@ func (s *status) show(format string, arguments ...any) {
 		fmt.Fprintln(s.w, text)
 		return
 	}
-	if letters := []rune(text); len(letters) >= s.columns { // in the last column, some terminals begin a new line
-		text = string(letters[:s.columns-1])
+	if runes := []rune(text); len(runes) >= s.columns { // in the last column, some terminals begin a new line
+		text = string(runes[:s.columns-1])
 	}
 	fmt.Fprint(s.w, clearLine, text)
 	s.visible = true

@@ -12,15 +12,15 @@ import (
 	"github.com/spf13/cobra"
 )
 
-// secondSignal is the time after which another signal ends the program at once. A terminal signals
+// secondSignalDelay is the time after which another signal ends the program at once. A terminal signals
 // a program and its child together, so an earlier one can be the same key press.
-const secondSignal = time.Second
+const secondSignalDelay = time.Second
 
 // untilStopped returns a context that is done when the program is interrupted by Ctrl+C, kill or
 // timeout. A second interrupt ends the program at once.
 func untilStopped() (context.Context, context.CancelFunc) {
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
-	context.AfterFunc(ctx, func() { time.AfterFunc(secondSignal, stop) })
+	context.AfterFunc(ctx, func() { time.AfterFunc(secondSignalDelay, stop) })
 	return ctx, stop
 }
 

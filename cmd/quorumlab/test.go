@@ -121,7 +121,7 @@ func (f *testFlags) run(c *cobra.Command, arguments []string) (err error) {
 	}
 	test := f.test
 	if f.results != "" {
-		test = f.testPart
+		test = f.testShard
 	}
 	report, err := test(c)
 	if report == nil {
@@ -134,7 +134,7 @@ func (f *testFlags) run(c *cobra.Command, arguments []string) (err error) {
 func (f *testFlags) test(c *cobra.Command) (*seeded.Report, error) {
 	f.Command = func(pkg, run string, seed uint64, more ...string) string {
 		words := []string{"test", pkg, "--run", run, "--seed", strconv.FormatUint(seed, 10)}
-		return seeded.CommandLine(slices.Concat(words, changedFlags(c, flagsOfRun...), more), f.Arguments)
+		return seeded.CommandLine(slices.Concat(words, changedFlags(c, perRunFlags...), more), f.Arguments)
 	}
 	progress := newTestProgress(c.ErrOrStderr())
 	defer progress.end()
@@ -144,8 +144,8 @@ func (f *testFlags) test(c *cobra.Command) (*seeded.Report, error) {
 	return seeded.Test(ctx, f.Options)
 }
 
-// testPart is test with a file of results.
-func (f *testFlags) testPart(c *cobra.Command) (*seeded.Report, error) {
+// testShard is test with a file of results.
+func (f *testFlags) testShard(c *cobra.Command) (*seeded.Report, error) {
 	part := seeded.Part{Program: quorumlab.ID(), Plan: f.plan(c), Arguments: f.Arguments, Shard: f.Shard.Number, Shards: f.Shard.Count}
 	file, err := part.Open(f.results)
 	if err != nil {
@@ -159,14 +159,14 @@ func (f *testFlags) testPart(c *cobra.Command) (*seeded.Report, error) {
 	return report, errors.Join(err, file.Close())
 }
 
-// flagsOfRun affect a single run, so the command that repeats it needs them.
-var flagsOfRun = []string{"skip", "race", "leaks", "tags", "short", "parallel", "timeout", "real-timeout", "exec"}
+// perRunFlags affect a single run, so the command that repeats it needs them.
+var perRunFlags = []string{"skip", "race", "leaks", "tags", "short", "parallel", "timeout", "real-timeout", "exec"}
 
 // plan returns the words of the command that all shards have in common.
 func (f *testFlags) plan(c *cobra.Command) []string {
 	seeds := []string{"--seed", strconv.FormatUint(f.Seed, 10), "--seeds", strconv.Itoa(f.Seeds)}
 	return slices.Concat([]string{"test"}, f.Packages, changedFlags(c, "run"), seeds,
-		changedFlags(c, flagsOfRun...), changedFlags(c, "switches", "shrink", "failfast", "verbose"))
+		changedFlags(c, perRunFlags...), changedFlags(c, "switches", "shrink", "failfast", "verbose"))
 }
 
 // changedFlags returns the words that set those of some flags that don't have their default.
