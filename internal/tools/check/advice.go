@@ -11,8 +11,8 @@ import (
 	"quorumlab/transactions"
 )
 
-// adviceTime limits a check that only serves advice.
-const adviceTime = 5 * time.Second
+// adviceTimeout limits a check that only serves advice.
+const adviceTimeout = 5 * time.Second
 
 // suggestFlag adds a hint if the history is correct with an initial state, or with additions
 // that return the new value. Both are common reasons for a violation that is none.
@@ -31,17 +31,17 @@ func (j *job) suggestFlag(r *Result, read *histories.File) {
 // suggestExpiries adds a note if the history of a leased queue has a redelivery, but no lease that may have run out.
 func suggestExpiries(r *Result, h linearizability.History) {
 	received := make(map[[2]any]bool)
-	again := false
+	redelivered := false
 	for _, op := range h {
 		if _, expires := op.Input.(linearizability.Expire); expires && op.Outcome == linearizability.OutcomeUnknown {
 			return
 		}
-		if message := [2]any{op.Key, op.Output}; op.Input == (linearizability.Receive{}) && isAnswered(op) && op.Output != nil {
-			again = again || received[message]
+		if message := [2]any{op.Key, op.Output}; op.Input == (linearizability.Receive{}) && isCompleted(op) && op.Output != nil {
+			redelivered = redelivered || received[message]
 			received[message] = true
 		}
 	}
-	if again {
+	if redelivered {
 		r.Notes = append(r.Notes, "If leases can run out, the file needs an expire with an unknown outcome for each of them. "+
 			"run --out writes those since release 0.5.")
 	}
@@ -62,7 +62,7 @@ func (j *job) failuresExplain(h linearizability.History) bool {
 		}
 	}
 	trial := *j
-	trial.Timeout = min(j.Timeout, adviceTime)
+	trial.Timeout = min(j.Timeout, adviceTimeout)
 	return hasFailures && trial.verdict(h) == linearizability.VerdictOK
 }
 
@@ -73,7 +73,7 @@ var commonLevels = []string{"read-uncommitted", "read-committed", "snapshot-isol
 func (j *job) compareLevels(r *Result, read histories.File, states []histories.Initial) {
 	for _, name := range commonLevels {
 		level, _ := transactions.ParseLevel(name)
-		report, err := j.checkLevel(read, states, level, min(j.Timeout, adviceTime))
+		report, err := j.checkLevel(read, states, level, min(j.Timeout, adviceTimeout))
 		if err != nil || report.Verdict != linearizability.VerdictOK {
 			break
 		}
@@ -87,7 +87,7 @@ func qualify(promise, unexamined string) string {
 	if unexamined == "" {
 		return promise
 	}
-	return promise + ", " + partly + unexamined
+	return promise + ", " + unexaminedPrefix + unexamined
 }
 
 // suggestInitial adds a hint if transactions are correct with an initial state.

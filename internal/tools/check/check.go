@@ -73,7 +73,7 @@ func File(path string, o Options) (r *Result, err error) {
 		return nil, err
 	}
 	defer in.Close()
-	if j.model == etcdModel || j.model == nil && (in.isFolder || historyfile.IsEtcd(in.Reader)) {
+	if j.model == etcdModel || j.model == nil && (in.isDir || historyfile.IsEtcd(in.Reader)) {
 		return j.checkWith(etcdModel, func() (*Result, error) { return j.checkEtcd(in) })
 	}
 	if j.file, err = historyfile.Read(in, j.Operations); err != nil {
@@ -95,7 +95,7 @@ func File(path string, o Options) (r *Result, err error) {
 		case m.family == promiseFamily:
 			return j.checkPromise()
 		case m == setModel && j.Consistency == linearizable && j.file.OnlyAddsAndReads():
-			if j.asksPorcupine() {
+			if j.needsPorcupine() {
 				return nil, errNoPorcupine("reads of a whole set")
 			}
 			return j.checkSet()
@@ -147,9 +147,9 @@ func (j *job) prepare() (err error) {
 		return fmt.Errorf("--consistency: does not apply to %s; leave it out", j.model.name)
 	case consistencies[j.Consistency] == nil && j.model.family != transactionFamily:
 		return fmt.Errorf("--consistency: %q is unknown; %s", j.Consistency, names.Suggest(j.Consistency, Consistencies()))
-	case j.asksPorcupine() && j.model.spec == nil && j.model != versionedModel:
+	case j.needsPorcupine() && j.model.spec == nil && j.model != versionedModel:
 		return errNoPorcupine(j.model.name)
-	case j.asksPorcupine() && j.Consistency != linearizable:
+	case j.needsPorcupine() && j.Consistency != linearizable:
 		return errNoPorcupine("--consistency " + j.Consistency)
 	case j.Timeout <= 0:
 		return fmt.Errorf("--timeout: %v is not positive", j.Timeout)
@@ -160,8 +160,8 @@ func (j *job) prepare() (err error) {
 	return cli.MakeFolder(j.Out)
 }
 
-// asksPorcupine reports whether the user wants Porcupine's verdict, even if a monitor can decide.
-func (j *job) asksPorcupine() bool {
+// needsPorcupine reports whether the user wants Porcupine's verdict, even if a monitor can decide.
+func (j *job) needsPorcupine() bool {
 	return j.Checker == linearizability.CheckerPorcupine || j.Checker == linearizability.CheckerBoth
 }
 

@@ -38,11 +38,11 @@ func (j *job) checkEtcd(in *input) (*Result, error) {
 
 // readEtcd reads the folder of a robustness report, or a single file.
 func (j *job) readEtcd(h *etcd.History, in *input) error {
-	if !in.isFolder {
+	if !in.isDir {
 		return j.fileError(h.Add(in, j.path))
 	}
-	folder := os.DirFS(j.path)
-	paths, err := fs.Glob(folder, "client-*/*.json*")
+	dir := os.DirFS(j.path)
+	paths, err := fs.Glob(dir, "client-*/*.json*")
 	if err != nil || len(paths) == 0 {
 		return fmt.Errorf("%s: has no client-*/operations.json; want a file, or the folder of a robustness report of etcd", j.path)
 	}

@@ -16,9 +16,9 @@ import (
 // checkLong checks a long history without creating a History. It returns nil if the history
 // needs one.
 func (j *job) checkLong() *Result {
-	fits := (j.model == nil || j.model.spec != nil) && j.Consistency == linearizable && j.Timeout > 0 &&
-		j.Out == "" && j.Annotations == "" && len(j.Operations) == 0 && !j.HasInitial && !j.asksPorcupine()
-	if !fits {
+	supported := (j.model == nil || j.model.spec != nil) && j.Consistency == linearizable && j.Timeout > 0 &&
+		j.Out == "" && j.Annotations == "" && len(j.Operations) == 0 && !j.HasInitial && !j.needsPorcupine()
+	if !supported {
 		return nil
 	}
 	in := j.openLong()
@@ -65,7 +65,7 @@ func (j *job) readLongTransactions() *model {
 	return modelNamed(name)
 }
 
-var answeredLine = regexp.MustCompile(`"outcome"\s*:\s*"ok"`)
+var completedLine = regexp.MustCompile(`"outcome"\s*:\s*"ok"`)
 
 // checkStreaming checks a history of registers while reading it. It can only prove that the
 // history is linearizable, and returns nil otherwise.
@@ -75,7 +75,7 @@ func (j *job) checkStreaming(in io.Reader) *Result {
 	if err != nil {
 		return nil
 	}
-	if beginning, _ := text.Peek(text.Size()); !answeredLine.Match(beginning) {
+	if beginning, _ := text.Peek(text.Size()); !completedLine.Match(beginning) {
 		return nil // Nothing may have been answered, which QuickCheck doesn't tell.
 	}
 	quick := linearizability.QuickCheck(text)
@@ -97,7 +97,7 @@ func (j *job) checkCompact(in io.Reader) *Result {
 	// Garbage is cheap to collect here, because the history has no pointers.
 	defer debug.SetGCPercent(debug.SetGCPercent(10))
 	h := histories.ReadCompact(in)
-	if h == nil || !hasAnswer(h) || isOldQueueRun(h.All()) {
+	if h == nil || !hasResponse(h) || isOldQueueRun(h.All()) {
 		return nil
 	}
 	m := j.model
@@ -115,10 +115,10 @@ func (j *job) checkCompact(in io.Reader) *Result {
 	return j.newResult(h.Len(), h.Unknown()).finish(report, start)
 }
 
-// hasAnswer reports whether an operation was answered, other than an addition without a value.
-func hasAnswer(h *linearizability.Compact) bool {
+// hasResponse reports whether an operation was answered, other than an addition without a value.
+func hasResponse(h *linearizability.Compact) bool {
 	for op := range h.All() {
-		if _, adds := op.Input.(linearizability.Add); isAnswered(op) && (!adds || op.Output != nil) {
+		if _, adds := op.Input.(linearizability.Add); isCompleted(op) && (!adds || op.Output != nil) {
 			return true
 		}
 	}

@@ -35,7 +35,7 @@ type model struct {
 	promise string
 }
 
-func ownPromise(name, promise string) *model {
+func promiseModel(name, promise string) *model {
 	return &model{name: name, family: promiseFamily, hasOneLevel: true, promise: promise}
 }
 
@@ -56,11 +56,11 @@ var (
 	rwRegisterModel  = &model{name: "rw-register", family: transactionFamily}
 	bankModel        = &model{name: "bank", family: transactionFamily, hasOneLevel: true}
 
-	eventualSetModel     = ownPromise("eventual-set", "eventually consistent")
-	eventualCounterModel = ownPromise("eventual-counter", "eventually consistent")
-	uniqueIDsModel       = ownPromise("unique-ids", "unique")
-	echoModel            = ownPromise("echo", "echoed unchanged")
-	kafkaModel           = ownPromise("kafka", "ordered and lossless")
+	eventualSetModel     = promiseModel("eventual-set", "eventually consistent")
+	eventualCounterModel = promiseModel("eventual-counter", "eventually consistent")
+	uniqueIDsModel       = promiseModel("unique-ids", "unique")
+	echoModel            = promiseModel("echo", "echoed unchanged")
+	kafkaModel           = promiseModel("kafka", "ordered and lossless")
 
 	models = []*model{
 		counterModel, kvModel, leasedQueueModel, lockModel, logModel, queueModel, registerModel, setModel, textModel, versionedModel,
@@ -159,7 +159,7 @@ func (j *job) queueVerdicts() string {
 		trial := *j
 		trial.model = m
 		trial.Out = ""
-		trial.Timeout = min(j.Timeout, adviceTime)
+		trial.Timeout = min(j.Timeout, adviceTimeout)
 		if trial.prepare() == nil {
 			if r, err := trial.checkWith(m, trial.checkObjects); err == nil {
 				verdicts = append(verdicts, m.name+": "+r.Verdict)
@@ -181,11 +181,11 @@ func (j *job) storedWorkload() *model {
 	if err == nil {
 		path, err = filepath.EvalSymlinks(path) // such as store/latest
 	}
-	folder := filepath.Dir(filepath.Dir(path))
-	if err != nil || filepath.Base(filepath.Dir(folder)) != "store" {
+	dir := filepath.Dir(filepath.Dir(path))
+	if err != nil || filepath.Base(filepath.Dir(dir)) != "store" {
 		return nil
 	}
-	return workloads[filepath.Base(folder)]
+	return workloads[filepath.Base(dir)]
 }
 
 // isCommand reports whether an operation is the command of a state machine, such as a transaction.
@@ -194,7 +194,7 @@ func isCommand(op linearizability.Operation) bool {
 	return is
 }
 
-func isAnswered(op linearizability.Operation) bool { return op.Outcome == linearizability.OutcomeOK }
+func isCompleted(op linearizability.Operation) bool { return op.Outcome == linearizability.OutcomeOK }
 
 // hasAppend reports whether an operation appends to a text, which only that model has.
 func hasAppend(h iter.Seq[linearizability.Operation]) bool {
@@ -209,9 +209,9 @@ func hasAppend(h iter.Seq[linearizability.Operation]) bool {
 // modelOf returns the only model with the operations of a history.
 func modelOf(h iter.Seq[linearizability.Operation]) (*model, error) {
 	var first linearizability.Input
-	answered := false
+	completed := false
 	for op := range h {
-		first, answered = cmp.Or(first, op.Input), answered || isAnswered(op)
+		first, completed = cmp.Or(first, op.Input), completed || isCompleted(op)
 		switch op.Input.(type) {
 		case linearizability.Read, linearizability.Enqueue, linearizability.Dequeue: // of several models
 		case linearizability.Add:
@@ -239,9 +239,9 @@ func modelOf(h iter.Seq[linearizability.Operation]) (*model, error) {
 	}
 	_, reads := first.(linearizability.Read)
 	switch { // Without an answer, all models have the same verdict.
-	case !answered && reads:
+	case !completed && reads:
 		return registerModel, nil
-	case !answered:
+	case !completed:
 		return queueModel, nil
 	case reads:
 		return nil, errors.New("--model: missing; clients only read, so say what: register, kv or counter")

@@ -159,12 +159,12 @@ func (s *subject) tryAllOrders(h []op) string {
 				return true
 			}
 		}
-		return !slices.ContainsFunc(rest, answered)
+		return !slices.ContainsFunc(rest, completed)
 	}
-	return verdictOf(slices.ContainsFunc(h, answered), search(h, state{}))
+	return verdictOf(slices.ContainsFunc(h, completed), search(h, state{}))
 }
 
-func answered(o op) bool { return o.outcome == "ok" }
+func completed(o op) bool { return o.outcome == "ok" }
 
 func verdictOf(examined, correct bool) string {
 	switch {
@@ -202,7 +202,7 @@ func (s *subject) checkExplanation(t *testing.T, h []op, write format, result *R
 			if i == wrong && json.Unmarshal([]byte(unquoted(answer)), &o.out) != nil {
 				o.out = unquoted(answer)
 			}
-			if o.ret > h[wrong].ret && answered(o) {
+			if o.ret > h[wrong].ret && completed(o) {
 				o.outcome = "unknown"
 			}
 			if o.call < h[wrong].ret {

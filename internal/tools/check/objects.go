@@ -57,24 +57,24 @@ func (j *job) checkObjects() (*Result, error) {
 		return nil, err
 	case err != nil:
 		return nil, j.fileError(read.AtLine(err))
-	case !slices.ContainsFunc(objects.History, isAnswered):
-		return r.noAnswer(), nil
-	case j.Model == "" && j.model == counterModel && hasOnlyUnansweredReads(objects.History):
+	case !slices.ContainsFunc(objects.History, isCompleted):
+		return r.noResponse(), nil
+	case j.Model == "" && j.model == counterModel && hasOnlyIncompleteReads(objects.History):
 		r.withhold("no read was answered, so the file doesn't show whether it has a counter or a set")
 	case r.Outcome == linearizability.VerdictOK && j.model != totalQueueModel:
 		j.checkRest(r, read, objects)
 	case r.Outcome == linearizability.VerdictViolation && j.model != totalQueueModel:
-		j.checkOtherReadings(r, read, objects)
+		j.checkAlternatives(r, read, objects)
 	case r.Outcome == linearizability.VerdictUnknown:
 		j.compareWeaker(r)
 	}
 	return r, nil
 }
 
-// hasOnlyUnansweredReads reports whether clients tried to read, but no operation returned a value.
-func hasOnlyUnansweredReads(h linearizability.History) bool {
+// hasOnlyIncompleteReads reports whether clients tried to read, but no operation returned a value.
+func hasOnlyIncompleteReads(h linearizability.History) bool {
 	return slices.ContainsFunc(h, func(op linearizability.Operation) bool { return op.Input == linearizability.Read{} }) &&
-		!slices.ContainsFunc(h, func(op linearizability.Operation) bool { return isAnswered(op) && op.Output != nil })
+		!slices.ContainsFunc(h, func(op linearizability.Operation) bool { return isCompleted(op) && op.Output != nil })
 }
 
 // addAnnotations adds those of the file to those of the flag.
@@ -123,8 +123,8 @@ func (j *job) checkOrder(r *Result, read *histories.File, objects *historyfile.O
 	if j.model == counterModel {
 		report, e, r.history = report.WithIncrements(e, read.History, objects.Increments())
 	}
-	unanswered := func(op linearizability.Operation) bool { return op.Outcome == linearizability.OutcomeUnknown }
-	if !report.Renumbered && slices.ContainsFunc(report.Core, unanswered) {
+	incomplete := func(op linearizability.Operation) bool { return op.Outcome == linearizability.OutcomeUnknown }
+	if !report.Renumbered && slices.ContainsFunc(report.Core, incomplete) {
 		r.Notes = append(r.Notes, "An open operation had no answer yet when the violation was complete.")
 	}
 	if objects.Split {
@@ -177,8 +177,8 @@ func (j *job) checkRest(r *Result, read *histories.File, objects *historyfile.Ob
 	}
 }
 
-// checkOtherReadings looks for what else the author of a violation may have meant.
-func (j *job) checkOtherReadings(r *Result, read *histories.File, objects *historyfile.Objects) {
+// checkAlternatives looks for what else the author of a violation may have meant.
+func (j *job) checkAlternatives(r *Result, read *histories.File, objects *historyfile.Objects) {
 	if len(objects.Doubtful) > 0 {
 		h := slices.Clone(read.History)
 		for _, i := range objects.Doubtful {

@@ -88,7 +88,7 @@ func withExpiries(h linearizability.History) linearizability.History {
 			continue
 		}
 		message := linearizability.Message{Key: op.Key, Value: messageOf(op)}
-		if call, again := received[message]; again {
+		if call, redelivered := received[message]; redelivered {
 			client++
 			expiries = append(expiries, linearizability.Operation{
 				Client: client, Key: op.Key, Input: linearizability.Expire{Value: message.Value},

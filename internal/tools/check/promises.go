@@ -40,7 +40,7 @@ func (j *job) runPromise(check func() (promise.Report, error)) (*Result, error) 
 	}
 	r.Seconds = time.Since(start).Seconds()
 	if !j.file.HasAnswer() {
-		return r.noAnswer(), nil
+		return r.noResponse(), nil
 	}
 	j.setPromise(r, report)
 	return r, nil

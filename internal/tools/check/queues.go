@@ -97,7 +97,7 @@ func checkDrains(r *Result, read *histories.File, drains [][]int) {
 			case len(drain) == 1:
 			case len(sources) != 1:
 				r.withhold(fmt.Sprintf("line %d: the order of the drain can't be checked, because %s was not enqueued exactly once", read.Lines[i], h[i].Answer()))
-			case latest >= 0 && isAnswered(h[sources[0]]) && h[sources[0]].Return < h[latest].Call:
+			case latest >= 0 && isCompleted(h[sources[0]]) && h[sources[0]].Return < h[latest].Call:
 				r.setVerdict(linearizability.VerdictViolation, "a drain returned messages in the wrong order", "")
 				r.setExplanation(fmt.Sprintf("The drain in line %d returned %s before %s, but the enqueue of %[3]s had returned before that of %[2]s was called.",
 					read.Lines[i], h[taken].Answer(), h[i].Answer()), Explanation{})

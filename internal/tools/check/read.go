@@ -20,7 +20,7 @@ import (
 type input struct {
 	*bufio.Reader // unpacked; nil for a folder
 	io.Closer
-	isFolder bool
+	isDir bool
 }
 
 // open opens the file of the job.
@@ -35,7 +35,7 @@ func (j *job) open() (*input, error) {
 	}
 	if info, err := file.Stat(); err == nil && info.IsDir() {
 		if j.model == nil || j.model == etcdModel {
-			return &input{Closer: file, isFolder: true}, nil
+			return &input{Closer: file, isDir: true}, nil
 		}
 	}
 	text, err := historyfile.Unpack(file)

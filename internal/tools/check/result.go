@@ -111,13 +111,13 @@ func (r *Result) setVerdict(v linearizability.Verdict, summary, details string) 
 	r.summary, r.details = summary, details
 }
 
-// partly comes before what an ok leaves open.
-const partly = "as far as clients looked; "
+// unexaminedPrefix comes before what an ok leaves open.
+const unexaminedPrefix = "as far as clients looked; "
 
 // setUnexamined says what an ok leaves open, if anything.
 func (r *Result) setUnexamined(text string) {
 	if r.Outcome == linearizability.VerdictOK && text != "" {
-		r.summary, r.Unexamined = partly+text, text
+		r.summary, r.Unexamined = unexaminedPrefix+text, text
 	}
 }
 
@@ -139,8 +139,8 @@ func (r *Result) withhold(reason string) {
 	}
 }
 
-// noAnswer is the result if there is nothing to check.
-func (r *Result) noAnswer() *Result {
+// noResponse is the result if there is nothing to check.
+func (r *Result) noResponse() *Result {
 	r.setVerdict(linearizability.VerdictUnknown, "no operation was answered", "")
 	return r
 }

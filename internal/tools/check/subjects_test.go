@@ -229,13 +229,13 @@ func subjects() map[string]*subject {
 			formats: allFormats, draw: func(*rand.Rand, int) op { return ask("generate", nil) },
 			serve: func(s state, _ *op) any { return serve(s, &op{name: "incr", in: 1}) },
 			verdict: func(h []op) string {
-				return verdictOf(slices.ContainsFunc(h, answered), !anyPair(h, func(a, b op) bool { return answered(a) && answered(b) && a.call != b.call && a.out == b.out }))
+				return verdictOf(slices.ContainsFunc(h, completed), !anyPair(h, func(a, b op) bool { return completed(a) && completed(b) && a.call != b.call && a.out == b.out }))
 			},
 		},
 		"echo": {
 			formats: allFormats, draw: func(_ *rand.Rand, id int) op { return ask("echo", fmt.Sprint("echo ", id)) }, serve: func(_ state, o *op) any { return o.in },
 			verdict: func(h []op) string {
-				return verdictOf(slices.ContainsFunc(h, answered), !slices.ContainsFunc(h, func(o op) bool { return answered(o) && o.in != o.out }))
+				return verdictOf(slices.ContainsFunc(h, completed), !slices.ContainsFunc(h, func(o op) bool { return completed(o) && o.in != o.out }))
 			},
 		},
 		"broadcast":        {formats: markedFormats, history: converging("broadcast", serveSet), verdict: eventualSetVerdict, wrong: otherSets},
@@ -252,7 +252,7 @@ func anyPair[T any](all []T, is func(a, b T) bool) bool {
 func bankVerdict(h []op) string {
 	var reads []map[string]any
 	for _, o := range h {
-		if answered(o) && o.answers {
+		if completed(o) && o.answers {
 			reads = append(reads, o.out.(map[string]any))
 		}
 	}

@@ -23,9 +23,9 @@ func (j *job) checkTransactions() (*Result, error) {
 	read := &histories.File{Transactions: h.History, Lines: h.Lines}
 	r := j.newResult(len(read.Transactions), 0)
 	r.Unit, r.Promise = "transaction", level.String()
-	answered := false
+	completed := false
 	for i := range read.Transactions {
-		answered = answered || read.Transactions[i].Outcome == linearizability.OutcomeOK
+		completed = completed || read.Transactions[i].Outcome == linearizability.OutcomeOK
 		if read.Transactions[i].Outcome == linearizability.OutcomeUnknown {
 			r.Unknown++
 		}
@@ -54,8 +54,8 @@ func (j *job) checkTransactions() (*Result, error) {
 	if j.model != bankModel {
 		r.Consistency = level.String()
 	}
-	if !answered {
-		return r.noAnswer(), nil
+	if !completed {
+		return r.noResponse(), nil
 	}
 	if j.model == bankModel && len(states) == 0 && r.Outcome != linearizability.VerdictUnknown {
 		r.Notes = append(r.Notes, "The reads were compared only with each other. To compare them with a total, add --initial TOTAL")

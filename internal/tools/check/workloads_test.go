@@ -19,7 +19,7 @@ func converging(add string, serve func(state, *op) any) func(r *rand.Rand) []op 
 		var applied []op
 		for i := range h {
 			o, seen := &h[i], state{}
-			if o.name == add && (answered(*o) || o.outcome == "unknown" && r.IntN(2) == 0) {
+			if o.name == add && (completed(*o) || o.outcome == "unknown" && r.IntN(2) == 0) {
 				applied = append(applied, *o)
 			}
 			for _, earlier := range applied {
@@ -29,7 +29,7 @@ func converging(add string, serve func(state, *op) any) func(r *rand.Rand) []op 
 			}
 			o.out = serve(seen, &op{name: "read"})
 		}
-		if !slices.ContainsFunc(h[len(h)-2:], answered) { // Otherwise a stale read would be the last one.
+		if !slices.ContainsFunc(h[len(h)-2:], completed) { // Otherwise a stale read would be the last one.
 			h[len(h)-1].outcome = "ok"
 		}
 		return h
@@ -47,7 +47,7 @@ func unmarked(history func(r *rand.Rand) []op) func(r *rand.Rand) []op {
 }
 
 func eventualSetVerdict(h []op) string {
-	reads := slices.DeleteFunc(slices.Clone(h), func(o op) bool { return o.name != "read" || !answered(o) })
+	reads := slices.DeleteFunc(slices.Clone(h), func(o op) bool { return o.name != "read" || !completed(o) })
 	has := func(o op, value any) bool { return o.name == "read" && slices.Contains(list(o.out), value) }
 	examined, correct := false, true
 	for _, read := range reads {
@@ -59,7 +59,7 @@ func eventualSetVerdict(h []op) string {
 			continue
 		}
 		for value := -2; value < 10; value++ {
-			known := slices.ContainsFunc(h, func(o op) bool { return answered(o) && o.ret < read.call && (o.in == value || has(o, value)) })
+			known := slices.ContainsFunc(h, func(o op) bool { return completed(o) && o.ret < read.call && (o.in == value || has(o, value)) })
 			correct = correct && (!known || has(read, value))
 		}
 	}
@@ -69,7 +69,7 @@ func eventualSetVerdict(h []op) string {
 func eventualCounterVerdict(h []op) string {
 	correct := true
 	for _, read := range h {
-		if read.name != "read" || !answered(read) {
+		if read.name != "read" || !completed(read) {
 			continue
 		}
 		sums := []int{0}
@@ -78,7 +78,7 @@ func eventualCounterVerdict(h []op) string {
 				continue
 			}
 			for i := range sums {
-				if !answered(add) || read.mark == "" {
+				if !completed(add) || read.mark == "" {
 					sums = append(sums, sums[i])
 				}
 				sums[i] += add.in.(int)
@@ -132,7 +132,7 @@ func polled(records []any) any {
 // records returns the pairs of offset and value in the answer of a send or a poll.
 func records(o op) []any {
 	switch answer := last(first(o.out)); {
-	case !answered(o) || !o.answers:
+	case !completed(o) || !o.answers:
 		return nil
 	case o.name == "send":
 		return []any{answer}

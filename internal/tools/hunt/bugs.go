@@ -107,12 +107,12 @@ func Bugs(ctx context.Context, root string, chosen []Bug, f Options) (*Report, e
 
 // huntOne builds the program with a bug and runs it once for each checker that must catch the
 // bug.
-func (f Options) huntOne(ctx context.Context, root string, bug Bug) (BugRow, error) {
+func (o Options) huntOne(ctx context.Context, root string, bug Bug) (BugRow, error) {
 	row := BugRow{Name: bug.Name, Breaks: bug.Breaks, SeenIn: bug.SeenIn, All: []Catch{}}
 	row.Sentences = []string{}
 	wanted := bug.CaughtBy
 	row.Wanted = Wanted(bug.CaughtBy)
-	if f.Outside {
+	if o.Outside {
 		wanted, row.Wanted = []lab.Class{{Judge: anyOutside}}, string(anyOutside)
 	}
 	row.wanted = wanted
@@ -129,7 +129,7 @@ func (f Options) huntOne(ctx context.Context, root string, bug Bug) (BugRow, err
 		return row, err
 	}
 	for _, class := range wanted {
-		found, err := f.search(ctx, program, bug, class, work)
+		found, err := o.search(ctx, program, bug, class, work)
 		if err != nil {
 			return row, err
 		}
@@ -142,25 +142,25 @@ func (f Options) huntOne(ctx context.Context, root string, bug Bug) (BugRow, err
 	return row, nil
 }
 
-// firstLook is the number of seeds that each of several scenarios gets before one gets the whole budget.
-const firstLook = 100
+// initialSeeds is the number of seeds that each of several scenarios gets before one gets the whole budget.
+const initialSeeds = 100
 
 // search runs the scenarios of a bug until one catches it. The CPU time is that of all of them.
-func (f Options) search(ctx context.Context, program string, bug Bug, class lab.Class, work string) (found Catch, err error) {
-	budgets := []int{f.Budget.Runs}
-	if len(bug.Scenarios) > 1 && f.Budget.Runs > 2*firstLook {
-		budgets = []int{firstLook, f.Budget.Runs}
+func (o Options) search(ctx context.Context, program string, bug Bug, class lab.Class, work string) (found Catch, err error) {
+	budgets := []int{o.Budget.Runs}
+	if len(bug.Scenarios) > 1 && o.Budget.Runs > 2*initialSeeds {
+		budgets = []int{initialSeeds, o.Budget.Runs}
 	}
 	search := Search{
-		Bug: bug.Name, Protocols: bug.Protocols, Set: slices.Concat(f.Set, bug.Set), Seed: f.Seed, Budget: f.Budget,
-		Judge: class.Judge, Invariant: class.Invariant, Out: cmp.Or(f.Out, work), Unshrunk: !f.Shrink,
+		Bug: bug.Name, Protocols: bug.Protocols, Set: slices.Concat(o.Set, bug.Set), Seed: o.Seed, Budget: o.Budget,
+		Judge: class.Judge, Invariant: class.Invariant, Out: cmp.Or(o.Out, work), Unshrunk: !o.Shrink,
 	}
 	for _, seeds := range budgets {
 		for _, scenario := range bug.Scenarios {
 			search.Scenario = scenario
 			search.Budget.Runs = seeds
 			before := found.CPUSeconds
-			found, err = f.runHunter(ctx, program, search)
+			found, err = o.runHunter(ctx, program, search)
 			found.Scenario = scenario
 			found.CPUSeconds += before
 			if err != nil || found.Caught {
@@ -172,16 +172,16 @@ func (f Options) search(ctx context.Context, program string, bug Bug, class lab.
 }
 
 // runHunter runs a search in the program with the bug.
-func (f Options) runHunter(ctx context.Context, program string, search Search) (found Catch, err error) {
+func (o Options) runHunter(ctx context.Context, program string, search Search) (found Catch, err error) {
 	argument, err := json.Marshal(search)
 	if err != nil {
 		return found, err
 	}
 	hunt := Command(ctx, program, string(argument))
 	var stderr bytes.Buffer
-	f.output.rest = nil
-	f.output.last.Store(nil)
-	hunt.Stdout, hunt.Stderr = f.output, &stderr
+	o.output.rest = nil
+	o.output.last.Store(nil)
+	hunt.Stdout, hunt.Stderr = o.output, &stderr
 	// The program ends when this pipe closes, even if this process is killed.
 	stdin, err := hunt.StdinPipe()
 	if err != nil {
@@ -189,7 +189,7 @@ func (f Options) runHunter(ctx context.Context, program string, search Search) (
 	}
 	defer stdin.Close()
 	err = hunt.Run()
-	found, done := f.output.line().Catch, f.output.line().Done
+	found, done := o.output.line().Catch, o.output.line().Done
 	switch {
 	case ctx.Err() != nil:
 		return found, ctx.Err()
@@ -213,15 +213,15 @@ func (f Options) runHunter(ctx context.Context, program string, search Search) (
 		return found, err
 	}
 	found.CleanOK, err = passesReplay(replay)
-	if f.Out == "" {
+	if o.Out == "" {
 		found.Replay = "" // the temporary folder is deleted
 	}
 	return found, err
 }
 
 // runClean runs the code without bugs.
-func (f Options) runClean(ctx context.Context, row CleanRow) (CleanRow, error) {
-	s, err := lookup.Scenario(row.Scenario, append(slices.Clone(f.Set), row.Set...))
+func (o Options) runClean(ctx context.Context, row CleanRow) (CleanRow, error) {
+	s, err := lookup.Scenario(row.Scenario, append(slices.Clone(o.Set), row.Set...))
 	if err != nil {
 		return row, err
 	}
@@ -229,7 +229,7 @@ func (f Options) runClean(ctx context.Context, row CleanRow) (CleanRow, error) {
 	if err != nil {
 		return row, err
 	}
-	sweep := lab.RunSeeds(ctx, s, p, f.Seed, row.Seeds, func(*lab.Sweep) {})
+	sweep := lab.RunSeeds(ctx, s, p, o.Seed, row.Seeds, func(*lab.Sweep) {})
 	if ctx.Err() != nil {
 		return row, fmt.Errorf("%w: all bugs were tried, but not the code without bugs", cli.ErrInterrupted)
 	}

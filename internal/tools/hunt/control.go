@@ -22,15 +22,15 @@ import (
 // bug. A program with a planted bug uses it to check that its failing runs pass without the bug.
 const controlVariable = "QUORUMLAB_CONTROL"
 
-// answer is what the control says about a run.
-type answer struct {
+// controlResponse is what the control says about a run.
+type controlResponse struct {
 	Passes bool
 	CPU    time.Duration // that it took, which counts for the budget of shrinking
 }
 
 // ServeControl reads replays, and writes for each whether this program passes the run.
 func ServeControl(in io.Reader, out io.Writer) error {
-	replays, answers := json.NewDecoder(in), json.NewEncoder(out)
+	replays, responses := json.NewDecoder(in), json.NewEncoder(out)
 	for {
 		var text json.RawMessage
 		if err := replays.Decode(&text); errors.Is(err, io.EOF) {
@@ -47,7 +47,7 @@ func ServeControl(in io.Reader, out io.Writer) error {
 		if err != nil {
 			return err
 		}
-		if err := answers.Encode(answer{passes, cputime.Total() - before}); err != nil {
+		if err := responses.Encode(controlResponse{passes, cputime.Total() - before}); err != nil {
 			return err
 		}
 	}
@@ -72,10 +72,10 @@ func WithControl(s lab.Scenario, plantedBug string) lab.Scenario {
 // cleanProgram is the program without the bug. It starts on the first call and ends with this
 // program.
 type cleanProgram struct {
-	path    string
-	mu      sync.Mutex // guards the fields below
-	replays *json.Encoder
-	answers *json.Decoder
+	path      string
+	mu        sync.Mutex // guards the fields below
+	replays   *json.Encoder
+	responses *json.Decoder
 }
 
 func (c *cleanProgram) passes(f lab.Replay) (passes bool, err error) {
@@ -89,8 +89,8 @@ func (c *cleanProgram) passes(f lab.Replay) (passes bool, err error) {
 	if err := c.replays.Encode(f); err != nil {
 		return false, err
 	}
-	var a answer
-	err = c.answers.Decode(&a)
+	var a controlResponse
+	err = c.responses.Decode(&a)
 	cputime.AddChild(a.CPU)
 	return a.Passes, err
 }
@@ -106,7 +106,7 @@ func (c *cleanProgram) start() error {
 	if err != nil {
 		return err
 	}
-	c.replays, c.answers = json.NewEncoder(in), json.NewDecoder(out)
+	c.replays, c.responses = json.NewEncoder(in), json.NewDecoder(out)
 	return program.Start()
 }
 

@@ -116,10 +116,10 @@ func TestMain(m *testing.M) {
 }
 
 func serveFaultyControl() {
-	replays, answers := json.NewDecoder(os.Stdin), json.NewEncoder(os.Stdout)
+	replays, responses := json.NewDecoder(os.Stdin), json.NewEncoder(os.Stdout)
 	var replay struct{ Seed uint64 }
 	for replays.Decode(&replay) == nil {
-		_ = answers.Encode(answer{Passes: replay.Seed > 2})
+		_ = responses.Encode(controlResponse{Passes: replay.Seed > 2})
 	}
 }
 

@@ -22,8 +22,8 @@ type outputLine struct {
 	Doing string `json:"doing,omitempty"`
 }
 
-func (found Catch) print(w io.Writer, done bool) error {
-	return json.NewEncoder(w).Encode(outputLine{Catch: found, Done: done})
+func (c Catch) print(w io.Writer, done bool) error {
+	return json.NewEncoder(w).Encode(outputLine{Catch: c, Done: done})
 }
 
 // printEvery is the time between lines of progress.
@@ -106,19 +106,19 @@ func (o *output) String() string {
 
 // afterCrash handles a program that ended in the middle of a run, for example because of a stack
 // overflow or a panic in another goroutine. It counts as a catch of the inside checker.
-func (found Catch) afterCrash(search Search, err error, complaint string) (Catch, error) {
-	how := cli.HowEnded(err, complaint)
+func (c Catch) afterCrash(search Search, err error, stderr string) (Catch, error) {
+	how := cli.HowEnded(err, stderr)
 	if search.Invariant != "" || search.Judge == lab.Outside || search.Judge == lab.Live {
-		return found, fmt.Errorf("%s: the program with the bug in it failed: %s", search.Bug, how)
+		return c, fmt.Errorf("%s: the program with the bug in it failed: %s", search.Bug, how)
 	}
-	if found.Sentences == nil {
-		found.Sentences = []string{}
+	if c.Sentences == nil {
+		c.Sentences = []string{}
 	}
-	found.Seeds++
-	found.Caught = true
-	found.Judge = lab.Inside
-	found.Invariant = "Process Goes On"
-	found.CleanOK = true
-	found.Violation = "the program crashed during a run: " + how
-	return found, nil
+	c.Seeds++
+	c.Caught = true
+	c.Judge = lab.Inside
+	c.Invariant = "Process Goes On"
+	c.CleanOK = true
+	c.Violation = "the program crashed during a run: " + how
+	return c, nil
 }

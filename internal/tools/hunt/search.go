@@ -58,33 +58,33 @@ type Catch struct {
 
 // Run runs the protocols in turn until a run fails that passes without the bug, and shrinks that run.
 // It writes its progress and its result to w, as JSON Lines.
-func (f Search) Run(ctx context.Context, w io.Writer) error {
-	s, err := lookup.Scenario(f.Scenario, f.Set)
+func (s Search) Run(ctx context.Context, w io.Writer) error {
+	scenario, err := lookup.Scenario(s.Scenario, s.Set)
 	if err != nil {
 		return err
 	}
 	var protocols []lab.Protocol
-	for _, name := range f.Protocols {
-		p, err := lookup.Protocol(s, name)
+	for _, name := range s.Protocols {
+		p, err := lookup.Protocol(scenario, name)
 		if err != nil {
 			return err
 		}
 		protocols = append(protocols, p)
 	}
-	if slices.Contains([]lab.Judge{lab.Outside, lab.Live, anyOutside}, f.Judge) {
-		s = s.OutsideOnly()
+	if slices.Contains([]lab.Judge{lab.Outside, lab.Live, anyOutside}, s.Judge) {
+		scenario = scenario.OutsideOnly()
 	}
-	s = WithControl(s.Only(f.Invariant), f.Bug)
+	scenario = WithControl(scenario.Only(s.Invariant), s.Bug)
 	p := &progress{w: w}
 	var h lab.Hunted
-	if stopped := Guarded(s, func(s lab.Scenario) {
-		h = lab.HuntWatched(ctx, s, protocols, f.Seed, f.Budget, f.wants, p.tried)
+	if stopped := Guarded(scenario, func(scenario lab.Scenario) {
+		h = lab.HuntWatched(ctx, scenario, protocols, s.Seed, s.Budget, s.wants, p.tried)
 	}); stopped != nil {
-		return p.end(p.catchOf(stopped, f.wants))
+		return p.end(p.catchOf(stopped, s.wants))
 	}
 	found := Catch{Caught: h.Caught != nil, Seeds: h.Seeds, CPUSeconds: h.CPUSeconds, Sentences: []string{}}
 	if found.Caught {
-		if err := f.shrink(ctx, &found, s, h.Caught, p); err != nil {
+		if err := s.shrink(ctx, &found, scenario, h.Caught, p); err != nil {
 			return err
 		}
 	}
@@ -92,21 +92,21 @@ func (f Search) Run(ctx context.Context, w io.Writer) error {
 }
 
 // wants reports whether a failure of this class ends the hunt.
-func (f Search) wants(c lab.Class) bool {
-	return (f.Judge == "" || f.Judge == anyOutside || f.Judge == c.Judge) &&
-		(f.Invariant == "" || strings.EqualFold(f.Invariant, c.Invariant))
+func (s Search) wants(c lab.Class) bool {
+	return (s.Judge == "" || s.Judge == anyOutside || s.Judge == c.Judge) &&
+		(s.Invariant == "" || strings.EqualFold(s.Invariant, c.Invariant))
 }
 
 // shrink finds the smallest run that shows the catch. If that fails, it keeps the original run.
-func (f Search) shrink(ctx context.Context, found *Catch, s lab.Scenario, r *lab.Result, p *progress) error {
+func (s Search) shrink(ctx context.Context, found *Catch, scenario lab.Scenario, r *lab.Result, p *progress) error {
 	replay := r.Freeze()
-	replay.Bug = f.Bug
+	replay.Bug = s.Bug
 	found.Judge, found.Invariant = r.Failure.Judge, r.Failure.Invariant
 	found.Protocol, found.Seed = r.Protocol.Name, r.Seed
 	found.FaultsAll = len(replay.Schedule)
 	name := ""
-	if f.Out != "" {
-		name = filepath.Join(f.Out, fmt.Sprintf("%s-%s", f.Bug, found.Judge))
+	if s.Out != "" {
+		name = filepath.Join(s.Out, fmt.Sprintf("%s-%s", s.Bug, found.Judge))
 		if err := cli.MakeFolder(filepath.Dir(name)); err != nil { // the bug's name may have folders
 			return err
 		}
@@ -121,10 +121,10 @@ func (f Search) shrink(ctx context.Context, found *Catch, s lab.Scenario, r *lab
 	smallest := replay
 	var done lab.Shrinking
 	var err error
-	if f.Unshrunk {
+	if s.Unshrunk {
 		found.Unshrunk = "--shrink=false"
-	} else if stopped := Guarded(s, func(s lab.Scenario) {
-		smallest, done, err = lab.Shrink(ctx, replay, s, r.Protocol, lab.DefaultBudget, p.shrinking(*found))
+	} else if stopped := Guarded(scenario, func(scenario lab.Scenario) {
+		smallest, done, err = lab.Shrink(ctx, replay, scenario, r.Protocol, lab.DefaultBudget, p.shrinking(*found))
 	}); stopped != nil {
 		found.Unshrunk = stopped.Error()
 		return nil
@@ -134,7 +134,7 @@ func (f Search) shrink(ctx context.Context, found *Catch, s lab.Scenario, r *lab
 	}
 	found.ShrinkRuns, found.ShrinkCPUSeconds = done.Runs, done.CPUSeconds
 	found.setRun(smallest, name+".json")
-	if f.Out == "" {
+	if s.Out == "" {
 		found.Replay = ""
 		return nil
 	}
@@ -142,11 +142,11 @@ func (f Search) shrink(ctx context.Context, found *Catch, s lab.Scenario, r *lab
 }
 
 // setRun describes a run, which is in a file.
-func (found *Catch) setRun(f lab.Replay, path string) {
-	found.Violation = f.Violation
-	found.Faults = len(f.Schedule)
-	found.Replay = path
-	found.Sentences = Sentences(f.Schedule)
+func (c *Catch) setRun(f lab.Replay, path string) {
+	c.Violation = f.Violation
+	c.Faults = len(f.Schedule)
+	c.Replay = path
+	c.Sentences = Sentences(f.Schedule)
 }
 
 // Sentences describes each fault of a schedule in words.

@@ -34,16 +34,16 @@ func IsSource(name string) bool {
 
 // Build compiles the main package in a folder of the module in root. It writes the program and
 // temporary files to dir, and returns the program's path.
-func (f Files) Build(ctx context.Context, root, folder, dir string) (program string, err error) {
+func (f Files) Build(ctx context.Context, root, pkgDir, dir string) (program string, err error) {
 	overlay, err := f.WriteOverlay(root, dir)
 	if err != nil {
 		return "", err
 	}
-	program = filepath.Join(dir, path.Base(folder))
+	program = filepath.Join(dir, path.Base(pkgDir))
 	if runtime.GOOS == "windows" {
 		program += ".exe" // Windows only starts programs with this ending
 	}
-	build := withChildren(Command(ctx, "go", "build", "-overlay", overlay, "-buildvcs=false", "-ldflags", "-s -w", "-o", program, "./"+folder))
+	build := withChildren(Command(ctx, "go", "build", "-overlay", overlay, "-buildvcs=false", "-ldflags", "-s -w", "-o", program, "./"+pkgDir))
 	build.Dir = root
 	build.Env = append(os.Environ(),
 		"GOTMPDIR="+dir, // an interrupted go build leaves files there
