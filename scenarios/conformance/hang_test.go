@@ -31,7 +31,7 @@ func TestHandlerThatDoesNotReturn(t *testing.T) {
 			return func(node.Env) node.Handler { return stuck{never} }
 		},
 	}
-	m := Parts()[1].within(20*time.Millisecond, p)
+	m := Parts()[1].gradeWithin(20*time.Millisecond, p)
 	assert.Zero(t, m.Passed)
 	assert.EqualValues(t, 1, m.Seed)
 	assert.Contains(t, m.Wrong, "a call of a handler took more than 20ms")

@@ -16,10 +16,10 @@ type Part struct {
 	Points   int
 	Seeds    int // how many runs must be ok
 	Scenario lab.Scenario
-	// try, if set, replaces the usual run of the scenario.
-	try func(s lab.Scenario, p lab.Protocol, seed uint64) error
-	// limited replaces Asks for protocols that allow only some servers to be down at once.
-	limited string
+	// check, if set, replaces the usual run of the scenario.
+	check func(s lab.Scenario, p lab.Protocol, seed uint64) error
+	// limitedAsks replaces Asks for protocols that allow only some servers to be down at once.
+	limitedAsks string
 }
 
 // Parts lists all parts, the easiest first. The points add up to 100.
@@ -27,52 +27,52 @@ func Parts() []Part {
 	return []Part{
 		{Name: "one-server", Points: 5, Seeds: 3,
 			Asks:     "A single server answers its client correctly.",
-			Scenario: quiet(1, one)},
+			Scenario: faultFree(1, oneClient)},
 		{Name: "three-servers", Points: 10, Seeds: 5,
 			Asks:     "Three servers start by themselves and answer a client.",
-			Scenario: quiet(3, one)},
+			Scenario: faultFree(3, oneClient)},
 		{Name: "many-clients", Points: 5, Seeds: 5,
 			Asks:     "With eight clients at once, all servers apply commands in the same order.",
-			Scenario: quiet(5, repeat(one, 8))},
+			Scenario: faultFree(5, repeat(oneClient, 8))},
 		{Name: "same-run", Points: 5, Seeds: 3,
 			Asks:     "The same seed gives the same run: use the time and random numbers of node.Env, and no map order.",
-			Scenario: shuffled(withFaults(quiet(3, repeat(one, 4)), crash(sim.Leader, 2, 3))),
-			try: func(s lab.Scenario, p lab.Protocol, seed uint64) error {
+			Scenario: shuffled(withFaults(faultFree(3, repeat(oneClient, 4)), crash(sim.Leader, 2, 3))),
+			check: func(s lab.Scenario, p lab.Protocol, seed uint64) error {
 				return lab.Prove(s, p, seed)
 			}},
 		{Name: "messages-untouched", Points: 5, Seeds: 3,
 			Asks:     "Messages don't change after they were sent.",
-			Scenario: strict(quiet(3, repeat(one, 4)))},
+			Scenario: strict(faultFree(3, repeat(oneClient, 4)))},
 		{Name: "bad-network", Points: 10, Seeds: 10,
 			Asks:     "Messages are lost, delayed and duplicated, but each command is applied once.",
-			Scenario: counting(withFaults(quiet(3, repeat(one, 4)), badNetwork))},
+			Scenario: withCounter(withFaults(faultFree(3, repeat(oneClient, 4)), badNetwork))},
 		{Name: "follower-crash", Points: 5, Seeds: 5,
 			Asks:     "While a follower is down, clients still get answers.",
-			Scenario: allAlong(withFaults(quiet(3, repeat(one, 4)), crash(sim.Follower, 4, 6), crash(sim.Follower, 7, 9)))},
+			Scenario: alwaysAvailable(withFaults(faultFree(3, repeat(oneClient, 4)), crash(sim.Follower, 4, 6), crash(sim.Follower, 7, 9)))},
 		{Name: "leader-crash", Points: 10, Seeds: 10,
 			Asks:     "When the leader crashes, another server takes over, and no acknowledged command is lost.",
-			Scenario: counting(withFaults(quiet(5, repeat(one, 4)), crash(sim.Leader, 2, 4), crash(sim.Leader, 5, 7)))},
+			Scenario: withCounter(withFaults(faultFree(5, repeat(oneClient, 4)), crash(sim.Leader, 2, 4), crash(sim.Leader, 5, 7)))},
 		{Name: "power-cut", Points: 10, Seeds: 10,
-			Asks:     "All servers crash at once, and no acknowledged command is lost.",
-			limited:  "As many servers crash as the protocol allows, and no acknowledged command is lost.",
-			Scenario: counting(withFaults(quiet(3, repeat(one, 8)), crash(sim.All, 2, 2.5), crash(sim.All, 4, 4.5), crash(sim.All, 6, 6.5)))},
+			Asks:        "All servers crash at once, and no acknowledged command is lost.",
+			limitedAsks: "As many servers crash as the protocol allows, and no acknowledged command is lost.",
+			Scenario:    withCounter(withFaults(faultFree(3, repeat(oneClient, 8)), crash(sim.All, 2, 2.5), crash(sim.All, 4, 4.5), crash(sim.All, 6, 6.5)))},
 		{Name: "minority", Points: 10, Seeds: 10,
 			Asks:     "A leader that is cut off from the majority does not answer, not even reads.",
-			Scenario: withFaults(quiet(5, repeat(one, 6)), cutLeader(2, 4), cutLeader(5, 7))},
+			Scenario: withFaults(faultFree(5, repeat(oneClient, 6)), partitionLeader(2, 4), partitionLeader(5, 7))},
 		{Name: "shapes", Points: 5, Seeds: 10,
 			Asks:     "Every kind of partition is safe, and clients get answers again when it ends.",
-			Scenario: lasting(20*time.Second, withFaults(quiet(5, repeat(one, 4)), shapes))},
+			Scenario: withDuration(20*time.Second, withFaults(faultFree(5, repeat(oneClient, 4)), shapes))},
 		{Name: "pauses-and-clocks", Points: 5, Seeds: 10,
 			Asks:     "Paused servers and wrong clocks may cause delays but no wrong results.",
-			Scenario: withFaults(quiet(5, repeat(one, 4)), pausesAndClocks)},
+			Scenario: withFaults(faultFree(5, repeat(oneClient, 4)), pausesAndClocks)},
 		{Name: "swarm", Points: 15, Seeds: 60,
 			Asks:     "Random faults, a different mix in each run.",
 			Scenario: swarm()},
 	}
 }
 
-// one is a single client, which waits for each answer.
-var one = []lab.Load{{Sessions: 1, Think: 5 * time.Millisecond}}
+// oneClient is a single client, which waits for each answer.
+var oneClient = []lab.Load{{Sessions: 1, Think: 5 * time.Millisecond}}
 
 func repeat(clients []lab.Load, n int) []lab.Load {
 	var all []lab.Load
@@ -82,8 +82,8 @@ func repeat(clients []lab.Load, n int) []lab.Load {
 	return all
 }
 
-// quiet returns a scenario without faults, the base of all parts but the swarm.
-func quiet(servers int, clients []lab.Load) lab.Scenario {
+// faultFree returns a scenario without faults, the base of all parts but the swarm.
+func faultFree(servers int, clients []lab.Load) lab.Scenario {
 	return lab.Scenario{
 		Name:    "conformance",
 		Servers: servers,
@@ -99,9 +99,9 @@ func quiet(servers int, clients []lab.Load) lab.Scenario {
 	}
 }
 
-// counting makes clients increment a counter. A command that is lost or applied twice then
+// withCounter makes clients increment a counter. A command that is lost or applied twice then
 // makes every later answer wrong.
-func counting(s lab.Scenario) lab.Scenario {
+func withCounter(s lab.Scenario) lab.Scenario {
 	s.Workload = lab.CounterWorkload()
 	return s
 }
@@ -132,14 +132,14 @@ func withFaults(s lab.Scenario, faults ...fault) lab.Scenario {
 	return s
 }
 
-// allAlong requires an answer to every operation as soon as a first leader is due, even during
+// alwaysAvailable requires an answer to every operation as soon as a first leader is due, even during
 // faults.
-func allAlong(s lab.Scenario) lab.Scenario {
+func alwaysAvailable(s lab.Scenario) lab.Scenario {
 	s.Due = lab.DefaultSettle
 	return s
 }
 
-func lasting(d time.Duration, s lab.Scenario) lab.Scenario {
+func withDuration(d time.Duration, s lab.Scenario) lab.Scenario {
 	s.Duration = d
 	return s
 }
@@ -158,7 +158,7 @@ func crash(target sim.Target, from, to float64) fault {
 	}
 }
 
-func cutLeader(from, to float64) fault {
+func partitionLeader(from, to float64) fault {
 	return func(r *rand.Rand) sim.Schedule {
 		return sim.Schedule{sim.Partition{Span: span(r, from, to), Side: sim.LeaderMinority}}
 	}

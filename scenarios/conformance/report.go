@@ -44,19 +44,19 @@ type Report struct {
 }
 
 // Points returns the points earned and the maximum.
-func (r Report) Points() (earned, most int) {
+func (r Report) Points() (earned, total int) {
 	for _, m := range r.Marks {
 		earned += m.Points()
-		most += m.Part.Points
+		total += m.Part.Points
 	}
-	return earned, most
+	return earned, total
 }
 
 // String returns the table.
 func (r Report) String() string {
 	var b strings.Builder
-	earned, most := r.Points()
-	fmt.Fprintf(&b, "%s: %d of %d points\n\n", r.Protocol, earned, most)
+	earned, total := r.Points()
+	fmt.Fprintf(&b, "%s: %d of %d points\n\n", r.Protocol, earned, total)
 	rows := table.New("PART", "POINTS", "RUNS OK", "REQUIREMENT AND FAILURE")
 	for _, m := range r.Marks {
 		rows.Add(m.Part.Name, fmt.Sprintf("%d of %d", m.Points(), m.Part.Points), fmt.Sprintf("%d of %d", m.Passed, m.Part.Seeds), m.Part.Asks)
@@ -107,8 +107,8 @@ func Test(t *testing.T, p lab.Protocol) {
 		}
 		t.Run(part.Name, func(t *testing.T) {
 			t.Helper()
-			if examines() && part.try == nil {
-				lab.Test(t, part.of(p))
+			if isDebugging() && part.check == nil {
+				lab.Test(t, part.scenarioFor(p))
 				return
 			}
 			m := r.grade(part, p)
@@ -125,13 +125,13 @@ func Test(t *testing.T, p lab.Protocol) {
 	}
 }
 
-// examines reports whether go test was called with a flag of lab.Test.
-func examines() bool {
+// isDebugging reports whether go test was called with a flag of lab.Test.
+func isDebugging() bool {
 	return slices.ContainsFunc([]string{"seed", "seeds", "schedule"}, testflags.Given)
 }
 
-// of returns the part's scenario for a protocol.
-func (part Part) of(p lab.Protocol) lab.Scenario {
+// scenarioFor returns the part's scenario for a protocol.
+func (part Part) scenarioFor(p lab.Protocol) lab.Scenario {
 	s := part.Scenario
 	s.Protocols, s.Seeds = []lab.Protocol{p}, part.Seeds
 	return s
@@ -139,7 +139,7 @@ func (part Part) of(p lab.Protocol) lab.Scenario {
 
 // command returns the command that shrinks the failing run and shows it.
 func (m Mark) command(test string) string {
-	if m.Part.try != nil {
+	if m.Part.check != nil {
 		return ""
 	}
 	return shell.GoTest(test, testflags.Name("seed"), strconv.FormatUint(m.Seed, 10), "-artifacts")
@@ -147,27 +147,27 @@ func (m Mark) command(test string) string {
 
 // Grade runs one part with the seeds 1, 2, 3, ... It stops at the first run in which a handler
 // doesn't return or uses too much memory.
-func (part Part) Grade(p lab.Protocol) Mark { return part.within(lab.CallLimit, p) }
+func (part Part) Grade(p lab.Protocol) Mark { return part.gradeWithin(lab.CallLimit, p) }
 
-// within is Grade with a time limit for each call of a handler.
-func (part Part) within(limit time.Duration, p lab.Protocol) Mark {
-	if part.limited != "" && p.Promises().MostDown(part.Scenario.Servers) < part.Scenario.Servers {
-		part.Asks = part.limited
+// gradeWithin is Grade with a time limit for each call of a handler.
+func (part Part) gradeWithin(limit time.Duration, p lab.Protocol) Mark {
+	if part.limitedAsks != "" && p.Promises().MostDown(part.Scenario.Servers) < part.Scenario.Servers {
+		part.Asks = part.limitedAsks
 	}
 	m := Mark{Part: part}
 	for i := range part.Seeds {
 		seed := uint64(i + 1)
-		var wrong error
-		err := part.Scenario.Guarded(limit, func(s lab.Scenario) { wrong = part.run(s, p, seed) })
+		var failure error
+		err := part.Scenario.Guarded(limit, func(s lab.Scenario) { failure = part.run(s, p, seed) })
 		m.hangs = err != nil
 		if m.hangs {
-			wrong = err
+			failure = err
 		}
 		switch {
-		case wrong == nil:
+		case failure == nil:
 			m.Passed++
 		case m.Wrong == "":
-			m.Seed, m.Wrong = seed, wrong.Error()
+			m.Seed, m.Wrong = seed, failure.Error()
 		}
 		if m.hangs {
 			return m
@@ -178,8 +178,8 @@ func (part Part) within(limit time.Duration, p lab.Protocol) Mark {
 
 // run runs one seed and returns its failure.
 func (part Part) run(s lab.Scenario, p lab.Protocol, seed uint64) error {
-	if part.try != nil {
-		return part.try(s, p, seed)
+	if part.check != nil {
+		return part.check(s, p, seed)
 	}
 	r := lab.Run(s, p, seed)
 	switch {

@@ -21,7 +21,7 @@ type protocol struct {
 	// lead is a message that makes a server the first leader. It is nil if a request does that.
 	lead node.Message
 	// The message types with which a leader replicates commands, and of their answers.
-	request, answer string
+	request, response string
 }
 
 // clusterConfig configures a cluster.
@@ -31,7 +31,7 @@ type clusterConfig struct {
 	eagerCommit bool
 }
 
-var errNoAnswer = errors.New("a request is not answered")
+var errNoResponse = errors.New("a request is not answered")
 
 // never is longer than any run of an experiment.
 const never = 1000 * time.Hour
@@ -45,7 +45,7 @@ var raftProtocol = protocol{
 		return raft.New(env, config, emptyMachine{})
 	},
 	lead:    raft.TimeoutNow{},
-	request: raft.FaultTargets().Messages[node.Replicate], answer: raft.FaultTargets().Messages[node.Replicated],
+	request: raft.FaultTargets().Messages[node.Replicate], response: raft.FaultTargets().Messages[node.Replicated],
 }
 
 var paxosProtocol = protocol{
@@ -63,7 +63,7 @@ var paxosProtocol = protocol{
 		}
 		return paxos.New(env, config, emptyMachine{})
 	},
-	request: paxos.FaultTargets().Messages[node.Replicate], answer: paxos.FaultTargets().Messages[node.Replicated],
+	request: paxos.FaultTargets().Messages[node.Replicate], response: paxos.FaultTargets().Messages[node.Replicated],
 }
 
 // protocolNamed finds a protocol.
@@ -95,50 +95,50 @@ type closedLoopClient struct {
 	pause  time.Duration
 	count  int
 
-	asked    time.Duration
+	sentAt   time.Duration
 	sequence uint64
 	latency  []time.Duration // of answered commands
 }
 
 // Start implements node.Handler.
-func (a *closedLoopClient) Start() {
-	if a.lead != nil {
-		a.env.Send(a.server, a.lead)
+func (c *closedLoopClient) Start() {
+	if c.lead != nil {
+		c.env.Send(c.server, c.lead)
 	}
-	a.env.SetTimer(0, a.settle)
+	c.env.SetTimer(0, c.settle)
 }
 
 // Timeout implements node.Handler: it is time for the next command.
-func (a *closedLoopClient) Timeout(node.Timer) {
-	a.sequence++
-	a.asked = a.env.Now()
-	a.env.Send(a.server, rsm.Request{Client: 1, Sequence: a.sequence, Command: []byte{1}})
+func (c *closedLoopClient) Timeout(node.Timer) {
+	c.sequence++
+	c.sentAt = c.env.Now()
+	c.env.Send(c.server, rsm.Request{Client: 1, Sequence: c.sequence, Command: []byte{1}})
 }
 
 // Receive implements node.Handler.
-func (a *closedLoopClient) Receive(_ node.ID, m node.Message) {
+func (c *closedLoopClient) Receive(_ node.ID, m node.Message) {
 	reply, ok := m.(rsm.Reply)
-	if !ok || reply.Status != rsm.OK || reply.Sequence != a.sequence {
+	if !ok || reply.Status != rsm.OK || reply.Sequence != c.sequence {
 		return
 	}
-	a.latency = append(a.latency, a.env.Now()-a.asked)
-	if len(a.latency) < a.count {
-		a.env.SetTimer(0, a.pause)
+	c.latency = append(c.latency, c.env.Now()-c.sentAt)
+	if len(c.latency) < c.count {
+		c.env.SetTimer(0, c.pause)
 	}
 }
 
 // Synced implements node.Handler.
 func (*closedLoopClient) Synced(node.Sync, error) {}
 
-// ask adds an asker to a world, runs it, and returns the latency of each command.
-func (a *closedLoopClient) ask(w *sim.World) ([]time.Duration, error) {
-	w.AddClient(func(env node.Env) node.Handler { a.env = env; return a })
-	for len(a.latency) < a.count {
+// sendRequest adds an asker to a world, runs it, and returns the latency of each command.
+func (c *closedLoopClient) run(w *sim.World) ([]time.Duration, error) {
+	w.AddClient(func(env node.Env) node.Handler { c.env = env; return c })
+	for len(c.latency) < c.count {
 		if !w.Step() || w.Now() > never/2 {
-			return nil, errNoAnswer
+			return nil, errNoResponse
 		}
 	}
-	return a.latency, nil
+	return c.latency, nil
 }
 
 // allEqual returns the common value of all durations, in the given unit, or not a number if they

@@ -53,17 +53,17 @@ type forwarder struct {
 }
 
 // Start implements node.Handler.
-func (h *forwarder) Start() {
-	for range h.messages {
-		h.env.Send(1, h.env.Now())
+func (f *forwarder) Start() {
+	for range f.messages {
+		f.env.Send(1, f.env.Now())
 	}
 }
 
 // Receive implements node.Handler.
-func (h *forwarder) Receive(_ node.ID, m node.Message) {
-	if h.env.ID() == h.last {
-		h.arrived(m.(time.Duration))
+func (f *forwarder) Receive(_ node.ID, m node.Message) {
+	if f.env.ID() == f.last {
+		f.arrived(m.(time.Duration))
 		return
 	}
-	h.env.Send(h.env.ID()+1, m)
+	f.env.Send(f.env.ID()+1, m)
 }

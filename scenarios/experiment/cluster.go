@@ -28,10 +28,10 @@ func firstServers(n int) []node.ID {
 
 // plainRaft is Raft as in Figure 2 of the paper. Its heartbeat interval is half the shortest
 // election timeout.
-func plainRaft(servers []node.ID, shortest, longest time.Duration) raft.Config {
+func plainRaft(servers []node.ID, minTimeout, maxTimeout time.Duration) raft.Config {
 	c := raft.DefaultConfig(servers)
-	c.ElectionTimeoutMin, c.ElectionTimeoutMax = shortest, longest
-	c.HeartbeatInterval = shortest / 2
+	c.ElectionTimeoutMin, c.ElectionTimeoutMax = minTimeout, maxTimeout
+	c.HeartbeatInterval = minTimeout / 2
 	c.PreVote, c.CheckQuorum = false, false
 	return c
 }
@@ -66,18 +66,20 @@ type leadership struct {
 }
 
 // observe notices that a server became leader in a later term, or that the leader stepped down.
-func (o *leadership) observe(now time.Duration, id node.ID, h node.Handler) {
+func (ls *leadership) observe(now time.Duration, id node.ID, h node.Handler) {
 	l, ok := h.(node.Leader)
 	if !ok {
 		return
 	}
 	switch term, leads := l.Leads(); {
-	case leads && (term > o.term || o.leader == 0):
-		*o = leadership{id, term, now}
-	case !leads && id == o.leader:
-		o.leader = 0
+	case leads && (term > ls.term || ls.leader == 0):
+		*ls = leadership{id, term, now}
+	case !leads && id == ls.leader:
+		ls.leader = 0
 	}
 }
 
 // held reports whether the leader has led for at least the given time.
-func (o *leadership) held(now, long time.Duration) bool { return o.leader != 0 && now-o.since >= long }
+func (ls *leadership) held(now, long time.Duration) bool {
+	return ls.leader != 0 && now-ls.since >= long
+}

@@ -68,7 +68,7 @@ func parseConstantDelay(name string) (c Case, err error) {
 	if err != nil || !strings.HasPrefix(where, "n=") || n < 2 || n > 99 {
 		return c, fmt.Errorf("%q is not a size from n=2 to n=99", where)
 	}
-	e := counted{protocol: p, cluster: clusterConfig{servers: firstServers(n)}}
+	e := constantCluster{protocol: p, cluster: clusterConfig{servers: firstServers(n)}}
 	switch {
 	case kind == "steady":
 		e.only(&c, e.steady, "client round trip (d)", 4)
@@ -91,9 +91,9 @@ func parseConstantDelay(name string) (c Case, err error) {
 
 // messageRows counts messages. Each peer gets one request and sends one answer. With eager commits, it
 // is also told at once what was chosen.
-func (e counted) messageRows(s Sample) []Row {
-	peers, told := float64(len(e.cluster.servers)-1), 0.0
-	if e.cluster.eagerCommit {
+func (cc constantCluster) messageRows(s Sample) []Row {
+	peers, told := float64(len(cc.cluster.servers)-1), 0.0
+	if cc.cluster.eagerCommit {
 		told = peers
 	}
 	return []Row{
@@ -113,23 +113,23 @@ func diskRows(s Sample) []Row {
 	}
 }
 
-// counted returns a cluster in which everything can be counted.
-type counted struct {
+// constantCluster returns a cluster in which everything can be counted.
+type constantCluster struct {
 	protocol protocol
 	cluster  clusterConfig
 }
 
 // only returns a case with a single exact number.
-func (e counted) only(c *Case, measure func(seed uint64, values []float64) error, metric string, published float64) {
+func (cc constantCluster) only(c *Case, measure func(seed uint64, values []float64) error, metric string, published float64) {
 	c.measure = measure
 	c.rows = func(s Sample) []Row { return []Row{exactRow(metric, s.Mean(0), published)} }
 }
 
 // steady sends commands and measures the later ones, which must all take equally long.
-func (e counted) steady(seed uint64, values []float64) error {
-	w := e.protocol.build(sim.Config{Seed: seed, Network: sim.Network{Latency: sim.Constant(delay)}}, e.cluster)
-	a := closedLoopClient{server: 1, lead: e.protocol.lead, settle: time.Second, count: 100}
-	latency, err := a.ask(w)
+func (cc constantCluster) steady(seed uint64, values []float64) error {
+	w := cc.protocol.build(sim.Config{Seed: seed, Network: sim.Network{Latency: sim.Constant(delay)}}, cc.cluster)
+	a := closedLoopClient{server: 1, lead: cc.protocol.lead, settle: time.Second, count: 100}
+	latency, err := a.run(w)
 	if err != nil {
 		return err
 	}
@@ -138,10 +138,10 @@ func (e counted) steady(seed uint64, values []float64) error {
 }
 
 // phase1 sends a command to a cluster that has never had a leader.
-func (e counted) phase1(seed uint64, values []float64) error {
-	w := e.protocol.build(sim.Config{Seed: seed, Network: sim.Network{Latency: sim.Constant(delay)}}, e.cluster)
+func (cc constantCluster) phase1(seed uint64, values []float64) error {
+	w := cc.protocol.build(sim.Config{Seed: seed, Network: sim.Network{Latency: sim.Constant(delay)}}, cc.cluster)
 	a := closedLoopClient{server: 1, count: 1}
-	latency, err := a.ask(w)
+	latency, err := a.run(w)
 	if err != nil {
 		return err
 	}
@@ -150,10 +150,10 @@ func (e counted) phase1(seed uint64, values []float64) error {
 }
 
 // messages counts the messages between servers after the first command.
-func (e counted) messages(seed uint64, values []float64) error {
+func (cc constantCluster) messages(seed uint64, values []float64) error {
 	const commands = 100
-	w := e.protocol.build(sim.Config{Seed: seed, Network: sim.Network{Latency: sim.Constant(delay)}}, e.cluster)
-	a := closedLoopClient{server: 1, lead: e.protocol.lead, settle: time.Second, pause: time.Second, count: 1 + commands}
+	w := cc.protocol.build(sim.Config{Seed: seed, Network: sim.Network{Latency: sim.Constant(delay)}}, cc.cluster)
+	a := closedLoopClient{server: 1, lead: cc.protocol.lead, settle: time.Second, pause: time.Second, count: 1 + commands}
 	var sent [3]int
 	w.Observe(observer(func(ev *sim.Event) {
 		_, name, _ := strings.Cut(fmt.Sprintf("%T", ev.Message), ".")
@@ -161,15 +161,15 @@ func (e counted) messages(seed uint64, values []float64) error {
 			return // of the election or the first command, or a client's
 		}
 		switch name {
-		case e.protocol.request:
+		case cc.protocol.request:
 			sent[0]++
-		case e.protocol.answer:
+		case cc.protocol.response:
 			sent[1]++
 		default:
 			sent[2]++
 		}
 	}), sim.Sent)
-	if _, err := a.ask(w); err != nil {
+	if _, err := a.run(w); err != nil {
 		return err
 	}
 	if err := w.Run(w.Now() + time.Second); err != nil {
@@ -183,23 +183,23 @@ func (e counted) messages(seed uint64, values []float64) error {
 
 // disk measures a leader that writes in parallel with its followers, and one that writes before it
 // sends.
-func (e counted) disk(seed uint64, values []float64) error {
+func (cc constantCluster) disk(seed uint64, values []float64) error {
 	for i, serial := range []bool{false, true} {
 		w := sim.New(sim.Config{
 			Seed:    seed,
 			Network: sim.Network{Latency: sim.Constant(delay)},
 			Disk:    sim.DiskTiming{Sync: sim.Constant(syncTime)},
 		})
-		for range e.cluster.servers {
+		for range cc.cluster.servers {
 			w.AddServer(func(env node.Env) node.Handler {
 				if serial {
-					return newSerial(env, e)
+					return newSerial(env, cc)
 				}
-				return e.protocol.server(env, e.cluster)
+				return cc.protocol.server(env, cc.cluster)
 			})
 		}
-		a := closedLoopClient{server: 1, lead: e.protocol.lead, settle: time.Second, pause: time.Second, count: 20}
-		latency, err := a.ask(w)
+		a := closedLoopClient{server: 1, lead: cc.protocol.lead, settle: time.Second, pause: time.Second, count: 20}
+		latency, err := a.run(w)
 		if err != nil {
 			return err
 		}

@@ -186,7 +186,7 @@ const (
 	duplicatedColumn
 	unexpectedColumn
 	deliveredColumn
-	objectionColumn
+	violationColumn
 	recoveredColumn
 	deliveryColumns
 )
@@ -205,7 +205,7 @@ func (d delivery) measure(seed uint64, values []float64) error {
 	}
 	values[lostColumn], values[duplicatedColumn] = float64(m.Lost), float64(m.Duplicated)
 	values[deliveredColumn] = float64(m.Delivered)
-	values[objectionColumn] = number(r.Verdict == linearizability.VerdictViolation)
+	values[violationColumn] = number(r.Verdict == linearizability.VerdictViolation)
 	return nil
 }
 
@@ -214,9 +214,9 @@ func (d delivery) rows(s Sample) []Row {
 	lost, duplicated := sum(s.Column(lostColumn)), sum(s.Column(duplicatedColumn))
 	rows := []Row{d.lost(lost), d.duplicated(duplicated), exactRow("unexpected", sum(s.Column(unexpectedColumn)), 0)}
 	if d.service.Promises().MayForget {
-		rows = append(rows, measured("runs that the judges object to", sum(s.Column(objectionColumn))))
+		rows = append(rows, measured("runs that the judges object to", sum(s.Column(violationColumn))))
 	} else {
-		rows = append(rows, exactRow("runs that the judges object to", sum(s.Column(objectionColumn)), 0))
+		rows = append(rows, exactRow("runs that the judges object to", sum(s.Column(violationColumn)), 0))
 	}
 	return append(rows, measured("recovered", sum(s.Column(recoveredColumn))), measured("delivered", sum(s.Column(deliveredColumn))))
 }

@@ -19,8 +19,8 @@ type service struct {
 // start starts to measure gaps.
 func (s *service) start(now time.Duration) { s.last, s.gap = now, 0 }
 
-// longest returns the longest time without a new command, up to now.
-func (s *service) longest(now time.Duration) time.Duration { return max(s.gap, now-s.last) }
+// longestGap returns the longest time without a new command, up to now.
+func (s *service) longestGap(now time.Duration) time.Duration { return max(s.gap, now-s.last) }
 
 // firstApplyRecorder is a state machine that records when it is the first of its cluster to apply a command.
 type firstApplyRecorder struct {
@@ -31,12 +31,12 @@ type firstApplyRecorder struct {
 }
 
 // Apply implements rsm.StateMachine.
-func (m *firstApplyRecorder) Apply([]byte) []byte {
-	m.applied++
-	if s := m.service; m.applied > s.commands {
-		s.commands = m.applied
-		s.gap = max(s.gap, m.now()-s.last)
-		s.last = m.now()
+func (r *firstApplyRecorder) Apply([]byte) []byte {
+	r.applied++
+	if s := r.service; r.applied > s.commands {
+		s.commands = r.applied
+		s.gap = max(s.gap, r.now()-s.last)
+		s.last = r.now()
 	}
 	return nil
 }
@@ -45,34 +45,34 @@ func (m *firstApplyRecorder) Apply([]byte) []byte {
 // without waiting for answers. The leader accepts them.
 type openLoopClient struct {
 	silentMachine
-	env     node.Env
-	servers []node.ID
-	first   node.ID
-	every   time.Duration
-	pause   sim.Span // without requests
-	asked   int
+	env      node.Env
+	servers  []node.ID
+	first    node.ID
+	every    time.Duration
+	pause    sim.Span // without requests
+	requests int
 }
 
 // Start implements node.Handler.
-func (d *openLoopClient) Start() {
-	d.env.Send(d.first, raft.TimeoutNow{}) // Paxos ignores this message, and needs none
-	d.ask(d.first)
-	d.env.SetTimer(0, d.every)
+func (c *openLoopClient) Start() {
+	c.env.Send(c.first, raft.TimeoutNow{}) // Paxos ignores this message, and needs none
+	c.sendRequest(c.first)
+	c.env.SetTimer(0, c.every)
 }
 
 // Timeout implements node.Handler.
-func (d *openLoopClient) Timeout(node.Timer) {
-	if start, end := d.pause.Window(); d.env.Now() < start || d.env.Now() >= end {
-		d.ask(d.servers...)
+func (c *openLoopClient) Timeout(node.Timer) {
+	if start, end := c.pause.Window(); c.env.Now() < start || c.env.Now() >= end {
+		c.sendRequest(c.servers...)
 	}
-	d.env.SetTimer(0, d.every)
+	c.env.SetTimer(0, c.every)
 }
 
-func (d *openLoopClient) ask(servers ...node.ID) {
-	d.asked++
-	request := node.Message(rsm.Request{Client: rsm.ClientID(d.asked), Sequence: 1, Command: []byte{1}})
+func (c *openLoopClient) sendRequest(servers ...node.ID) {
+	c.requests++
+	request := node.Message(rsm.Request{Client: rsm.ClientID(c.requests), Sequence: 1, Command: []byte{1}})
 	for _, id := range servers {
-		d.env.Send(id, request)
+		c.env.Send(id, request)
 	}
 }
 

@@ -98,7 +98,7 @@ func parseWANCommit(c Case, kind string, p protocol, where string) (Case, error)
 		}}}
 		// The first command includes phase 1 of Paxos, and must end before the next.
 		a := closedLoopClient{server: node.ID(leader + 1), lead: p.lead, settle: time.Minute, pause: time.Minute, count: 20}
-		latency, err := a.ask(p.build(config, cluster))
+		latency, err := a.run(p.build(config, cluster))
 		if err != nil {
 			return err
 		}

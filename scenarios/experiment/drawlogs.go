@@ -39,7 +39,7 @@ func drawLogs(r *Result) []Picture {
 // drawKafkaLog draws a matrix of cases and errors.
 func drawKafkaLog(r *Result) []Picture {
 	m := plots.Matrix{Columns: []string{"gone", "lost", "twice", "conflict", "poll back", "send back", "skipped", "refused"}}
-	metrics := []string{goneInTheEnd, "lost-write", "duplicate", "inconsistent", "nonmonotonic-poll", "nonmonotonic-send", "poll-skip", "refused"}
+	metrics := []string{missingAtEndMetric, "lost-write", "duplicate", "inconsistent", "nonmonotonic-poll", "nonmonotonic-send", "poll-skip", "refused"}
 	for _, c := range r.cases {
 		row := plots.MatrixRow{Name: c.Name}
 		for _, metric := range metrics {
@@ -47,7 +47,7 @@ func drawKafkaLog(r *Result) []Picture {
 			cell := plots.Cell{Text: fmt.Sprintf("%.0f", count), Shade: plots.Good}
 			switch {
 			case count == 0:
-			case metric == "lost-write", metric == goneInTheEnd:
+			case metric == "lost-write", metric == missingAtEndMetric:
 				cell.Shade = plots.Bad
 			default:
 				cell.Shade = plots.Middling

@@ -92,21 +92,21 @@ type duelEvent struct {
 	at       time.Duration
 	proposer int
 	attempt  int
-	what     duelMoment
+	what     duelEventKind
 }
 
-// duelMoment is what a picture shows of an attempt.
-type duelMoment uint8
+// duelEventKind is what a picture shows of an attempt.
+type duelEventKind uint8
 
 const (
-	duelPrepares duelMoment = iota // a Prepare is sent
-	duelRefused                    // the proposer hears that its Accept is refused
-	duelChosen                     // the proposer knows its value to be chosen
+	duelPrepares duelEventKind = iota // a Prepare is sent
+	duelRefused                       // the proposer hears that its Accept is refused
+	duelChosen                        // the proposer knows its value to be chosen
 )
 
 // run runs the duel and reports its events. It returns whether a value was chosen, and after how
 // many attempts. If events is not nil, it stores the messages there.
-func (d duel) run(seed uint64, tell func(duelEvent), events *[]sim.Event) (chosen bool, attempts int) {
+func (d duel) run(seed uint64, emit func(duelEvent), events *[]sim.Event) (chosen bool, attempts int) {
 	w := sim.New(sim.Config{Seed: seed, Network: sim.Network{Latency: sim.Constant(duelDelay)}})
 	if events != nil {
 		record(w, events, sim.Sent, sim.Delivered)
@@ -136,11 +136,11 @@ func (d duel) run(seed uint64, tell func(duelEvent), events *[]sim.Event) (chose
 				last[e.Machine] = m.Number
 				attempts++
 				lastAttempt[e.Machine] = attempts
-				tell(duelEvent{e.At, int(e.Machine), attempts, duelPrepares})
+				emit(duelEvent{e.At, int(e.Machine), attempts, duelPrepares})
 			}
 		case synod.Nack:
 			if e.Kind == sim.Delivered && m.Number == last[e.Machine] {
-				tell(duelEvent{e.At, int(e.Machine), lastAttempt[e.Machine], duelRefused})
+				emit(duelEvent{e.At, int(e.Machine), lastAttempt[e.Machine], duelRefused})
 			}
 		}
 	}), sim.Sent, sim.Delivered)
@@ -149,7 +149,7 @@ func (d duel) run(seed uint64, tell func(duelEvent), events *[]sim.Event) (chose
 			if p, ok := w.Handler(id).(*synod.Proposer); ok {
 				if _, done := p.Done(); done && !chosen {
 					chosen = true
-					tell(duelEvent{w.Now(), int(id), lastAttempt[id], duelChosen})
+					emit(duelEvent{w.Now(), int(id), lastAttempt[id], duelChosen})
 				}
 			}
 		}
@@ -205,8 +205,8 @@ func (d duel) chart(heading string, seed uint64) plots.Chart {
 			plots.Curve{Name: fmt.Sprintf("proposer %d prepares", i), Points: points[i][duelPrepares], Style: plots.Dots, Series: i - 1},
 			plots.Curve{Name: fmt.Sprintf("proposer %d hears that it is refused", i), Points: points[i][duelRefused], Style: plots.Rings, Series: i - 1})
 		if chosen := points[i][duelChosen]; len(chosen) > 0 {
-			const ofItsOwn = 2 // neither proposer's colour
-			chart.Curves = append(chart.Curves, plots.Curve{Name: fmt.Sprintf("the value of proposer %d is chosen", i), Points: chosen, Style: plots.Dots, Series: ofItsOwn})
+			const chosenSeries = 2 // neither proposer's colour
+			chart.Curves = append(chart.Curves, plots.Curve{Name: fmt.Sprintf("the value of proposer %d is chosen", i), Points: chosen, Style: plots.Dots, Series: chosenSeries})
 		}
 	}
 	return chart

@@ -53,9 +53,9 @@ func (c Case) Trace(seed uint64) ([]sim.Event, error) {
 
 // record keeps the events of some kinds, as long as there are fewer than a reader will read.
 func record(w *sim.World, events *[]sim.Event, kinds ...sim.Kind) {
-	const most = 300
+	const maxEvents = 300
 	w.Observe(observer(func(e *sim.Event) {
-		if len(*events) < most {
+		if len(*events) < maxEvents {
 			*events = append(*events, *e)
 		}
 	}), kinds...)

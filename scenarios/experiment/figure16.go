@@ -60,7 +60,7 @@ var figure16 = map[string]struct{ p50, mean, p95, p99 float64 }{
 
 // parseFigure16 returns the case of a range of election timeouts.
 func parseFigure16(name string) (c Case, err error) {
-	times, still := strings.CutSuffix(name, "/no-jitter")
+	times, noJitter := strings.CutSuffix(name, "/no-jitter")
 	times, settings, err := cutSettings(times, []string{"n=", "latency="}, map[string]string{"n": "5", "latency": "2.1-3.9"})
 	if err != nil {
 		return c, err
@@ -73,29 +73,29 @@ func parseFigure16(name string) (c Case, err error) {
 	if err != nil {
 		return c, err
 	}
-	fastest, slowest, err := parseTimes("latency", settings["latency"], 0, time.Minute)
-	least, most := time.Duration(low)*time.Millisecond, time.Duration(high)*time.Millisecond
+	minLatency, maxLatency, err := parseTimes("latency", settings["latency"], 0, time.Minute)
+	minTimeout, maxTimeout := time.Duration(low)*time.Millisecond, time.Duration(high)*time.Millisecond
 	switch {
 	case err != nil:
 		return c, err
-	case least < slowest+time.Millisecond || low < 2:
-		return c, fmt.Errorf("a timeout of less than %v ms is over before the last heartbeat arrives", max(2, math.Ceil(milliseconds(slowest+time.Millisecond))))
+	case minTimeout < maxLatency+time.Millisecond || low < 2:
+		return c, fmt.Errorf("a timeout of less than %v ms is over before the last heartbeat arrives", max(2, math.Ceil(milliseconds(maxLatency+time.Millisecond))))
 	case high > 60_000:
 		return c, errors.New("a timeout of more than a minute is too long")
-	case still && low != high:
+	case noJitter && low != high:
 		return c, errors.New("only equal timeouts can do without jitter")
 	}
 	if settings["n"] == "5" && settings["latency"] == "2.1-3.9" {
 		name = fmt.Sprintf("%d-%d", low, high)
 	}
 	e := &crashElection{
-		config:   plainRaft(firstServers(n), least, most),
-		latency:  uniform(fastest, slowest),
-		patience: 1000 * time.Hour,
+		config:    plainRaft(firstServers(n), minTimeout, maxTimeout),
+		latency:   uniform(minLatency, maxLatency),
+		timeLimit: 1000 * time.Hour,
 	}
 	switch {
-	case still:
-		e.patience = 1000 * e.config.ElectionTimeoutMin
+	case noJitter:
+		e.timeLimit = 1000 * e.config.ElectionTimeoutMin
 		return Case{limit: 20, measure: e.measure, rows: neverElected}, nil
 	case low == high:
 		e.drift, e.late = 25e-6, 50*time.Microsecond
@@ -159,8 +159,8 @@ type crashElection struct {
 	drift float64
 	// late is the maximum delay of a timer.
 	late time.Duration
-	// patience is the time after which a trial gives up.
-	patience time.Duration
+	// requestTimeout is the time after which a trial gives up.
+	timeLimit time.Duration
 }
 
 // measure crashes the leader once, and measures the time until all others have received the first
@@ -177,7 +177,7 @@ func (e *crashElection) measure(seed uint64, values []float64) error {
 		})
 	}
 	for heard < len(e.config.Servers)-2 && w.Step() {
-		if w.Now() > e.patience {
+		if w.Now() > e.timeLimit {
 			values[0] = math.NaN()
 			return nil
 		}
@@ -256,12 +256,12 @@ type logCabinTimers struct {
 }
 
 // SetTimer implements node.Env.
-func (e logCabinTimers) SetTimer(t node.Timer, after time.Duration) {
+func (lt logCabinTimers) SetTimer(t node.Timer, after time.Duration) {
 	if t == raft.ElectionTimer {
 		after = after.Round(time.Millisecond)
-		if e.late > 0 {
-			after += time.Duration(e.Env.Rand().Int64N(int64(e.late) + 1))
+		if lt.late > 0 {
+			after += time.Duration(lt.Env.Rand().Int64N(int64(lt.late) + 1))
 		}
 	}
-	e.Env.SetTimer(t, after)
+	lt.Env.SetTimer(t, after)
 }

@@ -54,43 +54,43 @@ var figure8 = Experiment{
 	),
 }
 
-// cue is a message that a conductor sends at a given time.
-type cue struct {
+// scriptedMessage is a message that a conductor sends at a given time.
+type scriptedMessage struct {
 	at      time.Duration
 	to      node.ID
 	message node.Message
 }
 
-// conductor is a client that sends messages at given times, in order.
-type conductor struct {
+// scriptedClient is a client that sends messages at given times, in order.
+type scriptedClient struct {
 	silentMachine
 	env     node.Env
-	cues    []cue
+	script  []scriptedMessage
 	replies []rsm.AdminReply // to what it asked
 }
 
 // Receive implements node.Handler.
-func (c *conductor) Receive(_ node.ID, m node.Message) {
+func (c *scriptedClient) Receive(_ node.ID, m node.Message) {
 	if r, ok := m.(rsm.AdminReply); ok {
 		c.replies = append(c.replies, r)
 	}
 }
 
 // Start implements node.Handler.
-func (c *conductor) Start() { c.env.SetTimer(0, c.cues[0].at) }
+func (c *scriptedClient) Start() { c.env.SetTimer(0, c.script[0].at) }
 
 // Timeout implements node.Handler.
-func (c *conductor) Timeout(node.Timer) {
-	done := c.cues[0]
+func (c *scriptedClient) Timeout(node.Timer) {
+	done := c.script[0]
 	c.env.Send(done.to, done.message)
-	c.cues = c.cues[1:]
-	if len(c.cues) > 0 {
-		c.env.SetTimer(0, c.cues[0].at-done.at)
+	c.script = c.script[1:]
+	if len(c.script) > 0 {
+		c.env.SetTimer(0, c.script[0].at-done.at)
 	}
 }
 
 // figure8World returns the cluster after (b), in which S1 is about to run for election.
-func figure8World(seed uint64, events *[]sim.Event, cues ...cue) *sim.World {
+func figure8World(seed uint64, events *[]sim.Event, script ...scriptedMessage) *sim.World {
 	w := sim.New(sim.Config{Seed: seed, Network: sim.Network{Latency: sim.Constant(time.Millisecond)}})
 	if events != nil {
 		record(w, events, sim.Sent, sim.Delivered, sim.Dropped, sim.Noted, sim.Crashed, sim.Started)
@@ -110,12 +110,12 @@ func figure8World(seed uint64, events *[]sim.Event, cues ...cue) *sim.World {
 		})
 	}
 	w.AddClient(func(env node.Env) node.Handler {
-		return &conductor{env: env, cues: append([]cue{{0, 1, raft.TimeoutNow{Term: 3}}}, cues...)}
+		return &scriptedClient{env: env, script: append([]scriptedMessage{{0, 1, raft.TimeoutNow{Term: 3}}}, script...)}
 	})
-	judge := raft.NewInvariants()
+	invariants := raft.NewInvariants()
 	w.Watch(func(id node.ID, h node.Handler) error {
 		if s, ok := h.(*raft.Server); ok {
-			return judge.Check(id, s)
+			return invariants.Check(id, s)
 		}
 		return nil
 	})
@@ -161,7 +161,7 @@ func traced(story figure8End) func(seed uint64) ([]sim.Event, error) {
 }
 
 func figure8Story1(seed uint64, values []float64, events *[]sim.Event) error {
-	w := figure8World(seed, events, cue{60 * time.Millisecond, 5, raft.TimeoutNow{Term: 4}})
+	w := figure8World(seed, events, scriptedMessage{60 * time.Millisecond, 5, raft.TimeoutNow{Term: 4}})
 	// S1 becomes leader after 3 ms. Only S3 hears from it, and only until it has the entry that it
 	// lacked.
 	w.Inject(sim.Schedule{
@@ -184,8 +184,8 @@ func figure8Story1(seed uint64, values []float64, events *[]sim.Event) error {
 }
 
 func figure8Story2(seed uint64, values []float64, events *[]sim.Event) error {
-	w := figure8World(seed, events, cue{60 * time.Millisecond, 5, raft.TimeoutNow{Term: 4}},
-		cue{70 * time.Millisecond, 5, raft.TimeoutNow{Term: 5}}, cue{80 * time.Millisecond, 5, raft.TimeoutNow{Term: 6}})
+	w := figure8World(seed, events, scriptedMessage{60 * time.Millisecond, 5, raft.TimeoutNow{Term: 4}},
+		scriptedMessage{70 * time.Millisecond, 5, raft.TimeoutNow{Term: 5}}, scriptedMessage{80 * time.Millisecond, 5, raft.TimeoutNow{Term: 6}})
 	w.Inject(sim.Schedule{
 		sim.Filter{Span: sim.Between(0, 55*time.Millisecond), Types: "AppendEntries", From: "S1", To: "S4+S5", Drop: 1},
 	})

@@ -66,7 +66,7 @@ func phase1(n int, t trip, seed uint64, values []float64) error {
 func gather(k, n int, t trip, seed uint64, values []float64) error {
 	w := sim.New(sim.Config{Seed: seed})
 	for range n {
-		w.AddServer(func(env node.Env) node.Handler { return &answerer{env: env} })
+		w.AddServer(func(env node.Env) node.Handler { return &responder{env: env} })
 	}
 	g := &gatherer{machines: firstServers(n), enough: k, values: values}
 	w.AddClient(func(env node.Env) node.Handler { g.env = env; return g })
@@ -76,15 +76,15 @@ func gather(k, n int, t trip, seed uint64, values []float64) error {
 	return nil
 }
 
-type answerer struct {
+type responder struct {
 	silentMachine
 	env node.Env
 }
 
 // Receive implements node.Handler.
-func (a *answerer) Receive(from node.ID, m node.Message) {
+func (r *responder) Receive(from node.ID, m node.Message) {
 	if round, ok := m.(question); ok {
-		a.env.Send(from, answer(round))
+		r.env.Send(from, answer(round))
 	}
 }
 
@@ -97,9 +97,9 @@ type gatherer struct {
 	enough   int
 	values   []float64
 
-	round   int
-	asked   time.Duration
-	answers int
+	round     int
+	sentAt    time.Duration
+	responses int
 }
 
 // Start implements node.Handler.
@@ -108,7 +108,7 @@ func (g *gatherer) Start() { g.Timeout(0) }
 // Timeout implements node.Handler: the next round begins.
 func (g *gatherer) Timeout(node.Timer) {
 	g.round++
-	g.asked, g.answers = g.env.Now(), 0
+	g.sentAt, g.responses = g.env.Now(), 0
 	for _, id := range g.machines {
 		g.env.Send(id, question(g.round))
 	}
@@ -119,9 +119,9 @@ func (g *gatherer) Receive(_ node.ID, m node.Message) {
 	if round, ok := m.(answer); !ok || int(round) != g.round {
 		return
 	}
-	g.answers++
-	if g.answers == g.enough && g.round <= len(g.values) {
-		g.values[g.round-1] = milliseconds(g.env.Now() - g.asked)
+	g.responses++
+	if g.responses == g.enough && g.round <= len(g.values) {
+		g.values[g.round-1] = milliseconds(g.env.Now() - g.sentAt)
 		g.env.SetTimer(0, settleTime)
 	}
 }

@@ -135,7 +135,7 @@ func paxosLog(s *paxos.Server) (words []string) {
 
 // raftWithLogs returns a cluster with the logs. s3 is down, and only one server ever runs for
 // election.
-func raftWithLogs(seed uint64, stands node.ID) *sim.World {
+func raftWithLogs(seed uint64, candidate node.ID) *sim.World {
 	w := sim.New(sim.Config{Seed: seed, Network: sim.Network{Latency: sim.Constant(time.Millisecond)}})
 	config := plainRaft(firstServers(3), 150*time.Millisecond, 300*time.Millisecond)
 	for i := range pastLogs {
@@ -149,7 +149,7 @@ func raftWithLogs(seed uint64, stands node.ID) *sim.World {
 				panic(err)
 			}
 			own := config
-			if env.ID() != stands {
+			if env.ID() != candidate {
 				own.ElectionTimeoutMin, own.ElectionTimeoutMax = never, 2*never
 			}
 			return raft.New(env, own, emptyMachine{})
@@ -161,9 +161,9 @@ func raftWithLogs(seed uint64, stands node.ID) *sim.World {
 
 // raftFromLogs lets one server run for election until it is leader, for at most ten seconds. It
 // records whether it succeeds, and the number of elections.
-func raftFromLogs(stands node.ID) func(seed uint64, values []float64) error {
+func raftFromLogs(candidate node.ID) func(seed uint64, values []float64) error {
 	return func(seed uint64, values []float64) error {
-		w := raftWithLogs(seed, stands)
+		w := raftWithLogs(seed, candidate)
 		w.Observe(observer(func(e *sim.Event) {
 			if _, stood := e.Note.(raft.BecameCandidate); stood {
 				values[1]++
@@ -172,7 +172,7 @@ func raftFromLogs(stands node.ID) func(seed uint64, values []float64) error {
 		if err := w.Run(10 * time.Second); err != nil {
 			return err
 		}
-		_, leads := w.Handler(stands).(*raft.Server).Leads()
+		_, leads := w.Handler(candidate).(*raft.Server).Leads()
 		values[0] = number(leads)
 		return nil
 	}

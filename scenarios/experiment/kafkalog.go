@@ -72,9 +72,9 @@ var kafkaFaults = []string{"none", "leader-crash", "lagging-crash", "isolated-le
 // logErrors are the errors of a log, as the log checker names them.
 var logErrors = []string{"lost-write", "duplicate", "inconsistent-offsets", "nonmonotonic-poll", "nonmonotonic-send", "poll-skip", "aborted-read"}
 
-// goneInTheEnd counts all lost records. Jepsen's lost-write doesn't count records that a consumer
+// missingAtEndMetric counts all lost records. Jepsen's lost-write doesn't count records that a consumer
 // has read before they were lost.
-const goneInTheEnd = "acknowledged, and gone in the end"
+const missingAtEndMetric = "acknowledged, and gone in the end"
 
 // kafka is the settings of a log, and a fault.
 type kafka struct {
@@ -126,8 +126,8 @@ const (
 	ackedColumn = iota + 7
 	refusedColumn
 	unansweredColumn
-	goneColumn   // acknowledged, and not there in the end
-	tooFewColumn // acknowledged while all followers were down
+	missingAtEndColumn // acknowledged, and not there in the end
+	tooFewColumn       // acknowledged while all followers were down
 	leadersColumn
 	uncleanColumn
 	kafkaColumns
@@ -165,10 +165,10 @@ func (k kafka) measure(seed uint64, values []float64) error {
 	}
 	var controller *insync.Controller
 	w.AddClient(func(env node.Env) node.Handler { controller = insync.NewController(env, config); return controller })
-	book := new(logBook)
+	recorder := new(logRecorder)
 	for range 2 {
 		w.AddClient(func(env node.Env) node.Handler {
-			return book.producer(env, brokers, k.acks, !k.retry)
+			return recorder.producer(env, brokers, k.acks, !k.retry)
 		})
 	}
 	for range 3 { // the third reads the whole log in the end
@@ -177,7 +177,7 @@ func (k kafka) measure(seed uint64, values []float64) error {
 			if env.ID() == kafkaAuditor {
 				start = kafkaDuration + kafkaDrain/2
 			}
-			return book.consumer(env, brokers, start, k.latest)
+			return recorder.consumer(env, brokers, start, k.latest)
 		})
 	}
 	var terms termLog
@@ -187,12 +187,12 @@ func (k kafka) measure(seed uint64, values []float64) error {
 		return err
 	}
 	values[leadersColumn], values[uncleanColumn] = float64(terms.elected), float64(controller.Unclean())
-	return book.judge(config, values)
+	return recorder.check(config, values)
 }
 
-// judge counts the results of sends, and the errors that the log checker finds.
-func (b *logBook) judge(config insync.Config, values []float64) error {
-	check, err := linearizability.CheckLog(b.history)
+// check counts the results of sends, and the errors that the log checker finds.
+func (lr *logRecorder) check(config insync.Config, values []float64) error {
+	check, err := linearizability.CheckLog(lr.history)
 	if err != nil {
 		return err
 	}
@@ -205,14 +205,14 @@ func (b *logBook) judge(config insync.Config, values []float64) error {
 	// The whole log was read, so a record that was not read is lost.
 	values[slices.Index(logErrors, "lost-write")] += float64(check.Unseen)
 	there := make(map[string]bool)
-	for _, op := range b.history {
+	for _, op := range lr.history {
 		if records, polled := op.Output.(linearizability.Records); polled && op.Client == kafkaAuditor {
 			for _, r := range records.List() {
 				there[r.Value] = true
 			}
 		}
 	}
-	for i, op := range b.history {
+	for i, op := range lr.history {
 		send, sends := op.Input.(linearizability.Send)
 		if !sends {
 			continue
@@ -220,9 +220,9 @@ func (b *logBook) judge(config insync.Config, values []float64) error {
 		switch op.Outcome {
 		case linearizability.OutcomeOK:
 			values[ackedColumn]++
-			values[goneColumn] += number(!there[send.Value])
+			values[missingAtEndColumn] += number(!there[send.Value])
 			// At that time, the leader has noticed the crash, and no follower has restarted.
-			values[tooFewColumn] += number(b.called[i] > kafkaFollowersDown+config.SessionTimeout+2*config.HeartbeatInterval && b.called[i] < kafkaFollowersDown+900*time.Millisecond)
+			values[tooFewColumn] += number(lr.called[i] > kafkaFollowersDown+config.SessionTimeout+2*config.HeartbeatInterval && lr.called[i] < kafkaFollowersDown+900*time.Millisecond)
 		case linearizability.OutcomeFailed:
 			values[refusedColumn]++
 		default:

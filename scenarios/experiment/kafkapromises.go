@@ -19,7 +19,7 @@ func (k kafka) rows(s Sample) (rows []Row) {
 			rows = append(rows, measured(metric, count(column)))
 		}
 	}
-	add(goneInTheEnd, goneColumn)
+	add(missingAtEndMetric, missingAtEndColumn)
 	for i, name := range logErrors {
 		add(name, i)
 	}
@@ -56,7 +56,7 @@ func (k kafka) happens(name string) bool {
 	switch name {
 	case "lost-write":
 		return crash
-	case goneInTheEnd:
+	case missingAtEndMetric:
 		return crash || unclean
 	case "inconsistent-offsets", "nonmonotonic-poll", "nonmonotonic-send":
 		return unclean

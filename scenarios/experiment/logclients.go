@@ -10,77 +10,77 @@ import (
 	"quorumlab/sim"
 )
 
-// logBook records what the clients of a log saw: a history for the checker, and the time of each
+// logRecorder records what the clients of a log saw: a history for the checker, and the time of each
 // call.
-type logBook struct {
+type logRecorder struct {
 	events  int64
 	history linearizability.History
 	called  []time.Duration
 }
 
 // call records the start of an operation.
-func (b *logBook) call(now time.Duration, client node.ID, in linearizability.Input) int {
-	b.events++
-	b.history = append(b.history, linearizability.Operation{
-		Client: int(client), Input: in, Call: b.events, Outcome: linearizability.OutcomeUnknown,
+func (lr *logRecorder) call(now time.Duration, client node.ID, in linearizability.Input) int {
+	lr.events++
+	lr.history = append(lr.history, linearizability.Operation{
+		Client: int(client), Input: in, Call: lr.events, Outcome: linearizability.OutcomeUnknown,
 	})
-	b.called = append(b.called, now)
-	return len(b.history) - 1
+	lr.called = append(lr.called, now)
+	return len(lr.history) - 1
 }
 
 // end records the result of an operation.
-func (b *logBook) end(i int, outcome linearizability.Outcome, output any) {
-	b.events++
-	op := &b.history[i]
-	op.Return = b.events
+func (lr *logRecorder) end(i int, outcome linearizability.Outcome, output any) {
+	lr.events++
+	op := &lr.history[i]
+	op.Return = lr.events
 	op.Outcome = outcome
 	op.Output = output
 }
 
 // The timeouts of clients for an answer of a broker, and of a producer for a record.
 const (
-	patience        = 60 * time.Millisecond
+	requestTimeout  = 60 * time.Millisecond
 	deliveryTimeout = 300 * time.Millisecond
 )
 
 // producer is a producer whose operations are recorded.
-func (b *logBook) producer(env node.Env, brokers []node.ID, acks insync.Acks, numbered bool) node.Handler {
+func (lr *logRecorder) producer(env node.Env, brokers []node.ID, acks insync.Acks, numbered bool) node.Handler {
 	sending := 0 // the operation under way
 	return insync.NewProducer(env, insync.ProducerConfig{
-		ClientConfig: insync.ClientConfig{Brokers: brokers, Patience: patience, Every: 5 * time.Millisecond},
+		ClientConfig: insync.ClientConfig{Brokers: brokers, Patience: requestTimeout, Every: 5 * time.Millisecond},
 		Acks:         acks, Numbered: numbered, DeliveryTimeout: deliveryTimeout,
 		Value: func(number uint64) string { return fmt.Sprintf("%d of %s", number, sim.Name(env.ID())) },
 		More:  func() bool { return env.Now() < kafkaDuration },
 	}, insync.ProducerEvents{
-		Sent: func(value string) { sending = b.call(env.Now(), env.ID(), linearizability.Send{Value: value}) },
+		Sent: func(value string) { sending = lr.call(env.Now(), env.ID(), linearizability.Send{Value: value}) },
 		Stored: func(offset int64, told bool) {
 			var output any
 			if told {
 				output = offset
 			}
-			b.end(sending, linearizability.OutcomeOK, output)
+			lr.end(sending, linearizability.OutcomeOK, output)
 		},
-		Refused: func() { b.end(sending, linearizability.OutcomeFailed, nil) },
+		Refused: func() { lr.end(sending, linearizability.OutcomeFailed, nil) },
 		GaveUp:  func() {},
 	})
 }
 
 // consumer is a consumer whose operations are recorded. A failed poll has no effect, because the
 // consumer itself keeps its offset.
-func (b *logBook) consumer(env node.Env, brokers []node.ID, start time.Duration, latest bool) node.Handler {
+func (lr *logRecorder) consumer(env node.Env, brokers []node.ID, start time.Duration, latest bool) node.Handler {
 	polling := 0 // the operation under way
 	return insync.NewConsumer(env, insync.ConsumerConfig{
-		ClientConfig: insync.ClientConfig{Brokers: brokers, Patience: patience, Every: 10 * time.Millisecond},
+		ClientConfig: insync.ClientConfig{Brokers: brokers, Patience: requestTimeout, Every: 10 * time.Millisecond},
 		Start:        start, Latest: latest,
 	}, insync.ConsumerEvents{
-		Asked: func() { polling = b.call(env.Now(), env.ID(), linearizability.Consume{}) },
+		Asked: func() { polling = lr.call(env.Now(), env.ID(), linearizability.Consume{}) },
 		Polled: func(offset int64, p insync.Polled) {
 			records := make([]linearizability.Record, len(p.Values))
 			for i, value := range p.Values {
 				records[i] = linearizability.Record{Offset: offset + int64(i), Value: value}
 			}
-			b.end(polling, linearizability.OutcomeOK, linearizability.NewRecords(records...))
+			lr.end(polling, linearizability.OutcomeOK, linearizability.NewRecords(records...))
 		},
-		Failed: func(int64, insync.Polled) { b.end(polling, linearizability.OutcomeFailed, nil) },
+		Failed: func(int64, insync.Polled) { lr.end(polling, linearizability.OutcomeFailed, nil) },
 	})
 }

@@ -59,7 +59,7 @@ func changeMembers(seed uint64, values []float64) error {
 		})
 	}
 	remove := func(id uint64) node.Message { return rsm.ChangeMembership{ID: id, Servers: []node.ID{2, 3, 4}} }
-	c := &conductor{cues: []cue{
+	c := &scriptedClient{script: []scriptedMessage{
 		{0, 2, raft.TimeoutNow{Term: 1}}, // S2 leads after 3 ms
 		{3 * ms, 2, remove(1)},           // arrives before any follower can have answered
 		{20 * ms, 2, remove(2)},
@@ -72,7 +72,7 @@ func changeMembers(seed uint64, values []float64) error {
 		sim.Partition{Span: sim.Between(0, 60*ms), Side: "S1+S5", Other: "S2+S3+S4"},
 		sim.Partition{Span: sim.Between(60*ms, time.Second), Side: "S1+S5", Other: "S2+S3"},
 	})
-	judge := raft.NewInvariants()
+	invariants := raft.NewInvariants()
 	w.Watch(func(id node.ID, h node.Handler) error {
 		s, ok := h.(*raft.Server)
 		if !ok {
@@ -81,7 +81,7 @@ func changeMembers(seed uint64, values []float64) error {
 		if id == 1 && s.Role() == raft.Leader {
 			values[2] = 1
 		}
-		return judge.Check(id, s)
+		return invariants.Check(id, s)
 	})
 	if err := w.Run(200 * ms); err != nil {
 		return err

@@ -77,15 +77,15 @@ const (
 	firstHopColumn = iota // packets between publisher and broker
 	lastHopColumn         // between broker and subscribers
 	publishedColumn
-	arrivedColumn // deliveries to subscribers
-	missingColumn // messages that a subscriber has not got
-	againColumn   // deliveries of a message that the subscriber has got before
+	arrivedColumn   // deliveries to subscribers
+	missingColumn   // messages that a subscriber has not got
+	duplicateColumn // deliveries of a message that the subscriber has got before
 	mqttColumns
 )
 
 const (
-	mqttMessages = 100
-	mqttPatience = 100 * time.Millisecond
+	mqttMessages     = 100
+	mqttRetryTimeout = 100 * time.Millisecond
 )
 
 // measure makes one run.
@@ -98,11 +98,11 @@ func (e exchange) measure(seed uint64, values []float64) error {
 		subscribers = append(subscribers, node.ID(publisher+1+i))
 	}
 	w.AddServer(func(env node.Env) node.Handler {
-		return mqtt.NewBroker(env, publisher, subscribers, e.sub, mqttPatience)
+		return mqtt.NewBroker(env, publisher, subscribers, e.sub, mqttRetryTimeout)
 	})
 	source := &mqttPublisher{qos: e.qos}
 	w.AddClient(func(env node.Env) node.Handler {
-		source.env, source.hop = env, mqtt.NewSender(env, broker, mqttPatience)
+		source.env, source.hop = env, mqtt.NewSender(env, broker, mqttRetryTimeout)
 		return source
 	})
 	for range subscribers {
@@ -112,7 +112,7 @@ func (e exchange) measure(seed uint64, values []float64) error {
 			return &mqttSubscriber{hop: mqtt.NewReceiver(env, broker, func(p mqtt.Publish) {
 				values[arrivedColumn]++
 				if got[p.Payload] {
-					values[againColumn]++
+					values[duplicateColumn]++
 				} else {
 					values[missingColumn]--
 				}
@@ -150,7 +150,7 @@ func (e exchange) rows(s Sample) []Row {
 			exactRow("messages per delivery, publisher to broker", first, packets[e.qos]),
 			exactRow("messages per delivery, broker to subscriber", onward, packets[last]),
 			exactRow("lost", count(missingColumn), 0),
-			exactRow("delivered twice", count(againColumn), 0),
+			exactRow("delivered twice", count(duplicateColumn), 0),
 		}
 	}
 	// The rate at which the broker takes a repeated message for a new one.
@@ -159,13 +159,13 @@ func (e exchange) rows(s Sample) []Row {
 		relativeRow("messages per message published, publisher to broker", first, packetsOf(e.qos, e.loss), 0.05),
 		relativeRow("messages per message published, broker to subscriber", onward, taken*packetsOf(last, e.loss), 0.05),
 		exactRow("lost", count(missingColumn), 0),
-		exactRow("delivered twice", count(againColumn), 0),
+		exactRow("delivered twice", count(duplicateColumn), 0),
 	}
 	if last == 0 {
 		rows[2] = atLeast("lost, at least", count(missingColumn), 1)
 	}
 	if e.qos == 1 || last == 1 { // a broker takes a repeated message for another one
-		rows[3] = atLeast("delivered twice, at least", count(againColumn), 1)
+		rows[3] = atLeast("delivered twice, at least", count(duplicateColumn), 1)
 	}
 	return rows
 }
@@ -193,20 +193,20 @@ type mqttPublisher struct {
 // The timers of a publisher: for the next message, and to send again.
 const (
 	publishTimer node.Timer = iota
-	againTimer
+	resendTimer
 )
 
 // Start implements node.Handler.
 func (p *mqttPublisher) Start() {
 	p.env.SetTimer(publishTimer, mqttInterval)
-	p.env.SetTimer(againTimer, mqttPatience)
+	p.env.SetTimer(resendTimer, mqttRetryTimeout)
 }
 
 // Timeout implements node.Handler.
 func (p *mqttPublisher) Timeout(t node.Timer) {
-	if t == againTimer {
+	if t == resendTimer {
 		p.hop.Resend()
-		p.env.SetTimer(againTimer, mqttPatience)
+		p.env.SetTimer(resendTimer, mqttRetryTimeout)
 		return
 	}
 	p.published++

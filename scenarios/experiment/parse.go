@@ -12,23 +12,23 @@ import (
 )
 
 // parseDuration reads a time such as 200ms or 5s. A number without a unit means milliseconds.
-func parseDuration(field, text string, least, most time.Duration) (time.Duration, error) {
+func parseDuration(field, text string, minValue, maxValue time.Duration) (time.Duration, error) {
 	unit := ""
 	if _, err := strconv.ParseFloat(text, 64); err == nil {
 		unit = "ms"
 	}
 	d, err := time.ParseDuration(text + unit)
-	if err != nil || d < least || d > most {
-		return 0, fmt.Errorf("%s is %q: it has to be a time from %v to %v, such as 200ms", field, text, least, most)
+	if err != nil || d < minValue || d > maxValue {
+		return 0, fmt.Errorf("%s is %q: it has to be a time from %v to %v, such as 200ms", field, text, minValue, maxValue)
 	}
 	return d, nil
 }
 
 // parseCount reads a whole number within bounds.
-func parseCount(field, text string, least, most int) (int, error) {
+func parseCount(field, text string, minValue, maxValue int) (int, error) {
 	n, err := strconv.Atoi(text)
-	if err != nil || n < least || n > most {
-		return 0, fmt.Errorf("%s is %q: it has to be a whole number from %d to %d", field, text, least, most)
+	if err != nil || n < minValue || n > maxValue {
+		return 0, fmt.Errorf("%s is %q: it has to be a whole number from %d to %d", field, text, minValue, maxValue)
 	}
 	return n, nil
 }
@@ -48,14 +48,14 @@ func parseRange(text string) (low, high int, err error) {
 }
 
 // parseTimes reads two times in milliseconds, joined by a dash. They may have decimals.
-func parseTimes(field, text string, least, most time.Duration) (low, high time.Duration, err error) {
+func parseTimes(field, text string, minValue, maxValue time.Duration) (low, high time.Duration, err error) {
 	first, second, _ := strings.Cut(strings.ReplaceAll(text, "–", "-"), "-")
 	l, errLow := strconv.ParseFloat(first, 64)
 	h, errHigh := strconv.ParseFloat(second, 64)
 	low, high = time.Duration(l*float64(time.Millisecond)), time.Duration(h*float64(time.Millisecond))
-	if errLow != nil || errHigh != nil || !(l <= h) || low < least || high > most {
+	if errLow != nil || errHigh != nil || !(l <= h) || low < minValue || high > maxValue {
 		return 0, 0, fmt.Errorf("%s is %q: it has to be a range of milliseconds from %g to %g, such as 30-40",
-			field, text, milliseconds(least), milliseconds(most))
+			field, text, milliseconds(minValue), milliseconds(maxValue))
 	}
 	return low, high, nil
 }

@@ -193,7 +193,7 @@ const (
 
 // rows compares with the published results.
 func (p partial) rows(s Sample) []Row {
-	said := p.shape.published[p.rule.name]
+	published := p.shape.published[p.rule.name]
 	statement := func(metric string, column int, claimed *bool) Row {
 		if claimed == nil {
 			return measured(metric, s.Mean(column))
@@ -216,17 +216,17 @@ func (p partial) rows(s Sample) []Row {
 	}
 	if p.shape.idle {
 		return []Row{
-			statement("settles", settlesColumn, said.settles),
-			count("leader changes", changesColumn, said.keepsLeader),
-			count("term changes after the end", afterColumn, said.keepsTerm),
+			statement("settles", settlesColumn, published.settles),
+			count("leader changes", changesColumn, published.keepsLeader),
+			count("term changes after the end", afterColumn, published.keepsTerm),
 		}
 	}
 	rows := []Row{
 		measured("down-time (election timeouts)", s.Mean(downColumn)),
-		statement("serves", servesColumn, said.serves),
-		statement("settles", settlesColumn, said.settles),
-		count("leader changes", changesColumn, said.keepsLeader),
-		count("term changes after the end", afterColumn, said.keepsTerm),
+		statement("serves", servesColumn, published.serves),
+		statement("settles", settlesColumn, published.settles),
+		count("leader changes", changesColumn, published.keepsLeader),
+		count("term changes after the end", afterColumn, published.keepsTerm),
 		measured("committed", s.Mean(committedColumn)),
 	}
 	plain := p.rule.name == "raft" || p.rule.name == "raft-no-op"
@@ -267,7 +267,7 @@ func (p partial) measure(seed uint64, values []float64) error {
 		return fmt.Errorf("server %d leads, not %d", w.Leader(), p.shape.leader)
 	}
 	service.start(begin)
-	before, asked, committed := terms, demand.asked, service.commands
+	before, asked, committed := terms, demand.requests, service.commands
 	if err := w.Run(begin + p.timeout); err != nil { // until all messages have arrived
 		return err
 	}
@@ -279,19 +279,19 @@ func (p partial) measure(seed uint64, values []float64) error {
 	if err := w.Run(end); err != nil {
 		return err
 	}
-	values[downColumn] = float64(service.longest(end)) / float64(p.timeout)
+	values[downColumn] = float64(service.longestGap(end)) / float64(p.timeout)
 	values[servesColumn] = number(service.commands > served)
 	values[settlesColumn] = number(terms.elected == half.elected)
 	values[changesColumn] = float64(terms.elected - before.elected)
-	if demand.asked > asked {
-		values[committedColumn] = float64(service.commands-committed) / float64(demand.asked-asked)
+	if demand.requests > asked {
+		values[committedColumn] = float64(service.commands-committed) / float64(demand.requests-asked)
 	}
 	broken := terms
 	if err := w.Run(end + 20*p.timeout); err != nil {
 		return err
 	}
 	if p.shape.name == "rejoin" { // the harm comes with the return
-		values[downColumn] = float64(service.longest(w.Now())) / float64(p.timeout)
+		values[downColumn] = float64(service.longestGap(w.Now())) / float64(p.timeout)
 	}
 	values[afterColumn] = float64(terms.changes - broken.changes)
 	return nil

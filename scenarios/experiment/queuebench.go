@@ -28,13 +28,13 @@ func (b *bench) apply(c mq.Command) []byte {
 }
 
 // receive receives up to a number of messages.
-func (b *bench) receive(most int, timeout time.Duration) []mq.Delivery {
-	c := mq.Receive{Queue: "work", Consumer: 1, Max: most, Lease: timeout}
+func (b *bench) receive(maxMessages int, timeout time.Duration) []mq.Delivery {
+	c := mq.Receive{Queue: "work", Consumer: 1, Max: maxMessages, Lease: timeout}
 	received, _ := c.Result(b.apply(c)) // there are no messages if it fails
 	return received.Deliveries
 }
 
-func (b *bench) giveBack(d mq.Delivery) {
+func (b *bench) returnMessage(d mq.Delivery) {
 	b.apply(mq.Return{Queue: "work", Consumer: 1, Leases: []mq.Lease{d.Lease}})
 }
 

@@ -38,10 +38,10 @@ var queueing = Experiment{
 }
 
 func parseQueueing(name string) (c Case, err error) {
-	q := queue{place: "machine"}
-	for _, place := range []string{"machine", "link", "disk"} {
-		if rest, found := strings.CutPrefix(name, place+"/"); found {
-			q.place, name = place, rest
+	q := queue{resource: "machine"}
+	for _, resource := range []string{"machine", "link", "disk"} {
+		if rest, found := strings.CutPrefix(name, resource+"/"); found {
+			q.resource, name = resource, rest
 		}
 	}
 	kind, load, _ := strings.Cut(name, ",rho=")
@@ -57,7 +57,7 @@ func parseQueueing(name string) (c Case, err error) {
 
 // queue is one of the simulator's queues, with its load.
 type queue struct {
-	place    string
+	resource string
 	constant bool // service times; else they are exponential
 	load     float64
 }
@@ -85,21 +85,23 @@ func (q queue) rows(s Sample) []Row {
 // only the first requests.
 func (q queue) warmUp() int { return max(1000, int(10/math.Pow(1-math.Sqrt(q.load), 2))) }
 
-// scatter is the variance of the mean wait of n successive requests in an M/M/1 queue, times n,
+// relativeVariance is the variance of the mean wait of n successive requests in an M/M/1 queue, times n,
 // relative to the square of the expected wait.
-func scatter(load float64) float64 {
+func relativeVariance(load float64) float64 {
 	return (2 + load*(5+load*(load-4))) / (load * math.Pow(1-load, 2))
 }
 
-// each is the number of requests of a trial, which measures their mean.
-func (q queue) each() int { return max(1, int(math.Ceil(scatter(q.load)/scatter(0.8)-1e-9))) }
+// requestsPerTrial is the number of requests of a trial, which measures their mean.
+func (q queue) requestsPerTrial() int {
+	return max(1, int(math.Ceil(relativeVariance(q.load)/relativeVariance(0.8)-1e-9)))
+}
 
 // measure sends requests. For each, it records its time in the queue, the integral of the queue
 // length over time since the previous request arrived, and the time since then.
 func (q queue) measure(seed uint64, values []float64) error {
 	w := sim.New(q.world(seed))
-	m := &meter{values: values, each: q.each(), warmUp: q.warmUp(), now: w.Now}
-	switch q.place {
+	m := &meter{values: values, requestsPerTrial: q.requestsPerTrial(), warmUp: q.warmUp(), now: w.Now}
+	switch q.resource {
 	case "disk":
 		w.AddServer(func(env node.Env) node.Handler { return &syncs{arrivals: q.arrivals(env, m), disk: env.Disk()} })
 	case "link":
@@ -127,7 +129,7 @@ func (q queue) world(seed uint64) sim.Config {
 	if q.constant {
 		service = sim.Constant(serviceTime)
 	}
-	switch q.place {
+	switch q.resource {
 	case "disk":
 		config.Disk.Sync = service
 	case "link":
@@ -140,32 +142,32 @@ func (q queue) world(seed uint64) sim.Config {
 
 // meter measures a queue that serves requests in the order of their arrival.
 type meter struct {
-	values      []float64
-	each        int // requests, of which a trial is the mean
-	warmUp      int // requests that do not count
-	now         func() time.Duration
-	came        []time.Duration // when the requests in the queue came
-	arrived     int
-	left        int
-	since       time.Duration // of the last event
-	area        float64       // since the last request came
-	lastArrival time.Duration
+	values           []float64
+	requestsPerTrial int // requests, of which a trial is the mean
+	warmUp           int // requests that do not count
+	now              func() time.Duration
+	arrivalTimes     []time.Duration // when the requests in the queue came
+	arrived          int
+	left             int
+	since            time.Duration // of the last event
+	area             float64       // since the last request came
+	lastArrival      time.Duration
 }
 
 // all returns the total number of requests.
-func (m *meter) all() int { return m.warmUp + len(m.values)/3*m.each }
+func (m *meter) all() int { return m.warmUp + len(m.values)/3*m.requestsPerTrial }
 
 // add adds to a measurement of the trial that a request belongs to.
 func (m *meter) add(request, column int, time float64) {
-	if i := request - m.warmUp; i >= 0 && i < len(m.values)/3*m.each {
-		m.values[3*(i/m.each)+column] += time / float64(serviceTime) / float64(m.each)
+	if i := request - m.warmUp; i >= 0 && i < len(m.values)/3*m.requestsPerTrial {
+		m.values[3*(i/m.requestsPerTrial)+column] += time / float64(serviceTime) / float64(m.requestsPerTrial)
 	}
 }
 
 // pass counts the time since the last event.
 func (m *meter) pass() {
 	now := m.now()
-	m.area += float64(len(m.came)) * float64(now-m.since)
+	m.area += float64(len(m.arrivalTimes)) * float64(now-m.since)
 	m.since = now
 }
 
@@ -176,15 +178,15 @@ func (m *meter) arrives() {
 	m.add(m.arrived, 2, float64(m.since-m.lastArrival))
 	m.arrived++
 	m.area, m.lastArrival = 0, m.since
-	m.came = append(m.came, m.since)
+	m.arrivalTimes = append(m.arrivalTimes, m.since)
 }
 
 // leaves counts a request that leaves.
 func (m *meter) leaves() {
 	m.pass()
-	m.add(m.left, 0, float64(m.since-m.came[0]))
+	m.add(m.left, 0, float64(m.since-m.arrivalTimes[0]))
 	m.left++
-	m.came = append(m.came[:0], m.came[1:]...)
+	m.arrivalTimes = append(m.arrivalTimes[:0], m.arrivalTimes[1:]...)
 }
 
 // arrivals is a machine that generates requests at random times.

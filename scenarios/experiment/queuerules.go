@@ -46,8 +46,8 @@ type rule struct {
 }
 
 type fact struct {
-	metric  string
-	promise float64
+	metric   string
+	expected float64
 }
 
 func parseQueueRule(name string) (c Case, err error) {
@@ -97,7 +97,7 @@ func parseQueueRule(name string) (c Case, err error) {
 
 func (r rule) rows(s Sample) (rows []Row) {
 	for i, f := range r.facts {
-		rows = append(rows, exactRow(f.metric, s.Mean(i), f.promise))
+		rows = append(rows, exactRow(f.metric, s.Mean(i), f.expected))
 	}
 	return rows
 }
@@ -124,7 +124,7 @@ func deliveryLimit(limit int, drop bool) rule {
 				for deliveries := b.receive(1, 0); len(deliveries) > 0 && string(deliveries[0].Body) == fmt.Sprint("message ", i+1); deliveries = b.receive(1, 0) {
 					values[i]++
 					if i == 0 {
-						b.giveBack(deliveries[0])
+						b.returnMessage(deliveries[0])
 					} else {
 						b.now += mq.DefaultLease
 					}
@@ -166,7 +166,7 @@ func returnPlace(k, n int) rule {
 				return fmt.Errorf("%d messages were received, not %d", len(held), k)
 			}
 			values[0] = number(held[0].Redelivered())
-			b.giveBack(held[0])
+			b.returnMessage(held[0])
 			again := b.receive(1, 0)
 			if len(again) == 0 {
 				return errors.New("nothing is delivered after the return")
@@ -216,11 +216,11 @@ var doubleAck = rule{
 
 // parseSeconds reads a time in whole seconds, as SQS uses them. A number without a unit means
 // seconds.
-func parseSeconds(field, text string, most time.Duration) (time.Duration, error) {
+func parseSeconds(field, text string, maxValue time.Duration) (time.Duration, error) {
 	if _, err := strconv.Atoi(text); err == nil {
 		text += "s"
 	}
-	d, err := parseDuration(field, text, 0, most)
+	d, err := parseDuration(field, text, 0, maxValue)
 	if err == nil && d%time.Second != 0 {
 		err = fmt.Errorf("%s is %q: it has to be of whole seconds", field, text)
 	}
@@ -248,9 +248,9 @@ var (
 
 // totalQueue counts the results of the values in a history. The expected values are in the order of
 // the metrics.
-func totalQueue(h linearizability.History, promises ...float64) (r rule) {
+func totalQueue(h linearizability.History, expected ...float64) (r rule) {
 	for i, metric := range []string{"attempted", "acknowledged", "ok", "lost", "unexpected", "duplicated", "recovered", "valid"} {
-		r.facts = append(r.facts, fact{metric, promises[i]})
+		r.facts = append(r.facts, fact{metric, expected[i]})
 	}
 	r.measure = func(values []float64) error {
 		t, err := linearizability.CheckTotalQueue(h)

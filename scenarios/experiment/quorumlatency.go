@@ -66,7 +66,7 @@ func parseQuorumLatency(name string) (c Case, err error) {
 	if err != nil {
 		return c, err
 	}
-	e := commits{protocol: p, n: n, quorum: n/2 + 1}
+	e := commitLatency{protocol: p, n: n, quorum: n/2 + 1}
 	if text := fields["q"]; text != "" {
 		if e.quorum, err = parseCount("q", text, 1, n); err != nil {
 			return c, err
@@ -113,8 +113,8 @@ func latencyRows(s Sample, expected *orderStatistic, ofMean, ofP99 float64) []Ro
 	return rows
 }
 
-// commits measures how long commits take in a cluster of n.
-type commits struct {
+// commitLatency measures how long commits take in a cluster of n.
+type commitLatency struct {
 	protocol protocol
 	n        int
 	quorum   int // includes the leader
@@ -126,17 +126,17 @@ type commits struct {
 const settleTime = time.Minute
 
 // measure sends one command for each value.
-func (e commits) measure(seed uint64, values []float64) error {
-	w := e.protocol.build(sim.Config{Seed: seed}, clusterConfig{servers: firstServers(e.n), phase2: e.quorum})
-	delayed := e.protocol.request
-	if e.trip.legs {
-		delayed += "+" + e.protocol.answer
+func (c commitLatency) measure(seed uint64, values []float64) error {
+	w := c.protocol.build(sim.Config{Seed: seed}, clusterConfig{servers: firstServers(c.n), phase2: c.quorum})
+	delayed := c.protocol.request
+	if c.trip.legs {
+		delayed += "+" + c.protocol.response
 	}
-	w.Inject(sim.Schedule{sim.Filter{Types: delayed, Delay: e.trip.distribution}})
+	w.Inject(sim.Schedule{sim.Filter{Types: delayed, Delay: c.trip.distribution}})
 	// The client is next to the leader, so it waits only for the commit. Its first command is not
 	// counted, because it includes phase 1 of Paxos.
-	a := closedLoopClient{server: 1, lead: e.protocol.lead, settle: settleTime, pause: settleTime, count: len(values) + 1}
-	latency, err := a.ask(w)
+	a := closedLoopClient{server: 1, lead: c.protocol.lead, settle: settleTime, pause: settleTime, count: len(values) + 1}
+	latency, err := a.run(w)
 	if err != nil {
 		return err
 	}

@@ -39,17 +39,17 @@ func parseRefloated(name string) (c Case, err error) {
 	case low < 12 || high > 60_000 || low == high:
 		return c, errors.New("a range has to begin at 12 ms or later, to end before a minute, and not to be empty")
 	}
-	shortest, longest, err := parseTimes("candidate", settings["candidate"], time.Millisecond, time.Minute)
+	minTimeout, maxTimeout, err := parseTimes("candidate", settings["candidate"], time.Millisecond, time.Minute)
 	if err != nil {
 		return c, err
 	}
 	before := crashElection{
-		config:   plainRaft(firstServers(5), time.Duration(low)*time.Millisecond, time.Duration(high)*time.Millisecond),
-		latency:  sim.Uniform(2100*time.Microsecond, 3900*time.Microsecond),
-		patience: never,
+		config:    plainRaft(firstServers(5), time.Duration(low)*time.Millisecond, time.Duration(high)*time.Millisecond),
+		latency:   sim.Uniform(2100*time.Microsecond, 3900*time.Microsecond),
+		timeLimit: never,
 	}
 	after := before
-	after.config.CandidateTimeoutMin, after.config.CandidateTimeoutMax = shortest, longest
+	after.config.CandidateTimeoutMin, after.config.CandidateTimeoutMax = minTimeout, maxTimeout
 	c.width = 2
 	c.measure = func(seed uint64, values []float64) error {
 		return errors.Join(before.measure(seed, values[:1]), after.measure(seed, values[1:]))

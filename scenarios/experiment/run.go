@@ -54,7 +54,7 @@ func Run(ctx context.Context, e Experiment, o Options) (*Result, error) {
 		}
 		r.cases = append(r.cases, c)
 		r.samples = append(r.samples, Sample{c.width, make([]float64, trials*c.width)})
-		batches = append(batches, cut(i, c, trials)...)
+		batches = append(batches, splitIntoBatches(i, c, trials)...)
 	}
 	if err := r.run(ctx, batches, o); err != nil {
 		return nil, err
@@ -71,8 +71,8 @@ func Run(ctx context.Context, e Experiment, o Options) (*Result, error) {
 // batch is a range of trials of a case. The end is exclusive.
 type batch struct{ which, from, to int }
 
-// cut divides the trials of a case into batches.
-func cut(which int, c Case, trials int) []batch {
+// splitIntoBatches divides the trials of a case into batches.
+func splitIntoBatches(which int, c Case, trials int) []batch {
 	var all []batch
 	for from := 0; from < trials; from += c.batch {
 		all = append(all, batch{which, from, min(from+c.batch, trials)})
@@ -89,29 +89,29 @@ func (r *Result) seedOf(b batch) uint64 {
 	return h.Sum64()
 }
 
-// portion is the number of batches that a worker takes at a time. It is small enough to share the
+// batchesPerTask is the number of batches that a worker takes at a time. It is small enough to share the
 // last ones evenly, and large enough that workers seldom wait for each other.
-const portion = 16
+const batchesPerTask = 16
 
 // run runs the batches on several workers.
 func (r *Result) run(ctx context.Context, batches []batch, o Options) error {
-	portions := slices.Collect(slices.Chunk(batches, portion))
-	return parallel.For(ctx, o.Workers, len(portions), func(i int) error {
-		for _, b := range portions[i] {
-			if err := r.make(b); err != nil {
+	tasks := slices.Collect(slices.Chunk(batches, batchesPerTask))
+	return parallel.For(ctx, o.Workers, len(tasks), func(i int) error {
+		for _, b := range tasks[i] {
+			if err := r.runBatch(b); err != nil {
 				return err
 			}
 		}
 		return nil
 	}, func(done int) {
 		if o.Progress != nil {
-			o.Progress(min(done*portion, len(batches)), len(batches))
+			o.Progress(min(done*batchesPerTask, len(batches)), len(batches))
 		}
 	})
 }
 
-// make runs one batch.
-func (r *Result) make(b batch) error {
+// runBatch runs one batch.
+func (r *Result) runBatch(b batch) error {
 	c := r.cases[b.which]
 	values := r.samples[b.which].values[b.from*c.width : b.to*c.width]
 	if err := c.measure(r.seedOf(b), values); err != nil {

@@ -27,7 +27,7 @@ type heldMessage struct {
 	message node.Message
 }
 
-func newSerial(env node.Env, e counted) node.Handler {
+func newSerial(env node.Env, e constantCluster) node.Handler {
 	s := &serial{env: serialEnv{Env: env, request: e.protocol.request, held: new([]heldMessage)}}
 	s.Handler = e.protocol.server(s.env, e.cluster)
 	return s

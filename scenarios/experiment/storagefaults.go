@@ -40,17 +40,17 @@ func parseStorage(name string) (c Case, err error) {
 	if err != nil {
 		return c, err
 	}
-	var damage sim.Schedule
+	var diskFaults sim.Schedule
 	switch how {
 	case "bit-rot":
-		damage = sim.Schedule{sim.BitRot{Instant: sim.At(1550 * time.Millisecond), Target: sim.AnyOne, Settled: true}}
+		diskFaults = sim.Schedule{sim.BitRot{Instant: sim.At(1550 * time.Millisecond), Target: sim.AnyOne, Settled: true}}
 	case "failed-sync":
-		damage = sim.Schedule{sim.FailedSync{Span: sim.Between(time.Second, 1200*time.Millisecond), Target: sim.AnyOne}}
+		diskFaults = sim.Schedule{sim.FailedSync{Span: sim.Between(time.Second, 1200*time.Millisecond), Target: sim.AnyOne}}
 	case "torn-write":
 	default:
 		return c, errors.New("it is unknown")
 	}
-	s := crashOfAll(damage)
+	s := crashOfAll(diskFaults)
 	c.limit, c.width = 1000, 2
 	c.measure = func(seed uint64, values []float64) error {
 		r := lab.Run(s.WithChecker(linearizability.CheckerFast), p, seed)
@@ -85,7 +85,7 @@ func parseStorage(name string) (c Case, err error) {
 }
 
 // crashOfAll returns a scenario in which all servers crash at once, with some disk faults.
-func crashOfAll(damage sim.Schedule) lab.Scenario {
+func crashOfAll(diskFaults sim.Schedule) lab.Scenario {
 	crash := sim.Crash{Span: sim.Between(1500*time.Millisecond, 1600*time.Millisecond), Target: sim.All}
 	return lab.Scenario{
 		Servers: 3,
@@ -96,6 +96,6 @@ func crashOfAll(damage sim.Schedule) lab.Scenario {
 		Workload: lab.KeyValueWorkload(4, false),
 		Clients:  []lab.Load{{Sessions: 4}},
 		Duration: 6 * time.Second,
-		Faults:   func(*randv2.Rand, int) sim.Schedule { return append(sim.Schedule{crash}, damage...) },
+		Faults:   func(*randv2.Rand, int) sim.Schedule { return append(sim.Schedule{crash}, diskFaults...) },
 	}
 }

@@ -69,21 +69,21 @@ func parseWAN(name string) (c Case, err error) {
 	if err != nil || isolated < 0 || isolated > n-(n/2+1) {
 		return c, fmt.Errorf("with %q of %d servers isolated there is no leader: it has to be a number from 0 to %d", count, n, n-(n/2+1))
 	}
-	least, most, err := parseTimes("timeout", settings["timeout"], time.Millisecond, time.Minute)
+	minTimeout, maxTimeout, err := parseTimes("timeout", settings["timeout"], time.Millisecond, time.Minute)
 	if err != nil {
 		return c, err
 	}
-	if least == most {
+	if minTimeout == maxTimeout {
 		return c, fmt.Errorf("timeout is %q: with equal timeouts and fresh timers there is no leader", settings["timeout"])
 	}
-	fastest, slowest, err := parseTimes("latency", settings["latency"], 0, least/2-1)
+	minLatency, maxLatency, err := parseTimes("latency", settings["latency"], 0, minTimeout/2-1)
 	if err != nil {
 		return c, err
 	}
 	if maps.Equal(settings, defaults) {
 		name = which // as the source has it
 	}
-	e := wanElection{config: plainRaft(firstServers(n), least, most), latency: uniform(fastest, slowest), isolated: isolated}
+	e := wanElection{config: plainRaft(firstServers(n), minTimeout, maxTimeout), latency: uniform(minLatency, maxLatency), isolated: isolated}
 	c.rows = func(s Sample) []Row { return wanRows(s, name) }
 	c.measure, err = e.withLogs(logs)
 	return c, err
@@ -118,13 +118,13 @@ type wanElection struct {
 	differing bool
 }
 
-// heartbeatsToStay is the number of heartbeats after which a leader counts as stable.
-const heartbeatsToStay = 16
+// stableHeartbeats is the number of heartbeats after which a leader counts as stable.
+const stableHeartbeats = 16
 
 // measure records the time at which the first stable leader was elected, in milliseconds.
 func (e wanElection) measure(seed uint64, values []float64) error {
 	w := sim.New(sim.Config{Seed: seed, Network: sim.Network{Latency: e.latency}})
-	var office leadership
+	var current leadership
 	for i := range e.config.Servers {
 		if i >= len(e.config.Servers)-e.isolated { // isolated
 			w.AddServer(func(node.Env) node.Handler { return silentMachine{} })
@@ -140,11 +140,11 @@ func (e wanElection) measure(seed uint64, values []float64) error {
 			return raft.New(env, e.config, emptyMachine{})
 		})
 	}
-	w.Watch(func(id node.ID, h node.Handler) error { office.observe(w.Now(), id, h); return nil })
-	stays := heartbeatsToStay * e.config.HeartbeatInterval
-	for !office.held(w.Now(), stays) && w.Step() {
+	w.Watch(func(id node.ID, h node.Handler) error { current.observe(w.Now(), id, h); return nil })
+	stays := stableHeartbeats * e.config.HeartbeatInterval
+	for !current.held(w.Now(), stays) && w.Step() {
 	}
-	values[0] = milliseconds(office.since)
+	values[0] = milliseconds(current.since)
 	return nil
 }
 

@@ -104,8 +104,8 @@ func (w *world) exchanges() (all []Step) {
 	return all
 }
 
-// draw returns a random step. Calm is the share of steps in which nothing goes wrong.
-func (w *world) draw(r *rand.Rand, calm float64) (s Step, possible bool) {
+// randomStep returns a random step. Calm is the share of steps in which nothing goes wrong.
+func (w *world) randomStep(r *rand.Rand, faultFree float64) (s Step, possible bool) {
 	all := w.events()
 	if w.duplicates > 0 && len(w.past) > 0 && r.IntN(4) == 0 {
 		l := w.past[r.IntN(len(w.past))]
@@ -115,7 +115,7 @@ func (w *world) draw(r *rand.Rand, calm float64) (s Step, possible bool) {
 		return s, false
 	}
 	s = all[r.IntN(len(all))]
-	if r.Float64() < calm {
+	if r.Float64() < faultFree {
 		return s, true
 	}
 	randomMachine := func() node.ID { return node.ID(1 + r.IntN(len(w.machines))) }
@@ -172,7 +172,7 @@ func (w *world) exchange(s Step) {
 	case duplicate:
 		w.duplicates--
 		again := *w.pastMessage(s)
-		again.copied = true
+		again.isDuplicate = true
 		w.arrive(again)
 	case expiry:
 		m.expire(s.timer)
@@ -204,12 +204,12 @@ func (w *world) numberMessage(l Letter) letter {
 	return letter{Letter: l, number: w.messages}
 }
 
-// post puts a message under way. It needs no hash, because no step has to find it.
-func (w *world) post(l Letter, toClient bool) {
+// enqueue puts a message under way. It needs no hash, because no step has to find it.
+func (w *world) enqueue(l Letter, toClient bool) {
 	posted := w.numberMessage(l)
 	w.system.emitter.sent(posted, toClient)
 	if !toClient {
-		w.letters = append(w.letters, posted)
+		w.inFlight = append(w.inFlight, posted)
 	}
 }
 
@@ -221,20 +221,20 @@ func (w *world) settle(faults stepFaults) {
 			w.system.emitter.cut(faults.cut)
 		}
 		w.system.emitter.nextRound()
-		batch := w.letters
-		w.letters = nil
+		batch := w.inFlight
+		w.inFlight = nil
 		for _, l := range batch {
 			if w.system.Duplicates > 0 {
 				w.past = append(w.past, l)
 			}
-			apart := l.From != l.To && (l.From == faults.cut || l.To == faults.cut)
-			if !apart || round < int(faults.rounds) {
+			partitioned := l.From != l.To && (l.From == faults.cut || l.To == faults.cut)
+			if !partitioned || round < int(faults.rounds) {
 				w.arrive(l)
 			} else {
 				w.system.emitter.messageEvent(sim.Dropped, l)
 			}
 		}
-		if !w.expireWithoutDelay() && len(w.letters) == 0 {
+		if !w.expireWithoutDelay() && len(w.inFlight) == 0 {
 			return
 		}
 	}
@@ -302,18 +302,18 @@ func (w *world) describeExchange(s Step) string {
 // simplifications returns schedules that are simpler than the given one. The rest is the schedule
 // without a step. In some, the following step makes up for it, because a machine is cut off.
 // In the others, less goes wrong in the step.
-func (s *System) simplifications(schedule, rest []Step, place int) (all [][]Step) {
+func (s *System) simplifications(schedule, rest []Step, index int) (all [][]Step) {
 	with := func(schedule []Step, faults stepFaults) {
 		changed := slices.Clone(schedule)
-		changed[place].stepFaults = faults
+		changed[index].stepFaults = faults
 		all = append(all, changed)
 	}
-	if place < len(rest) && !s.Connected {
+	if index < len(rest) && !s.Connected {
 		for i := range s.Machines {
 			with(rest, stepFaults{cut: node.ID(i + 1)})
 		}
 	}
-	now := schedule[place].stepFaults
+	now := schedule[index].stepFaults
 	for _, less := range []stepFaults{{}, {cut: now.cut}, {cut: now.cut, rounds: now.rounds}, {crash: now.crash}, {cut: now.cut, crash: now.crash}} {
 		if less == now {
 			break // the others are no simpler

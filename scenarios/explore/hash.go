@@ -9,15 +9,15 @@ import (
 
 // hash returns the hash of a world's state.
 func (w *world) hash() uint64 {
-	h := hasher{noise: w.system.noise, left: new(maxValues)}
+	h := hasher{noise: w.system.noise, remaining: new(maxValues)}
 	h.add(uint64(w.timeouts), uint64(w.crashes), uint64(w.duplicates))
-	var letters uint64 // in any order
-	for _, l := range w.letters {
+	var inFlight uint64 // in any order
+	for _, l := range w.inFlight {
 		one := hasher{}
 		one.add(uint64(l.From), uint64(l.To), l.hash)
-		letters += one.sum
+		inFlight += one.sum
 	}
-	h.add(letters)
+	h.add(inFlight)
 	for _, m := range w.machines {
 		h.machine(m)
 	}
@@ -49,7 +49,7 @@ func (h *hasher) machine(m *machine) {
 
 // hashOf hashes a value and everything that it points to.
 func hashOf(v any) uint64 {
-	h := hasher{left: new(maxValues)}
+	h := hasher{remaining: new(maxValues)}
 	h.value(reflect.ValueOf(v))
 	return h.result()
 }
@@ -59,7 +59,7 @@ func hashOf(v any) uint64 {
 const maxValues = 1_000_000
 
 func (h *hasher) result() uint64 {
-	if *h.left <= 0 {
+	if *h.remaining <= 0 {
 		return 0
 	}
 	return h.sum
@@ -67,10 +67,10 @@ func (h *hasher) result() uint64 {
 
 // hasher hashes the contents of values, not their addresses.
 type hasher struct {
-	sum   uint64
-	noise *noise    // what to ignore, or nil
-	path  []uintptr // the pointers that lead to the current value, to detect cycles
-	left  *int      // values that may still be added
+	sum       uint64
+	noise     *noise    // what to ignore, or nil
+	path      []uintptr // the pointers that lead to the current value, to detect cycles
+	remaining *int      // values that may still be added
 }
 
 func (h *hasher) add(words ...uint64) {
@@ -97,8 +97,8 @@ func isEnvironment(t reflect.Type) bool { return t == reflect.TypeFor[*machine](
 // value adds a value. It ignores the machine's environment, which is not part of the
 // handler's state, and functions, whose state can't be read.
 func (h *hasher) value(v reflect.Value) {
-	*h.left--
-	if !v.IsValid() || *h.left < 0 {
+	*h.remaining--
+	if !v.IsValid() || *h.remaining < 0 {
 		h.add(0)
 		return
 	}
@@ -163,7 +163,7 @@ func (h *hasher) elements(v reflect.Value) {
 func (h *hasher) entries(v reflect.Value) {
 	var sum uint64
 	for each := v.MapRange(); each.Next(); {
-		one := hasher{path: h.path, noise: h.noise, left: h.left}
+		one := hasher{path: h.path, noise: h.noise, remaining: h.remaining}
 		one.value(each.Key())
 		one.value(each.Value())
 		sum += one.sum

@@ -48,7 +48,7 @@ func (h *hasher) fields(v reflect.Value) {
 		switch {
 		case ignored:
 		case h.noise.idle != nil && isPlain(t.Field(i).Type):
-			one := hasher{path: h.path, left: h.left}
+			one := hasher{path: h.path, remaining: h.remaining}
 			one.value(v.Field(i))
 			h.noise.idle[field{t, i}] += one.sum // of several structs, in any order
 		default:

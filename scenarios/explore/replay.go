@@ -39,22 +39,22 @@ type emitter struct {
 	partition sim.Fault     // cuts off a machine in the current step, or nil
 }
 
-func (n *emitter) emit(e sim.Event) {
-	n.events++
-	e.Number, e.At = n.events, n.step+n.passed
-	n.observer.Observe(&e)
+func (em *emitter) emit(e sim.Event) {
+	em.events++
+	e.Number, e.At = em.events, em.step+em.passed
+	em.observer.Observe(&e)
 }
 
 // machineEvent tells what happens to a machine.
-func (n *emitter) machineEvent(kind sim.Kind, id node.ID) {
-	if n != nil {
-		n.emit(sim.Event{Kind: kind, Machine: id})
+func (em *emitter) machineEvent(kind sim.Kind, id node.ID) {
+	if em != nil {
+		em.emit(sim.Event{Kind: kind, Machine: id})
 	}
 }
 
 // messageEvent tells what happens to a message.
-func (n *emitter) messageEvent(kind sim.Kind, l letter) {
-	if n == nil {
+func (em *emitter) messageEvent(kind sim.Kind, l letter) {
+	if em == nil {
 		return
 	}
 	e := sim.Event{Kind: kind, Machine: l.From, Peer: l.To, Message: l.Message, MessageID: l.number}
@@ -62,71 +62,71 @@ func (n *emitter) messageEvent(kind sim.Kind, l letter) {
 	case sim.Delivered:
 		e.Machine = l.To
 		e.Peer = l.From
-		e.Duplicate = l.copied
+		e.Duplicate = l.isDuplicate
 	case sim.Dropped:
 		e.Reason = sim.Cut
 	}
-	n.emit(e)
+	em.emit(e)
 }
 
 // sent tells that a message was sent. Replies to clients always arrive.
-func (n *emitter) sent(l letter, toClient bool) {
-	if n == nil {
+func (em *emitter) sent(l letter, toClient bool) {
+	if em == nil {
 		return
 	}
-	n.messageEvent(sim.Sent, l)
+	em.messageEvent(sim.Sent, l)
 	if toClient {
-		n.replies = append(n.replies, l)
+		em.replies = append(em.replies, l)
 	}
 }
 
 // nextRound is called before the messages of a round arrive.
-func (n *emitter) nextRound() {
-	if n == nil {
+func (em *emitter) nextRound() {
+	if em == nil {
 		return
 	}
-	n.passed = min(n.passed+roundLength, crashTime-roundLength)
-	for _, l := range n.replies {
-		n.messageEvent(sim.Delivered, l)
+	em.passed = min(em.passed+roundLength, crashTime-roundLength)
+	for _, l := range em.replies {
+		em.messageEvent(sim.Delivered, l)
 	}
-	n.replies = nil
+	em.replies = nil
 }
 
 // cut tells that a machine is cut off until the end of the step.
-func (n *emitter) cut(id node.ID) {
-	if n == nil {
+func (em *emitter) cut(id node.ID) {
+	if em == nil {
 		return
 	}
-	n.partition = sim.Partition{Span: sim.Between(n.step+n.passed, n.step+crashTime), Side: sim.Machine(id)}
-	n.emit(sim.Event{Kind: sim.FaultBegan, Note: n.partition})
+	em.partition = sim.Partition{Span: sim.Between(em.step+em.passed, em.step+crashTime), Side: sim.Machine(id)}
+	em.emit(sim.Event{Kind: sim.FaultBegan, Note: em.partition})
 }
 
 // deliverReplies lets the last replies of a step arrive.
-func (n *emitter) deliverReplies() {
-	if n != nil && len(n.replies) > 0 {
-		n.nextRound()
+func (em *emitter) deliverReplies() {
+	if em != nil && len(em.replies) > 0 {
+		em.nextRound()
 	}
 }
 
 // rejoin tells that no machine is cut off any more.
-func (n *emitter) rejoin() {
-	if n == nil || n.partition == nil {
+func (em *emitter) rejoin() {
+	if em == nil || em.partition == nil {
 		return
 	}
-	n.passed = crashTime
-	n.emit(sim.Event{Kind: sim.FaultEnded, Note: n.partition})
-	n.partition = nil
+	em.passed = crashTime
+	em.emit(sim.Event{Kind: sim.FaultEnded, Note: em.partition})
+	em.partition = nil
 }
 
 // crash tells that a machine crashes at the end of the step, and restarts at once.
-func (n *emitter) crash(id node.ID) {
-	if n == nil {
+func (em *emitter) crash(id node.ID) {
+	if em == nil {
 		return
 	}
-	f := sim.Crash{Span: sim.Between(n.step+crashTime, n.step+restartTime), Target: sim.Machine(id)}
-	n.passed = crashTime
-	n.emit(sim.Event{Kind: sim.FaultBegan, Note: f})
-	n.machineEvent(sim.Crashed, id)
-	n.passed = restartTime
-	n.emit(sim.Event{Kind: sim.FaultEnded, Note: f})
+	f := sim.Crash{Span: sim.Between(em.step+crashTime, em.step+restartTime), Target: sim.Machine(id)}
+	em.passed = crashTime
+	em.emit(sim.Event{Kind: sim.FaultBegan, Note: f})
+	em.machineEvent(sim.Crashed, id)
+	em.passed = restartTime
+	em.emit(sim.Event{Kind: sim.FaultEnded, Note: f})
 }

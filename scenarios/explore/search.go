@@ -87,8 +87,8 @@ func replay(s *System, schedule []Step) *world {
 	return w
 }
 
-// arrival is a state that was reached.
-type arrival struct {
+// successor is a state that was reached.
+type successor struct {
 	hash uint64
 	path *path
 }
@@ -114,12 +114,12 @@ func Search(s System, bounds Bounds) Report {
 			return report
 		}
 		var next []*path
-		tried := func(part float64) {
+		progress := func(part float64) {
 			if bounds.Progress != nil {
 				bounds.Progress(Progress{report.Depth + 1, part, len(seen)})
 			}
 		}
-		for _, a := range expand(&s, frontier, tried) {
+		for _, a := range expand(&s, frontier, progress) {
 			if seen[a.hash] && !a.path.failed {
 				continue
 			}
@@ -140,34 +140,34 @@ func Search(s System, bounds Bounds) Report {
 	return report
 }
 
-// chunk is the number of states that a goroutine expands at a time.
-const chunk = 64
+// chunkSize is the number of states that a goroutine expands at a time.
+const chunkSize = 64
 
 // expand takes every possible next step from each state. It returns the new states in
 // the order of the frontier, and calls tried as it proceeds.
-func expand(s *System, frontier []*path, tried func(part float64)) []arrival {
-	parts := make([][]arrival, (len(frontier)+chunk-1)/chunk)
+func expand(s *System, frontier []*path, progress func(part float64)) []successor {
+	parts := make([][]successor, (len(frontier)+chunkSize-1)/chunkSize)
 	_ = parallel.For(context.Background(), 0, len(parts), func(i int) error { // it can't fail
-		for _, p := range frontier[i*chunk : min((i+1)*chunk, len(frontier))] {
+		for _, p := range frontier[i*chunkSize : min((i+1)*chunkSize, len(frontier))] {
 			parts[i] = append(parts[i], successors(s, p)...)
 		}
 		return nil
-	}, func(done int) { tried(float64(done-1) / float64(len(parts))) })
+	}, func(done int) { progress(float64(done-1) / float64(len(parts))) })
 	return slices.Concat(parts...)
 }
 
 // successors returns all states that are one step further.
-func successors(s *System, p *path) []arrival {
+func successors(s *System, p *path) []successor {
 	schedule := p.steps()
 	w := replay(s, schedule)
 	steps := w.steps()
-	reached := make([]arrival, 0, len(steps))
+	reached := make([]successor, 0, len(steps))
 	for i, step := range steps {
 		if i > 0 {
 			w = replay(s, schedule) // the last world has already taken another step
 		}
 		w.take(step)
-		reached = append(reached, arrival{w.hash(), &path{p, step, w.failure != nil}})
+		reached = append(reached, successor{w.hash(), &path{p, step, w.failure != nil}})
 	}
 	return reached
 }

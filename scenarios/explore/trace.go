@@ -15,9 +15,9 @@ func (w *world) command(s Step) string {
 		if int(s.from) > len(w.machines) {
 			return fmt.Sprintf("request server=%d", s.machine)
 		}
-		_, place := w.find(s)
+		_, index := w.find(s)
 		nth := 1
-		for _, l := range w.letters[:place] {
+		for _, l := range w.inFlight[:index] {
 			if l.From == s.from && l.To == s.machine {
 				nth++
 			}

@@ -31,8 +31,8 @@ type chain struct {
 func walk(s *System, r *rand.Rand, steps, changes int) (schedule []Step, failed bool) {
 	w := newWorld(s)
 	if s.Exchanges {
-		for calm := r.Float64(); len(schedule) < steps && w.failure == nil; {
-			step, possible := w.draw(r, calm)
+		for faultFree := r.Float64(); len(schedule) < steps && w.failure == nil; {
+			step, possible := w.randomStep(r, faultFree)
 			if !possible {
 				break
 			}
@@ -42,9 +42,9 @@ func walk(s *System, r *rand.Rand, steps, changes int) (schedule []Step, failed 
 		return schedule, w.failure != nil
 	}
 	priorities := make(map[chain]float64)
-	var fall []int // the steps at which the highest priority drops
+	var changePoints []int // the steps at which the highest priority drops
 	for range changes {
-		fall = append(fall, r.IntN(steps))
+		changePoints = append(changePoints, r.IntN(steps))
 	}
 	lowest := 0.0
 	for len(schedule) < steps {
@@ -62,7 +62,7 @@ func walk(s *System, r *rand.Rand, steps, changes int) (schedule []Step, failed 
 				priorities[c] = 1 + r.Float64()
 			}
 		}
-		if slices.Contains(fall, len(schedule)) {
+		if slices.Contains(changePoints, len(schedule)) {
 			lowest--
 			priorities[w.chain(best())] = lowest
 		}
@@ -76,7 +76,7 @@ func walk(s *System, r *rand.Rand, steps, changes int) (schedule []Step, failed 
 // chain returns the chain of a step.
 func (w *world) chain(s Step) chain {
 	c := chain{step: s}
-	if l, place := w.find(s); place >= 0 && (s.kind == delivery || s.kind == duplicate) {
+	if l, index := w.find(s); index >= 0 && (s.kind == delivery || s.kind == duplicate) {
 		c.kind = fmt.Sprintf("%T", l.Message)
 	}
 	c.step.message = 0

@@ -12,7 +12,7 @@ type world struct {
 	system   *System
 	judge    Judge
 	machines []*machine
-	letters  []letter // under way
+	inFlight []letter // under way
 
 	immediate []Letter // messages that arrive before this step ends
 	arrived   []Letter // those that have arrived
@@ -31,9 +31,9 @@ type world struct {
 // letter is a Letter with its hash.
 type letter struct {
 	Letter
-	hash   uint64
-	number uint64 // counts messages, for an emitter
-	copied bool   // it has arrived before
+	hash        uint64
+	number      uint64 // counts messages, for an emitter
+	isDuplicate bool   // it has arrived before
 }
 
 // newWorld returns the system in its first state, after all machines have booted.
@@ -46,7 +46,7 @@ func newWorld(s *System) *world {
 		w.machines = append(w.machines, newMachine(w, node.ID(i+1)))
 	}
 	for _, l := range s.Letters {
-		w.letters = append(w.letters, letter{Letter: l, hash: hashOf(l.Message)})
+		w.inFlight = append(w.inFlight, letter{Letter: l, hash: hashOf(l.Message)})
 	}
 	for _, m := range w.machines {
 		m.boot()
@@ -71,7 +71,7 @@ func (w *world) send(l Letter) {
 	w.fail(w.judge.Sent(l))
 	toClient := l.To < 1 || int(l.To) > len(w.machines)
 	if w.system.Exchanges {
-		w.post(l, toClient)
+		w.enqueue(l, toClient)
 		return
 	}
 	switch {
@@ -79,7 +79,7 @@ func (w *world) send(l Letter) {
 	case w.system.Immediate != nil && w.system.Immediate(l):
 		w.immediate = append(w.immediate, l)
 	default:
-		w.letters = append(w.letters, letter{Letter: l, hash: hashOf(l.Message)})
+		w.inFlight = append(w.inFlight, letter{Letter: l, hash: hashOf(l.Message)})
 	}
 }
 
@@ -112,7 +112,7 @@ func (w *world) steps() []Step {
 			all = append(all, s)
 		}
 	}
-	for _, l := range w.letters {
+	for _, l := range w.inFlight {
 		if w.machine(l.To).Handler == nil {
 			continue
 		}
@@ -147,14 +147,14 @@ func (w *world) steps() []Step {
 }
 
 // find returns the message that a step delivers.
-func (w *world) find(s Step) (l letter, place int) {
-	place = slices.IndexFunc(w.letters, func(l letter) bool {
+func (w *world) find(s Step) (l letter, index int) {
+	index = slices.IndexFunc(w.inFlight, func(l letter) bool {
 		return l.To == s.machine && l.From == s.from && l.hash == s.message
 	})
-	if place < 0 {
-		return letter{}, place
+	if index < 0 {
+		return letter{}, index
 	}
-	return w.letters[place], place
+	return w.inFlight[index], index
 }
 
 // take executes a step, which must be one of steps.
@@ -166,11 +166,11 @@ func (w *world) take(s Step) {
 	m := w.machine(s.machine)
 	switch s.kind {
 	case delivery, duplicate:
-		l, place := w.find(s)
+		l, index := w.find(s)
 		if s.kind == duplicate {
 			w.duplicates--
 		} else {
-			w.letters = slices.Delete(w.letters, place, place+1)
+			w.inFlight = slices.Delete(w.inFlight, index, index+1)
 		}
 		m.call(func() { m.Handler.Receive(l.From, l.Message) })
 	case expiry:

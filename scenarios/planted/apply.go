@@ -57,7 +57,7 @@ func (t tree) applyFile(f *gitdiff.File, oldName string) error {
 	}
 	inPlace := !f.IsNew && !f.IsDelete && !f.IsRename && !f.IsCopy
 	if err != nil && !f.IsNew && !inPlace {
-		if found, _, ok := t.onlyFit(t.similarNames(oldName), f.TextFragments); ok {
+		if found, _, ok := t.uniqueMatch(t.similarNames(oldName), f.TextFragments); ok {
 			at, err = found, nil
 		}
 	}
@@ -137,17 +137,17 @@ func apply(lines []string, fragments []*gitdiff.TextFragment, fuzz int) ([]strin
 		if !found {
 			return nil, fmt.Errorf("part %d, for line %d, does not match the source", i+1, f.OldPosition)
 		}
-		shift += to.moved + len(to.made) - to.length
-		lines = slices.Replace(slices.Clone(lines), to.at, to.at+to.length, to.made...)
+		shift += to.moved + len(to.replacement) - to.length
+		lines = slices.Replace(slices.Clone(lines), to.at, to.at+to.length, to.replacement...)
 	}
 	return lines, nil
 }
 
 // change says which lines of a file a fragment replaces, and with what.
 type change struct {
-	at, length int
-	made       []string
-	moved      int // by how much the lines have moved
+	at, length  int
+	replacement []string
+	moved       int // by how much the lines have moved
 }
 
 // locateChange finds the lines that a fragment replaces.
@@ -160,9 +160,9 @@ func locateChange(lines []string, patch []gitdiff.Line, expected, fuzz int) (c c
 	}
 	for skip := 0; skip <= fuzz; skip++ {
 		from := min(skip, first)
-		old, made := sides(patch[from:max(last, len(patch)-skip)])
+		old, replacement := sides(patch[from:max(last, len(patch)-skip)])
 		if at, found := find(lines, old, expected+from); found {
-			return change{at, len(old), made, at - expected - from}, true
+			return change{at, len(old), replacement, at - expected - from}, true
 		}
 	}
 	return change{}, false
@@ -172,20 +172,20 @@ func locateChange(lines []string, patch []gitdiff.Line, expected, fuzz int) (c c
 // lines lose theirs.
 func locateCode(lines []string, patch []gitdiff.Line, expected, fuzz int) (c change, found bool) {
 	var code []string
-	var places []int // in lines
+	var indexes []int // in lines
 	for i, line := range lines {
 		if !isComment(line) {
-			code, places = append(code, line), append(places, i)
+			code, indexes = append(code, line), append(indexes, i)
 		}
 	}
 	patch = slices.DeleteFunc(slices.Clone(patch), func(line gitdiff.Line) bool { return line.Old() && isComment(line.Line) })
-	near, _ := slices.BinarySearch(places, expected)
+	near, _ := slices.BinarySearch(indexes, expected)
 	c, found = locateChange(code, patch, near, fuzz)
 	if !found || c.length == 0 {
 		return c, false
 	}
-	last := places[c.at+c.length-1]
-	c.at = places[c.at]
+	last := indexes[c.at+c.length-1]
+	c.at = indexes[c.at]
 	c.length = last + 1 - c.at
 	return c, true
 }
@@ -197,16 +197,16 @@ func isComment(line string) bool {
 }
 
 // sides returns the lines before and after a change.
-func sides(patch []gitdiff.Line) (old, made []string) {
+func sides(patch []gitdiff.Line) (old, replacement []string) {
 	for _, line := range patch {
 		if line.Old() {
 			old = append(old, line.Line)
 		}
 		if line.New() {
-			made = append(made, line.Line)
+			replacement = append(replacement, line.Line)
 		}
 	}
-	return old, made
+	return old, replacement
 }
 
 // find returns the position of the given lines that is nearest to the expected one.

@@ -16,14 +16,14 @@ import (
 // false unless each fragment fits exactly one file. If the file is missing, files with a similar name
 // come first. The others are Go files in the same top folder: Raft's bugs must not end up in Paxos.
 func (t tree) applyMoved(name string, missing bool, fragments []*gitdiff.TextFragment) bool {
-	if at, lines, ok := t.onlyFit(t.similarNames(name), fragments); ok && missing {
+	if at, lines, ok := t.uniqueMatch(t.similarNames(name), fragments); ok && missing {
 		t.write(at, lines)
 		return true
 	}
-	folders := strings.Split(path.Dir(name), "/")
+	dirs := strings.Split(path.Dir(name), "/")
 	nearby := t.list(func(at string) bool {
 		top, _, _ := strings.Cut(at, "/")
-		return patched.IsSource(name) && patched.IsSource(at) && (slices.Contains(folders, top) || missing && isSimilar(at, name)) && packageLine(t.read(at)) >= 0
+		return patched.IsSource(name) && patched.IsSource(at) && (slices.Contains(dirs, top) || missing && isSimilar(at, name)) && packageLine(t.read(at)) >= 0
 	})
 	var imports []gitdiff.Line
 	var targets []string
@@ -32,7 +32,7 @@ func (t tree) applyMoved(name string, missing bool, fragments []*gitdiff.TextFra
 			imports = append(imports, changes...)
 			continue
 		}
-		at, lines, ok := t.onlyFit(nearby, []*gitdiff.TextFragment{f})
+		at, lines, ok := t.uniqueMatch(nearby, []*gitdiff.TextFragment{f})
 		if !ok {
 			return false
 		}
@@ -45,9 +45,9 @@ func (t tree) applyMoved(name string, missing bool, fragments []*gitdiff.TextFra
 	return len(targets) > 0
 }
 
-// onlyFit returns the only file to which the fragments apply, and its new lines. It ignores as little
+// uniqueMatch returns the only file to which the fragments apply, and its new lines. It ignores as little
 // context as possible.
-func (t tree) onlyFit(paths []string, fragments []*gitdiff.TextFragment) (at string, changed []string, ok bool) {
+func (t tree) uniqueMatch(paths []string, fragments []*gitdiff.TextFragment) (at string, changed []string, ok bool) {
 	for fuzz := 0; fuzz <= maxFuzz && !ok; fuzz++ {
 		for _, candidate := range paths {
 			if lines, err := apply(t.read(candidate), fragments, fuzz); err == nil {

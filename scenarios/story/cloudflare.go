@@ -43,9 +43,9 @@ var plain = lab.Settings{NoPreVote: true, NoCheckQuorum: true, NoBackoff: true}
 // untilTheMiddleLeads reports whether clients waited, and elections went on until the middle server won one.
 func untilTheMiddleLeads(e elections, middle node.ID) bool {
 	if i := slices.IndexFunc(e.leaders, func(l lab.Leadership) bool { return l.Leader == middle }); i >= 0 {
-		return e.gap > stall && (i == len(e.leaders)-1 || e.leaders[i+1].At > chainUntil)
+		return e.gap > stallThreshold && (i == len(e.leaders)-1 || e.leaders[i+1].At > chainUntil)
 	}
-	return e.gap > stall && untilTheEnd(e, middle)
+	return e.gap > stallThreshold && untilTheEnd(e, middle)
 }
 
 // untilTheEnd reports whether elections went on as long as the link was broken.
@@ -63,7 +63,7 @@ func playChain(p lab.Protocol, settings lab.Settings, disturbed func(e elections
 			middle = follower(end, 3)
 			return sim.Partition{Span: sim.Between(chainFrom, chainUntil), Side: sim.Machine(end), Other: sim.Machine(leader)}
 		})
-		o := Outcome{Scenes: scenes, Account: e.account, Facts: e.facts(p, "after the link broke"), Shown: e.undisturbed()}
+		o := Outcome{Scenes: scenes, Account: e.diagram, Facts: e.facts(p, "after the link broke"), Shown: e.undisturbed()}
 		if disturbed != nil {
 			o.Shown = disturbed(e, middle)
 		}

@@ -41,7 +41,7 @@ func playLateCommit(scenario, anomaly string) func(seed uint64) (Outcome, error)
 			requests []sim.Event
 			commits  []topics.Code // the answers
 		)
-		_, err := lab.Measure(inPlayer(scenario), lab.Raft, seed, func(w *sim.World) {
+		_, err := lab.Measure(builtinScenario(scenario), lab.Raft, seed, func(w *sim.World) {
 			w.Observe(sim.ObserverFunc(func(e *sim.Event) {
 				if _, ok := e.Message.(rsm.Request); ok && sim.Name(e.Machine) == "C1" {
 					requests = append(requests, *e)
@@ -71,7 +71,7 @@ func playLateCommit(scenario, anomaly string) func(seed uint64) (Outcome, error)
 		if err != nil {
 			return o, err
 		}
-		r := lab.Run(inPlayer(scenario), lab.Raft, seed) // the same run, with the checkers
+		r := lab.Run(builtinScenario(scenario), lab.Raft, seed) // the same run, with the checkers
 		for _, op := range r.Operations {
 			o.Account += fmt.Sprintf("%v %s\n", op.Called.Round(time.Millisecond), op.Text())
 		}

@@ -34,8 +34,8 @@ var staleLease = Story{
 	Bugs: []string{"lease-ignores-drift"},
 }
 
-// leaseTries is the number of seeds in which to look for a stale read.
-const leaseTries = 5
+// leaseSeeds is the number of seeds in which to look for a stale read.
+const leaseSeeds = 5
 
 // playLease looks for a stale read in several runs. The clock of the old leader may be slow.
 func playLease(p lab.Protocol, reads lab.Reads, slow, stale bool) func(seed uint64) (Outcome, error) {
@@ -45,7 +45,7 @@ func playLease(p lab.Protocol, reads lab.Reads, slow, stale bool) func(seed uint
 		if stale {
 			p.Invariants = nil // which see a second leader before a client can tell
 		}
-		shown := inPlayer("stale-lease") // its clock is beyond the bound
+		shown := builtinScenario("stale-lease") // its clock is beyond the bound
 		s.Clients = shown.Clients
 		s.Duration = shown.Duration
 		s.Settle = shown.Settle
@@ -56,7 +56,7 @@ func playLease(p lab.Protocol, reads lab.Reads, slow, stale bool) func(seed uint
 			}
 		}
 		found := 0
-		for i := range uint64(leaseTries) {
+		for i := range uint64(leaseSeeds) {
 			r := lab.Run(s.WithChecker(linearizability.CheckerFast), p, seed+i)
 			switch {
 			case r.Failure.Judge == lab.Outside:
@@ -71,7 +71,7 @@ func playLease(p lab.Protocol, reads lab.Reads, slow, stale bool) func(seed uint
 				return o, fmt.Errorf("seed %d: the others elected no new leader, so no read could be stale", r.Seed)
 			}
 		}
-		o.Facts = []Fact{fact("runs", leaseTries), fact("runs with a stale read", found)}
+		o.Facts = []Fact{fact("runs", leaseSeeds), fact("runs with a stale read", found)}
 		o.Shown = (found > 0) == stale
 		return o, nil
 	}

@@ -46,7 +46,7 @@ func playMembership(seed uint64, reachesS4 bool) (Outcome, error) {
 	for range 5 {
 		s.AddServer(func(env node.Env) node.Handler { return raft.New(env, config, rsm.NewRegister()) })
 	}
-	s.judged()
+	s.checkInvariants()
 	const silent, back = 30 * time.Millisecond, 80 * time.Millisecond
 	var voters []string // for S1, after its return
 	s.Observe(sim.ObserverFunc(func(e *sim.Event) {
@@ -54,7 +54,7 @@ func playMembership(seed uint64, reachesS4 bool) (Outcome, error) {
 			voters = append(voters, sim.Name(e.Machine))
 		}
 	}), sim.Sent)
-	s.direct(
+	s.addScript(
 		startElection(0, 1, 0),
 		change(10*time.Millisecond, 1, 1, 1, 2, 3, 4, 5),
 		startElection(silent+time.Millisecond, 2, 1),
@@ -75,7 +75,7 @@ func playMembership(seed uint64, reachesS4 bool) (Outcome, error) {
 		return s.outcome, err // a broken invariant
 	}
 	refused, granted := false, false
-	for _, a := range s.director.answers {
+	for _, a := range s.scriptedClient.replies {
 		refused = refused || a.ID == 2 && a.Status == rsm.Refused
 		granted = granted || a.ID == 2 && a.Status == rsm.OK
 	}

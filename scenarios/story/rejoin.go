@@ -36,9 +36,9 @@ func playRejoin(p lab.Protocol, without bool) func(seed uint64) (Outcome, error)
 		e, scenes, err := runWithFault(p, s, seed, from, until, until, func(leader node.ID) sim.Fault {
 			return sim.Partition{Span: sim.Between(from, until), Side: sim.Machine(follower(leader, 5))}
 		})
-		o := Outcome{Scenes: scenes, Account: e.account, Facts: e.facts(p, "after the return"), Shown: e.undisturbed()}
+		o := Outcome{Scenes: scenes, Account: e.diagram, Facts: e.facts(p, "after the return"), Shown: e.undisturbed()}
 		if without {
-			o.Shown = len(e.leaders) > 0 && e.terms > 5 && e.gap > stall
+			o.Shown = len(e.leaders) > 0 && e.terms > 5 && e.gap > stallThreshold
 		}
 		return o, err
 	}

@@ -16,7 +16,7 @@ import (
 
 // cluster is the cluster of the stories in the player, without their faults.
 func cluster(servers int, settings lab.Settings) lab.Scenario {
-	s := inPlayer("prevote-rejoin")
+	s := builtinScenario("prevote-rejoin")
 	s.Name = "story"
 	s.Servers = servers
 	s.Settings = settings
@@ -26,8 +26,8 @@ func cluster(servers int, settings lab.Settings) lab.Scenario {
 	return s
 }
 
-// inPlayer returns the scenario of a story that the player shows.
-func inPlayer(name string) lab.Scenario {
+// builtinScenario returns the scenario of a story that the player shows.
+func builtinScenario(name string) lab.Scenario {
 	s, err := lab.ByName(name)
 	if err != nil {
 		panic(err) // it is one of lab.Stories
@@ -40,15 +40,17 @@ type elections struct {
 	leaders []lab.Leadership // elected from a moment on
 	gap     time.Duration    // the longest time without an answer, from that moment on
 	terms   uint64           // by which the highest term has risen since the fault began
-	account string           // the messages of the elections
+	diagram string           // the messages of the elections
 }
 
-// stall is a time without an answer that only an election explains. Clients ask every 5 ms, and the
+// stallThreshold is a time without an answer that only an election explains. Clients ask every 5 ms, and the
 // shortest election timeout is 150 ms.
-const stall = 100 * time.Millisecond
+const stallThreshold = 100 * time.Millisecond
 
 // undisturbed reports whether neither the term nor the leader has changed, and no client has waited.
-func (e elections) undisturbed() bool { return len(e.leaders) == 0 && e.terms == 0 && e.gap < stall }
+func (e elections) undisturbed() bool {
+	return len(e.leaders) == 0 && e.terms == 0 && e.gap < stallThreshold
+}
 
 // facts returns the numbers of an act. When names the moment from which elections were counted.
 func (e elections) facts(p lab.Protocol, when string) []Fact {
@@ -62,25 +64,25 @@ func (e elections) facts(p lab.Protocol, when string) []Fact {
 	}
 }
 
-// electing reports whether a message asks for a vote or answers such a request.
-func electing(m node.Message) bool {
+// isElectionMessage reports whether a message asks for a vote or answers such a request.
+func isElectionMessage(m node.Message) bool {
 	r, ok := m.(node.ContentReporter)
 	return ok && (r.Content().Candidacy || r.Content().Vote)
 }
 
-// mostScenes is the number of scenes after which only those of the fault are told.
-const mostScenes = 40
+// maxScenes is the number of scenes after which only those of the fault are told.
+const maxScenes = 40
 
 // runWithFault runs a cluster with a fault between two moments, and measures elections and waits from a third
 // moment on. The fault is made when it begins, because it may depend on the leader.
-func runWithFault(p lab.Protocol, s lab.Scenario, seed uint64, from, until, count time.Duration, fault func(leader node.ID) sim.Fault) (elections, []Scene, error) {
+func runWithFault(p lab.Protocol, s lab.Scenario, seed uint64, from, until, measureFrom time.Duration, fault func(leader node.ID) sim.Fault) (elections, []Scene, error) {
 	var (
 		scenes []Scene
 		world  *sim.World
 		before uint64
 		events []sim.Event
 	)
-	say := func(format string, arguments ...any) {
+	addScene := func(format string, arguments ...any) {
 		scenes = append(scenes, Scene{world.Now(), fmt.Sprintf(format, arguments...)})
 	}
 	r, err := lab.Measure(s, p, seed, func(w *sim.World) {
@@ -89,22 +91,22 @@ func runWithFault(p lab.Protocol, s lab.Scenario, seed uint64, from, until, coun
 			leader := w.Leader()
 			before = highestTerm(w, s.Servers)
 			f := fault(leader)
-			say("%s leads; %s begins", sim.Name(leader), f.Label())
+			addScene("%s leads; %s begins", sim.Name(leader), f.Label())
 			end := w.Begin(f)
-			w.At(until, func() { end(); say("%s ends", f.Label()) })
+			w.At(until, func() { end(); addScene("%s ends", f.Label()) })
 		})
 		w.Observe(sim.ObserverFunc(func(e *sim.Event) {
 			what, ok := describeNote(e)
 			switch {
 			case !ok || e.At <= from-100*time.Millisecond:
-			case len(scenes) < mostScenes:
-				say("%s", what)
-			case len(scenes) == mostScenes:
-				say("(further events of servers are left out)")
+			case len(scenes) < maxScenes:
+				addScene("%s", what)
+			case len(scenes) == maxScenes:
+				addScene("(further events of servers are left out)")
 			}
 		}), sim.Noted)
 		w.Observe(sim.ObserverFunc(func(e *sim.Event) {
-			if e.At >= from && len(events) < 200 && (e.Message == nil || electing(e.Message)) {
+			if e.At >= from && len(events) < 200 && (e.Message == nil || isElectionMessage(e.Message)) {
 				events = append(events, *e)
 			}
 		}), sim.Sent, sim.Delivered, sim.Dropped, sim.FaultBegan, sim.FaultEnded)
@@ -112,21 +114,21 @@ func runWithFault(p lab.Protocol, s lab.Scenario, seed uint64, from, until, coun
 	if err != nil {
 		return elections{}, scenes, err
 	}
-	e := elections{account: lab.SpaceTime(events), terms: highestTerm(world, s.Servers) - before}
+	e := elections{diagram: lab.SpaceTime(events), terms: highestTerm(world, s.Servers) - before}
 	for _, l := range r.Leaders {
-		if l.At > count {
+		if l.At > measureFrom {
 			e.leaders = append(e.leaders, l)
 		}
 	}
-	answers := []time.Duration{count, until + time.Second} // clients ask for at least that long
+	responseTimes := []time.Duration{measureFrom, until + time.Second} // clients ask for at least that long
 	for _, op := range r.Operations {
-		if op.Outcome == linearizability.OutcomeOK && op.Ended > answers[0] && op.Ended < answers[1] {
-			answers = append(answers, op.Ended)
+		if op.Outcome == linearizability.OutcomeOK && op.Ended > responseTimes[0] && op.Ended < responseTimes[1] {
+			responseTimes = append(responseTimes, op.Ended)
 		}
 	}
-	slices.Sort(answers)
-	for i := range answers[1:] {
-		e.gap = max(e.gap, answers[i+1]-answers[i])
+	slices.Sort(responseTimes)
+	for i := range responseTimes[1:] {
+		e.gap = max(e.gap, responseTimes[i+1]-responseTimes[i])
 	}
 	return e, scenes, nil
 }

@@ -17,9 +17,9 @@ import (
 // stage is a scripted world that records its events as scenes.
 type stage struct {
 	*sim.World
-	outcome  Outcome
-	director *director
-	events   []sim.Event // all messages, for the account
+	outcome        Outcome
+	scriptedClient *scriptedClient
+	events         []sim.Event // all messages, for the account
 }
 
 // never is longer than any story.
@@ -38,14 +38,14 @@ func (s *stage) note(e *sim.Event) {
 	switch e.Kind {
 	case sim.Noted:
 		if what, ok := describeNote(e); ok {
-			s.say("%s", what)
+			s.addScene("%s", what)
 		}
 	case sim.Crashed:
-		s.say("%s crashes", sim.Name(e.Machine))
+		s.addScene("%s crashes", sim.Name(e.Machine))
 	case sim.FaultBegan:
-		s.say("begins: %v", e.Note)
+		s.addScene("begins: %v", e.Note)
 	case sim.FaultEnded:
-		s.say("ends: %v", e.Note)
+		s.addScene("ends: %v", e.Note)
 	}
 }
 
@@ -67,82 +67,82 @@ func describeNote(e *sim.Event) (what string, ok bool) {
 	return fmt.Sprintf("%s %v", name, e.Note), true
 }
 
-// say writes a scene down.
-func (s *stage) say(format string, arguments ...any) {
+// addScene writes a scene down.
+func (s *stage) addScene(format string, arguments ...any) {
 	s.outcome.Scenes = append(s.outcome.Scenes, Scene{s.Now(), fmt.Sprintf(format, arguments...)})
 }
 
-// direct sends messages at the given moments.
-func (s *stage) direct(cues ...cue) {
-	s.director = &director{stage: s, cues: cues}
-	s.AddClient(func(env node.Env) node.Handler { s.director.env = env; return s.director })
+// addScript sends messages at the given moments.
+func (s *stage) addScript(script ...scriptedMessage) {
+	s.scriptedClient = &scriptedClient{stage: s, script: script}
+	s.AddClient(func(env node.Env) node.Handler { s.scriptedClient.env = env; return s.scriptedClient })
 }
 
-// cue is a message that is sent to a server at a moment.
-type cue struct {
-	at      time.Duration
-	to      node.ID
-	message node.Message
-	says    string // what it means
+// scriptedMessage is a message that is sent to a server at a moment.
+type scriptedMessage struct {
+	at          time.Duration
+	to          node.ID
+	message     node.Message
+	description string // what it means
 }
 
 // startElection makes a server run for election at once, as after a timeout.
-func startElection(at time.Duration, to node.ID, term raft.Term) cue {
-	return cue{at, to, raft.TimeoutNow{Term: term}, sim.Name(to) + "'s election timeout ends"}
+func startElection(at time.Duration, to node.ID, term raft.Term) scriptedMessage {
+	return scriptedMessage{at, to, raft.TimeoutNow{Term: term}, sim.Name(to) + "'s election timeout ends"}
 }
 
 // change asks a server to change the membership.
-func change(at time.Duration, to node.ID, id uint64, members ...node.ID) cue {
+func change(at time.Duration, to node.ID, id uint64, members ...node.ID) scriptedMessage {
 	var names []string
 	for _, m := range members {
 		names = append(names, sim.Name(m))
 	}
-	return cue{at, to, rsm.ChangeMembership{ID: id, Servers: members}, fmt.Sprintf("%s is asked to make %s the members", sim.Name(to), strings.Join(names, " "))}
+	return scriptedMessage{at, to, rsm.ChangeMembership{ID: id, Servers: members}, fmt.Sprintf("%s is asked to make %s the members", sim.Name(to), strings.Join(names, " "))}
 }
 
-// director is a client that sends messages at given moments, in their order.
-type director struct {
+// scriptedClient is a client that sends messages at given moments, in their order.
+type scriptedClient struct {
 	stage   *stage
 	env     node.Env
-	cues    []cue
-	answers []rsm.AdminReply
+	script  []scriptedMessage
+	replies []rsm.AdminReply
 }
 
 // Start implements node.Handler.
-func (d *director) Start() { d.env.SetTimer(0, d.cues[0].at) }
+func (c *scriptedClient) Start() { c.env.SetTimer(0, c.script[0].at) }
 
 // Timeout implements node.Handler: it is time for the next cue.
-func (d *director) Timeout(node.Timer) {
-	c := d.cues[0]
-	d.stage.say("%s", c.says)
-	d.env.Send(c.to, c.message)
-	d.cues = d.cues[1:]
-	if len(d.cues) > 0 {
-		d.env.SetTimer(0, d.cues[0].at-c.at)
+func (c *scriptedClient) Timeout(node.Timer) {
+	next := c.script[0]
+	c.stage.addScene("%s", next.description)
+	c.env.Send(next.to, next.message)
+	c.script = c.script[1:]
+	if len(c.script) > 0 {
+		c.env.SetTimer(0, c.script[0].at-next.at)
 	}
 }
 
 // Receive implements node.Handler.
-func (d *director) Receive(from node.ID, m node.Message) {
+func (c *scriptedClient) Receive(from node.ID, m node.Message) {
 	if reply, ok := m.(rsm.AdminReply); ok {
-		d.answers = append(d.answers, reply)
+		c.replies = append(c.replies, reply)
 		what := reply.Status.String()
 		if reply.Reason != "" {
 			what += ", because " + reply.Reason
 		}
-		d.stage.say("%s answers: %s", sim.Name(from), what)
+		c.stage.addScene("%s answers: %s", sim.Name(from), what)
 	}
 }
 
 // Synced implements node.Handler.
-func (*director) Synced(node.Sync, error) {}
+func (*scriptedClient) Synced(node.Sync, error) {}
 
-// judged checks the invariants of Raft's paper after every event.
-func (s *stage) judged() {
-	judge := raft.NewInvariants()
+// checkInvariants checks the invariants of Raft's paper after every event.
+func (s *stage) checkInvariants() {
+	invariants := raft.NewInvariants()
 	s.Watch(func(id node.ID, h node.Handler) error {
 		if server, ok := h.(*raft.Server); ok {
-			return judge.Check(id, server)
+			return invariants.Check(id, server)
 		}
 		return nil
 	})

@@ -46,10 +46,10 @@ const lineWidth = 80
 // WriteText writes the story for a terminal. Accounts can be long, so they are optional.
 func (t *Telling) WriteText(w io.Writer, accounts bool) error {
 	var b strings.Builder
-	part := func(heading, text string) { fmt.Fprintf(&b, "\n%s\n%s", heading, indented(text)) }
+	section := func(heading, text string) { fmt.Fprintf(&b, "\n%s\n%s", heading, indented(text)) }
 	fmt.Fprintf(&b, "%s: %s\n", t.Story.Name, t.Story.Title)
-	part("What to watch", t.Story.Watch)
-	part("What happens", t.Story.Happens)
+	section("What to watch", t.Story.Watch)
+	section("What happens", t.Story.Happens)
 	for i, a := range t.Story.Acts {
 		t.writeAct(&b, a, t.Outcomes[i], accounts)
 	}
@@ -63,12 +63,12 @@ func (t *Telling) WriteText(w io.Writer, accounts bool) error {
 	for _, command := range t.Story.Players() {
 		fmt.Fprintf(&b, "  %s\n", command)
 	}
-	part("Why", t.Story.Why)
+	section("Why", t.Story.Why)
 	fmt.Fprintf(&b, "\nFurther reading\n")
 	for _, source := range t.Story.Read {
 		b.WriteString(indented("- " + source))
 	}
-	part("A question", t.Story.Question)
+	section("A question", t.Story.Question)
 	_, err := io.WriteString(w, b.String())
 	return err
 }
