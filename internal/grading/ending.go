@@ -18,23 +18,23 @@ func Guard(call func()) { ending.Guard(call) }
 
 // RunGo runs the go command in a folder, for a part that tests the student's code in another program. The
 // command sees other files, given their texts by path. If the code ends that program, the error names the line.
-func RunGo(folder string, replaced map[string]string, command string, arguments ...string) error {
-	dir, err := os.MkdirTemp("", "quorumlab-")
+func RunGo(dir string, replaced map[string]string, command string, arguments ...string) error {
+	tempDir, err := os.MkdirTemp("", "quorumlab-")
 	if err != nil {
 		return err
 	}
-	defer os.RemoveAll(dir)
+	defer os.RemoveAll(tempDir)
 	files, err := ending.TracedFiles()
 	if err != nil {
 		return err
 	}
 	maps.Copy(files, replaced)
-	overlay, err := ending.WriteOverlay(dir, files)
+	overlay, err := ending.WriteOverlay(tempDir, files)
 	if err != nil {
 		return err
 	}
 	run := exec.Command("go", append([]string{command, "-overlay", overlay}, arguments...)...)
-	run.Dir = folder
+	run.Dir = dir
 	out, err := run.CombinedOutput()
 	if err == nil {
 		return nil

@@ -14,9 +14,9 @@ import (
 
 // The flags of a test binary that grades. quorumlab grade uses the last two.
 var (
-	asked   bool
-	pages   string
-	results string
+	gradeEnabled bool
+	pages        string
+	results      string
 )
 
 // journal is nil unless this process is the worker of a supervisor.
@@ -28,7 +28,7 @@ func init() {
 	if !testing.Testing() {
 		return // a command has its own flags
 	}
-	flag.BoolVar(&asked, "grade", false, "grade what you have written")
+	flag.BoolVar(&gradeEnabled, "grade", false, "grade what you have written")
 	flag.StringVar(&pages, "grade.pages", "", "write pages with counterexamples to `DIR` (default: out, in the folder of the project)")
 	flag.StringVar(&results, "grade.results", "", "write the result of each part to `FILE`, as lines of JSON")
 	// The student's package is initialized before the flags are parsed, and may end the program then.
@@ -40,7 +40,7 @@ func init() {
 
 // NotNow skips a test of the exercise itself while a student's solution is graded.
 func NotNow(t *testing.T) {
-	if asked {
+	if gradeEnabled {
 		t.Skip("-grade runs only TestGrade")
 	}
 }

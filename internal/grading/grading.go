@@ -119,7 +119,7 @@ func (g *grader) mark(p Part) Mark {
 	tried := m.Wrong == ""
 	if tried {
 		o := g.try(p, p.Try)
-		m.note(o)
+		m.recordFailure(o)
 		if p.Warn != nil && !g.stopped && !o.Ended {
 			m.Warning = g.try(p, func() error { return errors.New(p.Warn()) }).Text
 		}
@@ -128,7 +128,7 @@ func (g *grader) mark(p Part) Mark {
 		o := g.try(p, p.Simple)
 		m.Half = o.Text == ""
 		if !tried {
-			m.note(o)
+			m.recordFailure(o)
 		}
 	}
 	return m
@@ -137,7 +137,7 @@ func (g *grader) mark(p Part) Mark {
 // try calls one of the functions of a part.
 func (g *grader) try(p Part, f func() error) supervisor.Outcome {
 	p.Try = f
-	o := g.journal.Attempt(func() supervisor.Outcome { return outcomeOf(limited(p)) })
+	o := g.journal.Attempt(func() supervisor.Outcome { return outcomeOf(tryWithLimits(p)) })
 	g.stopped = o.Abandoned
 	return o
 }
@@ -154,8 +154,8 @@ func outcomeOf(err error, abandoned bool) supervisor.Outcome {
 	return o
 }
 
-// note records what is wrong, if anything is.
-func (m *Mark) note(o supervisor.Outcome) {
+// recordFailure records what is wrong, if anything is.
+func (m *Mark) recordFailure(o supervisor.Outcome) {
 	if o.Text == "" {
 		return
 	}
@@ -165,24 +165,24 @@ func (m *Mark) note(o supervisor.Outcome) {
 }
 
 // Points returns the points earned, and the maximum.
-func (r Report) Points() (earned, most int) {
+func (r Report) Points() (earned, total int) {
 	for _, m := range r {
 		earned += m.Points()
-		most += m.Part.Points
+		total += m.Part.Points
 	}
-	return earned, most
+	return earned, total
 }
 
 func (r Report) Done() bool {
-	earned, most := r.Points()
-	return earned == most
+	earned, total := r.Points()
+	return earned == total
 }
 
 // String returns the table, followed by what is wrong with each part.
 func (r Report) String() string {
 	var b strings.Builder
-	earned, most := r.Points()
-	fmt.Fprintf(&b, "%d of %d points\n\n", earned, most)
+	earned, total := r.Points()
+	fmt.Fprintf(&b, "%d of %d points\n\n", earned, total)
 	rows := table.New("PART", "POINTS", "WHAT IS ASKED")
 	for _, m := range r {
 		rows.Add(m.Part.Name, fmt.Sprintf("%d of %d", m.Points(), m.Part.Points), m.Part.Asks)
@@ -236,7 +236,7 @@ type Result struct {
 // fails unless all points were earned. Code that ends the program fails only the part in which it does so.
 func Test(t *testing.T, parts []Part) {
 	t.Helper()
-	if !asked {
+	if !gradeEnabled {
 		t.Skip("add -grade to grade what you have written")
 	}
 	var lines io.Writer = io.Discard

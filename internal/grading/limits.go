@@ -14,7 +14,7 @@ const CallLimit = 10 * time.Second
 // call within [CallLimit] and doesn't end.
 func Calling() { limits.Calling() }
 
-// limited tries a part, see limits.Try.
-func limited(p Part) (err error, abandoned bool) {
+// tryWithLimits tries a part, see limits.Try.
+func tryWithLimits(p Part) (err error, abandoned bool) {
 	return limits.Try(limits.Part{Try: p.Try, Call: CallLimit, Unlimited: p.Unlimited})
 }

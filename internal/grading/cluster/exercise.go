@@ -39,34 +39,34 @@ type Rule struct {
 }
 
 // Parts returns the stages as parts to grade. Each needs the one before.
-func (x *Exercise) Parts(make Maker) (all []grading.Part) {
-	told := map[string]bool{}
+func (e *Exercise) Parts(newServer Maker) (all []grading.Part) {
+	reported := map[string]bool{}
 	probes := steer.Probes{}
-	for i, s := range x.Stages {
-		t := &trial{Exercise: x, stage: s, make: make, told: told, probes: probes}
+	for i, s := range e.Stages {
+		t := &trial{Exercise: e, stage: s, newServer: newServer, reported: reported, probes: probes}
 		p := grading.Part{Name: s.Name, Points: s.Points, Asks: s.Asks, Unlimited: true, Try: t.try, Warn: t.warn}
 		if s.Simple != nil {
 			p.Simple = t.trySimple
 		}
 		if i > 0 {
-			p.Needs = []string{x.Stages[i-1].Name}
+			p.Needs = []string{e.Stages[i-1].Name}
 		}
 		all = append(all, p)
 	}
 	return all
 }
 
-func (x *Exercise) hunter(under lab.Scenario, s *Stage, make Maker, w watching) hunter {
-	return hunter{under, func() lab.Protocol { return x.protocol(s, make, w) }, s}
+func (e *Exercise) searcher(scenario lab.Scenario, s *Stage, newServer Maker, w watching) searcher {
+	return searcher{scenario, func() lab.Protocol { return e.protocol(s, newServer, w) }, s}
 }
 
 // explain tells a run up to its first wrong step. The effect is the run that cost the points, or nil.
-func (x *Exercise) explain(f, effect *found) string {
-	how, details, _ := strings.Cut(f.how, "\n")
-	r := report{what: how, rule: x.rule(f.rule)}
-	r.story, r.logs = x.narrate(f.run)
-	if r.story == "" {
-		r.story = fmt.Sprintf("Nothing happens on any of %d servers.\n", f.run.Scenario.Servers)
+func (e *Exercise) explain(f, effect *failedRun) string {
+	description, details, _ := strings.Cut(f.description, "\n")
+	r := report{summary: description, rule: e.rule(f.rule)}
+	r.timeline, r.logs = e.narrate(f.run)
+	if r.timeline == "" {
+		r.timeline = fmt.Sprintf("Nothing happens on any of %d servers.\n", f.run.Scenario.Servers)
 	}
 	if o, ok := unanswered(f.run); ok {
 		r.details += fmt.Sprintf("The operation: %s.\n", describeCall(o))
@@ -85,29 +85,29 @@ func (x *Exercise) explain(f, effect *found) string {
 		r.details += "The wrong step:\n" + lastStep
 	}
 	if effect != nil && !isSymptom && effect.rule != steps.Panic {
-		r.harm, _, _ = strings.Cut(effect.how, "\n")
+		r.consequence, _, _ = strings.Cut(effect.description, "\n")
 	}
 	return r.String()
 }
 
-func (x *Exercise) rule(name string) Rule { return cmp.Or(x.Rules[name], commonRules[name]) }
+func (e *Exercise) rule(name string) Rule { return cmp.Or(e.Rules[name], commonRules[name]) }
 
 // First returns the first seed of a stage that breaks a rule, or zero if none of this number of
 // seeds does. Zero seeds means as many as the stage has. It makes no steered runs.
-func (x *Exercise) First(stage string, make Maker, seeds int) (seed uint64, rule string) {
-	return x.first(stage, make, seeds, noSteps)
+func (e *Exercise) First(stage string, newServer Maker, seeds int) (seed uint64, rule string) {
+	return e.first(stage, newServer, seeds, noSteps)
 }
 
 // FirstWrongStep is like First, but also checks each step against the paper.
-func (x *Exercise) FirstWrongStep(stage string, make Maker, seeds int) (seed uint64, rule string) {
-	return x.first(stage, make, seeds, allSteps)
+func (e *Exercise) FirstWrongStep(stage string, newServer Maker, seeds int) (seed uint64, rule string) {
+	return e.first(stage, newServer, seeds, allSteps)
 }
 
-func (x *Exercise) first(stage string, make Maker, seeds int, w watching) (seed uint64, rule string) {
-	for _, s := range x.Stages {
+func (e *Exercise) first(stage string, newServer Maker, seeds int, w watching) (seed uint64, rule string) {
+	for _, s := range e.Stages {
 		if s.Name == stage {
-			s = x.adapt(s, make)
-			if f := x.hunter(x.scenario(s), s, make, w).hunt(cmp.Or(seeds, s.Seeds)); f != nil {
+			s = e.adapt(s, newServer)
+			if f := e.searcher(e.scenario(s), s, newServer, w).search(cmp.Or(seeds, s.Seeds)); f != nil {
 				return f.run.Seed, f.rule
 			}
 			return 0, ""
@@ -119,24 +119,24 @@ func (x *Exercise) first(stage string, make Maker, seeds int, w watching) (seed 
 // FirstLoss returns the first stage in which a server loses points, the guarantee that it breaks, and
 // how many percent of the stage's runs that took. It tries each stage with the given percentage of
 // its runs, and explains nothing. The stage is empty if no points are lost.
-func (x *Exercise) FirstLoss(make Maker, percent int) (stage, rule string, after float64) {
+func (e *Exercise) FirstLoss(newServer Maker, percent int) (stage, rule string, after float64) {
 	probes := steer.Probes{}
 	var adapted []*Stage
-	for _, s := range x.Stages {
-		s = x.adapt(s, make)
+	for _, s := range e.Stages {
+		s = e.adapt(s, newServer)
 		adapted = append(adapted, s)
 		seeds := s.Seeds * percent / 100
-		steered := x.system(s, make, probes).Search(seeds * s.Steered)
+		steered := e.system(s, newServer, probes).Search(seeds * s.Steered)
 		if steered.Broken != nil {
 			return s.Name, steered.Broken.Invariant, 100 * float64(steered.Steps) / float64(s.Seeds*s.Steered)
 		}
 	}
 	for _, s := range adapted {
-		if f := x.hunter(x.scenario(s), s, make, noSteps).hunt(s.Seeds * percent / 100); f != nil {
+		if f := e.searcher(e.scenario(s), s, newServer, noSteps).search(s.Seeds * percent / 100); f != nil {
 			return s.Name, f.rule, 100 * float64(f.run.Seed) / float64(s.Seeds)
 		}
 		bare := s.withBareQuorums()
-		if f := x.hunter(x.scenario(bare), bare, make, noSteps).hunt(s.Seeds * percent / 100 / seedsPerBareRun); f != nil {
+		if f := e.searcher(e.scenario(bare), bare, newServer, noSteps).search(s.Seeds * percent / 100 / seedsPerBareRun); f != nil {
 			return s.Name, f.rule, 100 * float64(f.run.Seed*seedsPerBareRun) / float64(s.Seeds)
 		}
 	}

@@ -57,9 +57,9 @@ type Messages struct {
 }
 
 // restarts crash servers that have just sent a message of some types.
-func (m Messages) restarts(r *rand.Rand, s sim.Span) sim.Fault { return m.drawRestart(r, s) }
+func (m Messages) restarts(r *rand.Rand, s sim.Span) sim.Fault { return m.randomRestart(r, s) }
 
-func (m Messages) drawRestart(r *rand.Rand, s sim.Span) sim.Restart {
+func (m Messages) randomRestart(r *rand.Rand, s sim.Span) sim.Restart {
 	return sim.Restart{
 		Span: s, Target: sim.All, Types: [...]string{"", m.Vote, m.Stored, m.AskVote}[r.IntN(4)],
 		Probability: 0.3, After: sim.Uniform(0, ms(2)), Length: sim.Uniform(ms(1), ms(10)), Rest: sim.Duration(ms(10 + r.IntN(60))),
@@ -83,7 +83,7 @@ func (m Messages) Crashes() []Fault {
 // after they have voted.
 func (m Messages) VotesForgotten(r *rand.Rand) sim.Schedule {
 	span := sim.Between(ms(1+r.IntN(200)), FaultsEnd)
-	crash := m.drawRestart(r, span)
+	crash := m.randomRestart(r, span)
 	crash.Types = [...]string{m.AskVote, m.Vote, m.AskVote + "+" + m.Vote}[r.IntN(3)]
 	return sim.Schedule{SlowNetwork(r, span), crash, sim.Downfall{Span: span, By: sim.ByPause, After: sim.Uniform(0, ms(50)), Length: sim.Uniform(ms(100), ms(300))}}
 }

@@ -10,56 +10,56 @@ import (
 	"quorumlab/lab"
 )
 
-// found is a run that breaks a rule.
-type found struct {
+// failedRun is a run that breaks a rule.
+type failedRun struct {
 	*failure
 	run *lab.Result
 }
 
-// hunter looks for runs of a stage that break a rule.
-type hunter struct {
-	under   lab.Scenario
-	student func() lab.Protocol // made again for each run
-	stage   *Stage
+// searcher looks for runs of a stage that break a rule.
+type searcher struct {
+	scenario lab.Scenario
+	student  func() lab.Protocol // made again for each run
+	stage    *Stage
 }
 
-// hunt runs the seeds from 1 on, on all cores, until one fails. It returns the failing run
+// search runs the seeds from 1 on, on all cores, until one fails. It returns the failing run
 // with the lowest seed, or nil.
-func (h hunter) hunt(seeds int) *found { return h.huntAfter(0, seeds) }
+func (s searcher) search(seeds int) *failedRun { return s.searchAfter(0, seeds) }
 
-// huntAfter is like hunt, but skips the first seeds, which have passed already.
-func (h hunter) huntAfter(passed, seeds int) *found {
-	first, _ := parallel.First(0, seeds-passed, func(i int) (*found, bool) {
+// searchAfter is like hunt, but skips the first seeds, which have passed already.
+func (s searcher) searchAfter(passed, seeds int) *failedRun {
+	first, _ := parallel.First(0, seeds-passed, func(i int) (*failedRun, bool) {
 		var r *lab.Result
-		ending.Guard(func() { r = lab.Run(h.under, h.student(), uint64(passed+i)+1) })
-		broken := h.stage.verdict(r)
-		return &found{broken, r}, broken != nil
+		ending.Guard(func() { r = lab.Run(s.scenario, s.student(), uint64(passed+i)+1) })
+		broken := s.stage.verdict(r)
+		return &failedRun{broken, r}, broken != nil
 	})
 	return first
 }
 
-// again repeats a failing run of another hunter. It may now end earlier, with another rule.
-func (h hunter) again(f *found) *found {
-	r := lab.Run(h.under, h.student(), f.run.Seed)
-	if broken := h.stage.verdict(r); broken != nil {
-		return &found{broken, r}
+// rerun repeats a failing run of another hunter. It may now end earlier, with another rule.
+func (s searcher) rerun(f *failedRun) *failedRun {
+	r := lab.Run(s.scenario, s.student(), f.run.Seed)
+	if broken := s.stage.verdict(r); broken != nil {
+		return &failedRun{broken, r}
 	}
 	return f // the student's code isn't deterministic
 }
 
-// moreSeeds is the number of further seeds that are tried after a failure, because another
+// extraSeeds is the number of further seeds that are tried after a failure, because another
 // seed may show the same mistake in a shorter run.
-const moreSeeds = 400
+const extraSeeds = 400
 
 // shortest returns the run that ends first, of those that break the same rule: the given
 // one, and those of the next seeds.
-func (h hunter) shortest(f *found) *found {
+func (s searcher) shortest(f *failedRun) *failedRun {
 	until := cputime.Total() + shrinkTime/2
 	first := f.run.Seed
-	for seed := first + 1; seed <= first+moreSeeds && cputime.Total() < until; seed++ {
-		r := lab.Run(h.under, h.student(), seed)
-		if broken := h.stage.verdict(r); broken != nil && broken.rule == f.rule && r.FailedAt() < f.run.FailedAt() {
-			f = &found{broken, r}
+	for seed := first + 1; seed <= first+extraSeeds && cputime.Total() < until; seed++ {
+		r := lab.Run(s.scenario, s.student(), seed)
+		if broken := s.stage.verdict(r); broken != nil && broken.rule == f.rule && r.FailedAt() < f.run.FailedAt() {
+			f = &failedRun{broken, r}
 		}
 	}
 	return f
@@ -74,7 +74,7 @@ const shrinkTime = 3 * time.Second
 // shrink removes faults, clients and operations from a failing run, as long as it still
 // breaks the same rule. Correct code passes every run of a stage, so a smaller run can't
 // fail for a new reason.
-func (h hunter) shrink(f *found) *found {
+func (s searcher) shrink(f *failedRun) *failedRun {
 	runs, until := 0, cputime.Total()+shrinkTime
 	try := func(change func(r *lab.Replay) bool) bool {
 		smaller := f.run.Freeze()
@@ -82,12 +82,12 @@ func (h hunter) shrink(f *found) *found {
 			return false
 		}
 		runs++
-		r := smaller.Run(h.under, h.student())
-		broken := h.stage.verdict(r)
+		r := smaller.Run(s.scenario, s.student())
+		broken := s.stage.verdict(r)
 		if broken == nil || broken.rule != f.rule {
 			return false
 		}
-		f = &found{broken, r}
+		f = &failedRun{broken, r}
 		return true
 	}
 	try(func(r *lab.Replay) bool { // every operation has to be listed before one can be removed
@@ -130,7 +130,7 @@ func (h hunter) shrink(f *found) *found {
 }
 
 // size is the number of faults and operations.
-func (f *found) size() int {
+func (f *failedRun) size() int {
 	size := len(f.run.Faults)
 	for _, c := range f.run.Scenario.Clients {
 		size += len(c.Calls)

@@ -11,9 +11,9 @@ import (
 )
 
 const (
-	longestListing = 25 // lines; a longer run is listed without its repetitions
-	longestPeriod  = 30 // steps after which a repetition begins again
-	fewestFolded   = 4
+	maxListingLines = 25 // lines; a longer run is listed without its repetitions
+	maxPeriod       = 30 // steps after which a repetition begins again
+	minFolded       = 4
 )
 
 // line is a step of a short story, with the other servers on which the next steps have the same effect.
@@ -31,7 +31,7 @@ func listSteps(s steer.Story) string {
 	repeats := repetitions(lines, s.Step)
 	for i := 0; i < len(lines); i++ {
 		// The last repetition stays, because it shows how far they have come.
-		if folded := slices.Index(repeats[i:], false) - 1; folded >= fewestFolded {
+		if folded := slices.Index(repeats[i:], false) - 1; folded >= minFolded {
 			fmt.Fprintf(&b, "     (%d more steps like these)\n", folded)
 			i += folded
 		}
@@ -84,14 +84,14 @@ var details = regexp.MustCompile(`\[.*\]|\bC?\d+`)
 // last one never count as repetitions.
 func repetitions(lines []line, wrongStep int) []bool {
 	repeats := make([]bool, len(lines))
-	if len(lines) <= longestListing {
+	if len(lines) <= maxListingLines {
 		return repeats
 	}
 	seen := make(map[string]int)
 	for i, l := range lines[:len(lines)-1] {
 		shape := details.ReplaceAllString(l.text(), "")
 		last, known := seen[shape]
-		repeats[i] = known && i-last <= longestPeriod && l.number != wrongStep
+		repeats[i] = known && i-last <= maxPeriod && l.number != wrongStep
 		seen[shape] = i
 	}
 	return repeats

@@ -72,16 +72,16 @@ func (s *Stage) majoritySuffices(r *lab.Result) *failure {
 		}
 		return asked
 	}
-	var lack string
+	var problem string
 	switch {
 	case s.Leader && start == outageStart && !slices.ContainsFunc(r.Leaders, elected):
-		lack = "elect no leader"
+		problem = "elect no leader"
 	case s.Clients >= Answered && starved(false):
-		lack = "answer no write"
+		problem = "answer no write"
 	case s.Clients >= Answered && starved(true):
-		lack = "answer no read"
+		problem = "answer no read"
 	default:
 		return nil
 	}
-	return &failure{majoritySuffices, fmt.Sprintf("%s: one of %d servers stops for %v, and the others %s", majoritySuffices, r.Scenario.Servers, outageEnd-start, lack)}
+	return &failure{majoritySuffices, fmt.Sprintf("%s: one of %d servers stops for %v, and the others %s", majoritySuffices, r.Scenario.Servers, outageEnd-start, problem)}
 }

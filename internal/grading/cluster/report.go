@@ -11,19 +11,19 @@ import (
 // report is what a student reads about a failed run: one sentence on what is wrong, a short story, the logs, and
 // the rule. Package grading adds the page.
 type report struct {
-	what    string
-	story   string // a line for each step
-	logs    []steps.Log
-	details string // such as the wrong step in full
-	rule    Rule
-	harm    string // the guarantee that is broken later
+	summary     string
+	timeline    string // a line for each step
+	logs        []steps.Log
+	details     string // such as the wrong step in full
+	rule        Rule
+	consequence string // the guarantee that is broken later
 }
 
 func (r report) String() string {
 	var b strings.Builder
-	fmt.Fprintf(&b, "%s.\n\n", strings.TrimSuffix(r.what, "."))
-	if r.story != "" {
-		fmt.Fprintln(&b, r.story)
+	fmt.Fprintf(&b, "%s.\n\n", strings.TrimSuffix(r.summary, "."))
+	if r.timeline != "" {
+		fmt.Fprintln(&b, r.timeline)
 	}
 	if slices.ContainsFunc(r.logs, func(l steps.Log) bool { return l.String() != "" }) {
 		fmt.Fprintln(&b, "The logs at the end. Each entry has its term or ballot, and a * if it is committed:")
@@ -36,8 +36,8 @@ func (r report) String() string {
 	if r.rule.Text != "" {
 		fmt.Fprintf(&b, "The rule: %s.\n", r.rule.Text)
 	}
-	if r.harm != "" {
-		fmt.Fprintf(&b, "What it leads to: %s.\n", strings.TrimSuffix(r.harm, "."))
+	if r.consequence != "" {
+		fmt.Fprintf(&b, "What it leads to: %s.\n", strings.TrimSuffix(r.consequence, "."))
 	}
 	if r.rule.Hint != "" {
 		fmt.Fprintf(&b, "Where to look: %s\n", r.rule.Hint)

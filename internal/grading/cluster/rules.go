@@ -61,8 +61,8 @@ func Broken(rule, format string, details ...any) error {
 	return &node.Violation{Invariant: rule, Detail: fmt.Sprintf(format, details...)}
 }
 
-// mostCalls is far above what a run needs, which is about 2,000.
-const mostCalls = 50_000
+// maxCalls is far above what a run needs, which is about 2,000.
+const maxCalls = 50_000
 
 // checker implements lab.Invariants.
 type checker struct {
@@ -85,9 +85,9 @@ func newChecker(s *Stage, w watching) *checker {
 }
 
 // factory makes a student's servers, such that the checker sees what they do.
-func (c *checker) factory(make Maker, servers []node.ID, machine func() rsm.StateMachine, snapshotEvery int) node.Factory {
+func (c *checker) factory(newServer Maker, servers []node.ID, machine func() rsm.StateMachine, snapshotEvery int) node.Factory {
 	build := func(env node.Env) node.Handler {
-		return make(env, servers, c.follow(env.ID(), machine().(*store)), snapshotEvery)
+		return newServer(env, servers, c.follow(env.ID(), machine().(*store)), snapshotEvery)
 	}
 	if c.steps == nil {
 		return build
@@ -116,8 +116,8 @@ func (c *checker) checkGuarantees(id node.ID, h node.Handler) error {
 		return Broken("Status", "%T has no method Status; keep the embedded paper.State of the skeleton", h)
 	}
 	c.calls++
-	if c.calls > mostCalls && !c.long {
-		return Broken(messagesWithoutEnd, "after %d events, messages still cause ever more messages", mostCalls)
+	if c.calls > maxCalls && !c.long {
+		return Broken(messagesWithoutEnd, "after %d events, messages still cause ever more messages", maxCalls)
 	}
 	s := c.server(id)
 	if s.Handler != h {

@@ -3,13 +3,13 @@ package cluster
 import "quorumlab/internal/grading/steer"
 
 // adapt returns a stage for a server that may take its snapshots later than the stage suggests.
-func (x *Exercise) adapt(s *Stage, make Maker) *Stage {
+func (e *Exercise) adapt(s *Stage, newServer Maker) *Stage {
 	if s.Snapshots == 0 {
 		return s
 	}
 	adapted := *s
 	// One more is the difference between > and >=.
-	if own := x.system(s, make, nil).ProbeSnapshots(); own.Entries > s.Snapshots+1 || own.Padding > 0 {
+	if own := e.system(s, newServer, nil).ProbeSnapshots(); own.Entries > s.Snapshots+1 || own.Padding > 0 {
 		adapted.ownSnapshots = own
 	}
 	return &adapted

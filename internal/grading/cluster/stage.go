@@ -68,8 +68,8 @@ const Settle = time.Second
 const runEnd = 3 * time.Second
 
 // scenario is what a stage runs. The cluster's size depends on the seed.
-func (x *Exercise) scenario(s *Stage) lab.Scenario {
-	return lab.Scenario{Name: x.Name + "-" + s.Name, Title: "Build " + x.Protocol + ": " + s.Name, Vary: func(seed uint64) lab.Scenario {
+func (e *Exercise) scenario(s *Stage) lab.Scenario {
+	return lab.Scenario{Name: e.Name + "-" + s.Name, Title: "Build " + e.Protocol + ": " + s.Name, Vary: func(seed uint64) lab.Scenario {
 		r := rand.New(rand.NewPCG(seed, 1))
 		run := lab.Scenario{
 			Servers:  3,
@@ -80,7 +80,7 @@ func (x *Exercise) scenario(s *Stage) lab.Scenario {
 				Network: sim.Network{Latency: sim.LogNormal(ms(1), 0.5)},
 				Disk:    sim.DiskTiming{Sync: sim.LogNormal(ms(1), 0.5)},
 			},
-			Faults: func(r *rand.Rand, _ int) sim.Schedule { return s.draw(r) },
+			Faults: func(r *rand.Rand, _ int) sim.Schedule { return s.randomSchedule(r) },
 		}
 		if seed%outageEvery == 0 && s.only == nil {
 			run.Faults = longOutage
@@ -101,8 +101,8 @@ func (x *Exercise) scenario(s *Stage) lab.Scenario {
 	}}
 }
 
-// draw draws one to four faults.
-func (s *Stage) draw(r *rand.Rand) (schedule sim.Schedule) {
+// randomSchedule draws one to four faults.
+func (s *Stage) randomSchedule(r *rand.Rand) (schedule sim.Schedule) {
 	if s.only != nil {
 		return s.only(r)
 	}
@@ -135,13 +135,13 @@ func blamable(guarantee string) watching {
 }
 
 // protocol describes a student's server.
-func (x *Exercise) protocol(s *Stage, make Maker, w watching) lab.Protocol {
+func (e *Exercise) protocol(s *Stage, newServer Maker, w watching) lab.Protocol {
 	checkers := new(sync.Map)
 	return lab.Protocol{
-		Name: "student", Family: "Your " + x.Protocol, Title: "what you have written",
+		Name: "student", Family: "Your " + e.Protocol, Title: "what you have written",
 		Server: func(servers []node.ID, machine func() rsm.StateMachine, settings lab.Settings) node.Factory {
 			c := newChecker(s, w)
-			boot := c.factory(make, servers, machine, settings.SnapshotEvery)
+			boot := c.factory(newServer, servers, machine, settings.SnapshotEvery)
 			return func(env node.Env) node.Handler {
 				h := boot(env)
 				checkers.Store(h, c)
@@ -182,7 +182,7 @@ func (r *runChecker) CheckAll() error {
 }
 
 // failure is the rule that a run breaks, and how.
-type failure struct{ rule, how string }
+type failure struct{ rule, description string }
 
 // verdict returns what a run breaks, or nil.
 func (s *Stage) verdict(r *lab.Result) *failure {

@@ -15,7 +15,7 @@ import (
 )
 
 // system describes a stage for steered runs.
-func (x *Exercise) system(s *Stage, make Maker, probes steer.Probes) *steer.System {
+func (e *Exercise) system(s *Stage, newServer Maker, probes steer.Probes) *steer.System {
 	return &steer.System{
 		New: func(servers []node.ID, snapshotEvery int, watched, long bool) steer.Cluster {
 			w := noSteps
@@ -24,12 +24,12 @@ func (x *Exercise) system(s *Stage, make Maker, probes steer.Probes) *steer.Syst
 			}
 			c := newChecker(s, w)
 			c.long = long
-			return steered{c, c.factory(make, servers, newStore, snapshotEvery)}
+			return steered{c, c.factory(newServer, servers, newStore, snapshotEvery)}
 		},
 		Writes: s.Clients != NoClients, Reads: s.Clients >= Answered, ReadsSkipLog: s.Clients == Roaming,
 		Leaders: s.Leader, Restarts: s.Restarts, SnapshotEvery: s.Snapshots, OwnSnapshots: s.ownSnapshots,
 		Seed: uint64(crc32.ChecksumIEEE([]byte(s.Name))), Probes: probes,
-		Wrote: x.Wrote, Committed: x.Committed,
+		Wrote: e.Wrote, Committed: e.Committed,
 	}
 }
 
@@ -57,17 +57,17 @@ func (s steered) Forbidden() *node.Violation {
 	return v
 }
 
-// mostMemory is twice what the longest steered runs need together.
-const mostMemory = 2 << 30
+// maxMemory is twice what the longest steered runs need together.
+const maxMemory = 2 << 30
 
 // watched calls a function, and abandons it if its steered runs make no progress or fill the memory.
 func watched(run func()) error {
-	ending, err := watchdog.Run(run, 20*time.Millisecond, steer.Progress, func(_ uint64, still time.Duration) error {
+	ending, err := watchdog.Run(run, 20*time.Millisecond, steer.Progress, func(_ uint64, idle time.Duration) error {
 		switch {
-		case still > grading.CallLimit:
+		case idle > grading.CallLimit:
 			return fmt.Errorf("stopped: a call of your code doesn't end%s", stack.InCode(watchdog.Stacks()))
-		case watchdog.HeapExceeds(mostMemory):
-			return fmt.Errorf("stopped: your code uses more than %d GiB of memory%s", mostMemory>>30, stack.InCode(watchdog.Stacks()))
+		case watchdog.HeapExceeds(maxMemory):
+			return fmt.Errorf("stopped: your code uses more than %d GiB of memory%s", maxMemory>>30, stack.InCode(watchdog.Stacks()))
 		}
 		return nil
 	})

@@ -22,15 +22,15 @@ type step struct {
 	text string
 }
 
-// mostSteps is the number of steps that are told: the last ones, or those after a call that got
+// maxSteps is the number of steps that are told: the last ones, or those after a call that got
 // no answer.
-const mostSteps = 24
+const maxSteps = 24
 
 // narrate describes a run step by step: faults, what clients do, and every event that
 // changes the state of a server. It also returns the logs at the end.
-func (x *Exercise) narrate(r *lab.Result) (string, []steps.Log) {
+func (e *Exercise) narrate(r *lab.Result) (string, []steps.Log) {
 	up := r.CloseUp(1, math.MaxUint64)
-	t := &narrator{up: up, servers: slices.Clone(up.Base), exercise: x, losing: make(map[[2]node.ID]bool), promises: x.Promises()}
+	t := &narrator{up: up, servers: slices.Clone(up.Base), exercise: e, losing: make(map[[2]node.ID]bool), promises: e.Promises()}
 	state, entry := 0, 0
 	end := r.FailedAt()
 	t.tail = firstOfLastCalls(up.Events, end, r.Failure.Invariant)
@@ -52,7 +52,7 @@ func (x *Exercise) narrate(r *lab.Result) (string, []steps.Log) {
 	all = slices.DeleteFunc(all, func(s step) bool { return s.at > end })
 	slices.SortStableFunc(all, func(a, b step) int { return cmp.Compare(a.at, b.at) })
 	var b strings.Builder
-	first := max(len(all)-mostSteps, 0)
+	first := max(len(all)-maxSteps, 0)
 	if o, ok := unanswered(r); ok {
 		if i := slices.IndexFunc(all, func(s step) bool { return s.at >= o.Called }); i >= 0 {
 			first = min(first, i)
@@ -62,19 +62,19 @@ func (x *Exercise) narrate(r *lab.Result) (string, []steps.Log) {
 		fmt.Fprintf(&b, "     (%d earlier steps)\n", first)
 	}
 	all = all[first:]
-	for i, s := range all[:min(len(all), mostSteps)] {
+	for i, s := range all[:min(len(all), maxSteps)] {
 		fmt.Fprintf(&b, "%3d. %7.1f ms  %s\n", i+1, float64(s.at)/float64(time.Millisecond), s.text)
 	}
-	if later := len(all) - mostSteps; later > 0 {
+	if later := len(all) - maxSteps; later > 0 {
 		fmt.Fprintf(&b, "     (%d later steps)\n", later)
 	}
 	return b.String(), t.logs(up.Entries[:entry])
 }
 
 // logs returns the logs after some changes.
-func (t *narrator) logs(changes []lab.EntryChange) []steps.Log {
-	logs := make([]steps.Log, len(t.servers))
-	for i, s := range t.servers {
+func (n *narrator) logs(changes []lab.EntryChange) []steps.Log {
+	logs := make([]steps.Log, len(n.servers))
+	for i, s := range n.servers {
 		v := s.View
 		logs[i] = steps.Log{Server: node.ID(i + 1), Role: "down"}
 		if v.Up && v.First > 0 {
@@ -124,77 +124,77 @@ func firstOfLastCalls(events []sim.Event, end time.Duration, rule string) int {
 }
 
 type narrator struct {
-	tail     int                 // see firstOfLastCalls
-	losing   map[[2]node.ID]bool // links on which the last message was lost
-	untold   sim.Event           // the newest call, if it has changed nothing
-	up       *lab.CloseUp
-	servers  []lab.ServerState
-	exercise *Exercise
-	promises func(from, to string, m node.Message) string
-	steps    []step
+	tail       int                 // see firstOfLastCalls
+	losing     map[[2]node.ID]bool // links on which the last message was lost
+	unreported sim.Event           // the newest call, if it has changed nothing
+	up         *lab.CloseUp
+	servers    []lab.ServerState
+	exercise   *Exercise
+	promises   func(from, to string, m node.Message) string
+	steps      []step
 }
 
-func (t *narrator) say(e *sim.Event, format string, details ...any) {
-	t.steps = append(t.steps, step{e.At, fmt.Sprintf(format, details...)})
+func (n *narrator) addStep(e *sim.Event, format string, details ...any) {
+	n.steps = append(n.steps, step{e.At, fmt.Sprintf(format, details...)})
 }
 
-func (t *narrator) event(i int, e *sim.Event, states []lab.ServerState, entries []lab.EntryChange) {
+func (n *narrator) event(i int, e *sim.Event, states []lab.ServerState, entries []lab.EntryChange) {
 	name := sim.Name(e.Machine)
-	call, always := "", i >= t.tail
+	call, always := "", i >= n.tail
 	switch e.Kind {
 	case sim.FaultBegan:
-		t.say(e, "Fault: %s", t.named(e.Note.(sim.Fault)))
+		n.addStep(e, "Fault: %s", n.faultLabel(e.Note.(sim.Fault)))
 		return
 	case sim.FaultEnded:
-		t.say(e, "End of the fault: %s", t.named(e.Note.(sim.Fault)))
+		n.addStep(e, "End of the fault: %s", n.faultLabel(e.Note.(sim.Fault)))
 		return
 	case sim.Sent:
-		if promise := t.promises(name, sim.Name(e.Peer), e.Message); promise != "" {
-			if call := t.untold; call.Kind == sim.Delivered && call.Machine == e.Machine && call.At == e.At {
-				t.untold = sim.Event{}
-				t.say(e, "%s", gets(&call))
+		if promise := n.promises(name, sim.Name(e.Peer), e.Message); promise != "" {
+			if call := n.unreported; call.Kind == sim.Delivered && call.Machine == e.Machine && call.At == e.At {
+				n.unreported = sim.Event{}
+				n.addStep(e, "%s", describeDelivery(&call))
 			}
-			t.say(e, "%s", promise)
+			n.addStep(e, "%s", promise)
 		}
 		return
 	case sim.Dropped:
 		// Faults that strike again and again don't say when, so their effect is told.
-		if link := linkOf(e); !t.losing[link] && int(max(e.Machine, e.Peer)) <= len(t.servers) && e.Reason == sim.Cut {
-			t.losing[link] = true
-			t.say(e, "The link between %s and %s is cut: %s is lost", sim.Name(link[0]), sim.Name(link[1]), lab.MessageName(e.Message))
+		if link := linkOf(e); !n.losing[link] && int(max(e.Machine, e.Peer)) <= len(n.servers) && e.Reason == sim.Cut {
+			n.losing[link] = true
+			n.addStep(e, "The link between %s and %s is cut: %s is lost", sim.Name(link[0]), sim.Name(link[1]), lab.MessageName(e.Message))
 		}
 		return
 	case sim.Crashed:
-		t.say(e, "%s crashes", name)
+		n.addStep(e, "%s crashes", name)
 		return
 	case sim.Exited:
-		t.say(e, "%s exits: %v", name, e.Err)
+		n.addStep(e, "%s exits: %v", name, e.Err)
 		return
 	case sim.Started:
 		if e.At > 0 {
 			call, always = name+" restarts", true
 		}
 	case sim.Expired:
-		call = fmt.Sprintf("%s's %s expires", name, t.up.Timers[i])
+		call = fmt.Sprintf("%s's %s expires", name, n.up.Timers[i])
 	case sim.Delivered:
-		call = gets(e)
-		delete(t.losing, linkOf(e))
+		call = describeDelivery(e)
+		delete(n.losing, linkOf(e))
 	}
 	var changes []string
 	for _, s := range states {
-		changes = append(changes, t.changes(s, entries)...)
-		t.servers[s.Server] = s
+		changes = append(changes, n.changes(s, entries)...)
+		n.servers[s.Server] = s
 	}
-	t.untold = sim.Event{}
+	n.unreported = sim.Event{}
 	switch {
 	case len(changes) > 0 && call == "":
-		t.say(e, "%s %s", name, strings.Join(changes, ", "))
+		n.addStep(e, "%s %s", name, strings.Join(changes, ", "))
 	case len(changes) > 0:
-		t.say(e, "%s; it %s", call, strings.Join(changes, ", "))
-	case call != "" && always && int(e.Machine) <= len(t.servers):
-		t.say(e, "%s", call)
+		n.addStep(e, "%s; it %s", call, strings.Join(changes, ", "))
+	case call != "" && always && int(e.Machine) <= len(n.servers):
+		n.addStep(e, "%s", call)
 	default:
-		t.untold = *e
+		n.unreported = *e
 	}
 }
 
@@ -203,8 +203,8 @@ func linkOf(e *sim.Event) [2]node.ID {
 	return [2]node.ID{min(e.Machine, e.Peer), max(e.Machine, e.Peer)}
 }
 
-// gets tells that a message is delivered.
-func gets(e *sim.Event) string {
+// describeDelivery tells that a message is delivered.
+func describeDelivery(e *sim.Event) string {
 	again := ""
 	if e.Duplicate {
 		again = " a second time"
@@ -212,37 +212,37 @@ func gets(e *sim.Event) string {
 	return fmt.Sprintf("%s gets %s from %s%s", sim.Name(e.Machine), steps.Message(e.Message), sim.Name(e.Peer), again)
 }
 
-// named returns the label of a fault, with the servers or links that it has hit.
-func (t *narrator) named(f sim.Fault) string {
-	var hit []string
-	for _, a := range t.up.Affected {
+// faultLabel returns the label of a fault, with the servers or links that it has hit.
+func (n *narrator) faultLabel(f sim.Fault) string {
+	var affected []string
+	for _, a := range n.up.Affected {
 		if !reflect.DeepEqual(a.Fault, f) {
 			continue
 		}
 		for _, link := range a.Links {
 			if back := slices.Contains(a.Links, [2]node.ID{link[1], link[0]}); !back {
-				hit = append(hit, sim.Name(link[0])+" to "+sim.Name(link[1]))
+				affected = append(affected, sim.Name(link[0])+" to "+sim.Name(link[1]))
 			} else if link[0] < link[1] {
-				hit = append(hit, sim.Name(link[0])+"-"+sim.Name(link[1]))
+				affected = append(affected, sim.Name(link[0])+"-"+sim.Name(link[1]))
 			}
 		}
 		if len(a.Servers) > 0 {
-			hit = nil
+			affected = nil
 			for _, id := range a.Servers {
-				hit = append(hit, sim.Name(id))
+				affected = append(affected, sim.Name(id))
 			}
 		}
 		break
 	}
-	if len(hit) == 0 {
+	if len(affected) == 0 {
 		return f.Label()
 	}
-	return fmt.Sprintf("%s (%s)", f.Label(), strings.Join(hit, ", "))
+	return fmt.Sprintf("%s (%s)", f.Label(), strings.Join(affected, ", "))
 }
 
 // changes says what a call of a server's handler has changed.
-func (t *narrator) changes(now lab.ServerState, entries []lab.EntryChange) (all []string) {
-	before, v := t.servers[now.Server].View, now.View
+func (n *narrator) changes(now lab.ServerState, entries []lab.EntryChange) (all []string) {
+	before, v := n.servers[now.Server].View, now.View
 	if !v.Up {
 		return nil
 	}
@@ -263,14 +263,14 @@ func (t *narrator) changes(now lab.ServerState, entries []lab.EntryChange) (all 
 	for _, e := range entries {
 		if e.Server == now.Server && e.Entry.Mark > 0 && e.Place > before.Committed {
 			text := TextOf(node.LogEntry{Text: e.Entry.Text})
-			all = append(all, fmt.Sprintf(t.exercise.Wrote, e.Place, text, e.Entry.Mark))
+			all = append(all, fmt.Sprintf(n.exercise.Wrote, e.Place, text, e.Entry.Mark))
 		}
 	}
 	if v.First > before.First && before.Up && before.First > 0 {
 		all = append(all, fmt.Sprintf("has a snapshot up to entry %d", v.First-1))
 	}
 	if v.Committed > before.Committed && before.Up {
-		all = append(all, fmt.Sprintf(t.exercise.Committed, v.Committed))
+		all = append(all, fmt.Sprintf(n.exercise.Committed, v.Committed))
 	}
 	return all
 }

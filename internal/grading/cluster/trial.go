@@ -17,10 +17,10 @@ import (
 // trial grades one stage of a student's server.
 type trial struct {
 	*Exercise
-	stage *Stage
-	make  Maker
+	stage     *Stage
+	newServer Maker
 
-	told      map[string]bool // the rules of which the student has heard, in all stages
+	reported  map[string]bool // the rules of which the student has heard, in all stages
 	probes    steer.Probes    // of all stages
 	forbidden *steer.Finding  // the first forbidden step of the steered runs, or nil
 }
@@ -57,44 +57,46 @@ func (t *trial) trySimple() error {
 	}
 	simple := *t.stage
 	simple.only = simple.Simple
-	var f *found
-	err := t.guarded(&simple, func(under lab.Scenario) { f = t.hunter(under, &simple, t.make, noSteps).hunt(simpleSeeds) })
+	var f *failedRun
+	err := t.guarded(&simple, func(scenario lab.Scenario) {
+		f = t.searcher(scenario, &simple, t.newServer, noSteps).search(simpleSeeds)
+	})
 	if err != nil || f == nil {
 		return err
 	}
-	how, _, _ := strings.Cut(f.how, "\n")
-	return fmt.Errorf("a simple case fails, but fix the earlier stage first: %s", how)
+	description, _, _ := strings.Cut(f.description, "\n")
+	return fmt.Errorf("a simple case fails, but fix the earlier stage first: %s", description)
 }
 
 func (t *trial) adaptStage() error {
 	var adapted *Stage
-	err := watched(func() { adapted = t.adapt(t.stage, t.make) })
+	err := watched(func() { adapted = t.adapt(t.stage, t.newServer) })
 	if err == nil {
 		t.stage = adapted
 	}
 	return err
 }
 
-func (t *trial) guarded(s *Stage, run func(under lab.Scenario)) error {
-	return t.scenario(s).RepeatedBy(shell.GoTest("TestGrade", "-grade")).Guarded(grading.CallLimit, func(under lab.Scenario) {
-		ending.Guard(func() { run(under) })
+func (t *trial) guarded(s *Stage, run func(scenario lab.Scenario)) error {
+	return t.scenario(s).RepeatedBy(shell.GoTest("TestGrade", "-grade")).Guarded(grading.CallLimit, func(scenario lab.Scenario) {
+		ending.Guard(func() { run(scenario) })
 	})
 }
 
 // simulate runs the stage in the simulator, without the first seeds that have passed already.
 func (t *trial) simulate(s *Stage, passed, seeds int) error {
-	var f, effect *found
-	err := t.guarded(s, func(under lab.Scenario) {
-		effect = t.hunter(under, s, t.make, noSteps).huntAfter(passed, seeds)
+	var f, effect *failedRun
+	err := t.guarded(s, func(scenario lab.Scenario) {
+		effect = t.searcher(scenario, s, t.newServer, noSteps).searchAfter(passed, seeds)
 		if effect != nil {
-			h := t.hunter(under, s, t.make, blamable(effect.rule))
-			f = h.shrink(h.shortest(h.again(effect)))
+			h := t.searcher(scenario, s, t.newServer, blamable(effect.rule))
+			f = h.shrink(h.shortest(h.rerun(effect)))
 		}
 	})
 	if err != nil || f == nil {
 		return err
 	}
-	t.told[f.rule] = true
+	t.reported[f.rule] = true
 	return t.counterexample(t.explain(f, effect), func(page string) error { return f.run.WriteReport(page, lab.Window{}) })
 }
 
@@ -118,7 +120,7 @@ func (t *trial) steer(steps int) error {
 	var found steer.Result
 	var story steer.Story
 	err := watched(func() {
-		found = t.system(t.stage, t.make, t.probes).Search(steps)
+		found = t.system(t.stage, t.newServer, t.probes).Search(steps)
 		if found.Broken != nil {
 			story = found.Broken.TellBroken()
 		}
@@ -136,20 +138,20 @@ func (t *trial) steer(steps int) error {
 
 // warn tells the first step that the paper forbids, unless the student has heard of its rule.
 func (t *trial) warn() (text string) {
-	if f := t.forbidden; f != nil && !t.told[f.Invariant] {
+	if f := t.forbidden; f != nil && !t.reported[f.Invariant] {
 		var story steer.Story
 		if watched(func() { story = f.TellForbidden() }) == nil {
-			return t.explainSteered(story) + harmless
+			return t.explainSteered(story) + warningFooter
 		}
 	}
-	if len(t.told) > 0 { // the same step would be found again
+	if len(t.reported) > 0 { // the same step would be found again
 		return ""
 	}
 	// The rules for timers hold only if timers are punctual, so steered runs don't check them.
-	var f *found
-	err := t.guarded(t.stage, func(under lab.Scenario) {
-		h := t.hunter(under, t.stage, t.make, allSteps)
-		f = h.hunt(min(cmp.Or(testflags.Seeds, watchedSeeds), watchedSeeds))
+	var f *failedRun
+	err := t.guarded(t.stage, func(scenario lab.Scenario) {
+		h := t.searcher(scenario, t.stage, t.newServer, allSteps)
+		f = h.search(min(cmp.Or(testflags.Seeds, watchedSeeds), watchedSeeds))
 		if f != nil {
 			f = h.shrink(f)
 		}
@@ -157,22 +159,22 @@ func (t *trial) warn() (text string) {
 	if err != nil || f == nil {
 		return ""
 	}
-	t.told[f.rule] = true
-	return t.explain(f, nil) + harmless
+	t.reported[f.rule] = true
+	return t.explain(f, nil) + warningFooter
 }
 
-const harmless = "This step cost no points, because no run broke a guarantee after it. Make sure that you know why it is correct.\n"
+const warningFooter = "This step cost no points, because no run broke a guarantee after it. Make sure that you know why it is correct.\n"
 
 // explainSteered tells a steered run, and blames its first forbidden step.
 func (t *trial) explainSteered(s steer.Story) string {
 	first := cmp.Or(s.Forbidden, s.Broken)
-	t.told[first.Invariant] = true
-	r := report{what: first.Error(), story: listSteps(s), logs: s.Logs, rule: t.rule(first.Invariant)}
+	t.reported[first.Invariant] = true
+	r := report{summary: first.Error(), timeline: listSteps(s), logs: s.Logs, rule: t.rule(first.Invariant)}
 	if s.StepText != "" {
 		r.details = "The wrong step:\n" + s.StepText
 	}
 	if s.Broken != nil && s.Broken.Invariant != first.Invariant {
-		r.harm = s.Broken.Error()
+		r.consequence = s.Broken.Error()
 	}
 	return r.String()
 }

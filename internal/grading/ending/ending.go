@@ -77,7 +77,7 @@ var (
 // Trace is the cause of an ending, followed by stacks.
 type Trace string
 
-const longestTrace = 1 << 20 // bytes
+const maxTraceBytes = 1 << 20 // bytes
 
 // ReadTrace returns the last trace in the output of a program, if there is any. It copies what comes before
 // the first one to a writer.
@@ -90,7 +90,7 @@ func ReadTrace(output io.Reader, before io.Writer) Trace {
 			trace = slices.Clone(line)
 		case trace == nil:
 			before.Write(line) // the program has to go on even if this fails
-		case len(trace) < longestTrace:
+		case len(trace) < maxTraceBytes:
 			trace = append(trace, line...)
 		}
 		if err != nil && err != bufio.ErrBufferFull {
@@ -112,7 +112,7 @@ func (t Trace) lines() []string {
 // HasLine reports whether the trace goes through the student's code.
 func (t Trace) HasLine() bool { return len(t.lines()) > 0 }
 
-const mostCallers = 4
+const maxCallers = 4
 
 // Explain describes the ending to the student.
 func (t Trace) Explain() string {
@@ -124,7 +124,7 @@ func (t Trace) Explain() string {
 	}
 	text := fmt.Sprintf("your code ends the program (in %s): %.300s", lines[0], cause)
 	if callers := lines[1:]; len(callers) > 0 {
-		text += "\nThat line is called from " + strings.Join(callers[:min(len(callers), mostCallers)], ", from ") + "."
+		text += "\nThat line is called from " + strings.Join(callers[:min(len(callers), maxCallers)], ", from ") + "."
 	}
 	if called {
 		text += "\nThe grader runs in the same program. Handle the error, or use panic or log.Panic, which the grader can catch."

@@ -14,7 +14,7 @@ import (
 
 // What a part may use. Parts take seconds and some hundred megabytes.
 const (
-	mostCPU    = 2 * time.Minute
+	maxCPU     = 2 * time.Minute
 	MostMemory = 3 << 30
 )
 
@@ -40,16 +40,16 @@ func Try(p Part) (err error, abandoned bool) {
 		wrong = p.Try()
 	}
 	began := cputime.Total()
-	ending, stopped := watchdog.Run(try, 20*time.Millisecond, called.Load, func(_ uint64, still time.Duration) error {
+	ending, stopped := watchdog.Run(try, 20*time.Millisecond, called.Load, func(_ uint64, idle time.Duration) error {
 		switch {
 		case p.Unlimited:
 			return nil
-		case still > p.Call:
+		case idle > p.Call:
 			return fmt.Errorf("stopped: a call of your code doesn't end%s", stack.InCode(watchdog.Stacks()))
 		case watchdog.HeapExceeds(MostMemory):
 			return fmt.Errorf("stopped: your code uses more than %d GiB of memory", MostMemory>>30)
-		case cputime.Total()-began > mostCPU:
-			return fmt.Errorf("stopped: your code doesn't end, after %v of CPU time%s", mostCPU, stack.InCode(watchdog.Stacks()))
+		case cputime.Total()-began > maxCPU:
+			return fmt.Errorf("stopped: your code doesn't end, after %v of CPU time%s", maxCPU, stack.InCode(watchdog.Stacks()))
 		}
 		return nil
 	})

@@ -21,15 +21,15 @@ type editor struct {
 	edits []edit
 }
 
-// weaker has, for each comparison, the ones with which it is easily confused.
-var weaker = map[token.Token][]string{
+// similarOperators has, for each comparison, the ones with which it is easily confused.
+var similarOperators = map[token.Token][]string{
 	token.LSS: {"<="}, token.LEQ: {"<"}, token.GTR: {">="}, token.GEQ: {">"},
 	token.EQL: {"<=", ">="}, token.NEQ: {"<", ">"},
 }
 
-// counters are the endings of names that hold numbers. The editor doesn't know types, and only numbers
+// numericSuffixes are the endings of names that hold numbers. The editor doesn't know types, and only numbers
 // are ordered.
-var counters = []string{"Term", "Ballot", "Instance", "Index", "TermOf(n)", "term", "number", "attempts"}
+var numericSuffixes = []string{"Term", "Ballot", "Instance", "Index", "TermOf(n)", "term", "number", "attempts"}
 
 func (e *editor) replace(n ast.Node, code, name string) {
 	e.edits = append(e.edits, edit{n.Pos(), n.End(), code, name})
@@ -156,11 +156,11 @@ func (e *editor) operator(x *ast.BinaryExpr) {
 			e.change(x, "("+left+" + 1) / 2", "(n+1)/2")
 		}
 	case token.EQL, token.NEQ:
-		if !slices.ContainsFunc(counters, func(ending string) bool { return strings.HasSuffix(left, ending) }) {
+		if !slices.ContainsFunc(numericSuffixes, func(ending string) bool { return strings.HasSuffix(left, ending) }) {
 			return
 		}
 	}
-	for _, other := range weaker[x.Op] {
+	for _, other := range similarOperators[x.Op] {
 		e.change(x, left+" "+other+" "+right, other)
 	}
 }

@@ -26,14 +26,14 @@ func (s *source) between(from, to token.Pos) string { return s.code[from-s.base 
 
 func (s *source) text(n ast.Node) string { return s.between(n.Pos(), n.End()) }
 
-// longestName is the number of bytes of code that the name of a mutant quotes.
-const longestName = 70
+// maxQuotedBytes is the number of bytes of code that the name of a mutant quotes.
+const maxQuotedBytes = 70
 
 // brief returns code on one short line.
 func (s *source) brief(n ast.Node) string {
 	line := strings.Join(strings.Fields(s.text(n)), " ")
-	if len(line) > longestName {
-		return line[:longestName] + "..."
+	if len(line) > maxQuotedBytes {
+		return line[:maxQuotedBytes] + "..."
 	}
 	return line
 }

@@ -37,7 +37,7 @@ func (b *bank) Receive(from node.ID, message node.Message) {
 	switch {
 	case c.operation == charged:
 		paid := o != nil && len(o.keys) > 0
-		b.run.tell(c.step(), "%s asks the bank whether order %d is charged. The answer is %v.", sim.Name(from), c.order.ID, paid)
+		b.run.addStep(c.step(), "%s asks the bank whether order %d is charged. The answer is %v.", sim.Name(from), c.order.ID, paid)
 		b.env.Send(from, answer{charged: paid})
 	case o == nil || o.Order != c.order:
 		b.run.failUnknownOrder(sim.Name(from), c.order)
@@ -47,7 +47,7 @@ func (b *bank) Receive(from node.ID, message node.Message) {
 		timer := node.Timer(from - workload.ClientID(0))
 		b.working[timer] = c
 		b.env.SetTimer(timer, slowCharge)
-		b.run.tell(c.step(), "%s calls Charge for order %d, for which the bank needs %v.", sim.Name(from), o.ID, slowCharge)
+		b.run.addStep(c.step(), "%s calls Charge for order %d, for which the bank needs %v.", sim.Name(from), o.ID, slowCharge)
 	default:
 		b.answer(c)
 	}
@@ -78,14 +78,14 @@ func (b *bank) charge(c request) error {
 	}
 	if first := b.keys[c.key]; first != nil {
 		if first != o {
-			o.takenAs = first
+			o.collidedWith = first
 		}
-		r.tell(step, "%s for order %d has %s. The bank knows this key, and takes nothing.", subject, o.ID, describeKey(c.key))
+		r.addStep(step, "%s for order %d has %s. The bank knows this key, and takes nothing.", subject, o.ID, describeKey(c.key))
 		return nil
 	}
 	if o.kind.is(poisoned) {
 		step.Kind = picture.Dropped
-		r.tell(step, "%s for order %d fails with ErrDeclined.", subject, o.ID)
+		r.addStep(step, "%s for order %d fails with ErrDeclined.", subject, o.ID)
 		return shop.ErrDeclined
 	}
 	if c.key != "" {
@@ -93,13 +93,13 @@ func (b *bank) charge(c request) error {
 	}
 	o.keys = append(o.keys, c.key)
 	step.Kind = picture.Processed
-	r.tell(step, "%s for order %d has %s. The bank takes %d cents from %s.", subject, o.ID, describeKey(c.key), o.Cents, o.Customer)
+	r.addStep(step, "%s for order %d has %s. The bank takes %d cents from %s.", subject, o.ID, describeKey(c.key), o.Cents, o.Customer)
 	r.checkChargedOnce(o)
 	return nil
 }
 
-func (c request) step() picture.Step {
-	return picture.Via("", label(c.order), sim.Name(c.from), bankBox).As(string(c.operation))
+func (r request) step() picture.Step {
+	return picture.Via("", label(r.order), sim.Name(r.from), bankBox).As(string(r.operation))
 }
 
 func describeKey(key string) string {

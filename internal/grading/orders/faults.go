@@ -5,21 +5,21 @@ import (
 	"time"
 )
 
-// mishap is what can go wrong with a call.
-type mishap int
+// faultKind is what can go wrong with a call.
+type faultKind int
 
 const (
-	none        mishap = iota
-	lostRequest        // the call has no effect, and times out
-	lostAnswer         // the call has its effect, and times out; a Receive goes on waiting
-	crash              // the call has its effect, and the process crashes before it sees the answer
-	pause              // the process stops before the call, until its lease is over
-	lateRequest        // a Charge times out, and has its effect after the next Charge of that order
+	none        faultKind = iota
+	lostRequest           // the call has no effect, and times out
+	lostAnswer            // the call has its effect, and times out; a Receive goes on waiting
+	crash                 // the call has its effect, and the process crashes before it sees the answer
+	pause                 // the process stops before the call, until its lease is over
+	lateRequest           // a Charge times out, and has its effect after the next Charge of that order
 )
 
-// hazard is a mishap with the operations that it can happen to.
-type hazard struct {
-	mishap     mishap
+// faultSpec is a mishap with the operations that it can happen to.
+type faultSpec struct {
+	faultKind  faultKind
 	operations []operation
 }
 
@@ -34,8 +34,8 @@ type site struct {
 // fault is a mishap at a site, and at the calls of that operation and order that follow it.
 type fault struct {
 	site
-	mishap mishap
-	times  int
+	faultKind faultKind
+	times     int
 }
 
 // An outage is a fault that strikes so often, or for so long, that code which ever gives up does so.
@@ -44,7 +44,7 @@ const (
 	outageEnd   = 24 * time.Hour
 )
 
-func (f fault) strikes(s site, now time.Duration) bool {
+func (f fault) matches(s site, now time.Duration) bool {
 	if s.operation != f.operation || s.order != f.order {
 		return false
 	}
@@ -52,29 +52,29 @@ func (f fault) strikes(s site, now time.Duration) bool {
 }
 
 // faultsAt returns each single fault that can happen at one of some sites.
-func faultsAt(sites []site, hazards []hazard) []fault {
+func faultsAt(sites []site, faultSpecs []faultSpec) []fault {
 	var all []fault
 	for _, s := range sites {
-		for _, h := range hazards {
+		for _, h := range faultSpecs {
 			if slices.Contains(h.operations, s.operation) {
-				all = append(all, fault{site: s, mishap: h.mishap, times: 1})
+				all = append(all, fault{site: s, faultKind: h.faultKind, times: 1})
 			}
 		}
 	}
 	return all
 }
 
-// strike notes that a run has reached a call, and returns what happens to it.
-func (r *run) strike(op operation, orderID int) mishap {
-	first := site{operation: op, order: r.placeOf(orderID)}
+// injectFault notes that a run has reached a call, and returns what happens to it.
+func (r *run) injectFault(op operation, orderID int) faultKind {
+	first := site{operation: op, order: r.indexOf(orderID)}
 	s := first
 	s.nth = r.reached[first]
 	r.reached[first]++
 	for _, f := range r.faults {
-		if f.strikes(s, r.now()) {
+		if f.matches(s, r.now()) {
 			r.sitesLeft = nil
-			r.strikes++
-			return f.mishap
+			r.faultCount++
+			return f.faultKind
 		}
 	}
 	r.sitesLeft = append(r.sitesLeft, s)
@@ -84,7 +84,7 @@ func (r *run) strike(op operation, orderID int) mishap {
 // timeout returns how long a call waits for an answer that doesn't come. It is longer in an outage,
 // so that the outage also outlasts code that retries until a deadline.
 func (r *run) timeout() time.Duration {
-	if r.strikes > 100 {
+	if r.faultCount > 100 {
 		return time.Minute
 	}
 	return time.Second

@@ -20,14 +20,14 @@ type machine struct {
 	number int
 	name   string
 
-	program program // nil once it is killed
-	call    call    // that is under way
-	mishap  mishap  // of that call
-	paused  bool
+	program   program   // nil once it is killed
+	call      call      // that is under way
+	faultKind faultKind // of that call
+	paused    bool
 
-	taken        int             // how many orders Next has passed
-	held         []shop.Delivery // that it has received and not tried to settle
-	longestLease time.Duration   // that it has asked for
+	taken    int             // how many orders Next has passed
+	held     []shop.Delivery // that it has received and not tried to settle
+	maxLease time.Duration   // that it has asked for
 }
 
 const (
@@ -42,7 +42,7 @@ func (m *machine) Start() {
 	restarts := len(m.run.calls[m.number]) > 0
 	m.program = m.run.boot(m.number)
 	if restarts {
-		m.run.tell(picture.Via("", "", m.name), "%s starts again, with empty memory.", m.name)
+		m.run.addStep(picture.Via("", "", m.name), "%s starts again, with empty memory.", m.name)
 	}
 	m.resume(answer{})
 }
@@ -68,7 +68,7 @@ func (m *machine) resume(a answer) {
 
 // begin starts the call.
 func (m *machine) begin() {
-	m.mishap = none
+	m.faultKind = none
 	switch m.call.operation {
 	case misuse:
 		m.run.failMisuse(m)
@@ -79,16 +79,16 @@ func (m *machine) begin() {
 	case next, receive:
 		// Their order is known only when they are answered.
 	default:
-		m.mishap = m.run.strike(m.call.operation, m.call.order.ID)
+		m.faultKind = m.run.injectFault(m.call.operation, m.call.order.ID)
 	}
-	if m.mishap != pause {
+	if m.faultKind != pause {
 		m.send()
 		return
 	}
-	length := m.longestLease + 4*lease // time for the other consumer to finish the order
+	length := m.maxLease + 4*lease // time for the other consumer to finish the order
 	m.paused = true
 	m.env.SetTimer(pauseTimer, length)
-	m.run.tell(picture.Via("", "", m.name), "%s is paused for %v, right before it calls %s.", m.name, length, m.call.operation)
+	m.run.addStep(picture.Via("", "", m.name), "%s is paused for %v, right before it calls %s.", m.name, length, m.call.operation)
 }
 
 // send sends the request of the call.
@@ -102,15 +102,15 @@ func (m *machine) send() {
 	case ack, reject:
 		m.held = slices.DeleteFunc(m.held, func(d shop.Delivery) bool { return d == c.delivery })
 	case extend:
-		m.longestLease = max(m.longestLease, min(c.lease, longestLease))
+		m.maxLease = max(m.maxLease, min(c.lease, maxLease))
 	}
-	switch step := picture.Via(picture.Dropped, label(c.order), m.name, box).As(string(c.operation)); m.mishap {
+	switch step := picture.Via(picture.Dropped, label(c.order), m.name, box).As(string(c.operation)); m.faultKind {
 	case lostRequest:
-		m.run.tell(step, "%s calls %s for order %d, but the request is lost.", m.name, c.operation, c.order.ID)
+		m.run.addStep(step, "%s calls %s for order %d, but the request is lost.", m.name, c.operation, c.order.ID)
 		m.env.SetTimer(timeoutTimer, m.run.timeout())
 		return
 	case lateRequest:
-		m.run.tell(step, "%s calls %s for order %d, but the request is held up in the network.", m.name, c.operation, c.order.ID)
+		m.run.addStep(step, "%s calls %s for order %d, but the request is held up in the network.", m.name, c.operation, c.order.ID)
 		m.env.SetTimer(timeoutTimer, m.run.timeout())
 		c.late = true
 	}
@@ -132,10 +132,10 @@ func (m *machine) Receive(_ node.ID, message node.Message) {
 		m.receive(a.delivery)
 		return
 	}
-	if m.mishap == lostAnswer {
+	if m.faultKind == lostAnswer {
 		_, box := serverOf(m.call.operation)
 		step := picture.Via(picture.Dropped, label(m.call.order), box, m.name).As("answer")
-		m.run.tell(step, "The answer to this %s is lost on its way to %s.", m.call.operation, m.name)
+		m.run.addStep(step, "The answer to this %s is lost on its way to %s.", m.call.operation, m.name)
 		m.env.SetTimer(timeoutTimer, m.run.timeout())
 		return
 	}
@@ -143,17 +143,17 @@ func (m *machine) Receive(_ node.ID, message node.Message) {
 }
 
 func (m *machine) receive(d shop.Delivery) {
-	m.mishap = m.run.strike(receive, d.Order.ID)
+	m.faultKind = m.run.injectFault(receive, d.Order.ID)
 	step := picture.Via(picture.Delivered, label(d.Order), queueBox, m.name)
-	if m.mishap == lostAnswer {
+	if m.faultKind == lostAnswer {
 		step.Kind = picture.Dropped
-		m.run.tell(step, "The queue leases order %d to %s, but the delivery is lost.", d.Order.ID, m.name)
+		m.run.addStep(step, "The queue leases order %d to %s, but the delivery is lost.", d.Order.ID, m.name)
 		m.env.Send(queueServer, m.call)
 		return
 	}
 	m.held = slices.DeleteFunc(m.held, func(old shop.Delivery) bool { return old.Message == d.Message })
 	m.held = append(m.held, d)
-	m.run.tell(step, "%s receives order %d (message %d, attempt %d).", m.name, d.Order.ID, d.Message, d.Attempt)
+	m.run.addStep(step, "%s receives order %d (message %d, attempt %d).", m.name, d.Order.ID, d.Message, d.Attempt)
 	m.finish(answer{delivery: d})
 }
 
@@ -164,12 +164,12 @@ func (m *machine) Timeout(t node.Timer) {
 		m.begin()
 	case pauseTimer:
 		m.paused = false
-		m.run.tell(picture.Via("", "", m.name), "%s continues, and doesn't know that it was paused.", m.name)
+		m.run.addStep(picture.Via("", "", m.name), "%s continues, and doesn't know that it was paused.", m.name)
 		m.send()
 	case outboxTimer:
 		m.useOutbox()
 	case timeoutTimer:
-		m.run.tell(picture.Via("", label(m.call.order), m.name), "%s gets ErrTimeout from %s.", m.name, m.call.operation)
+		m.run.addStep(picture.Via("", label(m.call.order), m.name), "%s gets ErrTimeout from %s.", m.name, m.call.operation)
 		m.resume(answer{err: shop.ErrTimeout})
 	}
 }
@@ -180,7 +180,7 @@ func (m *machine) useOutbox() {
 	if m.call.operation == remove {
 		if o := r.orderWith(m.call.order.ID); o != nil {
 			o.removed = true
-			r.tell(picture.Via("", label(o.Order), m.name), "%s removes order %d from the outbox.", m.name, o.ID)
+			r.addStep(picture.Via("", label(o.Order), m.name), "%s removes order %d from the outbox.", m.name, o.ID)
 		}
 		m.finish(answer{})
 		return
@@ -189,8 +189,8 @@ func (m *machine) useOutbox() {
 		o := r.orders[m.taken]
 		m.taken++
 		if !o.removed {
-			m.mishap = r.strike(next, o.ID)
-			r.tell(picture.Via("", label(o.Order), m.name), "%s reads order %d from the outbox: %d cents from %s.", m.name, o.ID, o.Cents, o.Customer)
+			m.faultKind = r.injectFault(next, o.ID)
+			r.addStep(picture.Via("", label(o.Order), m.name), "%s reads order %d from the outbox: %d cents from %s.", m.name, o.ID, o.Cents, o.Customer)
 			m.finish(answer{order: o.Order})
 			return
 		}
@@ -199,7 +199,7 @@ func (m *machine) useOutbox() {
 
 // finish ends a call that has had its effect.
 func (m *machine) finish(a answer) {
-	if m.mishap == crash {
+	if m.faultKind == crash {
 		m.crash("%s crashes before %s returns.", m.name, m.call.operation)
 		return
 	}
@@ -210,7 +210,7 @@ func (m *machine) finish(a answer) {
 func (m *machine) crash(format string, arguments ...any) {
 	m.kill()
 	m.held = nil
-	m.run.tell(picture.Via("", "", m.name), format, arguments...)
+	m.run.addStep(picture.Via("", "", m.name), format, arguments...)
 	m.run.checkNothingLost()
 	m.env.Exit(errors.New("crash"))
 }

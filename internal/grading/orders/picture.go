@@ -26,21 +26,21 @@ const (
 
 func label(o shop.Order) string { return strconv.Itoa(o.ID) }
 
-// story collects the steps of a run, for the text of a report and for its picture.
-type story struct {
+// timeline collects the steps of a run, for the text of a report and for its picture.
+type timeline struct {
 	steps []picture.Step
 	board *picture.Board // nil unless the picture is drawn
 }
 
-// tell adds a step to the story, if the run has one.
-func (r *run) tell(step picture.Step, format string, arguments ...any) {
-	if r.story == nil || r.failure != nil {
+// addStep adds a step to the story, if the run has one.
+func (r *run) addStep(step picture.Step, format string, arguments ...any) {
+	if r.timeline == nil || r.failure != nil {
 		return
 	}
 	step = step.Says(format, arguments...)
 	step.At = r.now()
-	r.story.steps = append(r.story.steps, step)
-	if b := r.story.board; b != nil {
+	r.timeline.steps = append(r.timeline.steps, step)
+	if b := r.timeline.board; b != nil {
 		b.Show("contents", r.contents()...)
 		b.Say(step)
 	}
@@ -68,7 +68,7 @@ func (r *run) Narrate(b *picture.Board) picture.Narrator {
 	b.Show("boxes", parts...)
 	b.Show("contents", r.contents()...)
 	b.Say(picture.Step{Text: "The shop has saved its orders in the outbox."})
-	r.story.board = b
+	r.timeline.board = b
 	return silent{}
 }
 

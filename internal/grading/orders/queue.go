@@ -18,8 +18,8 @@ const (
 	ordersQueue = "orders"
 	deadQueue   = "dead"
 
-	lease        = 5 * time.Second
-	longestLease = mq.MaxLease
+	lease    = 5 * time.Second
+	maxLease = mq.MaxLease
 )
 
 // queue is the server of the queue: the state machine of package mq, on a machine that doesn't fail.
@@ -72,7 +72,7 @@ func (q *queue) has(name string, o *order) bool {
 
 // Receive implements node.Handler.
 func (q *queue) Receive(from node.ID, message node.Message) {
-	q.tellExpiries()
+	q.recordExpiries()
 	switch c := message.(call); c.operation {
 	case receive:
 		q.waiting = append(q.waiting, from)
@@ -86,14 +86,14 @@ func (q *queue) Receive(from node.ID, message node.Message) {
 
 // Timeout implements node.Handler.
 func (q *queue) Timeout(node.Timer) {
-	q.tellExpiries()
+	q.recordExpiries()
 	q.apply(declareOrders) // ends the lease, even if no consumer waits
 	q.deliver()
 }
 
-// tellExpiries tells of the leases that are over. The state machine ends them before any command.
-func (q *queue) tellExpiries() {
-	if q.run.story == nil {
+// recordExpiries tells of the leases that are over. The state machine ends them before any command.
+func (q *queue) recordExpiries() {
+	if q.run.timeline == nil {
 		return
 	}
 	before := q.messages(ordersQueue)
@@ -102,7 +102,7 @@ func (q *queue) tellExpiries() {
 		if m.Leased && m.Deadline <= q.state.Now() {
 			o := q.orderIn(m.Body.Bytes())
 			step := picture.Via(picture.Expired, label(o), queueBox)
-			q.run.tell(step, "The lease of %s runs out, so the queue takes order %d back.", sim.Name(node.ID(m.Holder)), o.ID)
+			q.run.addStep(step, "The lease of %s runs out, so the queue takes order %d back.", sim.Name(node.ID(m.Holder)), o.ID)
 		}
 	}
 }
@@ -116,7 +116,7 @@ func (q *queue) publish(from node.ID, o shop.Order) error {
 	}
 	name := sim.Name(from)
 	step := picture.Via(picture.Stored, label(o), name, queueBox)
-	q.run.tell(step, "%s publishes order %d, and the queue stores it as message %d.", name, o.ID, len(q.bodies))
+	q.run.addStep(step, "%s publishes order %d, and the queue stores it as message %d.", name, o.ID, len(q.bodies))
 	return err
 }
 
@@ -143,7 +143,7 @@ func (q *queue) settle(from node.ID, c call) (err error) {
 	if refusal, ok := err.(*mq.Error); ok {
 		step.Kind, effect = picture.Dropped, "refuses it: "+refusal.Code.Error()
 	}
-	q.run.tell(step, "%s calls %s for order %d, and the queue %s.", name, c.operation, id, effect)
+	q.run.addStep(step, "%s calls %s for order %d, and the queue %s.", name, c.operation, id, effect)
 	return err
 }
 

@@ -25,12 +25,12 @@ const (
 
 // report tells a failed run step by step, and writes its page.
 func (s stage) report(failed *run) error {
-	told := repetitionOf(failed)
-	told.simulate()
-	steps := told.story.steps
+	replayed := replayOf(failed)
+	replayed.simulate()
+	steps := replayed.timeline.steps
 
 	var b strings.Builder
-	fmt.Fprintf(&b, "%s: %s.\n\n", failed.failure.rule, failed.failure.what)
+	fmt.Fprintf(&b, "%s: %s.\n\n", failed.failure.rule, failed.failure.summary)
 	switch {
 	case failed.failure.endless:
 		fmt.Fprintf(&b, "The run begins like this:\n%s\n", formatSteps(steps[:min(len(steps), firstSteps)]))
@@ -50,9 +50,9 @@ func (s stage) report(failed *run) error {
 	return &grading.Counterexample{Text: b.String(), Page: page}
 }
 
-// repetitionOf returns a run that will repeat what a report shows of a failed one.
-func repetitionOf(failed *run) *run {
-	r := failed.again()
+// replayOf returns a run that will repeat what a report shows of a failed one.
+func replayOf(failed *run) *run {
+	r := failed.replay()
 	if failed.failure.endless {
 		r.budget = endlessCalls
 	}
@@ -92,9 +92,9 @@ func (s stage) runInLab(failed *run, steps []picture.Step) *lab.Result {
 			Name:     "orders",
 			Promises: promises,
 			Driver: func(ctx workload.Context) workload.Driver {
-				r := repetitionOf(failed)
+				r := replayOf(failed)
 				r.now = ctx.Now
-				return driver{run: r, verdict: workload.Violation{Invariant: failed.failure.rule, Detail: failed.failure.what, At: end}}
+				return driver{run: r, verdict: workload.Violation{Invariant: failed.failure.rule, Detail: failed.failure.summary, At: end}}
 			},
 		},
 	}

@@ -30,7 +30,7 @@ var promises = []node.Invariant{
 // failure is a broken rule.
 type failure struct {
 	rule    string
-	what    string
+	summary string
 	hint    string
 	endless bool // the run was stopped
 }
@@ -38,7 +38,7 @@ type failure struct {
 // fail ends the run, unless it has failed before.
 func (r *run) fail(rule, hint, format string, arguments ...any) {
 	if r.failure == nil {
-		r.failure = &failure{rule: rule, what: fmt.Sprintf(format, arguments...), hint: hint}
+		r.failure = &failure{rule: rule, summary: fmt.Sprintf(format, arguments...), hint: hint}
 	}
 }
 
@@ -66,9 +66,9 @@ func (r *run) checkNothingLost() {
 		case !o.stored:
 			r.fail(atLeastOnce, "An order is safe in the queue only when Publish has returned nil. Until then, the outbox has to keep it.",
 				"order %d is lost: it was removed from the outbox, but the queue has never stored it", o.ID)
-		case o.takenAs != nil:
+		case o.collidedWith != nil:
 			r.fail(atLeastOnce, "Two orders must never have the same key. Customers can order the same thing twice, and 21 followed by 1500 is the same text as 211 followed by 500.",
-				"order %d is never charged: its charge had the same key as that of order %d", o.ID, o.takenAs.ID)
+				"order %d is never charged: its charge had the same key as that of order %d", o.ID, o.collidedWith.ID)
 		case o.kind.is(poisoned):
 			r.fail(deadLetters, "Ack deletes a message without a trace. Reject keeps it for a person to look at.",
 				"order %d is lost: the bank declines it, but it was acknowledged and is not among the dead letters", o.ID)
@@ -106,11 +106,11 @@ func (r *run) failEndless(m *machine) {
 	if r.failure != nil {
 		return
 	}
-	what, hint := r.explainEndless(m)
-	r.failure = &failure{rule: workEnds, what: what, hint: hint, endless: true}
+	summary, hint := r.explainEndless(m)
+	r.failure = &failure{rule: workEnds, summary: summary, hint: hint, endless: true}
 }
 
-func (r *run) explainEndless(m *machine) (what, hint string) {
+func (r *run) explainEndless(m *machine) (summary, hint string) {
 	for _, other := range r.machines[producerNumber:] {
 		if calls := r.calls[other.number]; repeats(calls, exit) {
 			return fmt.Sprintf("each time that %s starts, it %s", other.name, calls[len(calls)-1].reason),
@@ -127,29 +127,29 @@ func (r *run) explainEndless(m *machine) (what, hint string) {
 		if !r.queue.has(ordersQueue, o) {
 			continue
 		}
-		what = fmt.Sprintf("order %d is delivered again and again", o.ID)
+		summary = fmt.Sprintf("order %d is delivered again and again", o.ID)
 		switch o.kind {
 		case poisoned:
-			return what, "The bank will never accept this order. Reject takes it out of the queue."
+			return summary, "The bank will never accept this order. Reject takes it out of the queue."
 		case slow:
-			return what, "The bank takes longer than the lease, so each Ack comes too late. The consumer can ask for more time."
+			return summary, "The bank takes longer than the lease, so each Ack comes too late. The consumer can ask for more time."
 		case slow | poisoned:
-			return what, "The bank takes longer than the lease to decline this order, so each Reject comes too late. The consumer can ask for more time."
+			return summary, "The bank takes longer than the lease to decline this order, so each Reject comes too late. The consumer can ask for more time."
 		}
-		return what, "A message stays in the queue until a consumer acknowledges it. That includes a copy of an order that is already charged."
+		return summary, "A message stays in the queue until a consumer acknowledges it. That includes a copy of an order that is already charged."
 	}
 	return fmt.Sprintf("%s never stops making calls", m.name), "When all orders are done, the machines have to wait in Next and Receive."
 }
 
 // repeats reports whether a machine has lately made only calls of one operation.
 func repeats(calls []call, op operation) bool {
-	const lately = 10
-	for _, c := range calls[max(len(calls)-lately, 0):] {
+	const recent = 10
+	for _, c := range calls[max(len(calls)-recent, 0):] {
 		if c.operation != op {
 			return false
 		}
 	}
-	return len(calls) >= lately
+	return len(calls) >= recent
 }
 
 func (r *run) failUnknownOrder(machine string, o shop.Order) {

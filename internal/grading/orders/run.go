@@ -28,8 +28,8 @@ type plan struct {
 	kinds     []orderKind // of its orders
 	faults    []fault
 	idOffset  int // is added to the IDs of its orders
-	// twins, unless it is nil, returns the first two orders, given a new ID.
-	twins func(id int) [2]shop.Order
+	// collisions, unless it is nil, returns the first two orders, given a new ID.
+	collisions func(id int) [2]shop.Order
 }
 
 func (p plan) with(f fault) plan {
@@ -37,14 +37,14 @@ func (p plan) with(f fault) plan {
 	return p
 }
 
-// mostCalls is the number of calls after which a run counts as endless. It is over ten times what a
+// maxCalls is the number of calls after which a run counts as endless. It is over ten times what a
 // solution needs.
-func (p plan) mostCalls() int {
-	most := 1000 + 100*len(p.kinds)
+func (p plan) maxCalls() int {
+	limit := 1000 + 100*len(p.kinds)
 	for _, f := range p.faults {
-		most += 50 * f.times
+		limit += 50 * f.times
 	}
-	return most
+	return limit
 }
 
 // The machines of a run. The consumers follow the producer.
@@ -69,11 +69,11 @@ var world = sim.Config{
 // order is an order with what has become of it.
 type order struct {
 	shop.Order
-	kind    orderKind
-	removed bool     // from the outbox
-	stored  bool     // by the queue, at some time
-	keys    []string // of the charges that took money
-	takenAs *order   // whose key one of its charges had
+	kind         orderKind
+	removed      bool     // from the outbox
+	stored       bool     // by the queue, at some time
+	keys         []string // of the charges that took money
+	collidedWith *order   // whose key one of its charges had
 }
 
 // run is the state of a run that survives the crashes of its machines.
@@ -89,12 +89,12 @@ type run struct {
 	calls    [][]call   // by machine
 	budget   int        // of calls
 
-	reached   map[site]int // the number of calls so far, by their first site
-	sitesLeft []site       // that were reached after the last fault
-	strikes   int
+	reached    map[site]int // the number of calls so far, by their first site
+	sitesLeft  []site       // that were reached after the last fault
+	faultCount int
 
-	story   *story // nil while searching
-	failure *failure
+	timeline *timeline // nil while searching
+	failure  *failure
 }
 
 var customers = []string{"Ada", "Ada", "Bo", "Cy", "Bo"}
@@ -105,15 +105,15 @@ func newRun(p plan, firstID int) *run {
 		firstID:  firstID,
 		machines: make([]*machine, producerNumber+p.consumers+1),
 		calls:    make([][]call, producerNumber+p.consumers+1),
-		budget:   p.mostCalls(),
+		budget:   p.maxCalls(),
 		reached:  make(map[site]int),
 	}
 	r.queue = newQueue(r)
 	for i, kind := range p.kinds {
 		// Neighbours often differ only in their IDs, which exposes a key that is made of anything else.
 		o := shop.Order{ID: firstID + i, Customer: customers[i%len(customers)], Cents: 500 + 250*(i/2%3)}
-		if p.twins != nil {
-			o = p.twins(firstID)[i]
+		if p.collisions != nil {
+			o = p.collisions(firstID)[i]
 		}
 		r.orders = append(r.orders, &order{Order: o, kind: kind})
 	}
@@ -134,10 +134,10 @@ func (s *student) try(p plan) *run {
 	return r
 }
 
-// again returns a run that will repeat the calls of this one, and tell its story.
-func (r *run) again() *run {
+// replay returns a run that will repeat the calls of this one, and tell its story.
+func (r *run) replay() *run {
 	repeated := newRun(r.plan, r.firstID)
-	repeated.story = new(story)
+	repeated.timeline = new(timeline)
 	var recordings []*recording
 	for _, calls := range r.calls {
 		recordings = append(recordings, &recording{calls})
@@ -180,22 +180,22 @@ func (r *run) Server(env node.Env) node.Handler {
 // Client makes the producer or a consumer.
 func (r *run) Client(number int, _ workload.Load) node.Factory {
 	return func(env node.Env) node.Handler {
-		r.machines[number] = &machine{run: r, env: env, number: number, name: sim.Name(env.ID()), longestLease: lease}
+		r.machines[number] = &machine{run: r, env: env, number: number, name: sim.Name(env.ID()), maxLease: lease}
 		return r.machines[number]
 	}
 }
 
 // orderWith returns the order with an ID, or nil.
 func (r *run) orderWith(id int) *order {
-	if i := r.placeOf(id); i >= 0 && i < len(r.orders) {
+	if i := r.indexOf(id); i >= 0 && i < len(r.orders) {
 		return r.orders[i]
 	}
 	return nil
 }
 
-// placeOf returns the number of an order in its run, from 0. It is outside the run's orders for an unknown ID.
-func (r *run) placeOf(id int) int {
-	if r.twins == nil {
+// indexOf returns the number of an order in its run, from 0. It is outside the run's orders for an unknown ID.
+func (r *run) indexOf(id int) int {
+	if r.collisions == nil {
 		return id - r.firstID
 	}
 	return slices.IndexFunc(r.orders, func(o *order) bool { return o.ID == id })

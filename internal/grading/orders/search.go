@@ -9,9 +9,9 @@ import (
 )
 
 const (
-	// mostCombinations limits the runs with the same orders. Only code that makes many calls for each
+	// maxCombinations limits the runs with the same orders. Only code that makes many calls for each
 	// order reaches it.
-	mostCombinations = 4000
+	maxCombinations = 4000
 
 	// largeID is beyond what fits into a rune or a float32, so it exposes keys that shorten the ID.
 	largeID = 100_000_000
@@ -51,23 +51,23 @@ func (s stage) newestKind() orderKind {
 
 // searchSimple is like search, but has one order and at most one fault, of a kind that is new in this stage.
 func (s stage) searchSimple(code *student, before stage) *run {
-	s.hazards = s.hazards[len(before.hazards):]
+	s.faultSpecs = s.faultSpecs[len(before.faultSpecs):]
 	return s.combineFaults(code, []orderKind{s.newestKind()}, 1)
 }
 
 // combineFaults tries no fault, then each fault at each call, then each second fault at each call
 // that follows the first one, and so on.
-func (s stage) combineFaults(code *student, kinds []orderKind, mostFaults int) *run {
+func (s stage) combineFaults(code *student, kinds []orderKind, maxFaults int) *run {
 	plans := []plan{{consumers: s.consumers, kinds: kinds}}
-	for i := 0; i < min(len(plans), mostCombinations); i++ {
+	for i := 0; i < min(len(plans), maxCombinations); i++ {
 		r := code.try(plans[i])
 		if r.failure != nil {
 			return r
 		}
-		if len(r.faults) == mostFaults {
+		if len(r.faults) == maxFaults {
 			continue
 		}
-		for _, f := range faultsAt(r.sitesLeft, s.hazards) {
+		for _, f := range faultsAt(r.sitesLeft, s.faultSpecs) {
 			plans = append(plans, r.with(f))
 		}
 	}
@@ -80,8 +80,8 @@ func (s stage) tryUnusualOrders(code *student) *run {
 	for _, kind := range s.specials {
 		plans = append(plans, plan{consumers: s.consumers, kinds: []orderKind{kind}})
 	}
-	for _, pair := range twins {
-		plans = append(plans, plan{consumers: s.consumers, kinds: []orderKind{ordinary, ordinary}, idOffset: twinID, twins: pair})
+	for _, pair := range collisions {
+		plans = append(plans, plan{consumers: s.consumers, kinds: []orderKind{ordinary, ordinary}, idOffset: collisionID, collisions: pair})
 	}
 	for _, p := range plans {
 		if r := code.try(p); r.failure != nil {
@@ -94,19 +94,19 @@ func (s stage) tryUnusualOrders(code *student) *run {
 // tryOutages repeats each fault for a long time. It also does so for the calls that the code makes
 // only after a fault.
 func (s stage) tryOutages(code *student, kinds []orderKind) *run {
-	calm := code.try(plan{consumers: s.consumers, kinds: kinds})
-	starts := []*run{calm}
-	for _, f := range faultsAt(calm.sitesLeft, s.hazards) {
-		starts = append(starts, code.try(calm.with(f)))
+	faultFree := code.try(plan{consumers: s.consumers, kinds: kinds})
+	starts := []*run{faultFree}
+	for _, f := range faultsAt(faultFree.sitesLeft, s.faultSpecs) {
+		starts = append(starts, code.try(faultFree.with(f)))
 	}
 	type outage struct {
 		operation
-		mishap
+		faultKind
 	}
 	tried := make(map[outage]bool)
 	for _, start := range starts {
-		for _, f := range faultsAt(start.sitesLeft, s.hazards) {
-			o := outage{f.operation, f.mishap}
+		for _, f := range faultsAt(start.sitesLeft, s.faultSpecs) {
+			o := outage{f.operation, f.faultKind}
 			if tried[o] {
 				continue
 			}
@@ -129,10 +129,10 @@ func (s stage) tryRandomRuns(code *student, runs int) *run {
 		for range randomOrders {
 			p.kinds = append(p.kinds, pick(random, kinds))
 		}
-		for i := 0; i < randomFaults && len(s.hazards) > 0; i++ {
-			h := pick(random, s.hazards)
+		for i := 0; i < randomFaults && len(s.faultSpecs) > 0; i++ {
+			h := pick(random, s.faultSpecs)
 			where := site{operation: pick(random, h.operations), order: random.IntN(randomOrders), nth: random.IntN(2)}
-			p.faults = append(p.faults, fault{site: where, mishap: h.mishap, times: 1 + random.IntN(3)})
+			p.faults = append(p.faults, fault{site: where, faultKind: h.faultKind, times: 1 + random.IntN(3)})
 		}
 		if r := code.try(p); r.failure != nil {
 			return r

@@ -12,29 +12,29 @@ import (
 
 // stage says which runs a stage of the exercise tries.
 type stage struct {
-	name   string
-	points int
-	asks   string
+	name        string
+	points      int
+	description string
 
-	consumers int
-	specials  []orderKind // the kinds of orders besides the ordinary ones
-	hazards   []hazard
+	consumers  int
+	specials   []orderKind // the kinds of orders besides the ordinary ones
+	faultSpecs []faultSpec
 }
 
 // The hazards of each stage include those of the stages before it.
 var (
-	lostPublishes = []hazard{{lostRequest, []operation{publish}}}
+	lostPublishes = []faultSpec{{lostRequest, []operation{publish}}}
 
-	lostConfirmations = slices.Concat(lostPublishes, []hazard{
+	lostConfirmations = slices.Concat(lostPublishes, []faultSpec{
 		{lostAnswer, []operation{publish, receive, charge, charged, ack, reject, extend}},
 		{lostRequest, []operation{charge, charged, ack, reject, extend}},
 	})
 
-	crashes = slices.Concat(lostConfirmations, []hazard{
+	crashes = slices.Concat(lostConfirmations, []faultSpec{
 		{crash, []operation{next, publish, remove, receive, charge, charged, ack, reject, extend}},
 	})
 
-	delays = slices.Concat(crashes, []hazard{
+	delays = slices.Concat(crashes, []faultSpec{
 		{pause, []operation{charge, charged, ack, reject, extend}},
 		{lateRequest, []operation{charge}},
 	})
@@ -43,27 +43,27 @@ var (
 var stages = []stage{
 	{
 		name: "delivery", points: 10, consumers: 1,
-		asks: "Every order goes through the queue and is charged once, while nothing fails.",
+		description: "Every order goes through the queue and is charged once, while nothing fails.",
 	},
 	{
-		name: "lost-publishes", points: 15, consumers: 1, hazards: lostPublishes,
-		asks: "The same if a publish doesn't reach the queue.",
+		name: "lost-publishes", points: 15, consumers: 1, faultSpecs: lostPublishes,
+		description: "The same if a publish doesn't reach the queue.",
 	},
 	{
-		name: "lost-confirmations", points: 20, consumers: 1, hazards: lostConfirmations,
-		asks: "The same if any request or answer is lost.",
+		name: "lost-confirmations", points: 20, consumers: 1, faultSpecs: lostConfirmations,
+		description: "The same if any request or answer is lost.",
 	},
 	{
-		name: "crashes", points: 20, consumers: 2, hazards: crashes,
-		asks: "The same with two consumers, if they or the producer crash.",
+		name: "crashes", points: 20, consumers: 2, faultSpecs: crashes,
+		description: "The same with two consumers, if they or the producer crash.",
 	},
 	{
-		name: "slow-consumer", points: 20, consumers: 2, hazards: delays, specials: []orderKind{slow},
-		asks: "The same if a consumer or the bank takes longer than the lease.",
+		name: "slow-consumer", points: 20, consumers: 2, faultSpecs: delays, specials: []orderKind{slow},
+		description: "The same if a consumer or the bank takes longer than the lease.",
 	},
 	{
-		name: "poison", points: 15, consumers: 2, hazards: delays, specials: []orderKind{poisoned, slow, slow | poisoned},
-		asks: "An order that the bank declines becomes a dead letter, and no other order does.",
+		name: "poison", points: 15, consumers: 2, faultSpecs: delays, specials: []orderKind{poisoned, slow, slow | poisoned},
+		description: "An order that the bank declines becomes a dead letter, and no other order does.",
 	},
 }
 
@@ -86,7 +86,7 @@ func Parts(t *testing.T, source fs.FS, produce func(shop.Outbox, shop.Queue), co
 	var parts []grading.Part
 	for i, s := range stages {
 		var before stage
-		part := grading.Part{Name: s.name, Points: s.points, Asks: s.asks}
+		part := grading.Part{Name: s.name, Points: s.points, Asks: s.description}
 		if i > 0 {
 			before = stages[i-1]
 			part.Needs = []string{before.name}
@@ -119,7 +119,7 @@ func (s stage) trySimple(code *student, before stage) error {
 	if failed == nil {
 		return nil
 	}
-	return fmt.Errorf("a simple case fails, but fix the earlier stage first: %s: %s", failed.failure.rule, failed.failure.what)
+	return fmt.Errorf("a simple case fails, but fix the earlier stage first: %s: %s", failed.failure.rule, failed.failure.summary)
 }
 
 // checkSource refuses package-level variables in the stages with crashes and several consumers.

@@ -7,12 +7,12 @@ import (
 	"quorumlab/docs/exercises/orders/shop"
 )
 
-// twinID is added to the ID of a twin. Neither that nor the IDs that are derived from it occur in another run.
-const twinID = 20_000_000
+// collisionID is added to the ID of a twin. Neither that nor the IDs that are derived from it occur in another run.
+const collisionID = 20_000_000
 
-// twins are pairs of orders that get the same key if it joins their fields without a separator, adds them, or
+// collisions are pairs of orders that get the same key if it joins their fields without a separator, adds them, or
 // keeps only the last digits or bits of the ID.
-var twins = []func(id int) [2]shop.Order{
+var collisions = []func(id int) [2]shop.Order{
 	func(id int) [2]shop.Order { return pair(id, "Ada", 1500, 10*id+1, "Ada", 500) },
 	func(id int) [2]shop.Order { return pair(id, "Ada", 5003, prefixed(3, id), "Ada", 500) },
 	func(id int) [2]shop.Order { return pair(id, "2Go", 500, 10*id+2, "Go", 500) },

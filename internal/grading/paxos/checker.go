@@ -124,18 +124,18 @@ func (c *checker) accepted(name string, instance uint64, e node.LogEntry, learne
 		// A learner may put the chosen value beside the ballot of an old proposal.
 		if other := c.values[at]; other == e.Text {
 			c.acceptors[at][name] = true
-		} else if most, _ := c.mostAcceptors(instance, e.Text); most <= len(c.logs)/2 {
+		} else if count, _ := c.maxAcceptors(instance, e.Text); count <= len(c.logs)/2 {
 			return cluster.Broken(oneValuePerBallot, "in instance %d, ballot %d has the value %s on %s, and had %s on another server", instance, e.Term, text, name, cluster.TextOf(node.LogEntry{Text: other}))
 		}
 	}
 	if learned && !known {
-		most, ballot := c.mostAcceptors(instance, e.Text)
+		count, ballot := c.maxAcceptors(instance, e.Text)
 		if c.values[at] != e.Text || len(c.acceptors[at]) <= len(c.logs)/2 {
 			e.Term = ballot
 		}
 		c.chosen[instance] = e
-		if most <= len(c.logs)/2 {
-			return cluster.Broken(chosenByMajority, "%s believes that %s is chosen in instance %d, but only %d of %d servers have accepted this value with the same ballot", name, text, instance, most, len(c.logs))
+		if count <= len(c.logs)/2 {
+			return cluster.Broken(chosenByMajority, "%s believes that %s is chosen in instance %d, but only %d of %d servers have accepted this value with the same ballot", name, text, instance, count, len(c.logs))
 		}
 		for _, other := range c.proposals[instance] {
 			if other.ballot > e.Term && c.values[other] != e.Text {
@@ -146,18 +146,18 @@ func (c *checker) accepted(name string, instance uint64, e node.LogEntry, learne
 	return nil
 }
 
-// mostAcceptors returns how many servers have accepted a value with the same ballot, and the highest
+// maxAcceptors returns how many servers have accepted a value with the same ballot, and the highest
 // ballot with which a majority has. The server that learns a value need not know this ballot.
-func (c *checker) mostAcceptors(instance uint64, value string) (most int, ballot uint64) {
+func (c *checker) maxAcceptors(instance uint64, value string) (count int, ballot uint64) {
 	for _, at := range c.proposals[instance] {
 		if servers := c.acceptors[at]; c.values[at] == value {
-			most = max(most, len(servers))
+			count = max(count, len(servers))
 			if len(servers) > len(c.logs)/2 {
 				ballot = max(ballot, at.ballot)
 			}
 		}
 	}
-	return most, ballot
+	return count, ballot
 }
 
 // CheckEnd implements cluster.Judge.

@@ -20,16 +20,16 @@ type stepChecks struct{ leader, disk bool }
 // fields of their own, so it remembers for itself what the servers have sent and received.
 type phases struct {
 	stepChecks
-	promised   map[scope]uint64   // the highest ballot that an acceptor has answered
-	owners     map[uint64]node.ID // by ballot
-	promises   map[uint64]map[node.ID]paper.Promise
-	proposed   map[proposal]paper.Proposal
-	acceptors  map[proposal]map[node.ID]bool
-	chosen     map[choice]bool           // accepted by a majority; a crash before the sync may undo that
-	heard      map[node.ID]time.Duration // when a server last heard its leader
-	overtaken  map[uint64][]*step        // by ballot: its leader has learned a value from another server, and has stayed leader
-	miscounted map[uint64]*step          // by ballot: a promise for another ballot has made its owner leader
-	leaders    bool                      // there has been one, so phase 1 is for all instances
+	promised         map[scope]uint64   // the highest ballot that an acceptor has answered
+	owners           map[uint64]node.ID // by ballot
+	promises         map[uint64]map[node.ID]paper.Promise
+	proposed         map[proposal]paper.Proposal
+	acceptors        map[proposal]map[node.ID]bool
+	chosen           map[choice]bool           // accepted by a majority; a crash before the sync may undo that
+	heard            map[node.ID]time.Duration // when a server last heard its leader
+	learnedElsewhere map[uint64][]*step        // by ballot: its leader has learned a value from another server, and has stayed leader
+	miscounted       map[uint64]*step          // by ballot: a promise for another ballot has made its owner leader
+	leaders          bool                      // there has been one, so phase 1 is for all instances
 }
 
 // scope is an acceptor, and the instance for which its promise holds. Zero means all instances.
@@ -51,7 +51,7 @@ func watch(c stepChecks) func(progress bool) cluster.Watcher {
 		return steps.NewWatcher(&phases{
 			stepChecks: c, promised: make(map[scope]uint64), owners: make(map[uint64]node.ID), promises: make(map[uint64]map[node.ID]paper.Promise),
 			proposed: make(map[proposal]paper.Proposal), acceptors: make(map[proposal]map[node.ID]bool), chosen: make(map[choice]bool),
-			heard: make(map[node.ID]time.Duration), overtaken: make(map[uint64][]*step), miscounted: make(map[uint64]*step),
+			heard: make(map[node.ID]time.Duration), learnedElsewhere: make(map[uint64][]*step), miscounted: make(map[uint64]*step),
 		}, progress)
 	}
 }
@@ -129,7 +129,7 @@ func (p *phases) Check(s *step) {
 			}
 		}
 	}
-	p.noteOvertaken(s)
+	p.noteLearnedElsewhere(s)
 	p.checkLearner(s)
 	p.checkTimers(s)
 }

@@ -150,20 +150,20 @@ func hasValues(m node.Message) bool {
 	return false
 }
 
-// noteOvertaken remembers that a leader takes chosen values from another server. That is wrong only if a follower
+// noteLearnedElsewhere remembers that a leader takes chosen values from another server. That is wrong only if a follower
 // relies on its heartbeats later.
-func (p *phases) noteOvertaken(s *step) {
+func (p *phases) noteLearnedElsewhere(s *step) {
 	_, counts := s.Message.(paper.Accepted)
 	leads := s.Before.Role == node.LeaderRole && s.After.Role == node.LeaderRole
 	if leads && !counts && s.Message != nil && s.From != s.Server {
-		p.overtaken[s.After.Ballot] = append(p.overtaken[s.After.Ballot], s)
+		p.learnedElsewhere[s.After.Ballot] = append(p.learnedElsewhere[s.After.Ballot], s)
 	}
 }
 
 // blameLeader looks for the reason why a follower takes its leader's proposal for chosen. The follower's own step
 // is allowed (lesson 7), and it may have discarded the entry for a snapshot in that step.
 func (p *phases) blameLeader(s *step, e paper.Entry) {
-	for _, earlier := range p.overtaken[e.Ballot] {
+	for _, earlier := range p.learnedElsewhere[e.Ballot] {
 		if s.From == earlier.Server && !settled(earlier.Before, e.Instance) && settled(earlier.After, e.Instance) {
 			s.Blame(earlier, announcing, "learns from %s what another ballot has chosen in instance %d, and goes on leading ballot %d",
 				steps.Name(earlier.From), e.Instance, e.Ballot)

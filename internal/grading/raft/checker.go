@@ -27,7 +27,7 @@ type checker struct {
 	started map[node.ID]node.Handler
 }
 
-func judge(c checks) func() cluster.Judge {
+func newJudge(c checks) func() cluster.Judge {
 	return func() cluster.Judge {
 		paper := raftrules.New(raftrules.Config{Rules: c.rules(), Complete: true, Describe: cluster.TextOf})
 		return &checker{checks: c, paper: paper, started: make(map[node.ID]node.Handler)}
@@ -44,7 +44,7 @@ func (c *checker) Check(s *cluster.Server) error {
 		return cluster.Broken(cluster.StateMachineSafety, "%s has lastApplied %d, commitIndex %d, and a log up to %d", s.Name, now.Applied, now.Committed, now.Last)
 	}
 	if violations := c.paper.CheckStatus(s.ID, s.Handler, s.Now); len(violations) > 0 {
-		return broken(violations[0])
+		return toError(violations[0])
 	}
 	if !c.log {
 		return nil
@@ -55,8 +55,8 @@ func (c *checker) Check(s *cluster.Server) error {
 	return c.checkReads(s)
 }
 
-// broken leaves out what the paper demands, because the grader quotes that itself.
-func broken(v raftrules.Violation) error {
+// toError leaves out what the paper demands, because the grader quotes that itself.
+func toError(v raftrules.Violation) error {
 	if v.Rule == raftrules.CommittedNeverChange {
 		return cluster.Broken(cluster.StateMachineSafety, "%s", v.Fact)
 	}

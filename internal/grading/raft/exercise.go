@@ -16,31 +16,31 @@ var Exercise = &cluster.Exercise{
 		{
 			Name: "election", Points: 20, Seeds: 3000, Steered: 30, Leader: true,
 			Faults: cluster.NetFaults, Simple: cluster.LeaderCutOff,
-			Judge: judge(checks{}), Steps: watch(checks{}),
+			Judge: newJudge(checks{}), Steps: watch(checks{}),
 			Asks: "The servers elect a leader, never two in a term, and keep it while it works.",
 		},
 		{
 			Name: "replication", Points: 30, Seeds: 1500, Steered: 700, Leader: true, Clients: cluster.Answered,
-			Judge: judge(checks{log: true}), Steps: watch(checks{log: true}),
+			Judge: newJudge(checks{log: true}), Steps: watch(checks{log: true}),
 			Asks:   "Clients read and write, and the logs stay the same, whatever the network does.",
 			Faults: cluster.NetFaults, Plots: []cluster.Plot{cluster.Figure8}, Simple: cluster.LeaderCutOff,
 		},
 		{
 			Name: "persistence", Points: 20, Seeds: 1500, Steered: 400, Restarts: true, Leader: true, Clients: cluster.Answered,
-			Judge: judge(checks{log: true, disk: true}), Steps: watch(checks{log: true, disk: true}),
+			Judge: newJudge(checks{log: true, disk: true}), Steps: watch(checks{log: true, disk: true}),
 			Asks:   "The same if servers crash and restart.",
 			Faults: allFaults, Plots: []cluster.Plot{messages.VotesForgotten}, Simple: cluster.AllRestart,
 		},
 		{
 			Name: "snapshots", Points: 15, Seeds: 1500, Steered: 450, Restarts: true, Leader: true, Clients: cluster.Answered, Snapshots: snapshotEvery,
-			Judge: judge(checks{log: true, disk: true}), Steps: watch(checks{log: true, disk: true}),
+			Judge: newJudge(checks{log: true, disk: true}), Steps: watch(checks{log: true, disk: true}),
 			Asks:   "The same with logs that are replaced by snapshots.",
 			Faults: allFaults, Plots: []cluster.Plot{messages.VotesForgotten, messages.SnapshotsForgotten}, Simple: cluster.AllRestart,
 			Outage: messages.SnapshotIsNeeded,
 		},
 		{
 			Name: "reads", Points: 15, Seeds: 1500, Steered: 450, Restarts: true, Leader: true, Clients: cluster.Roaming, Snapshots: snapshotEvery,
-			Judge: judge(checks{log: true, disk: true, reads: true}), Steps: watch(checks{log: true, disk: true, reads: true}),
+			Judge: newJudge(checks{log: true, disk: true, reads: true}), Steps: watch(checks{log: true, disk: true, reads: true}),
 			Asks:   "Reads are answered without the log, and are never stale.",
 			Faults: allFaults, Plots: []cluster.Plot{cluster.LeadersDeposed}, Simple: cluster.LeaderCutOff,
 		},
@@ -56,7 +56,7 @@ var (
 
 // promises tells votes, refusals, and confirmations of further entries.
 func promises() func(from, to string, m node.Message) string {
-	confirmed := make(map[string]uint64) // matchIndex, by follower and leader
+	acknowledged := make(map[string]uint64) // matchIndex, by follower and leader
 	return func(from, to string, m node.Message) string {
 		switch m := m.(type) {
 		case paper.RequestVoteReply:
@@ -68,8 +68,8 @@ func promises() func(from, to string, m node.Message) string {
 			if !m.Success {
 				return fmt.Sprintf("%s, in term %d, tells %s that it refuses the entries", from, m.Term, to)
 			}
-			if m.MatchIndex > confirmed[from+to] {
-				confirmed[from+to] = m.MatchIndex
+			if m.MatchIndex > acknowledged[from+to] {
+				acknowledged[from+to] = m.MatchIndex
 				return fmt.Sprintf("%s tells %s that its log matches up to entry %d", from, to, m.MatchIndex)
 			}
 		}

@@ -18,14 +18,14 @@ type step = steps.Step[paper.State]
 // fields of their own, so it remembers for itself what the servers have sent and received.
 type figure2 struct {
 	checks
-	voted     map[inTerm]node.ID
-	votes     map[inTerm]map[node.ID]bool   // that a candidate has received
-	confirmed map[inTerm]map[node.ID]uint64 // the highest MatchIndex that a leader has received
-	refusals  map[[2]node.ID]int            // in a row, by leader and follower, that left nextIndex as it was
-	heard     map[node.ID]time.Duration     // when a server last heard its leader, or granted a vote
-	committed map[node.ID]uint64            // in all lives of a server
-	// ownMatch means that replies don't say in MatchIndex what they confirm.
-	ownMatch bool
+	voted        map[inTerm]node.ID
+	votes        map[inTerm]map[node.ID]bool   // that a candidate has received
+	acknowledged map[inTerm]map[node.ID]uint64 // the highest MatchIndex that a leader has received
+	rejections   map[[2]node.ID]int            // in a row, by leader and follower, that left nextIndex as it was
+	heard        map[node.ID]time.Duration     // when a server last heard its leader, or granted a vote
+	committed    map[node.ID]uint64            // in all lives of a server
+	// customMatch means that replies don't say in MatchIndex what they confirm.
+	customMatch bool
 }
 
 // inTerm is a server in a term.
@@ -37,8 +37,8 @@ type inTerm struct {
 func watch(c checks) func(progress bool) cluster.Watcher {
 	return func(progress bool) cluster.Watcher {
 		return steps.NewWatcher(&figure2{
-			checks: c, voted: make(map[inTerm]node.ID), votes: make(map[inTerm]map[node.ID]bool), confirmed: make(map[inTerm]map[node.ID]uint64),
-			refusals: make(map[[2]node.ID]int), heard: make(map[node.ID]time.Duration), committed: make(map[node.ID]uint64),
+			checks: c, voted: make(map[inTerm]node.ID), votes: make(map[inTerm]map[node.ID]bool), acknowledged: make(map[inTerm]map[node.ID]uint64),
+			rejections: make(map[[2]node.ID]int), heard: make(map[node.ID]time.Duration), committed: make(map[node.ID]uint64),
 		}, progress)
 	}
 }
@@ -135,8 +135,8 @@ func entryAt(s paper.State, index uint64) (e paper.Entry, ok bool) {
 	return s.Entry(index), true
 }
 
-// holds reports whether the log has an entry, or the snapshot includes its index.
-func holds(s paper.State, index, term uint64) bool {
+// contains reports whether the log has an entry, or the snapshot includes its index.
+func contains(s paper.State, index, term uint64) bool {
 	e, ok := entryAt(s, index)
 	return index < s.Log[0].Index || ok && e.Term == term
 }
@@ -166,7 +166,7 @@ func (f *figure2) checkRestart(s *step) {
 		s.Unsafe(followerCommits, "starts with commitIndex %d, but it never learned that this entry is committed", now.CommitIndex)
 	}
 	loaded := func(saved paper.State) bool {
-		return now.CurrentTerm > saved.CurrentTerm || now.CurrentTerm == saved.CurrentTerm && now.VotedFor == saved.VotedFor && holds(now, saved.LastEntry().Index, saved.LastEntry().Term)
+		return now.CurrentTerm > saved.CurrentTerm || now.CurrentTerm == saved.CurrentTerm && now.VotedFor == saved.VotedFor && contains(now, saved.LastEntry().Index, saved.LastEntry().Term)
 	}
 	if len(s.Saves) > 0 && !slices.ContainsFunc(s.Saves, loaded) {
 		s.Unsafe(persistentState, "starts without the state that it had saved: %s", f.Describe(s.Saves[0]))

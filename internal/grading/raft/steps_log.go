@@ -20,7 +20,7 @@ func (f *figure2) checkSender(s *step, term uint64) (current bool) {
 		return true
 	}
 	reply, _, _ := steps.Reply[paper.AppendEntriesReply](s)
-	if reply.Success || after.Role != before.Role || after.CommitIndex > before.CommitIndex || !holds(before, after.LastEntry().Index, after.LastEntry().Term) {
+	if reply.Success || after.Role != before.Role || after.CommitIndex > before.CommitIndex || !contains(before, after.LastEntry().Index, after.LastEntry().Term) {
 		s.Unsafe(lowerTerm, "is in term %d, and follows the leader of term %d", before.CurrentTerm, term)
 	}
 	return false
@@ -32,8 +32,8 @@ func (f *figure2) checkAppendEntries(s *step, m paper.AppendEntries) {
 	}
 	before, after := s.Before, s.After
 	reply, saved, replied := steps.Reply[paper.AppendEntriesReply](s)
-	if !holds(before, m.PrevLogIndex, m.PrevLogTerm) {
-		if reply.Success || after.CommitIndex > before.CommitIndex && !f.follows(before, after.CommitIndex, m.Term) || !holds(before, after.LastEntry().Index, after.LastEntry().Term) {
+	if !contains(before, m.PrevLogIndex, m.PrevLogTerm) {
+		if reply.Success || after.CommitIndex > before.CommitIndex && !f.follows(before, after.CommitIndex, m.Term) || !contains(before, after.LastEntry().Index, after.LastEntry().Term) {
 			s.Unsafe(previousEntry, "accepts AppendEntries, although its log has no entry %d of term %d", m.PrevLogIndex, m.PrevLogTerm)
 		}
 		return
@@ -48,14 +48,14 @@ func (f *figure2) checkAppendEntries(s *step, m paper.AppendEntries) {
 		switch {
 		case !replied:
 		case m.PrevLogIndex < before.Log[0].Index && e.Index > reply.MatchIndex: // it confirms only its snapshot
-		case !holds(after, e.Index, e.Term):
+		case !contains(after, e.Index, e.Term):
 			s.Unsafe(conflictingEntries, "confirms entry %d of term %d, but its log doesn't have it", e.Index, e.Term)
-		case f.disk && !holds(saved, e.Index, e.Term):
+		case f.disk && !contains(saved, e.Index, e.Term):
 			s.Unsafe(persistentState, "confirms entry %d before it has saved it", e.Index)
 		}
 	}
 	match := m.PrevLogIndex + uint64(len(m.Entries))
-	f.ownMatch = f.ownMatch || replied && reply.MatchIndex < match
+	f.customMatch = f.customMatch || replied && reply.MatchIndex < match
 	known := func(index uint64) bool {
 		return index <= max(match, before.CommitIndex, before.Log[0].Index) || f.follows(after, index, m.Term)
 	}
@@ -74,7 +74,7 @@ func (f *figure2) checkInstallSnapshot(s *step, m paper.InstallSnapshot) {
 		return
 	}
 	reply, saved, _ := steps.Reply[paper.AppendEntriesReply](s)
-	if reply.Success && !holds(saved, m.LastIncludedIndex, m.LastIncludedTerm) {
+	if reply.Success && !contains(saved, m.LastIncludedIndex, m.LastIncludedTerm) {
 		s.Stalls(persistentState, "confirms the snapshot up to entry %d before it has saved it", m.LastIncludedIndex)
 	}
 }
@@ -98,7 +98,7 @@ func (f *figure2) checkRemoved(s *step) {
 		if after.Log[0].Index < before.Log[0].Index || after.LastApplied < before.LastApplied {
 			s.Unsafe(installingSnapshots, "has applied entry %d, and goes back to a snapshot up to entry %d", before.LastApplied, m.LastIncludedIndex)
 		}
-		if !holds(before, m.LastIncludedIndex, m.LastIncludedTerm) {
+		if !contains(before, m.LastIncludedIndex, m.LastIncludedTerm) {
 			if after.Log[0].Index == m.LastIncludedIndex && len(after.Log) > 1 {
 				s.Unsafe(installingSnapshots, "keeps entry %d, although its log conflicts with the snapshot", after.Log[1].Index)
 			}
@@ -110,7 +110,7 @@ func (f *figure2) checkRemoved(s *step) {
 		rule = installingSnapshots
 	}
 	for _, e := range before.Log[1:] {
-		if e.Index < removable && !holds(after, e.Index, e.Term) {
+		if e.Index < removable && !contains(after, e.Index, e.Term) {
 			s.Unsafe(rule, "loses entry %d of term %d, although no entry of a leader conflicts with it", e.Index, e.Term)
 		}
 	}
@@ -119,7 +119,7 @@ func (f *figure2) checkRemoved(s *step) {
 // firstConflict returns the lowest index at which a message shows that a log differs from the leader's. Without
 // a conflict, that is an index after the log.
 func firstConflict(s paper.State, m paper.AppendEntries) uint64 {
-	if !holds(s, m.PrevLogIndex, m.PrevLogTerm) {
+	if !contains(s, m.PrevLogIndex, m.PrevLogTerm) {
 		// Terms never fall within a log, so the leader has no entry of a later term before PrevLogIndex.
 		if i := slices.IndexFunc(s.Log, func(e paper.Entry) bool { return e.Term > m.PrevLogTerm }); i >= 0 {
 			return min(s.Log[i].Index, m.PrevLogIndex)
@@ -127,32 +127,32 @@ func firstConflict(s paper.State, m paper.AppendEntries) uint64 {
 		return m.PrevLogIndex
 	}
 	for _, e := range m.Entries {
-		if !holds(s, e.Index, e.Term) {
+		if !contains(s, e.Index, e.Term) {
 			return e.Index
 		}
 	}
 	return s.LastEntry().Index + 1
 }
 
-// patience is the number of refusals in a row that may all answer old messages.
-const patience = 20
+// maxRejections is the number of refusals in a row that may all answer old messages.
+const maxRejections = 20
 
 func (f *figure2) countReply(s *step, m paper.AppendEntriesReply) {
 	leader, link := inTerm{s.Server, m.Term}, [2]node.ID{s.Server, s.From}
-	if f.confirmed[leader] == nil {
-		f.confirmed[leader] = make(map[node.ID]uint64)
+	if f.acknowledged[leader] == nil {
+		f.acknowledged[leader] = make(map[node.ID]uint64)
 	}
 	if m.Success {
-		f.confirmed[leader][s.From] = max(f.confirmed[leader][s.From], m.MatchIndex)
+		f.acknowledged[leader][s.From] = max(f.acknowledged[leader][s.From], m.MatchIndex)
 	}
 	next := s.After.NextIndex[s.From]
-	if m.Success || s.After.Role != node.LeaderRole || m.Term != s.After.CurrentTerm || next != s.Before.NextIndex[s.From] || next <= f.confirmed[leader][s.From]+1 {
-		f.refusals[link] = 0
+	if m.Success || s.After.Role != node.LeaderRole || m.Term != s.After.CurrentTerm || next != s.Before.NextIndex[s.From] || next <= f.acknowledged[leader][s.From]+1 {
+		f.rejections[link] = 0
 		return
 	}
-	f.refusals[link]++
-	if f.refusals[link] >= patience {
-		s.Stalls(retrying, "is refused by %s for the %dth time, and leaves nextIndex at %d", steps.Name(s.From), patience, next)
+	f.rejections[link]++
+	if f.rejections[link] >= maxRejections {
+		s.Stalls(retrying, "is refused by %s for the %dth time, and leaves nextIndex at %d", steps.Name(s.From), maxRejections, next)
 	}
 }
 
@@ -166,18 +166,18 @@ func (f *figure2) checkLeader(s *step) {
 			checkSentEntries(s, m)
 		}
 	}
-	if f.ownMatch {
+	if f.customMatch {
 		return
 	}
-	confirmed, holders := f.confirmed[inTerm{s.Server, after.CurrentTerm}], 1
+	acknowledged, holders := f.acknowledged[inTerm{s.Server, after.CurrentTerm}], 1
 	for _, id := range after.Servers {
 		if id == s.Server {
 			continue
 		}
-		if after.MatchIndex[id] > confirmed[id] {
-			s.Unsafe(matchIndex, "has matchIndex %d for %s, but that server has confirmed only entries up to %d in this term", after.MatchIndex[id], steps.Name(id), confirmed[id])
+		if after.MatchIndex[id] > acknowledged[id] {
+			s.Unsafe(matchIndex, "has matchIndex %d for %s, but that server has confirmed only entries up to %d in this term", after.MatchIndex[id], steps.Name(id), acknowledged[id])
 		}
-		if confirmed[id] >= after.CommitIndex {
+		if acknowledged[id] >= after.CommitIndex {
 			holders++
 		}
 	}
@@ -189,14 +189,14 @@ func (f *figure2) checkLeader(s *step) {
 	case e.Term != after.CurrentTerm:
 		s.Unsafe(leaderCommits, "leads term %d, and commits entry %d of term %d by counting", after.CurrentTerm, e.Index, e.Term)
 	}
-	if f.disk && after.CommitIndex > before.CommitIndex && known && holders == len(after.Servers)/2+1 && !holds(s.Saved, e.Index, e.Term) {
+	if f.disk && after.CommitIndex > before.CommitIndex && known && holders == len(after.Servers)/2+1 && !contains(s.Saved, e.Index, e.Term) {
 		s.Unsafe(persistentState, "counts itself for entry %d, but hasn't saved it", e.Index)
 	}
 }
 
 // checkSentEntries checks that AppendEntries describes the log of its sender.
 func checkSentEntries(s *step, m paper.AppendEntries) {
-	if !holds(s.After, m.PrevLogIndex, m.PrevLogTerm) {
+	if !contains(s.After, m.PrevLogIndex, m.PrevLogTerm) {
 		s.Unsafe(sendingEntries, "sends PrevLogIndex %d and PrevLogTerm %d, but its log has no such entry", m.PrevLogIndex, m.PrevLogTerm)
 	}
 	for i, e := range m.Entries {

@@ -10,22 +10,22 @@ import (
 )
 
 var (
-	// place matches the folder and the line of a call.
-	place = regexp.MustCompile(`(?m)^\s*(.*)/([^/\n]*\.go:\d+)`)
-	// exercise matches the folder of an exercise, or of a solution. Folders below an exercise are ours.
-	exercise = regexp.MustCompile(`docs/exercises/(\w+|grading/\w+/(solution|answer\d+))$`)
-	ours     = regexp.MustCompile(`(docs/exercises/(grading|disk)|internal/grading)$`)
+	// framePosition matches the folder and the line of a call.
+	framePosition = regexp.MustCompile(`(?m)^\s*(.*)/([^/\n]*\.go:\d+)`)
+	// exerciseDir matches the folder of an exercise, or of a solution. Folders below an exercise are ours.
+	exerciseDir = regexp.MustCompile(`docs/exercises/(\w+|grading/\w+/(solution|answer\d+))$`)
+	graderDir   = regexp.MustCompile(`(docs/exercises/(grading|disk)|internal/grading)$`)
 )
 
-// tested is the folder of the package under test, which may be a copy of an exercise in another module.
-var tested, _ = os.Getwd()
+// testedDir is the folder of the package under test, which may be a copy of an exercise in another module.
+var testedDir, _ = os.Getwd()
 
 // Lines returns the lines of the student's code in a stack trace, such as "raft.go:25", innermost first.
 func Lines(stack string) (lines []string) {
-	for _, m := range place.FindAllStringSubmatch(strings.ReplaceAll(stack, `\`, "/"), -1) {
-		folder, line := m[1], m[2]
-		graded := exercise.MatchString(folder) || folder == filepath.ToSlash(tested)
-		if graded && !ours.MatchString(folder) && !strings.Contains(line, "_test.go:") {
+	for _, m := range framePosition.FindAllStringSubmatch(strings.ReplaceAll(stack, `\`, "/"), -1) {
+		dir, line := m[1], m[2]
+		graded := exerciseDir.MatchString(dir) || dir == filepath.ToSlash(testedDir)
+		if graded && !graderDir.MatchString(dir) && !strings.Contains(line, "_test.go:") {
 			lines = append(lines, line)
 		}
 	}

@@ -17,46 +17,46 @@ const LeftBehind = "Left Behind"
 
 // Correct servers need a fraction of a second and some dozen messages.
 const (
-	calmLength   = 5 * time.Second
-	calmMessages = 5000
-	calmLatency  = time.Millisecond
+	recoveryLength   = 5 * time.Second
+	recoveryMessages = 5000
+	recoveryLatency  = time.Millisecond
 	// A new leader may need a command before it knows what is committed.
-	calmWriteEvery = 2 * time.Second
+	recoveryWriteEvery = 2 * time.Second
 	// After a long run, a leader may go back by one entry with each heartbeat, and then send one with each.
-	calmPerEntry = 250 * time.Millisecond
+	recoveryPerEntry = 250 * time.Millisecond
 )
 
-// runCalm delivers each new message and lets each timer expire on time, until all servers have caught up.
-func (w *world) runCalm() {
+// runRecovery delivers each new message and lets each timer expire on time, until all servers have caught up.
+func (w *world) runRecovery() {
 	var committed uint64
-	var underWay []*message
+	var inFlight []*message
 	for _, m := range w.machines {
 		committed = max(committed, m.status.Committed)
 		// The simulator loses no message that a server sends to itself, so progress may depend on them.
 		for _, own := range m.inbox {
 			if own.from == m.id && !own.arrived {
-				underWay = append(underWay, own)
+				inFlight = append(inFlight, own)
 			}
 		}
 	}
 	lags := func(m *machine) bool { return m.status.Applied < committed }
 	exited := func(m *machine) bool { return m.exited }
 	began := w.now
-	nextWrite := began + calmWriteEvery
-	end := began + calmLength
+	nextWrite := began + recoveryWriteEvery
+	end := began + recoveryLength
 	if w.long {
-		end += time.Duration(len(w.clients.operations)) * calmPerEntry
+		end += time.Duration(len(w.clients.operations)) * recoveryPerEntry
 	}
-	for messages := 0; w.now < end && (w.long || messages < calmMessages); {
+	for messages := 0; w.now < end && (w.long || messages < recoveryMessages); {
 		if w.ended() || !slices.ContainsFunc(w.machines, lags) || slices.ContainsFunc(w.machines, exited) {
 			return
 		}
-		writes := w.now >= nextWrite && w.now < began+calmLength
+		writes := w.now >= nextWrite && w.now < began+recoveryLength
 		if writes {
-			nextWrite += calmWriteEvery
+			nextWrite += recoveryWriteEvery
 		}
-		messages += len(underWay)
-		underWay = w.runWave(underWay, writes)
+		messages += len(inFlight)
+		inFlight = w.runWave(inFlight, writes)
 	}
 	if i := slices.IndexFunc(w.machines, lags); i >= 0 && !w.ended() {
 		m := w.machines[i]
@@ -68,18 +68,18 @@ func (w *world) runCalm() {
 
 // runWave delivers some messages, lets the due timers expire, and may give each leader a command. It
 // returns the messages that the servers send.
-func (w *world) runWave(underWay []*message, writes bool) (sent []*message) {
-	w.now += calmLatency
+func (w *world) runWave(inFlight []*message, writes bool) (sent []*message) {
+	w.now += recoveryLatency
 	step := func(take func()) {
 		if w.effort.exhausted() {
 			return
 		}
 		w.sent = w.sent[:0]
-		w.calmSteps++
+		w.recoverySteps++
 		take()
 		sent = append(sent, w.sent...)
 	}
-	for _, got := range underWay {
+	for _, got := range inFlight {
 		m := w.machines[got.to-1]
 		step(func() { w.call(m, false, func() { m.handler.Receive(got.from, got.body) }) })
 	}

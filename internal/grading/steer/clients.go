@@ -16,24 +16,24 @@ import (
 type clients struct {
 	operations []*operation
 	reads      []*operation // of that reader
-	answers    []*operation // that have arrived, and are not checked yet
+	replies    []*operation // that have arrived, and are not checked yet
 	// newest is the last write, in the order of the log, whose effect a client has seen.
 	newest write
 }
 
 // write is a command, and its number among the applied ones.
 type write struct {
-	command string
-	place   int
+	command  string
+	position int
 }
 
 type operation struct {
-	label    int32
-	address  node.ID
-	request  rsm.Request
-	known    write // clients.newest at the call
-	answered bool
-	result   string
+	label     int32
+	address   node.ID
+	request   rsm.Request
+	known     write // clients.newest at the call
+	completed bool
+	result    string
 }
 
 // call returns the operation with a label. It is a repetition if there is one already.
@@ -72,34 +72,34 @@ func (c *clients) receive(m node.Message) {
 			o = read
 		}
 	}
-	if !o.answered {
-		o.answered = true
+	if !o.completed {
+		o.completed = true
 		o.result = string(reply.Result)
-		c.answers = append(c.answers, o)
+		c.replies = append(c.replies, o)
 	}
 }
 
-// checkAnswers checks that no read returns an older value than a client had seen before its call.
-func (w *world) checkAnswers() {
+// checkReplies checks that no read returns an older value than a client had seen before its call.
+func (w *world) checkReplies() {
 	c := &w.clients
-	w.narrator.answers(c.answers)
-	for _, o := range c.answers {
+	w.narrator.replies(c.replies)
+	for _, o := range c.replies {
 		seen := write{command: string(o.request.Command)}
 		if o.request.ReadOnly {
 			seen.command = "x=" + o.result
 		}
-		seen.place = slices.Index(w.cluster.Applied(), seen.command) + 1
-		if o.request.ReadOnly && seen.place < o.known.place && w.broken == nil {
+		seen.position = slices.Index(w.cluster.Applied(), seen.command) + 1
+		if o.request.ReadOnly && seen.position < o.known.position && w.broken == nil {
 			w.broken = &node.Violation{
 				Invariant: "Linearizability",
 				Detail:    fmt.Sprintf("%s, but before it asked, a client had been told of the newer %s", o.outcome(), o.known.command),
 			}
 		}
-		if seen.place > c.newest.place {
+		if seen.position > c.newest.position {
 			c.newest = seen
 		}
 	}
-	c.answers = c.answers[:0]
+	c.replies = c.replies[:0]
 }
 
 // outcome describes the answer to an operation.

@@ -53,9 +53,9 @@ func (s *System) limits(largest int) ([]limit, *Finding) {
 	return found, broken
 }
 
-// reaches returns the highest limit that each probe looks for. Each reaches the size of at least four commands
+// probeBounds returns the highest limit that each probe looks for. Each reaches the size of at least four commands
 // of the next one. With LargestLimit, the last one reaches 1 MiB.
-func reaches(largest int) []limit {
+func probeBounds(largest int) []limit {
 	return []limit{
 		{entries: largest},
 		{entries: largest / 16, padding: 512},
@@ -67,14 +67,14 @@ func reaches(largest int) []limit {
 // findLimits looks for limits up to a number of entries. It also returns a guarantee that a probe has broken,
 // or nil.
 func (s *System) findLimits(largest int) (found []limit, broken *Finding) {
-	for _, reach := range reaches(largest) {
+	for _, bound := range probeBounds(largest) {
 		// A solution need not handle a command that exceeds its limit.
-		tooLong := func(l limit) bool { return l.entries*(l.padding+commandBytes) < reach.padding }
-		if reach.entries <= smallLimit || slices.ContainsFunc(found, tooLong) {
+		tooLong := func(l limit) bool { return l.entries*(l.padding+commandBytes) < bound.padding }
+		if bound.entries <= smallLimit || slices.ContainsFunc(found, tooLong) {
 			break
 		}
-		w, amounts := s.probeBacklog(reach.entries+probeMargin, reach.padding)
-		if w.broken != nil && reach.padding > 0 && s.panicsAt(reach.padding) {
+		w, amounts := s.probeBacklog(bound.entries+probeMargin, bound.padding)
+		if w.broken != nil && bound.padding > 0 && s.panicsAt(bound.padding) {
 			break
 		}
 		if w.broken != nil {
@@ -82,8 +82,8 @@ func (s *System) findLimits(largest int) (found []limit, broken *Finding) {
 		}
 		for _, entries := range amounts {
 			known := func(l limit) bool { return max(l.entries-entries, entries-l.entries) <= 1 }
-			if entries > smallLimit && entries <= reach.entries && !slices.ContainsFunc(found, known) {
-				found = append(found, limit{entries: entries, padding: reach.padding})
+			if entries > smallLimit && entries <= bound.entries && !slices.ContainsFunc(found, known) {
+				found = append(found, limit{entries: entries, padding: bound.padding})
 			}
 		}
 	}
@@ -119,9 +119,9 @@ func (s *System) probeBacklog(backlog, padding int) (*world, []int) {
 	second, third := d.machines[1], d.machines[2]
 	writes := d.burst(backlog)
 	d.wake(d.actor)
-	underWay := 0
+	inFlight := 0
 	for _, m := range second.inbox {
-		underWay = max(underWay, payloadOf(m.body).newest)
+		inFlight = max(inFlight, payloadOf(m.body).newest)
 	}
 	d.actor.outbox = nil
 	d.flow(d.machines[:2], never)
@@ -130,7 +130,7 @@ func (s *System) probeBacklog(backlog, padding int) (*world, []int) {
 	d.makeLeader(second, d.machines[:2])
 	firstBatch := d.catchUp(third)
 
-	amounts := append(d.largestPayloads(), underWay, firstBatch, d.mostAppended, d.mostApplied)
+	amounts := append(d.largestPayloads(), inFlight, firstBatch, d.maxAppended, d.maxApplied)
 	slices.Sort(amounts)
 	return d.world, amounts
 }
@@ -180,19 +180,19 @@ type SnapshotSize struct {
 
 // ProbeSnapshots returns the zero value if there is no snapshot within about LargestLimit entries or 1 MiB.
 func (s *System) ProbeSnapshots() SnapshotSize {
-	for _, reach := range reaches(LargestLimit) {
-		if entries := s.entriesUntilSnapshot(reach); entries > 0 {
-			return SnapshotSize{entries, reach.padding}
+	for _, bound := range probeBounds(LargestLimit) {
+		if entries := s.entriesUntilSnapshot(bound); entries > 0 {
+			return SnapshotSize{entries, bound.padding}
 		}
 	}
 	return SnapshotSize{}
 }
 
 // entriesUntilSnapshot returns zero if no snapshot is within reach.
-func (s *System) entriesUntilSnapshot(reach limit) int {
-	d := s.startProbe(s.SnapshotEvery, reach.padding)
+func (s *System) entriesUntilSnapshot(bound limit) int {
+	d := s.startProbe(s.SnapshotEvery, bound.padding)
 	leader := d.actor
-	for range reach.entries + probeMargin {
+	for range bound.entries + probeMargin {
 		applied := leader.status.Applied
 		d.burst(1)
 		d.flow(d.machines, never)
@@ -214,8 +214,8 @@ type payload struct {
 }
 
 func payloadOf(body any) (p payload) {
-	const deepest = 8 // pointers may form a cycle
-	p.add(reflect.ValueOf(body), deepest)
+	const maxDepth = 8 // pointers may form a cycle
+	p.add(reflect.ValueOf(body), maxDepth)
 	return p
 }
 

@@ -15,10 +15,10 @@ type driver struct {
 
 	// Each run has its own odds, so that some runs have much of one thing and little of the others.
 	moves       []func() // each as often as it is likely
-	restarts    float64  // of a server that has just answered
-	tears       float64  // see action.torn
-	echoes      float64  // of late messages to a server that waits for answers
-	standstills float64  // before a leader's timer
+	restartRate float64  // of a server that has just answered
+	tornRate    float64  // see action.torn
+	lateRate    float64  // of late messages to a server that waits for answers
+	stallRate   float64  // before a leader's timer
 	reads       float64  // among requests
 
 	actor *machine // that moved last
@@ -37,14 +37,14 @@ func oneOf[T any](r *rand.Rand, choices ...T) T { return choices[r.IntN(len(choi
 
 // drive adds about the given number of actions to a run.
 func drive(w *world, r *rand.Rand, actions int) {
-	d := &driver{world: w, r: r, echoes: oneOf(r, 0, 0.1, 0.5), standstills: oneOf(r, 0, 0.5)}
+	d := &driver{world: w, r: r, lateRate: oneOf(r, 0, 0.1, 0.5), stallRate: oneOf(r, 0, 0.5)}
 	d.add(d.elect, 2, 4, 6)
 	d.add(d.compete, 0, 0, 1, 2)
 	d.add(d.replicate, 3, 6)
 	d.add(d.deliverLate, 0, 1, 3)
 	if w.Writes {
-		d.add(d.ask, 2, 4, 6)
-		d.add(d.comeBack, 0, 1, 3)
+		d.add(d.submitRequests, 2, 4, 6)
+		d.add(d.reelectOldLeader, 0, 1, 3)
 	}
 	if w.Reads {
 		d.reads = oneOf(r, 0, 0, 0.3)
@@ -52,8 +52,8 @@ func drive(w *world, r *rand.Rand, actions int) {
 	}
 	if w.Restarts {
 		d.add(d.restart, 0, 0, 1, 2)
-		d.restarts = oneOf(r, 0, 0, 0.05, 0.3)
-		d.tears = oneOf(r, 0, 0.1, 0.5)
+		d.restartRate = oneOf(r, 0, 0, 0.05, 0.3)
+		d.tornRate = oneOf(r, 0, 0.1, 0.5)
 	}
 	if len(w.actions) > 0 {
 		d.actor = w.machines[w.actions[len(w.actions)-1].server-1]
@@ -109,21 +109,21 @@ func (d *driver) around(m *machine, size int) group {
 	return g
 }
 
-// mostTicks is how often a server's timers may expire without a message.
-const mostTicks = 64
+// maxTicks is how often a server's timers may expire without a message.
+const maxTicks = 64
 
 // wake lets a server's timers expire until it sends something.
 func (d *driver) wake(m *machine) {
-	for i := 0; i < mostTicks && len(m.timers) > 0; i++ {
-		d.do(action{kind: expiry, server: m.id, torn: d.chance(d.tears), late: i == 0 && m.leads() && d.chance(d.standstills)})
+	for i := 0; i < maxTicks && len(m.timers) > 0; i++ {
+		d.do(action{kind: expiry, server: m.id, torn: d.chance(d.tornRate), late: i == 0 && m.leads() && d.chance(d.stallRate)})
 		if len(d.sent) > 0 {
 			return
 		}
 	}
 }
 
-// ask lets clients send some requests to one server.
-func (d *driver) ask() {
+// submitRequests lets clients send some requests to one server.
+func (d *driver) submitRequests() {
 	m := d.proposer()
 	if m == nil && d.chance(0.8) {
 		d.elect()
@@ -135,7 +135,7 @@ func (d *driver) ask() {
 	for range oneOf(d.r, 1, 1, 1, 2, 3) {
 		d.request(m, d.chance(d.reads))
 	}
-	d.echo(m)
+	d.maybeDeliverLate(m)
 	if d.chance(0.5) {
 		d.spread(m)
 	}
@@ -160,8 +160,8 @@ func (d *driver) readElsewhere() {
 		}
 		d.actor = newest
 		d.request(newest, false)
-		answered := d.clients.newest
-		d.exchange(mostWaves, func() bool { return d.clients.newest != answered })
+		completed := d.clients.newest
+		d.exchange(maxWaves, func() bool { return d.clients.newest != completed })
 	}
 	if d.chance(0.3) {
 		d.elect()
@@ -169,7 +169,7 @@ func (d *driver) readElsewhere() {
 	for _, m := range d.machines {
 		if m.leads() && (m != newest || d.chance(0.2)) || d.chance(0.05) {
 			d.request(m, true)
-			d.echo(m)
+			d.maybeDeliverLate(m)
 			if d.chance(0.5) {
 				d.spread(m)
 			}
@@ -178,7 +178,7 @@ func (d *driver) readElsewhere() {
 }
 
 func (d *driver) request(m *machine, reads bool) {
-	a := action{kind: request, server: m.id, operation: d.labels + 1, reads: reads, torn: d.chance(d.tears)}
+	a := action{kind: request, server: m.id, operation: d.labels + 1, reads: reads, torn: d.chance(d.tornRate)}
 	if len(d.clients.operations) > 0 && d.chance(0.1) {
 		again := oneOf(d.r, d.clients.operations...)
 		a.operation = again.label
@@ -211,7 +211,7 @@ func (d *driver) spread(m *machine) {
 	}
 	committed := m.status.Committed
 	stopAtCommit := d.chance(0.3)
-	d.exchange(oneOf(d.r, 1, 1, 2, 3, mostWaves, mostWaves, mostWaves), func() bool { return stopAtCommit && m.status.Committed > committed })
+	d.exchange(oneOf(d.r, 1, 1, 2, 3, maxWaves, maxWaves, maxWaves), func() bool { return stopAtCommit && m.status.Committed > committed })
 }
 
 // restart restarts the server that has moved last, another one, or all.

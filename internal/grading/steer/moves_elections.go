@@ -29,9 +29,9 @@ func groupOf(servers []*machine) (g group) {
 	return g
 }
 
-// comeBack begins like Figure 8 of the Raft paper. A leader's entries reach only a minority. Another
+// reelectOldLeader begins like Figure 8 of the Raft paper. A leader's entries reach only a minority. Another
 // leader is elected without them, and may replace them. Then the first one runs for election again.
-func (d *driver) comeBack() {
+func (d *driver) reelectOldLeader() {
 	first := d.proposer()
 	if first == nil {
 		d.elect()
@@ -43,7 +43,7 @@ func (d *driver) comeBack() {
 	minority := d.around(first, d.servers-d.majority())
 	d.actor = first
 	d.group = minority
-	d.exchange(mostWaves, never)
+	d.exchange(maxWaves, never)
 	if !d.electWithout(minority) {
 		return
 	}
@@ -52,7 +52,7 @@ func (d *driver) comeBack() {
 		d.request(second, false)
 	}
 	d.group = oneOf(d.r, 0, 1<<first.id, 1<<first.id, d.group|1<<first.id) | 1<<second.id
-	d.exchange(mostWaves, never)
+	d.exchange(maxWaves, never)
 	d.actor = first
 	d.group = d.around(first, d.majority())
 	if d.holdElection() && d.chance(0.5) {
@@ -70,7 +70,7 @@ func (d *driver) holdElection() bool {
 	// The first attempts may only teach it the newest term.
 	for attempt := 0; attempt < 3 && !elected(); attempt++ {
 		d.campaign(m)
-		d.echo(m)
+		d.maybeDeliverLate(m)
 		waves := oneOf(d.r, 1, 2, 4, 4, 4, 4, 4, 4, 4, 4)
 		if !d.Leaders && len(d.leaders) == 0 {
 			waves = oneOf(d.r, 1, 2, 2, 2, 2, 4) // it may go on with phase 2 without becoming leader
@@ -84,7 +84,7 @@ func (d *driver) holdElection() bool {
 		}
 	}
 	if elected() {
-		d.echo(m)
+		d.maybeDeliverLate(m)
 	}
 	return elected()
 }
@@ -147,21 +147,21 @@ func (d *driver) wakeVoters() {
 
 // compete lets two servers run for election at once, and delivers their messages in any order.
 func (d *driver) compete() {
-	var underWay []*message
+	var inFlight []*message
 	for range 2 {
 		d.actor = d.anyServer()
 		d.campaign(d.actor)
-		underWay = append(underWay, d.actor.outbox...)
+		inFlight = append(inFlight, d.actor.outbox...)
 	}
 	d.group = 0
-	for left := oneOf(d.r, 2, 4, 6) * d.servers; left > 0 && len(underWay) > 0; left-- {
-		i := d.r.IntN(len(underWay))
-		m := underWay[i]
-		underWay = slices.Delete(underWay, i, i+1)
+	for left := oneOf(d.r, 2, 4, 6) * d.servers; left > 0 && len(inFlight) > 0; left-- {
+		i := d.r.IntN(len(inFlight))
+		m := inFlight[i]
+		inFlight = slices.Delete(inFlight, i, i+1)
 		to := d.machines[m.to-1]
 		caused := d.deliver(m)
 		if !to.leads() || d.chance(0.3) { // a winner would end the competition
-			underWay = append(underWay, caused...)
+			inFlight = append(inFlight, caused...)
 		}
 	}
 }

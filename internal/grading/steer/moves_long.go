@@ -19,10 +19,10 @@ func (d *driver) retry(writes []*operation, servers []*machine, done func() bool
 	if len(servers) < d.majority() {
 		return // no answers are due
 	}
-	answered := func(o *operation) bool { return o.answered }
+	completed := func(o *operation) bool { return o.completed }
 	for round := 0; d.actor.leads() && !done(); round++ {
 		before := len(writes)
-		writes = slices.DeleteFunc(writes, answered)
+		writes = slices.DeleteFunc(writes, completed)
 		accepted := before - len(writes)
 		if len(writes) == 0 || round > 0 && accepted == 0 {
 			return
@@ -80,29 +80,29 @@ func (d *driver) flow(servers []*machine, done func() bool) {
 // stalled reports whether the run has ended, or no log has changed for long. A leader may need a few steps
 // for each entry to find out where a follower's log differs.
 func (d *driver) stalled() bool {
-	return d.ended() || len(d.actions)-d.changedAt > 3*d.servers*(len(d.clients.operations)+mostTicks)
+	return d.ended() || len(d.actions)-d.changedAt > 3*d.servers*(len(d.clients.operations)+maxTicks)
 }
 
 // drain delivers what the actor has sent to its group, and all that this causes. Answers come first, so the
 // actor can act on a part of a backlog before the rest arrives.
 func (d *driver) drain(done func() bool) {
-	var answers, others []*message
+	var replies, others []*message
 	enqueue := func(sent []*message) {
 		for _, m := range sent {
 			switch {
 			case m.arrived || !d.group.has(m.to):
-			case m.answers && m.to == d.actor.id:
-				answers = append(answers, m)
+			case m.isReply && m.to == d.actor.id:
+				replies = append(replies, m)
 			default:
 				others = append(others, m)
 			}
 		}
 	}
 	enqueue(d.actor.outbox)
-	for len(answers)+len(others) > 0 && !done() && !d.stalled() {
+	for len(replies)+len(others) > 0 && !done() && !d.stalled() {
 		queue := &others
-		if len(answers) > 0 {
-			queue = &answers
+		if len(replies) > 0 {
+			queue = &replies
 		}
 		m := (*queue)[0]
 		*queue = (*queue)[1:]

@@ -4,15 +4,15 @@ import "slices"
 
 // These limits end an exchange in which messages cause ever more messages.
 const (
-	mostWaves      = 12
-	mostDeliveries = 40
+	maxWaves      = 12
+	maxDeliveries = 40
 )
 
 // exchange delivers what the actor has sent to its group, then the answers, and so on: one wave of
 // messages after the other.
 func (d *driver) exchange(waves int, done func() bool) {
 	wave := d.firstWave()
-	left := mostDeliveries
+	left := maxDeliveries
 	shuffled := d.chance(0.3)
 	for ; waves > 0 && len(wave) > 0; waves-- {
 		if shuffled {
@@ -64,29 +64,29 @@ func (d *driver) firstWave() (wave []*message) {
 
 // deliver delivers a message, and returns those that it causes.
 func (d *driver) deliver(m *message) []*message {
-	d.do(action{kind: delivery, server: m.to, message: m.origin, torn: d.chance(d.tears)})
+	d.do(action{kind: delivery, server: m.to, message: m.origin, torn: d.chance(d.tornRate)})
 	caused := slices.Clone(d.sent)
-	if len(caused) > 0 && m.to != d.actor.id && d.chance(d.restarts) {
+	if len(caused) > 0 && m.to != d.actor.id && d.chance(d.restartRate) {
 		d.do(action{kind: restart, server: m.to})
 	}
 	return caused
 }
 
-// echo may deliver late messages to a server that has just begun something new.
-func (d *driver) echo(m *machine) {
-	if !d.chance(d.echoes) {
+// maybeDeliverLate may deliver late messages to a server that has just begun something new.
+func (d *driver) maybeDeliverLate(m *machine) {
+	if !d.chance(d.lateRate) {
 		return
 	}
-	var answers []*message
+	var replies []*message
 	for _, old := range m.inbox {
-		if old.answers && old.term < m.status.Term {
-			answers = append(answers, old)
+		if old.isReply && old.term < m.status.Term {
+			replies = append(replies, old)
 		}
 	}
-	if len(answers) == 0 || d.chance(0.3) {
-		answers = m.inbox
+	if len(replies) == 0 || d.chance(0.3) {
+		replies = m.inbox
 	}
-	d.deliverSome(m, answers)
+	d.deliverSome(m, replies)
 }
 
 // deliverLate delivers old messages to a server, which may have got them before.
@@ -121,12 +121,12 @@ func (d *driver) deliverSome(m *machine, among []*message) {
 			}
 		}
 	}
-	answered := d.chance(0.3)
+	completed := d.chance(0.3)
 	for _, old := range late {
-		d.do(action{kind: delivery, server: m.id, message: old.origin, torn: d.chance(d.tears)})
-		if answered && len(d.sent) > 0 {
-			answer := oneOf(d.r, d.sent...)
-			d.do(action{kind: delivery, server: answer.to, message: answer.origin})
+		d.do(action{kind: delivery, server: m.id, message: old.origin, torn: d.chance(d.tornRate)})
+		if completed && len(d.sent) > 0 {
+			reply := oneOf(d.r, d.sent...)
+			d.do(action{kind: delivery, server: reply.to, message: reply.origin})
 		}
 	}
 }

@@ -10,8 +10,8 @@ import (
 // These moves repeat the past. A server that is out of date gets earlier requests and messages again, and must
 // not take them for news. Whatever it uses to match an answer with its question has to survive that.
 
-// drivePast gives a server a past, perhaps in several lives, lets the others go on without it, and repeats the past.
-func drivePast(w *world, r *rand.Rand) {
+// driveRedelivery gives a server a past, perhaps in several lives, lets the others go on without it, and repeats the past.
+func driveRedelivery(w *world, r *rand.Rand) {
 	drive(w, r, oneOf(r, 0, 0, 0, 20))
 	d := &driver{world: w, r: r}
 	if w.Reads {
@@ -34,14 +34,14 @@ func drivePast(w *world, r *rand.Rand) {
 		d.serve(m)
 		if d.chance(0.5) { // new answers to old messages
 			for _, other := range d.machines {
-				d.repeat(d.pastOf(other))
+				d.repeat(d.historyOf(other))
 			}
 		}
 	}
 	d.leaveBehind(m)
 	for range oneOf(r, 1, 2, 3) {
-		past := d.pastOf(m)
-		d.stir(m)
+		past := d.historyOf(m)
+		d.provokeRequests(m)
 		d.repeat(past)
 	}
 	if d.chance(0.5) { // what it now believes may spread
@@ -50,16 +50,16 @@ func drivePast(w *world, r *rand.Rand) {
 	}
 }
 
-// driveLateAnswers leaves a leader behind with a minority, and repeats what it has ever sent to the others. Their
+// driveLateReplies leaves a leader behind with a minority, and repeats what it has ever sent to the others. Their
 // answers bring it news from a later term, which it must not pass on as its own.
-func driveLateAnswers(w *world, r *rand.Rand) {
+func driveLateReplies(w *world, r *rand.Rand) {
 	d := &driver{world: w, r: r}
 	m := d.anyServer()
 	if d.chance(0.3) { // it has had to catch up
 		d.leaveBehind(m)
 		d.group |= 1 << m.id
 		d.wake(d.actor)
-		d.exchange(mostWaves, never)
+		d.exchange(maxWaves, never)
 	}
 	if w.Restarts && d.chance(0.2) {
 		d.do(action{kind: restart, server: m.id})
@@ -77,22 +77,22 @@ func driveLateAnswers(w *world, r *rand.Rand) {
 		if minority.has(other.id) {
 			continue
 		}
-		d.deliverSome(m, d.askAgain(m, other))
+		d.deliverSome(m, d.redeliverRequests(m, other))
 		d.actor = m
 		d.group = minority
 		d.wake(m)
-		d.exchange(mostWaves, never)
+		d.exchange(maxWaves, never)
 	}
 }
 
-// askAgain delivers the first messages from one server to another again. It returns the answers, apart from
+// redeliverRequests delivers the first messages from one server to another again. It returns the answers, apart from
 // refusals, which would bring the sender up to date.
-func (d *driver) askAgain(from, to *machine) (answers []*message) {
+func (d *driver) redeliverRequests(from, to *machine) (replies []*message) {
 	sent := slices.DeleteFunc(slices.Clone(to.inbox), func(m *message) bool { return m.from != from.id })
-	for _, m := range sent[:min(len(sent), mostDeliveries)] {
-		answers = append(answers, d.deliver(m)...)
+	for _, m := range sent[:min(len(sent), maxDeliveries)] {
+		replies = append(replies, d.deliver(m)...)
 	}
-	return slices.DeleteFunc(answers, func(m *message) bool {
+	return slices.DeleteFunc(replies, func(m *message) bool {
 		refuser, ok := m.body.(node.Refuser)
 		return m.to != from.id || ok && refuser.Refuses()
 	})
@@ -101,13 +101,13 @@ func (d *driver) askAgain(from, to *machine) (answers []*message) {
 // serve elects a server, and gives it some requests. The answers to its messages may stay under way.
 func (d *driver) serve(m *machine) {
 	d.electAmong(m, d.around(m, oneOf(d.r, d.majority(), d.servers)))
-	d.exchange(mostWaves, never)
+	d.exchange(maxWaves, never)
 	for range oneOf(d.r, 0, 1, 1, 2, 4) {
 		d.request(m, d.chance(d.reads))
 		if len(d.sent) == 0 {
 			d.wake(m)
 		}
-		d.exchange(oneOf(d.r, 1, mostWaves, mostWaves, mostWaves), never)
+		d.exchange(oneOf(d.r, 1, maxWaves, maxWaves, maxWaves), never)
 	}
 }
 
@@ -117,8 +117,8 @@ func (d *driver) leaveBehind(m *machine) {
 	d.write(d.actor, d.group)
 }
 
-// stir makes a server wait for answers, perhaps after a restart.
-func (d *driver) stir(m *machine) {
+// provokeRequests makes a server wait for answers, perhaps after a restart.
+func (d *driver) provokeRequests(m *machine) {
 	if d.Restarts && d.chance(0.2) {
 		d.do(action{kind: restart, server: m.id})
 	}
@@ -130,9 +130,9 @@ func (d *driver) stir(m *machine) {
 	}
 }
 
-// pastOf returns the requests and messages that were sent to a server, oldest first. It leaves out the messages of
+// historyOf returns the requests and messages that were sent to a server, oldest first. It leaves out the messages of
 // later terms, which would bring the server up to date.
-func (d *driver) pastOf(m *machine) (past []action) {
+func (d *driver) historyOf(m *machine) (past []action) {
 	inbox := m.inbox
 	for i, a := range d.actions {
 		if a.kind == request && a.server == m.id {
@@ -156,7 +156,7 @@ func (d *driver) repeat(past []action) {
 	if d.chance(0.3) {
 		d.r.Shuffle(len(past), func(i, j int) { past[i], past[j] = past[j], past[i] })
 	}
-	for _, a := range past[max(len(past)-mostDeliveries, 0):] {
+	for _, a := range past[max(len(past)-maxDeliveries, 0):] {
 		d.do(a)
 	}
 }

@@ -12,9 +12,9 @@ import (
 func driveScript(w *world, r *rand.Rand) {
 	drive(w, r, oneOf(r, 0, 0, 0, 20))
 	d := &driver{world: w, r: r}
-	scripts := []func(){d.rivals}
+	scripts := []func(){d.competingLeaders}
 	if w.Restarts {
-		scripts = append(scripts, d.secondLife)
+		scripts = append(scripts, d.reelectAfterRestart)
 	}
 	if w.ReadsSkipLog {
 		scripts = append(scripts, d.readAtOldLeader)
@@ -23,9 +23,9 @@ func driveScript(w *world, r *rand.Rand) {
 	drive(w, r, oneOf(r, 0, 0, 20))
 }
 
-// rivals lets two leaders give different commands to different servers. A third leader may then commit
+// competingLeaders lets two leaders give different commands to different servers. A third leader may then commit
 // the first command, as in Figure 8 of the Raft paper, before a fourth one looks at what is left.
-func (d *driver) rivals() {
+func (d *driver) competingLeaders() {
 	few, rest := d.split()
 	d.electAmong(few[0], d.around(few[0], d.majority()))
 	d.write(few[0], groupOf(few))
@@ -37,15 +37,15 @@ func (d *driver) rivals() {
 		d.write(rest[0], groupOf(rest[:len(few)]))
 		voters := slices.Concat(few, rest[len(few):])
 		d.electAmong(oneOf(d.r, voters...), groupOf(voters))
-		d.exchange(oneOf(d.r, 2, 3, 3, 4, mostWaves), never)
+		d.exchange(oneOf(d.r, 2, 3, 3, 4, maxWaves), never)
 	}
 	d.restartSome()
 	d.electAndWrite(oneOf(d.r, few[0], rest[0]))
 }
 
-// secondLife lets a leader crash before it gets its own messages. It is then elected again, and may not
+// reelectAfterRestart lets a leader crash before it gets its own messages. It is then elected again, and may not
 // remember what it has sent.
-func (d *driver) secondLife() {
+func (d *driver) reelectAfterRestart() {
 	few, rest := d.split()
 	m := rest[0]
 	d.ignoresItself = true
@@ -69,7 +69,7 @@ func (d *driver) readAtOldLeader() {
 	d.electAmong(m, all)
 	for range oneOf(d.r, 1, 2, 4) {
 		d.request(m, true)
-		d.exchange(mostWaves, never)
+		d.exchange(maxWaves, never)
 	}
 	if d.chance(0.5) {
 		d.do(action{kind: restart, server: m.id})
@@ -77,13 +77,13 @@ func (d *driver) readAtOldLeader() {
 		d.electWithout(1 << m.id)
 	}
 	d.electAmong(m, all)
-	d.exchange(mostWaves, never)
+	d.exchange(maxWaves, never)
 	d.electWithout(1 << m.id)
 	d.write(d.actor, d.group)
 	d.request(m, true)
 	// The newest answers come last, because they may tell it that it is deposed.
 	for _, old := range slices.Clone(m.inbox) {
-		if old.answers {
+		if old.isReply {
 			d.do(action{kind: delivery, server: m.id, message: old.origin})
 		}
 	}
@@ -109,7 +109,7 @@ func (d *driver) write(m *machine, reached group) {
 	d.actor = m
 	d.group = reached
 	d.request(m, false)
-	d.exchange(mostWaves, never)
+	d.exchange(maxWaves, never)
 }
 
 // electAndWrite lets a server complete the log with a random majority.

@@ -23,7 +23,7 @@ func driveHeldScript(w *world, r *rand.Rand) {
 	}
 	oneOf(r, scripts...)()
 	if w.Leaders && d.chance(0.5) {
-		d.do(action{kind: calm, server: 1})
+		d.do(action{kind: recovery, server: 1})
 	}
 }
 
@@ -93,10 +93,10 @@ func (d *driver) conflictingLog() {
 		}
 	}
 	d.wake(next)
-	answers := d.pass(d.sent, behind...)
+	replies := d.pass(d.sent, behind...)
 	var retries []*message
 	for range oneOf(d.r, 0, 1, 2, 3, 5) {
-		retries = d.pass(answers, next)
+		retries = d.pass(replies, next)
 	}
 	d.pass(d.pass(retries, behind...), next)
 	d.pass(lost, few...)
@@ -111,14 +111,14 @@ func (d *driver) lateSnapshot() {
 	few, rest := d.split()
 	m := rest[0]
 	d.electAmong(m, groupOf(d.machines))
-	d.exchange(mostWaves, never)
+	d.exchange(maxWaves, never)
 	included := d.holdRequests(m, d.untilSnapshot, false)
 	later := d.holdRequests(m, oneOf(d.r, 1, 2), false)
-	answers := d.pass(slices.Concat(included, later), few...)
+	replies := d.pass(slices.Concat(included, later), few...)
 	d.pass(d.pass(included, rest...), m)
 	d.wake(m)
 	snapshots := slices.Clone(d.sent)
-	d.pass(answers, m)
+	d.pass(replies, m)
 	d.pass(snapshots, few...)
 	d.restartSome()
 	d.electWithout(1 << m.id)
@@ -131,11 +131,11 @@ func (d *driver) overlappingReads() {
 	m := d.anyServer()
 	d.electAmong(m, groupOf(d.machines))
 	d.write(m, d.group)
-	answers := d.pass(d.holdRequests(m, 1, true), d.machines...)
+	replies := d.pass(d.holdRequests(m, 1, true), d.machines...)
 	d.electWithout(1 << m.id)
 	d.write(d.actor, d.group)
 	d.request(m, true)
-	d.pass(answers, m)
+	d.pass(replies, m)
 }
 
 // readOfEarlierTerm gives a read to a deposed leader, which is then elected again. It has the newest write
@@ -144,7 +144,7 @@ func (d *driver) readOfEarlierTerm() {
 	m := d.anyServer()
 	all := groupOf(d.machines)
 	d.electAmong(m, all)
-	d.exchange(mostWaves, never)
+	d.exchange(maxWaves, never)
 	d.electWithout(1 << m.id)
 	between := d.actor
 	write := d.holdRequests(between, 1, false)
@@ -157,7 +157,7 @@ func (d *driver) readOfEarlierTerm() {
 		m.outbox = nil
 		d.wake(m)
 	}
-	d.exchange(mostWaves, never)
+	d.exchange(maxWaves, never)
 }
 
 // holdCampaign lets a server run for election, and returns its messages without delivering them.

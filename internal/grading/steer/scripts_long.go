@@ -38,7 +38,7 @@ func driveAround(w *world, r *rand.Rand, l limit, number int) {
 		drive(w, r, oneOf(r, 0, 0, 40))
 	}
 	if w.Leaders && (l.snapshot || w.padding == 0 && d.chance(0.3)) {
-		d.do(action{kind: calm, server: 1})
+		d.do(action{kind: recovery, server: 1})
 	}
 }
 
@@ -56,7 +56,7 @@ func (d *longDriver) staleTail() {
 	if d.chance(0.5) {
 		d.restartAll(few)
 	}
-	d.offer(oneOf(d.r, 0, 1), few, oneOf(d.r, never, d.anyMoment()))
+	d.offer(oneOf(d.r, 0, 1), few, oneOf(d.r, never, d.randomStop()))
 	d.replaceLeader()
 }
 
@@ -85,7 +85,7 @@ func (d *longDriver) takeOver() {
 	few, rest := d.split()
 	d.makeLeader(rest[0], d.machines)
 	d.flow(d.machines, never)
-	d.offer(d.nearLimit(), rest, oneOf(d.r, never, d.anyMoment()))
+	d.offer(d.nearLimit(), rest, oneOf(d.r, never, d.randomStop()))
 	d.restartSome()
 	voters := slices.Concat(few, rest[1:])
 	d.makeLeader(few[0], voters)
@@ -102,7 +102,7 @@ func (d *longDriver) readBehindBacklog() {
 	d.makeLeader(old, d.machines)
 	d.flow(d.machines, never)
 	d.offer(d.nearLimit(), d.machines, func() bool { return old.status.Committed == old.status.Last })
-	for i := 0; i < mostTicks && old.status.Applied < old.status.Committed; i++ {
+	for i := 0; i < maxTicks && old.status.Applied < old.status.Committed; i++ {
 		d.wake(old)
 	}
 	d.makeLeader(rest[1], d.machines)
@@ -117,7 +117,7 @@ func (d *longDriver) changingLeaders() {
 		_, voters := d.split()
 		d.makeLeader(d.bestOf(voters), voters)
 		few, rest := d.split()
-		d.offer(oneOf(d.r, 1, d.nearLimit()), oneOf(d.r, few, rest, d.machines), d.anyMoment())
+		d.offer(oneOf(d.r, 1, d.nearLimit()), oneOf(d.r, few, rest, d.machines), d.randomStop())
 		d.deliverInAnyOrder(d.anyServer())
 		if d.chance(0.3) {
 			d.restartSome()
@@ -130,10 +130,10 @@ func (d *longDriver) changingLeaders() {
 func (d *longDriver) forgottenSnapshot() {
 	behind := d.missSnapshot()
 	if d.Restarts {
-		d.tears = 1
+		d.tornRate = 1
 	}
 	d.flow(behind, func() bool { return behind[0].status.First > 1 || behind[0].restarted })
-	d.tears = 0
+	d.tornRate = 0
 	d.pass(d.sent, d.actor)
 	d.restartAll(behind)
 }
@@ -168,9 +168,9 @@ func (d *longDriver) candidateBeforeSnapshot(index int) {
 	d.offer(missing, rest, never)
 	// The answers overtake each other, so it may get a vote before the snapshot.
 	for i := 0; i < 4 && !few[0].leads(); i++ {
-		answers := d.pass(d.holdCampaign(few[0]), d.machines...)
-		slices.Reverse(answers)
-		for _, m := range answers {
+		replies := d.pass(d.holdCampaign(few[0]), d.machines...)
+		slices.Reverse(replies)
+		for _, m := range replies {
 			if !few[0].leads() {
 				d.deliver(m)
 			}
@@ -211,8 +211,8 @@ func (d *longDriver) nearLimit() int {
 
 func (d *longDriver) anyAmount() int { return oneOf(d.r, 1, 1, 2, 3, 5, d.nearLimit()) }
 
-// anyMoment draws the moment at which a flow ends.
-func (d *longDriver) anyMoment() func() bool {
+// randomStop draws the moment at which a flow ends.
+func (d *longDriver) randomStop() func() bool {
 	if d.plain {
 		return never
 	}

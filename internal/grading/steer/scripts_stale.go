@@ -7,8 +7,8 @@ import (
 
 // In these scripts, a server is out of date in some way, gets a message, and then has to act on what it believes.
 
-// driveNews lets an old leader learn something of a later term, and only then gives it new requests.
-func driveNews(w *world, r *rand.Rand) {
+// driveOldLeader lets an old leader learn something of a later term, and only then gives it new requests.
+func driveOldLeader(w *world, r *rand.Rand) {
 	d := &driver{world: w, r: r}
 	m := d.anyServer()
 	minority := d.around(m, d.servers-d.majority())
@@ -31,7 +31,7 @@ func driveNews(w *world, r *rand.Rand) {
 		d.write(successor, others)
 	}
 	d.settle(successor, others)
-	d.deliverOneKind(d.newsFor(m, minority))
+	d.deliverOneKind(d.laterTermMessages(m, minority))
 	d.actor = m
 	for range oneOf(r, 1, 1, 2) {
 		d.write(m, minority)
@@ -49,23 +49,23 @@ func driveNews(w *world, r *rand.Rand) {
 func (d *driver) settle(m *machine, reached group) {
 	d.actor = m
 	d.group = reached
-	d.exchange(mostWaves, never)
+	d.exchange(maxWaves, never)
 	if m.leads() {
 		d.wake(m)
-		d.exchange(mostWaves, never)
+		d.exchange(maxWaves, never)
 	}
 }
 
-// newsFor returns messages of later terms that can reach a server in a minority. Mostly they are new answers to its
+// laterTermMessages returns messages of later terms that can reach a server in a minority. Mostly they are new answers to its
 // old messages, because the others would simply depose it.
-func (d *driver) newsFor(m *machine, minority group) (answers []*message) {
+func (d *driver) laterTermMessages(m *machine, minority group) (replies []*message) {
 	for _, other := range d.machines {
 		if !minority.has(other.id) {
-			answers = append(answers, d.askAgain(m, other)...)
+			replies = append(replies, d.redeliverRequests(m, other)...)
 		}
 	}
-	if len(answers) > 0 && d.chance(0.7) {
-		return answers
+	if len(replies) > 0 && d.chance(0.7) {
+		return replies
 	}
 	return slices.DeleteFunc(slices.Clone(m.inbox), func(news *message) bool { return news.arrived || news.term <= m.status.Term })
 }
@@ -84,14 +84,14 @@ func (d *driver) deliverOneKind(messages []*message) {
 	}
 	kind := oneOf(d.r, kinds...).kind
 	chosen := slices.DeleteFunc(messages, func(m *message) bool { return m.kind != kind })
-	for _, m := range chosen[max(len(chosen)-mostDeliveries, 0):] {
+	for _, m := range chosen[max(len(chosen)-maxDeliveries, 0):] {
 		d.do(action{kind: delivery, server: m.to, message: m.origin})
 	}
 }
 
-// driveEarlierLife lets a server do the same before and after a restart, as leader, follower or candidate. The
+// driveAcrossRestart lets a server do the same before and after a restart, as leader, follower or candidate. The
 // second time, the others have gone on without it, and it gets the answers from the first time.
-func driveEarlierLife(w *world, r *rand.Rand) {
+func driveAcrossRestart(w *world, r *rand.Rand) {
 	d := &driver{world: w, r: r}
 	all := groupOf(d.machines)
 	m := d.anyServer()
@@ -124,8 +124,8 @@ func driveEarlierLife(w *world, r *rand.Rand) {
 	before := len(m.inbox)
 	ask()
 	d.group = all
-	d.exchange(oneOf(r, 1, mostWaves, mostWaves), never)
-	answers := slices.Clone(m.inbox[before:])
+	d.exchange(oneOf(r, 1, maxWaves, maxWaves), never)
+	replies := slices.Clone(m.inbox[before:])
 
 	d.do(action{kind: restart, server: m.id})
 	join()
@@ -138,7 +138,7 @@ func driveEarlierLife(w *world, r *rand.Rand) {
 		ask()
 	}
 	d.group = 1 << m.id
-	d.exchange(mostWaves, never)
-	d.deliverOneKind(answers)
+	d.exchange(maxWaves, never)
+	d.deliverOneKind(replies)
 	d.write(m, oneOf(r, all, d.around(m, d.majority())))
 }

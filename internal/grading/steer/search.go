@@ -28,7 +28,7 @@ const (
 	batches      = 8
 	runsPerBatch = 8
 
-	longestRun = 200 // actions, after those that it repeats
+	maxRunActions = 200 // actions, after those that it repeats
 )
 
 // plan is a run that is yet to be made.
@@ -55,10 +55,10 @@ func (s *System) Search(steps int) (found Result) {
 	searches := []func() Result{
 		func() Result { return s.searchScripts(driveScript, steps/8) },
 		func() Result { return s.searchScripts(driveHeldScript, steps/16) },
-		func() Result { return s.searchScripts(drivePast, pastSteps) },
-		func() Result { return s.searchScripts(driveLateAnswers, steps/32) },
-		func() Result { return s.searchScripts(driveNews, steps/16) },
-		func() Result { return s.searchScripts(driveEarlierLife, restartSteps) },
+		func() Result { return s.searchScripts(driveRedelivery, pastSteps) },
+		func() Result { return s.searchScripts(driveLateReplies, steps/32) },
+		func() Result { return s.searchScripts(driveOldLeader, steps/16) },
+		func() Result { return s.searchScripts(driveAcrossRestart, restartSteps) },
 		func() (long Result) {
 			long, steps = s.searchLimits(steps)
 			return long
@@ -106,7 +106,7 @@ func (s *System) searchMoves(steps int) (found Result) {
 		for i := range plans {
 			plans[i] = s.plan(r, &rare)
 			if suspects {
-				plans[i] = plan{start: forbidden.draw(r), seed: r.Uint64(), actions: oneOf(r, 30, 60, 100), watched: true}
+				plans[i] = plan{start: forbidden.choose(r), seed: r.Uint64(), actions: oneOf(r, 30, 60, 100), watched: true}
 			}
 		}
 		for i, w := range s.runAll(plans) {
@@ -140,7 +140,7 @@ func (s *System) searchMoves(steps int) (found Result) {
 func (s *System) plan(r *rand.Rand, rare *starts) plan {
 	p := plan{seed: r.Uint64(), watched: r.IntN(4) == 0}
 	if len(rare.all) > 0 && r.IntN(2) == 0 {
-		p.start = rare.draw(r)
+		p.start = rare.choose(r)
 		p.actions = oneOf(r, 40, 80)
 		return p
 	}
@@ -214,11 +214,11 @@ func (s *System) shrink(plan schedule, watched bool, shows func(*world) bool) sc
 		}
 		for i := 0; i < len(plan.actions); i++ {
 			if plan.actions[i].torn || plan.actions[i].late {
-				calmer := plan
-				calmer.actions = slices.Clone(plan.actions)
-				calmer.actions[i].torn = false
-				calmer.actions[i].late = false
-				try(calmer)
+				simpler := plan
+				simpler.actions = slices.Clone(plan.actions)
+				simpler.actions[i].torn = false
+				simpler.actions[i].late = false
+				try(simpler)
 			}
 		}
 	}

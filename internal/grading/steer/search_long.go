@@ -12,8 +12,8 @@ const (
 	stepsPerProbedEntry = 300
 )
 
-// usualLimits stand in for limits that probes can't see.
-var usualLimits = []limit{{entries: smallLimit}, {entries: 20}}
+// defaultLimits stand in for limits that probes can't see.
+var defaultLimits = []limit{{entries: smallLimit}, {entries: 20}}
 
 // searchLimits makes long runs around the limits of the solution. Given the steps of the whole search, it also
 // returns how many of them are left for random moves.
@@ -23,7 +23,7 @@ func (s *System) searchLimits(steps int) (found Result, left int) {
 	}
 	var limits []limit
 	limits, found.Broken = s.limits(min(LargestLimit, steps/stepsPerProbedEntry))
-	share := func(limits []limit, steps int) {
+	searchEach := func(limits []limit, steps int) {
 		for _, l := range limits {
 			if found.Broken == nil {
 				around := s.searchAround(l, steps/len(limits))
@@ -33,13 +33,13 @@ func (s *System) searchLimits(steps int) (found Result, left int) {
 		}
 	}
 	left = steps
-	share(usualLimits, steps/32)
+	searchEach(defaultLimits, steps/32)
 	if own := s.OwnSnapshots; own.Entries > 0 {
-		share([]limit{{entries: own.Entries, padding: own.Padding, snapshot: true}}, steps*3/4)
+		searchEach([]limit{{entries: own.Entries, padding: own.Padding, snapshot: true}}, steps*3/4)
 		left -= steps / 2
 	}
 	if len(limits) > 0 {
-		share(limits, steps/3)
+		searchEach(limits, steps/3)
 		left -= steps / 4
 	}
 	return found, left

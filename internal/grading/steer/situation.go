@@ -8,9 +8,9 @@ import (
 	"quorumlab/node"
 )
 
-// situation is a kind of step, such as: a leader that was elected before gets an answer of an earlier
+// stepClass is a kind of step, such as: a leader that was elected before gets an answer of an earlier
 // term. It has so little detail that there are only some hundreds.
-type situation struct {
+type stepClass struct {
 	// A forbidden step has only its rule, and the number of other rules that the run has broken.
 	rule        string
 	rulesBefore int
@@ -27,7 +27,7 @@ type situation struct {
 
 // visit is a situation after some number of actions.
 type visit struct {
-	situation
+	stepClass
 	actions int
 }
 
@@ -38,7 +38,7 @@ func (w *world) visit(m *machine, kind actionKind, got *message, before node.Sta
 		m.truncated = m.truncated || now.Last < before.Last
 		m.restarted = m.restarted && now.Term == before.Term
 	}
-	s := situation{
+	s := stepClass{
 		kind: kind, roleBefore: before.Role, role: now.Role,
 		last:         int8(cmp.Compare(now.Last, before.Last)),
 		first:        int8(cmp.Compare(now.First, before.First)),
@@ -55,8 +55,8 @@ func (w *world) visit(m *machine, kind actionKind, got *message, before node.Sta
 
 // starts are the situations from which runs can go on.
 type starts struct {
-	bySituation map[situation]*start
-	all         []*start
+	byClass map[stepClass]*start
+	all     []*start
 }
 
 // start is a situation, and some schedules that end in it.
@@ -67,20 +67,20 @@ type start struct {
 
 const (
 	schedulesPerStart = 16
-	longestStart      = 250 // actions
+	maxStartActions   = 250 // actions
 )
 
 func (s *starts) add(r *rand.Rand, v visit, run schedule) {
-	if v.actions > longestStart {
+	if v.actions > maxStartActions {
 		return
 	}
-	at := s.bySituation[v.situation]
+	at := s.byClass[v.stepClass]
 	if at == nil {
-		if s.bySituation == nil {
-			s.bySituation = make(map[situation]*start)
+		if s.byClass == nil {
+			s.byClass = make(map[stepClass]*start)
 		}
 		at = new(start)
-		s.bySituation[v.situation] = at
+		s.byClass[v.stepClass] = at
 		s.all = append(s.all, at)
 	}
 	at.uses++
@@ -96,8 +96,8 @@ func (s *starts) add(r *rand.Rand, v visit, run schedule) {
 	}
 }
 
-// draw returns a schedule. It prefers rare situations.
-func (s *starts) draw(r *rand.Rand) schedule {
+// choose returns a schedule. It prefers rare situations.
+func (s *starts) choose(r *rand.Rand) schedule {
 	at := oneOf(r, s.all...)
 	if other := oneOf(r, s.all...); other.uses < at.uses {
 		at = other

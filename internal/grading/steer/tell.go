@@ -40,7 +40,7 @@ type Step struct {
 // TellBroken shortens a run that breaks a guarantee, and tells it.
 func (f *Finding) TellBroken() Story {
 	same := func(w *world) bool { return w.broken != nil && w.broken.Invariant == f.Invariant }
-	story := f.system.tell(f.system.shrink(f.schedule, false, same))
+	story := f.system.narrate(f.system.shrink(f.schedule, false, same))
 	if story.Broken == nil { // the servers are not deterministic, or the watcher has caught their panic
 		story.Broken = f.Violation
 	}
@@ -56,14 +56,14 @@ func (f *Finding) TellForbidden() Story {
 		w.actions = w.actions[:w.forbidden[0].step]
 		return true
 	}
-	story := f.system.tell(f.system.shrink(f.schedule, true, same))
+	story := f.system.narrate(f.system.shrink(f.schedule, true, same))
 	if story.Forbidden == nil {
 		return Story{Forbidden: f.Violation}
 	}
 	return story
 }
 
-func (s *System) tell(plan schedule) Story {
+func (s *System) narrate(plan schedule) Story {
 	n := &narrator{system: s, logs: make(map[node.ID]map[uint64]node.LogEntry)}
 	w := s.replay(plan, true, n)
 	story := Story{Servers: plan.servers, Steps: n.steps, Broken: w.broken}
@@ -129,17 +129,17 @@ func (n *narrator) current() *Step {
 	return &n.steps[len(n.steps)-1]
 }
 
-// say tells something that a short story needs in full.
-func (n *narrator) say(format string, details ...any) {
-	n.mention(format, details...)
+// addMajor tells something that a short story needs in full.
+func (n *narrator) addMajor(format string, details ...any) {
+	n.addMinor(format, details...)
 	if step := n.current(); step != nil {
 		step.Minor = false
 		step.Effect = ""
 	}
 }
 
-// mention tells something that a short story can leave out.
-func (n *narrator) mention(format string, details ...any) {
+// addMinor tells something that a short story can leave out.
+func (n *narrator) addMinor(format string, details ...any) {
 	step := n.current()
 	if step == nil {
 		return
@@ -150,14 +150,14 @@ func (n *narrator) mention(format string, details ...any) {
 	step.Text += fmt.Sprintf(format, details...)
 }
 
-// sayEffect tells a change of a server. If nothing else is special about the step, a short story has only that.
-func (n *narrator) sayEffect(effect string) {
+// addEffect tells a change of a server. If nothing else is special about the step, a short story has only that.
+func (n *narrator) addEffect(effect string) {
 	step := n.current()
 	if step == nil {
 		return
 	}
 	isOnly := step.Minor
-	n.say("it %s", effect)
+	n.addMajor("it %s", effect)
 	if isOnly {
 		step.Effect = effect
 	}
@@ -179,12 +179,12 @@ func (n *narrator) expires(m *machine, t node.Timer, late bool) {
 		return
 	}
 	if late {
-		n.say("All servers stand still for %v", standstill)
+		n.addMajor("All servers stand still for %v", stallLength)
 	}
-	n.mention("%s's %s expires", steps.Name(m.id), steps.TimerName(m.handler, t))
+	n.addMinor("%s's %s expires", steps.Name(m.id), steps.TimerName(m.handler, t))
 }
 
-func (n *narrator) gets(m *message, bootedIn int) {
+func (n *narrator) receives(m *message, bootedIn int) {
 	if n == nil {
 		return
 	}
@@ -198,55 +198,55 @@ func (n *narrator) gets(m *message, bootedIn int) {
 	}
 	text := fmt.Sprintf("%s gets %s from %s%s (sent in step %d)", steps.Name(m.to), steps.Message(m.body), steps.Name(m.from), again, m.step)
 	if m.arrived || m.step < bootedIn || m.step < n.electedIn {
-		n.say("%s", text) // it is late
+		n.addMajor("%s", text) // it is late
 	} else {
-		n.mention("%s", text)
+		n.addMinor("%s", text)
 	}
 }
 
-func (n *narrator) asks(m *machine, o *operation) {
+func (n *narrator) requests(m *machine, o *operation) {
 	switch {
 	case n == nil:
 	case o.request.ReadOnly:
-		n.say("C%d asks %s for x", o.request.Client, steps.Name(m.id))
+		n.addMajor("C%d asks %s for x", o.request.Client, steps.Name(m.id))
 	default:
-		n.say("C%d asks %s to write %s", o.request.Client, steps.Name(m.id), o.request.Command)
+		n.addMajor("C%d asks %s to write %s", o.request.Client, steps.Name(m.id), o.request.Command)
 	}
 }
 
-// mostTold is the number of entries or answers that a step lists.
-const mostTold = 4
+// maxListed is the number of entries or answers that a step lists.
+const maxListed = 4
 
-func (n *narrator) answers(all []*operation) {
+func (n *narrator) replies(all []*operation) {
 	if n == nil {
 		return
 	}
 	for i, o := range all {
 		switch {
-		case len(all) <= mostTold || i == 0 || i == len(all)-1:
-			n.say("%s", o.outcome())
+		case len(all) <= maxListed || i == 0 || i == len(all)-1:
+			n.addMajor("%s", o.outcome())
 		case i == 1:
-			n.say("%d more clients get their answers", len(all)-2)
+			n.addMajor("%d more clients get their answers", len(all)-2)
 		}
 	}
 }
 
 func (n *narrator) restarts(m *machine) {
 	if n != nil {
-		n.say("%s crashes and restarts", steps.Name(m.id))
+		n.addMajor("%s crashes and restarts", steps.Name(m.id))
 	}
 }
 
-func (n *narrator) calms() {
+func (n *narrator) beginsRecovery() {
 	if n != nil {
-		n.say("From now on nothing fails: every new message arrives, and every timer expires on time")
+		n.addMajor("From now on nothing fails: every new message arrives, and every timer expires on time")
 		n.silent = true
 	}
 }
 
-func (n *narrator) tears(m *machine) {
+func (n *narrator) crashesBeforeSync(m *machine) {
 	if n != nil {
-		n.say("%s sends a message, crashes before its disk has finished writing, and restarts", steps.Name(m.id))
+		n.addMajor("%s sends a message, crashes before its disk has finished writing, and restarts", steps.Name(m.id))
 	}
 }
 
@@ -285,9 +285,9 @@ func (n *narrator) changes(m *machine, now node.Status) {
 	}
 	switch {
 	case len(all) > onlyTerm:
-		n.sayEffect(strings.Join(all, ", "))
+		n.addEffect(strings.Join(all, ", "))
 	case len(all) > 0:
-		n.mention("it %s", all[0])
+		n.addMinor("it %s", all[0])
 	}
 }
 
@@ -309,7 +309,7 @@ func (n *narrator) written(m *machine, now node.Status) (all []string) {
 		}
 	}
 	n.logs[m.id] = log
-	if len(all) > mostTold {
+	if len(all) > maxListed {
 		return []string{all[0], fmt.Sprintf("does the same for %d more", len(all)-2), all[len(all)-1]}
 	}
 	return all

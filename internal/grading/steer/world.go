@@ -86,7 +86,7 @@ const (
 	delivery
 	request
 	restart
-	calm // of all servers; see calm.go
+	recovery // of all servers; see calm.go
 )
 
 // origin identifies a message among those to one server.
@@ -103,7 +103,7 @@ type message struct {
 	term    uint64 // of the sender
 	step    int    // the number of the action that sent it
 	arrived bool
-	answers bool // a message of its receiver
+	isReply bool // a message of its receiver
 }
 
 // world is the state of one run.
@@ -119,23 +119,23 @@ type world struct {
 	sent     []*message // by the current action
 	leaders  []*machine // in the order of their elections
 
-	broken    *node.Violation // the guarantee that ends the run
-	forbidden []forbiddenStep // the first one for each rule
-	oldAnswer *forbiddenStep  // the last one, in a story
-	narrator  *narrator       // or nil
-	visits    []visit
-	calmSteps int
+	broken        *node.Violation // the guarantee that ends the run
+	forbidden     []forbiddenStep // the first one for each rule
+	staleReply    *forbiddenStep  // the last one, in a story
+	narrator      *narrator       // or nil
+	visits        []visit
+	recoverySteps int
 
-	effort                    effort // of a long run
-	changes                   int    // the number of calls that have changed a log, or how much of it is committed
-	changedAt                 int    // the number of actions at the last change
-	mostAppended, mostApplied int    // entries, in one call
+	effort                  effort // of a long run
+	changes                 int    // the number of calls that have changed a log, or how much of it is committed
+	changedAt               int    // the number of actions at the last change
+	maxAppended, maxApplied int    // entries, in one call
 }
 
 // cost returns the number of steps that the run has taken, with its start. Those of a long run count
 // by their effort.
 func (w *world) cost() int {
-	return 1 + max(len(w.actions)+w.calmSteps, w.effort.nanoseconds/stepNanoseconds)
+	return 1 + max(len(w.actions)+w.recoverySteps, w.effort.nanoseconds/stepNanoseconds)
 }
 
 func (w *world) ended() bool { return w.broken != nil || w.effort.exhausted() }
@@ -149,7 +149,7 @@ type forbiddenStep struct {
 const (
 	stepTime = 100 * time.Microsecond // that an action takes
 	// After a standstill, all timers are due. So an election can follow a heartbeat at once.
-	standstill = 400 * time.Millisecond
+	stallLength = 400 * time.Millisecond
 )
 
 var progress atomic.Uint64
@@ -161,7 +161,7 @@ func Progress() uint64 { return progress.Load() }
 func (s *System) replay(plan schedule, watched bool, n *narrator) *world {
 	progress.Add(1)
 	w := &world{System: s, schedule: plan, narrator: n}
-	w.actions = make([]action, 0, len(plan.actions)+longestRun)
+	w.actions = make([]action, 0, len(plan.actions)+maxRunActions)
 	ids := make([]node.ID, plan.servers)
 	for i := range ids {
 		ids[i] = node.ID(i + 1)
@@ -203,7 +203,7 @@ func (w *world) take(a action) {
 		}
 		w.begin(a)
 		if a.late {
-			w.now += standstill
+			w.now += stallLength
 		}
 		w.narrator.expires(m, t.timer, a.late)
 		w.expire(m, t, a.torn)
@@ -214,7 +214,7 @@ func (w *world) take(a action) {
 		}
 		a.message = got.origin
 		w.begin(a)
-		w.narrator.gets(got, m.bootedIn)
+		w.narrator.receives(got, m.bootedIn)
 		got.arrived = true
 		w.call(m, a.torn, func() { m.handler.Receive(got.from, got.body) })
 	case request:
@@ -225,17 +225,17 @@ func (w *world) take(a action) {
 		w.narrator.restarts(m)
 		m.disk.crash()
 		w.boot(m)
-	case calm:
+	case recovery:
 		w.begin(a)
-		w.narrator.calms()
-		w.runCalm()
+		w.narrator.beginsRecovery()
+		w.runRecovery()
 	}
 	for _, sent := range w.sent {
 		sent.term = m.status.Term
-		sent.answers = got != nil && got.from == sent.to
+		sent.isReply = got != nil && got.from == sent.to
 	}
 	if got != nil {
-		w.noteOldAnswer(m, got)
+		w.noteStaleReply(m, got)
 	}
 	if !w.long {
 		w.visit(m, a.kind, got, before)
@@ -267,13 +267,13 @@ func (w *world) expire(m *machine, t timer, torn bool) {
 	w.call(m, torn, func() { m.handler.Timeout(t.timer) })
 }
 
-// mostDueTimers ends the wait for a server whose timers are always due.
-const mostDueTimers = 10
+// maxDueTimers ends the wait for a server whose timers are always due.
+const maxDueTimers = 10
 
 func (w *world) request(m *machine, a action) {
 	o := w.clients.call(a.operation, a.reads, w.oneReader, w.padding)
-	w.narrator.asks(m, o)
-	for range mostDueTimers {
+	w.narrator.requests(m, o)
+	for range maxDueTimers {
 		if t, ok := m.nextTimer(); ok && m.leads() && t.due <= w.now {
 			w.expire(m, t, false)
 		}
@@ -293,16 +293,16 @@ func (w *world) boot(m *machine) {
 	})
 }
 
-// mostSyncs ends the wait for a server that begins a sync whenever one ends.
-const mostSyncs = 100
+// maxSyncs ends the wait for a server that begins a sync whenever one ends.
+const maxSyncs = 100
 
 // call calls a server, and lets its disk finish the writes.
 func (w *world) call(m *machine, torn bool, handle func()) {
 	w.callOnce(m, handle)
-	syncs := len(m.disk.syncing) + mostSyncs
+	syncs := len(m.disk.syncing) + maxSyncs
 	for i := 0; i < syncs && len(m.disk.syncing) > 0 && w.broken == nil && !m.exited; i++ {
 		if torn && len(w.sent) > 0 {
-			w.narrator.tears(m)
+			w.narrator.crashesBeforeSync(m)
 			m.disk.crash()
 			w.boot(m)
 			return
@@ -341,7 +341,7 @@ func (w *world) callOnce(m *machine, handle func()) {
 	if w.long {
 		w.measure(m, before, lastTerm)
 	}
-	w.checkAnswers()
+	w.checkReplies()
 }
 
 // measure notes what a call has cost and changed, given the server's status and last term before it.
@@ -351,9 +351,9 @@ func (w *world) measure(m *machine, before node.Status, lastTerm uint64) {
 	w.effort.addCall(now, w.padding)
 	w.effort.addWrite(m.disk.newBytes)
 	m.disk.newBytes = 0
-	w.mostAppended = max(w.mostAppended, int(now.Last)-int(before.Last))
+	w.maxAppended = max(w.maxAppended, int(now.Last)-int(before.Last))
 	if now.First == before.First { // a snapshot would hide a limit
-		w.mostApplied = max(w.mostApplied, int(now.Applied)-int(before.Applied))
+		w.maxApplied = max(w.maxApplied, int(now.Applied)-int(before.Applied))
 	}
 	if now.Last != before.Last || now.Committed != before.Committed || now.Applied != before.Applied || m.lastTerm != lastTerm {
 		w.changes++
@@ -370,7 +370,7 @@ func (w *world) noteForbidden() {
 		w.broken = v
 		return
 	}
-	w.visits = append(w.visits, visit{situation{rule: v.Invariant, rulesBefore: len(w.forbidden)}, len(w.actions)})
+	w.visits = append(w.visits, visit{stepClass{rule: v.Invariant, rulesBefore: len(w.forbidden)}, len(w.actions)})
 	if slices.ContainsFunc(w.forbidden, func(f forbiddenStep) bool { return f.Invariant == v.Invariant }) {
 		return
 	}
@@ -382,9 +382,9 @@ func (w *world) noteForbidden() {
 	w.forbidden = append(w.forbidden, f)
 }
 
-// mostMessages is far above what a call in a short run needs to send, even with one message for each entry
+// maxMessages is far above what a call in a short run needs to send, even with one message for each entry
 // and server.
-const mostMessages = 20_000
+const maxMessages = 20_000
 
 func (w *world) send(from *machine, to node.ID, body node.Message) {
 	if to < 1 || int(to) > len(w.machines) {
@@ -397,8 +397,8 @@ func (w *world) send(from *machine, to node.ID, body node.Message) {
 		if w.effort.exhausted() {
 			return // it is lost
 		}
-	} else if len(w.sent) == mostMessages {
-		panic(fmt.Sprintf("one call sends more than %d messages", mostMessages))
+	} else if len(w.sent) == maxMessages {
+		panic(fmt.Sprintf("one call sends more than %d messages", maxMessages))
 	}
 	for _, earlier := range slices.Backward(w.sent) {
 		if earlier.to == to {

@@ -13,8 +13,8 @@ import (
 	"quorumlab/sim"
 )
 
-// mostItems is the number of entries or messages that are written out.
-const mostItems = 8
+// maxItems is the number of entries or messages that are written out.
+const maxItems = 8
 
 // LastAt returns the time of the step that the method Last describes. It is zero for a user's own Watcher.
 func LastAt(w Watcher) time.Duration {
@@ -52,7 +52,7 @@ func (w *watcher[S]) Last() string {
 	default:
 		line("event:", "its disk has finished a write")
 	}
-	for _, sent := range s.Sent[:min(len(s.Sent), mostItems)] {
+	for _, sent := range s.Sent[:min(len(s.Sent), maxItems)] {
 		line("sends:", Message(sent.Message)+" to "+Name(sent.To))
 	}
 	for _, t := range slices.Compact(s.Set) {
@@ -136,7 +136,7 @@ func fields(v reflect.Value) (all []string) {
 
 // List returns the last items of a list, in brackets.
 func List(items []string) string {
-	if left := len(items) - mostItems; left > 0 {
+	if left := len(items) - maxItems; left > 0 {
 		items = append([]string{fmt.Sprintf("%d more", left)}, items[left:]...)
 	}
 	return "[" + strings.Join(items, ", ") + "]"
@@ -152,9 +152,9 @@ type Log struct {
 
 // String returns the last entries with their indexes and terms, and marks those that are committed.
 func (l Log) String() string {
-	const mostEntries = 5
+	const maxEntries = 5
 	var items []string
-	skipped := max(len(l.Entries)-mostEntries, 0)
+	skipped := max(len(l.Entries)-maxEntries, 0)
 	switch {
 	case skipped > 0:
 		items = append(items, "…")

@@ -78,8 +78,8 @@ type supervisor struct {
 	rebuilt bool // or has tried to
 }
 
-// mostWorkers is far above the number of attempts in an exercise.
-const mostWorkers = 100
+// maxWorkers is far above the number of attempts in an exercise.
+const maxWorkers = 100
 
 // supervise runs workers until one has finished, and returns its exit code.
 func supervise() (code int, err error) {
@@ -94,7 +94,7 @@ func supervise() (code int, err error) {
 	}
 	defer os.RemoveAll(s.dir)
 	s.journal.path = filepath.Join(s.dir, "journal")
-	for range mostWorkers {
+	for range maxWorkers {
 		ended, trace, err := s.runWorker(ctx)
 		if err != nil {
 			return 0, err
