@@ -42,11 +42,11 @@ func Hash(root fs.FS) (string, error) {
 			case err != nil:
 				return err
 			case entry.IsDir():
-				if isLeftOut(entry.Name()) {
+				if isExcluded(entry.Name()) {
 					return fs.SkipDir
 				}
 				return nil
-			case isLeftOut(entry.Name()) || !embedded[pattern(name)]:
+			case isExcluded(entry.Name()) || !embedded[pattern(name)]:
 				return nil
 			}
 			content, err := fs.ReadFile(root, name)
@@ -65,7 +65,7 @@ func pattern(name string) string {
 	return path.Join(path.Dir(name), "*"+path.Ext(name))
 }
 
-// isLeftOut reports whether a file or folder is left out of the hash.
-func isLeftOut(name string) bool {
+// isExcluded reports whether a file or folder is left out of the hash.
+func isExcluded(name string) bool {
 	return name == "testdata" || strings.HasSuffix(name, "_test.go") || strings.HasSuffix(name, ".md") || strings.ContainsAny(name[:1], "._")
 }

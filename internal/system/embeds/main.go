@@ -52,13 +52,13 @@ var variables = []variable{
 	},
 }
 
-// endings keep papers, profiles and programs out of the command.
-var endings = []string{
+// extensions keep papers, profiles and programs out of the command.
+var extensions = []string{
 	".css", ".go", ".html", ".js", ".json", ".jsonl", ".md", ".mod", ".patch", ".png", ".sum", ".svg", ".toml", ".txt",
 }
 
-// skippedFolders have the input and the output of tests and runs.
-var skippedFolders = []string{"testdata", "out", "node_modules"}
+// skippedDirs have the input and the output of tests and runs.
+var skippedDirs = []string{"testdata", "out", "node_modules"}
 
 // plainName matches the names that the go command can embed on every system, except hidden ones.
 var plainName = regexp.MustCompile(`^[[:alnum:]][[:alnum:]_.-]*$`)
@@ -116,9 +116,9 @@ func (v variable) patterns(module fs.FS) ([]string, error) {
 	return slices.Compact(patterns), nil
 }
 
-func (v variable) skips(folder string) bool {
-	base := path.Base(folder)
-	return !plainName.MatchString(base) || slices.Contains(skippedFolders, base) || slices.Contains(v.except, folder)
+func (v variable) skips(dir string) bool {
+	base := path.Base(dir)
+	return !plainName.MatchString(base) || slices.Contains(skippedDirs, base) || slices.Contains(v.except, dir)
 }
 
 func isWanted(file string) bool {
@@ -126,7 +126,7 @@ func isWanted(file string) bool {
 		return false
 	}
 	isTrace := path.Base(path.Dir(file)) == "traces" // these have no ending
-	return isTrace || slices.Contains(endings, path.Ext(file))
+	return isTrace || slices.Contains(extensions, path.Ext(file))
 }
 
 func patternOf(file string) string {

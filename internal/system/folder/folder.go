@@ -31,11 +31,11 @@ func Sync(dir string) error {
 	if runtime.GOOS == "windows" {
 		return nil // which can't sync folders
 	}
-	folder, err := os.Open(dir)
+	file, err := os.Open(dir)
 	if err != nil {
 		return err
 	}
-	return errors.Join(folder.Sync(), folder.Close())
+	return errors.Join(file.Sync(), file.Close())
 }
 
 // WriteFile replaces a file durably. A crash leaves the old content or the new one, and perhaps a file

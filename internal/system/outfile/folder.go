@@ -17,33 +17,33 @@ func SaveFolder(path string, write func(path string) error) error {
 	}
 	if exists(path) {
 		number := 1
-		for exists(keptName(path, number)) {
+		for exists(backupName(path, number)) {
 			number++
 		}
-		kept := keptName(path, number)
-		if err := os.Rename(path, kept); err != nil {
+		backup := backupName(path, number)
+		if err := os.Rename(path, backup); err != nil {
 			return fmt.Errorf("cannot keep a copy of %s: %w", path, err)
 		}
-		announce(path, kept)
+		announce(path, backup)
 	}
 	err := write(path)
-	record(path, folderChecksum(path))
+	record(path, dirChecksum(path))
 	return err
 }
 
 // RemoveUnchanged removes a folder if it is as [SaveFolder] left it.
 func RemoveUnchanged(path string) error {
-	if !isRecorded(path, folderChecksum) {
+	if !isRecorded(path, dirChecksum) {
 		return nil
 	}
 	record(path, "")
 	return os.RemoveAll(path)
 }
 
-// folderChecksum covers all names and contents in a folder. It is empty if any of them can't be read.
-func folderChecksum(folder string) string {
+// dirChecksum covers all names and contents in a folder. It is empty if any of them can't be read.
+func dirChecksum(dir string) string {
 	sum := sha256.New()
-	err := filepath.WalkDir(folder, func(path string, entry fs.DirEntry, err error) error {
+	err := filepath.WalkDir(dir, func(path string, entry fs.DirEntry, err error) error {
 		if err != nil {
 			return err
 		}
@@ -51,7 +51,7 @@ func folderChecksum(folder string) string {
 		if content == "" && !entry.IsDir() {
 			return errors.ErrUnsupported
 		}
-		name, err := filepath.Rel(folder, path)
+		name, err := filepath.Rel(dir, path)
 		fmt.Fprintf(sum, "%q %s\n", name, content)
 		return err
 	})

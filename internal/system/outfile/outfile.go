@@ -26,22 +26,22 @@ func WriteFile(path string, content []byte) error {
 
 // Save calls a function that would replace whatever is at the path, such as the method Save of a figure.
 func Save(path string, write func(path string) error) error {
-	kept, err := makeRoom(path)
+	backup, err := preserve(path)
 	if err != nil {
 		return err
 	}
 	if err := write(path); err != nil {
-		return errors.Join(err, moveBack(kept, path))
+		return errors.Join(err, moveBack(backup, path))
 	}
 	written := checksum(path)
 	record(path, written)
-	if kept == "" {
+	if backup == "" {
 		return nil
 	}
-	if written != "" && checksum(kept) == written { // a copy would add nothing
-		return moveBack(kept, path)
+	if written != "" && checksum(backup) == written { // a copy would add nothing
+		return moveBack(backup, path)
 	}
-	announce(path, kept)
+	announce(path, backup)
 	return nil
 }
 
@@ -57,18 +57,18 @@ func Link(target, path string) error {
 }
 
 // FolderWithout returns the path of a folder, or of a numbered one in it, that doesn't have a file yet.
-func FolderWithout(folder, file string) string {
-	free := folder
+func FolderWithout(dir, file string) string {
+	free := dir
 	for number := 2; ; number++ {
 		if !exists(filepath.Join(free, file)) {
 			return free
 		}
-		free = filepath.Join(folder, strconv.Itoa(number))
+		free = filepath.Join(dir, strconv.Itoa(number))
 	}
 }
 
-// makeRoom renames the file at a path unless it may be replaced. It returns the new path, or "".
-func makeRoom(path string) (kept string, err error) {
+// preserve renames the file at a path unless it may be replaced. It returns the new path, or "".
+func preserve(path string) (backup string, err error) {
 	info, err := os.Lstat(path)
 	switch {
 	case errors.Is(err, fs.ErrNotExist):
@@ -86,15 +86,15 @@ func makeRoom(path string) (kept string, err error) {
 
 // moveAside gives a file an unused name, and returns that.
 func moveAside(path string) (string, error) {
-	kept, err := reserveName(path)
+	backup, err := reserveName(path)
 	if err != nil {
 		return "", fmt.Errorf("cannot keep a copy of %s: %w", path, err)
 	}
-	err = os.Rename(path, kept)
+	err = os.Rename(path, backup)
 	if err == nil {
-		return kept, nil
+		return backup, nil
 	}
-	_ = os.Remove(kept) // it is still empty
+	_ = os.Remove(backup) // it is still empty
 	if errors.Is(err, fs.ErrNotExist) {
 		return "", nil // another process has moved it
 	}
@@ -105,7 +105,7 @@ func moveAside(path string) (string, error) {
 func reserveName(path string) (string, error) {
 	extension := filepath.Ext(strings.TrimPrefix(filepath.Base(path), "."))
 	for number := 1; ; number++ {
-		name := keptName(strings.TrimSuffix(path, extension), number) + extension
+		name := backupName(strings.TrimSuffix(path, extension), number) + extension
 		file, err := os.OpenFile(name, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o600)
 		if err == nil {
 			return name, file.Close()
@@ -116,22 +116,22 @@ func reserveName(path string) (string, error) {
 	}
 }
 
-func keptName(stem string, number int) string { return fmt.Sprintf("%s.old-%d", stem, number) }
+func backupName(stem string, number int) string { return fmt.Sprintf("%s.old-%d", stem, number) }
 
-var keptSuffix = regexp.MustCompile(`\.old-\d+(\.\w+)?$`)
+var backupSuffix = regexp.MustCompile(`\.old-\d+(\.\w+)?$`)
 
 // OriginalName returns the name that a file had before it was moved out of the way. Other names stay as they are.
-func OriginalName(name string) string { return keptSuffix.ReplaceAllString(name, "$1") }
+func OriginalName(name string) string { return backupSuffix.ReplaceAllString(name, "$1") }
 
-// moveBack undoes makeRoom.
-func moveBack(kept, path string) error {
-	if kept == "" {
+// moveBack undoes preserve.
+func moveBack(backup, path string) error {
+	if backup == "" {
 		return nil
 	}
-	return os.Rename(kept, path)
+	return os.Rename(backup, path)
 }
 
 // announce tells the user where a file is now. It uses standard error, because standard output may be JSON.
-func announce(path, kept string) {
-	fmt.Fprintf(os.Stderr, "quorumlab: %q may have your own work, so it is kept as %q\n", filepath.ToSlash(path), filepath.ToSlash(kept))
+func announce(path, backup string) {
+	fmt.Fprintf(os.Stderr, "quorumlab: %q may have your own work, so it is kept as %q\n", filepath.ToSlash(path), filepath.ToSlash(backup))
 }

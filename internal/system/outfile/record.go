@@ -19,26 +19,26 @@ import (
 	"github.com/gofrs/flock"
 )
 
-// RecordName is the file that lists what Quorumlab has written into its folder. After recordHead, each line has a
+// RecordName is the file that lists what Quorumlab has written into its folder. After recordHeader, each line has a
 // quoted name and a checksum. The lines are sorted, so that equal results give equal folders.
 //
 // A line can get lost, as in a crash or where folders can't be locked. That costs only a needless copy.
 const RecordName = ".quorumlab-written"
 
-const recordHead = "# Quorumlab wrote these files, and replaces them only while they have these checksums. Version 1."
+const recordHeader = "# Quorumlab wrote these files, and replaces them only while they have these checksums. Version 1."
 
 // recordLock guards all records. Pictures are drawn in parallel.
 var recordLock sync.Mutex
 
-// lockWait is far longer than any process needs to change a record.
-const lockWait = 5 * time.Second
+// lockTimeout is far longer than any process needs to change a record.
+const lockTimeout = 5 * time.Second
 
-// lockFolder keeps other processes from changing a record, if the system can lock a folder. A lock file would stay
+// lockDir keeps other processes from changing a record, if the system can lock a folder. A lock file would stay
 // among the results.
-func lockFolder(folder string) (unlock func()) {
-	ctx, cancel := context.WithTimeout(context.Background(), lockWait)
+func lockDir(dir string) (unlock func()) {
+	ctx, cancel := context.WithTimeout(context.Background(), lockTimeout)
 	defer cancel()
-	lock := flock.New(folder, flock.SetFlag(os.O_RDONLY))
+	lock := flock.New(dir, flock.SetFlag(os.O_RDONLY))
 	_, _ = lock.TryLockContext(ctx, time.Millisecond)
 	return func() { _ = lock.Close() }
 }
@@ -76,8 +76,8 @@ func copyRegular(to io.Writer, path string) error {
 
 // locate returns the record of a file, and how its line there begins.
 func locate(path string) (recordPath, key string) {
-	folder, name := filepath.Split(path)
-	return folder + RecordName, strconv.Quote(name) + " "
+	dir, name := filepath.Split(path)
+	return dir + RecordName, strconv.Quote(name) + " "
 }
 
 // isRecorded reports whether a file has the checksum that it had when Quorumlab last wrote it.
@@ -97,16 +97,16 @@ func isRecorded(path string, sumOf func(path string) string) bool {
 func record(path, sum string) {
 	recordLock.Lock()
 	defer recordLock.Unlock()
-	unlock := lockFolder(filepath.Dir(path))
+	unlock := lockDir(filepath.Dir(path))
 	defer unlock()
 	recordPath, key := locate(path)
 	lines, err := readRecord(recordPath)
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
-		kept, _ := moveAside(recordPath)
-		if kept == "" {
+		backup, _ := moveAside(recordPath)
+		if backup == "" {
 			return
 		}
-		announce(recordPath, kept)
+		announce(recordPath, backup)
 	}
 	if slices.Contains(lines, key+sum) {
 		return
@@ -131,7 +131,7 @@ func readRecord(path string) ([]string, error) {
 func parseRecord(text string) (lines []string, err error) {
 	for line := range strings.Lines(text) {
 		line = strings.TrimRight(line, "\r\n") // git may have converted the file
-		if line == recordHead {
+		if line == recordHeader {
 			continue
 		}
 		name, err := strconv.QuotedPrefix(line)
@@ -147,7 +147,7 @@ func parseRecord(text string) (lines []string, err error) {
 func writeRecord(path string, lines []string) {
 	temporary := path + "-" + rand.Text()
 	defer os.Remove(temporary)
-	text := strings.Join(append([]string{recordHead}, lines...), "\n") + "\n"
+	text := strings.Join(append([]string{recordHeader}, lines...), "\n") + "\n"
 	if err := os.WriteFile(temporary, []byte(text), 0o644); err == nil {
 		_ = os.Rename(temporary, path)
 	}

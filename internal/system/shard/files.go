@@ -68,7 +68,7 @@ var lastNumber = regexp.MustCompile(`[0-9]+(\D*)$`)
 
 // renumbered turns the file of one shard into that of another, if its name counts shards from 0 or from 1.
 func renumbered(path string, from, to int) (_ string, ok bool) {
-	folder, name := filepath.Split(path)
+	dir, name := filepath.Split(path)
 	at := lastNumber.FindStringSubmatchIndex(name)
 	if at == nil {
 		return "", false
@@ -82,5 +82,5 @@ func renumbered(path string, from, to int) (_ string, ok bool) {
 	if digits[0] == '0' {
 		width = len(digits)
 	}
-	return fmt.Sprintf("%s%s%0*d%s", folder, before, width, n+to-from, after), true
+	return fmt.Sprintf("%s%s%0*d%s", dir, before, width, n+to-from, after), true
 }

@@ -15,10 +15,10 @@ import (
 // Journal is a file of results that a command is writing. Its whole lines never change, so a command that was
 // stopped can continue, and no command can overwrite a result.
 type Journal struct {
-	file  *os.File
-	lock  *flock.Flock
-	head  []byte // the first line of a new file
-	whole int64  // the length of the whole lines that the file had when it was opened
+	file     *os.File
+	lock     *flock.Flock
+	header   []byte // the first line of a new file
+	complete int64  // the length of the whole lines that the file had when it was opened
 
 	mu     sync.Mutex
 	failed error // of a write, which may have left half a line
@@ -30,8 +30,8 @@ var ErrLocked = errors.New("another process is writing to it; wait until it ends
 // OpenJournal opens or creates a file, and locks it. It passes the file's lines to read, as [ReadLines] does. That
 // function returns an error if they belong to another command. The file doesn't change before [Journal.Begin].
 // Errors don't name the path.
-func OpenJournal(path string, head any, read func(line []byte) error) (*Journal, error) {
-	first, err := encodeLine(head)
+func OpenJournal(path string, header any, read func(line []byte) error) (*Journal, error) {
+	first, err := encodeLine(header)
 	if err != nil {
 		return nil, err
 	}
@@ -42,7 +42,7 @@ func OpenJournal(path string, head any, read func(line []byte) error) (*Journal,
 	if err != nil {
 		return nil, errors.Unwrap(err)
 	}
-	j := &Journal{file: file, lock: flock.New(path), head: first}
+	j := &Journal{file: file, lock: flock.New(path), header: first}
 	if err := j.tryLock(); err != nil {
 		return nil, errors.Join(err, j.Close())
 	}
@@ -66,16 +66,16 @@ func (j *Journal) tryLock() error {
 }
 
 func (j *Journal) readSaved(read func(line []byte) error) (err error) {
-	j.whole, err = ReadLines(j.file, read)
-	if err != nil || j.whole > 0 {
+	j.complete, err = ReadLines(j.file, read)
+	if err != nil || j.complete > 0 {
 		return err
 	}
 	// Half a first line may be removed only if this command could have written it.
-	begun, err := io.ReadAll(io.NewSectionReader(j.file, 0, int64(len(byteOrderMark)+len(j.head))))
+	partial, err := io.ReadAll(io.NewSectionReader(j.file, 0, int64(len(byteOrderMark)+len(j.header))))
 	if err != nil {
 		return err
 	}
-	if !bytes.HasPrefix(j.head, bytes.TrimPrefix(begun, byteOrderMark)) {
+	if !bytes.HasPrefix(j.header, bytes.TrimPrefix(partial, byteOrderMark)) {
 		return errors.New("line 1: not a file of results of this command; use a new file")
 	}
 	return nil
@@ -84,14 +84,14 @@ func (j *Journal) readSaved(read func(line []byte) error) (err error) {
 // Begin prepares the file for [Journal.Append]. It removes an incomplete last line, and gives a new file its head.
 func (j *Journal) Begin() error {
 	// Windows can't truncate through a handle that appends.
-	if err := os.Truncate(j.file.Name(), j.whole); err != nil {
+	if err := os.Truncate(j.file.Name(), j.complete); err != nil {
 		return err
 	}
-	if j.whole == 0 {
-		return j.write(j.head)
+	if j.complete == 0 {
+		return j.write(j.header)
 	}
 	last := make([]byte, 1)
-	if _, err := j.file.ReadAt(last, j.whole-1); err != nil {
+	if _, err := j.file.ReadAt(last, j.complete-1); err != nil {
 		return err
 	}
 	if last[0] != '\n' {

@@ -14,38 +14,38 @@ import (
 
 var byteOrderMark = []byte("\ufeff")
 
-func beginningOf(format string) []byte { return []byte(`{"format":"` + format + `"`) }
+func headerPrefix(format string) []byte { return []byte(`{"format":"` + format + `"`) }
 
 // IsEmpty reports whether a file ends before or within its first line. A process leaves such a file if it is
 // killed at once, or if the disk is full.
 func IsEmpty(text []byte, format string) bool {
 	text = bytes.TrimPrefix(text, byteOrderMark)
-	beginning := beginningOf(format)
-	if bytes.HasPrefix(beginning, text) {
+	prefix := headerPrefix(format)
+	if bytes.HasPrefix(prefix, text) {
 		return true
 	}
-	return bytes.HasPrefix(text, beginning) && !bytes.Contains(text, []byte("\n"))
+	return bytes.HasPrefix(text, prefix) && !bytes.Contains(text, []byte("\n"))
 }
 
 // ReadLines calls read for the first line of a file of results, and for each further line that isn't blank. It
 // ignores an incomplete last line, which a killed process leaves, and returns the length of the others.
-func ReadLines(r io.Reader, read func(line []byte) error) (whole int64, err error) {
+func ReadLines(r io.Reader, read func(line []byte) error) (complete int64, err error) {
 	lines := bufio.NewReader(r)
 	for number := 1; ; number++ {
 		line, err := lines.ReadBytes('\n')
 		if err != nil && err != io.EOF {
-			return whole, err
+			return complete, err
 		}
 		text := bytes.TrimSpace(bytes.TrimPrefix(line, byteOrderMark))
 		if err == io.EOF && !isObject(text) { // a whole line may lack its newline
-			return whole, nil
+			return complete, nil
 		}
 		if len(text) > 0 || number == 1 {
 			if err := read(text); err != nil {
-				return whole, fmt.Errorf("line %d: %w", number, err)
+				return complete, fmt.Errorf("line %d: %w", number, err)
 			}
 		}
-		whole += int64(len(line))
+		complete += int64(len(line))
 	}
 }
 
@@ -85,11 +85,11 @@ func (f Files) Read(paths []string, format string, add func(Results) error) erro
 
 // Split returns the files that were joined to a text, without the empty ones. One of them may end within a line.
 func Split(text []byte, format string) (pieces [][]byte) {
-	beginning := beginningOf(format) // no JSON string contains it, because of its quotes
-	for i, piece := range bytes.Split(text, beginning) {
+	prefix := headerPrefix(format) // no JSON string contains it, because of its quotes
+	for i, piece := range bytes.Split(text, prefix) {
 		piece = bytes.TrimSuffix(piece, byteOrderMark) // of the next file
 		if i > 0 {
-			piece = append(bytes.Clone(beginning), piece...)
+			piece = append(bytes.Clone(prefix), piece...)
 		}
 		if !IsEmpty(piece, format) {
 			pieces = append(pieces, piece)

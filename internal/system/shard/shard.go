@@ -14,8 +14,8 @@ type Shard struct {
 	Count  int
 }
 
-// most is far above the size of any array of jobs.
-const most = 1_000_000
+// maxShards is far above the size of any array of jobs.
+const maxShards = 1_000_000
 
 // Usage describes the flag --shard.
 const Usage = "run only part `I/N`; with auto/N, take I from Slurm, Kubernetes or GitLab"
@@ -23,14 +23,14 @@ const Usage = "run only part `I/N`; with auto/N, take I from Slurm, Kubernetes o
 func (s Shard) String() string { return fmt.Sprintf("%d/%d", s.Number, s.Count) }
 
 // Valid reports whether the shard is one of its count.
-func (s Shard) Valid() bool { return 1 <= s.Number && s.Number <= s.Count && s.Count <= most }
+func (s Shard) Valid() bool { return 1 <= s.Number && s.Number <= s.Count && s.Count <= maxShards }
 
 // Parse reads I/N, auto/N or auto. For the last two, it looks at the environment.
 func Parse(text string, getenv func(name string) string) (Shard, error) {
 	numberText, countText, hasCount := strings.Cut(text, "/")
 	count, err := strconv.Atoi(countText)
-	if hasCount && (err != nil || count < 1 || count > most) {
-		return Shard{}, fmt.Errorf("%q is not of the form i/n, with n from 1 to %d", text, most)
+	if hasCount && (err != nil || count < 1 || count > maxShards) {
+		return Shard{}, fmt.Errorf("%q is not of the form i/n, with n from 1 to %d", text, maxShards)
 	}
 	if numberText == "auto" {
 		return fromScheduler(count, getenv)

@@ -11,7 +11,7 @@ import (
 // Run runs a function in its own goroutine, and looks after it at regular intervals. The argument
 // still is how long its progress has stayed the same. If check returns an error, Run abandons the
 // function and returns that error.
-func Run[P comparable](run func(), interval time.Duration, progress func() P, check func(now P, still time.Duration) error) (Ending, error) {
+func Run[P comparable](run func(), interval time.Duration, progress func() P, check func(now P, stalled time.Duration) error) (Ending, error) {
 	ended := make(chan Ending, 1)
 	go Observe(run, func(e Ending) { ended <- e })
 	ticker := time.NewTicker(interval)
@@ -19,7 +19,7 @@ func Run[P comparable](run func(), interval time.Duration, progress func() P, ch
 	var last P
 	// Add up intervals instead of reading the clock: a process that was stopped, as by a debugger,
 	// has not used the time.
-	still := time.Duration(0)
+	stalled := time.Duration(0)
 	for {
 		select {
 		case e := <-ended:
@@ -27,11 +27,11 @@ func Run[P comparable](run func(), interval time.Duration, progress func() P, ch
 		case <-ticker.C:
 		}
 		now := progress()
-		still += interval
+		stalled += interval
 		if now != last {
-			last, still = now, 0
+			last, stalled = now, 0
 		}
-		if err := check(now, still); err != nil {
+		if err := check(now, stalled); err != nil {
 			return Ending{}, err
 		}
 	}

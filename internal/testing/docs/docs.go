@@ -64,7 +64,7 @@ var code = regexp.MustCompile("`([^`]+)`")
 
 // Commands returns the commands that begin with one of the given words. They are in
 // inline code, or in fenced blocks marked as sh or without a language.
-func (p Page) Commands(beginnings ...string) (all []Command) {
+func (p Page) Commands(prefixes ...string) (all []Command) {
 	fenced, shell := false, false
 	exitCodes := p.exitCodes()
 	for i, line := range p.Lines {
@@ -83,8 +83,8 @@ func (p Page) Commands(beginnings ...string) (all []Command) {
 			}
 		}
 		for _, part := range parts {
-			for _, beginning := range beginnings {
-				if rest, ok := strings.CutPrefix(strings.TrimSpace(part), beginning); ok {
+			for _, prefix := range prefixes {
+				if rest, ok := strings.CutPrefix(strings.TrimSpace(part), prefix); ok {
 					all = append(all, Command{Page: p.Path, Line: i + 1, Text: strings.TrimSpace(part), Words: words(rest), Exit: exitCodes[i+1]})
 				}
 			}

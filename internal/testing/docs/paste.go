@@ -49,11 +49,11 @@ func Paste(t testing.TB, shell, dir string, lines []string) (arguments [][]strin
 	if out, err := c.CombinedOutput(); err != nil {
 		t.Errorf("%s: %v\n%s", shell, err, out)
 	}
-	noted, err := os.ReadFile(filepath.Join(dir, ".arguments"))
+	recorded, err := os.ReadFile(filepath.Join(dir, ".arguments"))
 	if err != nil {
 		t.Fatal(err)
 	}
-	for call := range strings.SplitSeq(strings.TrimSuffix(string(noted), "\x01\x02"), "\x01\x02") {
+	for call := range strings.SplitSeq(strings.TrimSuffix(string(recorded), "\x01\x02"), "\x01\x02") {
 		arguments = append(arguments, strings.Split(call, "\x01"))
 	}
 	return arguments

@@ -34,20 +34,20 @@ func Check(t testing.TB, name string, svg []byte) {
 // Problems describes the labels that can't be read. A box is an opaque rectangle: a label must lie inside it or
 // outside it.
 func Problems(svg []byte) (problems []string, err error) {
-	p, err := read(svg)
+	f, err := read(svg)
 	if err != nil {
 		return nil, err
 	}
-	for i, l := range p.labels {
-		if !p.page.contains(l.box) {
+	for i, l := range f.labels {
+		if !f.page.contains(l.box) {
 			problems = append(problems, fmt.Sprintf("%q leaves the page", l.text))
 		}
-		for _, other := range p.labels[:i] {
+		for _, other := range f.labels[:i] {
 			if l.overlaps(other.box) {
 				problems = append(problems, fmt.Sprintf("%q overlaps %q", l.text, other.text))
 			}
 		}
-		if p.leavesBox(l) {
+		if f.leavesBox(l) {
 			problems = append(problems, fmt.Sprintf("%q leaves its box", l.text))
 		}
 	}
@@ -55,10 +55,10 @@ func Problems(svg []byte) (problems []string, err error) {
 }
 
 // leavesBox reports whether the topmost box behind a label covers only a part of it, or a later box covers any.
-func (p *picture) leavesBox(l label) bool {
-	for i := len(p.boxes) - 1; i >= 0; i-- {
-		if p.boxes[i].overlaps(l.box) {
-			return i >= l.boxesBefore || !p.boxes[i].contains(l.box)
+func (f *figure) leavesBox(l label) bool {
+	for i := len(f.boxes) - 1; i >= 0; i-- {
+		if f.boxes[i].overlaps(l.box) {
+			return i >= l.boxesBefore || !f.boxes[i].contains(l.box)
 		}
 	}
 	return false
@@ -84,7 +84,7 @@ type label struct {
 	boxesBefore int
 }
 
-type picture struct {
+type figure struct {
 	page   box
 	labels []label
 	boxes  []box // in the order in which they are drawn
@@ -137,17 +137,17 @@ func (m matrix) with(transforms string) matrix {
 	return m
 }
 
-func read(svg []byte) (*picture, error) {
-	p := &picture{}
+func read(svg []byte) (*figure, error) {
+	f := &figure{}
 	decoder := xml.NewDecoder(bytes.NewReader(svg))
 	open := []matrix{{1, 0, 0, 1, 0, 0}}
 	for {
 		token, err := decoder.Token()
 		switch {
-		case errors.Is(err, io.EOF) && len(p.labels) == 0:
+		case errors.Is(err, io.EOF) && len(f.labels) == 0:
 			return nil, errors.New("the picture has no text")
 		case errors.Is(err, io.EOF):
-			return p, nil
+			return f, nil
 		case err != nil:
 			return nil, err
 		}
@@ -157,9 +157,9 @@ func read(svg []byte) (*picture, error) {
 		case xml.StartElement:
 			m := open[len(open)-1].with(attribute(element, "transform"))
 			if element.Name.Local == "text" {
-				err = p.addText(decoder, element, m)
+				err = f.addText(decoder, element, m)
 			} else {
-				p.addShape(element, m)
+				f.addShape(element, m)
 				open = append(open, m)
 			}
 		}
@@ -178,18 +178,18 @@ func attribute(element xml.StartElement, name string) string {
 	return ""
 }
 
-func (p *picture) addShape(element xml.StartElement, m matrix) {
+func (f *figure) addShape(element xml.StartElement, m matrix) {
 	if n := numbers(attribute(element, "viewBox")); element.Name.Local == "svg" && len(n) == 4 {
-		p.page = box{n[0], n[1], n[0] + n[2], n[1] + n[3]}
+		f.page = box{n[0], n[1], n[0] + n[2], n[1] + n[3]}
 	}
 	style, n := attribute(element, "style"), numbers(attribute(element, "d"))
 	isOpaque := !strings.Contains(style, "fill:none") && !strings.Contains(style, "opacity")
 	if isOpaque && len(n) == 8 && n[1] == n[3] && n[2] == n[4] && n[5] == n[7] && n[6] == n[0] {
-		p.boxes = append(p.boxes, m.apply(box{n[0], n[1], n[4], n[5]}))
+		f.boxes = append(f.boxes, m.apply(box{n[0], n[1], n[4], n[5]}))
 	}
 }
 
-func (p *picture) addText(decoder *xml.Decoder, element xml.StartElement, m matrix) error {
+func (f *figure) addText(decoder *xml.Decoder, element xml.StartElement, m matrix) error {
 	var text string
 	if err := decoder.DecodeElement(&text, &element); err != nil {
 		return err
@@ -203,7 +203,7 @@ func (p *picture) addText(decoder *xml.Decoder, element xml.StartElement, m matr
 	const ascent, descent = 0.73, 0.21 // of the letters of Liberation Sans
 	around := box{x, baseline - ascent*size, x + float64(face.Width(text)), baseline + descent*size}
 	if strings.TrimSpace(text) != "" {
-		p.labels = append(p.labels, label{m.apply(around), text, len(p.boxes)})
+		f.labels = append(f.labels, label{m.apply(around), text, len(f.boxes)})
 	}
 	return nil
 }

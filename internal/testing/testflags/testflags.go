@@ -127,17 +127,17 @@ func OnlyNightly(t testing.TB) {
 }
 
 // Amount returns how much a test tries: by default, and among the slow checks.
-func Amount[T any](usual, slow T) T {
+func Amount[T any](normal, slow T) T {
 	if Slow() {
 		return slow
 	}
-	return usual
+	return normal
 }
 
 // SlowAmount returns how much a slow test tries: for every change, and at night.
-func SlowAmount[T any](usual, nightly T) T {
+func SlowAmount[T any](normal, nightly T) T {
 	if os.Getenv("QUORUMLAB_SLOW") == "all" {
 		return nightly
 	}
-	return usual
+	return normal
 }

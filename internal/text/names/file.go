@@ -8,22 +8,22 @@ import (
 	"unicode/utf8"
 )
 
-// longestFile leaves room for a protocol, a seed and an ending within the 255 bytes that file systems allow.
-const longestFile = 100
+// maxFileName leaves room for a protocol, a seed and an ending within the 255 bytes that file systems allow.
+const maxFileName = 100
 
 // File returns a name that every file system accepts, and that no shell takes for a flag or a path. It joins the words of
 // a text with a separator, so "crash 2/3" becomes "crash-2-3". It is empty if the text has no word.
 func File(text, separator string) string {
-	isGap := func(r rune) bool { return !unicode.IsLetter(r) && !unicode.IsDigit(r) && r != '_' }
-	name := strings.Join(strings.FieldsFunc(text, isGap), separator)
+	isSeparator := func(r rune) bool { return !unicode.IsLetter(r) && !unicode.IsDigit(r) && r != '_' }
+	name := strings.Join(strings.FieldsFunc(text, isSeparator), separator)
 	if isDevice(name) {
 		return name + "_"
 	}
-	if len(name) <= longestFile {
+	if len(name) <= maxFileName {
 		return name
 	}
 	checksum := fmt.Sprintf("-%08x", crc32.ChecksumIEEE([]byte(name))) // long names often differ only at their ends
-	end := longestFile - len(checksum)
+	end := maxFileName - len(checksum)
 	for !utf8.RuneStart(name[end]) {
 		end--
 	}

@@ -40,6 +40,6 @@ func FuzzFile(f *testing.F) {
 		name := File(text, "-")
 		assert.True(t, name == "" || filepath.IsLocal(name) && utf8.ValidString(name) && name[0] != '-', name)
 		assert.False(t, strings.ContainsAny(name, `/\:*?"<>| `), name)
-		assert.LessOrEqual(t, len(name), longestFile)
+		assert.LessOrEqual(t, len(name), maxFileName)
 	})
 }

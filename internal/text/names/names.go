@@ -7,8 +7,8 @@ import (
 	"strings"
 )
 
-// maxMistakes is the number of wrong letters in a name that is still recognised.
-const maxMistakes = 2
+// maxEditDistance is the number of wrong letters in a name that is still recognised.
+const maxEditDistance = 2
 
 // Suggest ends the error for an unknown name, with [Similar] or a list of all known names.
 func Suggest(name string, known []string) string {
@@ -22,7 +22,7 @@ func Suggest(name string, known []string) string {
 // begin with the name, and otherwise nothing.
 func Similar(name string, known []string) string {
 	var nearest []string
-	best := min(maxMistakes, len(name)/3)
+	best := min(maxEditDistance, len(name)/3)
 	for _, k := range known {
 		d := distance(strings.ToLower(name), strings.ToLower(k))
 		if d < best {

@@ -34,12 +34,12 @@ func GoTest(test string, arguments ...string) string {
 	if test != "" {
 		line = append(line, "-run", pattern(test))
 	}
-	return Line(slices.Concat(line, arguments, ownFlags(flag.CommandLine, arguments))...)
+	return Line(slices.Concat(line, arguments, packageFlags(flag.CommandLine, arguments))...)
 }
 
-// ownFlags returns the flags of the package under test that were given, unless they are among some
+// packageFlags returns the flags of the package under test that were given, unless they are among some
 // arguments. The run may depend on them, as on a flag that switches a bug on.
-func ownFlags(flags *flag.FlagSet, arguments []string) (own []string) {
+func packageFlags(flags *flag.FlagSet, arguments []string) (own []string) {
 	flags.Visit(func(f *flag.Flag) {
 		ofLab := flags.Lookup("quorumlab." + f.Name)
 		boolean, _ := f.Value.(interface{ IsBoolFlag() bool })
@@ -80,20 +80,20 @@ func GoFlag(name string) string {
 
 // GoFolder returns the folder in which go test works, or "". Relative names in its flags begin there.
 func GoFolder() string {
-	_, folder := goCommand()
-	return folder
+	_, dir := goCommand()
+	return dir
 }
 
 // goCommand looks at the go command that has started this process. Only Linux allows that.
-func goCommand() (words []string, folder string) {
+func goCommand() (words []string, dir string) {
 	parent := "/proc/" + strconv.Itoa(os.Getppid())
 	text, _ := os.ReadFile(parent + "/cmdline")
 	words = strings.Split(string(text), "\x00")
 	if filepath.Base(words[0]) != "go" {
 		return nil, ""
 	}
-	folder, _ = os.Readlink(parent + "/cwd")
-	return words, folder
+	dir, _ = os.Readlink(parent + "/cwd")
+	return words, dir
 }
 
 // flagIn returns the last value of a flag on a command line.

@@ -34,7 +34,7 @@ func TestOwnFlags(t *testing.T) {
 		flags.Var(flags.Lookup("quorumlab.seed").Value, "seed", "")
 		flags.Func("func", "", func(string) error { return nil })
 		assert.NoError(t, flags.Parse(strings.Fields(given)))
-		assert.Equal(t, want, strings.Join(ownFlags(flags, []string{"-grade"}), " "), given)
+		assert.Equal(t, want, strings.Join(packageFlags(flags, []string{"-grade"}), " "), given)
 	}
 }
 

@@ -61,17 +61,17 @@ func (t *Table) heading() [][]string {
 		return t.Rows[:1:1]
 	}
 	var wrapped [][]string
-	most := 0
+	height := 0
 	for _, name := range t.Rows[0] {
 		lines := wrap.Lines(name, t.Wrap)
 		wrapped = append(wrapped, lines)
-		most = max(most, len(lines))
+		height = max(height, len(lines))
 	}
-	rows := make([][]string, most)
+	rows := make([][]string, height)
 	for i := range rows {
 		rows[i] = make([]string, len(wrapped))
 		for j, lines := range wrapped {
-			if k := i - (most - len(lines)); k >= 0 {
+			if k := i - (height - len(lines)); k >= 0 {
 				rows[i][j] = lines[k]
 			}
 		}

@@ -36,13 +36,13 @@ func Check(text []byte) error {
 }
 
 // ReadAll reads a file of at most the given number of bytes and checks every line.
-func ReadAll(r io.Reader, most int) ([]byte, error) {
-	text, err := io.ReadAll(io.LimitReader(NewReader(r), int64(most)+1))
+func ReadAll(r io.Reader, maxBytes int) ([]byte, error) {
+	text, err := io.ReadAll(io.LimitReader(NewReader(r), int64(maxBytes)+1))
 	if err != nil {
 		return nil, err
 	}
-	if len(text) > most {
-		return nil, fmt.Errorf("larger than %d bytes", most)
+	if len(text) > maxBytes {
+		return nil, fmt.Errorf("larger than %d bytes", maxBytes)
 	}
 	if err := CheckLines(text); err != nil {
 		return nil, err
@@ -52,12 +52,12 @@ func ReadAll(r io.Reader, most int) ([]byte, error) {
 
 // CheckLines is Check with the line in the error.
 func CheckLines(text []byte) error {
-	whole := text // without an incomplete character at the end, if the file was cut off
+	complete := text // without an incomplete character at the end, if the file was cut off
 	if last := bytes.LastIndexFunc(text, func(rune) bool { return true }); last >= 0 && !utf8.FullRune(text[last:]) {
-		whole = text[:last]
+		complete = text[:last]
 	}
 	number := 0
-	for line := range bytes.Lines(whole) {
+	for line := range bytes.Lines(complete) {
 		number++
 		if err := Check(line); err != nil {
 			return Errorf(number, "%w", err)

@@ -20,12 +20,12 @@ type Request struct {
 	ReadOnly      bool
 }
 
-func (q Request) String() string {
-	what := fmt.Sprintf("%.60s", fmt.Sprint(q.Input))
-	if q.Key != "" {
-		what += " on " + q.Key
+func (r Request) String() string {
+	what := fmt.Sprintf("%.60s", fmt.Sprint(r.Input))
+	if r.Key != "" {
+		what += " on " + r.Key
 	}
-	return fmt.Sprintf("%s asked for %s at %s", sim.Name(q.Client), what, moment(q.Called))
+	return fmt.Sprintf("%s asked for %s at %s", sim.Name(r.Client), what, timestamp(r.Called))
 }
 
 // AnswersWithin checks the latency of each request that is called in a span.
@@ -36,7 +36,7 @@ func (r *Run) AnswersWithin(span sim.Span, limit time.Duration) Outcome {
 		if q.Called < start || q.Called >= end {
 			continue
 		}
-		switch one := r.answered(q, limit); {
+		switch one := r.checkLatency(q, limit); {
 		case one.Status == Broken:
 			return r.withFirstElection(one, q.Called).about(q.Client, q.Called)
 		case one.Status != Untested && outcome.Status != Undecided:
@@ -68,26 +68,26 @@ func (r *Run) stuck(from, to time.Duration) (waiting *Request) {
 	return waiting
 }
 
-// answersBy reports whether some request was answered by a time.
-func (r *Run) answersBy(at time.Duration) bool {
+// anyResponseBy reports whether some request was answered by a time.
+func (r *Run) anyResponseBy(at time.Duration) bool {
 	return slices.ContainsFunc(r.Requests, func(q Request) bool { return q.Outcome == linearizability.OutcomeOK && q.Ended <= at })
 }
 
-// writesBy reports whether some write was confirmed by a time.
-func (r *Run) writesBy(at time.Duration) bool {
+// anyWriteBy reports whether some write was confirmed by a time.
+func (r *Run) anyWriteBy(at time.Duration) bool {
 	return slices.ContainsFunc(r.Requests, func(q Request) bool {
 		return !q.ReadOnly && q.Outcome == linearizability.OutcomeOK && q.Ended <= at
 	})
 }
 
-func (r *Run) answered(q Request, limit time.Duration) Outcome {
+func (r *Run) checkLatency(q Request, limit time.Duration) Outcome {
 	due := q.Called + limit
-	switch answered := q.Outcome == linearizability.OutcomeOK; {
-	case answered && q.Ended <= due:
+	switch completed := q.Outcome == linearizability.OutcomeOK; {
+	case completed && q.Ended <= due:
 		return Outcome{}
 	case r.crashed(q.Client, q.Called, min(due, q.Ended)):
 		return Outcome{Status: Untested}
-	case answered:
+	case completed:
 		return broken(due, "%v and waited %s", q, rounded(q.Ended-q.Called))
 	case q.Outcome == linearizability.OutcomeFailed:
 		return broken(min(due, q.Ended), "%v and was refused", q)

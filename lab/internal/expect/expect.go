@@ -87,8 +87,8 @@ func rounded(d time.Duration) string {
 	return Time((d + unit - 1).Truncate(unit))
 }
 
-// moment is Time for the time of an event. It rounds as the story of a failure does.
-func moment(at time.Duration) string { return Time(at.Round(time.Millisecond)) }
+// timestamp is Time for the time of an event. It rounds as the story of a failure does.
+func timestamp(at time.Duration) string { return Time(at.Round(time.Millisecond)) }
 
 // Span formats a span: "between 1 s and 4 s".
 func Span(span sim.Span) string {

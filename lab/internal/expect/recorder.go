@@ -24,7 +24,7 @@ type Recorder struct {
 }
 
 // NewRecorder begins to follow a world that has not run yet. It samples the servers at the given moments.
-func NewRecorder(w *sim.World, servers []node.ID, moments []time.Duration) *Recorder {
+func NewRecorder(w *sim.World, servers []node.ID, times []time.Duration) *Recorder {
 	r := &Recorder{
 		world:   w,
 		servers: servers,
@@ -32,7 +32,7 @@ func NewRecorder(w *sim.World, servers []node.ID, moments []time.Duration) *Reco
 		crashes: make(map[node.ID][]time.Duration),
 		leaders: leaderLog{states: []leaders{{}}},
 		wire:    wireLog{calls: make(map[requestID]call), lost: make(map[uint64]bool)},
-		due:     slices.Sorted(slices.Values(moments)),
+		due:     slices.Sorted(slices.Values(times)),
 		samples: make(map[time.Duration]sample),
 	}
 	w.Observe(r)

@@ -65,9 +65,9 @@ func (r *Run) CaughtUp(earlier, by time.Duration, target sim.Target) Outcome {
 	switch {
 	case servers == nil:
 		return untested("%s", whyNone)
-	case !r.answersBy(earlier):
+	case !r.anyResponseBy(earlier):
 		return untested("No request was answered by %s, so there was nothing to catch up with. Choose a later time.", rounded(earlier))
-	case goal.applied == 0 && !r.writesBy(earlier):
+	case goal.applied == 0 && !r.anyWriteBy(earlier):
 		return untested("No write was confirmed by %s, so there was nothing to catch up with. Let the clients write.", rounded(earlier))
 	case goal.applied == 0:
 		return untested("The servers don't say what they have applied. Report Applied in the method Status of node.StatusReporter.")

@@ -11,10 +11,10 @@ import (
 
 // wireLog has the messages between clients and servers. A history doesn't say which server has answered.
 type wireLog struct {
-	calls    map[requestID]call
-	requests []exchange
-	answers  []exchange
-	lost     map[uint64]bool // the requests that the network has dropped, by their message
+	calls     map[requestID]call
+	requests  []exchange
+	responses []exchange
+	lost      map[uint64]bool // the requests that the network has dropped, by their message
 }
 
 type requestID struct {
@@ -54,7 +54,7 @@ func (l *wireLog) add(e *sim.Event) {
 	case rsm.Reply:
 		first, known := l.calls[requestID{m.Client, m.Sequence}]
 		if known && e.Kind == sim.Delivered && m.Status == rsm.OK {
-			l.answers = append(l.answers, exchange{first, client, server, e.At, e.MessageID})
+			l.responses = append(l.responses, exchange{first, client, server, e.At, e.MessageID})
 		}
 	}
 }
@@ -67,12 +67,12 @@ func (r *Run) NoAnswersFrom(span sim.Span, target sim.Target) Outcome {
 	concerns := func(x exchange) bool {
 		return start <= x.called && x.at < end && slices.Contains(servers, x.server)
 	}
-	for _, x := range r.wire.answers {
+	for _, x := range r.wire.responses {
 		if concerns(x) {
-			return broken(x.at, "%s answered %s at %s", sim.Name(x.server), r.Describe(x.command), moment(x.at)).about(x.client, x.called)
+			return broken(x.at, "%s answered %s at %s", sim.Name(x.server), r.Describe(x.command), timestamp(x.at)).about(x.client, x.called)
 		}
 	}
-	unasked := slices.DeleteFunc(slices.Clone(servers), func(id node.ID) bool {
+	notContacted := slices.DeleteFunc(slices.Clone(servers), func(id node.ID) bool {
 		return slices.ContainsFunc(r.wire.requests, func(x exchange) bool { return concerns(x) && x.server == id })
 	})
 	switch {
@@ -80,10 +80,10 @@ func (r *Run) NoAnswersFrom(span sim.Span, target sim.Target) Outcome {
 		return endsTooEarly
 	case servers == nil:
 		return untested("%s", whyNone)
-	case end-start < r.AnswerTime, end < r.StartTime && !r.answersBy(end):
+	case end-start < r.AnswerTime, end < r.StartTime && !r.anyResponseBy(end):
 		return untested("Even a healthy cluster may not answer so soon. Choose a longer or later span.")
-	case len(unasked) > 0:
-		return untested("No client sent a new rsm.Request to %s in that span. Let a client ask each of these servers.", list(unasked))
+	case len(notContacted) > 0:
+		return untested("No client sent a new rsm.Request to %s in that span. Let a client ask each of these servers.", list(notContacted))
 	case !slices.ContainsFunc(r.wire.requests, func(x exchange) bool { return concerns(x) && !r.wire.lost[x.message] }):
 		return untested("No request reached these servers in that span. Don't cut them off from the clients.")
 	}

@@ -20,7 +20,7 @@ func (f *findings) note(err error) {
 	}
 }
 
-// blame records that clients saw a rule broken.
-func (f *findings) blame(rule, format string, arguments ...any) {
+// violate records that clients saw a rule broken.
+func (f *findings) violate(rule, format string, arguments ...any) {
 	f.violations = append(f.violations, workload.Violation{Invariant: rule, Detail: fmt.Sprintf(format, arguments...)})
 }

@@ -31,26 +31,26 @@ func eachPartition(env node.Env, count int, boot func(partition int, env node.En
 	return all
 }
 
-func (all partitioned) Start() {
-	for _, h := range all {
+func (p partitioned) Start() {
+	for _, h := range p {
 		h.Start()
 	}
 }
 
-func (all partitioned) Receive(from node.ID, m node.Message) {
+func (p partitioned) Receive(from node.ID, m node.Message) {
 	if e, ok := m.(envelope); ok {
-		all[e.Partition].Receive(from, e.Message)
+		p[e.Partition].Receive(from, e.Message)
 	}
 }
 
-func (all partitioned) Timeout(t node.Timer) {
-	count := node.Timer(len(all))
-	all[t%count].Timeout(t / count)
+func (p partitioned) Timeout(t node.Timer) {
+	count := node.Timer(len(p))
+	p[t%count].Timeout(t / count)
 }
 
 // Synced goes to all partitions, because a sync covers all files.
-func (all partitioned) Synced(s node.Sync, err error) {
-	for _, h := range all {
+func (p partitioned) Synced(s node.Sync, err error) {
+	for _, h := range p {
 		h.Synced(s, err)
 	}
 }

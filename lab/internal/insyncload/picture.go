@@ -38,10 +38,10 @@ type shownPartition struct {
 }
 
 // Narrate implements picture.Narrated.
-func (c *Driver) Narrate(b *picture.Board) picture.Narrator {
-	n := newNarrator(b, c.Servers, 1)
-	for number := 2; number <= len(c.Loads); number++ {
-		if id := workload.ClientID(number); number <= 1+c.Producers {
+func (d *Driver) Narrate(b *picture.Board) picture.Narrator {
+	n := newNarrator(b, d.Servers, 1)
+	for number := 2; number <= len(d.Loads); number++ {
+		if id := workload.ClientID(number); number <= 1+d.Producers {
 			n.showProducer(id)
 		} else {
 			b.Machine(id, consumerBox(id, "in no group"))
@@ -134,26 +134,26 @@ func (n *narrator) Observe(e *sim.Event) {
 			n.board.Say(step.Says("%s sends %s to %s.", name, m.Value, sim.Name(e.Peer)))
 		}
 	case insync.Produced:
-		asked := n.sending[key]
-		switch step := picture.Via("", asked.Value, p.row(e.Peer), name); {
-		case sent || m.Attempt != asked.Attempt:
+		requested := n.sending[key]
+		switch step := picture.Via("", requested.Value, p.row(e.Peer), name); {
+		case sent || m.Attempt != requested.Attempt:
 		case m.Status == insync.OK:
 			n.board.Show(held)
-			n.board.Say(step.As("confirm").Says("%s gets the confirmation that %s has offset %d.", name, asked.Value, m.Offset))
+			n.board.Say(step.As("confirm").Says("%s gets the confirmation that %s has offset %d.", name, requested.Value, m.Offset))
 		case m.Status == insync.TooFew:
 			step.Kind = picture.Dropped
 			n.board.Show(held)
-			n.board.Say(step.As("refusal").Says("%s refuses %s, because too few replicas are in sync.", sim.Name(e.Peer), asked.Value))
+			n.board.Say(step.As("refusal").Says("%s refuses %s, because too few replicas are in sync.", sim.Name(e.Peer), requested.Value))
 		}
 	case insync.Poll:
 		if sent {
 			n.polling[e.Machine] = m
 		}
 	case insync.Polled:
-		if asked := n.polling[e.Machine]; !sent && !inPlayground && m.Attempt == asked.Attempt {
+		if requested := n.polling[e.Machine]; !sent && !inPlayground && m.Attempt == requested.Attempt {
 			delete(n.polling, e.Machine)
 			for i, value := range m.Values {
-				offset := asked.Offset + int64(i)
+				offset := requested.Offset + int64(i)
 				n.board.Show("position "+name, picture.Mark{Box: p.box, Place: offset + 1, Label: name})
 				n.board.Show("read by "+name, picture.Item{Box: name, Message: value, Note: fmt.Sprint("offset ", offset)})
 				n.board.Say(picture.Via(picture.Delivered, value, p.row(e.Peer), name).Says("%s reads %s at offset %d, and the log keeps it.", name, value, offset))

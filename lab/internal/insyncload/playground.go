@@ -87,9 +87,9 @@ func (p *playground) Invariants() workload.Invariants { return partitionInvarian
 
 type partitionInvariants []*insync.Invariants
 
-func (all partitionInvariants) Check(id node.ID, server node.Handler) error {
+func (p partitionInvariants) Check(id node.ID, server node.Handler) error {
 	replicas := server.(interface{ of(int) *insync.Broker })
-	for i, invariants := range all {
+	for i, invariants := range p {
 		if err := invariants.Check(id, replicas.of(i)); err != nil {
 			return err
 		}
@@ -134,45 +134,45 @@ type producer struct {
 
 func (*producer) TakesActions() {}
 
-func (c *producer) boot(i int, env node.Env) node.Handler {
-	p := c.playground
+func (p *producer) boot(i int, env node.Env) node.Handler {
+	pg := p.playground
 	var sending *workload.Operation
 	return insync.NewProducer(env, insync.ProducerConfig{
-		ClientConfig: insync.ClientConfig{Brokers: p.configs[i].Brokers, Patience: 3 * beatEvery},
+		ClientConfig: insync.ClientConfig{Brokers: pg.configs[i].Brokers, Patience: 3 * beatEvery},
 		Acks:         insync.AcksAll, Numbered: true, DeliveryTimeout: math.MaxInt64,
-		Value: func(uint64) string { return c.waiting[i][0] },
-		More:  func() bool { return len(c.waiting[i]) > 0 },
+		Value: func(uint64) string { return p.waiting[i][0] },
+		More:  func() bool { return len(p.waiting[i]) > 0 },
 	}, insync.ProducerEvents{
 		Sent: func(value string) {
-			sending = p.recorder.Call(2, 0, linearizability.Send{Value: value})
+			sending = pg.recorder.Call(2, 0, linearizability.Send{Value: value})
 			sending.Key = partitionBox(i)
 		},
 		Stored: func(offset int64, _ bool) {
-			p.recorder.Return(sending, linearizability.OutcomeOK, offset)
-			p.note(p.invariants[i].Acknowledged(offset))
-			p.confirmed, c.waiting[i] = append(p.confirmed, c.waiting[i][0]), c.waiting[i][1:]
+			pg.recorder.Return(sending, linearizability.OutcomeOK, offset)
+			pg.note(pg.invariants[i].Acknowledged(offset))
+			pg.confirmed, p.waiting[i] = append(pg.confirmed, p.waiting[i][0]), p.waiting[i][1:]
 		},
 		Refused: func() {
-			p.recorder.Return(sending, linearizability.OutcomeFailed, nil)
-			c.waiting[i] = c.waiting[i][1:]
+			pg.recorder.Return(sending, linearizability.OutcomeFailed, nil)
+			p.waiting[i] = p.waiting[i][1:]
 		},
 	})
 }
 
-func (c *producer) Receive(from node.ID, m node.Message) {
+func (p *producer) Receive(from node.ID, m node.Message) {
 	verb, values := Verbs.Read(producerID, m)
 	if verb == compactVerb {
-		c.playground.compacts = true
+		p.playground.compacts = true
 	}
 	if verb == publishVerb {
-		i, value := mq.Partition(values[0], partitions), fmt.Sprintf("m%d", len(c.playground.keys)+1)
-		c.playground.keys[value] = values[0]
-		c.waiting[i] = append(c.waiting[i], value)
-		if len(c.waiting[i]) == 1 {
-			c.partitioned[i].Timeout(0)
+		i, value := mq.Partition(values[0], partitions), fmt.Sprintf("m%d", len(p.playground.keys)+1)
+		p.playground.keys[value] = values[0]
+		p.waiting[i] = append(p.waiting[i], value)
+		if len(p.waiting[i]) == 1 {
+			p.partitioned[i].Timeout(0)
 		}
 	}
-	c.partitioned.Receive(from, m)
+	p.partitioned.Receive(from, m)
 }
 
 // Done implements workload.Driver: every record is answered, and the confirmed ones are processed.
@@ -190,7 +190,7 @@ func (p *playground) Check(workload.End) workload.Findings {
 type groupNarrator struct {
 	*narrator
 	playground *playground
-	told       int // processed records
+	shown      int // processed records
 }
 
 // Narrate implements picture.Narrated.
@@ -242,8 +242,8 @@ func (n *groupNarrator) Look(id node.ID, h node.Handler) {
 	if m, ok := h.(*member); ok && m.job != nil {
 		n.board.Show("job "+name, picture.Item{Box: name, Message: m.job.Value, Note: "working"})
 	}
-	for ; n.told < len(n.playground.processed); n.told++ {
+	for ; n.shown < len(n.playground.processed); n.shown++ {
 		n.board.Show("job " + name)
-		n.board.Process(name, "group", n.playground.processed[n.told])
+		n.board.Process(name, "group", n.playground.processed[n.shown])
 	}
 }

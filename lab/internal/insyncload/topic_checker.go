@@ -58,7 +58,7 @@ func (d *topicDriver) checkHistory(operations []workload.Operation) {
 	}
 	check, err := linearizability.CheckLog(h)
 	if err != nil {
-		d.blame("History", "%v", err)
+		d.violate("History", "%v", err)
 		return
 	}
 	for _, e := range check.Errors() {
@@ -66,7 +66,7 @@ func (d *topicDriver) checkHistory(operations []workload.Operation) {
 			return e.Name != "unexpected" && forgetful[op.Key] || e.Name == "duplicate" && d.Acks != insync.AcksAll
 		})
 		if len(shown) > 0 && d.consumers > 0 {
-			d.blame(e.Name, "%d operations, such as %v on %s", len(shown), shown[0], shown[0].Key)
+			d.violate(e.Name, "%d operations, such as %v on %s", len(shown), shown[0], shown[0].Key)
 		}
 	}
 }
@@ -82,10 +82,10 @@ func (d *topicDriver) checkRecords(partition int, log insync.Replica, done bool)
 		switch {
 		case r.partition != partition:
 		case !stored && d.mustStay(r, log.Epoch):
-			d.blame(lostRecord, "%s was confirmed at %v, but %s doesn't have it", r.Value, r.Confirmed, partitionBox(partition))
+			d.violate(lostRecord, "%s was confirmed at %v, but %s doesn't have it", r.Value, r.Confirmed, partitionBox(partition))
 			return
 		case stored && offset < log.High && r.Deliveries == 0 && done && d.consumers > 0:
-			d.blame(skippedRecord, "the group has committed all of %s, but never processed %s, at offset %d", partitionBox(partition), r.Value, offset)
+			d.violate(skippedRecord, "the group has committed all of %s, but never processed %s, at offset %d", partitionBox(partition), r.Value, offset)
 			return
 		}
 	}

@@ -173,7 +173,7 @@ func (c *topicConsumer) proceed() {
 		c.env.SetTimer(workTimer, min(length, max(0, c.Until+c.overtime+1-c.Now()))) // the rest is only drained
 	}
 	for _, p := range c.owned {
-		if p.attempt == 0 && !c.revoked && c.room(p) > 0 {
+		if p.attempt == 0 && !c.revoked && c.capacity(p) > 0 {
 			c.attempts++
 			p.attempt = c.attempts
 			p.firstAsked = c.Now()
@@ -182,8 +182,8 @@ func (c *topicConsumer) proceed() {
 	}
 }
 
-// room returns how many more records the consumer takes from a partition.
-func (c *topicConsumer) room(p *position) int {
+// capacity returns how many more records the consumer takes from a partition.
+func (c *topicConsumer) capacity(p *position) int {
 	return max(1, c.load.Sessions) - int(p.fetched-p.processed)
 }
 
@@ -209,7 +209,7 @@ func (c *topicConsumer) polled(partition int, answer insync.Polled) {
 	}
 	p.attempt = 0
 	c.note(c.invariants[partition].Polled(c.env.ID(), p.fetched, answer.Values))
-	for _, value := range answer.Values[:min(len(answer.Values), c.room(p))] {
+	for _, value := range answer.Values[:min(len(answer.Values), c.capacity(p))] {
 		o := c.recorder.Call(c.number, 0, linearizability.Poll{Offset: p.fetched})
 		o.Key = partitionBox(partition)
 		o.Called = p.firstAsked

@@ -37,7 +37,7 @@ func (d *topicDriver) Server(env node.Env) node.Handler {
 	s := &topicServer{driver: d, env: env, early: make(map[uint64]produce)}
 	s.undecided = slices.Repeat([]bool{d.servers[env.ID()] != nil}, d.Partitions)
 	s.partitioned = eachPartition(env, d.Partitions, func(i int, env node.Env) node.Handler {
-		return insync.NewBroker(readNoter{env, d}, d.partitions[i].config)
+		return insync.NewBroker(recordingEnv{env, d}, d.partitions[i].config)
 	})
 	d.servers[env.ID()] = s
 	return s

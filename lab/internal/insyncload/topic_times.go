@@ -58,13 +58,13 @@ func (s *topicServer) Synced(sync node.Sync, err error) {
 	}
 }
 
-// readNoter is a broker's environment. It notes when records are sent to consumers.
-type readNoter struct {
+// recordingEnv is a broker's environment. It notes when records are sent to consumers.
+type recordingEnv struct {
 	node.Env
 	driver *topicDriver
 }
 
-func (e readNoter) Send(to node.ID, m node.Message) {
+func (e recordingEnv) Send(to node.ID, m node.Message) {
 	polled, _ := m.(insync.Polled)
 	for _, value := range polled.Values {
 		if r := e.driver.byValue[value]; r != nil {

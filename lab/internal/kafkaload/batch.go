@@ -67,8 +67,8 @@ func describe(command any) string {
 }
 
 // withoutBatches returns an answer in a form that can be printed.
-func withoutBatches(answer any) any {
-	switch a := answer.(type) {
+func withoutBatches(response any) any {
+	switch a := response.(type) {
 	case []topics.Fetched:
 		var parts []string
 		for _, f := range a {
@@ -80,7 +80,7 @@ func withoutBatches(answer any) any {
 	case topics.FoundOffset:
 		return fmt.Sprintf("{Code:%d %+v %s}", a.Code, a.Bounds, describeBatches(a.Batch))
 	}
-	return answer
+	return response
 }
 
 // describeField returns a part of an answer as text. Batches get a checksum, because they may differ

@@ -62,7 +62,7 @@ func (r *reader) poll(then func(atEnd bool)) {
 	for i := range r.from {
 		r.from[i].MaxBytes = r.fetchBytes()
 	}
-	ask(r.client, topics.Fetch{Committed: true, MaxBytes: r.fetchBytes(), From: r.from}, func(all []topics.Fetched) {
+	request(r.client, topics.Fetch{Committed: true, MaxBytes: r.fetchBytes(), From: r.from}, func(all []topics.Fetched) {
 		atEnd := true
 		for i, f := range all {
 			atEnd = atEnd && r.from[i].Offset == f.End
@@ -113,7 +113,7 @@ const rebalanceTimeout = time.Second
 
 func (c *copier) join() {
 	profile := topics.Profile{Client: c.name, SessionTimeout: 6 * time.Second, RebalanceTimeout: rebalanceTimeout, Protocols: []topics.Protocol{{Name: "random"}}}
-	ask(c.client, topics.JoinGroup{Membership: c.self, Profile: profile, ProtocolType: "consumer", RequireID: true}, c.joined)
+	request(c.client, topics.JoinGroup{Membership: c.self, Profile: profile, ProtocolType: "consumer", RequireID: true}, c.joined)
 }
 
 func (c *copier) joined(j topics.Joined) {
@@ -123,7 +123,7 @@ func (c *copier) joined(j topics.Joined) {
 	case j.Code != 0:
 		c.rejoin(j.Code)
 	case j.Wait:
-		c.restThen(func() { ask(c.client, topics.AwaitJoin{Membership: c.self}, c.joined) })
+		c.restThen(func() { request(c.client, topics.AwaitJoin{Membership: c.self}, c.joined) })
 	default:
 		sync := topics.SyncGroup{Membership: c.self}
 		for _, x := range j.Members {
@@ -132,7 +132,7 @@ func (c *copier) joined(j topics.Joined) {
 		for i := 0; i < partitions && len(j.Members) > 0; i++ { // an assignment has a byte for each partition
 			sync.Assignments[c.r.IntN(len(j.Members))].Assignment += string(rune('0' + i))
 		}
-		ask(c.client, sync, c.synced)
+		request(c.client, sync, c.synced)
 	}
 }
 
@@ -141,7 +141,7 @@ func (c *copier) synced(s topics.Synced) {
 	case s.Code != 0:
 		c.rejoin(s.Code)
 	case s.Wait:
-		c.restThen(func() { ask(c.client, topics.AwaitSync{Membership: c.self}, c.synced) })
+		c.restThen(func() { request(c.client, topics.AwaitSync{Membership: c.self}, c.synced) })
 	default:
 		c.assigned, c.offsets = nil, nil
 		for _, digit := range s.Assignment {
@@ -161,9 +161,9 @@ func (c *copier) work() {
 	case c.sometimes(30):
 		c.join()
 	case c.sometimes(60):
-		ask(c.client, topics.LeaveGroup{Membership: c.self}, c.rejoin)
+		request(c.client, topics.LeaveGroup{Membership: c.self}, c.rejoin)
 	case len(c.assigned) == 0 || c.sometimes(4):
-		ask(c.client, topics.Heartbeat{Membership: c.self}, func(code topics.Code) {
+		request(c.client, topics.Heartbeat{Membership: c.self}, func(code topics.Code) {
 			if code != 0 {
 				c.rejoin(code)
 			} else {
@@ -182,7 +182,7 @@ func (c *copier) copy(i int, then func(atEnd bool)) {
 		return
 	}
 	if c.offsets == nil {
-		ask(c.client, topics.FetchOffsets{Group: c.self.Group, Partitions: c.assigned, Stable: true}, func(all []topics.Committed) {
+		request(c.client, topics.FetchOffsets{Group: c.self.Group, Partitions: c.assigned, Stable: true}, func(all []topics.Committed) {
 			if !slices.ContainsFunc(all, func(o topics.Committed) bool { return o.Code != 0 }) {
 				c.offsets = all
 			}
@@ -191,7 +191,7 @@ func (c *copier) copy(i int, then func(atEnd bool)) {
 		return
 	}
 	from := topics.Position{Partition: c.assigned[i], Offset: max(c.offsets[i].Offset.Offset, 0), MaxBytes: c.fetchBytes()}
-	ask(c.client, topics.Fetch{Committed: true, MaxBytes: from.MaxBytes, From: []topics.Position{from}}, func(f []topics.Fetched) {
+	request(c.client, topics.Fetch{Committed: true, MaxBytes: from.MaxBytes, From: []topics.Position{from}}, func(f []topics.Fetched) {
 		got, next := consume(from, f[0])
 		var values []string
 		for _, r := range got {
@@ -212,7 +212,7 @@ func (c *copier) copy(i int, then func(atEnd bool)) {
 func (c *copier) commit(i int, next int64, then func()) {
 	offset := topics.Offset{Partition: c.assigned[i], Offset: next}
 	commit := topics.CommitOffsets{Membership: c.self, Offsets: []topics.Offset{offset}, Transaction: c.transaction, Producer: c.id, Implicit: true}
-	ask(c.client, commit, func(codes topics.Codes) {
+	request(c.client, commit, func(codes topics.Codes) {
 		c.stall(30, rebalanceTimeout*3/2, func() {
 			c.endTransaction(codes.At(0) == 0 && !c.sometimes(10), func(outcome linearizability.Outcome) {
 				c.offsets[i].Offset = offset

@@ -102,7 +102,7 @@ func (d *driver) Auditor(env node.Env) node.Handler {
 			return
 		}
 		init := topics.InitProducer{Transaction: fmt.Sprint("C", number), Timeout: time.Second, Current: topics.NoProducer}
-		ask(c, init, func(topics.Granted) { fence(number - 1) })
+		request(c, init, func(topics.Granted) { fence(number - 1) })
 	}
 	read = func(r *reader) {
 		r.poll(func(atEnd bool) {
@@ -163,7 +163,7 @@ type client struct {
 	session *mq.Session
 
 	start, step, wake func()
-	answered          func([]byte)
+	onResponse        func([]byte)
 }
 
 const (
@@ -191,8 +191,8 @@ func (c *client) Timeout(t node.Timer) {
 // Receive implements node.Handler.
 func (c *client) Receive(from node.ID, m node.Message) {
 	if reply, ok := m.(rsm.Reply); ok {
-		if answer, ok := c.session.Receive(from, reply); ok {
-			c.answered(answer)
+		if response, ok := c.session.Receive(from, reply); ok {
+			c.onResponse(response)
 		}
 	}
 }
@@ -226,21 +226,21 @@ func (c *client) createTopics(then func()) {
 		return
 	}
 	c.ready = true
-	ask(c, topics.CreateTopic{Topic: "in", Partitions: partitions}, func(topics.Status) {
-		ask(c, topics.CreateTopic{Topic: "out", Partitions: partitions}, func(topics.Status) { then() })
+	request(c, topics.CreateTopic{Topic: "in", Partitions: partitions}, func(topics.Status) {
+		request(c, topics.CreateTopic{Topic: "out", Partitions: partitions}, func(topics.Status) { then() })
 	})
 }
 
 // sometimes decides whether to make trouble.
 func (c *client) sometimes(oneIn int) bool { return !c.calm && c.r.IntN(oneIn) == 0 }
 
-// ask sends a command, and passes its result to a function.
-func ask[R any](c *client, command topics.Command[R], then func(R)) {
+// request sends a command, and passes its result to a function.
+func request[R any](c *client, command topics.Command[R], then func(R)) {
 	o := c.recorder.Call(c.number, c.call, linearizability.Command{Text: describe(command)})
 	carrier := mq.Topics{Command: topics.Encode(command)}
-	c.call, c.answered = 0, func(answer []byte) {
-		answer, _ = carrier.Result(answer)
-		result, err := topics.Result(command, answer)
+	c.call, c.onResponse = 0, func(response []byte) {
+		response, _ = carrier.Result(response)
+		result, err := topics.Result(command, response)
 		if err != nil { // the service has refused the session
 			c.session.Ask(carrier)
 			return

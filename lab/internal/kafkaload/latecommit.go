@@ -25,7 +25,7 @@ func LateCommit(fence bool) workload.Workload {
 			o := c.begin(promise.LogOperation{})
 			p.send(o, 0, 1, func() {
 				at(end, func() {
-					ask(c, topics.EndTransaction{Transaction: p.transaction, Producer: p.id, Commit: commit, Fence: fence}, func(g topics.Granted) {
+					request(c, topics.EndTransaction{Transaction: p.transaction, Producer: p.id, Commit: commit, Fence: fence}, func(g topics.Granted) {
 						p.become(g.Producer)
 						switch {
 						case !commit: // it has never asked for a commit of these records

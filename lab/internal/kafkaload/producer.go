@@ -45,7 +45,7 @@ func (p *producer) init(then func()) {
 	if p.last {
 		timeout = time.Minute
 	}
-	ask(p.client, topics.InitProducer{Transaction: p.transaction, Timeout: timeout, Current: p.id}, func(g topics.Granted) {
+	request(p.client, topics.InitProducer{Transaction: p.transaction, Timeout: timeout, Current: p.id}, func(g topics.Granted) {
 		p.become(g.Producer)
 		p.failed = g.Code != 0
 		p.init(then)
@@ -60,7 +60,7 @@ func (p *producer) write(to topics.Partition, values []string, then func(topics.
 		all = append(all, topics.Record{Value: []byte(v)})
 	}
 	c := topics.Produce{Partition: to, Transaction: p.transaction, Implicit: true, Batch: topics.NewBatch(p.id, p.sequences[to], p.transaction != "", 0, all...)}
-	ask(p.client, c, func(r topics.Produced) {
+	request(p.client, c, func(r topics.Produced) {
 		previous := p.lastBatch
 		p.sequences[to] += int32(len(all))
 		p.lastBatch = &c
@@ -69,9 +69,9 @@ func (p *producer) write(to topics.Partition, values []string, then func(topics.
 		}
 		switch {
 		case previous != nil && p.sometimes(8):
-			ask(p.client, *previous, func(topics.Produced) { then(r) })
+			request(p.client, *previous, func(topics.Produced) { then(r) })
 		case p.lastEnd != nil && p.sometimes(8):
-			ask(p.client, *p.lastEnd, func(topics.Granted) { then(r) })
+			request(p.client, *p.lastEnd, func(topics.Granted) { then(r) })
 		default:
 			then(r)
 		}
@@ -81,7 +81,7 @@ func (p *producer) write(to topics.Partition, values []string, then func(topics.
 // endTransaction commits if the caller wants to and nothing has failed. Otherwise it aborts.
 func (p *producer) endTransaction(commit bool, then func(linearizability.Outcome)) {
 	c := topics.EndTransaction{Transaction: p.transaction, Producer: p.id, Commit: commit && !p.failed, Fence: true}
-	ask(p.client, c, func(g topics.Granted) {
+	request(p.client, c, func(g topics.Granted) {
 		p.failed = g.Code != 0
 		if !p.failed {
 			p.become(g.Producer)

@@ -40,7 +40,7 @@ const (
 func (r *reference) now() time.Duration { return r.clock.Now() }
 
 // Apply implements workload.Reference.
-func (r *reference) Apply(command, answer []byte) error {
+func (r *reference) Apply(command, response []byte) error {
 	tick := mq.Encode(mq.Batch{})
 	copy(tick[:len(tick)-1], command) // the timestamp
 	r.clock.Apply(tick)
@@ -49,68 +49,68 @@ func (r *reference) Apply(command, answer []byte) error {
 	}
 	maps.DeleteFunc(r.groups, func(_ string, g *group) bool { return g.expire(r.now()) })
 	r.swept = r.now()
-	return r.Read(command, answer)
+	return r.Read(command, response)
 }
 
 // Read implements workload.Reference.
-func (r *reference) Read(command, answer []byte) error {
-	answer, err := mq.Topics{}.Result(answer)
+func (r *reference) Read(command, response []byte) error {
+	response, err := mq.Topics{}.Result(response)
 	if err != nil {
 		return fmt.Errorf("%s was refused: %w", r.Describe(command), err)
 	}
 	switch c := decode(command).(type) {
 	case topics.CreateTopic:
-		return compare(c, answer, r.createTopic)
+		return compare(c, response, r.createTopic)
 	case topics.DeleteTopic:
-		return compare(c, answer, r.deleteTopic)
+		return compare(c, response, r.deleteTopic)
 	case topics.GrowTopic:
-		return compare(c, answer, r.growTopic)
+		return compare(c, response, r.growTopic)
 	case topics.ConfigureTopic:
-		return compare(c, answer, r.configureTopic)
+		return compare(c, response, r.configureTopic)
 	case topics.DescribeTopics:
-		return compare(c, answer, r.describeTopics)
+		return compare(c, response, r.describeTopics)
 	case topics.Produce:
-		return compare(c, answer, r.produce)
+		return compare(c, response, r.produce)
 	case topics.Fetch:
-		return compare(c, answer, r.fetch)
+		return compare(c, response, r.fetch)
 	case topics.FindOffset:
-		return compare(c, answer, r.findOffset)
+		return compare(c, response, r.findOffset)
 	case topics.DeleteRecords:
-		return compare(c, answer, r.deleteRecords)
+		return compare(c, response, r.deleteRecords)
 	case topics.JoinGroup:
-		return compare(c, answer, r.joinGroup)
+		return compare(c, response, r.joinGroup)
 	case topics.AwaitJoin:
-		return compare(c, answer, r.awaitJoin)
+		return compare(c, response, r.awaitJoin)
 	case topics.SyncGroup:
-		return compare(c, answer, r.syncGroup)
+		return compare(c, response, r.syncGroup)
 	case topics.AwaitSync:
-		return compare(c, answer, r.awaitSync)
+		return compare(c, response, r.awaitSync)
 	case topics.Heartbeat:
-		return compare(c, answer, r.heartbeat)
+		return compare(c, response, r.heartbeat)
 	case topics.LeaveGroup:
-		return compare(c, answer, r.leaveGroup)
+		return compare(c, response, r.leaveGroup)
 	case topics.DescribeGroup:
-		return compare(c, answer, r.describeGroup)
+		return compare(c, response, r.describeGroup)
 	case topics.ListGroups:
-		return compare(c, answer, r.listGroups)
+		return compare(c, response, r.listGroups)
 	case topics.DeleteGroup:
-		return compare(c, answer, r.deleteGroup)
+		return compare(c, response, r.deleteGroup)
 	case topics.CommitOffsets:
-		return compare(c, answer, r.commitOffsets)
+		return compare(c, response, r.commitOffsets)
 	case topics.FetchOffsets:
-		return compare(c, answer, r.fetchOffsets)
+		return compare(c, response, r.fetchOffsets)
 	case topics.InitProducer:
-		return compare(c, answer, r.initProducer)
+		return compare(c, response, r.initProducer)
 	case topics.AddToTransaction:
-		return compare(c, answer, r.addToTransaction)
+		return compare(c, response, r.addToTransaction)
 	case topics.EndTransaction:
-		return compare(c, answer, r.endTransaction)
+		return compare(c, response, r.endTransaction)
 	case topics.Upgrade:
-		return compare(c, answer, func(topics.Upgrade, topics.Code) topics.Code { return 0 })
+		return compare(c, response, func(topics.Upgrade, topics.Code) topics.Code { return 0 })
 	case topics.PlanCleanings:
-		return compare(c, answer, r.planCleanings)
+		return compare(c, response, r.planCleanings)
 	case topics.Compact:
-		return r.compact(c, answer)
+		return r.compact(c, response)
 	}
 	return fmt.Errorf("the reference doesn't know the command %s", r.Describe(command))
 }
@@ -127,8 +127,8 @@ func decode(command []byte) any {
 
 // compare compares an answer with the right one. The function gets the answer too, because the
 // service may choose some things, such as the text of an error and the ID of a member.
-func compare[C topics.Command[R], R any](c C, answer []byte, right func(c C, got R) R) error {
-	got, err := topics.Result(c, answer)
+func compare[C topics.Command[R], R any](c C, response []byte, right func(c C, got R) R) error {
+	got, err := topics.Result(c, response)
 	if err != nil {
 		return fmt.Errorf("%s: %w", describe(c), err)
 	}

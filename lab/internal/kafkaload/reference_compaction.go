@@ -48,8 +48,8 @@ func (r *reference) planCleanings(_ topics.PlanCleanings, got topics.DueCleaning
 	return got
 }
 
-func (r *reference) compact(c topics.Compact, answer []byte) error {
-	got, err := topics.Result(c, answer)
+func (r *reference) compact(c topics.Compact, response []byte) error {
+	got, err := topics.Result(c, response)
 	if err != nil || !got.Done {
 		return err
 	}

@@ -23,16 +23,16 @@ type group struct {
 type member struct {
 	topics.Profile
 	id, instance     string
-	place            string // its first ID, which a static member keeps
+	originalID       string // its first ID, which a static member keeps
 	heard            time.Duration
 	joining, syncing bool
 	counted          bool  // it belongs to a generation
 	synced           int32 // the last generation whose assignment it has asked for
 }
 
-func (x *member) offers(protocol string) (metadata string, ok bool) {
-	i := slices.IndexFunc(x.Protocols, func(p topics.Protocol) bool { return p.Name == protocol })
-	return at(x.Protocols, max(i, 0)).Metadata, i >= 0
+func (m *member) offers(protocol string) (metadata string, ok bool) {
+	i := slices.IndexFunc(m.Protocols, func(p topics.Protocol) bool { return p.Name == protocol })
+	return at(m.Protocols, max(i, 0)).Metadata, i >= 0
 }
 
 func (g *group) find(chosen func(*member) bool) *member {
@@ -214,7 +214,7 @@ func (r *reference) joinGroup(c topics.JoinGroup, got topics.Joined) topics.Join
 		return notJoined(topics.MemberIDRequired, id)
 	case x == nil:
 		delete(g.invited, id)
-		x = &member{Profile: c.Profile, id: id, place: id, instance: c.Instance}
+		x = &member{Profile: c.Profile, id: id, originalID: id, instance: c.Instance}
 		g.members, g.kind = append(g.members, x), c.ProtocolType
 	case c.Member == "": // a static member has restarted
 		old, leads := x.id, x.id == g.leader
@@ -269,7 +269,7 @@ func (r *reference) syncGroup(c topics.SyncGroup, got topics.Synced) topics.Sync
 		g.assignments = map[string]string{}
 		for _, a := range c.Assignments {
 			if y := g.find(func(y *member) bool { return y.id == a.Member }); y != nil {
-				g.assignments[y.place] = a.Assignment
+				g.assignments[y.originalID] = a.Assignment
 			}
 		}
 		forSyncing := g.deadline
@@ -288,7 +288,7 @@ func (r *reference) awaitSync(c topics.AwaitSync, _ topics.Synced) topics.Synced
 	case g.assignments == nil:
 		return topics.Synced{Wait: true}
 	default:
-		return topics.Synced{ProtocolType: g.kind, Protocol: g.protocol, Assignment: g.assignments[x.place]}
+		return topics.Synced{ProtocolType: g.kind, Protocol: g.protocol, Assignment: g.assignments[x.originalID]}
 	}
 }
 
@@ -342,7 +342,7 @@ func (r *reference) describeGroup(c topics.DescribeGroup, _ topics.GroupState) t
 		s := topics.MemberState{ID: x.id, Instance: x.instance, Client: x.Client, Host: x.Host}
 		if g.phase == topics.Stable {
 			s.Metadata, _ = x.offers(g.protocol)
-			want.Protocol, s.Assignment = g.protocol, g.assignments[x.place]
+			want.Protocol, s.Assignment = g.protocol, g.assignments[x.originalID]
 		}
 		want.Members = append(want.Members, s)
 	}

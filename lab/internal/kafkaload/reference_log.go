@@ -165,23 +165,23 @@ func (l *log) checkSequence(now time.Duration, b topics.Batch) (*entry, topics.C
 }
 
 func (r *reference) produce(c topics.Produce, got topics.Produced) topics.Produced {
-	refuse := func(code topics.Code) topics.Produced { return topics.NotProduced(status(code, got.Status)) }
+	reject := func(code topics.Code) topics.Produced { return topics.NotProduced(status(code, got.Status)) }
 	l, sender := r.log(c.Partition), c.Batch.Producer()
 	switch {
 	case l == nil:
-		return refuse(topics.UnknownTopicOrPartition)
+		return reject(topics.UnknownTopicOrPartition)
 	case int64(len(c.Batch)) > l.number("max.message.bytes"):
-		return refuse(topics.MessageTooLarge)
+		return reject(topics.MessageTooLarge)
 	case c.Batch.Transactional():
 		if code := r.admit(c.Transaction, sender, c.Partition, c.Implicit); code != 0 {
-			return refuse(code)
+			return reject(code)
 		}
 	case slices.ContainsFunc(l.entries, func(e *entry) bool { return e.open() && e.producer.ID == sender.ID }):
-		return refuse(topics.InvalidTxnState)
+		return reject(topics.InvalidTxnState)
 	}
 	e, code := l.checkSequence(r.now(), c.Batch)
 	if code != 0 {
-		return refuse(code)
+		return reject(code)
 	}
 	if e == nil {
 		e = &entry{batch: slices.Clone(c.Batch), producer: sender, swept: r.swept}
@@ -204,7 +204,7 @@ func (l *log) visible(b topics.Bounds, offset int64, committed bool) (all []*ent
 }
 
 func (r *reference) fetch(c topics.Fetch, got []topics.Fetched) (want []topics.Fetched) {
-	room, empty, cut := int(c.MaxBytes), true, false
+	remaining, empty, cut := int(c.MaxBytes), true, false
 	for i, from := range c.From {
 		l := r.log(from.Partition)
 		if l == nil {
@@ -219,7 +219,7 @@ func (r *reference) fetch(c topics.Fetch, got []topics.Fetched) (want []topics.F
 		}
 		batches, next := slices.Collect(topics.Batches(at(got, i).Batches)), from.Offset
 		for j, e := range l.visible(f.Bounds, from.Offset, c.Committed) {
-			fits := e.bytes <= room && len(f.Batches)+e.bytes <= int(from.MaxBytes)
+			fits := e.bytes <= remaining && len(f.Batches)+e.bytes <= int(from.MaxBytes)
 			// Once something was left out, the service need not look for shorter batches.
 			if !fits && !empty || cut && j >= len(batches) {
 				f.More, cut = true, true
@@ -230,7 +230,7 @@ func (r *reference) fetch(c topics.Fetch, got []topics.Fetched) (want []topics.F
 				break
 			}
 			f.Batches = append(f.Batches, batches[j]...)
-			room -= e.bytes
+			remaining -= e.bytes
 			empty = false
 			next = e.end
 		}

@@ -91,7 +91,7 @@ func (r *reference) expireTransaction(name string) {
 	}
 }
 
-func refused(code topics.Code) topics.Granted {
+func rejected(code topics.Code) topics.Granted {
 	return topics.Granted{Code: code, Producer: topics.NoProducer}
 }
 
@@ -110,7 +110,7 @@ func (r *reference) initProducer(c topics.InitProducer, _ topics.Granted) topics
 	case c.Current == x.previous:
 		return topics.Granted{Producer: x.producer}
 	default:
-		return refused(topics.ProducerFenced)
+		return rejected(topics.ProducerFenced)
 	}
 	x.outcome = ""
 	x.since = r.now()
@@ -150,14 +150,14 @@ func (r *reference) endTransaction(c topics.EndTransaction, _ topics.Granted) to
 	switch {
 	case ended && (c.Fence && c.Producer == x.previous || !c.Fence && code == 0): // a repetition
 		if outcome != x.outcome {
-			return refused(topics.InvalidTxnState)
+			return rejected(topics.InvalidTxnState)
 		}
 	case code != 0:
-		return refused(code)
+		return rejected(code)
 	case x.outcome == "ongoing" || c.Fence && !c.Commit:
 		r.finish(x, outcome, c.Fence)
 	default:
-		return refused(topics.InvalidTxnState)
+		return rejected(topics.InvalidTxnState)
 	}
 	return topics.Granted{Producer: x.producer}
 }
@@ -217,16 +217,16 @@ func (r *reference) fetchOffsets(c topics.FetchOffsets, _ []topics.Committed) (w
 	}
 	for _, p := range c.Partitions {
 		none := topics.Offset{Partition: p, Offset: -1, LeaderEpoch: -1}
-		answer := topics.Committed{Offset: none}
+		response := topics.Committed{Offset: none}
 		for _, o := range g.commits {
 			if o.Partition == p && o.pending == nil {
-				answer.Offset = o.Offset
+				response.Offset = o.Offset
 			} else if o.Partition == p && c.Stable {
-				answer = topics.Committed{Code: topics.UnstableOffsetCommit, Offset: none}
+				response = topics.Committed{Code: topics.UnstableOffsetCommit, Offset: none}
 				break
 			}
 		}
-		want = append(want, answer)
+		want = append(want, response)
 	}
 	return want
 }

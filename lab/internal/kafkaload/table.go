@@ -40,7 +40,7 @@ func (u *tableUser) step() {
 
 // last sends the last command of a step.
 func last[R any](u *tableUser, c topics.Command[R], learn func(R)) {
-	ask(u.client, c, func(result R) {
+	request(u.client, c, func(result R) {
 		learn(result)
 		u.rest()
 	})
@@ -57,7 +57,7 @@ func (u *tableUser) create() {
 		{Name: "delete.retention.ms", Value: pick(u.r, "0", "200", "800")},
 		{Name: "retention.ms", Value: pick(u.r, "-1", "2000")},
 	}
-	ask(u.client, topics.Upgrade{}, func(topics.Code) {
+	request(u.client, topics.Upgrade{}, func(topics.Code) {
 		last(u, topics.CreateTopic{Topic: table.Topic, Partitions: 1, Settings: settings}, func(topics.Status) {
 			u.created = true
 		})

@@ -32,9 +32,9 @@ func TestCompactionAgreesWithReference(t *testing.T) {
 			u.step()
 			for u.session.Busy() {
 				command := machine.Stamp(env.request.Command, 1, now)
-				answer := machine.Apply(command)
-				require.NoError(t, naive.Apply(command, answer), "seed %d, step %d", seed, step)
-				u.Receive(1, rsm.Reply{Client: env.request.Client, Sequence: env.request.Sequence, Status: rsm.OK, Result: answer})
+				response := machine.Apply(command)
+				require.NoError(t, naive.Apply(command, response), "seed %d, step %d", seed, step)
+				u.Receive(1, rsm.Reply{Client: env.request.Client, Sequence: env.request.Sequence, Status: rsm.OK, Result: response})
 			}
 			if env.r.IntN(20) == 0 {
 				require.NoError(t, machine.Restore(machine.Snapshot()))

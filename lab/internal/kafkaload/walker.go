@@ -32,7 +32,7 @@ func newWalker(c *client) *walker {
 
 // try sends a command as a whole step.
 func try[R any](w *walker, c topics.Command[R], learn ...func(R)) {
-	ask(w.client, c, func(result R) {
+	request(w.client, c, func(result R) {
 		for _, f := range learn {
 			f(result)
 		}

@@ -48,9 +48,9 @@ func TestWalkAgreesWithReference(t *testing.T) {
 			}
 			w.step()
 			command := machine.Stamp(env.request.Command, 1, now)
-			answer := machine.Apply(command)
-			require.NoError(t, naive.Apply(command, answer), "seed %d, step %d", seed, step)
-			w.Receive(1, rsm.Reply{Client: env.request.Client, Sequence: env.request.Sequence, Status: rsm.OK, Result: answer})
+			response := machine.Apply(command)
+			require.NoError(t, naive.Apply(command, response), "seed %d, step %d", seed, step)
+			w.Receive(1, rsm.Reply{Client: env.request.Client, Sequence: env.request.Sequence, Status: rsm.OK, Result: response})
 			require.False(t, w.session.Busy())
 			kinds[reflect.TypeOf(decode(command))] = true
 			if env.r.IntN(20) == 0 {

@@ -49,9 +49,11 @@ func (r *Run) DueFrom() (from time.Duration, due bool) {
 	return from, !last.ClientDown && len(last.Healthy) >= r.Needed && last.From+r.Settle <= from
 }
 
-// dueIn returns when service is due in a period. A server whose clock was set back may wait for a
+// deadlineIn returns when service is due in a period. A server whose clock was set back may wait for a
 // deadline that it has computed before.
-func (l Limits) dueIn(p sim.Period) time.Duration { return max(p.From, p.ClocksCaughtUp) + l.Settle }
+func (l Limits) deadlineIn(p sim.Period) time.Duration {
+	return max(p.From, p.ClocksCaughtUp) + l.Settle
+}
 
 // Core returns the servers that can work together in a period, if only slowly.
 func Core(p sim.Period) []node.ID {

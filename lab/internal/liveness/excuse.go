@@ -17,13 +17,13 @@ func (r *Run) Excuse(p sim.Period) string {
 		return "a fault still disturbs running machines. Let it end, or set Due."
 	case p.ClientDown && r.OwnClients:
 		return "a client is down, and the others may need it. Let the fault end."
-	case p.ClocksCaughtUp > 0 && r.dueIn(p) >= r.Duration:
+	case p.ClocksCaughtUp > 0 && r.deadlineIn(p) >= r.Duration:
 		return "a clock that was set back has not caught up in time. Set a longer duration, or Due."
 	case !r.HasQuorum(p):
 		return "too few servers are healthy. Let a fault end."
 	case r.NeedsUnknown:
 		return "a fault never ends, and this service doesn't say which servers it needs. Let the fault end."
-	case r.mayLackMembers(p):
+	case r.mayLackQuorum(p):
 		return "a fault never ends, and the members may have changed. Let the fault end, or set Due."
 	case r.hasLostData(p):
 		return "a server has lost data, and may need one that is gone. Let the faults end, or set Due."
@@ -31,8 +31,8 @@ func (r *Run) Excuse(p sim.Period) string {
 	return ""
 }
 
-// mayLackMembers reports whether a change has asked for members of which too few work in a period.
-func (r *Run) mayLackMembers(p sim.Period) bool {
+// mayLackQuorum reports whether a change has asked for members of which too few work in a period.
+func (r *Run) mayLackQuorum(p sim.Period) bool {
 	return slices.ContainsFunc(r.Changes, func(m Members) bool { return countInCore(m.Servers, p) < m.Needed })
 }
 
@@ -66,9 +66,9 @@ func (r *Run) allowsUnluckyOperations() bool {
 	return slices.ContainsFunc(r.Faults, schedules.IsHeal) || slices.ContainsFunc(r.Faults, schedules.ChangesMembers)
 }
 
-// needsAnswer reports whether the servers are to blame if an operation has no answer. They aren't if its client
+// needsResponse reports whether the servers are to blame if an operation has no answer. They aren't if its client
 // was down or paused meanwhile.
-func (r *Run) needsAnswer(o *workload.Operation) bool {
+func (r *Run) needsResponse(o *workload.Operation) bool {
 	if r.HasFinalReads && o.Number == 0 {
 		return false
 	}

@@ -48,7 +48,7 @@ func (r *Run) Judge() Finding {
 		}
 	}
 	if f.Overdue == nil && f.Others == nil {
-		return r.judgeEnd(from, due)
+		return r.checkEnd(from, due)
 	}
 	return f
 }
@@ -63,29 +63,29 @@ func (r *Run) periodsToCheck(due bool) []sim.Period {
 	return r.Periods
 }
 
-// judgeEnd says whether the end of a run without an outage shows that service has resumed.
-func (r *Run) judgeEnd(from time.Duration, due bool) Finding {
+// checkEnd says whether the end of a run without an outage shows that service has resumed.
+func (r *Run) checkEnd(from time.Duration, due bool) Finding {
 	const unchecked = "Liveness was not checked at the end, because "
 	if !due {
 		last := r.lastPeriod()
 		if excuse := r.Excuse(last); excuse != "" {
 			return Finding{Doubt: unchecked + excuse}
 		}
-		from = r.dueIn(last)
+		from = r.deadlineIn(last)
 	}
 	switch {
 	case r.AnsweredBetween(from, r.Length), due && (r.EndedCalm || r.OwnClients):
-		return r.judgeRefusals(from)
+		return r.checkRejections(from)
 	case r.NeedsLateCalls:
 		return Finding{Doubt: unchecked + "the clients stop too soon after the last fault. Set a longer duration."}
 	}
 	return Finding{}
 }
 
-// judgeRefusals finds that service has resumed, unless all writes or all reads are refused from a time on.
-func (r *Run) judgeRefusals(from time.Duration) Finding {
+// checkRejections finds that service has resumed, unless all writes or all reads are refused from a time on.
+func (r *Run) checkRejections(from time.Duration) Finding {
 	for _, kind := range []Kind{Write, Read} {
-		switch first := r.firstOfRefusals(from, kind); {
+		switch first := r.firstFinalRejection(from, kind); {
 		case first == nil || r.OwnClients:
 		case r.ForbidsRefusal:
 			outage := r.outage(first, "all %ss called after %v, when service was due, were refused", kind, from)

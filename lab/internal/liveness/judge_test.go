@@ -82,11 +82,11 @@ func summary(f Finding) string {
 }
 
 func TestJudge(t *testing.T) {
-	const ok, refused, unknown = linearizability.OutcomeOK, linearizability.OutcomeFailed, linearizability.OutcomeUnknown
+	const ok, rejected, unknown = linearizability.OutcomeOK, linearizability.OutcomeFailed, linearizability.OutcomeUnknown
 	early := calls(0, s, ok, ok)
 	working := calls(5*s, 12*s, ok, ok)
 	silent := calls(5*s, 12*s, unknown, unknown)
-	readOnly := calls(5*s, 12*s, ok, refused)
+	readOnly := calls(5*s, 12*s, ok, rejected)
 	unlucky := slices.Concat(calls(5*s, 5*s+1, unknown, ok), working[1:])
 	usual := func(*Run) {}
 	for name, c := range map[string]struct {
@@ -105,7 +105,7 @@ func TestJudge(t *testing.T) {
 		}, "resumed"},
 		"before a later Due":      {unlucky, func(r *Run) { r.Due = 8 * s }, "resumed"},
 		"an old one waits":        {[]workload.Operation{{Called: s, Ended: 9 * s, Operation: linearizability.Operation{Outcome: unknown}}}, usual, "outage: an operation called at 1s still had no answer"},
-		"all refused":             {calls(5*s, 6*s, refused, refused), usual, "outage: all 10 operations"},
+		"all refused":             {calls(5*s, 6*s, rejected, rejected), usual, "outage: all 10 operations"},
 		"writes refused":          {readOnly, usual, "outage: all writes"},
 		"writes may be refused":   {readOnly, func(r *Run) { r.ForbidsRefusal = false }, "doubt: All writes"},
 		"clients stop too soon":   {nil, usual, "doubt: Liveness was not checked at the end, because the clients stop"},

@@ -19,10 +19,10 @@ import (
 // also ask machines that are no members. Then some other operation must be answered in the meantime.
 func (r *Run) pendingFrom(due time.Duration) *Outage {
 	allowsUnlucky := r.allowsUnluckyOperations()
-	called, refused := 0, 0
+	called, rejected := 0, 0
 	for i := range r.Operations {
 		switch o := &r.Operations[i]; {
-		case !isAnswered(o) && o.Ended >= due && !r.needsAnswer(o):
+		case !isCompleted(o) && o.Ended >= due && !r.needsResponse(o):
 		case o.Called < due:
 			if isUnknown(o) && o.Ended >= due+2*r.Timeout {
 				const text = "an operation called at %v still had no answer at %v, though its client kept asking and service was due from %v on"
@@ -31,14 +31,14 @@ func (r *Run) pendingFrom(due time.Duration) *Outage {
 		case isUnknown(o) && !(allowsUnlucky && r.AnsweredBetween(o.Called, o.Ended)):
 			const text = "an operation called at %v was not answered within %v, though service was due from %v on"
 			return r.outage(o, text, o.Called, r.Timeout, due)
-		case isRefused(o):
+		case isRejected(o):
 			called++
-			refused++
+			rejected++
 		default:
 			called++
 		}
 	}
-	if refused == called && called >= SignificantCalls {
+	if rejected == called && called >= SignificantCalls {
 		return r.outage(nil, "all %d operations called after %v, when service was due, were refused", called, due)
 	}
 	return nil
@@ -47,7 +47,7 @@ func (r *Run) pendingFrom(due time.Duration) *Outage {
 // pendingIn requires answers until the end of a period, to both writes and reads. Clients also ask the servers outside
 // its core, so single operations may be unlucky. Only answers that stop for the rest of the period are an outage.
 func (r *Run) pendingIn(p sim.Period) *Outage {
-	from := r.dueIn(p)
+	from := r.deadlineIn(p)
 	if from >= p.Until {
 		return nil
 	}
@@ -76,62 +76,62 @@ func (r *Run) findOutage(from, until time.Duration) (*workload.Operation, Kind) 
 // operation has waited in vain after the last answer, or is one of several that were refused.
 func (r *Run) firstOfOutage(from, until time.Duration, wanted Kind) *workload.Operation {
 	// A service with its own clients may refuse for its own reasons, and so may one that answers another kind.
-	mayRefuse := r.OwnClients || wanted != Any
-	lastAnswer := from
+	mayReject := r.OwnClients || wanted != Any
+	lastResponse := from
 	var failed []*workload.Operation
 	for i := range r.Operations {
 		o := &r.Operations[i]
 		switch kind := r.KindOf(o.Input); {
 		case o.Ended < from || o.Called > until || wanted != Any && kind != wanted:
-		case o.Ended <= until && (isAnswered(o) || mayRefuse && isRefused(o)):
-			lastAnswer = max(lastAnswer, o.Ended)
+		case o.Ended <= until && (isCompleted(o) || mayReject && isRejected(o)):
+			lastResponse = max(lastResponse, o.Ended)
 		case r.OwnClients && kind == Read: // a consumer may wait for ever
-		case r.needsAnswer(o):
+		case r.needsResponse(o):
 			failed = append(failed, o)
 		}
 	}
-	refused := 0
+	rejected := 0
 	for _, o := range failed {
-		if isRefused(o) && lastAnswer == from {
-			refused++
+		if isRejected(o) && lastResponse == from {
+			rejected++
 		}
-		waited := min(o.Ended, until)-max(o.Called, lastAnswer) >= r.Timeout
+		waited := min(o.Ended, until)-max(o.Called, lastResponse) >= r.Timeout
 		// A driver's history doesn't say when a client gave up, but a later answer shows that it has.
-		inVain := waited && (!r.OwnClients || lastAnswer == from && r.noAnswerAfter(o, until))
-		if inVain || refused >= SignificantCalls {
+		timedOut := waited && (!r.OwnClients || lastResponse == from && r.noResponseAfter(o, until))
+		if timedOut || rejected >= SignificantCalls {
 			return o
 		}
 	}
 	return nil
 }
 
-// noAnswerAfter reports whether an operation's client was not answered again up to a time.
-func (r *Run) noAnswerAfter(o *workload.Operation, until time.Duration) bool {
+// noResponseAfter reports whether an operation's client was not answered again up to a time.
+func (r *Run) noResponseAfter(o *workload.Operation, until time.Duration) bool {
 	return !slices.ContainsFunc(r.Operations, func(later workload.Operation) bool {
 		return later.Machine == o.Machine && later.Call > o.Call && later.Ended <= until && !isUnknown(&later)
 	})
 }
 
-// significantRefusals in a row are no bad luck, even for a server that sheds much of its load.
-const significantRefusals = 20
+// significantRejections in a row are no bad luck, even for a server that sheds much of its load.
+const significantRejections = 20
 
-// firstOfRefusals returns the first refusal after a time, if a kind of operation has succeeded only before it.
+// firstFinalRejection returns the first refusal after a time, if a kind of operation has succeeded only before it.
 // Otherwise it returns nil. A kind that has never succeeded is missing from the evidence anyway.
-func (r *Run) firstOfRefusals(from time.Duration, kind Kind) (first *workload.Operation) {
-	refused, enough := 0, significantRefusals
+func (r *Run) firstFinalRejection(from time.Duration, kind Kind) (first *workload.Operation) {
+	rejected, enough := 0, significantRejections
 	if r.MayBeSlow { // it has fewer operations, and the longer run makes more
 		enough = SignificantCalls
 	}
 	for i := len(r.Operations) - 1; i >= 0; i-- {
 		switch o := &r.Operations[i]; {
 		case r.KindOf(o.Input) != kind:
-		case isAnswered(o) && o.Called < from && refused >= enough:
+		case isCompleted(o) && o.Called < from && rejected >= enough:
 			return first
-		case isAnswered(o):
+		case isCompleted(o):
 			return nil
-		case isRefused(o) && o.Called >= from:
+		case isRejected(o) && o.Called >= from:
 			first = o
-			refused++
+			rejected++
 		}
 	}
 	return nil
@@ -161,12 +161,12 @@ func (r *Run) pendingWithoutLostServers() *Outage {
 		o := &r.Operations[i]
 		switch o.Input.(type) {
 		case linearizability.Write, linearizability.Enqueue, linearizability.Send:
-			shown = shown || isAnswered(o) && o.Called >= max(lost+shownAfter, next-r.Timeout) && o.Ended < next
+			shown = shown || isCompleted(o) && o.Called >= max(lost+shownAfter, next-r.Timeout) && o.Ended < next
 		}
 		if o.Called >= due {
 			called = append(called, o)
 		}
-		if isAnswered(o) && o.Ended >= due {
+		if isCompleted(o) && o.Ended >= due {
 			return nil
 		}
 	}
@@ -179,10 +179,10 @@ func (r *Run) pendingWithoutLostServers() *Outage {
 // AnsweredBetween reports whether any operation was answered after one time and up to another.
 func (r *Run) AnsweredBetween(after, until time.Duration) bool {
 	return slices.ContainsFunc(r.Operations, func(o workload.Operation) bool {
-		return isAnswered(&o) && o.Ended > after && o.Ended <= until
+		return isCompleted(&o) && o.Ended > after && o.Ended <= until
 	})
 }
 
-func isAnswered(o *workload.Operation) bool { return o.Outcome == linearizability.OutcomeOK }
-func isRefused(o *workload.Operation) bool  { return o.Outcome == linearizability.OutcomeFailed }
-func isUnknown(o *workload.Operation) bool  { return o.Outcome == linearizability.OutcomeUnknown }
+func isCompleted(o *workload.Operation) bool { return o.Outcome == linearizability.OutcomeOK }
+func isRejected(o *workload.Operation) bool  { return o.Outcome == linearizability.OutcomeFailed }
+func isUnknown(o *workload.Operation) bool   { return o.Outcome == linearizability.OutcomeUnknown }

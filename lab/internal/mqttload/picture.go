@@ -18,7 +18,7 @@ type narrator struct {
 	playground *playground // or nil
 	payloads   map[flow]string
 	stored     map[node.ID]map[flow]bool
-	told       map[string]int // messages that each subscriber has processed
+	shown      map[string]int // messages that each subscriber has processed
 	// expired means that the running handler was called by a timer. Reconnected has the clients for which the
 	// picture has shown a new connection since then.
 	expired     bool
@@ -35,17 +35,17 @@ type flow struct {
 }
 
 // Narrate implements picture.Narrated.
-func (c *driver) Narrate(b *picture.Board) picture.Narrator {
-	n := newNarrator(c, b, nil)
+func (d *driver) Narrate(b *picture.Board) picture.Narrator {
+	n := newNarrator(d, b, nil)
 	b.Say(picture.Step{Text: "The clients are connected, and nothing is stored yet."})
 	return n
 }
 
-func newNarrator(c *driver, b *picture.Board, p *playground) *narrator {
-	n := &narrator{driver: c, board: b, playground: p, payloads: make(map[flow]string), stored: make(map[node.ID]map[flow]bool), told: make(map[string]int)}
+func newNarrator(d *driver, b *picture.Board, p *playground) *narrator {
+	n := &narrator{driver: d, board: b, playground: p, payloads: make(map[flow]string), stored: make(map[node.ID]map[flow]bool), shown: make(map[string]int)}
 	b.Ladder = true
 	b.Machine(workload.ClientID(1), picture.Box{Title: "Publisher C1", Shape: picture.Process, Empty: "stores nothing"})
-	b.Machine(c.Servers[0], picture.Box{Title: "Broker S1", Note: "topic “" + topic + "”", Shape: picture.Process, Column: 1, Empty: "stores nothing"})
+	b.Machine(d.Servers[0], picture.Box{Title: "Broker S1", Note: "topic “" + topic + "”", Shape: picture.Process, Column: 1, Empty: "stores nothing"})
 	n.showClients()
 	return n
 }
@@ -219,7 +219,7 @@ func (n *narrator) Look(id node.ID, _ node.Handler) {
 	if n.playground != nil {
 		n.showClients()
 	}
-	for name := sim.Name(id); n.told[name] < len(n.got[name]); n.told[name]++ {
-		n.board.Process(name, name, n.got[name][n.told[name]])
+	for name := sim.Name(id); n.shown[name] < len(n.got[name]); n.shown[name]++ {
+		n.board.Process(name, name, n.got[name][n.shown[name]])
 	}
 }

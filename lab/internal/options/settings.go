@@ -167,7 +167,7 @@ func PaxosConfig(servers []node.ID, settings Settings) paxos.Config {
 	config.TieOrder = settings.ties.order()
 	config.RedirectUntilElected = !RequestsElect(settings)
 	if settings.EqualTerms {
-		equalise(&config, RaftConfig(servers, settings))
+		matchRaft(&config, RaftConfig(servers, settings))
 	}
 	return config
 }
@@ -175,8 +175,8 @@ func PaxosConfig(servers []node.ID, settings Settings) paxos.Config {
 // RequestsElect reports whether a request can make a server of Paxos run for election.
 func RequestsElect(s Settings) bool { return s.EarlyRequests || !s.EqualTerms }
 
-// equalise gives Paxos the values that Raft has with the same settings.
-func equalise(p *paxos.Config, r raft.Config) {
+// matchRaft gives Paxos the values that Raft has with the same settings.
+func matchRaft(p *paxos.Config, r raft.Config) {
 	p.PreVote = r.PreVote
 	p.AskFirst = r.PreVote
 	p.KeepLeader = r.CheckQuorum

@@ -10,15 +10,15 @@ import (
 // ReadFraction reads 0.05 or 5%.
 func ReadFraction(text string) (spelled string, percent float64, err error) {
 	digits, inPercent := strings.CutSuffix(text, "%")
-	share, err := strconv.ParseFloat(strings.TrimSpace(digits), 64)
+	fraction, err := strconv.ParseFloat(strings.TrimSpace(digits), 64)
 	if inPercent {
-		share /= 100
+		fraction /= 100
 	}
-	if err != nil || !(share >= 0 && share <= 1) {
+	if err != nil || !(fraction >= 0 && fraction <= 1) {
 		return "", 0, fmt.Errorf("%.40q does not fit; want a fraction from 0 to 1, or a percentage such as 5%%", text)
 	}
 	const parts = 1e12 // rounding removes the error of the division, so that 0.07 and 7% are the same value
-	count := math.Round(math.Abs(share) * parts)
+	count := math.Round(math.Abs(fraction) * parts)
 	return strconv.FormatFloat(count/parts, 'f', -1, 64), count / (parts / 100), nil
 }
 

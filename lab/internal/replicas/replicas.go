@@ -19,7 +19,7 @@ type Checker struct {
 	every     uint64 // number of commands between comparisons of whole states; zero means never
 	reference workload.Reference
 	after     []outcome // the outcome after 1, 2, 3, ... commands, as first seen
-	broken    *node.Violation
+	violation *node.Violation
 }
 
 // New returns a checker that also compares whole states after every so many commands.
@@ -28,7 +28,7 @@ func New(reference workload.Reference, every uint64) *Checker {
 }
 
 // outcome has hashes of the last command, its answer, and everything so far.
-type outcome struct{ last, answer, all uint64 }
+type outcome struct{ last, result, all uint64 }
 
 // StateEquality is the invariant that replicas have the same state after the same number of
 // commands.
@@ -38,26 +38,26 @@ const StateEquality = "State Equality"
 const RightAnswer = "Right Answer"
 
 // Check implements lab.Invariants.
-func (r *Checker) Check(node.ID, node.Handler) error { return r.CheckAll() }
+func (c *Checker) Check(node.ID, node.Handler) error { return c.CheckAll() }
 
 // CheckAll implements lab.Invariants.
-func (r *Checker) CheckAll() error {
-	if r.broken != nil {
-		return r.broken
+func (c *Checker) CheckAll() error {
+	if c.violation != nil {
+		return c.violation
 	}
 	return nil
 }
 
 // compare takes the outcome after a number of commands on one replica.
-func (r *Checker) compare(commands uint64, o outcome, command []byte) {
+func (c *Checker) compare(commands uint64, o outcome, command []byte) {
 	switch {
-	case commands == uint64(len(r.after))+1:
-		r.after = append(r.after, o)
-	case commands > uint64(len(r.after)):
-		r.broken = &node.Violation{Invariant: StateEquality, Detail: fmt.Sprintf("a replica has applied %d commands, and the others %d", commands, len(r.after))}
-	case r.after[commands-1] != o && r.broken == nil:
-		r.broken = &node.Violation{Invariant: StateEquality, Detail: fmt.Sprintf(
-			"two replicas differ after %d commands: %s; here it is %s", commands, o.differsIn(r.after[commands-1]), r.reference.Describe(command))}
+	case commands == uint64(len(c.after))+1:
+		c.after = append(c.after, o)
+	case commands > uint64(len(c.after)):
+		c.violation = &node.Violation{Invariant: StateEquality, Detail: fmt.Sprintf("a replica has applied %d commands, and the others %d", commands, len(c.after))}
+	case c.after[commands-1] != o && c.violation == nil:
+		c.violation = &node.Violation{Invariant: StateEquality, Detail: fmt.Sprintf(
+			"two replicas differ after %d commands: %s; here it is %s", commands, o.differsIn(c.after[commands-1]), c.reference.Describe(command))}
 	}
 }
 
@@ -66,22 +66,22 @@ func (o outcome) differsIn(other outcome) string {
 	switch {
 	case o.last != other.last:
 		return "the last command differs"
-	case o.answer != other.answer:
+	case o.result != other.result:
 		return "the last command got a different answer"
 	}
 	return "the last command and its answer are equal, but the states differ, or differed before"
 }
 
-// checked records a wrong answer, if it is the first.
-func (r *Checker) checked(wrong error) {
-	if wrong != nil && r.broken == nil {
-		r.broken = &node.Violation{Invariant: RightAnswer, Detail: wrong.Error()}
+// recordWrongResult records a wrong answer, if it is the first.
+func (c *Checker) recordWrongResult(wrong error) {
+	if wrong != nil && c.violation == nil {
+		c.violation = &node.Violation{Invariant: RightAnswer, Detail: wrong.Error()}
 	}
 }
 
 // Wrap wraps the state machine of a replica.
-func (r *Checker) Wrap(inner rsm.StateMachine) rsm.StateMachine {
-	m := &comparedMachine{StateMachine: inner, replicas: r}
+func (c *Checker) Wrap(inner rsm.StateMachine) rsm.StateMachine {
+	m := &comparedMachine{StateMachine: inner, replicas: c}
 	if s, ok := inner.(storable); ok {
 		return storedMachine{stampedMachine{m, s}, s}
 	}
@@ -111,28 +111,28 @@ type stampedMachine struct {
 
 // Apply implements rsm.StateMachine.
 func (m *comparedMachine) Apply(command []byte) []byte {
-	answer := m.StateMachine.Apply(command)
+	result := m.StateMachine.Apply(command)
 	m.commands++
-	m.hash = rsm.HashBytes(rsm.HashBytes(m.hash, command), answer)
+	m.hash = rsm.HashBytes(rsm.HashBytes(m.hash, command), result)
 	if h, ok := m.StateMachine.(interface{ Hash() uint64 }); ok && m.replicas.every > 0 && m.commands%m.replicas.every == 0 {
 		m.hash = rsm.HashWord(m.hash, h.Hash())
 	}
 	// Hash may read the disk, and an error there ends the process. So the reference gets the command
 	// only now, when the outcome is sure to be recorded. Otherwise it would get it from the next replica too.
 	if m.commands == uint64(len(m.replicas.after))+1 {
-		m.replicas.checked(m.replicas.reference.Apply(command, answer))
+		m.replicas.recordWrongResult(m.replicas.reference.Apply(command, result))
 	}
-	m.replicas.compare(m.commands, outcome{rsm.HashBytes(0, command), rsm.HashBytes(0, answer), m.hash}, command)
-	return answer
+	m.replicas.compare(m.commands, outcome{rsm.HashBytes(0, command), rsm.HashBytes(0, result), m.hash}, command)
+	return result
 }
 
 // Read implements rsm.StateMachine. Only the answers of the most advanced replica are checked.
 func (m *comparedMachine) Read(command []byte) []byte {
-	answer := m.StateMachine.Read(command)
+	result := m.StateMachine.Read(command)
 	if m.commands == uint64(len(m.replicas.after)) {
-		m.replicas.checked(m.replicas.reference.Read(command, answer))
+		m.replicas.recordWrongResult(m.replicas.reference.Read(command, result))
 	}
-	return answer
+	return result
 }
 
 // comparedPrefix is the length of the counters before a snapshot.
@@ -192,8 +192,8 @@ func (m storedMachine) SnapshotBlobs() blob.List {
 
 func (m storedMachine) RestoreBlobs(snapshot blob.List) error {
 	err := m.restore(snapshot, m.inner.RestoreBlobs)
-	if err != nil && m.replicas.broken == nil { // the server would take it for damage, which others repair
-		m.replicas.broken = &node.Violation{Invariant: StateEquality, Detail: "a replica can't restore a snapshot: " + err.Error()}
+	if err != nil && m.replicas.violation == nil { // the server would take it for damage, which others repair
+		m.replicas.violation = &node.Violation{Invariant: StateEquality, Detail: "a replica can't restore a snapshot: " + err.Error()}
 	}
 	return err
 }

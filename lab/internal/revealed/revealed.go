@@ -70,53 +70,53 @@ func New(w faulty, reads map[string]bool, mayForget bool) *Checker {
 	}
 }
 
-func (r *Checker) violate(invariant, format string, details ...any) {
-	if r.Broken != nil {
+func (c *Checker) violate(invariant, format string, details ...any) {
+	if c.Broken != nil {
 		return
 	}
 	detail := fmt.Sprintf(format, details...)
-	if now := r.world.Now(); now > 0 {
+	if now := c.world.Now(); now > 0 {
 		detail = fmt.Sprintf("%s (at %v)", detail, now.Round(time.Microsecond))
 	}
-	r.Broken, r.At = &node.Violation{Invariant: invariant, Detail: detail}, r.world.Now()
+	c.Broken, c.At = &node.Violation{Invariant: invariant, Detail: detail}, c.world.Now()
 }
 
 // AfterCall checks a server whose handler has just been called.
-func (r *Checker) AfterCall(id node.ID, h node.Handler) {
-	for _, b := range r.booted { // a state machine doesn't know its server
+func (c *Checker) AfterCall(id node.ID, h node.Handler) {
+	for _, b := range c.booted { // a state machine doesn't know its server
 		b.server = id
 	}
-	r.booted = nil
-	if r.differs != nil {
-		isFirst := r.Broken == nil
-		r.violate(ReplicasAgree, "%s", r.explain(r.differs[0], r.differs[1]))
+	c.booted = nil
+	if c.differs != nil {
+		isFirst := c.Broken == nil
+		c.violate(ReplicasAgree, "%s", c.explain(c.differs[0], c.differs[1]))
 		if _, hasLeader := h.(node.Leader); isFirst && !hasLeader {
-			r.Broken.Detail += "\nIf this protocol promises no common order, set NoLeader in its Guarantees."
+			c.Broken.Detail += "\nIf this protocol promises no common order, set NoLeader in its Guarantees."
 		}
-		r.differs = nil
+		c.differs = nil
 	}
 	if l, ok := h.(node.Leader); ok {
-		if term, leads := l.Leads(); leads && (r.Newest.Term != term || r.Newest.Leader != id) {
-			r.Newest = leadership{Leader: id, Term: term}
-			r.lookAtTerm(id, h)
+		if term, leads := l.Leads(); leads && (c.Newest.Term != term || c.Newest.Leader != id) {
+			c.Newest = leadership{Leader: id, Term: term}
+			c.checkTerm(id, h)
 		}
 	}
-	if d, ok := h.(node.DamageReporter); ok && !r.mayForget && d.Damaged() && !r.world.DiskDamaged(id) {
-		r.violate(DamageHasACause, "%s has lost what its disk held, and no fault has damaged that disk", sim.Name(id))
+	if d, ok := h.(node.DamageReporter); ok && !c.mayForget && d.Damaged() && !c.world.DiskDamaged(id) {
+		c.violate(DamageHasACause, "%s has lost what its disk held, and no fault has damaged that disk", sim.Name(id))
 	}
 }
 
 // explain describes two steps that follow the same writes.
-func (r *Checker) explain(first, second step) string {
+func (c *Checker) explain(first, second step) string {
 	one, other := sim.Name(first.by.server), sim.Name(second.by.server)
 	if one == other {
 		other += ", after a restart,"
 	}
-	applied := fmt.Sprintf("%s has applied %s as write number %d", one, r.describe([]byte(first.command)), first.writes)
+	applied := fmt.Sprintf("%s has applied %s as write number %d", one, c.describe([]byte(first.command)), first.writes)
 	if first.command == second.command {
 		return fmt.Sprintf("%s, and %s got a different result for it", applied, other)
 	}
-	return fmt.Sprintf("%s, but %s has applied %s", applied, other, r.describe([]byte(second.command)))
+	return fmt.Sprintf("%s, but %s has applied %s", applied, other, c.describe([]byte(second.command)))
 }
 
 // describerOf returns a function that says what a command does, in the words of a state machine if it has any.
@@ -131,9 +131,9 @@ func describerOf(m rsm.StateMachine) func([]byte) string {
 	}
 }
 
-// lookAtTerm checks that a leader is the only one in its term. Leads may return a round that
+// checkTerm checks that a leader is the only one in its term. Leads may return a round that
 // several servers share; the Term of node.Status may not.
-func (r *Checker) lookAtTerm(id node.ID, h node.Handler) {
+func (c *Checker) checkTerm(id node.ID, h node.Handler) {
 	s, reports := h.(node.StatusReporter)
 	if !reports {
 		return
@@ -142,42 +142,42 @@ func (r *Checker) lookAtTerm(id node.ID, h node.Handler) {
 	if term == 0 {
 		return
 	}
-	if other := cmp.Or(r.leaders[term], id); other != id {
-		r.violate(OneLeaderPerTerm, "%s and %s both lead in term %d", sim.Name(other), sim.Name(id), term)
+	if other := cmp.Or(c.leaders[term], id); other != id {
+		c.violate(OneLeaderPerTerm, "%s and %s both lead in term %d", sim.Name(other), sim.Name(id), term)
 	}
-	r.leaders[term] = id
+	c.leaders[term] = id
 }
 
 // Follow returns the state machine of a replica with a check of every command.
-func (r *Checker) Follow(inner rsm.StateMachine) rsm.StateMachine {
+func (c *Checker) Follow(inner rsm.StateMachine) rsm.StateMachine {
 	if inner == nil {
 		return nil
 	}
-	m := &followed{StateMachine: inner, judge: r, replica: new(replica)}
-	r.booted = append(r.booted, m.replica)
+	m := &trackedMachine{StateMachine: inner, checker: c, replica: new(replica)}
+	c.booted = append(c.booted, m.replica)
 	_, inPieces := inner.(rsm.Piecewise)
 	stamper, stamps := inner.(rsm.Stamper)
 	switch {
 	case inPieces && stamps:
 		return struct {
-			followedPieces
+			piecewiseMachine
 			rsm.Stamper
-		}{followedPieces{m}, stamper}
+		}{piecewiseMachine{m}, stamper}
 	case inPieces:
-		return followedPieces{m}
+		return piecewiseMachine{m}
 	case stamps:
 		return struct {
-			*followed
+			*trackedMachine
 			rsm.Stamper
 		}{m, stamper}
 	}
 	return m
 }
 
-// followed is a state machine whose commands are checked.
-type followed struct {
+// trackedMachine is a state machine whose commands are checked.
+type trackedMachine struct {
 	rsm.StateMachine
-	judge   *Checker
+	checker *Checker
 	replica *replica
 	position
 }
@@ -187,53 +187,53 @@ type followed struct {
 const unknown = 1
 
 // Apply implements rsm.StateMachine.
-func (m *followed) Apply(command []byte) []byte {
-	answer := m.StateMachine.Apply(command)
-	if m.history == unknown || m.judge.reads[string(command)] {
-		return answer
+func (m *trackedMachine) Apply(command []byte) []byte {
+	result := m.StateMachine.Apply(command)
+	if m.history == unknown || m.checker.reads[string(command)] {
+		return result
 	}
-	reached := position{rsm.HashBytes(rsm.HashBytes(m.history, command), answer), m.writes + 1}
-	switch other, known := m.judge.next[m.history]; {
+	reached := position{rsm.HashBytes(rsm.HashBytes(m.history, command), result), m.writes + 1}
+	switch other, known := m.checker.next[m.history]; {
 	case !known:
-		m.judge.next[m.history] = step{reached, string(command), m.replica}
-	case other.history != reached.history && m.judge.differs == nil:
-		m.judge.differs = &[2]step{other, {reached, string(command), m.replica}}
-		m.judge.describe = describerOf(m.StateMachine)
+		m.checker.next[m.history] = step{reached, string(command), m.replica}
+	case other.history != reached.history && m.checker.differs == nil:
+		m.checker.differs = &[2]step{other, {reached, string(command), m.replica}}
+		m.checker.describe = describerOf(m.StateMachine)
 	}
 	m.position = reached
-	return answer
+	return result
 }
 
 // Snapshot implements rsm.StateMachine.
-func (m *followed) Snapshot() []byte {
+func (m *trackedMachine) Snapshot() []byte {
 	content := m.StateMachine.Snapshot()
 	m.save(content)
 	return content
 }
 
-func (m *followed) save(content []byte) {
+func (m *trackedMachine) save(content []byte) {
 	hash := rsm.HashBytes(0, content)
-	if before, known := m.judge.saved[hash]; known && before != m.position {
-		m.judge.saved[hash] = position{history: unknown}
+	if before, known := m.checker.saved[hash]; known && before != m.position {
+		m.checker.saved[hash] = position{history: unknown}
 		return
 	}
-	m.judge.saved[hash] = m.position
+	m.checker.saved[hash] = m.position
 }
 
 // Restore implements rsm.StateMachine.
-func (m *followed) Restore(snapshot []byte) error {
+func (m *trackedMachine) Restore(snapshot []byte) error {
 	err := m.StateMachine.Restore(snapshot)
 	if err == nil {
-		m.position = cmp.Or(m.judge.saved[rsm.HashBytes(0, snapshot)], position{history: unknown})
+		m.position = cmp.Or(m.checker.saved[rsm.HashBytes(0, snapshot)], position{history: unknown})
 	}
 	return err
 }
 
-// followedPieces is a followed state machine that gives its snapshots in pieces.
-type followedPieces struct{ *followed }
+// piecewiseMachine is a followed state machine that gives its snapshots in pieces.
+type piecewiseMachine struct{ *trackedMachine }
 
 // SnapshotPieces implements rsm.Piecewise.
-func (m followedPieces) SnapshotPieces() [][]byte {
+func (m piecewiseMachine) SnapshotPieces() [][]byte {
 	pieces := m.StateMachine.(rsm.Piecewise).SnapshotPieces()
 	m.save(rsm.Pieces(pieces).Whole())
 	return pieces

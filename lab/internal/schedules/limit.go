@@ -24,33 +24,33 @@ const recoveryTime = 500 * time.Millisecond
 
 // LimitDown returns a schedule in which at most some of the servers are down or recovering at
 // once.
-func LimitDown(schedule sim.Schedule, most, servers int, r *rand.Rand) sim.Schedule {
+func LimitDown(schedule sim.Schedule, maxDown, servers int, r *rand.Rand) sim.Schedule {
 	plain := withoutReferences(schedule)
-	if limited := limitDown(plain, most, servers, r); !slices.Equal(limited, plain) {
+	if limited := limitDown(plain, maxDown, servers, r); !slices.Equal(limited, plain) {
 		return limited
 	}
 	return schedule
 }
 
-func limitDown(schedule sim.Schedule, most, servers int, r *rand.Rand) sim.Schedule {
+func limitDown(schedule sim.Schedule, maxDown, servers int, r *rand.Rand) sim.Schedule {
 	cutOff, cut := firstEndlessCut(schedule)
 	schedule = slices.DeleteFunc(slices.Clone(schedule), func(f sim.Fault) bool {
 		start, _ := f.Window()
-		return cut && start >= cutOff && (stoppedBy(f, servers).Count() > 0 || most == 0 && cutsForever(f))
+		return cut && start >= cutOff && (stoppedBy(f, servers).Count() > 0 || maxDown == 0 && cutsForever(f))
 	})
 	for i, f := range schedule { // a crash of too many becomes one of fewer
-		if crashesOnce(f) && stoppedBy(f, servers).Count() > most {
+		if crashesOnce(f) && stoppedBy(f, servers).Count() > maxDown {
 			target := sim.AnyOne
-			if most == (servers-1)/2 {
+			if maxDown == (servers-1)/2 {
 				target = sim.Minority
 			}
 			schedule[i] = WithField(f, "Target", target)
 		}
 	}
-	if most > 0 && fewDown(schedule, most, servers) {
+	if maxDown > 0 && fewDown(schedule, maxDown, servers) {
 		return schedule
 	}
-	stoppable := chooseStoppable(schedule, most, servers, r)
+	stoppable := chooseStoppable(schedule, maxDown, servers, r)
 	var limited sim.Schedule
 	for _, f := range schedule {
 		// Two wipes of one disk must not overlap, and roles may have become the same server.
@@ -128,7 +128,7 @@ func ServersIn(target sim.Target, servers int) (s stopped) {
 
 // fewDown reports whether a schedule keeps to the limit as it is: it stops few servers in all,
 // or its only faults are crashes with enough time between them.
-func fewDown(schedule sim.Schedule, most, servers int) bool {
+func fewDown(schedule sim.Schedule, maxDown, servers int) bool {
 	var all stopped
 	onlyCrashes := true
 	for _, f := range schedule {
@@ -138,7 +138,7 @@ func fewDown(schedule sim.Schedule, most, servers int) bool {
 	}
 	slices.SortFunc(all.Named, cmp.Compare)
 	all.Named = slices.Compact(all.Named)
-	if all.Count() <= most {
+	if all.Count() <= maxDown {
 		return true
 	}
 	return onlyCrashes && !slices.ContainsFunc(schedule, func(f sim.Fault) bool {
@@ -150,17 +150,17 @@ func fewDown(schedule sim.Schedule, most, servers int) bool {
 				down += stoppedBy(other, servers).Count()
 			}
 		}
-		return down > most
+		return down > maxDown
 	})
 }
 
 // chooseStoppable chooses the servers that may stop: first those that are lost for good, then
 // others that the schedule names, then any.
-func chooseStoppable(schedule sim.Schedule, most, servers int, r *rand.Rand) (stoppable []node.ID) {
+func chooseStoppable(schedule sim.Schedule, maxDown, servers int, r *rand.Rand) (stoppable []node.ID) {
 	var order []node.ID
 	lost := LostMachines(schedule)
 	for _, id := range Servers(servers) {
-		if _, gone := lost[id]; gone {
+		if _, isLost := lost[id]; isLost {
 			order = append(order, id)
 		}
 	}
@@ -171,7 +171,7 @@ func chooseStoppable(schedule sim.Schedule, most, servers int, r *rand.Rand) (st
 		order = append(order, node.ID(i+1))
 	}
 	for _, id := range order {
-		if len(stoppable) < most && !slices.Contains(stoppable, id) {
+		if len(stoppable) < maxDown && !slices.Contains(stoppable, id) {
 			stoppable = append(stoppable, id)
 		}
 	}
@@ -185,8 +185,8 @@ func HealAll(schedule sim.Schedule, machines int) sim.Schedule {
 	target := sim.All
 	if lost := LostMachines(schedule); len(lost) > 0 {
 		target = sim.Machines(slices.DeleteFunc(Servers(machines), func(id node.ID) bool {
-			_, gone := lost[id]
-			return gone
+			_, isLost := lost[id]
+			return isLost
 		})...)
 	}
 	for i, f := range schedule {

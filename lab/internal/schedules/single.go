@@ -30,7 +30,7 @@ type route struct {
 
 type message struct {
 	route
-	place     int // on its route
+	index     int // on its route
 	sent      time.Duration
 	lost      bool            // by chance, and not by a partition or a crash
 	dropped   time.Duration   // when it, or a copy, was first dropped for any reason; or -1
@@ -72,7 +72,7 @@ func (l *MessageLog) Restarts(until time.Duration) sim.Schedule {
 
 func (l *MessageLog) add(m *message) {
 	l.messages = append(l.messages, m)
-	m.place = len(l.routes[m.route])
+	m.index = len(l.routes[m.route])
 	l.routes[m.route] = append(l.routes[m.route], m)
 	if link := (route{from: m.from, to: m.to}); link != m.route {
 		l.routes[link] = append(l.routes[link], m)
@@ -112,7 +112,7 @@ const leeway = 10 * time.Millisecond
 
 // selecting returns a fault that selects a message, and ends by a time.
 func (l *MessageLog) selecting(m *message, until time.Duration) sim.OneMessage {
-	earlier := l.routes[m.route][:m.place]
+	earlier := l.routes[m.route][:m.index]
 	start := max(m.sent-leeway, 0)
 	if len(earlier) > 0 {
 		start = max(start, (earlier[len(earlier)-1].sent+m.sent)/2)

@@ -26,43 +26,43 @@ type changeAttempt struct {
 	backlog uint64    // the end of the leader's log when this step began
 }
 
-// changeAsked is called before the leader handles a request.
-func (s *Checker) changeAsked(m rsm.ChangeMembership) {
-	leader := s.status(s.leader)
+// changeRequested is called before the leader handles a request.
+func (c *Checker) changeRequested(m rsm.ChangeMembership) {
+	leader := c.status(c.leader)
 	before := leader.Members
-	unknown := func(id node.ID) bool { return !s.isServer(id) }
-	if s.change != nil || len(before) == 0 || schedules.Differences(before, m.Servers) == 0 || slices.ContainsFunc(m.Servers, unknown) {
+	unknown := func(id node.ID) bool { return !c.isServer(id) }
+	if c.change != nil || len(before) == 0 || schedules.Differences(before, m.Servers) == 0 || slices.ContainsFunc(m.Servers, unknown) {
 		return
 	}
-	rounds := s.world.Rounds(slices.Concat(before, m.Servers, []node.ID{s.leader})...)
-	s.change = &changeAttempt{
-		stall:   stall{from: s.world.Now(), rounds: rounds},
+	rounds := c.world.Rounds(slices.Concat(before, m.Servers, []node.ID{c.leader})...)
+	c.change = &changeAttempt{
+		stall:   stall{from: c.world.Now(), rounds: rounds},
 		request: m, before: before, members: before, backlog: leader.Last,
 	}
 }
 
-// lookAtChange requires that a change completes once the servers keep up with the leader.
-func (s *Checker) lookAtChange(now time.Duration, leader node.Status) {
-	c := s.change
-	if len(leader.Members) > 0 && schedules.Differences(leader.Members, c.before) > 0 && schedules.Differences(leader.Members, c.request.Servers) > 0 {
-		s.change = nil // another change was made
+// checkChange requires that a change completes once the servers keep up with the leader.
+func (c *Checker) checkChange(now time.Duration, leader node.Status) {
+	change := c.change
+	if len(leader.Members) > 0 && schedules.Differences(leader.Members, change.before) > 0 && schedules.Differences(leader.Members, change.request.Servers) > 0 {
+		c.change = nil // another change was made
 		return
 	}
-	if now >= c.check {
-		if !slices.Equal(leader.Members, c.members) {
-			c.members = leader.Members
-			c.backlog = leader.Last
+	if now >= change.check {
+		if !slices.Equal(leader.Members, change.members) {
+			change.members = leader.Members
+			change.backlog = leader.Last
 		}
-		if c.waitsForBacklog(leader) || s.changeWaitsForFollowers(leader) {
-			c.restart(now + s.pace.Retry)
+		if change.waitsForBacklog(leader) || c.changeWaitsForFollowers(leader) {
+			change.restart(now + c.pace.Retry)
 		}
-		c.committed = leader.Committed
-		c.check = now + s.pace.Retry
+		change.committed = leader.Committed
+		change.check = now + c.pace.Retry
 	}
-	length, rounds := c.measure(now, s.pace.Retry)
-	if length >= changeRetries*s.pace.Retry && rounds >= changeRounds {
-		s.violate(changeStarves, c.from, "%s was asked to make %s the members, and they keep up with it; it has not completed the change",
-			sim.Name(s.leader), sim.Machines(c.request.Servers...))
+	length, rounds := change.measure(now, c.pace.Retry)
+	if length >= changeRetries*c.pace.Retry && rounds >= changeRounds {
+		c.violate(changeStarves, change.from, "%s was asked to make %s the members, and they keep up with it; it has not completed the change",
+			sim.Name(c.leader), sim.Machines(change.request.Servers...))
 	}
 }
 
@@ -74,22 +74,22 @@ func (c *changeAttempt) waitsForBacklog(leader node.Status) bool {
 
 // changeWaitsForFollowers reports whether a new member is still catching up, or so many old members
 // that the others are no majority.
-func (s *Checker) changeWaitsForFollowers(leader node.Status) bool {
-	c := s.change
-	behind := func(id node.ID) bool { return s.status(id).Applied < c.committed }
-	for _, id := range c.request.Servers {
-		if behind(id) && s.isFollower(id, leader) {
+func (c *Checker) changeWaitsForFollowers(leader node.Status) bool {
+	change := c.change
+	behind := func(id node.ID) bool { return c.status(id).Applied < change.committed }
+	for _, id := range change.request.Servers {
+		if behind(id) && c.isFollower(id, leader) {
 			return true
 		}
 	}
-	keepUp := slices.DeleteFunc(slices.Clone(c.before), behind)
-	return len(keepUp) <= len(c.before)/2
+	keepUp := slices.DeleteFunc(slices.Clone(change.before), behind)
+	return len(keepUp) <= len(change.before)/2
 }
 
 // Change returns the change that the checker waits for, or nil.
-func (s *Checker) Change() *rsm.ChangeMembership {
-	if s.change == nil {
+func (c *Checker) Change() *rsm.ChangeMembership {
+	if c.change == nil {
 		return nil
 	}
-	return &s.change.request
+	return &c.change.request
 }

@@ -89,119 +89,119 @@ type lag struct {
 }
 
 // AfterCall is called after each call of a server's handler.
-func (s *Checker) AfterCall() {
-	now := s.world.Now()
-	if s.Broken != nil {
+func (c *Checker) AfterCall() {
+	now := c.world.Now()
+	if c.Broken != nil {
 		return
 	}
-	if s.transfers.attempt != nil {
-		s.lookAtTransfer(now)
+	if c.transfers.attempt != nil {
+		c.checkTransfer(now)
 	}
-	if now < s.next {
+	if now < c.next {
 		return
 	}
-	s.next = now + starvationInterval
-	s.findPace()
-	s.followLeader()
-	if s.leader == 0 {
+	c.next = now + starvationInterval
+	c.findPace()
+	c.followLeader()
+	if c.leader == 0 {
 		return
 	}
-	leader := s.status(s.leader)
-	if s.change != nil {
-		s.lookAtChange(now, leader)
+	leader := c.status(c.leader)
+	if c.change != nil {
+		c.checkChange(now, leader)
 	}
-	for id := node.ID(1); int(id) <= s.servers; id++ {
-		if !s.isFollower(id, leader) {
-			delete(s.lags, id)
+	for id := node.ID(1); int(id) <= c.servers; id++ {
+		if !c.isFollower(id, leader) {
+			delete(c.lags, id)
 			continue
 		}
-		if applied := s.status(id).Applied; applied < leader.Committed {
-			s.lookAtFollower(now, id, applied, leader.Committed)
+		if applied := c.status(id).Applied; applied < leader.Committed {
+			c.checkFollower(now, id, applied, leader.Committed)
 		} else {
-			delete(s.lags, id)
+			delete(c.lags, id)
 		}
 	}
 }
 
 // findPace notes whether a server promises a pace.
-func (s *Checker) findPace() {
-	for id := node.ID(1); int(id) <= s.servers && !s.paced; id++ {
-		if s.paceOf(id).Retry > 0 {
-			s.paced = true
-			s.beginObserving()
+func (c *Checker) findPace() {
+	for id := node.ID(1); int(id) <= c.servers && !c.paced; id++ {
+		if c.paceOf(id).Retry > 0 {
+			c.paced = true
+			c.beginObserving()
 		}
 	}
 }
 
 // ExpectRequests is called after each call of a client that may be an administrator.
-func (s *Checker) ExpectRequests() {
-	if !s.administered {
-		s.administered = true
-		s.beginObserving()
+func (c *Checker) ExpectRequests() {
+	if !c.administered {
+		c.administered = true
+		c.beginObserving()
 	}
 }
 
 // beginObserving observes events if transfers and changes have to be checked. Other runs don't pay for it.
-func (s *Checker) beginObserving() {
-	if s.paced && s.administered {
-		s.addressed = make([]time.Duration, s.servers+1)
-		s.transfers.requests = make([]transferRequests, s.servers+1)
-		s.world.Observe(s, sim.Delivered, sim.Expired, sim.Synced, sim.Sent)
+func (c *Checker) beginObserving() {
+	if c.paced && c.administered {
+		c.addressed = make([]time.Duration, c.servers+1)
+		c.transfers.requests = make([]transferRequests, c.servers+1)
+		c.world.Observe(c, sim.Delivered, sim.Expired, sim.Synced, sim.Sent)
 	}
 }
 
 // isFollower reports whether the leader has to keep a server up to date. That is so for a member. A
 // server that is to become one counts only while the leader sends it messages: Paxos turns to it once
 // the old members have chosen the change. If a leader never does, the change starves.
-func (s *Checker) isFollower(id node.ID, leader node.Status) bool {
+func (c *Checker) isFollower(id node.ID, leader node.Status) bool {
 	switch {
-	case id == s.leader:
+	case id == c.leader:
 		return false
 	case slices.Contains(leader.Members, id):
 		return true
 	}
-	return s.change != nil && slices.Contains(s.change.request.Servers, id) && s.world.Now() <= s.addressed[id]+s.pace.Retry
+	return c.change != nil && slices.Contains(c.change.request.Servers, id) && c.world.Now() <= c.addressed[id]+c.pace.Retry
 }
 
 // followLeader forgets what was expected of an earlier leader.
-func (s *Checker) followLeader() {
-	id, term := s.world.Leader(), uint64(0)
-	s.pace = s.paceOf(id)
-	if s.pace.Retry == 0 {
+func (c *Checker) followLeader() {
+	id, term := c.world.Leader(), uint64(0)
+	c.pace = c.paceOf(id)
+	if c.pace.Retry == 0 {
 		id = 0
 	} else {
-		term, _ = s.world.Handler(id).(node.Leader).Leads()
+		term, _ = c.world.Handler(id).(node.Leader).Leads()
 	}
-	if id == s.leader && term == s.term {
+	if id == c.leader && term == c.term {
 		return
 	}
-	s.leader = id
-	s.term = term
-	s.change = nil
-	s.lags = make(map[node.ID]*lag)
+	c.leader = id
+	c.term = term
+	c.change = nil
+	c.lags = make(map[node.ID]*lag)
 }
 
-func (s *Checker) status(id node.ID) node.Status {
-	if reporter, ok := s.world.Handler(id).(node.StatusReporter); ok {
+func (c *Checker) status(id node.ID) node.Status {
+	if reporter, ok := c.world.Handler(id).(node.StatusReporter); ok {
 		return reporter.Status()
 	}
 	return node.Status{}
 }
 
-func (s *Checker) paceOf(id node.ID) node.Pace {
-	if p, ok := s.world.Handler(id).(node.PaceReporter); ok {
+func (c *Checker) paceOf(id node.ID) node.Pace {
+	if p, ok := c.world.Handler(id).(node.PaceReporter); ok {
 		return p.Pace()
 	}
 	return node.Pace{}
 }
 
-// lookAtFollower requires that a follower which is behind applies entries or receives more of a
+// checkFollower requires that a follower which is behind applies entries or receives more of a
 // snapshot.
-func (s *Checker) lookAtFollower(now time.Duration, id node.ID, applied, committed uint64) {
-	l, received := s.lags[id], s.paceOf(id).Received
+func (c *Checker) checkFollower(now time.Duration, id node.ID, applied, committed uint64) {
+	l, received := c.lags[id], c.paceOf(id).Received
 	switch {
 	case l == nil:
-		s.lags[id] = &lag{stall: stall{from: now, rounds: s.world.Rounds(s.leader, id)}, applied: applied, received: received}
+		c.lags[id] = &lag{stall: stall{from: now, rounds: c.world.Rounds(c.leader, id)}, applied: applied, received: received}
 		return
 	case applied != l.applied:
 		l.applied = applied
@@ -215,52 +215,52 @@ func (s *Checker) lookAtFollower(now time.Duration, id node.ID, applied, committ
 		l.received = received
 		l.restarts++
 	}
-	if length, rounds := l.measure(now, s.pace.Retry); length >= followerRetries*s.pace.Retry && rounds >= followerRounds {
-		s.violate(followerStarves, l.from, "%s has applied the log up to entry %d, and the leader %s has committed entry %d; %[1]s has made no progress",
-			sim.Name(id), applied, sim.Name(s.leader), committed)
+	if length, rounds := l.measure(now, c.pace.Retry); length >= followerRetries*c.pace.Retry && rounds >= followerRounds {
+		c.violate(followerStarves, l.from, "%s has applied the log up to entry %d, and the leader %s has committed entry %d; %[1]s has made no progress",
+			sim.Name(id), applied, sim.Name(c.leader), committed)
 	}
 }
 
 // Observe follows the requests of administrators, their answers, and where the leader sends messages.
-func (s *Checker) Observe(e *sim.Event) {
-	if !s.isServer(e.Machine) {
+func (c *Checker) Observe(e *sim.Event) {
+	if !c.isServer(e.Machine) {
 		return
 	}
 	if e.Kind != sim.Sent {
-		s.transfers.requests[e.Machine].nextCall()
-	} else if e.Machine == s.leader && s.isServer(e.Peer) {
-		s.addressed[e.Peer] = e.At
+		c.transfers.requests[e.Machine].nextCall()
+	} else if e.Machine == c.leader && c.isServer(e.Peer) {
+		c.addressed[e.Peer] = e.At
 	}
 	switch m := e.Message.(type) {
 	case rsm.TransferLeadership:
 		if e.Kind == sim.Delivered {
-			s.transferAsked(e.Machine, m.To)
+			c.transferRequested(e.Machine, m.To)
 		}
 	case rsm.ChangeMembership:
-		if e.Kind == sim.Delivered && e.Machine == s.leader {
-			s.changeAsked(m)
+		if e.Kind == sim.Delivered && e.Machine == c.leader {
+			c.changeRequested(m)
 		}
 	case rsm.AdminReply:
 		if m.ID == 0 {
-			s.transfers.requests[e.Machine].answered()
+			c.transfers.requests[e.Machine].responded()
 		}
-		if s.change != nil && e.Machine == s.leader && m.ID == s.change.request.ID {
-			s.change = nil
+		if c.change != nil && e.Machine == c.leader && m.ID == c.change.request.ID {
+			c.change = nil
 		}
 	}
 }
 
-func (s *Checker) isServer(id node.ID) bool { return id >= 1 && int(id) <= s.servers }
+func (c *Checker) isServer(id node.ID) bool { return id >= 1 && int(id) <= c.servers }
 
 // violate records the first violation. The run goes on, because a wrong answer to a client would be
 // better evidence.
-func (s *Checker) violate(invariant string, from time.Duration, format string, details ...any) {
-	if s.Broken == nil {
-		s.At = s.world.Now()
-		s.Broken = &node.Violation{Invariant: invariant, Detail: fmt.Sprintf(format, details...) + fmt.Sprintf(
-			" from %v to %v, although no message between them was lost", from.Round(time.Millisecond), s.world.Now().Round(time.Millisecond))}
+func (c *Checker) violate(invariant string, from time.Duration, format string, details ...any) {
+	if c.Broken == nil {
+		c.At = c.world.Now()
+		c.Broken = &node.Violation{Invariant: invariant, Detail: fmt.Sprintf(format, details...) + fmt.Sprintf(
+			" from %v to %v, although no message between them was lost", from.Round(time.Millisecond), c.world.Now().Round(time.Millisecond))}
 	}
 }
 
 // Leader returns the leader at the last look, or zero.
-func (s *Checker) Leader() node.ID { return s.leader }
+func (c *Checker) Leader() node.ID { return c.leader }

@@ -48,56 +48,56 @@ type recordingEnv struct {
 }
 
 // Send implements node.Env.
-func (o *recordingEnv) Send(to node.ID, m node.Message) {
-	o.adapter.sent = append(o.adapter.sent, m)
-	o.Env.Send(to, m)
+func (e *recordingEnv) Send(to node.ID, m node.Message) {
+	e.adapter.sent = append(e.adapter.sent, m)
+	e.Env.Send(to, m)
 }
 
 // Start implements node.Handler.
-func (d *server) Start() {
-	if d.role != nil {
-		d.role.Start()
+func (s *server) Start() {
+	if s.role != nil {
+		s.role.Start()
 	}
 }
 
 // Receive implements node.Handler.
-func (d *server) Receive(from node.ID, m node.Message) {
+func (s *server) Receive(from node.ID, m node.Message) {
 	if r, ok := m.(rsm.Request); ok {
-		d.receiveRequest(from, r)
-	} else if d.role != nil {
-		d.role.Receive(from, m)
+		s.receiveRequest(from, r)
+	} else if s.role != nil {
+		s.role.Receive(from, m)
 	}
-	d.answer()
+	s.respond()
 }
 
 // receiveRequest handles a client's request. Reads go to a learner. It asks the proposers to
 // propose the client's value, because there may be no other.
-func (d *server) receiveRequest(from node.ID, r rsm.Request) {
-	id := d.env.ID()
-	isProposer, isLearner := slices.Contains(d.roles.Proposers, id), slices.Contains(d.roles.Learners, id)
-	switch to := d.addressee(r); {
-	case r.ReadOnly && isProposer && slices.Contains(d.roles.Learners, from):
-		d.propose(r)
+func (s *server) receiveRequest(from node.ID, r rsm.Request) {
+	id := s.env.ID()
+	isProposer, isLearner := slices.Contains(s.roles.Proposers, id), slices.Contains(s.roles.Learners, id)
+	switch to := s.addressee(r); {
+	case r.ReadOnly && isProposer && slices.Contains(s.roles.Learners, from):
+		s.propose(r)
 	case to != id:
-		d.env.Send(from, rsm.Reply{Client: r.Client, Sequence: r.Sequence, Status: rsm.NotLeader, Leader: to})
+		s.env.Send(from, rsm.Reply{Client: r.Client, Sequence: r.Sequence, Status: rsm.NotLeader, Leader: to})
 	default:
-		d.waiting = slices.DeleteFunc(d.waiting, func(p pendingRequest) bool { return p.request.Client == r.Client })
-		d.waiting = append(d.waiting, pendingRequest{from, r})
+		s.waiting = slices.DeleteFunc(s.waiting, func(p pendingRequest) bool { return p.request.Client == r.Client })
+		s.waiting = append(s.waiting, pendingRequest{from, r})
 		if !isLearner {
-			d.propose(r)
-		} else if d.known() == "" {
-			for _, proposer := range d.roles.Proposers {
-				d.env.Send(proposer, r)
+			s.propose(r)
+		} else if s.known() == "" {
+			for _, proposer := range s.roles.Proposers {
+				s.env.Send(proposer, r)
 			}
 		}
 	}
 }
 
 // addressee returns the proposer that a value belongs to, or a learner for reads.
-func (d *server) addressee(r rsm.Request) node.ID {
-	to := d.roles.Proposers
+func (s *server) addressee(r rsm.Request) node.ID {
+	to := s.roles.Proposers
 	if r.ReadOnly {
-		to = d.roles.Learners
+		to = s.roles.Learners
 	}
 	if len(to) == 0 {
 		return 0
@@ -106,18 +106,18 @@ func (d *server) addressee(r rsm.Request) node.ID {
 }
 
 // propose starts a proposer, unless it already has a value.
-func (d *server) propose(r rsm.Request) {
-	if d.role == nil {
+func (s *server) propose(r rsm.Request) {
+	if s.role == nil {
 		value := synod.Value(r.Command)
-		d.values = append(d.values, value)
-		d.role = synod.NewProposer(d.env, d.roles, value)
-		d.role.Start()
+		s.values = append(s.values, value)
+		s.role = synod.NewProposer(s.env, s.roles, value)
+		s.role.Start()
 	}
 }
 
 // known returns the chosen value, or none.
-func (d *server) known() synod.Value {
-	switch role := d.role.(type) {
+func (s *server) known() synod.Value {
+	switch role := s.role.(type) {
 	case *synod.Learner:
 		return role.Learned()
 	case *synod.Proposer:
@@ -128,82 +128,82 @@ func (d *server) known() synod.Value {
 	return ""
 }
 
-// answer answers the waiting clients if the value is known.
-func (d *server) answer() {
-	value := d.known()
+// respond answers the waiting clients if the value is known.
+func (s *server) respond() {
+	value := s.known()
 	if value == "" {
 		return
 	}
-	for _, p := range d.waiting {
-		d.env.Send(p.from, rsm.Reply{Client: p.request.Client, Sequence: p.request.Sequence, Status: rsm.OK, Result: []byte(value)})
+	for _, p := range s.waiting {
+		s.env.Send(p.from, rsm.Reply{Client: p.request.Client, Sequence: p.request.Sequence, Status: rsm.OK, Result: []byte(value)})
 	}
-	d.waiting = nil
+	s.waiting = nil
 }
 
 // Timeout implements node.Handler.
-func (d *server) Timeout(t node.Timer) {
-	d.role.Timeout(t)
-	d.answer()
+func (s *server) Timeout(t node.Timer) {
+	s.role.Timeout(t)
+	s.respond()
 }
 
 // Synced implements node.Handler.
-func (d *server) Synced(s node.Sync, err error) {
-	d.role.Synced(s, err)
-	d.answer()
+func (s *server) Synced(sync node.Sync, err error) {
+	s.role.Synced(sync, err)
+	s.respond()
 }
 
 // Legend implements node.LegendReporter.
-func (d *server) Legend() node.Legend { return synod.Legend() }
+func (s *server) Legend() node.Legend { return synod.Legend() }
 
 // MessageTypes implements node.MessageLister.
-func (d *server) MessageTypes() []string { return (*synod.Proposer)(nil).MessageTypes() }
+func (s *server) MessageTypes() []string { return (*synod.Proposer)(nil).MessageTypes() }
 
 // MessagePurposes implements node.PurposeLister.
-func (d *server) MessagePurposes() [node.Purposes]string { return synod.FaultTargets().Messages }
+func (s *server) MessagePurposes() [node.Purposes]string { return synod.FaultTargets().Messages }
 
 // Insight implements node.InsightReporter.
-func (d *server) Insight() node.Insight {
-	if role, ok := d.role.(node.InsightReporter); ok {
+func (s *server) Insight() node.Insight {
+	if role, ok := s.role.(node.InsightReporter); ok {
 		return role.Insight()
 	}
 	return node.Insight{Role: "proposer"}
 }
 
 // String returns the role's state.
-func (d *server) String() string {
-	if d.role == nil {
+func (s *server) String() string {
+	if s.role == nil {
 		return "proposer without a value"
 	}
-	return peek.State(d.role)
+	return peek.State(s.role)
 }
 
 // Invariants passes messages and values to the invariants of the Synod.
-type Invariants struct{ judge *synod.Invariants }
+type Invariants struct{ checker *synod.Invariants }
 
 // Check implements lab.Invariants.
-func (v *Invariants) Check(id node.ID, h node.Handler) error {
+func (inv *Invariants) Check(id node.ID, h node.Handler) error {
 	d := h.(*server)
-	if v.judge == nil {
-		v.judge = synod.NewInvariants(d.roles)
+	if inv.checker == nil {
+		inv.checker = synod.NewInvariants(d.roles)
 	}
 	for _, value := range d.values {
-		v.judge.Proposes(value)
+		inv.checker.Proposes(value)
 	}
-	said := d.sent
+	sent := d.sent
 	d.values, d.sent = nil, nil
-	for _, m := range said {
-		if err := v.judge.Sent(id, m); err != nil {
+	for _, m := range sent {
+		if err := inv.checker.Sent(id, m); err != nil {
 			return err
 		}
 	}
 	if d.role == nil {
 		return nil
 	}
-	return v.judge.Check(id, d.role)
+	return inv.checker.Check(id, d.role)
 }
 
 // Invariants implements node.InvariantLister.
 func (*Invariants) Invariants() []node.Invariant { return (*synod.Invariants)(nil).Invariants() }
 
 // CheckAll implements lab.Invariants.
-func (v *Invariants) CheckAll() error { return nil }
+func (inv *Invariants) CheckAll() error { return nil }
