@@ -1,5 +1,5 @@
-// Command play serves the player and the course on this computer. It is quorumlab play without
-// arguments, in a program that compiles in about half the time:
+// Command play serves the player and the course on localhost. It is equivalent to "quorumlab play"
+// without arguments, but compiles in about half the time:
 //
 //	go run ./cmd/play
 package main

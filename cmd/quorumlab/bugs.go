@@ -18,7 +18,7 @@ import (
 	"quorumlab/scenarios/planted"
 )
 
-// bugsFlags are the flags of bugs.
+// bugsFlags holds the flags of the bugs command.
 type bugsFlags struct {
 	dir  string
 	seed seed
@@ -120,8 +120,8 @@ func (f *bugsFlags) run(c *cobra.Command, names []string) error {
 	return errors.Join(err, readErr, cmp.Or(notPlanted, exitWith(verdict)))
 }
 
-// chosen returns the bugs with these names, or all. The error names patches that could not be
-// read.
+// chosen returns the named bugs, or all bugs if names is empty. In the latter case, it may return
+// both the bugs that it could read and an error that lists the unreadable patches.
 func (f *bugsFlags) chosen(names []string) (bugs []planted.Bug, readErr error) {
 	if len(names) == 0 {
 		return bugsIn(f.dir)
@@ -136,7 +136,7 @@ func (f *bugsFlags) chosen(names []string) (bugs []planted.Bug, readErr error) {
 	return bugs, nil
 }
 
-// huntedBugs converts bugs for package hunt.
+// huntedBugs converts planted bugs to the form that package hunt expects.
 func huntedBugs(bugs []planted.Bug) []hunt.Bug {
 	var all []hunt.Bug
 	for _, b := range bugs {
@@ -148,7 +148,7 @@ func huntedBugs(bugs []planted.Bug) []hunt.Bug {
 	return all
 }
 
-// printList describes bugs.
+// printList prints the name and description of each bug, for the --list flag.
 func (f *bugsFlags) printList(out io.Writer, bugs []planted.Bug) error {
 	if f.json {
 		return json.NewEncoder(out).Encode(listOf(bugs))

@@ -13,7 +13,8 @@ import (
 	"quorumlab/scenarios/planted"
 )
 
-// whereCaught names the run that showed a bug. It is unknown if the run hung or ended the program.
+// whereCaught formats the protocol and seed of the run that exposed a bug. It returns "" if they
+// are unknown because the run hung or crashed the process.
 func whereCaught(found hunt.Catch) string {
 	if found.Protocol == "" {
 		return ""
@@ -21,7 +22,7 @@ func whereCaught(found hunt.Catch) string {
 	return fmt.Sprintf(", on %s from seed %d", found.Protocol, found.Seed)
 }
 
-// printCatches describes the runs that show a bug, and how to replay them.
+// printCatches prints each run that exposed the bug, with the command that replays it.
 func (f *bugsFlags) printCatches(w io.Writer, row hunt.BugRow) {
 	if row.Error != "" {
 		fmt.Fprintf(w, "\n%s\n", row.Error)
@@ -93,7 +94,7 @@ func yesNo(b bool) string {
 	return "no"
 }
 
-// bugList is what bugs --list prints with --json.
+// bugList is the JSON output of "bugs --list --json".
 type bugList struct {
 	Bugs []listedBug `json:"bugs"`
 }
@@ -120,7 +121,8 @@ func listOf(bugs []planted.Bug) bugList {
 	return list
 }
 
-// printMarkdown prints the tables of scenarios/planted/results.md.
+// printMarkdown prints the report as the Markdown tables that appear in
+// scenarios/planted/results.md.
 func (f *bugsFlags) printMarkdown(w io.Writer, r *hunt.Report) error {
 	var b strings.Builder
 	fmt.Fprintf(&b, "Measured on %s from seed %v, with at most %d seeds and %g CPU seconds for each checker.\n\n",
@@ -162,7 +164,7 @@ func (f *bugsFlags) printMarkdown(w io.Writer, r *hunt.Report) error {
 	return err
 }
 
-// cleanTitle names the runs without a bug.
+// cleanTitle returns the table label for a set of runs without a planted bug.
 func cleanTitle(c hunt.CleanRow) string {
 	title := c.Scenario + " on " + c.Protocol
 	if len(c.Set) > 0 {

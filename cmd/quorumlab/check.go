@@ -13,13 +13,14 @@ import (
 	"quorumlab/linearizability"
 )
 
-// checkFlags are the flags of check.
+// checkFlags holds the flags of the check command.
 type checkFlags struct {
 	check.Options
 	json bool
 }
 
-// longFile is [check.Options.LongFile]. Tests change it.
+// longFile is the value used for [check.Options.LongFile]. It is a variable so that tests can
+// override it.
 var longFile int64 = 16 << 20
 
 func newCheck() *cobra.Command {
@@ -146,7 +147,7 @@ lane "leaders" for changes of leader.
 	flags.StringVar(&f.Annotations, "annotations", "", "`FILE` with faults and leaders to show in the pictures of --out")
 	flags.StringVar(&f.Out, "out", "", "write the operations that prove a violation to `DIR`, as text, page and picture")
 	flags.StringToStringVar(&f.Operations, "operations", nil, "`NAMES` of operations in the file and what they mean, such as 0=read,1=write")
-	flags.Lookup("operations").DefValue = "" // the help would show it as []
+	flags.Lookup("operations").DefValue = "" // otherwise the help shows the default as []
 	flags.StringVar(&f.Initial, "initial", "", "`STATE` before the first operation, as JSON")
 	flags.BoolVar(&f.json, "json", false, "print one JSON object")
 	return c
@@ -177,7 +178,8 @@ func (f *checkFlags) run(c *cobra.Command, file string) error {
 	return errors.Join(err, exitWith(r.Outcome))
 }
 
-// describeCheckers says which checkers gave the verdict, if the user has asked for Porcupine.
+// describeCheckers returns a phrase that names the checkers that produced the verdict. It returns
+// "" unless the user requested Porcupine.
 func (f *checkFlags) describeCheckers(r *check.Result) string {
 	switch {
 	case r.Agreed:
@@ -190,7 +192,7 @@ func (f *checkFlags) describeCheckers(r *check.Result) string {
 	return ""
 }
 
-// describeSize says how many operations or transactions were checked.
+// describeSize formats the number of operations or transactions that were checked.
 func describeSize(r *check.Result) string {
 	size := names.Count(r.Operations, r.Unit)
 	if r.Unknown > 0 {

@@ -22,7 +22,7 @@ import (
 	"quorumlab/scenarios/comparison"
 )
 
-// compareFlags are the flags of compare.
+// compareFlags holds the flags of the compare command.
 type compareFlags struct {
 	seed    seed
 	workers int
@@ -126,12 +126,13 @@ With --json it prints an object with the fields seed, runs (the objects that
 	return c
 }
 
-// comparedWords completes the arguments of compare.
+// comparedWords returns the shell completions for the arguments of the compare command.
 func comparedWords() (names []cobra.Completion) {
 	return append(scenarioWords(), comparison.Names()...)
 }
 
-// parseCompared returns the scenarios and aspects with these names, or all if there are no names.
+// parseCompared looks up each name as a built-in comparison or a scenario. If chosenNames is empty,
+// it returns all scenarios and all built-in comparisons.
 func parseCompared(chosenNames []string) (chosen []lab.Scenario, aspects []comparison.Aspect, err error) {
 	if len(chosenNames) == 0 {
 		return lab.Catalogue(), comparison.Aspects(), nil
@@ -161,7 +162,9 @@ func (f *compareFlags) run(c *cobra.Command, chosen []lab.Scenario, aspects []co
 	results := compareResults{Comparison: &report.Comparison{Seed: uint64(f.seed)}, Report: &comparison.Report{Seed: uint64(f.seed)}}
 	var err error
 	figureDir := f.out
-	if len(chosen) > 0 && c.Flags().NArg() == 0 { // those of all scenarios would bury the page
+	// Running every scenario produces so many figures that index.html would be hard to find, so put
+	// the figures in a subdirectory.
+	if len(chosen) > 0 && c.Flags().NArg() == 0 {
 		figureDir = filepath.Join(f.out, "scenarios")
 		if err := cli.MakeFolder(figureDir); err != nil {
 			return err
@@ -200,13 +203,13 @@ func (f *compareFlags) run(c *cobra.Command, chosen []lab.Scenario, aspects []co
 	return errors.Join(err, exitWith(results.Comparison.Verdict()))
 }
 
-// compareResults contains all results of compare.
+// compareResults holds the scenario runs and the measurements produced by the compare command.
 type compareResults struct {
 	Comparison *report.Comparison
 	Report     *comparison.Report
 }
 
-// MarshalJSON implements json.Marshaler. Fields are added over time and never renamed.
+// MarshalJSON implements json.Marshaler. For compatibility, fields may be added but never renamed.
 func (c compareResults) MarshalJSON() ([]byte, error) {
 	runs := []lab.Summary{}
 	for _, pair := range c.Comparison.Pairs {
@@ -221,7 +224,7 @@ func (c compareResults) MarshalJSON() ([]byte, error) {
 	return json.Marshal(map[string]any{"seed": c.Comparison.Seed, "runs": runs, "aspects": aspects, "summary": c.Report.Summary()})
 }
 
-// print prints the summary, or everything.
+// print writes a summary of the results to w, or the full results if details is set.
 func (c compareResults) print(w io.Writer, details bool) error {
 	if details {
 		return errors.Join(c.Report.WriteSummary(w), c.printRuns(w), c.Report.WriteText(w), c.printFailures(w))
@@ -233,10 +236,11 @@ func (c compareResults) print(w io.Writer, details bool) error {
 	return errors.Join(err, c.printFailures(w))
 }
 
-// maxListedScenarios is the number of scenarios whose results fit on a screen.
+// maxListedScenarios is the maximum number of scenarios whose runs are listed without --details. A
+// longer table would not fit on one screen.
 const maxListedScenarios = 6
 
-// printRuns prints a table of the runs.
+// printRuns prints a table with one row for each scenario and protocol.
 func (c compareResults) printRuns(w io.Writer) error {
 	if len(c.Comparison.Pairs) == 0 {
 		return nil
@@ -263,7 +267,8 @@ chance or an option. A "-" means too few operations.
 	return err
 }
 
-// printFailures prints how many runs were correct, and how to repeat the others.
+// printFailures prints a report for each run that did not pass, or a single line if all runs
+// passed.
 func (c compareResults) printFailures(w io.Writer) error {
 	failed := 0
 	for _, pair := range c.Comparison.Pairs {

@@ -20,10 +20,10 @@ import (
 	"quorumlab/node"
 )
 
-// studyFlags are the flags that make compare run a study.
+// studyFlags lists the flags that switch the compare command into study mode.
 var studyFlags = []string{"vary", "measure", "group-by", "set", "protocol", "seeds", "margin", "why", "allow-no-evidence", "shard", "results"}
 
-// viewFlags also make compare run a study.
+// viewFlags lists the flags that control a study's additional figures. They also imply study mode.
 var viewFlags = []string{"distribution", "timeline", "align-at"}
 
 func addStudyFlags(c *cobra.Command, r *study.Request) {
@@ -51,7 +51,7 @@ func isStudy(c *cobra.Command) bool {
 	return false
 }
 
-// runStudy runs a study, prints its table, and writes its files.
+// runStudy runs a study, prints the result table, and writes the output files.
 func (f *compareFlags) runStudy(c *cobra.Command, arguments []string) error {
 	s, err := f.validateStudy(c, arguments)
 	if err != nil {
@@ -69,7 +69,7 @@ func (f *compareFlags) runStudy(c *cobra.Command, arguments []string) error {
 	return f.reportStudy(c, table)
 }
 
-// runShard runs a shard of a study, and saves its results for merge.
+// runShard runs one shard of a study and saves the results for the merge command.
 func (f *compareFlags) runShard(ctx context.Context, c *cobra.Command) error {
 	which, err := parseShard(cmp.Or(f.shard, "1/1"))
 	if err != nil {
@@ -94,7 +94,7 @@ func (f *compareFlags) runShard(ctx context.Context, c *cobra.Command) error {
 	return errors.Join(err, exitWith(verdict))
 }
 
-// reportStudy prints the table of a study, and writes its files.
+// reportStudy saves a study's figures and data files, and prints the result table.
 func (f *compareFlags) reportStudy(c *cobra.Command, table *study.Table) error {
 	saved, err := figure.Save(table, f.study.Command(), f.out)
 	if err != nil {
@@ -116,7 +116,8 @@ func (f *compareFlags) reportStudy(c *cobra.Command, table *study.Table) error {
 	return errors.Join(err, exitWith(verdict))
 }
 
-// validateStudy checks all flags before the first run.
+// validateStudy validates the flags and returns the study that they describe, so that bad input is
+// rejected before any run starts.
 func (f *compareFlags) validateStudy(c *cobra.Command, arguments []string) (s study.Study, err error) {
 	switch {
 	case len(arguments) != 1:
@@ -143,12 +144,13 @@ func (f *compareFlags) validateStudy(c *cobra.Command, arguments []string) (s st
 		return s, err
 	}
 	if f.results != "" {
-		return s, nil // only merge writes the figure
+		return s, nil // a shard needs no output directory, because merge writes the figure
 	}
 	return s, cli.MakeFolder(f.out)
 }
 
-// reportFailedStudy prints the run that has ended a study, and returns the error with its exit code.
+// reportFailedStudy handles an error that aborted a study. If a run failed, it prints the failure.
+// The returned error determines the exit code.
 func (f *compareFlags) reportFailedStudy(c *cobra.Command, err error) error {
 	failure, failed := errors.AsType[*study.Failure](err)
 	_, stopped := errors.AsType[*node.Violation](err)
@@ -158,7 +160,8 @@ func (f *compareFlags) reportFailedStudy(c *cobra.Command, err error) error {
 	case stopped:
 		fmt.Fprintf(c.ErrOrStderr(), "violation: %v\n", err)
 		return verdictError(exitViolation)
-	case !failed && names.FieldOf(err) == "group-by" && c.Flags().Lookup("group-by") != nil: // only the runs show the groups
+	// Some --group-by errors are detected only after the runs, when the groups are known.
+	case !failed && names.FieldOf(err) == "group-by" && c.Flags().Lookup("group-by") != nil:
 		return fmt.Errorf("--%w", err)
 	case !failed:
 		return err

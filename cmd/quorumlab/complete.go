@@ -15,14 +15,16 @@ import (
 	"quorumlab/scenarios/planted"
 )
 
-// words completes to one of the words that a function returns. A word may have a description.
+// words returns a completion function that offers a list of words, each with an optional
+// description. The list is computed only when a completion is requested.
 func words(of func() []cobra.Completion) cobra.CompletionFunc {
 	return func(*cobra.Command, []string, string) ([]cobra.Completion, cobra.ShellCompDirective) {
 		return of(), cobra.ShellCompDirectiveNoFileComp
 	}
 }
 
-// onlyOnce completes up to most arguments, and each word only once.
+// onlyOnce returns a completion function for up to maxArgs arguments. It omits words that are
+// already on the command line.
 func onlyOnce(maxArgs int, of func() []cobra.Completion) cobra.CompletionFunc {
 	return func(_ *cobra.Command, given []string, prefix string) ([]cobra.Completion, cobra.ShellCompDirective) {
 		if len(given) >= maxArgs {
@@ -36,7 +38,7 @@ func onlyOnce(maxArgs int, of func() []cobra.Completion) cobra.CompletionFunc {
 	}
 }
 
-// anyNumber allows any number of arguments.
+// anyNumber is a limit for onlyOnce that effectively allows any number of arguments.
 const anyNumber = 1 << 20
 
 func scenarioWords() (all []cobra.Completion) {
@@ -76,7 +78,7 @@ func bugWords() (all []cobra.Completion) {
 	return all
 }
 
-// swarmWords are the fields of the swarm's configuration, each with an equals sign.
+// swarmWords returns a "name=" completion for each field of the swarm configuration.
 func swarmWords() (all []cobra.Completion) {
 	text, err := json.Marshal(lab.DrawSwarm(1))
 	if err != nil {
@@ -92,7 +94,7 @@ func swarmWords() (all []cobra.Completion) {
 	return all
 }
 
-// caseWords are the cases of the named experiment.
+// caseWords completes the --case flag with the cases of the experiment named on the command line.
 func caseWords(_ *cobra.Command, given []string, _ string) (all []cobra.Completion, _ cobra.ShellCompDirective) {
 	if len(given) == 1 {
 		if e, err := experiment.ByName(given[0]); err == nil {
@@ -102,7 +104,8 @@ func caseWords(_ *cobra.Command, given []string, _ string) (all []cobra.Completi
 	return all, cobra.ShellCompDirectiveNoFileComp
 }
 
-// completeFlags completes the values of flags. A flag has the same values in all commands.
+// completeFlags registers shell completions for flag values. Flags with the same name share their
+// completions across commands.
 func completeFlags(commands []*cobra.Command) {
 	values := map[string]cobra.CompletionFunc{
 		"protocol":    words(protocolWords),
@@ -120,7 +123,8 @@ func completeFlags(commands []*cobra.Command) {
 	for _, c := range commands {
 		for _, flag := range sortedKeys(values) {
 			if c.Flags().Lookup(flag) != nil {
-				// It fails only if the flag is missing or already completed.
+				// Registration fails only if the flag does not exist or already has a completion
+				// function.
 				_ = c.RegisterFlagCompletionFunc(flag, values[flag])
 			}
 		}
@@ -131,7 +135,7 @@ func dirs(*cobra.Command, []string, string) ([]cobra.Completion, cobra.ShellComp
 	return nil, cobra.ShellCompDirectiveFilterDirs
 }
 
-// files completes a single file with this extension.
+// files returns a completion function for a single file argument with one of the given extensions.
 func files(extensions ...string) cobra.CompletionFunc {
 	return func(_ *cobra.Command, given []string, _ string) ([]cobra.Completion, cobra.ShellCompDirective) {
 		if len(given) > 0 {

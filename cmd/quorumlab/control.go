@@ -6,7 +6,8 @@ import (
 	"quorumlab/internal/tools/hunt"
 )
 
-// newControl returns the command that a program with a planted bug calls.
+// newControl returns the hidden control command. A build that contains a planted bug invokes it to
+// check whether a failing run passes without the bug.
 func newControl() *cobra.Command {
 	return &cobra.Command{
 		Use:    "control",

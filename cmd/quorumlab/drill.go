@@ -16,7 +16,7 @@ import (
 	"quorumlab/sim"
 )
 
-// drillFlags are the flags of drill.
+// drillFlags holds the flags of the drill command.
 type drillFlags struct {
 	drill.Config
 	seed        seed
@@ -93,7 +93,7 @@ func newDrill() *cobra.Command {
 	flags.StringSliceVar(&f.Faults, "faults", nil, "`KINDS` of faults: kill, pause, partition, power (default: all that are possible)")
 	flags.StringVar(&f.schedule, "schedule", "", "`FILE` with the faults, instead of --for and --faults")
 	flags.StringToStringVar(&f.settings, "set", nil, "choose a setting of the description: `NAME=VALUE`; repeatable")
-	flags.Lookup("set").DefValue = "" // the help would show it as []
+	flags.Lookup("set").DefValue = "" // otherwise the help shows the default as []
 	flags.StringVar(&f.Out, "out", "out", "write the page, the history, the faults and the servers' output to `DIR`")
 	flags.BoolVar(&f.KeepData, "keep", false, "keep the data of the servers")
 	flags.BoolVar(&f.print, "print", false, "only print the description")
@@ -158,7 +158,8 @@ func readDrillSchedule(path string) (sim.Schedule, error) {
 	}
 	defer file.Close()
 	schedule, err := sim.ReadSchedule(file)
-	return append(sim.Schedule{}, schedule...), err // An empty one is not a missing one.
+	// Return a non-nil slice, because nil would mean that no schedule was specified.
+	return append(sim.Schedule{}, schedule...), err
 }
 
 func printDrill(out io.Writer, r *drill.Result, withFiles bool) {
@@ -172,7 +173,8 @@ func printDrill(out io.Writer, r *drill.Result, withFiles bool) {
 	}
 }
 
-// newKeeper returns the command with which a drill runs each of its servers.
+// newKeeper returns the hidden command that a drill uses to launch and supervise each server
+// process.
 func newKeeper() *cobra.Command {
 	return &cobra.Command{
 		Use: machine.Command, Hidden: true, Args: noArguments,

@@ -14,7 +14,7 @@ import (
 	"quorumlab/scenarios/experiment"
 )
 
-// experimentFlags are the flags of experiment.
+// experimentFlags holds the flags of the experiment command.
 type experimentFlags struct {
 	cases   []string
 	trials  int
@@ -24,7 +24,8 @@ type experimentFlags struct {
 	json    bool
 }
 
-// maxTrials limits the numbers that are kept in memory.
+// maxTrials is the upper limit for --trials. It bounds memory use, because the result of every
+// trial is kept in memory.
 const maxTrials = 10_000_000
 
 func newExperiment() *cobra.Command {
@@ -82,7 +83,8 @@ Exit codes: 0 ok, 1 a number is out of tolerance, 2 bad input, 3 interrupted.`,
 	return c
 }
 
-// validate checks all flags before the first run.
+// validate checks the flags and returns the selected experiments, so that bad input is rejected
+// before any run starts.
 func (f *experimentFlags) validate(c *cobra.Command, names []string) ([]experiment.Experiment, error) {
 	chosen := experiment.All()
 	if len(names) > 0 {
@@ -154,7 +156,7 @@ func (f *experimentFlags) run(c *cobra.Command, chosen []experiment.Experiment) 
 	return nil
 }
 
-// show prints a result, and saves it if there is a folder.
+// show prints the result of an experiment, and also saves it if --out is set.
 func (f *experimentFlags) show(c *cobra.Command, r *experiment.Result) error {
 	if f.out != "" {
 		if _, err := r.Save(f.out); err != nil {

@@ -16,7 +16,8 @@ import (
 	"quorumlab/scenarios/explore"
 )
 
-// exploreResult is the result for one fact. Fields are added over time and never renamed.
+// exploreResult is the result of checking one property, as printed by "explore --json". For
+// compatibility, fields may be added but never renamed.
 type exploreResult struct {
 	Fact      string   `json:"fact"`
 	Claim     string   `json:"claim"`
@@ -25,13 +26,13 @@ type exploreResult struct {
 	Depth     int      `json:"depth"`
 	Exhausted bool     `json:"exhausted"`
 	Walks     int      `json:"walks,omitempty"`
-	Seed      uint64   `json:"seed,omitempty"` // of the walk that failed
+	Seed      uint64   `json:"seed,omitempty"` // seed of the random walk that failed
 	Violation string   `json:"violation,omitempty"`
 	Schedule  []string `json:"schedule,omitempty"`
 	Seconds   float64  `json:"seconds"`
 }
 
-// exploreFlags are the flags of explore.
+// exploreFlags holds the flags of the explore command.
 type exploreFlags struct {
 	bounds         explore.Bounds
 	walks, changes int
@@ -127,7 +128,8 @@ func (f *exploreFlags) run(c *cobra.Command, names []string) error {
 	return nil
 }
 
-// stepsLink returns the link to a violation, step by step. The player of a program with a planted bug has the
+// stepsLink returns a player link that steps through the violating schedule. It returns "" if there
+// is no violation, or if this build contains a planted bug, because the player always runs the
 // correct code.
 func stepsLink(f explore.Fact, report explore.Report) string {
 	if report.Failure == nil || plantedBug != "" {
@@ -136,7 +138,7 @@ func stepsLink(f explore.Fact, report explore.Report) string {
 	return play.StepsTo(f.Trace, append([]string{fmt.Sprintf("cluster n=%d", len(f.System.Machines))}, report.Commands...))
 }
 
-// factsNamed returns the facts with these names, or all if there are no names.
+// factsNamed looks up the named properties. If chosen is empty, it returns all properties.
 func factsNamed(chosen []string) ([]explore.Fact, error) {
 	all := explore.Facts()
 	if len(chosen) == 0 {
@@ -157,8 +159,8 @@ func factsNamed(chosen []string) ([]explore.Fact, error) {
 	return found, nil
 }
 
-// searchProgress returns a function that shows the progress of a search. The total number of steps
-// is unknown, but the number of states has a limit.
+// searchProgress returns a callback that displays the progress of a search. The final depth is not
+// known in advance, so the callback compares the number of states with its limit.
 func searchProgress(line *status, fact string, bounds explore.Bounds) func(explore.Progress) {
 	return func(p explore.Progress) {
 		if line.due() {
@@ -168,7 +170,8 @@ func searchProgress(line *status, fact string, bounds explore.Bounds) func(explo
 	}
 }
 
-// exploreFact searches, or tries random schedules until one violates the fact.
+// exploreFact checks a property. If walks is zero, it performs a breadth-first search. Otherwise it
+// tries up to that many random schedules and stops at the first violation.
 func exploreFact(f explore.Fact, bounds explore.Bounds, walks, changes int, first uint64, walked func(done, all int)) (exploreResult, explore.Report) {
 	start := time.Now()
 	result := exploreResult{Fact: f.Name, Claim: f.Claim, Verdict: "ok"}
@@ -198,7 +201,7 @@ func exploreFact(f explore.Fact, bounds explore.Bounds, walks, changes int, firs
 	return result, report
 }
 
-// text describes the result in words.
+// text returns a human-readable description of the result.
 func (r exploreResult) text(report explore.Report) string {
 	switch {
 	case r.Walks == 0:

@@ -15,7 +15,7 @@ import (
 	"github.com/spf13/cobra"
 )
 
-// seed is the value of --seed.
+// seed is the pflag.Value for the --seed flag.
 type seed uint64
 
 func (s *seed) String() string { return strconv.FormatUint(uint64(*s), 10) }
@@ -35,10 +35,10 @@ func seedFlag(c *cobra.Command, s *seed) {
 	c.Flags().Var(s, "seed", "seed of all random numbers")
 }
 
-// setUsage describes --set.
+// setUsage is the help text for the --set flag.
 const setUsage = "change a setting, or a field of a swarm, as `NAME=VALUE`; repeatable"
 
-// artifactFlags are the flags that choose what to write about a run.
+// artifactFlags holds the flags that control which reports and files are produced for a run.
 type artifactFlags struct {
 	out     string
 	trace   bool
@@ -47,13 +47,15 @@ type artifactFlags struct {
 	at      position
 }
 
-// position is a place in a run: a time, or a name such as election:2.
+// position is the pflag.Value for the --at flag. It identifies a point in a run, either by virtual
+// time or by a name such as election:2.
 type position struct {
 	text string
-	at   *time.Duration // set if it is a time
+	at   *time.Duration // receives the value if it is a virtual time
 }
 
-// Type implements pflag.Value. The first release took only durations.
+// Type implements pflag.Value. It returns "duration" because the flag originally accepted only
+// durations.
 func (p *position) Type() string { return "duration" }
 
 func (p *position) String() string {
@@ -77,7 +79,8 @@ func (p *position) Set(text string) error {
 	return nil
 }
 
-// find returns the window of a run, with its position.
+// find returns the time window for the run's space-time diagram. If --at is a named position, find
+// resolves it to a virtual time.
 func (f *artifactFlags) find(r *lab.Result) (lab.Window, error) {
 	w := f.window
 	if f.at.text == "" {
@@ -113,8 +116,8 @@ func (f *artifactFlags) validate() error {
 	return nil
 }
 
-// write writes the files of a run to the folder of --out, if there is one, and returns their
-// paths.
+// write saves a run's files in the --out directory and returns their paths. It does nothing if
+// --out is not set.
 func (f *artifactFlags) write(c *cobra.Command, r *lab.Result) (written []string, err error) {
 	written = []string{}
 	if f.out == "" {
@@ -136,25 +139,27 @@ func (f *artifactFlags) write(c *cobra.Command, r *lab.Result) (written []string
 	return append(written, traces...), err
 }
 
-// patchFlag adds the flag that names a folder of patches.
+// patchFlag adds the --dir flag, which specifies a directory of planted-bug patches.
 func patchFlag(c *cobra.Command, dir *string) {
 	c.Flags().StringVar(dir, "dir", "", "`DIR` with the patch of the planted bug, if it is not a built-in one")
 }
 
-// validateBudget checks --cpu-seconds and the flag that limits the number of runs.
+// validateBudget checks that the run limit and --cpu-seconds are positive. The flag argument is the
+// name of the flag that sets the run limit.
 func validateBudget(flag string, runs int, cpuSeconds float64) error {
 	switch {
 	case runs < 1:
 		return fmt.Errorf("--%s: %d is not positive", flag, runs)
-	case !(cpuSeconds > 0): // NaN too
+	case !(cpuSeconds > 0): // also rejects NaN
 		return fmt.Errorf("--cpu-seconds: %v is not positive", cpuSeconds)
 	}
 	return nil
 }
 
-// pageName is the name of a page that only the same command replaces.
+// pageName returns a report file name derived from the command, its arguments and the seed, so that
+// a different command does not overwrite the report.
 func pageName(command string, chosen []string, seed uint64) string {
-	const maxLength = 100 // name that lists what was chosen
+	const maxLength = 100 // longer names use a checksum in place of the arguments
 	name := strings.Join(append([]string{command}, chosen...), "-")
 	if len(name) > maxLength {
 		name = fmt.Sprintf("%s-%d-parts-%x", command, len(chosen), crc32.ChecksumIEEE([]byte(name)))

@@ -99,7 +99,8 @@ func runGrade(c *cobra.Command, dir string, f grade.Options) error {
 	return nil
 }
 
-// printable returns a name for the terminal, without control characters.
+// printable returns name in a form that is safe to print on a terminal, quoting it if it contains
+// control characters.
 func printable(name string) string {
 	if strings.ContainsFunc(name, unicode.IsControl) {
 		return strconv.Quote(name)

@@ -6,7 +6,7 @@ import (
 	"github.com/spf13/cobra"
 )
 
-// audiences groups the commands in the help by who uses them.
+// audiences defines the groups in which the help lists the commands, one for each kind of user.
 var audiences = []struct {
 	title    string
 	commands []string
@@ -16,7 +16,7 @@ var audiences = []struct {
 	{"For your own services and queues:", []string{"check", "serve", "drill"}},
 }
 
-// groupCommands puts each command into the group of its audience.
+// groupCommands assigns each subcommand of root to its group in the help output.
 func groupCommands(root *cobra.Command) {
 	for _, a := range audiences {
 		root.AddGroup(&cobra.Group{ID: a.title, Title: a.title})

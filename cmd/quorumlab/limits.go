@@ -9,14 +9,16 @@ import (
 	"github.com/spf13/pflag"
 )
 
-// The limits of all numbers and times in flags. Most are budgets, so they leave room for a value that
-// means "as long as it takes". Commands check the lower ends.
+// Upper limits for all numeric and duration flags. Most of these flags are budgets, so the limits
+// are high enough to allow a value that is effectively unlimited. Each command checks its own lower
+// limits.
 const (
 	maxNumber   = 1_000_000_000
 	maxDuration = 365 * 24 * time.Hour
 )
 
-// stricterLimits has the flags that cost memory or time in proportion, unless their command checks them.
+// stricterLimits overrides maxNumber for flags whose memory or time cost grows with their value.
+// Flags that are range-checked by their own command are not listed.
 var stricterLimits = map[string]float64{
 	"explore --depth":   1_000_000,
 	"explore --states":  100_000_000,
@@ -25,7 +27,7 @@ var stricterLimits = map[string]float64{
 	"when --runs":       10_000_000,
 }
 
-// checkLimits refuses a flag beyond its limit, before any command runs.
+// checkLimits returns an error if a flag exceeds its upper limit. It runs before every command.
 func checkLimits(c *cobra.Command, _ []string) (err error) {
 	c.Flags().Visit(func(f *pflag.Flag) {
 		limit, stricter := stricterLimits[c.Name()+" --"+f.Name]

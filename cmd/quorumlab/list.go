@@ -20,32 +20,33 @@ import (
 	"quorumlab/scenarios/story"
 )
 
-// listEntry is an entry of a list. Fields are added over time and never renamed.
+// listEntry is one item in the output of the list command. For compatibility, JSON fields may be
+// added but never renamed.
 type listEntry struct {
 	Name   string `json:"name"`
 	Title  string `json:"title"`
-	Source string `json:"source,omitempty"` // where it was published or seen
-	// Cases are the cases that an experiment measures by default. Family describes how to name
-	// other cases.
+	Source string `json:"source,omitempty"` // where the experiment was published or the bug was observed
+	// Cases lists the cases that an experiment measures by default. Family describes the naming
+	// scheme for additional cases.
 	Cases  []string `json:"cases,omitempty"`
 	Family string   `json:"family,omitempty"`
 }
 
-// listKind is one of the lists.
+// listKind describes one category that the list command can print, such as scenarios.
 type listKind struct {
 	name    string
 	heading []string
-	source  string // label of the sources, or empty if there are none
+	source  string // label printed before each entry's Source; empty if entries have no source
 	all     func() ([]listEntry, error)
 }
 
-// listedScenarios returns the scenarios that list and the completion offer.
+// listedScenarios returns the scenarios shown by the list command and by shell completion.
 func listedScenarios() []lab.Scenario {
 	kafka, _ := lab.ByName("kafka-swarm")
 	return slices.Concat(lab.Catalogue(), study.SimpleScenarios(), []lab.Scenario{lab.Transactions(), kafka}, lab.ServiceScenarios())
 }
 
-// listKinds are all lists, in the order in which a new user needs them.
+// listKinds contains every category, in the order in which a new user is likely to need them.
 var listKinds = []listKind{
 	{"scenarios", []string{"SCENARIO", "WHAT HAPPENS"}, "", func() (all []listEntry, _ error) {
 		for _, s := range listedScenarios() {
@@ -62,7 +63,7 @@ var listKinds = []listKind{
 	{"settings", []string{"SETTING", "WHAT --set AND --vary CHANGE"}, "", func() (all []listEntry, _ error) {
 		for _, s := range lab.AllSettings() {
 			examples := strings.Join(s.Examples, ",")
-			if s.Separator != "" { // such values are long
+			if s.Separator != "" { // these values are long, so show only two examples
 				examples = strings.Join(s.Examples[:2], s.Separator)
 			}
 			all = append(all, listEntry{Name: s.Name, Title: s.About + " (" + examples + ")"})
@@ -149,7 +150,8 @@ func kindWords() (names []cobra.Completion) {
 	return names
 }
 
-// kindsNamed returns the list with this name, or all lists if there is no name.
+// kindsNamed returns the category named by the single argument, or all categories if there are no
+// arguments.
 func kindsNamed(arguments []string) ([]listKind, error) {
 	if len(arguments) == 0 {
 		return listKinds, nil
@@ -183,8 +185,9 @@ func listJSON(w io.Writer, chosen []listKind) error {
 	return json.NewEncoder(w).Encode(all)
 }
 
-// listText prints tables, and for a single list also the sources. On a terminal it wraps long
-// lines; elsewhere each entry remains one line, for grep.
+// listText prints a table for each category, and includes the sources if there is only one
+// category. Long lines are wrapped on a terminal. Otherwise each entry stays on one line, so that
+// the output works with grep.
 func listText(w io.Writer, chosen []listKind) error {
 	columns := terminalColumns(w)
 	for i, k := range chosen {
@@ -218,7 +221,7 @@ func listText(w io.Writer, chosen []listKind) error {
 	return nil
 }
 
-// noArguments is cobra.NoArgs with a clearer message.
+// noArguments is like cobra.NoArgs, but returns a clearer error message.
 func noArguments(c *cobra.Command, arguments []string) error {
 	if len(arguments) > 0 {
 		return fmt.Errorf("%s takes no arguments, but got %q; %s --help lists its flags", c.Name(), arguments[0], c.CommandPath())

@@ -34,7 +34,7 @@ of "./maelstrom". docs/tools/maelstrom.md says what differs.`,
 	return c
 }
 
-// maelstromFlags are the flags of maelstrom test.
+// maelstromFlags holds the flags of the "maelstrom test" command.
 type maelstromFlags struct {
 	maelstrom.Options
 	nodeCount int
@@ -65,7 +65,7 @@ that shows every message. store/latest leads to the last one.
 	flags := c.Flags()
 	flags.SortFlags = false
 	flags.SetNormalizeFunc(func(_ *pflag.FlagSet, name string) pflag.NormalizedName {
-		if own, is := map[string]string{"test-count": "seeds", "node": "nodes"}[name]; is { // Jepsen's names
+		if own, is := map[string]string{"test-count": "seeds", "node": "nodes"}[name]; is { // accept Jepsen's flag names
 			name = own
 		}
 		return pflag.NormalizedName(name)
@@ -105,7 +105,8 @@ that shows every message. store/latest leads to the last one.
 }
 
 func (f *maelstromFlags) run(c *cobra.Command, arguments []string) (err error) {
-	// The command of challenge 6c has a typographic dash before nemesis.
+	// The published command for Gossip Glomers challenge 6c spells --nemesis with an en dash.
+	// Accept that spelling so that the command can be pasted as is.
 	if i := slices.IndexFunc(arguments, func(a string) bool { return strings.HasPrefix(a, "–-") }); i >= 0 && c.ArgsLenAtDash() < 0 {
 		arguments[i] = "--" + strings.TrimPrefix(arguments[i], "–-")
 		if err := c.Flags().Parse(arguments); err != nil {
@@ -146,7 +147,8 @@ func (f *maelstromFlags) run(c *cobra.Command, arguments []string) (err error) {
 	return exitWith(report.Outcome)
 }
 
-// chooseNodes combines the flags that name nodes, as Maelstrom does.
+// chooseNodes derives the node names from --node-count, --nodes-file and --nodes, using the same
+// rules as Maelstrom.
 func (f *maelstromFlags) chooseNodes(flags *pflag.FlagSet) (err error) {
 	if flags.Changed("node-count") {
 		f.Nodes, err = maelstrom.NodeNames(f.nodeCount)
@@ -166,7 +168,8 @@ func (f *maelstromFlags) chooseNodes(flags *pflag.FlagSet) (err error) {
 	return nil
 }
 
-// maelstromCommand returns a function that adds flags to those that decide what happens in a run.
+// maelstromCommand returns a function that builds a command line for reproducing a run. The command
+// line contains the current flags that affect the run, followed by the function's arguments.
 func maelstromCommand(c *cobra.Command, arguments []string) func(more ...string) string {
 	words := []string{"maelstrom", "test"}
 	c.Flags().Visit(func(f *pflag.Flag) {
@@ -203,7 +206,7 @@ func newMaelstromServe() *cobra.Command {
 				return fmt.Errorf("--port: %w", err)
 			}
 			page := "latest/report.html"
-			if _, err := store.Stat(page); err != nil { // not all systems have links
+			if _, err := store.Stat(page); err != nil { // some systems do not support symbolic links
 				page = ""
 			}
 			fmt.Fprintf(c.OutOrStdout(), "Open http://%v/%s\n", listener.Addr(), page)

@@ -1,5 +1,5 @@
-// Command quorumlab runs scenarios, compares protocols and draws plots. Run it without
-// arguments to see what to try first.
+// Command quorumlab runs scenarios, compares protocols and draws plots. Run it without arguments
+// for a list of commands to try first.
 package main
 
 import (
@@ -28,11 +28,12 @@ const (
 	exitUnknown   = 3 // no verdict: timed out or interrupted
 )
 
-// exitCodes explains the exit codes in the help of commands that check runs.
+// exitCodes is the paragraph about exit codes in the help text of commands that produce a verdict.
 const exitCodes = `Exit codes: 0 ok, 1 violation, 2 bad input, 3 no verdict: timed out or
 interrupted.`
 
-// programName is how the user calls this program. Commands that it suggests begin with this.
+// programName is the command with which the user invoked this program. It is the prefix of every
+// command line that the program suggests.
 var programName = shell.Quorumlab()
 
 func main() {
@@ -46,7 +47,8 @@ func run(arguments []string, out, errOut io.Writer) int {
 	return exitCode(root.Execute(), errOut)
 }
 
-// exitCode prints the error that a command returned, if any, and returns the exit code.
+// exitCode returns the exit code for a command's error. It prints err to errOut unless err is nil
+// or a verdictError.
 func exitCode(err error, errOut io.Writer) int {
 	var verdict verdictError
 	switch {
@@ -64,8 +66,8 @@ func exitCode(err error, errOut io.Writer) int {
 	return exitUsage
 }
 
-// verdictError is an exit code without a message: the command worked, but its verdict is
-// not ok.
+// verdictError is an exit code that is returned without an error message. It indicates that the
+// command ran successfully, but the verdict was not ok.
 type verdictError int
 
 func (verdictError) Error() string { return "the verdict is not ok" }
@@ -114,7 +116,8 @@ NO_COLOR=1 turns off colours.`,
 		c.Flags().VisitAll(func(f *pflag.Flag) { flags = append(flags, "--"+f.Name) })
 		var missing *pflag.NotExistError
 		if errors.As(err, &missing) {
-			if name, _, _ := strings.Cut(missing.GetSpecifiedShortnames(), "="); c.Flags().Lookup(name) != nil { // as in go test
+			// single-hyphen flag, as accepted by go test
+			if name, _, _ := strings.Cut(missing.GetSpecifiedShortnames(), "="); c.Flags().Lookup(name) != nil {
 				return fmt.Errorf("-%s: type --%[1]s, with two hyphens", name)
 			}
 			if len(missing.GetSpecifiedName()) > 1 {
@@ -133,7 +136,7 @@ NO_COLOR=1 turns off colours.`,
 	return root
 }
 
-// printFirstSteps prints what to try first.
+// printFirstSteps prints a few suggested commands for new users.
 func printFirstSteps(w io.Writer) error {
 	_, err := fmt.Fprintf(w, `Quorumlab runs Raft and Paxos on simulated machines and injects faults. Try:
 
@@ -147,10 +150,11 @@ All commands: %[1]s --help
 	return err
 }
 
-// helpColumns is the width of help texts.
+// helpColumns is the maximum line width of the help text.
 const helpColumns = 80
 
-// fixExamples makes examples call this program the way the user called it.
+// fixExamples replaces "quorumlab" in each command's examples with programName, so that the
+// examples match the way the user invoked the program.
 func fixExamples(commands []*cobra.Command) {
 	for _, c := range commands {
 		c.Example = exampleLine.ReplaceAllLiteralString(c.Example, "  "+programName+" ")
@@ -159,8 +163,8 @@ func fixExamples(commands []*cobra.Command) {
 
 var exampleLine = regexp.MustCompile(`(?m)^  quorumlab `)
 
-// configureBuiltins makes the commands that the library adds report unknown arguments, as all
-// other commands do.
+// configureBuiltins customises cobra's built-in help and completion commands. It replaces their
+// help text and makes them reject unknown arguments, as the other commands do.
 func configureBuiltins(root *cobra.Command) {
 	root.InitDefaultHelpCmd()
 	root.InitDefaultCompletionCmd()
@@ -178,7 +182,8 @@ func configureBuiltins(root *cobra.Command) {
 			}
 		case "completion":
 			c.Short = "Print a script that completes commands in your shell"
-			c.RunE = func(c *cobra.Command, _ []string) error { return c.Help() } // without it, the library ignores Args
+			// Cobra does not validate Args unless the command has a run function.
+			c.RunE = func(c *cobra.Command, _ []string) error { return c.Help() }
 			c.Example = `  source <(quorumlab completion bash)
   source <(quorumlab completion zsh)
   quorumlab completion powershell | Out-String | Invoke-Expression
@@ -193,7 +198,8 @@ func configureBuiltins(root *cobra.Command) {
 	}
 }
 
-// withSuggestions ends the error for an unknown word with similar ones and the help to read.
+// withSuggestions extends the error for an unknown command or flag with any similar names and a
+// pointer to the help.
 func withSuggestions(err error, word string, known []string, c *cobra.Command) error {
 	if similar := names.Similar(word, known); similar != "" {
 		return fmt.Errorf("%w; %s See %s --help", err, similar, c.CommandPath())
@@ -203,7 +209,7 @@ func withSuggestions(err error, word string, known []string, c *cobra.Command) e
 
 var (
 	badValue = regexp.MustCompile(`^invalid argument (".*") for "(?:-., )?(--\S+)" flag: (.*)$`)
-	// valueHints describes valid values. The key is how the library's error message begins.
+	// valueHints maps the prefix of a parse error to a description of the valid values.
 	valueHints = map[string]string{
 		"strconv.ParseInt":   "want a whole number",
 		"strconv.ParseUint":  "want a whole number that is not negative",
@@ -213,7 +219,8 @@ var (
 	}
 )
 
-// explainFlagError rewrites an error of the flag library in plain words.
+// explainFlagError rewrites pflag's "invalid argument" error to describe the expected value. Other
+// errors are returned unchanged.
 func explainFlagError(err error) error {
 	m := badValue.FindStringSubmatch(err.Error())
 	if m == nil {

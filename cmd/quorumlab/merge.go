@@ -24,7 +24,7 @@ import (
 	"quorumlab/linearizability"
 )
 
-// mergeFlags are the flags of merge.
+// mergeFlags holds the flags of the merge command.
 type mergeFlags struct {
 	open    string
 	out     string
@@ -34,10 +34,12 @@ type mergeFlags struct {
 	allowNoEvidence bool
 }
 
-// mergeReport is what merge prints with --json. Fields are added over time and never renamed.
+// mergeReport is the output of "merge --json" for sweeps. For compatibility, fields may be added
+// but never renamed.
 type mergeReport struct {
 	Sweeps []*lab.Merged `json:"sweeps"`
-	// Open are the failures in the file of --open, and Fixed those that were removed from it.
+	// Open lists the failures that remain in the --open file, and Fixed lists the failures that
+	// this merge removed from the file.
 	Open  []lab.OpenFailure `json:"open,omitempty"`
 	Fixed []lab.OpenFailure `json:"fixed,omitempty"`
 }
@@ -97,7 +99,8 @@ func (f *mergeFlags) run(c *cobra.Command, paths []string) error {
 	return f.mergeSweeps(c, paths)
 }
 
-// expandPatterns replaces a pattern such as sweep-*.jsonl by its files. The shells of Windows leave that to the program.
+// expandPatterns expands glob patterns such as sweep-*.jsonl. Windows shells pass patterns to the
+// program unexpanded.
 func expandPatterns(arguments []string) (paths []string) {
 	for _, argument := range arguments {
 		matches, _ := filepath.Glob(argument)
@@ -109,15 +112,16 @@ func expandPatterns(arguments []string) (paths []string) {
 	return paths
 }
 
-// writerOf has the command that writes each format of results.
+// writerOf maps each results file format to the command that writes it.
 var writerOf = map[string]string{"quorumlab sweep": "run", study.PartFormat: "compare", seeded.PartFormat: "test"}
 
-// formatOfResults returns the format that some files have in common, or "" if none of them shows it.
+// formatOfResults returns the format shared by the results files, or "" if no file has a
+// recognisable format. It returns an error if the formats differ.
 func formatOfResults(paths []string) (common string, err error) {
 	firstPath := ""
 	for _, path := range paths {
 		if info, err := os.Stat(path); err != nil || !info.Mode().IsRegular() {
-			continue // a pipe can be read only once
+			continue // skip pipes, which can be read only once
 		}
 		switch format := formatOfFile(path); {
 		case writerOf[format] == "" || format == common:
@@ -132,7 +136,8 @@ func formatOfResults(paths []string) (common string, err error) {
 	return common, nil
 }
 
-// formatOfFile leaves errors to the reader of the whole file.
+// formatOfFile returns the format named in the first line of a results file, or "" on any error.
+// Errors are reported later, when the whole file is read.
 func formatOfFile(path string) string {
 	file, err := os.Open(path)
 	if err != nil {
@@ -169,14 +174,15 @@ func (f *mergeFlags) mergeSweeps(c *cobra.Command, paths []string) error {
 	return errors.Join(err, exitWith(r.verdict()))
 }
 
-// verdict is the worst verdict of all runs.
+// verdict returns the worst verdict of all the merged sweeps.
 func (r mergeReport) verdict() linearizability.Verdict {
 	worst := linearizability.VerdictOK
 	for _, m := range r.Sweeps {
 		switch v := m.Verdict(); {
 		case v == linearizability.VerdictViolation:
 			return v
-		case v != linearizability.VerdictOK || m.Seeds == 0 || len(m.Differing) > 0: // the result that didn't count may be a failure
+		// If a seed has conflicting results, the discarded result may have been a failure.
+		case v != linearizability.VerdictOK || m.Seeds == 0 || len(m.Differing) > 0:
 			worst = linearizability.VerdictUnknown
 		case len(m.Missing) > 0:
 			worst = linearizability.VerdictUnknown
@@ -257,7 +263,7 @@ func printMerged(w io.Writer, m *lab.Merged) error {
 	return nil
 }
 
-// maxMissingShown limits the missing parts in a report.
+// maxMissingShown is the maximum number of missing shards listed in a report.
 const maxMissingShown = 20
 
 func printMissing(w io.Writer, parts []shard.Missing) {
@@ -269,7 +275,8 @@ func printMissing(w io.Writer, parts []shard.Missing) {
 	}
 }
 
-// fixedState says whether a failure is fixed.
+// fixedState returns the text of the FIXED? column for a failure: "fixed", "no", or the current
+// confidence that it is fixed.
 func fixedState(o lab.OpenFailure) string {
 	confidence, more := o.Fixed(o.Clean)
 	switch {

@@ -12,7 +12,8 @@ import (
 	"quorumlab/internal/tools/cli"
 )
 
-// mergeStudy reports the parts of a study as compare reports a whole one.
+// mergeStudy merges the shards of a study and reports the result in the same way as the compare
+// command.
 func (f *mergeFlags) mergeStudy(c *cobra.Command, paths []string) error {
 	if f.open != "" {
 		return errors.New("--open: works only for sweeps, and these are the results of a study; leave it out")

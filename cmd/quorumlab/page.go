@@ -18,22 +18,24 @@ var pageSource string
 
 var pageBody = template.Must(template.New("page").Parse(pageSource))
 
-// pageNames are the names of the page of the latest comparison in its folder.
+// pageNames lists the file names under which the most recent comparison page is saved in the output
+// directory.
 var pageNames = []string{"index.html", "report.html"}
 
-// aspectSection is an aspect with its pictures.
+// aspectSection is the template data for one built-in comparison and its inline figures.
 type aspectSection struct {
 	*comparison.Table
 	Insets []template.URL
 }
 
-// adviceCard has the findings that lead to the same advice.
+// adviceCard groups the findings that support the same recommendation.
 type adviceCard struct {
-	comparison.Finding // the first one
+	comparison.Finding // the first element of All
 	All                []comparison.Finding
 }
 
-// adviceCards returns a card for each advice. Findings with the same advice follow each other.
+// adviceCards groups findings into one card per recommendation. Findings with the same
+// recommendation must be adjacent.
 func adviceCards(findings []comparison.Finding) (cards []adviceCard) {
 	for i, f := range findings {
 		if i == 0 || f.When != findings[i-1].When {
@@ -45,8 +47,8 @@ func adviceCards(findings []comparison.Finding) (cards []adviceCard) {
 	return cards
 }
 
-// writePage writes the page of a comparison under each of the names, and the pictures of the
-// measurements. The page is a single file that works without a network.
+// writePage writes the comparison page to dir under each of the given names, along with the figures
+// for the measurements. The page is a self-contained file that works offline.
 func writePage(dir string, names []string, s compareResults) error {
 	data := struct {
 		*report.Comparison
@@ -78,7 +80,7 @@ func writePage(dir string, names []string, s compareResults) error {
 	return nil
 }
 
-// drawTables writes the pictures of all aspects, at the same time.
+// drawTables writes the figures for all the built-in comparisons in r, in parallel.
 func drawTables(dir string, r *comparison.Report) error {
 	return errors.Join(parallel.Map(len(r.Tables), func(i int) error {
 		_, err := r.Tables[i].Draw(dir, r.Seed)

@@ -15,11 +15,12 @@ import (
 	"quorumlab/scenarios/planted"
 )
 
-// plantedBug is the name of the bug in this program, or empty. A file that is added together with
-// the bug sets it.
+// plantedBug is the name of the bug planted in this build, or empty in a normal build. It is set by
+// a generated file that is compiled in along with the bug.
 var plantedBug string
 
-// bugNamed finds a built-in bug, or one in a folder of patches.
+// bugNamed looks up a bug by name in the patch directory dir, or among the built-in bugs if dir is
+// empty.
 func bugNamed(name, dir string) (planted.Bug, error) {
 	known, err := bugsIn(dir)
 	if i := slices.IndexFunc(known, func(b planted.Bug) bool { return b.Name == name }); i >= 0 {
@@ -35,8 +36,8 @@ func bugNamed(name, dir string) (planted.Bug, error) {
 	return planted.Bug{}, fmt.Errorf("bug: %q is unknown; %s", name, names.Suggest(name, all))
 }
 
-// bugsIn returns the bugs in a folder, or the built-in ones if dir is empty. If it returns an
-// error, it also returns the bugs that it could read.
+// bugsIn returns the bugs in the patch directory dir, or the built-in bugs if dir is empty. If some
+// patches are unreadable, it returns the remaining bugs along with the error.
 func bugsIn(dir string) ([]planted.Bug, error) {
 	if dir == "" {
 		return planted.All()
@@ -48,7 +49,8 @@ func bugsIn(dir string) ([]planted.Bug, error) {
 	return known, err
 }
 
-// unpackSource writes the source of this program to a temporary folder. The caller removes work.
+// unpackSource extracts this program's embedded source into a temporary directory. The caller must
+// remove the work directory.
 func unpackSource() (work, root string, err error) {
 	if work, err = os.MkdirTemp("", "quorumlab-"); err != nil {
 		return "", "", err
@@ -59,7 +61,8 @@ func unpackSource() (work, root string, err error) {
 	return work, root, err
 }
 
-// runWithBug builds this program with a bug and runs it.
+// runWithBug builds a copy of this program with the named bug planted, and runs it with the given
+// arguments.
 func runWithBug(c *cobra.Command, name, dir string, arguments []string) error {
 	bug, err := bugNamed(name, dir)
 	if err != nil {
@@ -77,7 +80,7 @@ func runWithBug(c *cobra.Command, name, dir string, arguments []string) error {
 		return err
 	}
 	child := hunt.Command(ctx, program, arguments...)
-	child.Args[0] = os.Args[0] // so that it suggests commands of this program
+	child.Args[0] = os.Args[0] // so that commands suggested by the child refer to this program
 	child.Stdin = c.InOrStdin()
 	child.Stdout = c.OutOrStdout()
 	child.Stderr = c.ErrOrStderr()
@@ -85,16 +88,17 @@ func runWithBug(c *cobra.Command, name, dir string, arguments []string) error {
 	var exit *exec.ExitError
 	switch {
 	case errors.As(err, &exit) && exit.ExitCode() > 0:
-		return verdictError(exit.ExitCode()) // the program printed the reason
+		return verdictError(exit.ExitCode()) // the child has already printed the reason
 	case child.ProcessState != nil && child.ProcessState.Success():
-		return nil // even if it was interrupted
+		return nil // the child succeeded, even if it was interrupted
 	case ctx.Err() != nil:
 		return ctx.Err()
 	}
 	return err
 }
 
-// sameArguments returns the arguments of the current call, for another program.
+// sameArguments reconstructs the current subcommand and its flags, followed by arguments, so that
+// the command can be forwarded to another build.
 func sameArguments(c *cobra.Command, arguments ...string) []string {
 	line := []string{c.Name()}
 	c.Flags().Visit(func(f *pflag.Flag) {

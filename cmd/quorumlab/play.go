@@ -85,10 +85,10 @@ when you open index.html from the folder. --out needs the Go toolchain.`,
 	return c
 }
 
-// urlFragment returns the part of the page's address after the host, for links to one run or to two side by
-// side.
+// urlFragment returns the URL fragment, including "#", that opens the given link in the player. The
+// link may identify one run or two runs shown side by side.
 func urlFragment(arguments []string, at string) (string, error) {
-	if len(arguments) == 0 { // the first run of the page
+	if len(arguments) == 0 { // open the player's default run
 		if at == "" {
 			return "", nil
 		}
@@ -120,7 +120,7 @@ func urlFragment(arguments []string, at string) (string, error) {
 	return "#" + strings.Join(links, play.Versus), nil
 }
 
-// publish writes the page into a folder.
+// publish writes the player to dir as a static site.
 func publish(c *cobra.Command, dir string, arguments []string) error {
 	if len(arguments) > 0 {
 		return errors.New("--out: writes a page for all runs; leave out LINK")
@@ -137,7 +137,7 @@ func publish(c *cobra.Command, dir string, arguments []string) error {
 	return nil
 }
 
-// serve answers requests until the context is done.
+// serve handles HTTP requests on listener until ctx is done.
 func serve(ctx context.Context, listener net.Listener, handler http.Handler) error {
 	server := &http.Server{Handler: handler, ReadHeaderTimeout: 10 * time.Second}
 	go func() {

@@ -20,17 +20,19 @@ import (
 	"quorumlab/sim"
 )
 
-// isFile reports whether the argument of play is a file, not a link.
+// isFile reports whether a command-line argument names a file rather than a player link.
 func isFile(argument string) bool {
 	info, err := os.Stat(argument)
 	return err == nil && info.Mode().IsRegular() || strings.EqualFold(filepath.Ext(argument), ".json")
 }
 
-// openFile returns what shows a replay file or a schedule: a link for the live player, or a page with a
-// recording if no link expresses the run. The recording is around a position, or the violation.
+// openFile prepares a replay file or fault schedule for the player. It returns a link if the run
+// can be expressed as a link. Otherwise it returns a handler that serves a recording of the run,
+// centred on the position at or, by default, on the violation.
 func openFile(c *cobra.Command, path, at, patches string) (link string, recording http.Handler, err error) {
 	if faults, isSchedule, err := scheduleIn(path); isSchedule || err != nil {
-		// A schedule has no scenario. In the quiet cluster, nothing else happens.
+		// A fault schedule does not specify a scenario, so use the playground scenario, which
+		// injects no other faults.
 		quiet := play.NewLink(lab.Playground().Name, lab.Raft.Name, 1)
 		quiet.Faults = faults
 		return quiet.String(), nil, err
@@ -63,7 +65,8 @@ func openFile(c *cobra.Command, path, at, patches string) (link string, recordin
 	return "", site.Recording(page), err
 }
 
-// playReplay runs a replay. It returns the link of the run or, if there is none, writes a page.
+// playReplay runs a replay and returns its player link. If the run cannot be expressed as a link,
+// playReplay instead writes a report to the path page.
 func playReplay(c *cobra.Command, replay lab.Replay, s lab.Scenario, p lab.Protocol, at, page string) (link string, err error) {
 	var around artifactFlags
 	around.at.at = &around.window.At
@@ -89,14 +92,15 @@ func playReplay(c *cobra.Command, replay lab.Replay, s lab.Scenario, p lab.Proto
 	return "", r.WriteReport(page, window)
 }
 
-// scheduleIn reads a file if it is a schedule.
+// scheduleIn reads the file at path as a fault schedule. If the file is not a schedule, isSchedule
+// is false.
 func scheduleIn(path string) (faults sim.Schedule, isSchedule bool, err error) {
 	source, err := os.ReadFile(path)
 	if err != nil {
 		return nil, false, err
 	}
 	var file struct{ Faults, Scenario json.RawMessage }
-	_ = json.NewDecoder(userfile.NewReader(bytes.NewReader(source))).Decode(&file) // readReplay says what is wrong
+	_ = json.NewDecoder(userfile.NewReader(bytes.NewReader(source))).Decode(&file) // readReplay reports any syntax errors
 	if file.Faults == nil || file.Scenario != nil {
 		return nil, false, nil
 	}

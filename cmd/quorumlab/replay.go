@@ -15,7 +15,7 @@ import (
 	"quorumlab/internal/tools/lookup"
 )
 
-// replayFlags are the flags of replay.
+// replayFlags holds the flags of the replay command.
 type replayFlags struct {
 	json bool
 	dir  string
@@ -47,8 +47,9 @@ If the file belongs to a planted bug, replay builds the program with this bug.
 	return c
 }
 
-// commandOnFile is the command line that calls replay or shrink with a replay file. The file's planted
-// bug may come from a folder of patches.
+// commandOnFile returns the command line that runs a subcommand, such as replay or shrink, on a
+// replay file. If patches is not empty, it is passed as --dir so that the subcommand can find the
+// file's planted bug.
 func commandOnFile(command, path, patches string) string {
 	line := []string{command, shell.File(path)}
 	if patches != "" {
@@ -94,7 +95,8 @@ func (f *replayFlags) run(c *cobra.Command, path string) error {
 	if r.Err != nil {
 		return r.Err
 	}
-	r.Scenario.AllowNoEvidence = true // once its bug is fixed, a shrunk run may have no answer at all
+	// Once the bug is fixed, a shrunk run may complete no operations at all.
+	r.Scenario.AllowNoEvidence = true
 	summary, _ := evaluateRun(r)
 	if summary.Artifacts, err = f.write(c, r); err != nil {
 		return err
@@ -110,7 +112,7 @@ func (f *replayFlags) run(c *cobra.Command, path string) error {
 	return errors.Join(err, exitWith(r.Verdict))
 }
 
-// readReplay reads a replay file and finds its scenario and protocol.
+// readReplay reads a replay file and looks up its scenario and protocol.
 func readReplay(path string) (f lab.Replay, s lab.Scenario, p lab.Protocol, err error) {
 	if f, err = lab.ReadReplayFile(path); err != nil {
 		return f, s, p, err
@@ -121,8 +123,9 @@ func readReplay(path string) (f lab.Replay, s lab.Scenario, p lab.Protocol, err 
 	return f, hunt.WithControl(s.Replayed(path), plantedBug), p, nil
 }
 
-// describeReplay says whether the replay is the run in the file. It returns nothing if the file
-// does not say how the run ended. The same program and file always produce the same run.
+// describeReplay describes whether the replayed run matches the outcome recorded in the file, or
+// returns "" if the file records no outcome. Runs are deterministic, so a mismatch means that the
+// program or the file has changed.
 func describeReplay(f lab.Replay, r *lab.Result) string {
 	const changed = "the code under test or the file has changed"
 	switch {

@@ -24,13 +24,13 @@ import (
 	"quorumlab/play"
 )
 
-// runFlags are the flags of run.
+// runFlags holds the flags of the run command.
 type runFlags struct {
 	protocol      string
 	seed          seed
 	seeds         int
-	duration      time.Duration // 0: until all seeds have run
-	timeLimitOnly bool          // lasts alone limits the number of seeds
+	duration      time.Duration // time limit for a sweep; zero means no limit
+	timeLimitOnly bool          // the sweep is limited by --for but not by --seeds
 	shard         string
 	results       string
 	set           []string
@@ -138,7 +138,8 @@ if one of your faults can't hit anything.
 	return c
 }
 
-// runLink runs a link of the player. It contains the protocol, the seed and the faults.
+// runLink performs the run identified by a player link, which specifies the protocol, seed and
+// faults.
 func (f *runFlags) runLink(c *cobra.Command, text string) error {
 	for _, name := range []string{"protocol", "seed", "seeds", "for", "results", "shard", "set", "schedule"} {
 		if c.Flags().Changed(name) {
@@ -173,15 +174,18 @@ func (f *runFlags) runLink(c *cobra.Command, text string) error {
 	return f.runOnce(c, s, p)
 }
 
-// maxSeeds is the maximum number of seeds with --for alone, and the most that a batch may have.
+// maxSeeds is the maximum number of seeds in a sweep. It is also the seed count when --for is used
+// without --seeds.
 const maxSeeds = 10_000_000
 
-// checkedSeeds is the number of seeds for which a schedule is checked before the first run. They have
-// clusters of all common sizes, and checking ten million would take longer than most runs. A later
-// seed that lacks a machine gets no verdict.
+// checkedSeeds is the number of seeds against which a fault schedule is validated before the first
+// run. These seeds cover all common cluster sizes, whereas validating ten million seeds would take
+// longer than most sweeps. If the schedule targets a machine that does not exist in a later seed,
+// that run has no verdict.
 const checkedSeeds = 100
 
-// limitTime checks --for. Without --seeds, the time alone decides how many seeds run.
+// limitTime validates the --for flag. If --seeds is not set, the time limit alone determines how
+// many seeds run.
 func (f *runFlags) limitTime(c *cobra.Command) error {
 	switch {
 	case !c.Flags().Changed("for"):
@@ -193,7 +197,8 @@ func (f *runFlags) limitTime(c *cobra.Command) error {
 	return nil
 }
 
-// validate checks all flags before the first run.
+// validate checks the flags and returns the scenario and protocol, so that bad input is rejected
+// before any run starts.
 func (f *runFlags) validate(name string, sweep bool) (s lab.Scenario, p lab.Protocol, err error) {
 	if s, err = f.scenario(name); err != nil {
 		return s, p, err
@@ -207,7 +212,7 @@ func (f *runFlags) validate(name string, sweep bool) (s lab.Scenario, p lab.Prot
 	if err := (lab.Batch{Count: f.seeds}).Validate(); sweep && err != nil {
 		return s, p, fmt.Errorf("--%w", err)
 	}
-	sweep = sweep || f.results != "" // --results without --seeds reads the results of a sweep
+	sweep = sweep || f.results != "" // --results without --seeds summarises an earlier sweep
 	for i := range min(max(f.seeds, 1), checkedSeeds) {
 		if err := s.Check(uint64(f.seed) + uint64(i)); err != nil {
 			return s, p, fmt.Errorf("--schedule: seed %d: %w", uint64(f.seed)+uint64(i), err)
@@ -245,7 +250,7 @@ func (f *runFlags) scenario(name string) (lab.Scenario, error) {
 	return s, nil
 }
 
-// withChecker applies --checker.
+// withChecker returns s configured to use the checker selected by the --checker flag.
 func (f *runFlags) withChecker(s lab.Scenario) (lab.Scenario, error) {
 	if f.checker == "" {
 		return s, nil
@@ -258,7 +263,8 @@ func (f *runFlags) withChecker(s lab.Scenario) (lab.Scenario, error) {
 	return s.WithChecker(checker), nil
 }
 
-// titleWithCustomFaults replaces a title such as "Nothing goes wrong", which is about the scenario's faults.
+// titleWithCustomFaults returns the title for a scenario that runs with user-specified faults. The
+// original title, such as "Nothing goes wrong", would no longer be accurate.
 func titleWithCustomFaults(s lab.Scenario) string { return s.Name + ", with your own faults" }
 
 func (f *runFlags) runOnce(c *cobra.Command, s lab.Scenario, p lab.Protocol) error {
@@ -289,8 +295,8 @@ func (f *runFlags) runOnce(c *cobra.Command, s lab.Scenario, p lab.Protocol) err
 	return errors.Join(err, exitWith(verdict))
 }
 
-// sweep runs many seeds. If it is interrupted, it returns what it has. Without --seeds it
-// reads the file of results and runs nothing.
+// sweep runs a range of seeds, and returns partial results if it is interrupted. If --seeds is not
+// set, it only reads the results file.
 func (f *runFlags) sweep(c *cobra.Command, s lab.Scenario, p lab.Protocol) (part partialSweep, err error) {
 	if f.seeds == 0 {
 		if part.Sweep, err = lab.ReadResults(f.results, s, p); err != nil {
@@ -334,7 +340,7 @@ func (f *runFlags) sweep(c *cobra.Command, s lab.Scenario, p lab.Protocol) (part
 	return part, nil
 }
 
-// runSeeds runs many seeds and prints a summary.
+// runSeeds runs a sweep and prints a summary.
 func (f *runFlags) runSeeds(c *cobra.Command, s lab.Scenario, p lab.Protocol) error {
 	s.AllowNoEvidence = f.allowNoEvidence
 	part, err := f.sweep(c, s, p)
@@ -348,7 +354,9 @@ func (f *runFlags) runSeeds(c *cobra.Command, s lab.Scenario, p lab.Protocol) er
 		}
 	}
 	if f.seeds > 0 && plantedBug == "" {
-		if part.Earlier, err = sweep.SinceFailures(s, quorumlab.ID()); err != nil { // the results don't depend on it
+		// This error is only a warning, because the sweep's results do not depend on earlier
+		// failures.
+		if part.Earlier, err = sweep.SinceFailures(s, quorumlab.ID()); err != nil {
 			fmt.Fprintf(c.ErrOrStderr(), "earlier failures are not known: %v\n", err)
 		}
 	}
@@ -377,7 +385,7 @@ func (f *runFlags) runSeeds(c *cobra.Command, s lab.Scenario, p lab.Protocol) er
 	return errors.Join(err, part.outcome())
 }
 
-// parseShard reads the value of --shard.
+// parseShard parses the value of the --shard flag.
 func parseShard(text string) (shard.Shard, error) {
 	s, err := shard.Parse(text, os.Getenv)
 	if err != nil {
@@ -388,8 +396,8 @@ func parseShard(text string) (shard.Shard, error) {
 
 func sortedKeys[V any](m map[string]V) []string { return slices.Sorted(maps.Keys(m)) }
 
-// underGuard makes runs under the same guard for commands that have no other use for the violation:
-// it prints it, and returns the exit code.
+// underGuard calls run under [hunt.Guarded]. If a handler hangs or exhausts memory, underGuard
+// prints the violation and returns an error that carries the exit code.
 func underGuard(c *cobra.Command, s lab.Scenario, run func(s lab.Scenario)) error {
 	if stopped := hunt.Guarded(s, run); stopped != nil {
 		fmt.Fprintf(c.ErrOrStderr(), "violation: %v\n", stopped)

@@ -12,12 +12,13 @@ import (
 	"quorumlab/linearizability"
 )
 
-// evidenceFlag adds the flag that allows a pass without evidence.
+// evidenceFlag adds the --allow-no-evidence flag, which lets runs pass even if they tested nothing.
 func evidenceFlag(c *cobra.Command, allow *bool) {
 	c.Flags().BoolVar(allow, "allow-no-evidence", false, "pass even if nothing was answered, or a fault never did its job")
 }
 
-// evaluateRun returns the summary and the verdict of a single run, which has to give all the evidence itself.
+// evaluateRun returns the summary and verdict of a single run. An ok verdict is downgraded to
+// unknown if the run alone does not provide enough evidence of correctness.
 func evaluateRun(r *lab.Result) (lab.Summary, linearizability.Verdict) {
 	s := r.Summary()
 	if r.Verdict != linearizability.VerdictOK {
@@ -34,7 +35,8 @@ func evaluateRun(r *lab.Result) (lab.Summary, linearizability.Verdict) {
 	return s, linearizability.VerdictUnknown
 }
 
-// printJudgement prints what runs have shown, or why they have no verdict. Runs that fail have no judgement.
+// printJudgement prints the evidence that the runs provided, or the reasons why they have no
+// verdict. It does nothing if j is nil, which is the case for failing runs.
 func printJudgement(w io.Writer, j *evidence.Judgement) {
 	if j == nil {
 		return
@@ -50,7 +52,8 @@ func printJudgement(w io.Writer, j *evidence.Judgement) {
 	}
 }
 
-// printEvidence prints the judgement of a sweep, and which of its seeds don't count.
+// printEvidence prints the evidence that a sweep provided, and the number of seeds excluded from
+// its failure rate.
 func printEvidence(w io.Writer, s *lab.Sweep) {
 	printJudgement(w, s.Judgement)
 	if s.Idle > 0 && s.FailureRate().Runs > 0 {

@@ -22,7 +22,8 @@ import (
 	"quorumlab/linearizability"
 )
 
-// exitWith turns a verdict into an exit code.
+// exitWith converts a verdict to an error that carries the exit code. It returns nil for an ok
+// verdict.
 func exitWith(v linearizability.Verdict) error {
 	switch v {
 	case linearizability.VerdictOK:
@@ -33,21 +34,23 @@ func exitWith(v linearizability.Verdict) error {
 	return verdictError(exitUnknown)
 }
 
-// partialSweep is a sweep that may have been interrupted, as --json prints it.
+// partialSweep is the result of a sweep that may have been interrupted. It is the output of "run
+// --seeds --json".
 type partialSweep struct {
 	*lab.Sweep
-	Left int `json:"left"` // seeds that were not run; zero if only the time was limited
-	// Earlier are the failures of an earlier program that did not happen again.
+	// Left is the number of seeds that were not run. It is zero if the sweep had only a time limit.
+	Left int `json:"left"`
+	// Earlier lists failures from an earlier build that did not recur in this sweep.
 	Earlier []lab.OpenFailure `json:"earlier,omitempty"`
 
 	shard shard.Shard
-	time  time.Duration // left of a sweep that was interrupted and that only the time limited
+	time  time.Duration // remaining time, if a sweep with only a time limit was interrupted
 }
 
 // interrupted reports whether the sweep was interrupted.
 func (s partialSweep) interrupted() bool { return s.Left > 0 || s.time > 0 }
 
-// text says how much is left, and how to continue.
+// text describes how much of an interrupted sweep remains and how to resume it.
 func (s partialSweep) text(results string) string {
 	how := "to continue a sweep later, run it with --results FILE"
 	switch {
@@ -62,7 +65,8 @@ func (s partialSweep) text(results string) string {
 	return fmt.Sprintf("%d of %d seeds are left; %s", s.Left, s.Seeds+s.Left, how)
 }
 
-// outcome is the exit code. An interrupted sweep has no verdict unless a seed failed.
+// outcome returns an error that carries the sweep's exit code. An interrupted sweep has no verdict
+// unless a seed failed.
 func (s partialSweep) outcome() error {
 	if v := s.Verdict(); v != linearizability.VerdictOK || !s.interrupted() {
 		return exitWith(v)
@@ -70,7 +74,8 @@ func (s partialSweep) outcome() error {
 	return verdictError(exitUnknown)
 }
 
-// describeCrashes counts crashes of machines, and of processes on machines that stayed up.
+// describeCrashes formats the total number of crashes, and how many of them affected only the
+// process and not the machine.
 func describeCrashes(machines, processes int) string {
 	if processes == 0 {
 		return fmt.Sprint(machines)
@@ -85,7 +90,7 @@ func describeRetries(operations int) string {
 	return fmt.Sprintf("; %d retried", operations)
 }
 
-// printField prints one line of a summary, wrapped to the width of help texts.
+// printField prints one labelled field of a summary, wrapped to helpColumns.
 func printField(w io.Writer, label, text string) {
 	const indent = 18
 	for _, line := range wrap.Lines(text, helpColumns-indent) {
@@ -94,7 +99,8 @@ func printField(w io.Writer, label, text string) {
 	}
 }
 
-// maxFaultsShown limits the faults in a summary. Most failures shrink to fewer.
+// maxFaultsShown is the maximum number of faults listed in a summary. Most failing runs have fewer
+// faults after shrinking.
 const maxFaultsShown = 10
 
 func printFaults(w io.Writer, faults []string) {
@@ -106,7 +112,8 @@ func printFaults(w io.Writer, faults []string) {
 	}
 }
 
-// printWritten lists files, or if there are many, the page to open first.
+// printWritten lists the files that were written. If they include an HTML report, it prints only
+// the report's path and the number of other files.
 func printWritten(w io.Writer, paths []string) {
 	page := slices.IndexFunc(paths, func(path string) bool { return strings.HasSuffix(path, "-report.html") })
 	if page >= 0 {
@@ -118,8 +125,8 @@ func printWritten(w io.Writer, paths []string) {
 	}
 }
 
-// describeSettings lists the fields of a configuration the way --set takes them. It omits those that are
-// off or zero.
+// describeSettings formats the fields of a configuration as the NAME=VALUE pairs that --set
+// accepts. It omits fields that are off or zero.
 func describeSettings(config any) (string, error) {
 	text, err := json.Marshal(config)
 	if err != nil {
@@ -140,7 +147,7 @@ func describeSettings(config any) (string, error) {
 			continue
 		}
 		if _, plain := value.(string); !plain {
-			text, _ := json.Marshal(value) // it was JSON before
+			text, _ := json.Marshal(value) // cannot fail, because value was decoded from JSON
 			value = string(text)
 		}
 		set = append(set, fmt.Sprintf("%v=%v", field.Name, value))
@@ -148,7 +155,8 @@ func describeSettings(config any) (string, error) {
 	return strings.Join(set, " "), nil
 }
 
-// describeLatency lists the percentiles that have enough operations behind them.
+// describeLatency formats the latency percentiles, omitting any for which there are too few
+// operations.
 func describeLatency(s lab.Summary) string {
 	var shown []string
 	for _, percent := range []int{50, 95, 99} {
@@ -164,7 +172,8 @@ func describeLatency(s lab.Summary) string {
 	return text
 }
 
-// describeStart returns the lines about the first leader, if there was one.
+// describeStart returns the summary line about the first leader election, or "" if no leader was
+// elected.
 func describeStart(s lab.Summary) string {
 	if s.FirstLeaderMs == nil {
 		return ""
@@ -176,7 +185,8 @@ func describeStart(s lab.Summary) string {
 	return text + "\n"
 }
 
-// describeGap leaves out the number if no client has asked for anything.
+// describeGap formats the longest response gap, or a placeholder if the clients issued no
+// operations.
 func describeGap(s lab.Summary) string {
 	if s.Operations.OK+s.Operations.Failed+s.Operations.Unknown == 0 {
 		return "- (no operations)"
@@ -184,8 +194,8 @@ func describeGap(s lab.Summary) string {
 	return s.Gap() + " without an answer"
 }
 
-// printRun prints the numbers of a run, or the report of its failure. If a planted bug from a folder of patches was
-// built in, suggested commands name this folder.
+// printRun prints the statistics of a run, or its failure report. If the build contains a bug from
+// a patch directory, patches names that directory so that suggested commands can include it.
 func printRun(w io.Writer, r *lab.Result, s lab.Summary, patches string, details bool) error {
 	if r.Violation == "" {
 		return printNumbers(w, r, s)
@@ -214,7 +224,8 @@ func printRun(w io.Writer, r *lab.Result, s lab.Summary, patches string, details
 	return err
 }
 
-// printFailure prints the report of a run, which ends with a command to watch it.
+// printFailure prints the failure report for a run. The report ends with watch, the command for
+// viewing the run.
 func printFailure(w io.Writer, r *lab.Result, watch string, details bool) {
 	shown := *r
 	shown.Scenario = r.Scenario.RepeatedBy(watch)
@@ -224,7 +235,7 @@ func printFailure(w io.Writer, r *lab.Result, watch string, details bool) {
 	fmt.Fprintf(w, "\n%s\n", shown.Account())
 }
 
-// detailsFlag adds the flag --details to a command that prints a failure.
+// detailsFlag adds the --details flag to a command that prints failure reports.
 func detailsFlag(c *cobra.Command, details *bool) {
 	c.Flags().BoolVar(details, "details", false, "for a failure, also print all faults, the servers and the last events")
 }
@@ -287,7 +298,7 @@ func printSweep(w io.Writer, s *lab.Sweep) error {
 	if s.TooSlow > 0 {
 		printField(w, "too slow", fmt.Sprintf("%s missed the check of liveness. With these settings, that is not counted as a violation.", names.Count(s.TooSlow, "run")))
 	}
-	for _, mark := range names.MarksAlone(s.Marks) { // only --json prints those during faults
+	for _, mark := range names.MarksAlone(s.Marks) { // the counts during each kind of fault appear only with --json
 		fmt.Fprintf(w, "  reached         %s: %s\n", mark, names.Count(s.Marks[mark], "time"))
 	}
 	if s.WrittenBy != "" {
@@ -297,7 +308,8 @@ func printSweep(w io.Writer, s *lab.Sweep) error {
 	return err
 }
 
-// printFailedSeeds prints a line for each kind of failure, or with details the text of each failing seed.
+// printFailedSeeds prints one line for each kind of failure. If details is set, it prints the full
+// message for each recorded failure instead.
 func printFailedSeeds(w io.Writer, s *lab.Sweep, details bool) {
 	var printed []lab.Summary
 	for _, failure := range s.Failures {

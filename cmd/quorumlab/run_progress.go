@@ -9,12 +9,12 @@ import (
 	"quorumlab/lab"
 )
 
-// sweepProgress shows the progress and the speed of a sweep.
+// sweepProgress displays the progress and speed of a sweep.
 type sweepProgress struct {
 	all     int
 	started time.Time
-	until   time.Time // when the sweep ends at the latest; zero means when all seeds have run
-	before  int       // seeds that an earlier sweep had run, or -1 if not known yet
+	until   time.Time // deadline for the sweep; zero if there is no time limit
+	before  int       // number of seeds completed before the sweep was resumed, or -1 if not yet known
 	status  *status
 }
 
@@ -22,7 +22,7 @@ func newSweepProgress(all int) *sweepProgress {
 	return &sweepProgress{all: all, started: time.Now(), before: -1}
 }
 
-// show returns a function to call after each seed.
+// show returns a callback that updates the progress line. Call it after each seed.
 func (p *sweepProgress) show(w io.Writer) func(*lab.Sweep) {
 	p.status = newStatus(w)
 	return func(s *lab.Sweep) {
@@ -45,12 +45,13 @@ func (p *sweepProgress) line(s *lab.Sweep) string {
 	}
 	line += fmt.Sprintf(": %s, %d unknown", names.Count(s.Violations, "violation"), s.Unknown)
 	if len(s.Marks) == 0 {
-		return line // some protocols report no situations
+		return line // some protocols report no coverage points
 	}
 	return fmt.Sprintf("%s; %s", line, describeCoverage(s.Marks))
 }
 
-// describeCoverage counts the situations that were reached, alone and during a fault.
+// describeCoverage formats the number of coverage points reached, and the number of combinations of
+// a coverage point and a kind of fault.
 func describeCoverage(marks map[string]int) string {
 	alone := len(names.MarksAlone(marks))
 	return fmt.Sprintf("%s reached, %d during faults", names.Count(alone, "situation"), len(marks)-alone)

@@ -14,13 +14,13 @@ import (
 	"quorumlab/mq/broker"
 )
 
-// serveOptions are the flags of serve.
+// serveOptions holds the flags of the serve command.
 type serveOptions struct {
 	server.Config
 	definitions string
 	drill       time.Duration
-	addresses   map[string]*string // the addresses for clients, by flag
-	explicit    map[string]bool    // the flags that the user has given
+	addresses   map[string]*string // listen address for each client protocol, keyed by flag name
+	explicit    map[string]bool    // flags that were set on the command line
 }
 
 func newServe() *cobra.Command {
@@ -86,10 +86,11 @@ Exit codes: 0 stopped with Ctrl-C, 2 bad input or a server has failed. With
 	return c
 }
 
-// slowStart is the time after which serve says what it waits for.
+// slowStart is how long the serve command waits for the queue to become ready before it explains
+// the delay.
 const slowStart = 2 * time.Second
 
-// describeWait says why the queue isn't ready yet.
+// describeWait returns a message that explains why the queue is not ready yet.
 func (o *serveOptions) describeWait(s *server.Server) string {
 	if s.IsJoining() {
 		return "Waiting to join the cluster. That needs a majority of its servers, and takes longer if the queue has much data."
@@ -101,7 +102,7 @@ func (o *serveOptions) describeWait(s *server.Server) string {
 	return waiting
 }
 
-// run runs the queue until the context is done or something fails.
+// run serves the queue until ctx is done or a server fails.
 func (o *serveOptions) run(ctx context.Context, out io.Writer) error {
 	definitions, err := o.readDefinitions(ctx)
 	if err != nil {
@@ -128,7 +129,7 @@ func (o *serveOptions) run(ctx context.Context, out io.Writer) error {
 		case <-ctx.Done():
 			return s.Stop()
 		case err := <-s.Failed():
-			_ = s.Stop() // it would repeat the error
+			_ = s.Stop() // Stop would return the same error
 			return err
 		}
 	}

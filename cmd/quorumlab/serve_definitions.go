@@ -9,7 +9,8 @@ import (
 	"quorumlab/mq/broker"
 )
 
-// readDefinitions reads and checks the file of --definitions. It returns nil if there is none.
+// readDefinitions reads and validates the file named by --definitions. It returns nil if the flag
+// is not set.
 func (o *serveOptions) readDefinitions(ctx context.Context) (*management.Definitions, error) {
 	if o.definitions == "" {
 		return nil, nil
@@ -21,13 +22,14 @@ func (o *serveOptions) readDefinitions(ctx context.Context) (*management.Definit
 	return d, nil
 }
 
-// importDefinitions declares the definitions, if there are any, until the context is done.
+// importDefinitions declares the queues, exchanges and bindings in d, if d is not nil. It returns
+// early if ctx is done.
 func importDefinitions(ctx context.Context, d *management.Definitions, q *broker.Server) error {
 	if d == nil {
 		return nil
 	}
 	imported := make(chan error, 1)
-	go func() { imported <- d.Import(ctx, q) }() // it may wait for a majority
+	go func() { imported <- d.Import(ctx, q) }() // Import may block until a majority is available
 	select {
 	case <-ctx.Done():
 		return ctx.Err()

@@ -16,10 +16,11 @@ import (
 	"quorumlab/linearizability"
 )
 
-// withParent is a hidden flag of serve. The process then stops when its standard input ends.
+// withParent is the name of a hidden serve flag that stops the process when its standard input is
+// closed.
 const withParent = "with-parent"
 
-// untilEOF returns a context that also ends with the input.
+// untilEOF returns a copy of ctx that is also cancelled when in reaches EOF.
 func untilEOF(ctx context.Context, in io.Reader) context.Context {
 	ctx, end := context.WithCancel(ctx)
 	go func() {
@@ -29,7 +30,8 @@ func untilEOF(ctx context.Context, in io.Reader) context.Context {
 	return ctx
 }
 
-// startDrill is "drill quorumlab --faults kill", with a random seed. It leaves no files if the verdict is ok.
+// startDrill implements "serve --drill", which is equivalent to "drill quorumlab --faults kill"
+// with a random seed. It removes the drill's files if the verdict is ok.
 func (o *serveOptions) startDrill(c *cobra.Command) error {
 	if err := server.CheckProtocol(o.Protocol); err != nil {
 		return err

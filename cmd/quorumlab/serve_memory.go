@@ -8,10 +8,11 @@ import (
 	"quorumlab/internal/server"
 )
 
-// memoryLimit is the value of --memory in bytes. Zero means the default.
+// memoryLimit is the value of the --memory flag, in bytes. Zero selects the default limit.
 type memoryLimit int64
 
-// memoryUnits are in lower case. A single letter means a power of two, as for Docker.
+// memoryUnits maps lower-case size suffixes to bytes. As in Docker, single-letter suffixes are
+// powers of two.
 var memoryUnits = map[string]float64{
 	"": 1, "b": 1, "kb": 1e3, "mb": 1e6, "gb": 1e9, "tb": 1e12,
 	"k": 1 << 10, "m": 1 << 20, "g": 1 << 30, "t": 1 << 40,

@@ -10,12 +10,14 @@ import (
 	"quorumlab/internal/server/management"
 )
 
-// listenerFlag is a flag for the port of a protocol.
+// listenerFlag describes the flag that sets the listen address for one client protocol.
 type listenerFlag struct {
 	server.Protocol
-	// optional lets serve go on without the port if its default is taken. Older commands don't know it.
+	// optional allows the server to start without this listener if its default port is in use.
+	// Command lines written before the protocol was added therefore keep working.
 	optional bool
-	// examples has commands to try, in which %[1]s is the address.
+	// examples is a format string with sample client commands, in which %[1]s is the listen
+	// address.
 	examples string
 }
 
@@ -26,7 +28,7 @@ var httpProtocol = server.Protocol{Name: "HTTP", Flag: "http", Port: 15672, New:
 	}
 }}
 
-// listenerFlags lists the protocols.
+// listenerFlags contains an entry for each client protocol that the server supports.
 var listenerFlags = []listenerFlag{{
 	Protocol: server.AMQP,
 	examples: `AMQP clients connect to amqp://guest:guest@%[1]s. With Debian's package amqp-tools, try:
@@ -53,7 +55,7 @@ var listenerFlags = []listenerFlag{{
 	examples: "HTTP clients connect to %[1]s. To see what is in the queue, open http://%[1]s/\n",
 }}
 
-// ports returns the ports that the flags ask for.
+// ports returns the listeners that the flags enable.
 func (o *serveOptions) ports() (ports []server.Port) {
 	for _, d := range listenerFlags {
 		if address := *o.addresses[d.Flag]; address != "none" {
@@ -63,7 +65,8 @@ func (o *serveOptions) ports() (ports []server.Port) {
 	return ports
 }
 
-// printConnectionHelp prints what to try. Clients that need a password or certificates get only the address.
+// printConnectionHelp prints each listener's address with sample client commands. It omits the
+// commands if clients need a password or certificates.
 func (o *serveOptions) printConnectionHelp(out io.Writer, listeners map[string]net.Addr) {
 	hasPublicPort := false
 	for _, d := range listenerFlags {
@@ -72,11 +75,11 @@ func (o *serveOptions) printConnectionHelp(out io.Writer, listeners map[string]n
 			continue
 		}
 		address := listener.String()
-		if tcp, ok := listener.(*net.TCPAddr); ok && tcp.IP.IsUnspecified() { // clients can't connect to [::]
+		if tcp, ok := listener.(*net.TCPAddr); ok && tcp.IP.IsUnspecified() { // clients cannot connect to [::]
 			address = net.JoinHostPort("127.0.0.1", strconv.Itoa(tcp.Port))
 			hasPublicPort = true
 		}
-		if d.Flag == server.Kafka.Flag && o.Advertise != "" { // its clients are sent there anyway
+		if d.Flag == server.Kafka.Flag && o.Advertise != "" { // Kafka clients are redirected to this address anyway
 			address = o.Advertise
 		}
 		if o.Users != "" || o.TLS != "" {
@@ -95,9 +98,9 @@ func (o *serveOptions) printConnectionHelp(out io.Writer, listeners map[string]n
 	}
 }
 
-// url returns the address for clients that need a password or certificates.
+// url returns the connection string for clients that need a password or certificates.
 func (o *serveOptions) url(scheme, address string) string {
-	if scheme == "kafka" { // its clients take no URL
+	if scheme == "kafka" { // Kafka clients take configuration properties rather than a URL
 		switch {
 		case o.Users == "":
 			return address + " with security.protocol=SSL"

@@ -6,14 +6,18 @@ import (
 	"syscall"
 )
 
-// threadStackBytes is plenty, because goroutines have their own stacks.
+// threadStackBytes is the stack size for OS threads. A small size is enough, because goroutines run
+// on their own stacks.
 const threadStackBytes = 1 << 20
 
-// shrinkThreadStacks starts the program again in this process with a lower ulimit -s, if it has a ulimit -d.
-// The C library gives each thread a stack of that size, usually 8 MiB, and reads the size only at the start.
-// The stacks stay almost unused, but ulimit -d counts them in full, and each sync in progress needs a thread.
+// shrinkThreadStacks re-executes the program with a lower stack size limit (ulimit -s) if a data
+// size limit (ulimit -d) is in effect.
+//
+// The C library reads the stack limit only at startup, and allocates a stack of that size, usually
+// 8 MiB, for each thread. These stacks are almost unused, but they count in full towards the data
+// limit, and every disk sync in progress occupies a thread.
 func shrinkThreadStacks() {
-	if len(os.Args) < 2 || os.Args[1] != "serve" { // a test runs the command within its own process
+	if len(os.Args) < 2 || os.Args[1] != "serve" { // never re-execute a test binary that runs serve in-process
 		return
 	}
 	var data, stack syscall.Rlimit
@@ -29,6 +33,6 @@ func shrinkThreadStacks() {
 	}
 	stack.Cur = threadStackBytes
 	if err := syscall.Setrlimit(syscall.RLIMIT_STACK, &stack); err == nil {
-		_ = syscall.Exec(program, os.Args, os.Environ()) // if it fails, the server runs with the large stacks
+		_ = syscall.Exec(program, os.Args, os.Environ()) // on failure, continue with the large stacks
 	}
 }

@@ -2,5 +2,5 @@
 
 package main
 
-// shrinkThreadStacks is needed only on Linux.
+// shrinkThreadStacks is a no-op on systems other than Linux.
 func shrinkThreadStacks() {}

@@ -17,7 +17,7 @@ import (
 	"quorumlab/internal/system/outfile"
 )
 
-// shrinkFlags are the flags of shrink.
+// shrinkFlags holds the flags of the shrink command.
 type shrinkFlags struct {
 	out        string
 	runs       int
@@ -27,27 +27,29 @@ type shrinkFlags struct {
 	details    bool
 }
 
-// shrunkReport is what shrink prints with --json. Fields are added over time and
-// never renamed.
+// shrunkReport is the output of "shrink --json". For compatibility, fields may be added but never
+// renamed.
 type shrunkReport struct {
 	Judge      lab.Judge `json:"judge"`
 	Invariant  string    `json:"invariant"`
 	Violation  string    `json:"violation"`
-	Faults     int       `json:"faults"`    // after shrinking
-	FaultsAll  int       `json:"faultsAll"` // before shrinking
+	Faults     int       `json:"faults"`    // number of faults after shrinking
+	FaultsAll  int       `json:"faultsAll"` // number of faults before shrinking
 	Servers    int       `json:"servers"`
 	Clients    int       `json:"clients"`
-	Operations int       `json:"operations"` // -1 if not counted
-	Sentences  []string  `json:"sentences"`  // the remaining faults
+	Operations int       `json:"operations"` // -1 if operations were not counted
+	Sentences  []string  `json:"sentences"`  // descriptions of the remaining faults
 	Runs       int       `json:"runs"`
 	CPUSeconds float64   `json:"cpuSeconds"`
-	Replay     string    `json:"replay"` // path of the shrunk run
-	// Control is another program that also ran the smaller runs, or empty. ControlPasses says
-	// whether it passes the shrunk run.
+	Replay     string    `json:"replay"` // path of the shrunk replay file
+	// Control names the correct implementation against which candidate runs were also checked, or
+	// is empty if there is none. ControlPasses reports whether that implementation passes the
+	// shrunk run.
 	Control       string `json:"control"`
 	ControlPasses bool   `json:"controlPasses"`
-	// Trigger is the kind of event that breaks the invariant, both in this run and in the original
-	// one. It is empty if only clients or the control can tell bugs apart.
+	// Trigger is the kind of event that violates the invariant in both the shrunk run and the
+	// original run. It is empty if clients observed the failure, or if the control is the same
+	// program without its planted bug.
 	Trigger string `json:"trigger"`
 }
 
@@ -142,7 +144,8 @@ func (f *shrinkFlags) run(c *cobra.Command, path string) error {
 	return err
 }
 
-// save writes the result. Only a file that the user has named is replaced whatever it contains.
+// save writes the shrunk run to path. It overwrites the file unconditionally only if the user
+// specified the path with --out.
 func (f *shrinkFlags) save(smallest lab.Replay, path string) error {
 	if f.out != "" {
 		return smallest.WriteFile(path)
@@ -172,8 +175,8 @@ func operationsLeft(s lab.Shrinking) string {
 	return ", " + names.Count(s.Operations, "operation")
 }
 
-// shrinkProgress returns a function that shows the progress of shrinking. The total time is unknown,
-// but it has a limit.
+// shrinkProgress returns a callback that displays the progress of shrinking. The total time is not
+// known in advance, so the callback compares the CPU time with its budget.
 func shrinkProgress(w io.Writer, budget lab.Budget) func(lab.Shrinking) {
 	line := newStatus(w)
 	return func(s lab.Shrinking) {

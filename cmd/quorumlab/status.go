@@ -6,16 +6,17 @@ import (
 	"time"
 )
 
-// The time between two progress messages on a terminal, and elsewhere. Tests change logEvery.
+// showEvery is the interval between progress updates on a terminal. logEvery is the interval for
+// other outputs, and is a variable so that tests can override it.
 const showEvery = 200 * time.Millisecond
 
 var logEvery = 30 * time.Second
 
-// status says what a command is doing. On a terminal it is a single line, which each text replaces.
-// Elsewhere, long jobs print a plain line now and then.
+// status displays a command's progress. On a terminal, it updates a single line in place.
+// Otherwise, it prints a new line periodically.
 type status struct {
 	w       io.Writer
-	columns int // of the terminal, or 0 without one
+	columns int // terminal width, or 0 if w is not a terminal
 	every   time.Duration
 	started time.Time
 	shown   time.Time
@@ -31,10 +32,10 @@ func newStatus(w io.Writer) *status {
 	return s
 }
 
-// due reports whether it is time for the next text.
+// due reports whether it is time for the next progress update.
 func (s *status) due() bool { return time.Since(s.shown) >= s.every }
 
-// show shows a text. A terminal that is too narrow gets only its beginning.
+// show displays a progress message, truncated to the width of the terminal.
 func (s *status) show(format string, arguments ...any) {
 	s.shown = time.Now()
 	text := fmt.Sprintf(format, arguments...)
@@ -42,14 +43,14 @@ func (s *status) show(format string, arguments ...any) {
 		fmt.Fprintln(s.w, text)
 		return
 	}
-	if runes := []rune(text); len(runes) >= s.columns { // in the last column, some terminals begin a new line
+	if runes := []rune(text); len(runes) >= s.columns { // some terminals wrap as soon as the last column is filled
 		text = string(runes[:s.columns-1])
 	}
 	fmt.Fprint(s.w, clearLine, text)
 	s.visible = true
 }
 
-// clear removes the line from the terminal.
+// clear erases the progress line from the terminal.
 func (s *status) clear() {
 	if s.visible {
 		fmt.Fprint(s.w, clearLine)
@@ -57,10 +58,11 @@ func (s *status) clear() {
 	}
 }
 
-// elapsed is the time since the command began the work.
+// elapsed returns the time since the work started.
 func (s *status) elapsed() time.Duration { return time.Since(s.started) }
 
-// showProgress returns a function that says how much work is done and how long the rest will take.
+// showProgress returns a callback that displays the amount of work completed and an estimate of the
+// remaining time.
 func showProgress(w io.Writer, name string) func(done, all int) {
 	s := newStatus(w)
 	return func(done, all int) {
@@ -73,8 +75,8 @@ func showProgress(w io.Writer, name string) func(done, all int) {
 	}
 }
 
-// describeSpeed describes the speed and the remaining time: ", 35 a second, 12s left". It returns
-// nothing before the first piece of work is done.
+// describeSpeed formats the speed and the estimated remaining time, such as ", 35 per second, 12s
+// left". It returns "" if no work has been completed yet.
 func describeSpeed(done, left int, took time.Duration) string {
 	if done <= 0 || took <= 0 {
 		return ""
@@ -87,8 +89,8 @@ func describeSpeed(done, left int, took time.Duration) string {
 	return fmt.Sprintf(", %s, %v left", rate, (each * time.Duration(left)).Round(time.Second))
 }
 
-// showActivity says for how long some work has taken. Use it where the total is unknown. Details may
-// change meanwhile. Call done to clear the line.
+// showActivity displays the elapsed time for a task whose total amount of work is unknown. The
+// details are formatted again on every update. Call done to stop the updates and clear the line.
 func showActivity(w io.Writer, what string, details ...fmt.Stringer) (done func()) {
 	s, stop, stopped := newStatus(w), make(chan struct{}), make(chan struct{})
 	go func() {

@@ -12,20 +12,21 @@ import (
 	"github.com/spf13/cobra"
 )
 
-// secondSignalDelay is the time after which another signal ends the program at once. A terminal signals
-// a program and its child together, so an earlier one can be the same key press.
+// secondSignalDelay is the time after the first signal during which further signals are ignored. A
+// terminal signals a program and its child together, so two signals in quick succession may come
+// from one key press.
 const secondSignalDelay = time.Second
 
-// untilStopped returns a context that is done when the program is interrupted by Ctrl+C, kill or
-// timeout. A second interrupt ends the program at once.
+// untilStopped returns a context that is cancelled when the program receives SIGINT or SIGTERM. A
+// second signal terminates the program immediately.
 func untilStopped() (context.Context, context.CancelFunc) {
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	context.AfterFunc(ctx, func() { time.AfterFunc(secondSignalDelay, stop) })
 	return ctx, stop
 }
 
-// interruptible makes an interrupt end a command at once. It is for commands without partial
-// results.
+// interruptible wraps c so that it returns immediately when the program is interrupted. Use it for
+// commands that have no partial results to report.
 func interruptible(c *cobra.Command) *cobra.Command {
 	run := c.RunE
 	c.RunE = func(c *cobra.Command, arguments []string) error {

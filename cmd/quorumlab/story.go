@@ -70,7 +70,7 @@ Exit codes: 0 ok, 1 an act did not show what it should, 2 bad input,
 	return c
 }
 
-// storiesNamed returns the stories with these names.
+// storiesNamed looks up the named case studies. At least one name is required.
 func storiesNamed(names []string) (chosen []story.Story, err error) {
 	if len(names) == 0 {
 		return nil, fmt.Errorf("story takes at least one name; see %s list stories", programName)

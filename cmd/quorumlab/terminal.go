@@ -10,13 +10,13 @@ import (
 	"quorumlab/linearizability"
 )
 
-// isTerminal reports whether w is a terminal. Only terminals get colours.
+// isTerminal reports whether w is a terminal. Colours are used only on terminals.
 func isTerminal(w io.Writer) bool {
 	file, ok := w.(*os.File)
 	return ok && term.IsTerminal(int(file.Fd()))
 }
 
-// terminalColumns is the width of a terminal, or 0 if w is something else.
+// terminalColumns returns the width of the terminal w, or 0 if w is not a terminal.
 func terminalColumns(w io.Writer) int {
 	if !isTerminal(w) {
 		return 0
@@ -28,8 +28,8 @@ func terminalColumns(w io.Writer) int {
 	return columns
 }
 
-// fitTerminal breaks text into lines of at most width characters. It returns a single line if width
-// is too small for a few words, as it is when the output is not a terminal.
+// fitTerminal wraps text into lines of at most width characters. It does not wrap if width is too
+// small to hold a few words, which includes the case where the output is not a terminal.
 func fitTerminal(text string, width int) []string {
 	const minWidth = 20
 	if width < minWidth {
@@ -38,7 +38,7 @@ func fitTerminal(text string, width int) []string {
 	return wrap.Lines(text, width)
 }
 
-// Escape sequences.
+// ANSI escape sequences.
 const (
 	clearLine = "\r\x1b[K"
 	red       = "\x1b[1;31m"
@@ -47,8 +47,8 @@ const (
 	plain     = "\x1b[0m"
 )
 
-// paint colours a verdict if w is a terminal with colours and the user has not turned them off
-// (no-color.org).
+// paint colours a verdict if w is a terminal that supports colour and the user has not set NO_COLOR
+// (see no-color.org).
 func paint(w io.Writer, verdict string) string {
 	if !isTerminal(w) || os.Getenv("NO_COLOR") != "" || os.Getenv("TERM") == "dumb" {
 		return verdict

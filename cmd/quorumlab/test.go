@@ -21,7 +21,7 @@ import (
 	"quorumlab/internal/tools/seeded"
 )
 
-// testFlags are the flags of test.
+// testFlags holds the flags of the test command.
 type testFlags struct {
 	seeded.Options
 	shard   string
@@ -50,7 +50,7 @@ binary. docs/tools/flaky-tests.md has an example, and says what can't run.
 	flags := c.Flags()
 	flags.SortFlags = false
 	flags.SetNormalizeFunc(func(_ *pflag.FlagSet, name string) pflag.NormalizedName {
-		if name == "count" { // as in go test
+		if name == "count" { // accept go test's name for this flag
 			return "seeds"
 		}
 		return pflag.NormalizedName(name)
@@ -78,8 +78,8 @@ binary. docs/tools/flaky-tests.md has an example, and says what can't run.
 	return c
 }
 
-// withTwoHyphens returns the arguments of the command test with go test's flags in our spelling. It leaves those
-// of other commands as they are.
+// withTwoHyphens rewrites go test-style flags, such as -run, to the two-hyphen form that pflag
+// expects. It changes the arguments only for the test command.
 func withTwoHyphens(arguments []string) []string {
 	if len(arguments) == 0 || arguments[0] != "test" {
 		return arguments
@@ -94,7 +94,7 @@ func withTwoHyphens(arguments []string) []string {
 		rest = strings.TrimPrefix(rest, "test.")
 		name, _, _ := strings.Cut(rest, "=")
 		switch {
-		case !isFlag || name == "" || name[0] == '-' || name[0] <= '9': // the last is a negative number
+		case !isFlag || name == "" || name[0] == '-' || name[0] <= '9': // the last condition matches negative numbers
 		case len(name) == 1 && flags.ShorthandLookup(name) != nil:
 			changed[i] = "-" + rest
 		case len(name) > 1:
@@ -116,7 +116,7 @@ func (f *testFlags) run(c *cobra.Command, arguments []string) (err error) {
 	if f.Shard, err = parseShard(cmp.Or(f.shard, "1/1")); err != nil {
 		return err
 	}
-	if err := f.Validate(); err != nil { // before the file is created
+	if err := f.Validate(); err != nil { // validate before creating the results file
 		return err
 	}
 	test := f.test
@@ -130,7 +130,7 @@ func (f *testFlags) run(c *cobra.Command, arguments []string) (err error) {
 	return errors.Join(err, printTests(c.OutOrStdout(), report, f.json))
 }
 
-// test runs the tests, and shows their progress.
+// test runs the tests and displays their progress.
 func (f *testFlags) test(c *cobra.Command) (*seeded.Report, error) {
 	f.Command = func(pkg, run string, seed uint64, more ...string) string {
 		words := []string{"test", pkg, "--run", run, "--seed", strconv.FormatUint(seed, 10)}
@@ -144,7 +144,8 @@ func (f *testFlags) test(c *cobra.Command) (*seeded.Report, error) {
 	return seeded.Test(ctx, f.Options)
 }
 
-// testShard is test with a file of results.
+// testShard is like test, but also saves the results in the --results file and resumes from any
+// runs already recorded there.
 func (f *testFlags) testShard(c *cobra.Command) (*seeded.Report, error) {
 	part := seeded.Part{Program: quorumlab.ID(), Plan: f.plan(c), Arguments: f.Arguments, Shard: f.Shard.Number, Shards: f.Shard.Count}
 	file, err := part.Open(f.results)
@@ -159,17 +160,19 @@ func (f *testFlags) testShard(c *cobra.Command) (*seeded.Report, error) {
 	return report, errors.Join(err, file.Close())
 }
 
-// perRunFlags affect a single run, so the command that repeats it needs them.
+// perRunFlags lists the flags that affect an individual run, and so must appear in the command that
+// reproduces it.
 var perRunFlags = []string{"skip", "race", "leaks", "tags", "short", "parallel", "timeout", "real-timeout", "exec"}
 
-// plan returns the words of the command that all shards have in common.
+// plan returns the command-line arguments that are common to all shards.
 func (f *testFlags) plan(c *cobra.Command) []string {
 	seeds := []string{"--seed", strconv.FormatUint(f.Seed, 10), "--seeds", strconv.Itoa(f.Seeds)}
 	return slices.Concat([]string{"test"}, f.Packages, changedFlags(c, "run"), seeds,
 		changedFlags(c, perRunFlags...), changedFlags(c, "switches", "shrink", "failfast", "verbose"))
 }
 
-// changedFlags returns the words that set those of some flags that don't have their default.
+// changedFlags returns the command-line arguments for each named flag whose value differs from its
+// default.
 func changedFlags(c *cobra.Command, names ...string) (words []string) {
 	for _, name := range names {
 		switch flag := c.Flags().Lookup(name); {
@@ -183,7 +186,7 @@ func changedFlags(c *cobra.Command, names ...string) (words []string) {
 	return words
 }
 
-// printTests prints a report, and returns the error for its exit code.
+// printTests prints a test report and returns an error that carries the exit code.
 func printTests(out io.Writer, report *seeded.Report, asJSON bool) (err error) {
 	if asJSON {
 		err = json.NewEncoder(out).Encode(report)
@@ -200,7 +203,8 @@ func printTests(out io.Writer, report *seeded.Report, asJSON bool) (err error) {
 	return verdictError(exitUnknown)
 }
 
-// mergeTests reports the parts of test as that command reports all seeds.
+// mergeTests merges the shards written by the test command, and reports the result as if all seeds
+// had run together.
 func (f *mergeFlags) mergeTests(c *cobra.Command, paths []string) error {
 	if f.open != "" {
 		return errors.New("--open: works only for sweeps, and these are the results of quorumlab test; leave it out")
@@ -212,14 +216,15 @@ func (f *mergeFlags) mergeTests(c *cobra.Command, paths []string) error {
 	return printTests(c.OutOrStdout(), report, f.json)
 }
 
-// testProgress shows what test does. It also changes while a build or a run takes long.
+// testProgress displays the progress of the test command. The display keeps updating during a long
+// build or run.
 type testProgress struct {
 	end func()
 
 	mu        sync.Mutex
 	what      string
 	done, all int
-	since     time.Time // when this part of the work began
+	since     time.Time // start of the current phase
 }
 
 func newTestProgress(w io.Writer) *testProgress {

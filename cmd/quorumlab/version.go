@@ -6,11 +6,12 @@ import (
 	"runtime/debug"
 )
 
-// release is the number of the next release, or of this one without -dev. docs/development/releasing.md lists them.
+// release is the version number. A "-dev" suffix marks a development build of the upcoming release.
+// Past releases are listed in docs/development/releasing.md.
 const release = "0.8-dev"
 
-// version describes this program: its release, the commit or the version of the module if one is
-// known, and the Go release.
+// version returns the output of --version: the release number, the commit or module version if
+// known, and the Go version.
 func version() string {
 	info, ok := debug.ReadBuildInfo()
 	if !ok {

@@ -12,7 +12,7 @@ import (
 	"quorumlab/play"
 )
 
-// whenFlags are the flags of when.
+// whenFlags holds the flags of the when command.
 type whenFlags struct {
 	runs int
 	dir  string
@@ -79,7 +79,7 @@ func (f *whenFlags) run(c *cobra.Command, argument string) error {
 	return printCause(c.OutOrStdout(), replay, cause, commandOnFile("play", argument, f.dir))
 }
 
-// failingRun reads a replay file or a link.
+// failingRun loads the run identified by argument, which is either a replay file or a player link.
 func failingRun(argument string) (f lab.Replay, s lab.Scenario, p lab.Protocol, err error) {
 	if isFile(argument) {
 		return readReplay(argument)
