@@ -20,8 +20,8 @@ func checkAdvertise(address string) error {
 
 // reachableAddress returns the address that Kafka's clients are told by default. The host stays as
 // typed, because a certificate names it. For all interfaces, it is the name of this computer, as in Kafka.
-func reachableAddress(typed string, l net.Listener) string {
-	name, _, _ := net.SplitHostPort(typed)
+func reachableAddress(configured string, l net.Listener) string {
+	name, _, _ := net.SplitHostPort(configured)
 	bound, port, _ := net.SplitHostPort(l.Addr().String())
 	if net.ParseIP(name).IsUnspecified() {
 		name, _ = os.Hostname()

@@ -21,46 +21,46 @@ import (
 	"quorumlab/node"
 )
 
-// claimFolder checks that a folder belongs to this cluster and server, or makes it so if it is
+// claimDataDir checks that a folder belongs to this cluster and server, or makes it so if it is
 // new.
-func (c *Config) claimFolder(ctx context.Context, m *members, security security) (found manifest, err error) {
+func (c *Config) claimDataDir(ctx context.Context, m *members, security security) (found manifest, err error) {
 	if err := c.rebuildManifest(m); err != nil {
 		return found, err
 	}
 	text, err := os.ReadFile(filepath.Join(c.Dir, manifestFile))
 	if errors.Is(err, fs.ErrNotExist) {
-		return c.newFolder(ctx, m, security)
+		return c.createDataDir(ctx, m, security)
 	}
 	if err != nil {
 		return found, fmt.Errorf("--dir: %w", err)
 	}
 	err = json.Unmarshal(text, &found) // a later format may have other fields, but also this one
-	switch unfit := c.checkManifest(found, err == nil && found.isIntact(), m); {
+	switch mismatch := c.checkManifest(found, err == nil && found.isIntact(), m); {
 	case found.Format > currentFormat:
 		return found, fmt.Errorf("--dir: %s has format %d, and this release reads formats up to %d; install a newer release. If none has used it, copy %s from the folder of another server", c.Dir, found.Format, currentFormat, manifestFile)
-	case unfit != nil:
-		return found, unfit
-	case c.wasRefused(found, m):
-		return c.renewFolder(ctx, m, security)
+	case mismatch != nil:
+		return found, mismatch
+	case c.needsReset(found, m):
+		return c.resetDataDir(ctx, m, security)
 	case found.Protocol != c.Protocol:
 		return found, fmt.Errorf("--dir: the queue in %s is replicated with %s; add --protocol %[2]s, or choose another folder", c.Dir, found.Protocol)
 	case c.ID == 0 && !slices.Equal(found.Servers, m.all):
 		return found, fmt.Errorf("--dir: %s belongs to a cluster of the servers %v, not %v; choose another folder", c.Dir, found.Servers, m.all)
-	case c.ID == 0 && firstPeers(found.Cluster) != nil && len(c.serverFolders()) < 2:
+	case c.ID == 0 && firstPeers(found.Cluster) != nil && len(c.serverDirs()) < 2:
 		return found, fmt.Errorf("--dir: %s belongs to one server of a cluster; add its --id, and --peers %s", c.Dir, found.Cluster)
 	}
 	// Until a cluster has an ID, only its addresses tell it from others.
 	if first := firstPeers(found.Cluster); found.ID == "" && c.ID != 0 && first[node.ID(c.ID)] != "" && !m.overlaps(first) {
 		return found, fmt.Errorf("--peers: %s belongs to the cluster %s; use its addresses until all servers have run this release, or choose another folder", c.Dir, found.Cluster)
 	}
-	if err := c.ownFolder(); err != nil {
+	if err := c.checkDirOwner(); err != nil {
 		return found, err
 	}
 	// Release 0.2 doesn't write Started, but a vote shows the same.
 	if !found.Started && len(c.find("*/raft-vote*"))+len(c.find("*/paxos-promise*")) == 0 {
 		return found, nil
 	}
-	return found, c.markLostFolders(m)
+	return found, c.markLostDirs(m)
 }
 
 // replicaDir returns the folder of a server.
@@ -72,9 +72,9 @@ func (c *Config) find(pattern string) []string {
 	return names
 }
 
-// serverFolders returns the names in the data folder that are numbers of servers. A folder such as 1.old
+// serverDirs returns the names in the data folder that are numbers of servers. A folder such as 1.old
 // has been moved aside.
-func (c *Config) serverFolders() []string {
+func (c *Config) serverDirs() []string {
 	return slices.DeleteFunc(c.find("[1-9]*"), func(name string) bool {
 		id, err := strconv.Atoi(name)
 		return err != nil || id > maxServerID
@@ -86,9 +86,9 @@ func isUsersFile(name string) bool {
 	return !strings.HasPrefix(name, ".") && !slices.Contains([]string{"lost+found", "System Volume Information", "$RECYCLE.BIN"}, name)
 }
 
-// markLostFolders finds a server of this process whose folder is missing or empty. That server must
+// markLostDirs finds a server of this process whose folder is missing or empty. That server must
 // get its data from the others before it votes.
-func (c *Config) markLostFolders(m *members) error {
+func (c *Config) markLostDirs(m *members) error {
 	var lost []string
 	var kept string // a folder that is left
 	for _, id := range m.all {
@@ -115,24 +115,24 @@ func (c *Config) markLostFolders(m *members) error {
 	return os.WriteFile(filepath.Join(lost[0], wal.LostFile), nil, 0o600) // the server syncs the folder
 }
 
-// ownFolder returns an error if the folder has the data of another server. This one would begin
+// checkDirOwner returns an error if the folder has the data of another server. This one would begin
 // without data, and forget what it has promised.
-func (c *Config) ownFolder() error {
-	servers := c.serverFolders()
+func (c *Config) checkDirOwner() error {
+	servers := c.serverDirs()
 	if c.ID == 0 || len(servers) == 0 || slices.Contains(servers, strconv.Itoa(c.ID)) {
 		return nil
 	}
 	return fmt.Errorf("--dir: %s has the data of server %s, not %d; choose the folder of this server", c.Dir, servers[0], c.ID)
 }
 
-func (c *Config) newFolder(ctx context.Context, m *members, security security) (f manifest, err error) {
+func (c *Config) createDataDir(ctx context.Context, m *members, security security) (f manifest, err error) {
 	if len(c.find("[0-9]*/*-cluster*")) > 0 {
 		return f, fmt.Errorf("--dir: %s has the data of a server, but no %s; copy that from the folder of another server, or restore a backup", c.Dir, manifestFile)
 	}
 	if slices.ContainsFunc(c.find("*"), isUsersFile) {
 		return f, fmt.Errorf("--dir: %s has other files; choose a new folder", c.Dir)
 	}
-	f, err = c.manifestOfFlags(ctx, m, security)
+	f, err = c.manifestFromFlags(ctx, m, security)
 	if err != nil {
 		return f, err
 	}
@@ -142,13 +142,13 @@ func (c *Config) newFolder(ctx context.Context, m *members, security security) (
 	return f, f.write(c.Dir)
 }
 
-// wasRefused reports whether a folder was created with other flags, and has never got any data. The
+// needsReset reports whether a folder was created with other flags, and has never got any data. The
 // operator has probably corrected a mistake.
-func (c *Config) wasRefused(f manifest, m *members) bool {
+func (c *Config) needsReset(f manifest, m *members) bool {
 	if c.ID == 0 || f.Format == firstFormat || f.ID != "" && !f.Joining || c.hasData() {
 		return false
 	}
-	ownNumber := slices.Equal(c.serverFolders(), []string{strconv.Itoa(c.ID)})
+	ownNumber := slices.Equal(c.serverDirs(), []string{strconv.Itoa(c.ID)})
 	if f.Joining {
 		others := slices.DeleteFunc(slices.Clone(m.all), func(id node.ID) bool { return int(id) == c.ID })
 		return c.Join && (!ownNumber || !slices.Equal(f.Servers, others))
@@ -162,9 +162,9 @@ func (c *Config) hasData() bool {
 	return slices.ContainsFunc(patterns, func(pattern string) bool { return len(c.find(pattern)) > 0 })
 }
 
-// renewFolder makes a folder without data belong to what the flags say now.
-func (c *Config) renewFolder(ctx context.Context, m *members, security security) (manifest, error) {
-	for _, name := range c.serverFolders() {
+// resetDataDir makes a folder without data belong to what the flags say now.
+func (c *Config) resetDataDir(ctx context.Context, m *members, security security) (manifest, error) {
+	for _, name := range c.serverDirs() {
 		dir := filepath.Join(c.Dir, name)
 		lock := flock.New(filepath.Join(dir, ".lock")) // see package host
 		locked, err := lock.TryLock()
@@ -175,11 +175,11 @@ func (c *Config) renewFolder(ctx context.Context, m *members, security security)
 			return manifest{}, fmt.Errorf("--dir: another server uses the folder %s; stop it, or choose another folder", dir)
 		}
 	}
-	f, err := c.manifestOfFlags(ctx, m, security)
+	f, err := c.manifestFromFlags(ctx, m, security)
 	if err != nil {
 		return f, err
 	}
-	for _, name := range c.serverFolders() {
+	for _, name := range c.serverDirs() {
 		if err := os.RemoveAll(filepath.Join(c.Dir, name)); err != nil {
 			return f, fmt.Errorf("--dir: %w", err)
 		}
@@ -187,10 +187,10 @@ func (c *Config) renewFolder(ctx context.Context, m *members, security security)
 	return f, errors.Join(folder.Sync(c.Dir), f.write(c.Dir))
 }
 
-// manifestOfFlags describes a new folder.
-func (c *Config) manifestOfFlags(ctx context.Context, m *members, security security) (manifest, error) {
+// manifestFromFlags describes a new folder.
+func (c *Config) manifestFromFlags(ctx context.Context, m *members, security security) (manifest, error) {
 	if c.Join {
-		return c.joinedFolder(ctx, m, security)
+		return c.manifestForJoin(ctx, m, security)
 	}
 	return manifest{Format: currentFormat, Cluster: cmp.Or(m.name(), rand.Text()), Protocol: c.Protocol, Servers: m.all}, nil
 }

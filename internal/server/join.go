@@ -22,8 +22,8 @@ const identifyTimeout = 10 * time.Second
 // administratorID returns the ID of the client that a joining server uses.
 func (c *Config) administratorID() node.ID { return node.ID(maxServerID + c.ID) }
 
-// joinedFolder describes the folder of a server that joins a cluster.
-func (c *Config) joinedFolder(ctx context.Context, m *members, security security) (f manifest, err error) {
+// manifestForJoin describes the folder of a server that joins a cluster.
+func (c *Config) manifestForJoin(ctx context.Context, m *members, security security) (f manifest, err error) {
 	others := maps.Clone(m.peers)
 	delete(others, node.ID(c.ID))
 	asking, cancel := context.WithTimeout(ctx, identifyTimeout)
@@ -53,7 +53,7 @@ func (c *Config) joinedFolder(ctx context.Context, m *members, security security
 }
 
 // IsJoining reports whether the server has yet to become a member.
-func (s *Server) IsJoining() bool { return s.folder.read().Joining }
+func (s *Server) IsJoining() bool { return s.data.read().Joining }
 
 // finishJoin waits until this server is a member, or the context is done.
 func (s *Server) finishJoin(ctx context.Context) error {
@@ -61,5 +61,5 @@ func (s *Server) finishJoin(ctx context.Context) error {
 	if err := broker.Join(ctx, c.administratorID(), node.ID(c.ID), s.members.peers, s.security.tls); err != nil {
 		return fmt.Errorf("--join: %w", err)
 	}
-	return s.folder.update(func(f *manifest) { f.Joining = false })
+	return s.data.update(func(f *manifest) { f.Joining = false })
 }

@@ -40,25 +40,25 @@ type manifest struct {
 	Checksum string `json:"checksum,omitempty"` // of the other fields
 }
 
-func (f manifest) checksum() string {
-	fields := fmt.Appendln(nil, f.Format, f.Cluster, f.ID, f.Protocol, f.Servers, f.Joining, f.Started)
+func (m manifest) checksum() string {
+	fields := fmt.Appendln(nil, m.Format, m.Cluster, m.ID, m.Protocol, m.Servers, m.Joining, m.Started)
 	return fmt.Sprintf("%08x", crc32.ChecksumIEEE(fields))
 }
 
 // isIntact reports whether the fields are those that a server has written, as far as the format shows it.
-func (f manifest) isIntact() bool {
-	if f.Format == firstFormat && f.Checksum == "" {
-		return f.Cluster != ""
+func (m manifest) isIntact() bool {
+	if m.Format == firstFormat && m.Checksum == "" {
+		return m.Cluster != ""
 	}
-	return f.Checksum == f.checksum()
+	return m.Checksum == m.checksum()
 }
 
-func (f manifest) write(dir string) error {
-	f.Checksum = ""
-	if f.Format > firstFormat {
-		f.Checksum = f.checksum()
+func (m manifest) write(dir string) error {
+	m.Checksum = ""
+	if m.Format > firstFormat {
+		m.Checksum = m.checksum()
 	}
-	text, err := json.MarshalIndent(f, "", "  ")
+	text, err := json.MarshalIndent(m, "", "  ")
 	if err != nil {
 		return err
 	}
@@ -68,22 +68,22 @@ func (f manifest) write(dir string) error {
 	return nil
 }
 
-// dataFolder is the folder of a running process. It implements upgrade.Folder for the replicas.
-type dataFolder struct {
+// dataDir is the folder of a running process. It implements upgrade.Folder for the replicas.
+type dataDir struct {
 	dir string
 
 	mu       sync.Mutex
 	manifest manifest
 }
 
-func (d *dataFolder) read() manifest {
+func (d *dataDir) read() manifest {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	return d.manifest
 }
 
 // update changes the manifest durably, unless it stays the same.
-func (d *dataFolder) update(change func(*manifest)) error {
+func (d *dataDir) update(change func(*manifest)) error {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	changed := d.manifest
@@ -98,13 +98,13 @@ func (d *dataFolder) update(change func(*manifest)) error {
 	return nil
 }
 
-func (d *dataFolder) Dir() string { return d.dir }
+func (d *dataDir) Dir() string { return d.dir }
 
-func (d *dataFolder) ClusterID() string { return d.read().ID }
+func (d *dataDir) ClusterID() string { return d.read().ID }
 
-func (d *dataFolder) Format() upgrade.Level { return upgrade.Level(d.read().Format) }
+func (d *dataDir) Format() upgrade.Level { return upgrade.Level(d.read().Format) }
 
-func (d *dataFolder) Record(format upgrade.Level, clusterID string) error {
+func (d *dataDir) Record(format upgrade.Level, clusterID string) error {
 	return d.update(func(f *manifest) {
 		f.Format = max(f.Format, int(format))
 		if clusterID != "" {

@@ -27,7 +27,7 @@ func (c *Config) members(security security) (*members, error) {
 	if c.Join && c.ID == 0 {
 		return nil, errors.New("--join: add --id with a number higher than any before, and --peers with all servers")
 	}
-	security.warnOfOpenPeers()
+	security.warnAboutOpenPeers()
 	if len(c.Peers) == 0 && c.ID == 0 {
 		m.all = []node.ID{1, 2, 3}
 		for _, id := range m.all {
@@ -51,7 +51,7 @@ func (c *Config) members(security security) (*members, error) {
 	case m.peers[id] == "":
 		return nil, fmt.Errorf("--id: want the number of one of the --peers: %s", strings.Trim(fmt.Sprint(m.all), "[]"))
 	default:
-		if err := security.permits(peersFlag, m.peers[id]); err != nil {
+		if err := security.checkExposure(peersFlag, m.peers[id]); err != nil {
 			return nil, err
 		}
 		return m, m.listen(id)

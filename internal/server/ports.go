@@ -38,7 +38,7 @@ type openPort struct {
 // openPorts opens the ports, so that clients may already connect.
 func (s *Server) openPorts() error {
 	for _, p := range s.config.Ports {
-		if err := s.security.permits(p.Flag, p.Address); err != nil {
+		if err := s.security.checkExposure(p.Flag, p.Address); err != nil {
 			return err
 		}
 		l, err := host.Listen(p.Address)

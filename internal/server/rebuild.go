@@ -13,8 +13,8 @@ import (
 // A process that runs all servers has no other server to copy a lost manifest from. The folders of its
 // servers say the same, so it rebuilds the manifest from them.
 
-// manifestOfReplicas returns the manifest that a majority of the servers' folders agree on, if there is one.
-func (c *Config) manifestOfReplicas(m *members) (f manifest, ok bool) {
+// manifestFromReplicas returns the manifest that a majority of the servers' folders agree on, if there is one.
+func (c *Config) manifestFromReplicas(m *members) (f manifest, ok bool) {
 	if c.ID != 0 {
 		return f, false
 	}
@@ -41,7 +41,7 @@ func (c *Config) rebuildManifest(m *members) error {
 	if len(c.find(manifestFile)) > 0 {
 		return nil
 	}
-	f, ok := c.manifestOfReplicas(m)
+	f, ok := c.manifestFromReplicas(m)
 	if !ok {
 		return nil
 	}
@@ -52,7 +52,7 @@ func (c *Config) rebuildManifest(m *members) error {
 // checkManifest returns an error if a manifest is damaged, or doesn't fit the servers' folders.
 func (c *Config) checkManifest(found manifest, intact bool, m *members) error {
 	path := filepath.Join(c.Dir, manifestFile)
-	switch rebuilt, ok := c.manifestOfReplicas(m); {
+	switch rebuilt, ok := c.manifestFromReplicas(m); {
 	case !intact && ok:
 		return fmt.Errorf("--dir: %s is damaged; remove it, and the next start rebuilds it", path)
 	case !intact:

@@ -37,15 +37,15 @@ func (s *Server) startReplicas() error {
 			Dir:        c.replicaDir(id),
 			Listener:   listener,
 			Peers:      m.peers,
-			Members:    s.folder.read().Servers,
+			Members:    s.data.read().Servers,
 			Protocol:   c.Protocol,
-			Cluster:    s.folder.read().Cluster,
+			Cluster:    s.data.read().Cluster,
 			TLS:        s.security.tls,
 			Neighbours: neighbours,
 			Log:        c.Log,
 			Memory:     memory,
 			Heartbeat:  heartbeat,
-			Folder:     s.folder,
+			Folder:     s.data,
 		})
 		if err != nil {
 			return fmt.Errorf("--dir: %w", err)
@@ -56,15 +56,15 @@ func (s *Server) startReplicas() error {
 }
 
 // await waits until the queue answers or the context is done.
-func (all replicas) await(ctx context.Context) error {
+func (rs replicas) await(ctx context.Context) error {
 	answered := make(chan struct{})
-	all[0].Do(mq.DescribeProducer{}, func(_ []byte, err error) {
+	rs[0].Do(mq.DescribeProducer{}, func(_ []byte, err error) {
 		if !errors.Is(err, broker.ErrStopped) { // that also ends the context
 			close(answered)
 		}
 	})
 	// A server measures its downtime only once it has had an answer, and any of them may lead next time.
-	for _, other := range all[1:] {
+	for _, other := range rs[1:] {
 		other.Do(mq.DescribeProducer{}, func([]byte, error) {})
 	}
 	select {
@@ -76,13 +76,13 @@ func (all replicas) await(ctx context.Context) error {
 }
 
 // stop stops all replicas at once.
-func (all replicas) stop() error {
+func (rs replicas) stop() error {
 	ended := make(chan error)
-	for _, r := range all {
+	for _, r := range rs {
 		go func() { ended <- r.Stop() }()
 	}
 	var err error
-	for range all {
+	for range rs {
 		err = errors.Join(err, <-ended)
 	}
 	return err

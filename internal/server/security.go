@@ -44,9 +44,9 @@ func (c *Config) readSecurity() (s security, err error) {
 	return s, nil
 }
 
-// permits returns an error if other machines could reach an address without protection. With --insecure, it
+// checkExposure returns an error if other machines could reach an address without protection. With --insecure, it
 // logs a warning instead.
-func (s security) permits(flag, address string) error {
+func (s security) checkExposure(flag, address string) error {
 	name, _, _ := net.SplitHostPort(address) // host.Listen reports a malformed address
 	if ip := net.ParseIP(name); s.private || name == "" || name == "localhost" || ip.IsLoopback() {
 		return nil
@@ -62,8 +62,8 @@ func (s security) permits(flag, address string) error {
 	return nil
 }
 
-// warnOfOpenPeers tells an operator who has set passwords what they don't protect.
-func (s security) warnOfOpenPeers() {
+// warnAboutOpenPeers tells an operator who has set passwords what they don't protect.
+func (s security) warnAboutOpenPeers() {
 	if s.users != nil && s.tls == nil && !s.private {
 		s.log.Warn("--users protects only the ports for clients: any program on this computer " + s.exposure(peersFlag) + "; add --tls DIR")
 	}

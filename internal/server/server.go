@@ -59,7 +59,7 @@ type Server struct {
 	config   Config
 	security security
 	members  *members
-	folder   *dataFolder
+	data     *dataDir
 	replicas replicas
 	ports    []*openPort
 	budget   *budget.Budget // of all clients
@@ -115,15 +115,15 @@ func (s *Server) open(ctx context.Context) (err error) {
 	if err != nil {
 		return err
 	}
-	found, err := c.claimFolder(ctx, s.members, s.security)
+	found, err := c.claimDataDir(ctx, s.members, s.security)
 	if err != nil {
 		return err
 	}
-	s.folder = &dataFolder{dir: c.Dir, manifest: found}
+	s.data = &dataDir{dir: c.Dir, manifest: found}
 	if err := s.startReplicas(); err != nil {
 		return err
 	}
-	return s.folder.update(func(f *manifest) { f.Started = true })
+	return s.data.update(func(f *manifest) { f.Started = true })
 }
 
 // CheckProtocol checks the value of Config.Protocol.

@@ -145,7 +145,7 @@ func (p *pool) add(a *Account, bytes int64) {
 
 func (p *pool) tryTake(a *Account, bytes, needed int64) bool {
 	// Usually it fits anyway, and the largest account need not be found.
-	if !p.fits(a, needed, 0) && !p.fitsBeside(p.mostHeld(), a, bytes, needed) {
+	if !p.fits(a, needed, 0) && !p.fitsWithExemption(p.maxHeld(), a, bytes, needed) {
 		return false
 	}
 	p.add(a, bytes)
@@ -161,20 +161,20 @@ func (p *pool) fits(a *Account, bytes, exempt int64) bool {
 	return p.used.Load()-exempt+bytes <= limit
 }
 
-// fitsBeside is fits with the exception for the account that holds the most, or would with these bytes.
-func (p *pool) fitsBeside(most int64, a *Account, bytes, needed int64) bool {
-	exempt := min(max(most, a.held+bytes), p.exempt)
-	return a.held >= most && a.held < p.exempt || p.fits(a, needed, exempt)
+// fitsWithExemption is fits with the exception for the account that holds the most, or would with these bytes.
+func (p *pool) fitsWithExemption(largest int64, a *Account, bytes, needed int64) bool {
+	exempt := min(max(largest, a.held+bytes), p.exempt)
+	return a.held >= largest && a.held < p.exempt || p.fits(a, needed, exempt)
 }
 
 // counted returns the bytes in use, without those of the account that holds the most.
-func (p *pool) counted() int64 { return p.used.Load() - min(p.mostHeld(), p.exempt) }
+func (p *pool) counted() int64 { return p.used.Load() - min(p.maxHeld(), p.exempt) }
 
-func (p *pool) mostHeld() (most int64) {
+func (p *pool) maxHeld() (largest int64) {
 	for _, a := range p.holders {
-		most = max(most, a.held)
+		largest = max(largest, a.held)
 	}
-	return most
+	return largest
 }
 
 // grant ends the requests that need not wait any longer.
@@ -182,14 +182,14 @@ func (p *pool) grant() {
 	if len(p.waiting) == 0 {
 		return
 	}
-	most := p.mostHeld()
+	largest := p.maxHeld()
 	p.waiting = slices.DeleteFunc(p.waiting, func(r *request) bool {
 		switch {
 		case r.account.closed:
 			r.done <- ErrClosed
-		case p.fitsBeside(most, r.account, r.bytes, r.needed):
+		case p.fitsWithExemption(largest, r.account, r.bytes, r.needed):
 			p.add(r.account, r.bytes)
-			most = max(most, r.account.held)
+			largest = max(largest, r.account.held)
 			r.done <- nil
 		default:
 			return false

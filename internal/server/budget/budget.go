@@ -39,8 +39,8 @@ type Limits struct {
 	GroupBytes int
 }
 
-// longestMessage includes the properties and any overhead.
-const longestMessage = mq.MaxMessageBytes + 1<<20
+// maxMessage includes the properties and any overhead.
+const maxMessage = mq.MaxMessageBytes + 1<<20
 
 // LongRequest is the length from which a request should count until it is answered, and not only until
 // the queue has it. The replicas make several copies of it in that time.
@@ -54,8 +54,8 @@ func LimitsFor(memory int64) Limits {
 		Queues:           one(8 << 10),
 		Exchanges:        one(8 << 10),
 		Bindings:         one(2 << 10),
-		TransactionBytes: min(max(one(4), longestMessage), 256<<20),
-		IncompleteBytes:  min(max(one(4), 2*longestMessage), 256<<20),
+		TransactionBytes: min(max(one(4), maxMessage), 256<<20),
+		IncompleteBytes:  min(max(one(4), 2*maxMessage), 256<<20),
 		GotBytes:         min(one(32), 64<<20),
 		GroupBytes:       one(64),
 	}
@@ -79,8 +79,8 @@ func New(memory int64) *Budget {
 	b.outgoing.limit = memory / 4
 	b.incoming.reserve = memory / 16
 	b.outgoing.reserve = memory / 16
-	b.incoming.exempt = math.MaxInt64      // each protocol has a limit
-	b.outgoing.exempt = 3 * longestMessage // one is being written, and one waits in a buffer with spare room
+	b.incoming.exempt = math.MaxInt64  // each protocol has a limit
+	b.outgoing.exempt = 3 * maxMessage // one is being written, and one waits in a buffer with spare room
 	b.work.limit = memory / 16
 	b.work.reserve = memory / 32
 	b.work.exempt = math.MaxInt64

@@ -5,21 +5,21 @@ import "sync"
 // The length of messages from the queue is unknown until they are in memory. So a server takes some bytes,
 // and asks for no more than fits into them. If messages have had no room, it takes more and asks again.
 
-// shortAnswer is what all connections can take at the same time.
-const shortAnswer = 16 << 10
+// shortResponse is what all connections can take at the same time.
+const shortResponse = 16 << 10
 
 // FirstAnswer returns how many bytes to take for an answer that may have any length up to longest. It is
 // all of them while there is memory to spare, which saves the second question.
-func (b *Budget) FirstAnswer(longest int) int {
-	if b.outgoing.used.Load()+int64(longest) <= b.outgoing.limit/8 {
-		return longest
+func (b *Budget) FirstAnswer(maxBytes int) int {
+	if b.outgoing.used.Load()+int64(maxBytes) <= b.outgoing.limit/8 {
+		return maxBytes
 	}
-	return min(longest, shortAnswer)
+	return min(maxBytes, shortResponse)
 }
 
 // ConnectionShare returns the part of the reserve for deliveries that each current connection could have.
 func (b *Budget) ConnectionShare() int {
-	return int(min(b.outgoing.reserve/max(b.connections.Load(), 1), longestMessage))
+	return int(min(b.outgoing.reserve/max(b.connections.Load(), 1), maxMessage))
 }
 
 // Fetcher takes the memory for answers, for a goroutine that must not wait.

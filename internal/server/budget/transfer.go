@@ -8,8 +8,8 @@ import (
 // The first part of a buffer for a message whose length is only announced. The longer one spares
 // most messages a copy.
 const (
-	firstPart       = 16 << 10
-	firstPartPlenty = 1<<20 + 64<<10
+	initialCapacity      = 16 << 10
+	largeInitialCapacity = 1<<20 + 64<<10
 )
 
 // Grow returns a buffer with room for n more bytes of a message with the given length. The account
@@ -18,9 +18,9 @@ func (a *Account) Grow(buffer []byte, n, length int) ([]byte, error) {
 	if len(buffer)+n <= cap(buffer) {
 		return buffer, nil
 	}
-	first := firstPart
+	first := initialCapacity
 	if a.Plenty() {
-		first = firstPartPlenty
+		first = largeInitialCapacity
 	}
 	capacity := min(length, max(first, len(buffer)+n, 2*cap(buffer)))
 	if err := a.Take(capacity-cap(buffer), length-capacity); err != nil {

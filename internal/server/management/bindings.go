@@ -163,7 +163,7 @@ func (r *request) unbind() (any, error) {
 				if b.Label == "" && upgrade.Reached(r.Queue, upgrade.Release04) {
 					b.Label = mq.NoLabel
 				}
-				return status(http.StatusNoContent), unlessGone(front.Tell(r.Queue, mq.Unbind(b)))
+				return status(http.StatusNoContent), ignoreNotFound(front.Tell(r.Queue, mq.Unbind(b)))
 			}
 		}
 	}

@@ -78,8 +78,8 @@ func (u *usage) readBody(body io.Reader, length int) ([]byte, error) {
 	return text, nil
 }
 
-// awaitRoom waits until there are so many more bytes for making the response.
-func (u *usage) awaitRoom(bytes int) error {
+// awaitMemory waits until there are so many more bytes for making the response.
+func (u *usage) awaitMemory(bytes int) error {
 	if err := u.share.Work.Take(bytes, 0); err != nil {
 		return err
 	}
@@ -87,8 +87,8 @@ func (u *usage) awaitRoom(bytes int) error {
 	return nil
 }
 
-// awaitRoomForLists waits until there is memory to list all queues, exchanges and bindings.
-func (u *usage) awaitRoomForLists(q Queue) error {
+// awaitMemoryForLists waits until there is memory to list all queues, exchanges and bindings.
+func (u *usage) awaitMemoryForLists(q Queue) error {
 	var queues, exchanges, bindings int
 	err := q.Inspect(func(m *mq.Machine, _ broker.Status) {
 		_, queues = m.Adds(mq.DeclareQueue{})
@@ -99,7 +99,7 @@ func (u *usage) awaitRoomForLists(q Queue) error {
 		return err
 	}
 	bytes := int64(queues)*queueBytes + int64(exchanges+bindings)*bindingBytes
-	return u.awaitRoom(int(min(bytes, 1<<30)))
+	return u.awaitMemory(int(min(bytes, 1<<30)))
 }
 
 func (u *usage) setWork(bytes int) {

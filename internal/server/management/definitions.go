@@ -56,7 +56,7 @@ func ReadDefinitions(ctx context.Context, path string) (*Definitions, error) {
 		d, err = parseDefinitions(text, "")
 	}
 	if err == nil {
-		err = d.rehearse(ctx, new(Definitions), unlimited())
+		err = d.dryRun(ctx, new(Definitions), unlimited())
 	}
 	if err != nil {
 		return nil, fmt.Errorf("%s: %w", path, err)
@@ -131,10 +131,10 @@ const mqttExchange = "mqtt"
 
 // skipUnsupported removes what is valid in RabbitMQ but can't exist here, with its bindings.
 func (d *Definitions) skipUnsupported() {
-	gone := map[string]bool{}
+	skipped := map[string]bool{}
 	skip := func(unwanted bool, what, why string) bool {
 		if unwanted {
-			gone[what], d.Skipped = true, append(d.Skipped, what+": "+why)
+			skipped[what], d.Skipped = true, append(d.Skipped, what+": "+why)
 		}
 		return unwanted
 	}
@@ -158,7 +158,7 @@ func (d *Definitions) skipUnsupported() {
 			skip(reason != "", what, reason)
 	})
 	d.Bindings = slices.DeleteFunc(d.Bindings, func(b binding) bool {
-		missing := gone[describe("exchange", b.Source, b.Host)] || gone[describe(b.Kind, b.Destination, b.Host)] || strings.HasPrefix(string(b.Source), "amq.rabbitmq.")
+		missing := skipped[describe("exchange", b.Source, b.Host)] || skipped[describe(b.Kind, b.Destination, b.Host)] || strings.HasPrefix(string(b.Source), "amq.rabbitmq.")
 		return skip(missing, b.String(), "one of them is missing")
 	})
 }
@@ -175,17 +175,17 @@ func (a arguments) firstReason(reasonAgainst func(name, value string) string) st
 	return ""
 }
 
-func describe(kind string, thing, host name) string {
-	return fmt.Sprintf("%s %q in vhost %q", kind, thing, host)
+func describe(kind string, item, host name) string {
+	return fmt.Sprintf("%s %q in vhost %q", kind, item, host)
 }
 
 func (b binding) String() string {
 	return fmt.Sprintf("binding of %q to %s", b.Source, describe(b.Kind, b.Destination, b.Host))
 }
 
-// rehearse imports the definitions into a queue in memory that has the existing ones. So bad ones
+// dryRun imports the definitions into a queue in memory that has the existing ones. So bad ones
 // change nothing.
-func (d Definitions) rehearse(ctx context.Context, existing *Definitions, limits *budget.Budget) error {
+func (d Definitions) dryRun(ctx context.Context, existing *Definitions, limits *budget.Budget) error {
 	q := broker.NewMemory()
 	if err := existing.Import(ctx, q); err != nil {
 		return err
@@ -212,8 +212,8 @@ func (d *Definitions) importWithin(ctx context.Context, q Queue, limits *budget.
 		return err
 	}
 	steps := map[name][]step{}
-	add := func(h name, what string, declare func(*client.Channel) error, optional bool, excuse string) {
-		steps[h] = append(steps[h], step{what, declare, optional, excuse})
+	add := func(h name, what string, declare func(*client.Channel) error, optional bool, skipNote string) {
+		steps[h] = append(steps[h], step{what, declare, optional, skipNote})
 	}
 	for _, x := range d.Exchanges {
 		add(x.Host, describe("exchange", x.Name, x.Host), x.declare, x.Name != "" && before.hasExchange(qualify(x.Host, x.Name)), "stays as it is")
@@ -238,7 +238,7 @@ func (d *Definitions) importWithin(ctx context.Context, q Queue, limits *budget.
 		}
 	}
 	if d.needsMQTTExchange() { // package mqtt may not have started yet
-		if _, err := front.Ask(q, mq.DeclareExchange{Exchange: mqttExchange, Type: mq.MQTT}); unlessRefused(err) != nil {
+		if _, err := front.Ask(q, mq.DeclareExchange{Exchange: mqttExchange, Type: mq.MQTT}); ignoreRejection(err) != nil {
 			return err
 		}
 	}
@@ -265,14 +265,14 @@ func (b binding) usesMQTT() bool {
 	return b.Source == mqttExchange || b.Kind == "exchange" && b.Destination == mqttExchange
 }
 
-func qualify(host, thing name) string { return vhost.Host(host).Qualify(string(thing)) }
+func qualify(host, item name) string { return vhost.Host(host).Qualify(string(item)) }
 
 // step declares one thing.
 type step struct {
 	what     string
 	declare  func(*client.Channel) error
 	optional bool // a refusal only skips it
-	excuse   string
+	skipNote string
 }
 
 func (d *Definitions) run(ctx context.Context, a *amqpClient, h vhost.Host, steps []step) error {
@@ -292,7 +292,7 @@ func (d *Definitions) run(ctx context.Context, a *amqpClient, h vhost.Host, step
 		case !steps[0].optional:
 			return badRequest("%s: %s", steps[0].what, strings.Map(printable, f.reason))
 		}
-		d.Skipped = append(d.Skipped, fmt.Sprintf("%s %s: %s", steps[0].what, steps[0].excuse, strings.Map(printable, f.reason)))
+		d.Skipped = append(d.Skipped, fmt.Sprintf("%s %s: %s", steps[0].what, steps[0].skipNote, strings.Map(printable, f.reason)))
 		steps = steps[1:]
 	}
 	return nil
@@ -359,7 +359,7 @@ func (r *request) importDefinitions() (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	if err := d.rehearse(r.http.Context(), r.definitions(""), r.shares.budget.Separate()); err != nil {
+	if err := d.dryRun(r.http.Context(), r.definitions(""), r.shares.budget.Separate()); err != nil {
 		return nil, err
 	}
 	err = d.Import(context.WithoutCancel(r.http.Context()), r.Queue) // an impatient client must not leave half of it

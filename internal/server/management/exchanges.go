@@ -27,12 +27,12 @@ func exchangeOf(x mq.ListedExchange) exchange {
 		Name: name(plain), Host: name(host), Type: name(strings.ToLower(x.Type.String())),
 		AutoDelete: flag(x.Options.AutoDelete), Internal: flag(x.Options.Internal),
 	}
-	d.Arguments, d.Durable = recall(x.Options.Arguments)
+	d.Arguments, d.Durable = decodeArguments(x.Options.Arguments)
 	return d
 }
 
-func (x exchange) declare(ch *client.Channel) error {
-	return ch.ExchangeDeclare(string(x.Name), string(cmp.Or(x.Type, "direct")), bool(x.Durable), bool(x.AutoDelete), bool(x.Internal), false, client.Table(x.Arguments))
+func (e exchange) declare(ch *client.Channel) error {
+	return ch.ExchangeDeclare(string(e.Name), string(cmp.Or(e.Type, "direct")), bool(e.Durable), bool(e.AutoDelete), bool(e.Internal), false, client.Table(e.Arguments))
 }
 
 func (r *request) exchangeObjects() (list []object) {

@@ -61,7 +61,7 @@ func (r *request) deleteHost() (any, error) {
 	}
 	for _, x := range r.Exchanges {
 		if hostOf(x.Name) == r.host {
-			err = errors.Join(err, unlessGone(front.Tell(r.Queue, mq.DeleteExchange{Exchange: x.Name})))
+			err = errors.Join(err, ignoreNotFound(front.Tell(r.Queue, mq.DeleteExchange{Exchange: x.Name})))
 		}
 	}
 	return status(http.StatusNoContent), errors.Join(err, r.deleteQueues(r.queuesOf(r.host)))
@@ -69,15 +69,15 @@ func (r *request) deleteHost() (any, error) {
 
 func (r *request) deleteQueues(list []mq.ListedQueue) error {
 	for _, q := range list {
-		if _, err := front.Ask(r.Queue, mq.DeleteQueue{Queue: q.Name}); unlessGone(err) != nil {
+		if _, err := front.Ask(r.Queue, mq.DeleteQueue{Queue: q.Name}); ignoreNotFound(err) != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-// unlessGone ignores that another client was faster to delete something.
-func unlessGone(err error) error {
+// ignoreNotFound ignores that another client was faster to delete something.
+func ignoreNotFound(err error) error {
 	if errors.Is(err, mq.ErrUnknownQueue) || errors.Is(err, mq.ErrUnknownExchange) || errors.Is(err, mq.ErrUnknownBinding) {
 		return nil
 	}

@@ -130,14 +130,14 @@ func (r *request) getMessages() (any, error) {
 	if err != nil || settle == nil || get.Encoding != "auto" && get.Encoding != "base64" {
 		return nil, badRequest("want a count, an ackmode such as ack_requeue_true, and an encoding of auto or base64")
 	}
-	longest, err := cmp.Or(get.Truncate, "2147483647").Int64()
-	if err != nil || longest < 0 {
+	maxBytes, err := cmp.Or(get.Truncate, "2147483647").Int64()
+	if err != nil || maxBytes < 0 {
 		return nil, badRequest("truncate: want a whole number of bytes, such as 50000")
 	}
 	if _, err := r.namedQueue(); err != nil {
 		return nil, err
 	}
-	if err := r.usage.awaitRoom(messagesBytes); err != nil {
+	if err := r.usage.awaitMemory(messagesBytes); err != nil {
 		return nil, err
 	}
 	list := []object{}
@@ -150,7 +150,7 @@ func (r *request) getMessages() (any, error) {
 			} else if !ok {
 				break
 			}
-			o := payload(d.Body, int(min(longest, mq.MaxMessageBytes)), get.Encoding == "base64")
+			o := payload(d.Body, int(min(maxBytes, mq.MaxMessageBytes)), get.Encoding == "base64")
 			maps.Copy(o, object{
 				"exchange": d.Exchange, "routing_key": d.RoutingKey, "redelivered": d.Redelivered, "message_count": d.MessageCount, "properties": propertiesOf(d),
 			})
@@ -167,8 +167,8 @@ func (r *request) getMessages() (any, error) {
 }
 
 // payload returns the fields for the first bytes of a body. It is in base64 unless it is text.
-func payload(body []byte, longest int, binary bool) object {
-	shown := body[:min(len(body), longest)]
+func payload(body []byte, maxBytes int, binary bool) object {
+	shown := body[:min(len(body), maxBytes)]
 	if binary || !utf8.Valid(body) {
 		return object{"payload_bytes": len(body), "payload": base64.StdEncoding.EncodeToString(shown), "payload_encoding": "base64"}
 	}

@@ -23,7 +23,7 @@ type queue struct {
 func queueOf(q mq.ListedQueue) queue {
 	host, plain := vhost.Split(q.Name)
 	d := queue{Name: name(plain), Host: name(host), AutoDelete: flag(q.Options.AutoDelete)}
-	d.Arguments, d.Durable = recall(q.Options.Arguments)
+	d.Arguments, d.Durable = decodeArguments(q.Options.Arguments)
 	d.Durable = d.Durable && q.Options.Owner == 0
 	if d.Arguments[typeArgument] == nil {
 		d.Arguments[typeArgument] = "classic"

@@ -129,7 +129,7 @@ func (s *Server) route(w *usage, h *http.Request) (any, error) {
 // readAll is readState within the budget. The request holds no memory while it waits for the leader.
 func (r *request) readAll(catchUp bool) (state, error) {
 	current := catchUp && reachLeader(r.http.Context(), r.Queue)
-	if err := r.usage.awaitRoomForLists(r.Queue); err != nil {
+	if err := r.usage.awaitMemoryForLists(r.Queue); err != nil {
 		return state{}, err
 	}
 	s, err := readState(r.http.Context(), r.Queue, false)

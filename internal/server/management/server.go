@@ -99,7 +99,7 @@ func (s *Server) serve(writer http.ResponseWriter, r *http.Request) {
 	case file != "": // has no data; the page asks for the password itself
 		http.ServeFileFS(w, r, page, file)
 		return
-	case !s.admits(r):
+	case !s.authenticate(r):
 		h.Set("WWW-Authenticate", `Basic realm="Quorumlab"`)
 		err = failure{http.StatusUnauthorized, "not_authorized", "Not_Authorized"}
 	default:
@@ -126,8 +126,8 @@ func (s *Server) checkOrigin(r *http.Request) error {
 	return nil
 }
 
-// admits checks a user's password, and logs if it is wrong.
-func (s *Server) admits(r *http.Request) bool {
+// authenticate checks a user's password, and logs if it is wrong.
+func (s *Server) authenticate(r *http.Request) bool {
 	users := s.Users
 	if users == nil {
 		users = refusals.Guest

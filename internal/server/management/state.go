@@ -69,11 +69,11 @@ func readNamed(ctx context.Context, q Queue, h vhost.Host, name string) (s state
 	if exists {
 		s.hosts = []vhost.Host{h}
 	}
-	return s, errors.Join(err, unlessRefused(exchangeErr), unlessRefused(queueErr))
+	return s, errors.Join(err, ignoreRejection(exchangeErr), ignoreRejection(queueErr))
 }
 
-// unlessRefused returns an error only if the queue hasn't answered.
-func unlessRefused(err error) error {
+// ignoreRejection returns an error only if the queue hasn't answered.
+func ignoreRejection(err error) error {
 	if _, refused := errors.AsType[*mq.Error](err); refused {
 		return nil
 	}

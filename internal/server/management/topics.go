@@ -16,7 +16,7 @@ import (
 )
 
 func (r *request) readTopics() (v topicview.View, err error) {
-	if err := r.usage.awaitRoom(topicsBytes); err != nil {
+	if err := r.usage.awaitMemory(topicsBytes); err != nil {
 		return v, err
 	}
 	err = r.Queue.Inspect(func(m *mq.Machine, _ broker.Status) { v = topicview.Of(m) })
@@ -96,7 +96,7 @@ func withTopic(handle func(*request, topics.TopicState) (any, error)) func(*requ
 
 // peekTopic shows the last records, the newest first.
 func (r *request) peekTopic(t topics.TopicState) (any, error) {
-	if err := r.usage.awaitRoom(messagesBytes); err != nil {
+	if err := r.usage.awaitMemory(messagesBytes); err != nil {
 		return nil, err
 	}
 	opened := r.usage.share.Work.Reserve()

@@ -174,8 +174,8 @@ func fromValue(v table.Value) any {
 	return v.String()
 }
 
-// recall returns the arguments of a declaration, which package amqp stores together with durable.
-func recall(stored string) (a arguments, durable flag) {
+// decodeArguments returns the arguments of a declaration, which package amqp stores together with durable.
+func decodeArguments(stored string) (a arguments, durable flag) {
 	fields, _, _ := table.Cut([]byte(stored))
 	a = fromFields(fields)
 	durable = a["durable"] != false

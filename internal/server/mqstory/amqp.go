@@ -20,7 +20,7 @@ type channel struct {
 	unconfirmed open
 	unsettled   open
 	consumers   map[string]Event // what their deliveries look like, by tag
-	asked       Event            // the same for the last consume or get
+	template    Event            // the same for the last consume or get
 	in, out     content
 }
 
@@ -84,7 +84,7 @@ func (d *amqpDecoder) frame(toBroker bool, kind, number uint64, f fields) []Even
 		case ch == nil:
 		case method == channelClose:
 			delete(d.channels, number)
-			return ch.unsettled.answer(Abandoned, 0, true)
+			return ch.unsettled.resolve(Abandoned, 0, true)
 		case toBroker:
 			return ch.fromClient(method, f)
 		default:
@@ -126,13 +126,13 @@ func (ch *channel) fromClient(method uint64, f fields) []Event {
 		ch.in = content{numbered: numbered{ch.published, Event{Step: Published, Unanswered: !ch.confirms}}}
 	case basicConsume:
 		_, queue, tag, bits := f.take(2), f.text(1), f.text(1), f.number(1)
-		ch.asked = Event{Step: Delivered, Place: queue, Unanswered: bits&2 != 0}
-		ch.consumers[tag] = ch.asked
+		ch.template = Event{Step: Delivered, Place: queue, Unanswered: bits&2 != 0}
+		ch.consumers[tag] = ch.template
 	case basicGet:
 		_, queue, bits := f.take(2), f.text(1), f.number(1)
-		ch.asked = Event{Step: Delivered, Place: queue, Unanswered: bits&1 != 0}
+		ch.template = Event{Step: Delivered, Place: queue, Unanswered: bits&1 != 0}
 	case basicRecover:
-		return ch.unsettled.answer(Requeued, 0, true)
+		return ch.unsettled.resolve(Requeued, 0, true)
 	case basicAck, basicNack, basicReject:
 		tag, bits, step := f.number(8), f.number(1), Acknowledged
 		if method == basicReject { // as the bits of a nack
@@ -146,7 +146,7 @@ func (ch *channel) fromClient(method uint64, f fields) []Event {
 			}
 		}
 		if multiple := bits&1 != 0; multiple && tag == 0 || slices.ContainsFunc(ch.unsettled, func(n numbered) bool { return n.number == tag }) {
-			return ch.unsettled.answer(step, tag, multiple)
+			return ch.unsettled.resolve(step, tag, multiple)
 		}
 		if !ch.rolledBack {
 			return []Event{{Step: UnknownTag, Offset: int64(tag)}}
@@ -165,15 +165,15 @@ func (ch *channel) fromBroker(method uint64, f fields) []Event {
 		consumer := ch.consumers[f.text(1)]
 		ch.out = content{numbered: numbered{f.number(8), consumer}}
 	case basicGetOk:
-		ch.out = content{numbered: numbered{f.number(8), ch.asked}}
+		ch.out = content{numbered: numbered{f.number(8), ch.template}}
 	case basicReturn:
 		ch.out = content{numbered: numbered{Event: Event{Step: Returned}}}
 	case basicAck:
-		return ch.unconfirmed.answer(Confirmed, f.number(8), f.number(1)&1 != 0)
+		return ch.unconfirmed.resolve(Confirmed, f.number(8), f.number(1)&1 != 0)
 	case basicNack:
-		return ch.unconfirmed.answer(Refused, f.number(8), f.number(1)&1 != 0)
+		return ch.unconfirmed.resolve(Refused, f.number(8), f.number(1)&1 != 0)
 	case txCommitOk:
-		return ch.unconfirmed.answer(Confirmed, 0, true)
+		return ch.unconfirmed.resolve(Confirmed, 0, true)
 	case txRollbackOk:
 		ch.unconfirmed, ch.rolledBack = nil, true
 	}
@@ -182,7 +182,7 @@ func (ch *channel) fromBroker(method uint64, f fields) []Event {
 
 func (d *amqpDecoder) End() (events []Event) {
 	for _, number := range slices.Sorted(maps.Keys(d.channels)) {
-		events = append(events, d.channels[number].unsettled.answer(Abandoned, 0, true)...)
+		events = append(events, d.channels[number].unsettled.resolve(Abandoned, 0, true)...)
 	}
 	return events
 }

@@ -24,8 +24,8 @@ func ConsumerTimeout(arguments string) (timeout time.Duration, ok bool) {
 		return 0, false
 	}
 	milliseconds, ok := v.Int()
-	const longest = 1 << 40 // 35 years, so the product doesn't overflow
-	return time.Duration(min(milliseconds, longest)) * time.Millisecond, ok && milliseconds > 0
+	const maxMilliseconds = 1 << 40 // 35 years, so the product doesn't overflow
+	return time.Duration(min(milliseconds, maxMilliseconds)) * time.Millisecond, ok && milliseconds > 0
 }
 
 // LossInRestart says why a restart of RabbitMQ loses a message, or returns "". The arguments are those

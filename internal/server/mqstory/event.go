@@ -67,8 +67,8 @@ type numbered struct {
 	Event
 }
 
-// answer removes the event with a number, or all up to it, and returns them as another step.
-func (o *open) answer(step Step, number uint64, multiple bool) (answered []Event) {
+// resolve removes the event with a number, or all up to it, and returns them as another step.
+func (o *open) resolve(step Step, number uint64, multiple bool) (answered []Event) {
 	kept := (*o)[:0]
 	for _, n := range *o {
 		if n.number == number || multiple && (n.number < number || number == 0) {

@@ -46,7 +46,7 @@ func (d *kafkaDecoder) request(f fields) []Event {
 	if q, ok := request.(*kmsg.ProduceRequest); !ok || q.Acks != 0 {
 		d.requests[id] = request
 	}
-	return asked(request)
+	return requestEvents(request)
 }
 
 // withoutTags skips the tagged fields of a header.
@@ -65,8 +65,8 @@ func (f fields) withoutTags(flexible bool) []byte {
 	return f
 }
 
-// asked returns the events of a request.
-func asked(request kmsg.Request) (events []Event) {
+// template returns the events of a request.
+func requestEvents(request kmsg.Request) (events []Event) {
 	switch q := request.(type) {
 	case *kmsg.ProduceRequest:
 		e := Event{Step: Published, Unanswered: q.Acks == 0}
@@ -156,7 +156,7 @@ func (d *kafkaDecoder) response(f fields) (events []Event) {
 		}
 	}
 	if codes != nil {
-		for i, e := range asked(request) {
+		for i, e := range requestEvents(request) {
 			e.Step = CommitRefused
 			if at(codes, i) != 0 {
 				events = append(events, e)

@@ -54,13 +54,13 @@ func (d *mqttDecoder) packet(toBroker bool, first byte, f fields) []Event {
 	case puback, pubrec:
 		switch id, failed := f.number(2), f.number(1) >= 0x80; {
 		case toBroker && failed:
-			return d.unsettled.answer(Rejected, id, false)
+			return d.unsettled.resolve(Rejected, id, false)
 		case toBroker:
-			return d.unsettled.answer(Acknowledged, id, false)
+			return d.unsettled.resolve(Acknowledged, id, false)
 		case failed:
-			return d.unconfirmed.answer(Refused, id, false)
+			return d.unconfirmed.resolve(Refused, id, false)
 		default:
-			return d.unconfirmed.answer(Confirmed, id, false)
+			return d.unconfirmed.resolve(Confirmed, id, false)
 		}
 	}
 	return nil
@@ -72,4 +72,4 @@ func (d *mqttDecoder) skipProperties(f *fields) {
 	}
 }
 
-func (d *mqttDecoder) End() []Event { return d.unsettled.answer(Abandoned, 0, true) }
+func (d *mqttDecoder) End() []Event { return d.unsettled.resolve(Abandoned, 0, true) }

@@ -14,13 +14,13 @@ import (
 
 // Story collects what happens to messages. The zero value is ready, and any goroutine may use it.
 type Story struct {
-	mu       sync.Mutex
-	lives    []*life // in the order of their first events
-	byBody   map[string]*life
-	records  map[partition]map[int64]string // the bodies that Kafka's consumers have got, by offset
-	commits  map[partition][2]int64         // the last offset of a group, and the one before
-	open     map[string][]step              // the steps of ongoing transactions, with the bodies as their texts
-	unknowns int                            // see UnknownTag
+	mu        sync.Mutex
+	timelines []*timeline // in the order of their first events
+	byBody    map[string]*timeline
+	records   map[partition]map[int64]string // the bodies that Kafka's consumers have got, by offset
+	commits   map[partition][2]int64         // the last offset of a group, and the one before
+	open      map[string][]step              // the steps of ongoing transactions, with the bodies as their texts
+	unknowns  int                            // see UnknownTag
 }
 
 type partition struct {
@@ -28,7 +28,7 @@ type partition struct {
 	index        int32
 }
 
-type life struct {
+type timeline struct {
 	body  string
 	steps []step
 }
@@ -39,16 +39,16 @@ type step struct {
 	text string
 }
 
-func (s *Story) life(body string) *life {
+func (s *Story) timeline(body string) *timeline {
 	if s.byBody == nil {
-		s.byBody = map[string]*life{}
+		s.byBody = map[string]*timeline{}
 		s.records = map[partition]map[int64]string{}
 		s.commits = map[partition][2]int64{}
 		s.open = map[string][]step{}
 	}
 	if s.byBody[body] == nil {
-		s.byBody[body] = &life{body: body}
-		s.lives = append(s.lives, s.byBody[body])
+		s.byBody[body] = &timeline{body: body}
+		s.timelines = append(s.timelines, s.byBody[body])
 	}
 	return s.byBody[body]
 }
@@ -58,8 +58,8 @@ func (s *Story) Add(e Event) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	for _, body := range s.concerned(e) {
-		l := s.life(body)
-		l.steps = append(l.steps, step{Event: e})
+		t := s.timeline(body)
+		t.steps = append(t.steps, step{Event: e})
 		if e.Transaction != "" && !e.Lost && (e.Step == Published || e.Step == Committed) {
 			s.open[e.Transaction] = append(s.open[e.Transaction], step{e, body})
 		}
@@ -125,23 +125,23 @@ func (s *Story) concerned(e Event) (bodies []string) {
 func (s *Story) Note(body, text string) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	l := s.life(body)
-	l.steps = append(l.steps, step{text: text})
+	t := s.timeline(body)
+	t.steps = append(t.steps, step{text: text})
 }
 
 // Fault adds a text such as "broker restarted" to the messages that are still on their way.
 func (s *Story) Fault(text string) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	for _, l := range s.lives {
-		if !l.ended() {
-			l.steps = append(l.steps, step{text: "(" + text + ")"})
+	for _, t := range s.timelines {
+		if !t.ended() {
+			t.steps = append(t.steps, step{text: "(" + text + ")"})
 		}
 	}
 }
 
-func (l *life) ended() bool {
-	for _, last := range slices.Backward(l.steps) {
+func (t *timeline) ended() bool {
+	for _, last := range slices.Backward(t.steps) {
 		if last.Step != 0 && last.Step != Concluded {
 			return !last.Lost && (last.Step == Acknowledged || last.Step == Rejected || last.Step == Committed || last.Step == Delivered && last.Unanswered)
 		}
@@ -166,21 +166,21 @@ var words = map[Step][2]string{
 	CommitRefused: {"commit refused", "commit refused"},
 }
 
-// tell words a life, see [Line].
-func (l *life) tell() (line string, unusual bool) {
+// format words a life, see [Line].
+func (t *timeline) format() (line string, unusual bool) {
 	places := map[string]bool{}
-	for _, s := range l.steps {
+	for _, s := range t.steps {
 		places[s.Place] = true
 	}
 	delete(places, "")
-	var told []string
+	var parts []string
 	seen, lost := map[string]bool{}, map[string]bool{}
-	for i, s := range l.steps {
+	for i, s := range t.steps {
 		text := s.text
 		switch {
 		case s.Step == Abandoned && lost[s.Place]: // the loss says it all
 			continue
-		case s.Step == Committed && i+1 < len(l.steps) && l.steps[i+1].Step == CommitRefused: // so it wasn't committed
+		case s.Step == Committed && i+1 < len(t.steps) && t.steps[i+1].Step == CommitRefused: // so it wasn't committed
 			continue
 		case s.Lost:
 			text = words[s.Step][1]
@@ -201,24 +201,24 @@ func (l *life) tell() (line string, unusual bool) {
 		} else if s.Unanswered {
 			text += " without acknowledgement"
 		}
-		told = append(told, text)
+		parts = append(parts, text)
 		unusual = unusual || again || s.Lost || strings.HasPrefix(text, "(") || s.Step == Refused || s.Step == Requeued || s.Step == Rejected
 	}
-	if n := len(told); n > 50 { // a loop of retries
-		told = slices.Replace(told, 30, n-10, fmt.Sprintf("(%d more steps)", n-40))
+	if n := len(parts); n > 50 { // a loop of retries
+		parts = slices.Replace(parts, 30, n-10, fmt.Sprintf("(%d more steps)", n-40))
 	}
-	return Quote(l.body) + " " + strings.Join(told, ", "), unusual || !l.ended()
+	return Quote(t.body) + " " + strings.Join(parts, ", "), unusual || !t.ended()
 }
 
 var plain = regexp.MustCompile(`^[\w.:/-]{1,60}$`)
 
 // Quote makes a body or a name safe for a terminal, and short.
 func Quote(text string) string {
-	const longest = 200 // bodies in JSON often differ only near their ends
+	const maxRunes = 200 // bodies in JSON often differ only near their ends
 	if plain.MatchString(text) {
 		return text
-	} else if utf8.RuneCountInString(text) > longest {
-		return fmt.Sprintf("%.*q...", longest, text)
+	} else if utf8.RuneCountInString(text) > maxRunes {
+		return fmt.Sprintf("%.*q...", maxRunes, text)
 	} else if strconv.CanBackquote(text) && strings.Contains(text, `"`) {
 		return "`" + text + "`"
 	}
@@ -229,7 +229,7 @@ func Quote(text string) string {
 func (s *Story) Line(body string) string {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	line, _ := cmp.Or(s.byBody[body], &life{body, []step{{text: "never reached the broker"}}}).tell()
+	line, _ := cmp.Or(s.byBody[body], &timeline{body, []step{{text: "never reached the broker"}}}).format()
 	return line
 }
 
@@ -237,10 +237,10 @@ func (s *Story) Line(body string) string {
 func (s *Story) Lines() (all []Line) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	for _, l := range s.lives {
-		text, unusual := l.tell()
-		deliveries := slices.DeleteFunc(slices.Clone(l.steps), func(s step) bool { return s.Step != Delivered || s.Lost })
-		all = append(all, Line{l.body, text, unusual, l.ended(), len(deliveries)})
+	for _, t := range s.timelines {
+		text, unusual := t.format()
+		deliveries := slices.DeleteFunc(slices.Clone(t.steps), func(s step) bool { return s.Step != Delivered || s.Lost })
+		all = append(all, Line{t.body, text, unusual, t.ended(), len(deliveries)})
 	}
 	return all
 }
@@ -258,10 +258,10 @@ const maxLines = 50
 // String returns a line for each message. Of many messages, it prefers the unusual ones.
 func (s *Story) String() string {
 	var all, odd []string
-	for _, l := range s.Lines() {
-		all = append(all, l.Text)
-		if l.Unusual {
-			odd = append(odd, l.Text)
+	for _, t := range s.Lines() {
+		all = append(all, t.Text)
+		if t.Unusual {
+			odd = append(odd, t.Text)
 		}
 	}
 	s.mu.Lock()

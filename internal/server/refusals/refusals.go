@@ -30,17 +30,17 @@ type count struct {
 
 // Warn logs a warning, unless its message has been too frequent. The message must have no text of a
 // client. A nil logger means slog.Default().
-func (l *Log) Warn(to *slog.Logger, message string, attributes ...any) {
-	to = cmp.Or(to, slog.Default())
+func (l *Log) Warn(logger *slog.Logger, message string, attributes ...any) {
+	logger = cmp.Or(logger, slog.Default())
 	times, omitted := l.add(message)
 	if omitted > 0 {
 		attributes = append(attributes, "omitted", omitted)
 	}
 	switch {
 	case times <= maxLines:
-		to.Warn(message, attributes...)
+		logger.Warn(message, attributes...)
 	case times == maxLines+1:
-		to.Warn(message + "; this happens often, so the log omits it for up to a minute")
+		logger.Warn(message + "; this happens often, so the log omits it for up to a minute")
 	}
 }
 
@@ -72,17 +72,17 @@ type Login struct {
 var Guest = map[string]string{"guest": "guest"}
 
 // IsValid reports whether the user has this password.
-func (a Login) IsValid(users map[string]string) bool {
-	want, known := users[a.User]
-	return subtle.ConstantTimeCompare([]byte(a.Password), []byte(want)) == 1 && known
+func (login Login) IsValid(users map[string]string) bool {
+	want, known := users[login.User]
+	return subtle.ConstantTimeCompare([]byte(login.Password), []byte(want)) == 1 && known
 }
 
 // WarnOfLogin logs a refused login. It names only a user that exists, because any other name may be a
 // password in the wrong field.
-func (l *Log) WarnOfLogin(to *slog.Logger, a Login, users map[string]string) {
+func (l *Log) WarnOfLogin(logger *slog.Logger, login Login, users map[string]string) {
 	user := "(unknown)"
-	if _, known := users[a.User]; known {
-		user = a.User
+	if _, known := users[login.User]; known {
+		user = login.User
 	}
-	l.Warn(to, a.Protocol+": wrong user name or password", "client", a.Client, "user", user)
+	l.Warn(logger, login.Protocol+": wrong user name or password", "client", login.Client, "user", user)
 }
