@@ -8,7 +8,7 @@ import (
 	"strings"
 )
 
-// checkAdvertise checks the value of --kafka-advertise.
+// checkAdvertise validates the value of the --kafka-advertise flag.
 func checkAdvertise(address string) error {
 	name, digits, _ := net.SplitHostPort(address)
 	port, _ := strconv.Atoi(digits)
@@ -18,8 +18,9 @@ func checkAdvertise(address string) error {
 	return nil
 }
 
-// reachableAddress returns the address that Kafka's clients are told by default. The host stays as
-// typed, because a certificate names it. For all interfaces, it is the name of this computer, as in Kafka.
+// reachableAddress returns the default address to advertise to Kafka clients. It keeps the
+// configured host name, because that name may appear in a TLS certificate. If the server listens on
+// all interfaces, it uses the machine's host name, as Kafka does.
 func reachableAddress(configured string, l net.Listener) string {
 	name, _, _ := net.SplitHostPort(configured)
 	bound, port, _ := net.SplitHostPort(l.Addr().String())

@@ -1,7 +1,7 @@
-// Package server puts the queue server together: its data folder, its replicas (package broker) and
-// its ports for clients. The command quorumlab serve, package mqsim and the server's own tests all call
-// [Start], so the simulator runs the server that users run. Package mqtest has a queue in memory, and
-// uses only the [Protocol] values.
+// Package server assembles the queue server from its data directory, its replicas (package broker)
+// and its client listeners. The quorumlab serve command, package mqsim and the server's tests all
+// call [Start], so the simulator runs the same server as users do. Package mqtest has its own
+// in-memory queue, and uses only the [Protocol] values.
 //
-// Errors name the flags of quorumlab serve, because an operator reads them.
+// Errors are intended for operators, so they refer to the flags of quorumlab serve.
 package server

@@ -21,8 +21,8 @@ import (
 	"quorumlab/node"
 )
 
-// claimDataDir checks that a folder belongs to this cluster and server, or makes it so if it is
-// new.
+// claimDataDir verifies that the data directory belongs to this cluster and server, and returns its
+// manifest. It initialises the directory if it is new.
 func (c *Config) claimDataDir(ctx context.Context, m *members, security security) (found manifest, err error) {
 	if err := c.rebuildManifest(m); err != nil {
 		return found, err
@@ -34,7 +34,7 @@ func (c *Config) claimDataDir(ctx context.Context, m *members, security security
 	if err != nil {
 		return found, fmt.Errorf("--dir: %w", err)
 	}
-	err = json.Unmarshal(text, &found) // a later format may have other fields, but also this one
+	err = json.Unmarshal(text, &found) // future formats may add fields, but will keep Format
 	switch mismatch := c.checkManifest(found, err == nil && found.isIntact(), m); {
 	case found.Format > currentFormat:
 		return found, fmt.Errorf("--dir: %s has format %d, and this release reads formats up to %d; install a newer release. If none has used it, copy %s from the folder of another server", c.Dir, found.Format, currentFormat, manifestFile)
@@ -49,31 +49,32 @@ func (c *Config) claimDataDir(ctx context.Context, m *members, security security
 	case c.ID == 0 && firstPeers(found.Cluster) != nil && len(c.serverDirs()) < 2:
 		return found, fmt.Errorf("--dir: %s belongs to one server of a cluster; add its --id, and --peers %s", c.Dir, found.Cluster)
 	}
-	// Until a cluster has an ID, only its addresses tell it from others.
+	// Until a cluster has an ID, it can be identified only by its addresses.
 	if first := firstPeers(found.Cluster); found.ID == "" && c.ID != 0 && first[node.ID(c.ID)] != "" && !m.overlaps(first) {
 		return found, fmt.Errorf("--peers: %s belongs to the cluster %s; use its addresses until all servers have run this release, or choose another folder", c.Dir, found.Cluster)
 	}
 	if err := c.checkDirOwner(); err != nil {
 		return found, err
 	}
-	// Release 0.2 doesn't write Started, but a vote shows the same.
+	// Release 0.2 does not write Started, so we also treat a persisted vote or promise as evidence
+	// that the servers have run.
 	if !found.Started && len(c.find("*/raft-vote*"))+len(c.find("*/paxos-promise*")) == 0 {
 		return found, nil
 	}
 	return found, c.markLostDirs(m)
 }
 
-// replicaDir returns the folder of a server.
+// replicaDir returns the path of a server's subdirectory within the data directory.
 func (c *Config) replicaDir(id node.ID) string { return filepath.Join(c.Dir, strconv.Itoa(int(id))) }
 
-// find returns the files in the data folder that match a pattern.
+// find returns the files in the data directory that match a glob pattern.
 func (c *Config) find(pattern string) []string {
-	names, _ := fs.Glob(os.DirFS(c.Dir), pattern) // it fails only for an invalid pattern
+	names, _ := fs.Glob(os.DirFS(c.Dir), pattern) // Glob fails only if the pattern is invalid
 	return names
 }
 
-// serverDirs returns the names in the data folder that are numbers of servers. A folder such as 1.old
-// has been moved aside.
+// serverDirs returns the entries of the data directory whose names are server IDs. It ignores names
+// such as 1.old, which an operator has moved aside.
 func (c *Config) serverDirs() []string {
 	return slices.DeleteFunc(c.find("[1-9]*"), func(name string) bool {
 		id, err := strconv.Atoi(name)
@@ -81,16 +82,18 @@ func (c *Config) serverDirs() []string {
 	})
 }
 
-// isUsersFile reports whether a name is not among those that a system puts on a new volume.
+// isUsersFile reports whether name is a user's file, as opposed to a hidden file or a file that the
+// operating system creates on a new volume.
 func isUsersFile(name string) bool {
 	return !strings.HasPrefix(name, ".") && !slices.Contains([]string{"lost+found", "System Volume Information", "$RECYCLE.BIN"}, name)
 }
 
-// markLostDirs finds a server of this process whose folder is missing or empty. That server must
-// get its data from the others before it votes.
+// markLostDirs detects a local server whose directory is missing or empty, and marks it as having
+// lost its data. That server must recover the data from its peers before it votes. markLostDirs
+// returns an error if multiple directories are lost, or if no directory remains.
 func (c *Config) markLostDirs(m *members) error {
 	var lost []string
-	var kept string // a folder that is left
+	var kept string // a surviving directory
 	for _, id := range m.all {
 		dir := c.replicaDir(id)
 		if files, err := os.ReadDir(dir); m.listeners[id] != nil && len(files) == 0 && (err == nil || errors.Is(err, fs.ErrNotExist)) {
@@ -112,11 +115,11 @@ func (c *Config) markLostDirs(m *members) error {
 	if err := folder.Make(lost[0]); err != nil {
 		return fmt.Errorf("--dir: %w", err)
 	}
-	return os.WriteFile(filepath.Join(lost[0], wal.LostFile), nil, 0o600) // the server syncs the folder
+	return os.WriteFile(filepath.Join(lost[0], wal.LostFile), nil, 0o600) // the server will fsync the directory
 }
 
-// checkDirOwner returns an error if the folder has the data of another server. This one would begin
-// without data, and forget what it has promised.
+// checkDirOwner returns an error if the data directory contains a different server's data. This
+// server would otherwise start with empty state, and forget its votes and promises.
 func (c *Config) checkDirOwner() error {
 	servers := c.serverDirs()
 	if c.ID == 0 || len(servers) == 0 || slices.Contains(servers, strconv.Itoa(c.ID)) {
@@ -142,8 +145,8 @@ func (c *Config) createDataDir(ctx context.Context, m *members, security securit
 	return f, f.write(c.Dir)
 }
 
-// needsReset reports whether a folder was created with other flags, and has never got any data. The
-// operator has probably corrected a mistake.
+// needsReset reports whether the data directory was created with different flags and has never
+// stored any data. This usually means that the operator has corrected a mistake in the flags.
 func (c *Config) needsReset(f manifest, m *members) bool {
 	if c.ID == 0 || f.Format == firstFormat || f.ID != "" && !f.Joining || c.hasData() {
 		return false
@@ -156,13 +159,14 @@ func (c *Config) needsReset(f manifest, m *members) bool {
 	return c.Join || f.Protocol != c.Protocol || !slices.Equal(f.Servers, m.all) || m.name() != "" && f.Cluster != m.name()
 }
 
-// hasData reports whether a server in the folder has ever stored a command, or knows that it has lost some.
+// hasData reports whether any server in the data directory has ever stored a command, or is marked
+// as having lost its data.
 func (c *Config) hasData() bool {
 	patterns := []string{"*/raft.*", "*/paxos.*", "*/.*-end", "*/*-snapshot", "*/" + wal.LostFile}
 	return slices.ContainsFunc(patterns, func(pattern string) bool { return len(c.find(pattern)) > 0 })
 }
 
-// resetDataDir makes a folder without data belong to what the flags say now.
+// resetDataDir reinitialises an unused data directory to match the current flags.
 func (c *Config) resetDataDir(ctx context.Context, m *members, security security) (manifest, error) {
 	for _, name := range c.serverDirs() {
 		dir := filepath.Join(c.Dir, name)
@@ -187,7 +191,7 @@ func (c *Config) resetDataDir(ctx context.Context, m *members, security security
 	return f, errors.Join(folder.Sync(c.Dir), f.write(c.Dir))
 }
 
-// manifestFromFlags describes a new folder.
+// manifestFromFlags returns the manifest for a new data directory.
 func (c *Config) manifestFromFlags(ctx context.Context, m *members, security security) (manifest, error) {
 	if c.Join {
 		return c.manifestForJoin(ctx, m, security)

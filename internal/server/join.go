@@ -12,17 +12,18 @@ import (
 	"quorumlab/node"
 )
 
-// With --join, a new server becomes a member of an existing cluster, usually in place of one
-// whose disk is lost. Such a server must not come back under its old number: it has forgotten
-// what it had promised.
+// The --join flag adds a new server to an existing cluster, usually to replace a server whose disk
+// has failed. The replacement must not reuse the old server's ID, because it has no record of that
+// server's votes and promises.
 
-// identifyTimeout is how long the other servers may take to name their cluster.
+// identifyTimeout limits how long a joining server waits for its peers to identify their cluster.
 const identifyTimeout = 10 * time.Second
 
-// administratorID returns the ID of the client that a joining server uses.
+// administratorID returns the client ID that a joining server uses to contact the cluster.
 func (c *Config) administratorID() node.ID { return node.ID(maxServerID + c.ID) }
 
-// manifestForJoin describes the folder of a server that joins a cluster.
+// manifestForJoin queries the existing cluster and returns the manifest for a server that is
+// joining it.
 func (c *Config) manifestForJoin(ctx context.Context, m *members, security security) (f manifest, err error) {
 	others := maps.Clone(m.peers)
 	delete(others, node.ID(c.ID))
@@ -37,7 +38,8 @@ func (c *Config) manifestForJoin(ctx context.Context, m *members, security secur
 	case found.Protocol != c.Protocol:
 		return f, fmt.Errorf("--join: the queue is replicated with %s; add --protocol %[1]s", found.Protocol)
 	}
-	// Older releases don't report their members, but the cluster's name has the first ones.
+	// Older releases do not report their membership, but the cluster name lists the initial
+	// members.
 	used := append(slices.Collect(maps.Keys(firstPeers(found.Cluster))), found.Highest)
 	if highest := slices.Max(used); node.ID(c.ID) <= highest {
 		return f, fmt.Errorf("--join: the cluster has used the numbers up to %d; give the new server a higher one, such as --id %d", highest, highest+1)
@@ -52,10 +54,11 @@ func (c *Config) manifestForJoin(ctx context.Context, m *members, security secur
 	}, nil
 }
 
-// IsJoining reports whether the server has yet to become a member.
+// IsJoining reports whether the server is still waiting to become a member of the cluster.
 func (s *Server) IsJoining() bool { return s.data.read().Joining }
 
-// finishJoin waits until this server is a member, or the context is done.
+// finishJoin asks the cluster to add this server, and blocks until the server is a member or ctx is
+// done.
 func (s *Server) finishJoin(ctx context.Context) error {
 	c := &s.config
 	if err := broker.Join(ctx, c.administratorID(), node.ID(c.ID), s.members.peers, s.security.tls); err != nil {

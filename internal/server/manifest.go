@@ -12,32 +12,33 @@ import (
 	"quorumlab/node"
 )
 
-// manifestFile describes a data folder.
+// manifestFile is the name of the file that describes a data directory.
 const manifestFile = "quorumlab.json"
 
-// The formats of a data folder: of its manifest, and of the files of the servers below.
+// Format versions of the data directory. A version covers both the manifest and the files in the
+// servers' subdirectories.
 const (
 	firstFormat = 1 // releases 0.2 and 0.3
-	// Format 2 adds the cluster's ID, and checksums of the manifest and in the lists of snapshots.
-	// currentFormat adds the history, and the labels of files.
+	// Format 2 adds the cluster ID, and checksums for the manifest and the snapshot lists. Format 3
+	// adds the saved command history and labels in the protocol's files.
 	currentFormat = 3
 )
 
-// Each format has the number of its level.
+// Compile-time assertion that the format version equals the upgrade level.
 var _ = [1]int{upgrade.Current - currentFormat: 0}
 
-// manifest is the content of manifestFile.
+// manifest is the contents of manifestFile.
 type manifest struct {
 	Format   int       `json:"format"`
-	Cluster  string    `json:"cluster"`      // the name of the cluster, the same on all servers
-	ID       string    `json:"id,omitempty"` // of the cluster, once this server has worked in it
+	Cluster  string    `json:"cluster"`      // cluster name, which is the same on all servers
+	ID       string    `json:"id,omitempty"` // cluster ID; empty until this server has participated in the cluster
 	Protocol string    `json:"protocol"`
-	Servers  []node.ID `json:"servers"` // the first members, as far as this server knows
-	// Joining means that this server is not a member yet.
+	Servers  []node.ID `json:"servers"` // initial members, as far as this server knows
+	// Joining reports that this server is not yet a member of the cluster.
 	Joining bool `json:"joining,omitempty"`
-	// Started means that the servers have created their folders.
+	// Started reports that the servers have created their subdirectories.
 	Started  bool   `json:"started,omitempty"`
-	Checksum string `json:"checksum,omitempty"` // of the other fields
+	Checksum string `json:"checksum,omitempty"` // CRC-32 of the other fields
 }
 
 func (m manifest) checksum() string {
@@ -45,7 +46,8 @@ func (m manifest) checksum() string {
 	return fmt.Sprintf("%08x", crc32.ChecksumIEEE(fields))
 }
 
-// isIntact reports whether the fields are those that a server has written, as far as the format shows it.
+// isIntact reports whether the manifest's checksum is valid. The first format has no checksum, so
+// it only requires a cluster name.
 func (m manifest) isIntact() bool {
 	if m.Format == firstFormat && m.Checksum == "" {
 		return m.Cluster != ""
@@ -68,7 +70,8 @@ func (m manifest) write(dir string) error {
 	return nil
 }
 
-// dataDir is the folder of a running process. It implements upgrade.Folder for the replicas.
+// dataDir is the data directory of a running process. It implements upgrade.Folder for the
+// replicas.
 type dataDir struct {
 	dir string
 
@@ -82,7 +85,8 @@ func (d *dataDir) read() manifest {
 	return d.manifest
 }
 
-// update changes the manifest durably, unless it stays the same.
+// update applies change to the manifest and, if any field changed, writes the result durably to
+// disk.
 func (d *dataDir) update(change func(*manifest)) error {
 	d.mu.Lock()
 	defer d.mu.Unlock()

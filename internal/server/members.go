@@ -13,15 +13,15 @@ import (
 	"quorumlab/node"
 )
 
-// members are the servers of a replicated queue.
+// members describes the servers in the cluster.
 type members struct {
 	all       []node.ID
-	peers     map[node.ID]string       // the addresses of all
-	listeners map[node.ID]net.Listener // of those in this process
+	peers     map[node.ID]string       // addresses of all servers
+	listeners map[node.ID]net.Listener // peer listeners of the servers in this process
 }
 
-// members returns the servers that the flags describe, and opens the ports of those in this
-// process. By default, these are three servers with free ports.
+// members returns the cluster membership that the flags specify, and opens the peer listeners for
+// the servers in this process. By default, the process runs three servers on ephemeral ports.
 func (c *Config) members(security security) (*members, error) {
 	m := &members{peers: make(map[node.ID]string), listeners: make(map[node.ID]net.Listener)}
 	if c.Join && c.ID == 0 {
@@ -58,10 +58,10 @@ func (c *Config) members(security security) (*members, error) {
 	}
 }
 
-// maxServerID is the highest number that Paxos has room for.
+// maxServerID is the highest server ID that Paxos supports.
 const maxServerID = 999
 
-// add adds a server, such as 1=127.0.0.1:7001.
+// add parses and adds one --peers entry, such as 1=127.0.0.1:7001.
 func (m *members) add(text string) error {
 	number, address, _ := strings.Cut(text, "=")
 	id, err := strconv.Atoi(number)
@@ -85,14 +85,14 @@ func (m *members) listen(id node.ID) error {
 		return portError("--peers", err)
 	}
 	m.listeners[id] = l
-	if m.peers[id] == "" { // an address of --peers stays as typed, because it is part of the cluster's name
+	if m.peers[id] == "" { // keep --peers addresses verbatim, because they form part of the cluster name
 		m.peers[id] = l.Addr().String()
 	}
 	return nil
 }
 
-// name returns a name for a new cluster that all its processes agree about. It is empty if
-// this is the only process.
+// name returns a name for a new cluster, derived from the peer addresses so that all processes
+// compute the same name. It returns "" if all servers run in this process.
 func (m *members) name() string {
 	if len(m.listeners) == len(m.all) {
 		return ""
@@ -104,7 +104,8 @@ func (m *members) name() string {
 	return strings.Join(servers, ",")
 }
 
-// firstPeers returns the addresses in the name of a cluster. A random name has none.
+// firstPeers returns the initial peer addresses encoded in a cluster name, or nil if the name was
+// randomly generated.
 func firstPeers(name string) map[node.ID]string {
 	first := members{peers: make(map[node.ID]string)}
 	for text := range strings.SplitSeq(name, ",") {
@@ -115,8 +116,8 @@ func firstPeers(name string) map[node.ID]string {
 	return first.peers
 }
 
-// overlaps reports whether a server has the address that it had at first. Older releases stored
-// their own address resolved, so for the own one the port is enough.
+// overlaps reports whether any server still has its initial address. Older releases stored the
+// local address in resolved form, so only the port is compared for a local server.
 func (m *members) overlaps(first map[node.ID]string) bool {
 	port := func(address string) string { return address[strings.LastIndex(address, ":")+1:] }
 	for id, address := range first {
@@ -127,7 +128,7 @@ func (m *members) overlaps(first map[node.ID]string) bool {
 	return false
 }
 
-// close closes the ports if no server has taken them.
+// close closes the listeners that have not been passed to a replica.
 func (m *members) close() error {
 	if m == nil {
 		return nil
@@ -139,7 +140,8 @@ func (m *members) close() error {
 	return all
 }
 
-// PeersOn returns Config.Peers for servers on these hosts, numbered from 1.
+// PeersOn returns a value for Config.Peers with one server on port 7000 of each host. Server IDs
+// start at 1.
 func PeersOn(hosts []string) (peers []string) {
 	for i, name := range hosts {
 		peers = append(peers, fmt.Sprintf("%d=%s:7000", i+1, name))

@@ -16,15 +16,16 @@ import (
 	"quorumlab/mq/broker"
 )
 
-// Port is an address for the clients of a protocol.
+// Port specifies the address on which to serve a client protocol.
 type Port struct {
 	Protocol
 	Address string
-	// Optional lets the server go on without the port if it is taken.
+	// Optional allows the server to start without this port if it cannot be opened, for example
+	// because it is in use.
 	Optional bool
 }
 
-// At returns the usual port of a protocol on a host.
+// At returns a Port for the protocol's default port number on the given host.
 func (p Protocol) At(host string) Port {
 	return Port{Protocol: p, Address: net.JoinHostPort(host, strconv.Itoa(p.Port))}
 }
@@ -32,10 +33,11 @@ func (p Protocol) At(host string) Port {
 type openPort struct {
 	Port
 	listener net.Listener
-	frontend Frontend // nil before serve
+	frontend Frontend // nil until serve is called
 }
 
-// openPorts opens the ports, so that clients may already connect.
+// openPorts opens the client listeners, so that clients can connect even before the server starts
+// serving them.
 func (s *Server) openPorts() error {
 	for _, p := range s.config.Ports {
 		if err := s.security.checkExposure(p.Flag, p.Address); err != nil {
@@ -59,7 +61,7 @@ func (s *Server) openPorts() error {
 	return nil
 }
 
-// portError explains why a port can't be opened.
+// portError wraps an error from opening a listener with advice for the operator.
 func portError(flag string, err error) error {
 	if errors.Is(err, syscall.EADDRINUSE) || errors.Is(err, windowsAddressInUse) {
 		return fmt.Errorf("%s: another program uses this port, perhaps another queue; stop it, or choose another port: %w", flag, err)
@@ -70,7 +72,7 @@ func portError(flag string, err error) error {
 	return fmt.Errorf("%s: %w", flag, err)
 }
 
-// serve begins to answer clients.
+// serve starts serving clients on all ports.
 func (s *Server) serve(queue *broker.Server) {
 	backend := Backend{Users: s.security.users, Log: s.config.Log, Listeners: s.Listeners(), Insecure: s.config.Insecure, Connections: s.connections}
 	for _, p := range s.ports {
@@ -81,7 +83,7 @@ func (s *Server) serve(queue *broker.Server) {
 		}
 		p.frontend = p.New(backend)
 	}
-	for _, p := range s.ports { // now that connections can read all frontends
+	for _, p := range s.ports { // start only after all frontends are set, because connections reads them
 		go func() { s.fail(fmt.Errorf("%s: %w", p.Name, p.frontend.Serve(s.budget.Attach(p.listener)))) }()
 	}
 }
@@ -95,7 +97,7 @@ func (s *Server) connections() (all []roster.Connection) {
 	return all
 }
 
-// Listeners returns the addresses of the open ports, by flag.
+// Listeners returns the addresses of the client listeners, keyed by flag name.
 func (s *Server) Listeners() map[string]net.Addr {
 	all := make(map[string]net.Addr)
 	for _, p := range s.ports {
@@ -104,10 +106,11 @@ func (s *Server) Listeners() map[string]net.Addr {
 	return all
 }
 
-// shutdownTimeout is how long clients may take to hear that the server stops.
+// shutdownTimeout limits how long the server spends notifying clients that it is shutting down.
 const shutdownTimeout = 2 * time.Second
 
-// closePorts ends the connections of clients and closes the ports. The queue has to answer meanwhile.
+// closePorts closes the client connections and listeners. The replicas must keep running until it
+// returns.
 func (s *Server) closePorts() error {
 	ctx, cancel := context.WithTimeout(context.Background(), shutdownTimeout)
 	defer cancel()
@@ -122,7 +125,8 @@ func (s *Server) closePorts() error {
 	return all
 }
 
-// The sockets of Windows have their own errors, WSAEADDRINUSE and WSAEADDRNOTAVAIL, which package syscall doesn't name.
+// The Windows socket errors WSAEADDRINUSE and WSAEADDRNOTAVAIL, which package syscall does not
+// define.
 const (
 	windowsAddressInUse        syscall.Errno = 10048
 	windowsAddressNotAvailable syscall.Errno = 10049

@@ -12,25 +12,25 @@ import (
 	"quorumlab/mq/mqtt"
 )
 
-// Protocol is a protocol with which clients reach the queue. HTTP is not in this package, because
-// simulated servers would have to compile it.
+// Protocol describes a wire protocol that clients use to access the queue. HTTP is defined outside
+// this package, so that simulated servers do not have to compile it.
 type Protocol struct {
 	Name string
-	Flag string // of quorumlab serve
-	Port int    // the usual one
+	Flag string // name of the quorumlab serve flag that sets the address
+	Port int    // default port number
 	New  func(Backend) Frontend
 }
 
-// Backend is what the servers of all protocols share.
+// Backend contains the dependencies that are passed to each protocol's frontend.
 type Backend struct {
 	Queue front.Queue
-	Users map[string]string // nil admits guest with the password guest
+	Users map[string]string // passwords by user name; if nil, guest/guest is accepted
 	Log   *slog.Logger
-	// Advertise is where clients reach the port of this protocol.
+	// Advertise is the address at which clients can reach this protocol's port.
 	Advertise string
-	Listeners map[string]net.Addr // all ports for clients, by flag
-	Insecure  bool                // see Config
-	// Connections returns the connections of the protocols that list them.
+	Listeners map[string]net.Addr // addresses of all client listeners, keyed by flag name
+	Insecure  bool                // see Config.Insecure
+	// Connections returns the open connections of all frontends that can list them.
 	Connections func() []roster.Connection
 }
 
@@ -40,7 +40,7 @@ type Frontend interface {
 	Shutdown(ctx context.Context) error
 }
 
-// The protocols of the queue.
+// The wire protocols that the queue supports.
 var (
 	AMQP = Protocol{Name: "AMQP", Flag: "amqp", Port: 5672, New: func(b Backend) Frontend {
 		return &amqp.Server{Queue: b.Queue, Users: b.Users, Log: b.Log}

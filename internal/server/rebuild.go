@@ -10,10 +10,12 @@ import (
 	"quorumlab/node"
 )
 
-// A process that runs all servers has no other server to copy a lost manifest from. The folders of its
-// servers say the same, so it rebuilds the manifest from them.
+// A process that runs the whole cluster has no peer from which an operator could copy a lost
+// manifest. Its servers' subdirectories contain the same information, so it rebuilds the manifest
+// from them.
 
-// manifestFromReplicas returns the manifest that a majority of the servers' folders agree on, if there is one.
+// manifestFromReplicas reconstructs the manifest from the servers' subdirectories. It fails unless
+// a majority of them agree.
 func (c *Config) manifestFromReplicas(m *members) (f manifest, ok bool) {
 	if c.ID != 0 {
 		return f, false
@@ -35,7 +37,7 @@ func (c *Config) manifestFromReplicas(m *members) (f manifest, ok bool) {
 	return f, false
 }
 
-// rebuildManifest writes a missing manifest again, if that is possible.
+// rebuildManifest recreates the manifest file if it is missing and can be reconstructed.
 func (c *Config) rebuildManifest(m *members) error {
 	path := filepath.Join(c.Dir, manifestFile)
 	if len(c.find(manifestFile)) > 0 {
@@ -49,7 +51,8 @@ func (c *Config) rebuildManifest(m *members) error {
 	return f.write(c.Dir)
 }
 
-// checkManifest returns an error if a manifest is damaged, or doesn't fit the servers' folders.
+// checkManifest returns an error if the manifest is corrupt or is inconsistent with the servers'
+// subdirectories.
 func (c *Config) checkManifest(found manifest, intact bool, m *members) error {
 	path := filepath.Join(c.Dir, manifestFile)
 	switch rebuilt, ok := c.manifestFromReplicas(m); {
@@ -63,7 +66,8 @@ func (c *Config) checkManifest(found manifest, intact bool, m *members) error {
 	return nil
 }
 
-// readOnlyDisk lets package wal read the files of a server that doesn't run. It has only Read.
+// readOnlyDisk lets package wal read the files of a server that is not running. It implements only
+// the Read method.
 type readOnlyDisk struct {
 	node.Disk
 	dir string

@@ -12,7 +12,7 @@ import (
 	"quorumlab/mq/broker"
 )
 
-// replicas are the members of the cluster that run in this process.
+// replicas lists the cluster members that run in this process.
 type replicas []*broker.Server
 
 func (s *Server) startReplicas() error {
@@ -29,9 +29,9 @@ func (s *Server) startReplicas() error {
 	for _, id := range m.all {
 		listener := m.listeners[id]
 		if listener == nil {
-			continue // it runs elsewhere
+			continue // this server runs in another process
 		}
-		delete(m.listeners, id) // the replica owns it, also if it doesn't start
+		delete(m.listeners, id) // the replica now owns the listener, even if it fails to start
 		r, err := broker.Start(broker.Config{
 			ID:         id,
 			Dir:        c.replicaDir(id),
@@ -55,15 +55,16 @@ func (s *Server) startReplicas() error {
 	return nil
 }
 
-// await waits until the queue answers or the context is done.
+// await blocks until the queue responds to a command or ctx is done.
 func (rs replicas) await(ctx context.Context) error {
 	answered := make(chan struct{})
 	rs[0].Do(mq.DescribeProducer{}, func(_ []byte, err error) {
-		if !errors.Is(err, broker.ErrStopped) { // that also ends the context
+		if !errors.Is(err, broker.ErrStopped) { // a stopped replica cancels ctx instead
 			close(answered)
 		}
 	})
-	// A server measures its downtime only once it has had an answer, and any of them may lead next time.
+	// A server starts measuring downtime only after its first response. Any of the replicas may
+	// become the next leader, so send a command through each of them.
 	for _, other := range rs[1:] {
 		other.Do(mq.DescribeProducer{}, func([]byte, error) {})
 	}
@@ -75,7 +76,7 @@ func (rs replicas) await(ctx context.Context) error {
 	}
 }
 
-// stop stops all replicas at once.
+// stop stops all replicas concurrently.
 func (rs replicas) stop() error {
 	ended := make(chan error)
 	for _, r := range rs {

@@ -11,34 +11,36 @@ import (
 	"quorumlab/mq/broker"
 )
 
-// MinMemory is the lowest value of Config.Memory.
+// MinMemory is the minimum value of Config.Memory.
 const MinMemory = 64 << 20
 
-// memory returns the limit of the process in bytes.
+// memory returns the process's memory limit in bytes.
 func (c *Config) memory() int64 {
 	switch {
 	case c.Memory > 0:
 		return c.Memory
-	case c.Simulation != nil: // a run must not depend on the real machine
+	case c.Simulation != nil: // a simulated run must not depend on the host machine
 		return 1 << 30
 	}
 	return max(resources.DefaultMemory(), MinMemory)
 }
 
-// newBudget returns the budget for the clients of all protocols.
+// newBudget returns the resource budget that the clients of all protocols share.
 func (c *Config) newBudget() *budget.Budget {
 	b := budget.New(c.memory())
-	if c.Simulation == nil { // a server that can't open its own files stops
+	if c.Simulation == nil { // limit connections, because a server that runs out of file descriptors stops
 		files := resources.MaxOpenFiles()
 		b.Connections = min(b.Connections, max(files-max(files/16, reservedFiles), files/4))
 	}
 	return b
 }
 
-// reservedFiles are for the data folder, the other servers, and connections that are being refused.
+// reservedFiles is the number of file descriptors reserved for the data directory, peer
+// connections, and client connections that are being rejected.
 const reservedFiles = 256
 
-// watchResources keeps the process within its memory and its disk, until the context is done.
+// watchResources monitors memory and disk usage until ctx is done, and applies back pressure when
+// either runs low.
 func (s *Server) watchResources(ctx context.Context) {
 	changed := func(shortage resources.Shortage) {
 		s.budget.SetLowOnMemory(shortage.Block == resources.LowMemory)
@@ -54,12 +56,13 @@ func (s *Server) watchResources(ctx context.Context) {
 	}
 }
 
-// tuneRuntime prepares Go's runtime for the replicas. The environment has priority.
+// tuneRuntime configures the Go runtime for the replicas, unless GOMAXPROCS or GOMEMLIMIT is set in
+// the environment.
 func tuneRuntime(replicas int, memory int64) {
-	if os.Getenv("GOMAXPROCS") == "" { // a thread that waits for the disk keeps a processor for a while
+	if os.Getenv("GOMAXPROCS") == "" { // a thread that is blocked on disk I/O holds on to its processor for a while
 		runtime.GOMAXPROCS(runtime.GOMAXPROCS(0) + replicas)
 	}
-	if os.Getenv("GOMEMLIMIT") == "" { // collect garbage before the process reaches its limit
+	if os.Getenv("GOMEMLIMIT") == "" { // run the garbage collector before the process reaches its limit
 		debug.SetMemoryLimit(memory / 5 * 4)
 	}
 }

@@ -17,16 +17,16 @@ import (
 	"quorumlab/internal/text/userfile"
 )
 
-// security protects ports that other machines can reach.
+// security holds the authentication and TLS settings that protect the server's ports.
 type security struct {
-	users    map[string]string // passwords by name; nil without --users
-	tls      *tls.Config       // for clients and between servers; nil means plain TCP
-	private  bool              // no stranger can reach the network
-	insecure bool              // the operator accepts that strangers may get in
+	users    map[string]string // passwords by user name; nil unless --users is set
+	tls      *tls.Config       // used for both client and peer connections; nil means plain TCP
+	private  bool              // the network is unreachable from outside, as in a simulation
+	insecure bool              // the operator has allowed unprotected access with --insecure
 	log      *slog.Logger
 }
 
-// readSecurity reads the files of --users and --tls.
+// readSecurity loads the files specified by --users and --tls.
 func (c *Config) readSecurity() (s security, err error) {
 	s.private = c.Simulation != nil
 	s.insecure = c.Insecure
@@ -44,8 +44,8 @@ func (c *Config) readSecurity() (s security, err error) {
 	return s, nil
 }
 
-// checkExposure returns an error if other machines could reach an address without protection. With --insecure, it
-// logs a warning instead.
+// checkExposure returns an error if address is reachable from other machines and is not protected
+// by both passwords and TLS. With --insecure, it logs a warning instead.
 func (s security) checkExposure(flag, address string) error {
 	name, _, _ := net.SplitHostPort(address) // host.Listen reports a malformed address
 	if ip := net.ParseIP(name); s.private || name == "" || name == "localhost" || ip.IsLoopback() {
@@ -62,14 +62,16 @@ func (s security) checkExposure(flag, address string) error {
 	return nil
 }
 
-// warnAboutOpenPeers tells an operator who has set passwords what they don't protect.
+// warnAboutOpenPeers logs a warning if passwords are configured without TLS, because passwords do
+// not protect the peer ports.
 func (s security) warnAboutOpenPeers() {
 	if s.users != nil && s.tls == nil && !s.private {
 		s.log.Warn("--users protects only the ports for clients: any program on this computer " + s.exposure(peersFlag) + "; add --tls DIR")
 	}
 }
 
-// exposure says what a stranger can do at the port of a flag.
+// exposure describes the access that an unauthorised user would have to the port with the given
+// flag. The result completes a warning message.
 func (s security) exposure(flag string) string {
 	switch {
 	case flag == peersFlag && s.tls != nil:
@@ -87,10 +89,10 @@ func (s security) exposure(flag string) string {
 
 const peersFlag = "peers"
 
-// maxUsersFile is the length of the longest file that --users reads.
+// maxUsersFile is the maximum size of the --users file in bytes.
 const maxUsersFile = 1 << 20
 
-// readUsers reads a file with a name and a password on each line.
+// readUsers reads a file that contains one user name and password per line.
 func readUsers(path string) (map[string]string, error) {
 	file, err := os.Open(path)
 	if err != nil {
@@ -123,7 +125,7 @@ func readUsers(path string) (map[string]string, error) {
 	return users, nil
 }
 
-// readCertificates reads the certificate of this server and its authority.
+// readCertificates loads the server's certificate and key, and the CA certificate, from dir.
 func readCertificates(dir string) (*tls.Config, error) {
 	certificate, err := tls.LoadX509KeyPair(filepath.Join(dir, "cert.pem"), filepath.Join(dir, "key.pem"))
 	if err != nil {
@@ -140,8 +142,8 @@ func readCertificates(dir string) (*tls.Config, error) {
 	return host.MutualTLS(certificate, authority), nil
 }
 
-// client returns the configuration for connections of clients, who have passwords instead of
-// certificates.
+// client returns the TLS configuration for client connections, or nil if TLS is disabled. Clients
+// authenticate with passwords rather than certificates.
 func (s security) client() *tls.Config {
 	if s.tls == nil {
 		return nil

@@ -16,45 +16,50 @@ import (
 	"quorumlab/mq/broker"
 )
 
-// Config has the flags of quorumlab serve.
+// Config configures a server. Most fields correspond to flags of quorumlab serve.
 type Config struct {
 	Dir      string
 	Protocol string // one of broker.Protocols
-	// ID is the number of the server in this process. If it is zero, the process runs three.
+	// ID is the ID of the server that this process runs. If zero, the process runs a three-server
+	// cluster.
 	ID    int
-	Peers []string // such as 1=127.0.0.1:7001
+	Peers []string // IDs and addresses of all servers, such as 1=127.0.0.1:7001
 	Join  bool
 
-	Users  string // a file with names and passwords
-	TLS    string // a folder with certificates
-	Memory int64  // of the process; zero means the default
-	// Insecure permits addresses that other machines can reach, also without Users and TLS.
+	Users  string // path of the file with user names and passwords
+	TLS    string // path of the directory with TLS certificates
+	Memory int64  // memory limit of the process in bytes; if zero, a default is used
+	// Insecure allows listening on addresses that other machines can reach, even if Users or TLS is
+	// not set.
 	Insecure bool
 
 	Ports     []Port
-	Advertise string // where Kafka's clients reach this process
+	Advertise string // address that is advertised to Kafka clients
 
-	Log *slog.Logger // the default is slog.Default()
-	// Prepare is called when the queue first answers. The server is ready when it returns.
+	Log *slog.Logger // if nil, slog.Default() is used
+	// Prepare, if non-nil, is called once the queue has responded for the first time. The server
+	// becomes ready after Prepare returns.
 	Prepare func(context.Context, *broker.Server) error
-	// Simulation is nil on a real machine.
+	// Simulation is nil unless the server runs in the simulator.
 	Simulation *Simulation
 }
 
-// Simulation adapts a server to a machine of package programs. Its network is private, so it needs
-// neither users nor TLS.
+// Simulation configures a server that runs on a simulated machine from package programs. The
+// simulated network is private, so neither passwords nor TLS are required.
 type Simulation struct {
-	// Watch replaces the measurement of the process, because all machines share one heap. It may be nil.
+	// Watch, if non-nil, reports resource shortages. The server cannot measure its own usage,
+	// because all simulated machines share one heap.
 	Watch func(ctx context.Context, changed func(resources.Shortage))
-	// LogMemory replaces Config.Memory as the limit of the log.
+	// LogMemory, if non-zero, overrides the memory limit that bounds the size of each replica's
+	// log.
 	LogMemory int64
-	// Heartbeat is that of broker.Config.
+	// Heartbeat is the leader's heartbeat interval; see broker.Config.
 	Heartbeat time.Duration
-	// Wrap may replace the listeners for clients.
+	// Wrap, if non-nil, wraps each client listener.
 	Wrap func(net.Listener) net.Listener
 }
 
-// Server is a running process of the queue.
+// Server is a running queue server process, which hosts one or more replicas.
 type Server struct {
 	config   Config
 	security security
@@ -62,16 +67,17 @@ type Server struct {
 	data     *dataDir
 	replicas replicas
 	ports    []*openPort
-	budget   *budget.Budget // of all clients
+	budget   *budget.Budget // shared by all clients
 
 	ready    chan struct{}
-	failed   chan error // has the first error
+	failed   chan error // holds the first fatal error
 	cancel   context.CancelFunc
 	starting sync.WaitGroup
 }
 
-// Start opens the ports and the folder, and starts the replicas. It doesn't wait for other servers,
-// except to ask them for their cluster if it has to join it. The context only limits that wait.
+// Start opens the listeners and the data directory, and starts the replicas. It does not wait for
+// other servers, except that a joining server must first query them for the cluster's identity. The
+// context limits only that query.
 func Start(ctx context.Context, c Config) (*Server, error) {
 	c.Log = cmp.Or(c.Log, slog.Default())
 	s := &Server{config: c, budget: c.newBudget(), ready: make(chan struct{}), failed: make(chan error, 1)}
@@ -95,7 +101,8 @@ func Start(ctx context.Context, c Config) (*Server, error) {
 	return s, nil
 }
 
-// open checks the flags before it touches the folder, so that a refused start leaves nothing behind.
+// open validates the flags before it touches the data directory, so that an invalid configuration
+// leaves no files behind.
 func (s *Server) open(ctx context.Context) (err error) {
 	c := &s.config
 	if err := CheckProtocol(c.Protocol); err != nil {
@@ -126,7 +133,7 @@ func (s *Server) open(ctx context.Context) (err error) {
 	return s.data.update(func(f *manifest) { f.Started = true })
 }
 
-// CheckProtocol checks the value of Config.Protocol.
+// CheckProtocol returns an error unless name is a valid value for Config.Protocol.
 func CheckProtocol(name string) error {
 	if !slices.Contains(broker.Protocols(), name) {
 		return fmt.Errorf("--protocol: %q is unknown; want raft or paxos", name)
@@ -134,7 +141,8 @@ func CheckProtocol(name string) error {
 	return nil
 }
 
-// becomeReady joins the cluster if necessary, and begins to serve clients.
+// becomeReady joins the cluster if necessary, waits for the queue to respond, and starts serving
+// clients.
 func (s *Server) becomeReady(ctx context.Context) error {
 	if s.IsJoining() {
 		if err := s.finishJoin(ctx); err != nil {
@@ -142,7 +150,7 @@ func (s *Server) becomeReady(ctx context.Context) error {
 		}
 	}
 	alone := len(s.replicas) == 1
-	if alone { // without a majority, it has to send clients to the others
+	if alone { // serve early, so that clients can be redirected while this server has no majority
 		s.serve(s.replicas[0])
 	}
 	if err := s.replicas.await(ctx); err != nil {
@@ -160,7 +168,7 @@ func (s *Server) becomeReady(ctx context.Context) error {
 	return nil
 }
 
-// fail reports an error, unless it is nil or not the first.
+// fail reports err on the Failed channel, unless err is nil or the channel already holds an error.
 func (s *Server) fail(err error) {
 	if err == nil {
 		return
@@ -171,14 +179,16 @@ func (s *Server) fail(err error) {
 	}
 }
 
-// Ready is closed once the queue has answered, and clients are served.
+// Ready returns a channel that is closed once the queue has responded and the server is serving
+// clients.
 func (s *Server) Ready() <-chan struct{} { return s.ready }
 
-// Failed receives the reason why the server can't go on. The caller must still call Stop.
+// Failed returns a channel that receives an error if the server cannot continue. The caller must
+// still call Stop.
 func (s *Server) Failed() <-chan error { return s.failed }
 
-// Queue returns the replica of this process that leads, or else the first. Clients of the leader save
-// a step.
+// Queue returns the local replica that is the leader, or the first local replica if none is.
+// Sending commands directly to the leader avoids a forwarding hop.
 func (s *Server) Queue() *broker.Server {
 	for _, r := range s.replicas {
 		if r.Leads() {
@@ -188,11 +198,11 @@ func (s *Server) Queue() *broker.Server {
 	return s.replicas[0]
 }
 
-// Size returns the number of servers in the cluster, according to the flags.
+// Size returns the number of servers in the cluster, as specified by the flags.
 func (s *Server) Size() int { return len(s.members.all) }
 
-// Stop ends the connections of clients, and then the replicas. Its error includes why a replica has
-// stopped by itself.
+// Stop closes the client connections and then stops the replicas. If a replica had already failed,
+// the returned error includes the cause.
 func (s *Server) Stop() error {
 	s.cancel()
 	s.starting.Wait()

@@ -8,57 +8,59 @@ import (
 	"time"
 )
 
-// pool is the memory for one purpose.
+// pool manages the memory set aside for one purpose, such as incoming messages.
 //
-// Connections that each have a part of a message must not wait for each other. So an account gets
-// more only if the rest of its message would fit too, as in Dijkstra's banker's algorithm. For a very
-// long message, half of the pool has to be free. And the account that holds the most never waits and
-// doesn't count, so that a message of any length can pass.
+// Connections that have each received part of a message must not deadlock waiting for each other.
+// As in Dijkstra's banker's algorithm, an account is therefore granted more memory only if the rest
+// of its message would also fit. For a very long message, it is enough that half of the pool is
+// free. In addition, the largest account never waits and is not counted against the limit, so that
+// a message of any length can make progress.
 type pool struct {
 	limit   int64
-	reserve int64        // beyond the limit, for short messages
-	exempt  int64        // the most bytes of one account that don't count
-	used    atomic.Int64 // changes only under mu
+	reserve int64        // extra capacity beyond limit, available only for short messages
+	exempt  int64        // maximum bytes of the largest account that are exempt from the limit
+	used    atomic.Int64 // modified only while holding mu
 
 	mu       sync.Mutex
-	holders  []*Account // those with bytes
+	holders  []*Account // accounts that currently hold memory
 	waiting  []*request // oldest first
 	low      bool       // see Budget.SetLowOnMemory
 	watchdog *time.Timer
 }
 
-// shortMessage is the length up to which a message may use the reserve.
+// shortMessage is the maximum length of a message that may use the reserve.
 const shortMessage = 256 << 10
 
-// request is a call of Take that waits.
+// request represents a blocked call to Take.
 type request struct {
 	account *Account
 	bytes   int64
-	needed  int64 // how many must be free
+	needed  int64 // bytes that must be free before the request is granted
 	done    chan error
 }
 
-// Account counts the bytes that one connection holds. Any goroutine may use it.
+// Account tracks the memory that one connection holds. It is safe for concurrent use.
 type Account struct {
-	// Disconnect ends the connection if it stalls. Resumed, if it isn't nil, is called when Take has
-	// had to wait, so that this time doesn't count against the client. Set both before the first use.
+	// Disconnect is called to close the connection if it stalls. Resumed, if non-nil, is called
+	// after Take has blocked, so that the delay is not counted against the client's timeouts. Both
+	// must be set before the account is used.
 	Disconnect, Resumed func()
 
 	pool *pool
-	warn func(bytes int64) // logs a disconnection
+	warn func(bytes int64) // logs that the client is being disconnected
 	progress
 
-	// Guarded by the pool's mutex:
+	// The following fields are guarded by pool.mu.
 	held   int64
-	index  int // among the holders
+	index  int // position in pool.holders
 	closed bool
 }
 
-// ErrClosed means that the connection has ended.
+// ErrClosed is returned when the account's connection has been closed.
 var ErrClosed = errors.New("the connection has ended")
 
-// Take counts bytes as soon as there is room for them, and for so many more of the same message.
-// Its error is nil or ErrClosed.
+// Take charges bytes to the account. It blocks until there is space both for these bytes and for
+// the remaining more bytes of the same message. The only possible error is ErrClosed.
 func (a *Account) Take(bytes, more int) error {
 	p := a.pool
 	p.mu.Lock()
@@ -82,14 +84,15 @@ func (a *Account) Take(bytes, more int) error {
 	return err
 }
 
-// TryTake is like Take, but returns false instead of waiting.
+// TryTake is like Take, but returns false instead of blocking.
 func (a *Account) TryTake(bytes int) bool {
 	a.pool.mu.Lock()
 	defer a.pool.mu.Unlock()
 	return !a.closed && a.pool.tryTake(a, int64(bytes), int64(bytes))
 }
 
-// Add counts bytes that are in memory already, also beyond the limit. They may be negative.
+// Add charges the account for memory that is already allocated, even if this exceeds the limit. A
+// negative value releases memory.
 func (a *Account) Add(bytes int) {
 	if bytes == 0 {
 		return
@@ -106,17 +109,19 @@ func (a *Account) Add(bytes int) {
 	}
 }
 
-// Release undoes Take or Add.
+// Release releases bytes that were charged by Take or Add.
 func (a *Account) Release(bytes int) { a.Add(-bytes) }
 
-// Close releases all bytes, and ends the calls of Take. Later calls count nothing.
+// Close releases all of the account's memory and unblocks any pending calls to Take. After Close,
+// nothing more is charged to the account.
 func (a *Account) Close() {
 	a.pool.mu.Lock()
 	defer a.pool.mu.Unlock()
 	a.pool.close(a)
 }
 
-// Plenty reports whether so little is in use that memory may be spent on speed.
+// Plenty reports whether less than a quarter of the pool is in use, so that the caller may trade
+// memory for speed.
 func (a *Account) Plenty() bool { return a.pool.used.Load() < a.pool.limit/4 }
 
 func (p *pool) close(a *Account) {
@@ -144,7 +149,8 @@ func (p *pool) add(a *Account, bytes int64) {
 }
 
 func (p *pool) tryTake(a *Account, bytes, needed int64) bool {
-	// Usually it fits anyway, and the largest account need not be found.
+	// The request usually fits without the exemption, which avoids searching for the largest
+	// account.
 	if !p.fits(a, needed, 0) && !p.fitsWithExemption(p.maxHeld(), a, bytes, needed) {
 		return false
 	}
@@ -152,7 +158,8 @@ func (p *pool) tryTake(a *Account, bytes, needed int64) bool {
 	return true
 }
 
-// fits reports whether an account can get more bytes, if some of those in use don't count.
+// fits reports whether the account can be granted the given bytes, ignoring exempt bytes of the
+// current usage.
 func (p *pool) fits(a *Account, bytes, exempt int64) bool {
 	limit := p.limit
 	if a.held+bytes <= shortMessage {
@@ -161,13 +168,14 @@ func (p *pool) fits(a *Account, bytes, exempt int64) bool {
 	return p.used.Load()-exempt+bytes <= limit
 }
 
-// fitsWithExemption is fits with the exception for the account that holds the most, or would with these bytes.
+// fitsWithExemption is like fits, but exempts the account that is the largest, or would be after
+// receiving these bytes.
 func (p *pool) fitsWithExemption(largest int64, a *Account, bytes, needed int64) bool {
 	exempt := min(max(largest, a.held+bytes), p.exempt)
 	return a.held >= largest && a.held < p.exempt || p.fits(a, needed, exempt)
 }
 
-// counted returns the bytes in use, without those of the account that holds the most.
+// counted returns the number of bytes in use, excluding the exempt bytes of the largest account.
 func (p *pool) counted() int64 { return p.used.Load() - min(p.maxHeld(), p.exempt) }
 
 func (p *pool) maxHeld() (largest int64) {
@@ -177,7 +185,7 @@ func (p *pool) maxHeld() (largest int64) {
 	return largest
 }
 
-// grant ends the requests that need not wait any longer.
+// grant completes each waiting request that now fits or whose account has been closed.
 func (p *pool) grant() {
 	if len(p.waiting) == 0 {
 		return

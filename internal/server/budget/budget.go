@@ -1,17 +1,18 @@
-// Package budget shares the memory of a server's process among its clients, whatever their protocol.
+// Package budget divides a server process's memory among the clients of all protocols.
 //
-// Each connection has an [Account] for messages that arrive, one for those that leave, and one for work,
-// such as decompressing a batch or listing all topics. Arriving bytes count when they are allocated, not
-// when they are announced. The others count before the server reads or computes them. If the memory for
-// one purpose is used up, connections wait, and TCP stops their clients. A client that keeps others
-// waiting and makes no progress is disconnected (stall.go).
+// Each connection has one [Account] for incoming messages, one for outgoing messages, and one for
+// work such as decompressing a batch or listing all topics. Incoming bytes are charged when they
+// are allocated, not when the client announces their length. Other memory is charged before the
+// server reads or computes the data. When the memory for one purpose is exhausted, connections
+// block, and TCP flow control slows their clients. A client that blocks others without making
+// progress is disconnected (stall.go).
 //
-// A request that holds memory for work must not wait for the other kinds, because their holders may
-// be waiting for it. Long polls wait for other clients, so they have a fourth account. Otherwise, they
-// could keep out the message for which they wait.
+// To avoid deadlock, a request that holds work memory must not wait for any other kind, because the
+// holders of that memory may be waiting for work memory. Long polls use a fourth account, because
+// they wait for other clients and could otherwise block the very message that they are waiting for.
 //
-// Package resources measures the whole process, and blocks publishers at half of its memory. The
-// shares for messages and work stay below that.
+// Package resources measures the whole process, and blocks publishers when it reaches half of its
+// memory limit. The pools for messages and work stay below that threshold.
 package budget
 
 import (
@@ -25,28 +26,32 @@ import (
 	"quorumlab/mq"
 )
 
-// DefaultMemory is the memory of a server without a budget of its own.
+// DefaultMemory is the memory limit, in bytes, for a server whose listener has no attached budget.
 const DefaultMemory = 2 << 30
 
-// Limits are how many things a process admits.
+// Limits specifies the maximum number and size of the objects that a process accepts.
 type Limits struct {
 	Connections, Queues, Exchanges, Bindings int
-	// The bytes that one AMQP connection may have in open transactions, and in incomplete messages.
+	// TransactionBytes and IncompleteBytes limit the bytes that one AMQP connection may hold in
+	// open transactions and in partially received messages, respectively.
 	TransactionBytes, IncompleteBytes int
-	// GotBytes is the length of the messages after which an HTTP request gets no more.
+	// GotBytes limits the total size of the messages that one HTTP request can fetch. The last
+	// message may exceed the limit.
 	GotBytes int
-	// GroupBytes limits the metadata of all members of Kafka's groups. Their assignments have the same limit.
+	// GroupBytes limits the total size of the metadata of all Kafka group members. The same limit
+	// applies separately to their assignments.
 	GroupBytes int
 }
 
-// maxMessage includes the properties and any overhead.
+// maxMessage is the maximum size of a message, including its properties and any overhead.
 const maxMessage = mq.MaxMessageBytes + 1<<20
 
-// LongRequest is the length from which a request should count until it is answered, and not only until
-// the queue has it. The replicas make several copies of it in that time.
+// LongRequest is the size above which a request should remain charged until its response arrives,
+// rather than only until it is submitted to the queue. The replicas make multiple copies of the
+// request in the meantime.
 const LongRequest = 8 << 20
 
-// LimitsFor returns the limits for so many bytes of memory.
+// LimitsFor returns the limits for a process with the given memory limit in bytes.
 func LimitsFor(memory int64) Limits {
 	one := func(per int64) int { return int(min(memory/per, 1<<30)) }
 	return Limits{
@@ -61,9 +66,9 @@ func LimitsFor(memory int64) Limits {
 	}
 }
 
-// Budget is the memory of a process.
+// Budget tracks the memory and connections that a process's clients use.
 type Budget struct {
-	Limits // may be changed before the first use
+	Limits // may be modified before the budget is first used
 
 	memory             int64
 	incoming, outgoing pool
@@ -72,52 +77,53 @@ type Budget struct {
 	copies             atomic.Int64 // bytes; see Client.TakeCopy
 }
 
-// New returns a budget of so many bytes.
+// New returns a budget for a process with the given memory limit in bytes.
 func New(memory int64) *Budget {
 	b := &Budget{Limits: LimitsFor(memory), memory: memory}
 	b.incoming.limit = memory / 8
 	b.outgoing.limit = memory / 4
 	b.incoming.reserve = memory / 16
 	b.outgoing.reserve = memory / 16
-	b.incoming.exempt = math.MaxInt64  // each protocol has a limit
-	b.outgoing.exempt = 3 * maxMessage // one is being written, and one waits in a buffer with spare room
+	b.incoming.exempt = math.MaxInt64  // each protocol already limits the message size
+	b.outgoing.exempt = 3 * maxMessage // one message being written, and another in a buffer with spare capacity
 	b.work.limit = memory / 16
 	b.work.reserve = memory / 32
 	b.work.exempt = math.MaxInt64
-	b.polls.limit = memory / 8 // and no reserve, or short polls would overtake a long one for ever
+	b.polls.limit = memory / 8 // no reserve, because short polls could then starve a long poll
 	b.polls.exempt = math.MaxInt64
 	return b
 }
 
-// Separate returns a budget with the same limits, whose memory is counted apart.
+// Separate returns a new budget with the same limits as b, but independent accounting.
 func (b *Budget) Separate() *Budget {
 	other := New(b.memory)
 	other.Limits = b.Limits
 	return other
 }
 
-// SetLowOnMemory tells the budget whether publishers are blocked for lack of memory. It then takes
-// memory back from stalled clients even if no other client waits for it.
+// SetLowOnMemory sets whether publishers are blocked because the process is low on memory. While
+// they are, the budget disconnects stalled clients even if no other client is waiting for memory.
 func (b *Budget) SetLowOnMemory(low bool) {
 	b.incoming.setLow(low)
 	b.outgoing.setLow(low)
 	b.work.setLow(low)
 }
 
-// NewWorkAccount returns an account for work that the server does by itself.
+// NewWorkAccount returns an account for background work that does not belong to any client.
 func (b *Budget) NewWorkAccount() *Account { return &Account{pool: &b.work} }
 
-// listener carries a budget to the server of a protocol. Its connections stay as they are, because
-// the servers look at their types.
+// listener passes a budget to a protocol server. It does not wrap the accepted connections, because
+// the servers inspect their concrete types.
 type listener struct {
 	net.Listener
 	budget *Budget
 }
 
-// Attach returns a listener whose clients use the budget.
+// Attach returns a listener that wraps l and carries b, so that [Of] can retrieve the budget.
 func (b *Budget) Attach(l net.Listener) net.Listener { return listener{l, b} }
 
-// Of returns the budget that is attached to a listener, or else a new one of [DefaultMemory].
+// Of returns the budget attached to l. If there is none, it returns a new budget of [DefaultMemory]
+// bytes.
 func Of(l net.Listener) *Budget {
 	if attached, ok := l.(listener); ok {
 		return attached.budget
@@ -125,9 +131,9 @@ func Of(l net.Listener) *Budget {
 	return New(DefaultMemory)
 }
 
-// LimitError means that a process has reached one of its [Limits].
+// LimitError reports that a process has reached one of its [Limits].
 type LimitError struct {
-	Things string // such as "queues"
+	Things string // kind of object, such as "queues"
 	Limit  int
 }
 
@@ -135,21 +141,23 @@ func (e *LimitError) Error() string {
 	return fmt.Sprintf("the limit of %d %s is reached; remove some, or raise --memory", e.Limit, e.Things)
 }
 
-// Client is a connection's part of the budget.
+// Client is one connection's share of the budget.
 type Client struct {
 	*Budget
 	In, Out, Work, Polls *Account
-	// Refusal is a *LimitError if there are too many connections. The server should tell the client.
+	// Refusal is a *LimitError if the connection exceeds the connection limit, and nil otherwise.
+	// The server should report the error to the client.
 	Refusal error
 
 	ownCopies int
 }
 
-// spareConnections is how many connections beyond the limit stay open, to hear the refusal.
+// spareConnections is the number of connections beyond the limit that are kept open long enough to
+// receive an error message.
 const spareConnections = 64
 
-// Connect counts a connection until Close. If there are far too many, it closes the connection and
-// returns nil.
+// Connect registers a connection, which counts towards the limit until [Client.Close] is called. If
+// the spare connections are also exhausted, Connect closes conn and returns nil.
 func (b *Budget) Connect(conn net.Conn, log *slog.Logger) *Client {
 	count := b.connections.Add(1)
 	if count > int64(b.Connections+spareConnections) {
@@ -174,10 +182,10 @@ func (b *Budget) Connect(conn net.Conn, log *slog.Logger) *Client {
 	return c
 }
 
-// Crowded reports whether there are more connections than the limit allows.
+// Crowded reports whether the number of connections exceeds the limit.
 func (b *Budget) Crowded() bool { return b.connections.Load() > int64(b.Connections) }
 
-// Close releases everything that the client has. Call it once.
+// Close releases all of the client's resources. It must be called only once.
 func (c *Client) Close() {
 	c.In.Close()
 	c.Out.Close()
@@ -187,8 +195,9 @@ func (c *Client) Close() {
 	c.connections.Add(-1)
 }
 
-// TakeCopy counts bytes without which the server can go on, unless the client would have more than
-// a limit, or all clients too many. Only one goroutine may use a client's copies.
+// TakeCopy charges bytes for an optional copy of data, and reports whether it succeeded. It fails
+// if the client's copies would exceed limit, or if the copies of all clients would exceed their
+// share of the budget. Calls to TakeCopy and ReleaseCopy on one client must not be concurrent.
 func (c *Client) TakeCopy(bytes, limit int) bool {
 	if c.ownCopies+bytes > limit {
 		return false
@@ -201,7 +210,7 @@ func (c *Client) TakeCopy(bytes, limit int) bool {
 	return true
 }
 
-// ReleaseCopy undoes TakeCopy.
+// ReleaseCopy releases bytes that were charged by TakeCopy.
 func (c *Client) ReleaseCopy(bytes int) {
 	c.ownCopies -= bytes
 	c.copies.Add(-int64(bytes))

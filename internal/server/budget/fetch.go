@@ -2,14 +2,16 @@ package budget
 
 import "sync"
 
-// The length of messages from the queue is unknown until they are in memory. So a server takes some bytes,
-// and asks for no more than fits into them. If messages have had no room, it takes more and asks again.
+// The size of the messages in a queue is unknown until they have been read into memory. A server
+// therefore reserves some bytes, and requests only as many messages as fit in the reservation. If
+// no message fits, it reserves more and retries.
 
-// shortResponse is what all connections can take at the same time.
+// shortResponse is a reservation size that is small enough for all connections to hold at the same
+// time.
 const shortResponse = 16 << 10
 
-// FirstAnswer returns how many bytes to take for an answer that may have any length up to longest. It is
-// all of them while there is memory to spare, which saves the second question.
+// FirstAnswer returns the number of bytes to reserve initially for a response of up to maxBytes. If
+// memory is plentiful, it returns maxBytes, which avoids a second request.
 func (b *Budget) FirstAnswer(maxBytes int) int {
 	if b.outgoing.used.Load()+int64(maxBytes) <= b.outgoing.limit/8 {
 		return maxBytes
@@ -17,24 +19,27 @@ func (b *Budget) FirstAnswer(maxBytes int) int {
 	return min(maxBytes, shortResponse)
 }
 
-// ConnectionShare returns the part of the reserve for deliveries that each current connection could have.
+// ConnectionShare returns the number of bytes per connection if the reserve for outgoing messages
+// is divided evenly among the open connections. The result is capped at the maximum message size.
 func (b *Budget) ConnectionShare() int {
 	return int(min(b.outgoing.reserve/max(b.connections.Load(), 1), maxMessage))
 }
 
-// Fetcher takes the memory for answers, for a goroutine that must not wait.
+// Fetcher reserves memory for responses on behalf of a goroutine that must not block.
 type Fetcher struct {
 	account *Account
 	retry   func()
 
 	mu      sync.Mutex
 	waiting bool
-	granted int // for the next call of Begin
+	granted int // bytes reserved in the background for the next call to Begin
 }
 
-// NewFetcher returns a fetcher for an account. Without one, it gets its own, for messages that go to
-// several clients. After Begin has failed, retry is called as soon as it would succeed. Begin or
-// Cancel must follow.
+// NewFetcher returns a Fetcher that charges the given account. If account is nil, it creates a
+// separate account, which is useful for messages that go to multiple clients.
+//
+// If Begin fails, retry is called as soon as the memory has been reserved. The caller must then
+// call either Begin or Cancel.
 func (b *Budget) NewFetcher(account *Account, retry func()) *Fetcher {
 	if account == nil {
 		account = &Account{pool: &b.outgoing}
@@ -42,8 +47,9 @@ func (b *Budget) NewFetcher(account *Account, retry func()) *Fetcher {
 	return &Fetcher{account: account, retry: retry}
 }
 
-// Begin takes bytes for one answer. It returns zero if there is no room. The next call may then
-// return these bytes instead of its own.
+// Begin tries to reserve the given number of bytes for one response, and returns the number
+// reserved. If there is not enough memory, it returns zero and continues to wait in the background.
+// A later call then returns that reservation, regardless of the size that it requests.
 func (f *Fetcher) Begin(bytes int) (taken int) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -71,10 +77,10 @@ func (f *Fetcher) await(bytes int) {
 	f.retry()
 }
 
-// End releases what Begin has taken.
+// End releases a reservation that Begin returned.
 func (f *Fetcher) End(taken int) { f.account.Release(taken) }
 
-// Cancel releases the bytes that wait for a call of Begin, if there are any.
+// Cancel releases any memory that was reserved in the background and has not been claimed by Begin.
 func (f *Fetcher) Cancel() {
 	f.mu.Lock()
 	defer f.mu.Unlock()

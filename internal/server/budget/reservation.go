@@ -2,18 +2,19 @@ package budget
 
 import "io"
 
-// Reservation is the part of an account for one thing whose length becomes known step by step. Only one
-// goroutine may use it.
+// Reservation holds part of an account's memory for an object whose size is discovered
+// incrementally. It is not safe for concurrent use.
 type Reservation struct {
 	account *Account
 	bytes   int
 }
 
-// Reserve returns an empty reservation.
+// Reserve returns an empty reservation on the account.
 func (a *Account) Reserve() Reservation { return Reservation{account: a} }
 
-// Await changes the reservation to so many bytes, as soon as there is room. It holds none while it waits,
-// so the caller must have dropped what they were for. The error is nil or ErrClosed.
+// Await resizes the reservation to the given number of bytes, blocking until enough memory is
+// available. It releases the current reservation before waiting, so the caller must already have
+// freed the corresponding data. The only possible error is ErrClosed.
 func (r *Reservation) Await(bytes int) error {
 	r.Release()
 	if err := r.account.Take(bytes, 0); err != nil {
@@ -23,7 +24,8 @@ func (r *Reservation) Await(bytes int) error {
 	return nil
 }
 
-// TryGrow makes sure that the reservation has at least so many bytes, unless it would have to wait.
+// TryGrow grows the reservation to at least the given number of bytes. It returns false if it would
+// have to block.
 func (r *Reservation) TryGrow(bytes int) bool {
 	if bytes > r.bytes && !r.account.TryTake(bytes-r.bytes) {
 		return false
@@ -32,7 +34,8 @@ func (r *Reservation) TryGrow(bytes int) bool {
 	return true
 }
 
-// Send writes a response in place of what the reservation was for, and releases it.
+// Send resizes the reservation to cover response, writes the response, and then releases the
+// reservation.
 func (r *Reservation) Send(to io.Writer, response []byte) (int, error) {
 	r.account.Add(cap(response) - r.bytes)
 	r.bytes = cap(response)
@@ -40,7 +43,7 @@ func (r *Reservation) Send(to io.Writer, response []byte) (int, error) {
 	return r.account.Writer(to).Write(response)
 }
 
-// Release empties the reservation.
+// Release returns all reserved memory to the account.
 func (r *Reservation) Release() {
 	r.account.Release(r.bytes)
 	r.bytes = 0

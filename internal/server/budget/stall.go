@@ -7,34 +7,37 @@ import (
 	"time"
 )
 
-// While memory is scarce, a watchdog looks at the accounts that hold some. An account stalls while its
-// connection waits for the client. Time in which it waits for the server doesn't count.
+// While memory is scarce, a watchdog periodically checks the accounts that hold memory. An account
+// is stalled while its connection is waiting for the client. Time spent waiting for the server is
+// not counted.
 
 const (
 	watchInterval = 250 * time.Millisecond
-	// Patience is how long a client may stall without moving minProgress bytes.
+	// Patience is how long a client may stall without transferring minProgress bytes before it is
+	// disconnected.
 	Patience    = 4 * time.Second
 	minProgress = 256 << 10
-	// overdrawnPatience applies if far more than the limit is in use. That can happen, because the
-	// length of some responses is only estimated.
+	// overdrawnPatience replaces Patience when usage is far above the limit, which can happen
+	// because the sizes of some responses are only estimated.
 	overdrawnPatience = 2 * watchInterval
-	// An account with no more than this is not worth a disconnection.
+	// negligible is the usage, in bytes, up to which an account is not worth disconnecting.
 	negligible = 2 << 10
 )
 
-// progress is what the watchdog knows about a client.
+// progress holds the per-account state that the watchdog uses to detect stalls.
 type progress struct {
-	transferring atomic.Bool  // a read or a write is in progress
+	transferring atomic.Bool  // a read or write is in progress
 	blocked      atomic.Bool  // see SetBlocked
-	moved        atomic.Int64 // bytes since stalls was last reset
-	stalls       int          // checks in which the account has stalled; guarded by the pool's mutex
+	moved        atomic.Int64 // bytes transferred since stalls was last reset
+	stalls       int          // number of checks that found the account stalled; guarded by pool.mu
 }
 
-// SetBlocked tells the account whether its messages wait because publishers are blocked. If that is
-// for lack of memory, they may be the reason, so the account stalls.
+// SetBlocked sets whether the account's messages are waiting because publishers are blocked. If the
+// process is low on memory, those messages may be the cause, so the account counts as stalled.
 func (a *Account) SetBlocked(blocked bool) { a.blocked.Store(blocked) }
 
-// NoteProgress tells the account that the server is working on its messages.
+// NoteProgress records that the server is processing the account's messages, which resets its stall
+// count.
 func (a *Account) NoteProgress() { a.moved.Add(minProgress) }
 
 func (p *pool) setLow(low bool) {
@@ -57,8 +60,8 @@ func (p *pool) watch() {
 	}
 }
 
-// check disconnects the clients that have stalled for too long. It begins with those that hold the
-// most, and ends when there is enough memory.
+// check disconnects clients that have been stalled for too long, starting with the client that
+// holds the most memory. It stops as soon as memory is no longer scarce.
 func (p *pool) check() {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -83,7 +86,8 @@ func (p *pool) check() {
 	}
 }
 
-// countStalls returns the accounts that stall now, and have done so for at least the shorter patience.
+// countStalls updates each account's stall count, and returns the accounts that are currently
+// stalled and have been for at least overdrawnPatience.
 func (p *pool) countStalls() (stalled []*Account) {
 	for _, a := range p.holders {
 		switch {
@@ -104,7 +108,7 @@ func (p *pool) countStalls() (stalled []*Account) {
 func (p *pool) evict(a *Account) {
 	held := a.held
 	p.close(a)
-	go func() { // closing a connection with TLS may wait
+	go func() { // closing a TLS connection may block
 		a.warn(held)
 		a.Disconnect()
 	}()

@@ -5,15 +5,17 @@ import (
 	"slices"
 )
 
-// The first part of a buffer for a message whose length is only announced. The longer one spares
-// most messages a copy.
+// Initial buffer capacities for a message whose length has been announced but whose data has not
+// arrived. The larger capacity is used while memory is plentiful, and avoids a copy for most
+// messages.
 const (
 	initialCapacity      = 16 << 10
 	largeInitialCapacity = 1<<20 + 64<<10
 )
 
-// Grow returns a buffer with room for n more bytes of a message with the given length. The account
-// counts the buffer's capacity, which is at most twice what has arrived, apart from the first part.
+// Grow returns buffer with capacity for n more bytes of a message whose total size is length. The
+// account is charged for the buffer's capacity, which, beyond the initial allocation, is at most
+// twice the amount received.
 func (a *Account) Grow(buffer []byte, n, length int) ([]byte, error) {
 	if len(buffer)+n <= cap(buffer) {
 		return buffer, nil
@@ -29,7 +31,7 @@ func (a *Account) Grow(buffer []byte, n, length int) ([]byte, error) {
 	return append(make([]byte, 0, capacity), buffer...), nil
 }
 
-// ReadFull reads a message of the given length. The account then counts this length.
+// ReadFull reads a message of exactly length bytes, and charges them to the account.
 func (a *Account) ReadFull(from io.Reader, length int) ([]byte, error) {
 	message, err := a.ReadAtMost(from, length)
 	if err == nil && len(message) < length {
@@ -39,8 +41,8 @@ func (a *Account) ReadFull(from io.Reader, length int) ([]byte, error) {
 	return message, err
 }
 
-// ReadAtMost reads until the end or the given length. The account then counts the capacity of the
-// result.
+// ReadAtMost reads until EOF or until it has read length bytes. The account is charged for the
+// capacity of the returned slice.
 func (a *Account) ReadAtMost(from io.Reader, length int) (message []byte, err error) {
 	for len(message) < length && err == nil {
 		message, err = a.Grow(message, 1, length)
@@ -65,8 +67,9 @@ func (a *Account) read(from io.Reader, p []byte) (int, error) {
 	return n, err
 }
 
-// Reader returns a reader during whose calls the account stalls. It is for a protocol in which the
-// account is empty unless the client owes the server something.
+// Reader wraps from so that the account counts as stalled while a read is blocked. It is intended
+// for protocols in which the account holds memory only while the server is expecting more data from
+// the client.
 func (a *Account) Reader(from io.Reader) io.Reader { return reader{a, from} }
 
 type reader struct {
@@ -76,7 +79,7 @@ type reader struct {
 
 func (r reader) Read(p []byte) (int, error) { return r.account.read(r.from, p) }
 
-// Writer returns a writer during whose calls the account stalls.
+// Writer wraps to so that the account counts as stalled while a write is blocked.
 func (a *Account) Writer(to io.Writer) io.Writer { return writer{a, to} }
 
 type writer struct {
@@ -84,7 +87,7 @@ type writer struct {
 	to      io.Writer
 }
 
-// Write writes in parts, so that the watchdog sees the progress.
+// Write writes p in chunks, so that the watchdog can observe progress.
 func (w writer) Write(p []byte) (written int, err error) {
 	a := w.account
 	a.transferring.Store(true)

@@ -2,15 +2,15 @@ package local
 
 import "sync"
 
-// Callbacks calls functions in the order in which they were added, without the locks of
-// their caller. Its goroutine exists only while there is something to call.
+// Callbacks runs functions in FIFO order on a separate goroutine, so that they do not run under the
+// caller's locks. The goroutine exists only while there are functions to run.
 type Callbacks struct {
 	mu      sync.Mutex
 	waiting []func()
 	calling bool
 }
 
-// Add calls f after the functions that were added before.
+// Add schedules f to run after all previously added functions.
 func (c *Callbacks) Add(f func()) {
 	c.mu.Lock()
 	defer c.mu.Unlock()

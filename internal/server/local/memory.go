@@ -1,5 +1,6 @@
-// Package local has the parts of package broker that need no network, disk or consensus protocol. So
-// mqtest and the wire protocols can use them without compiling all that.
+// Package local contains the components of package broker that do not need a network, disk or
+// consensus protocol. This lets mqtest and the wire protocols use them without compiling those
+// dependencies.
 package local
 
 import (
@@ -11,7 +12,7 @@ import (
 	"quorumlab/node"
 )
 
-// Memory is a queue in memory, without replication. Create it with [NewMemory].
+// Memory is an unreplicated in-memory queue. Create it with [NewMemory].
 type Memory struct {
 	callbacks Callbacks
 	watches   Watches
@@ -19,7 +20,7 @@ type Memory struct {
 
 	mu      sync.Mutex
 	machine *mq.Machine
-	alarm   *time.Timer // applies what is due, such as the ends of leases
+	alarm   *time.Timer // fires at the next deadline, such as a lease expiry
 }
 
 // NewMemory returns an empty queue.
@@ -31,7 +32,7 @@ func NewMemory() *Memory {
 	return m
 }
 
-// Do applies a command and passes its answer to done. The error is always nil.
+// Do applies a command and passes the response to done. The error is always nil.
 func (m *Memory) Do(c mq.Command, done func(answer []byte, err error)) {
 	command := mq.Encode(c)
 	m.mu.Lock()
@@ -40,8 +41,7 @@ func (m *Memory) Do(c mq.Command, done func(answer []byte, err error)) {
 	m.callbacks.Add(func() { done(answer, nil) })
 }
 
-// Watch calls ready whenever the queue may have gained messages for a consumer, until stop
-// is called.
+// Watch calls ready whenever new messages may be available in the queue, until stop is called.
 func (m *Memory) Watch(queue string, ready func()) (stop func()) {
 	return m.watches.Add(queue, ready)
 }
@@ -54,18 +54,19 @@ func (m *Memory) apply(command []byte) (answer []byte) {
 	return answer
 }
 
-// TimePasses is a command without effect. But like every command, it lets time pass.
+// TimePasses is a no-op command. Like any other command, it advances the state machine's clock.
 var TimePasses = mq.DescribeProducer{}
 
-// tick lets the time of the state machine advance to the next moment at which something
-// expires.
+// tick advances the state machine's clock to the current time, which processes any expired
+// deadlines.
 func (m *Memory) tick() {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	m.apply(mq.Encode(TimePasses))
 }
 
-// Inspect calls read, which must not change or keep the machine. The error is always nil.
+// Inspect calls read with the state machine, which read must not modify or retain. The error is
+// always nil.
 func (m *Memory) Inspect(read func(*mq.Machine, Status)) error {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -73,8 +74,9 @@ func (m *Memory) Inspect(read func(*mq.Machine, Status)) error {
 	return nil
 }
 
-// Advance sets the queue's clock forward. What is due meanwhile happens at its own time, so a message
-// can expire in one queue and then in the next.
+// Advance moves the queue's clock forward by d. Deadlines within that interval are processed in
+// order, each at its scheduled time, so a message can expire in one queue and then again in its
+// dead-letter queue.
 func (m *Memory) Advance(d time.Duration) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -89,8 +91,9 @@ func (m *Memory) Advance(d time.Duration) {
 	m.apply(mq.Encode(TimePasses))
 }
 
-// Upgraded returns true, because no server of an older release shares the queue.
+// Upgraded always returns true, because an in-memory queue has no peers that could be running an
+// older release.
 func (m *Memory) Upgraded() bool { return true }
 
-// Reached returns true, like Upgraded.
+// Reached always returns true, for the same reason as Upgraded.
 func (m *Memory) Reached(upgrade.Level) bool { return true }

@@ -2,11 +2,11 @@ package local
 
 import "quorumlab/node"
 
-// Status is what a server knows about its cluster.
+// Status is a server's view of its cluster.
 type Status struct {
-	ID, Leader node.ID // Leader is zero if the server knows none
+	ID, Leader node.ID // Leader is zero if the leader is unknown
 	Protocol   string
 	Members    []node.ID // sorted
-	Running    []node.ID // the members that the server has heard from lately, and itself
-	Applied    uint64    // the index of the last log entry that the server has applied
+	Running    []node.ID // this server and the members that it has heard from recently
+	Applied    uint64    // index of the last log entry that the server has applied
 }

@@ -6,7 +6,7 @@ import (
 	"sync"
 )
 
-// Watches holds the functions that are called when queues gain messages.
+// Watches is a registry of functions to call when messages become available in a queue.
 type Watches struct {
 	mu     sync.Mutex
 	queues map[string][]*watch
@@ -14,11 +14,11 @@ type Watches struct {
 
 type watch struct {
 	ready   func()
-	waiting bool // the call of ready is among the callbacks
+	waiting bool // a call to ready is already scheduled
 	stopped bool
 }
 
-// Add watches a queue until stop is called.
+// Add registers ready to be called when the queue has new messages, until stop is called.
 func (w *Watches) Add(queue string, ready func()) (stop func()) {
 	added := &watch{ready: ready}
 	w.mu.Lock()
@@ -41,7 +41,7 @@ func (w *Watches) remove(queue string, removed *watch) {
 	}
 }
 
-// Has reports whether a queue is watched.
+// Has reports whether the queue has any watchers.
 func (w *Watches) Has(queue string) bool {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -55,8 +55,9 @@ func (w *Watches) All() []string {
 	return slices.Collect(maps.Keys(w.queues))
 }
 
-// Notify calls the functions for a queue. Several messages may share one call. Each time, another
-// function is the first, because its consumer may get everything.
+// Notify schedules a call to each of the queue's watchers, coalescing it with any call that is
+// still pending. It rotates the order for fairness, because the first consumer to be notified may
+// take all the messages.
 func (w *Watches) Notify(queue string, calls *Callbacks) {
 	w.mu.Lock()
 	defer w.mu.Unlock()

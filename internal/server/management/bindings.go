@@ -18,17 +18,18 @@ import (
 	"quorumlab/mq/table"
 )
 
-// binding is the definition of a binding.
+// binding is the JSON definition of a binding.
 type binding struct {
 	Source      name      `json:"source"`
 	Host        name      `json:"vhost,omitempty"`
 	Destination name      `json:"destination"`
-	Kind        string    `json:"destination_type"` // queue or exchange
+	Kind        string    `json:"destination_type"` // "queue" or "exchange"
 	Key         name      `json:"routing_key"`
 	Arguments   arguments `json:"arguments"`
 }
 
-// withoutSubstitutes undoes what package amqp does to * and # inside the words of a topic pattern.
+// withoutSubstitutes reverses the escaping that package amqp applies to literal * and # characters
+// within the words of a topic pattern.
 var withoutSubstitutes = strings.NewReplacer("\x01", "*", "\x02", "#").Replace
 
 func bindingOf(x mq.ListedExchange, b mq.Bind) binding {
@@ -37,7 +38,7 @@ func bindingOf(x mq.ListedExchange, b mq.Bind) binding {
 	if b.ToExchange {
 		d.Kind = "exchange"
 	}
-	label, _, _ := table.Cut([]byte(b.Label)) // has what the exchange doesn't compare
+	label, _, _ := table.Cut([]byte(b.Label)) // the label stores the fields that the exchange does not use for matching
 	d.Arguments = fromFields(label)
 	switch x.Type {
 	case mq.Topic:
@@ -52,7 +53,8 @@ func bindingOf(x mq.ListedExchange, b mq.Bind) binding {
 	return d
 }
 
-// propertiesKey tells apart the bindings between two things. RabbitMQ has another hash of the arguments.
+// propertiesKey returns a key that distinguishes bindings with the same source and destination.
+// RabbitMQ uses a different hash function for the arguments.
 func (b binding) propertiesKey() string {
 	key := strings.ReplaceAll(url.QueryEscape(string(b.Key)), "~", "%7E")
 	if len(b.Arguments) == 0 {
@@ -75,7 +77,7 @@ func (b binding) declare(ch *client.Channel) error {
 }
 
 func (r *request) bindingObjects() (list []object) {
-	var implicit mq.ListedExchange // the default exchange of / isn't stored
+	var implicit mq.ListedExchange // the default exchange of the virtual host "/" is not stored
 	for _, q := range r.queuesOf(vhost.Default) {
 		implicit.Bindings = append(implicit.Bindings, mq.Bind{Queue: q.Name, Pattern: q.Name})
 	}
@@ -113,7 +115,8 @@ func (r *request) exchangeBindings() (any, error) {
 	return nil, errNotFound
 }
 
-// The paths of bindings have these names: source, kind, destination and perhaps the properties key.
+// kinds maps the abbreviation in a binding's URL path to its destination type. The path variables
+// are the source, the kind, the destination and, optionally, the properties key.
 var kinds = map[string]string{"q": "queue", "e": "exchange"}
 
 func (r *request) bindingsBetween() []object {
@@ -142,7 +145,8 @@ func (r *request) bind() (any, error) {
 		return nil, err
 	}
 	switch x, _ := r.getExchange(); {
-	case upgrade.Reached(r.Queue, upgrade.Release04): // before, an exchange keeps only what it compares
+	// before release 0.4, exchanges store only the fields used for matching
+	case upgrade.Reached(r.Queue, upgrade.Release04):
 	case x.(object)["type"] == "headers":
 		b.Key = ""
 	default:
@@ -152,7 +156,8 @@ func (r *request) bind() (any, error) {
 	return status(http.StatusCreated), nil
 }
 
-// unbind uses the stored pattern, because JSON doesn't keep the types of arguments.
+// unbind deletes a binding. It uses the stored pattern, because JSON does not preserve the types of
+// the binding's arguments.
 func (r *request) unbind() (any, error) {
 	for _, x := range r.Exchanges {
 		if x.Name != r.host.Qualify(r.names[0]) || r.names[0] == "" {

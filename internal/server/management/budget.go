@@ -13,16 +13,18 @@ import (
 	"quorumlab/mq/broker"
 )
 
-// shares has the part of the budget of each connection. The port also serves the few connections
-// that are beyond the limit, because an operator needs it most then.
+// shares tracks each HTTP connection's share of the memory budget. Unlike the other protocols, HTTP
+// also serves the few connections that exceed the connection limit, because operators need access
+// most when the server is overloaded.
 type shares struct {
 	budget *budget.Budget
-	open   sync.Map // of *budget.Client, by net.Conn
+	open   sync.Map // maps net.Conn to *budget.Client
 }
 
 type shareKey struct{}
 
-// readTimeout is how long a client may take to send a request. It begins again after a wait for memory.
+// readTimeout limits the time that a client may take to send a request. The timeout restarts after
+// the request has waited for memory.
 const readTimeout = time.Minute
 
 func (s *shares) connect(ctx context.Context, conn net.Conn) context.Context {
@@ -43,29 +45,31 @@ func (s *shares) changed(conn net.Conn, state http.ConnState) {
 	}
 }
 
-// These are estimates of the memory that a request needs.
+// Estimates of the memory that a request needs.
 const (
-	// A message in a body is decoded, and passes through a client and a server of AMQP.
+	// bodyCopies accounts for the copies made when a message in the request body is decoded and
+	// passed through an AMQP client and server.
 	bodyCopies = 8
-	// For each thing in a list, as an object and as JSON:
+	// Bytes per listed item, covering both the in-memory object and its JSON encoding.
 	queueBytes   = 6 << 10
-	bindingBytes = 1 << 10 // or an exchange
-	// topicsBytes is for the list of all topics and groups.
+	bindingBytes = 1 << 10 // also used for exchanges
+	// topicsBytes is reserved for listing all topics and consumer groups.
 	topicsBytes = 2 << 20
-	// messagesBytes is for reading messages, whose length is unknown before.
+	// messagesBytes is reserved for reading messages, whose sizes are not known in advance.
 	messagesBytes = 4 * mq.MaxMessageBytes
 )
 
-// usage is the memory of one request. It is also the request's http.ResponseWriter.
+// usage tracks the memory used by one request. It also wraps the request's http.ResponseWriter.
 type usage struct {
 	http.ResponseWriter
 	share    *budget.Client
-	in, work int // bytes in its accounts
+	in, work int // bytes charged to the In and Work accounts
 }
 
-// readBody reads at most so many bytes, and waits until there is memory to process them.
+// readBody reads up to length bytes from body, and then blocks until there is enough memory to
+// process them.
 func (u *usage) readBody(body io.Reader, length int) ([]byte, error) {
-	u.setWork(0) // see package budget
+	u.setWork(0) // holding work memory while waiting could deadlock; see package budget
 	text, err := u.share.In.ReadAtMost(body, length)
 	if err != nil {
 		return nil, err
@@ -78,7 +82,8 @@ func (u *usage) readBody(body io.Reader, length int) ([]byte, error) {
 	return text, nil
 }
 
-// awaitMemory waits until there are so many more bytes for making the response.
+// awaitMemory blocks until it can reserve the given number of additional bytes for building the
+// response.
 func (u *usage) awaitMemory(bytes int) error {
 	if err := u.share.Work.Take(bytes, 0); err != nil {
 		return err
@@ -87,7 +92,8 @@ func (u *usage) awaitMemory(bytes int) error {
 	return nil
 }
 
-// awaitMemoryForLists waits until there is memory to list all queues, exchanges and bindings.
+// awaitMemoryForLists blocks until it can reserve enough memory to list all queues, exchanges and
+// bindings.
 func (u *usage) awaitMemoryForLists(q Queue) error {
 	var queues, exchanges, bindings int
 	err := q.Inspect(func(m *mq.Machine, _ broker.Status) {
@@ -107,7 +113,8 @@ func (u *usage) setWork(bytes int) {
 	u.work = bytes
 }
 
-// Write replaces the estimates by the response, and by as much for the values that it encodes.
+// Write writes the response. It replaces the request's estimated reservation with twice the
+// response size, to cover both the encoded bytes and the underlying values.
 func (u *usage) Write(p []byte) (int, error) {
 	u.setWork(2 * len(p))
 	return u.share.Work.Writer(u.ResponseWriter).Write(p)

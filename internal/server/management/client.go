@@ -16,7 +16,7 @@ import (
 	"quorumlab/mq/amqp"
 )
 
-// amqpClient reaches the queue through an AMQP server in memory, which starts with its first use.
+// amqpClient accesses the queue through an in-memory AMQP server, which is started on first use.
 type amqpClient struct {
 	server   amqp.Server
 	budget   *budget.Budget
@@ -24,10 +24,11 @@ type amqpClient struct {
 	listener *memnet.Listener
 }
 
-// guest is the login for a server without users.
+// guest holds the credentials for a server that has no configured users.
 var guest = &client.PlainAuth{Username: "guest", Password: "guest"}
 
-// use calls do with a channel of a new connection. An exception of the server becomes a failure.
+// use opens a new connection and calls do with a channel on it. It converts an AMQP exception from
+// the server to an HTTP failure.
 func (a *amqpClient) use(ctx context.Context, host vhost.Host, login *client.PlainAuth, do func(*client.Channel) error) error {
 	a.once.Do(func() {
 		a.listener = memnet.Listen(&net.TCPAddr{})
@@ -43,7 +44,7 @@ func (a *amqpClient) use(ctx context.Context, host vhost.Host, login *client.Pla
 	if err != nil {
 		return unavailable("can't reach the queue: " + err.Error())
 	}
-	defer c.Close() // returns when the settlements are stored
+	defer c.Close() // Close blocks until all settlements are stored
 	ch, err := c.Channel()
 	if err != nil {
 		return err
@@ -68,7 +69,8 @@ func translate(err error) error {
 
 func (a *amqpClient) close(ctx context.Context) error { return a.server.Shutdown(ctx) }
 
-// channel calls do with a channel of the request's user and host. Its result is 204 No Content.
+// channel calls do with an AMQP channel for the request's user and virtual host. On success, the
+// result is 204 No Content.
 func (r *request) channel(do func(*client.Channel) error) (any, error) {
 	user, password, _ := r.http.BasicAuth()
 	login := &client.PlainAuth{Username: user, Password: password}

@@ -14,7 +14,8 @@ import (
 
 const (
 	clusterName = "quorumlab"
-	// rabbitMQVersion is the release whose API this follows. Tools choose features by it.
+	// rabbitMQVersion is the RabbitMQ release whose API we emulate. Tools use it to detect
+	// features.
 	rabbitMQVersion = "4.2.5"
 )
 
@@ -59,12 +60,12 @@ func splitAddress(a net.Addr) (ip string, port int) {
 	return ip, port
 }
 
-// health answers a health check.
+// health handles the health check endpoints.
 func (r *request) health() (any, error) {
 	check, value, _ := strings.Cut(strings.Join(r.names, "/"), "/")
 	var problem string
 	switch c := r.cluster; check {
-	case "", "virtual-hosts", "is-in-service", "ready-to-serve-clients": // the first is aliveness-test
+	case "", "virtual-hosts", "is-in-service", "ready-to-serve-clients": // "" is the aliveness-test endpoint
 		if !r.current {
 			problem = noMajority
 		}
@@ -76,7 +77,7 @@ func (r *request) health() (any, error) {
 			problem = noMajority
 		}
 	case "below-node-connection-limit":
-		if r.shares.budget.Crowded() { // the connection of this request counts too
+		if r.shares.budget.Crowded() { // the count includes this request's connection
 			problem = "node connection limit is reached"
 		}
 	case "alarms", "local-alarms":

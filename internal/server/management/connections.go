@@ -11,7 +11,8 @@ import (
 	"quorumlab/internal/server/vhost"
 )
 
-// connections returns the AMQP connections of this process that the request covers.
+// connections returns this process's AMQP connections, restricted to the request's virtual host if
+// it has one.
 func (r *request) connections() []roster.Connection {
 	if r.Connections == nil {
 		return nil

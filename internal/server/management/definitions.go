@@ -24,7 +24,7 @@ import (
 	"quorumlab/mq/front"
 )
 
-// Definitions are virtual hosts, queues, exchanges and bindings, as RabbitMQ exports them.
+// Definitions describes virtual hosts, queues, exchanges and bindings in RabbitMQ's export format.
 type Definitions struct {
 	Version   string     `json:"rabbit_version"`
 	Hosts     []host     `json:"vhosts,omitempty"`
@@ -32,7 +32,7 @@ type Definitions struct {
 	Exchanges []exchange `json:"exchanges"`
 	Bindings  []binding  `json:"bindings"`
 
-	Skipped []string `json:"-"` // what the file has beside these, or Import has left out
+	Skipped []string `json:"-"` // descriptions of the items that were not imported
 }
 
 type host struct {
@@ -43,7 +43,8 @@ type host struct {
 	} `json:"metadata,omitzero"`
 }
 
-// ReadDefinitions reads a file, and checks that all of it can be imported into an empty queue.
+// ReadDefinitions reads a definitions file, and verifies that it can be imported into an empty
+// broker.
 func ReadDefinitions(ctx context.Context, path string) (*Definitions, error) {
 	file, err := os.Open(path)
 	if err != nil {
@@ -64,13 +65,15 @@ func ReadDefinitions(ctx context.Context, path string) (*Definitions, error) {
 	return d, nil
 }
 
-// ignoredParts are the parts of an export that have no effect, with what to do instead.
+// ignoredParts lists the sections of an export that are not imported, each with a hint for the
+// operator.
 var ignoredParts = [][2]string{
 	{"users", "; only --users adds some"}, {"permissions", "; every user may do everything"}, {"topic_permissions", ""},
 	{"policies", "; give the queues arguments instead"}, {"parameters", ", such as shovels and federation"}, {"global_parameters", ""}, {"limits", ""},
 }
 
-// parseDefinitions reads an export. If into isn't empty, all things go to that host.
+// parseDefinitions parses an exported definitions file. If into is not empty, all objects are
+// assigned to that virtual host.
 func parseDefinitions(text []byte, into vhost.Host) (*Definitions, error) {
 	var fields map[string]json.RawMessage
 	d := new(Definitions)
@@ -91,7 +94,8 @@ func parseDefinitions(text []byte, into vhost.Host) (*Definitions, error) {
 	original := name(vhost.Default)
 	if into != "" {
 		d.Hosts = nil
-	} else if json.Unmarshal(fields["original_vhost_name"], &original) == nil { // the export of one host
+		// the file is an export of a single virtual host
+	} else if json.Unmarshal(fields["original_vhost_name"], &original) == nil {
 		d.Hosts = append(d.Hosts, host{Name: original})
 	}
 	d.applyDefaults(text)
@@ -100,11 +104,12 @@ func parseDefinitions(text []byte, into vhost.Host) (*Definitions, error) {
 	return d, nil
 }
 
-// applyDefaults makes queues and exchanges durable unless the text says otherwise. RabbitMQ has this
-// default for definitions, and the opposite one for a PUT.
+// applyDefaults makes queues and exchanges durable unless the JSON text specifies otherwise. This
+// is RabbitMQ's default for imported definitions, although objects created with PUT default to
+// non-durable.
 func (d *Definitions) applyDefaults(text []byte) {
 	var given struct{ Queues, Exchanges []struct{ Durable *flag } }
-	_ = json.Unmarshal(text, &given) // d was decoded from the same text, so the lists have the same lengths
+	_ = json.Unmarshal(text, &given) // d was decoded from the same text, so the slices have equal lengths
 	for i, q := range given.Queues {
 		d.Queues[i].Durable = q.Durable == nil || *q.Durable
 	}
@@ -113,7 +118,8 @@ func (d *Definitions) applyDefaults(text []byte) {
 	}
 }
 
-// move changes the host of everything.
+// move reassigns each queue, exchange and binding to the virtual host that the given function
+// returns.
 func (d *Definitions) move(to func(host name) name) {
 	for i := range d.Queues {
 		d.Queues[i].Host = to(d.Queues[i].Host)
@@ -126,10 +132,12 @@ func (d *Definitions) move(to func(host name) name) {
 	}
 }
 
-// mqttExchange is the exchange of package mqtt, which serves no clients if another has this name.
+// mqttExchange is the name of the exchange that package mqtt uses. MQTT clients cannot be served if
+// another exchange has this name.
 const mqttExchange = "mqtt"
 
-// skipUnsupported removes what is valid in RabbitMQ but can't exist here, with its bindings.
+// skipUnsupported removes the objects that RabbitMQ supports but this server does not, along with
+// their bindings, and lists them in d.Skipped.
 func (d *Definitions) skipUnsupported() {
 	skipped := map[string]bool{}
 	skip := func(unwanted bool, what, why string) bool {
@@ -151,8 +159,8 @@ func (d *Definitions) skipUnsupported() {
 	d.Exchanges = slices.DeleteFunc(d.Exchanges, func(x exchange) bool {
 		what := describe("exchange", x.Name, x.Host)
 		reason := x.Arguments.firstReason(unsupported.ExchangeArgument)
-		return strings.HasPrefix(string(x.Name), "amq.") || // every host has them
-			qualify(x.Host, x.Name) == mqttExchange && x.Type == "mqtt" || // as this server lists it
+		return strings.HasPrefix(string(x.Name), "amq.") || // predeclared in every virtual host
+			qualify(x.Host, x.Name) == mqttExchange && x.Type == "mqtt" || // the MQTT exchange, as this server lists it
 			skip(qualify(x.Host, x.Name) == mqttExchange, what, "MQTT needs this name") ||
 			skip(strings.HasPrefix(string(x.Type), "x-"), what, fmt.Sprintf("the type %q is not supported", x.Type)) ||
 			skip(reason != "", what, reason)
@@ -163,8 +171,9 @@ func (d *Definitions) skipUnsupported() {
 	})
 }
 
-// firstReason returns the reason against the first argument that has one, or "". The type comes first,
-// because a stream has further arguments of its own.
+// firstReason returns the reason why the first unsupported argument is rejected, or "" if all are
+// supported. It checks the queue type first, because a stream has additional arguments that would
+// otherwise hide the real problem.
 func (a arguments) firstReason(reasonAgainst func(name, value string) string) string {
 	for _, key := range append([]string{typeArgument}, slices.Sorted(maps.Keys(a))...) {
 		value, given := a[key]
@@ -183,8 +192,8 @@ func (b binding) String() string {
 	return fmt.Sprintf("binding of %q to %s", b.Source, describe(b.Kind, b.Destination, b.Host))
 }
 
-// dryRun imports the definitions into a queue in memory that has the existing ones. So bad ones
-// change nothing.
+// dryRun imports d into an in-memory broker that contains the existing definitions, so that invalid
+// definitions are detected before anything is changed.
 func (d Definitions) dryRun(ctx context.Context, existing *Definitions, limits *budget.Budget) error {
 	q := broker.NewMemory()
 	if err := existing.Import(ctx, q); err != nil {
@@ -194,13 +203,14 @@ func (d Definitions) dryRun(ctx context.Context, existing *Definitions, limits *
 	return d.importWithin(ctx, q, limits)
 }
 
-// Import declares everything. As in RabbitMQ, an existing queue or exchange stays as it is. If it
-// differs from its definition, Import adds it to Skipped.
+// Import declares all objects in d. As in RabbitMQ, an existing queue or exchange is left
+// unchanged. If it differs from its definition, Import adds an entry to d.Skipped.
 func (d *Definitions) Import(ctx context.Context, q Queue) error {
 	return d.importWithin(ctx, q, unlimited())
 }
 
-// unlimited is the budget for the operator's own file, and for what exists already.
+// unlimited returns an effectively unlimited budget, for importing the operator's file or objects
+// that already exist.
 func unlimited() *budget.Budget { return budget.New(1 << 50) }
 
 func (d *Definitions) importWithin(ctx context.Context, q Queue, limits *budget.Budget) error {
@@ -222,8 +232,8 @@ func (d *Definitions) importWithin(ctx context.Context, q Queue, limits *budget.
 		_, exists := before.queue(qualify(q.Host, q.Name))
 		add(q.Host, describe("queue", q.Name, q.Host), q.declare, exists, "stays as it is")
 	}
-	for _, b := range d.Bindings { // a file can't declare a topic
-		if b.usesMQTT() && vhost.Host(b.Host) != vhost.Default { // perhaps from an export of /
+	for _, b := range d.Bindings { // a definitions file cannot declare topics, so bindings to topics are optional
+		if b.usesMQTT() && vhost.Host(b.Host) != vhost.Default { // the file may have been exported from the virtual host "/"
 			add(b.Host, b.String(), b.declare, true, "needs the vhost /, which MQTT uses")
 			continue
 		}
@@ -237,7 +247,7 @@ func (d *Definitions) importWithin(ctx context.Context, q Queue, limits *budget.
 			return err
 		}
 	}
-	if d.needsMQTTExchange() { // package mqtt may not have started yet
+	if d.needsMQTTExchange() { // the MQTT frontend may not have declared its exchange yet
 		if _, err := front.Ask(q, mq.DeclareExchange{Exchange: mqttExchange, Type: mq.MQTT}); ignoreRejection(err) != nil {
 			return err
 		}
@@ -253,30 +263,31 @@ func (d *Definitions) importWithin(ctx context.Context, q Queue, limits *budget.
 	return nil
 }
 
-// needsMQTTExchange reports whether a binding has the exchange of package mqtt at one of its ends.
+// needsMQTTExchange reports whether a binding refers to the MQTT exchange, and d does not declare
+// that exchange itself.
 func (d *Definitions) needsMQTTExchange() bool {
 	isMQTT := func(x exchange) bool { return qualify(x.Host, x.Name) == mqttExchange }
 	usesMQTT := func(b binding) bool { return b.usesMQTT() && vhost.Host(b.Host) == vhost.Default }
 	return slices.ContainsFunc(d.Bindings, usesMQTT) && !slices.ContainsFunc(d.Exchanges, isMQTT)
 }
 
-// usesMQTT reports whether one end of a binding has the name of MQTT's exchange.
+// usesMQTT reports whether the binding's source or destination is an exchange named mqttExchange.
 func (b binding) usesMQTT() bool {
 	return b.Source == mqttExchange || b.Kind == "exchange" && b.Destination == mqttExchange
 }
 
 func qualify(host, item name) string { return vhost.Host(host).Qualify(string(item)) }
 
-// step declares one thing.
+// step is a single declaration in an import.
 type step struct {
 	what     string
 	declare  func(*client.Channel) error
-	optional bool // a refusal only skips it
+	optional bool // if the declaration is rejected, skip it instead of failing
 	skipNote string
 }
 
 func (d *Definitions) run(ctx context.Context, a *amqpClient, h vhost.Host, steps []step) error {
-	for len(steps) > 0 { // a refusal closes the channel
+	for len(steps) > 0 { // a rejection closes the channel, so open a new one to continue
 		err := a.use(ctx, h, guest, func(ch *client.Channel) error {
 			for ; len(steps) > 0; steps = steps[1:] {
 				if err := steps[0].declare(ch); err != nil {
@@ -298,7 +309,8 @@ func (d *Definitions) run(ctx context.Context, a *amqpClient, h vhost.Host, step
 	return nil
 }
 
-// printable keeps the names in a reason from controlling a terminal.
+// printable replaces non-printable characters, so that names in an error message cannot inject
+// terminal control sequences.
 func printable(r rune) rune {
 	if !unicode.IsPrint(r) {
 		return unicode.ReplacementChar
@@ -306,7 +318,7 @@ func printable(r rune) rune {
 	return r
 }
 
-// definitions returns what AMQP clients have declared, except exclusive queues.
+// definitions returns the objects that AMQP clients have declared, excluding exclusive queues.
 func (s *state) definitions(only vhost.Host) *Definitions {
 	d := &Definitions{Version: rabbitMQVersion, Queues: []queue{}, Exchanges: []exchange{}, Bindings: []binding{}}
 	covers := func(qualified string) bool {
@@ -343,7 +355,7 @@ func (s *state) definitions(only vhost.Host) *Definitions {
 
 func (r *request) exportDefinitions() (any, error) {
 	d := r.definitions(r.host)
-	if r.host != "" { // the export of one host fits any host
+	if r.host != "" { // omit the host, so that the export can be imported into any virtual host
 		d.Hosts = nil
 		d.move(func(name) name { return "" })
 	}
@@ -362,7 +374,7 @@ func (r *request) importDefinitions() (any, error) {
 	if err := d.dryRun(r.http.Context(), r.definitions(""), r.shares.budget.Separate()); err != nil {
 		return nil, err
 	}
-	err = d.Import(context.WithoutCancel(r.http.Context()), r.Queue) // an impatient client must not leave half of it
+	err = d.Import(context.WithoutCancel(r.http.Context()), r.Queue) // finish the import even if the client disconnects
 	for _, what := range d.Skipped {
 		slog.Warn("HTTP: the import of definitions skips " + what)
 	}

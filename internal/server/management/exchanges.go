@@ -10,7 +10,7 @@ import (
 	"quorumlab/mq"
 )
 
-// exchange is the definition of an exchange.
+// exchange is the JSON definition of an exchange.
 type exchange struct {
 	Name       name      `json:"name"`
 	Host       name      `json:"vhost,omitempty"`
@@ -36,7 +36,8 @@ func (e exchange) declare(ch *client.Channel) error {
 }
 
 func (r *request) exchangeObjects() (list []object) {
-	for _, x := range append([]mq.ListedExchange{{}}, r.Exchanges...) { // the default exchange of / isn't stored
+	// the default exchange of the virtual host "/" is not stored
+	for _, x := range append([]mq.ListedExchange{{}}, r.Exchanges...) {
 		if d := exchangeOf(x); r.covers(vhost.Host(d.Host)) {
 			list = append(list, object{
 				"name": string(d.Name), "vhost": string(d.Host), "type": string(d.Type),
@@ -47,7 +48,8 @@ func (r *request) exchangeObjects() (list []object) {
 	return list
 }
 
-// namedExchange returns the exchange in the path.
+// namedExchange returns the name of the exchange in the request path, or errNotFound if it does not
+// exist.
 func (r *request) namedExchange() (string, error) {
 	plain := r.names[0]
 	if plain == mq.DefaultExchange {

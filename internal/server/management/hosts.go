@@ -46,8 +46,9 @@ func isClassic(queueType string) bool {
 	return queueType == "" || queueType == "undefined" || queueType == "classic"
 }
 
-// deleteHost deletes the queues before the marker, so that no message outlives its host after a crash.
-// The second round deletes the exchanges, and the queues that clients have declared meanwhile.
+// deleteHost deletes a virtual host. It deletes the queues before the host's marker, so that a
+// crash cannot leave messages without a host. A second pass deletes the exchanges, and any queues
+// that clients declared in the meantime.
 func (r *request) deleteHost() (any, error) {
 	if r.host == vhost.Default {
 		return nil, badRequest("the virtual host / can't be deleted")
@@ -76,7 +77,7 @@ func (r *request) deleteQueues(list []mq.ListedQueue) error {
 	return nil
 }
 
-// ignoreNotFound ignores that another client was faster to delete something.
+// ignoreNotFound returns nil if err indicates that another client has already deleted the object.
 func ignoreNotFound(err error) error {
 	if errors.Is(err, mq.ErrUnknownQueue) || errors.Is(err, mq.ErrUnknownExchange) || errors.Is(err, mq.ErrUnknownBinding) {
 		return nil

@@ -13,7 +13,7 @@ import (
 	"quorumlab/mq"
 )
 
-// properties are those of a message.
+// properties is the JSON form of a message's AMQP properties.
 type properties struct {
 	ContentType     name      `json:"content_type,omitempty"`
 	ContentEncoding name      `json:"content_encoding,omitempty"`
@@ -84,7 +84,7 @@ func (r *request) checkBlocked() error {
 	return nil
 }
 
-// send publishes a message and waits for its confirmation.
+// send publishes a message and waits for the publisher confirm.
 func (r *request) send(exchange, key string, m client.Publishing) (any, error) {
 	if err := r.checkBlocked(); err != nil {
 		return nil, err
@@ -109,7 +109,8 @@ func (r *request) send(exchange, key string, m client.Publishing) (any, error) {
 	return object{"routed": len(returned) == 0}, err
 }
 
-// getMessages takes messages out of a queue, and perhaps returns them. Like any delivery, this counts.
+// getMessages receives messages from a queue and, depending on the ackmode, requeues them. Each
+// message counts as delivered even if it is requeued.
 func (r *request) getMessages() (any, error) {
 	var get struct {
 		Count    json.Number `json:"count"`
@@ -166,7 +167,8 @@ func (r *request) getMessages() (any, error) {
 	return list, err
 }
 
-// payload returns the fields for the first bytes of a body. It is in base64 unless it is text.
+// payload returns the JSON fields for a message body, truncated to maxBytes. The body is
+// base64-encoded if binary is set or it is not valid UTF-8.
 func payload(body []byte, maxBytes int, binary bool) object {
 	shown := body[:min(len(body), maxBytes)]
 	if binary || !utf8.Valid(body) {

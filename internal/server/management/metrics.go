@@ -8,7 +8,8 @@ import (
 	"quorumlab/mq"
 )
 
-// queueMetrics have the names of RabbitMQ's Prometheus plugin where that has one, so that alerts keep working.
+// queueMetrics lists the per-queue metrics. Where RabbitMQ's Prometheus plugin has an equivalent
+// metric, we use the same name, so that existing alerts keep working.
 var queueMetrics = []struct {
 	name, help string
 	value      func(mq.ListedQueue) uint64
@@ -26,10 +27,10 @@ var queueMetrics = []struct {
 	{"quorumlab_queue_discarded_total", "Messages that the queue gave up and discarded.", func(q mq.ListedQueue) uint64 { return q.Discarded }},
 }
 
-// exposition is Prometheus' text format, version 0.0.4.
+// exposition builds output in the Prometheus text format, version 0.0.4.
 type exposition struct {
 	strings.Builder
-	name string // of the current family
+	name string // name of the current metric family
 }
 
 func (e *exposition) family(name, help string) *exposition {
@@ -44,7 +45,7 @@ func (e *exposition) family(name, help string) *exposition {
 
 var escapeLabel = strings.NewReplacer(`\`, `\\`, `"`, `\"`, "\n", `\n`).Replace
 
-// sample adds a value with pairs of labels and their values.
+// sample adds a sample to the current metric family. The labels are alternating names and values.
 func (e *exposition) sample(value any, labels ...string) {
 	var pairs []string
 	for i := 0; i < len(labels); i += 2 {

@@ -12,7 +12,8 @@ import (
 	"quorumlab/mq/broker"
 )
 
-// pageState returns all that the page shows. It needs no majority.
+// pageState returns the data displayed on the management page. It works even if no majority is
+// available.
 func (r *request) pageState() (any, error) {
 	servers, queues := []object{}, []object{}
 	for _, id := range r.cluster.Members {
@@ -26,7 +27,7 @@ func (r *request) pageState() (any, error) {
 	return object{"servers": servers, "protocol": r.cluster.Protocol, "blocked": r.blocked, "queues": queues, "topics": topics, "groups": groups}, err
 }
 
-// inQuery takes the host and the name of a queue from the query.
+// inQuery wraps a handler so that the virtual host and queue name are read from the URL query.
 func inQuery(handle func(*request) (any, error)) func(*request) (any, error) {
 	return func(r *request) (any, error) {
 		query := r.http.URL.Query()
@@ -46,13 +47,13 @@ func (r *request) publishText() (any, error) {
 	return r.send("", r.names[0], client.Publishing{DeliveryMode: client.Persistent, Body: []byte(m.Payload)})
 }
 
-// The page shows the beginnings of the first messages.
+// Limits on the number of messages that the page previews, and on the bytes shown for each.
 const (
 	peekMessages = 20
 	peekBytes    = 4 << 10
 )
 
-// peek shows messages without delivering them.
+// peek returns a preview of a queue's first messages without delivering them.
 func (r *request) peek() (any, error) {
 	list := []object{}
 	err := r.Queue.Inspect(func(m *mq.Machine, _ broker.Status) {
@@ -61,7 +62,8 @@ func (r *request) peek() (any, error) {
 			o := payload(p.Body, peekBytes, false)
 			o["headers"], o["notes"] = fromFields(mq.HeadersOf(mq.WithoutHeaders(p.Properties, mq.HeaderBCC, "x-mqtt-publish"))), notesOn(p)
 			list, bytes = append(list, o), bytes+len(p.Body)
-			return len(list) < peekMessages && bytes < mq.MaxMessageBytes // the server waits meanwhile
+			// keep this short, because Inspect blocks the replica
+			return len(list) < peekMessages && bytes < mq.MaxMessageBytes
 		})
 	})
 	return list, err

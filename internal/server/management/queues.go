@@ -10,11 +10,11 @@ import (
 	"quorumlab/mq"
 )
 
-// queue is the definition of a queue.
+// queue is the JSON definition of a queue.
 type queue struct {
 	Name       name      `json:"name"`
 	Host       name      `json:"vhost,omitempty"`
-	Type       string    `json:"type,omitempty"` // some exports have it beside the arguments
+	Type       string    `json:"type,omitempty"` // some exports specify the type outside the arguments
 	Durable    flag      `json:"durable"`
 	AutoDelete flag      `json:"auto_delete"`
 	Arguments  arguments `json:"arguments"`
@@ -65,7 +65,7 @@ func (r *request) queueObject(q mq.ListedQueue) object {
 	return o
 }
 
-// totals adds up the messages of queues, and what has happened to them.
+// totals returns the combined message counts and statistics of the given queues.
 func totals(queues ...mq.ListedQueue) object {
 	var ready, leased, published, delivered, redelivered, acknowledged uint64
 	for _, q := range queues {
@@ -82,7 +82,7 @@ func totals(queues ...mq.ListedQueue) object {
 	}
 }
 
-// queuesOf returns the queues of a host or, if that is empty, of all.
+// queuesOf returns the queues in virtual host h, or all queues if h is empty.
 func (s *state) queuesOf(h vhost.Host) (list []mq.ListedQueue) {
 	for _, q := range s.Queues {
 		if h == "" || h == hostOf(q.Name) {
@@ -106,7 +106,7 @@ func (r *request) listQueues() (any, error) {
 	return r.list(list)
 }
 
-// namedQueue returns the queue in the path.
+// namedQueue returns the queue in the request path, or errNotFound if it does not exist.
 func (r *request) namedQueue() (mq.ListedQueue, error) {
 	q, ok := r.queue(r.host.Qualify(r.names[0]))
 	if !ok {
@@ -123,7 +123,7 @@ func (r *request) getQueue() (any, error) {
 	return r.first([]object{r.queueObject(q)})
 }
 
-// nameInPath returns a name that is to be declared.
+// nameInPath validates and returns path variable i, for use as the name in a declaration.
 func (r *request) nameInPath(i int) (name, error) {
 	if len(r.names[i]) > mq.MaxNameBytes {
 		return "", badRequest("a name may have %d bytes", mq.MaxNameBytes)

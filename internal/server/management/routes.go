@@ -15,19 +15,20 @@ import (
 	"quorumlab/internal/server/vhost"
 )
 
-// request is a request with the state of the queue when it came.
+// request is an HTTP request together with a snapshot of the queue's state.
 type request struct {
 	*Server
 	state
 	http   *http.Request
 	usage  *usage
-	header http.Header // of the answer
-	host   vhost.Host  // empty if the path has none; otherwise it exists
-	names  []string    // the other variable parts of the path
+	header http.Header // response headers
+	host   vhost.Host  // an existing virtual host, or empty if the path has none
+	names  []string    // remaining path variables
 }
 
-// routes has the paths. HOST is a virtual host, and * any name. The first match counts. Go's
-// own router can't be used, because it takes the segment %2F for a trailing slash.
+// routes maps request patterns to handlers, and the first match wins. In a pattern, HOST matches a
+// virtual host and * matches any name. We cannot use http.ServeMux, because it treats the segment
+// %2F as a trailing slash.
 var routes = []struct {
 	pattern string
 	handle  func(*request) (any, error)
@@ -126,7 +127,8 @@ func (s *Server) route(w *usage, h *http.Request) (any, error) {
 	return nil, errNotFound
 }
 
-// readAll is readState within the budget. The request holds no memory while it waits for the leader.
+// readAll is like readState, but first reserves memory from the budget. It does so after waiting
+// for the leader, so that a waiting request holds no memory.
 func (r *request) readAll(catchUp bool) (state, error) {
 	current := catchUp && reachLeader(r.http.Context(), r.Queue)
 	if err := r.usage.awaitMemoryForLists(r.Queue); err != nil {
@@ -137,7 +139,8 @@ func (r *request) readAll(catchUp bool) (state, error) {
 	return s, err
 }
 
-// needsOnlyNamed reports whether a route changes a queue or an exchange, and looks at no other.
+// needsOnlyNamed reports whether a route modifies a single queue or exchange, and does not need to
+// read any others.
 func needsOnlyNamed(pattern string) bool {
 	method, path, _ := strings.Cut(pattern, " ")
 	named := strings.HasPrefix(path, "api/queues/") || strings.HasPrefix(path, "api/exchanges/")
@@ -146,7 +149,7 @@ func needsOnlyNamed(pattern string) bool {
 
 func (r *request) match(pattern, segments []string) bool {
 	return slices.EqualFunc(pattern, segments, func(want, segment string) bool {
-		text, _ := url.PathUnescape(segment) // the server has parsed it before
+		text, _ := url.PathUnescape(segment) // net/http has already validated the escaping
 		switch want {
 		case "HOST":
 			r.host = vhost.Host(text)
@@ -159,13 +162,14 @@ func (r *request) match(pattern, segments []string) bool {
 	})
 }
 
-// covers reports whether the request is about a host.
+// covers reports whether virtual host h is within the scope of the request.
 func (r *request) covers(h vhost.Host) bool { return r.host == "" || r.host == h }
 
-// maxBody has room for the longest message in base64.
+// maxBody is the maximum size of a request body. It is large enough for a maximum-size message in
+// base64.
 const maxBody = 32 << 20
 
-// body reads the body. An empty one counts as an empty object.
+// body reads the request body. An empty body is treated as an empty JSON object.
 func (r *request) body() ([]byte, error) {
 	length := maxBody + 1
 	if announced := r.http.ContentLength; announced >= 0 {
@@ -193,7 +197,8 @@ func where(list []object, field string, value any) []object {
 	return slices.DeleteFunc(list, func(o object) bool { return o[field] != value })
 }
 
-// first returns the first object, with the fields that the request selects.
+// first returns the first object in list, restricted to the fields in the request's columns
+// parameter.
 func (r *request) first(list []object) (any, error) {
 	if len(list) == 0 {
 		return nil, errNotFound
@@ -201,7 +206,8 @@ func (r *request) first(list []object) (any, error) {
 	return selectFields(list[:1], r.http.URL.Query().Get("columns"))[0], nil
 }
 
-// list applies the parameters with which RabbitMQ sorts a list, cuts it into pages and selects fields.
+// list applies RabbitMQ's query parameters for sorting, filtering, pagination and field selection
+// to a list of objects.
 func (r *request) list(all []object) (any, error) {
 	query, total := r.http.URL.Query(), len(all)
 	if field := query.Get("sort"); field != "" {
@@ -237,7 +243,8 @@ func (r *request) list(all []object) (any, error) {
 	}, nil
 }
 
-// sortKey returns a text that sorts like a field such as message_stats.publish.
+// sortKey returns a string that sorts in the same order as the field at the given path, such as
+// message_stats.publish.
 func sortKey(o object, path string) string {
 	field, rest, _ := strings.Cut(path, ".")
 	switch v := o[field].(type) {
@@ -250,7 +257,8 @@ func sortKey(o object, path string) string {
 	}
 }
 
-// selectFields keeps the fields in a list such as name,message_stats.publish. It never returns nil.
+// selectFields removes the fields that are not named in columns, a comma-separated list such as
+// "name,message_stats.publish". It never returns nil.
 func selectFields(list []object, columns string) []object {
 	wanted := map[string]bool{}
 	for column := range strings.SplitSeq(columns, ",") {

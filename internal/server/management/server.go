@@ -1,8 +1,9 @@
-// Package management is the HTTP port of quorumlab serve: a page, a part of RabbitMQ's HTTP API, and
-// metrics for Prometheus. It also imports RabbitMQ's definitions. docs/server/http.md describes all this.
+// Package management implements the HTTP interface of quorumlab serve: a management page, a subset
+// of RabbitMQ's HTTP API, and Prometheus metrics. It also imports RabbitMQ definitions files. See
+// docs/server/http.md for the user documentation.
 //
-// It reads the replica of its own server (state.go). It changes things as a client of an AMQP server in
-// memory (client.go), so the rules and error texts are those of package amqp.
+// Reads are served from the local replica (state.go). Most writes go through an in-memory AMQP
+// server (client.go), so they have the same validation and error messages as in package amqp.
 package management
 
 import (
@@ -27,22 +28,23 @@ import (
 	"quorumlab/mq/front"
 )
 
-// Queue is a server of package broker.
+// Queue is the interface to a local replica. It is implemented by the servers in package broker.
 type Queue interface {
 	front.Queue
 	Inspect(read func(*mq.Machine, broker.Status)) error
 }
 
-// Server serves HTTP. Set the fields before the first call of Serve.
+// Server serves the HTTP interface. Its fields must be set before the first call to Serve.
 type Server struct {
 	Queue     Queue
-	Users     map[string]string   // passwords; the default is guest with the password guest
-	Listeners map[string]net.Addr // the ports of this process, by protocol
-	// ShortNames admits host names without a dot, by which containers reach each other.
+	Users     map[string]string   // passwords by user name; if nil, guest/guest is accepted
+	Listeners map[string]net.Addr // addresses of this process's listeners, keyed by protocol
+	// ShortNames allows a Host header without a dot, since containers use such names to reach each
+	// other.
 	ShortNames bool
-	// Connections returns the AMQP connections of this process. It may be nil.
+	// Connections, if non-nil, returns the AMQP connections of this process.
 	Connections func() []roster.Connection
-	Log         *slog.Logger // the default is slog.Default()
+	Log         *slog.Logger // if nil, slog.Default() is used
 
 	once     sync.Once
 	http     http.Server
@@ -62,7 +64,7 @@ func (s *Server) prepare(b *budget.Budget) {
 	s.http.ErrorLog = slog.NewLogLogger(slog.Default().Handler(), slog.LevelDebug)
 	s.amqp.server.Queue = s.Queue
 	s.amqp.server.Users = s.Users
-	s.amqp.budget = b.Separate() // or a request would wait for the memory that it holds itself
+	s.amqp.budget = b.Separate() // with a shared budget, a request could wait for memory that it holds itself
 }
 
 // Serve accepts connections until the listener fails or the server is shut down.
@@ -71,7 +73,7 @@ func (s *Server) Serve(l net.Listener) error {
 	return s.http.Serve(l)
 }
 
-// Shutdown ends all connections. If the context ends before, Shutdown returns its error.
+// Shutdown closes all connections. If ctx is done first, Shutdown returns the context's error.
 func (s *Server) Shutdown(ctx context.Context) error {
 	return errors.Join(s.http.Close(), s.amqp.close(ctx))
 }
@@ -84,7 +86,7 @@ var pageFiles = map[string]string{"/": "page/index.html", "/page.js": "page/page
 func (s *Server) serve(writer http.ResponseWriter, r *http.Request) {
 	share, _ := r.Context().Value(shareKey{}).(*budget.Client)
 	if share == nil {
-		return // the connection has been closed
+		return // the budget has already closed the connection
 	}
 	w := &usage{ResponseWriter: writer, share: share}
 	defer w.release()
@@ -96,7 +98,7 @@ func (s *Server) serve(writer http.ResponseWriter, r *http.Request) {
 	err := s.checkOrigin(r)
 	switch file := pageFiles[r.URL.Path]; {
 	case err != nil:
-	case file != "": // has no data; the page asks for the password itself
+	case file != "": // static files contain no data, and the page prompts for the password itself
 		http.ServeFileFS(w, r, page, file)
 		return
 	case !s.authenticate(r):
@@ -108,10 +110,11 @@ func (s *Server) serve(writer http.ResponseWriter, r *http.Request) {
 	respond(w, result, err)
 }
 
-// checkOrigin refuses requests that another web page has made.
+// checkOrigin rejects cross-origin requests from other web pages.
 func (s *Server) checkOrigin(r *http.Request) error {
-	// With DNS rebinding, a page is of the same origin, but its own name is in Host. With TLS, the
-	// certificate prevents this. A page on the internet can't have a name without a dot.
+	// In a DNS rebinding attack, the attacker's page appears to be same-origin, but its domain name
+	// is in the Host header. With TLS, certificate validation prevents the attack. Names without a
+	// dot are safe, because no page on the internet can have such a name.
 	name := strings.ToLower((&url.URL{Host: r.Host}).Hostname())
 	isLocal := name == "localhost" || s.ShortNames && !strings.Contains(name, ".")
 	if r.TLS == nil && !isLocal && net.ParseIP(name) == nil {
@@ -126,7 +129,7 @@ func (s *Server) checkOrigin(r *http.Request) error {
 	return nil
 }
 
-// authenticate checks a user's password, and logs if it is wrong.
+// authenticate reports whether the request has valid credentials, and logs failed logins.
 func (s *Server) authenticate(r *http.Request) bool {
 	users := s.Users
 	if users == nil {
@@ -137,7 +140,8 @@ func (s *Server) authenticate(r *http.Request) bool {
 	if login.IsValid(users) || s.Users == nil && r.URL.Path == "/metrics" {
 		return true
 	}
-	// To find out whether they must ask for a password, browsers first send none, and our page tries guest.
+	// Do not log probes. To find out whether a password is required, browsers first send no
+	// credentials, and the management page tries guest.
 	probes := !given || r.URL.Path == "/page/state" && login.IsValid(refusals.Guest)
 	if !probes {
 		s.refusals.WarnOfLogin(s.Log, login, users)
@@ -145,10 +149,10 @@ func (s *Server) authenticate(r *http.Request) bool {
 	return false
 }
 
-// object is an object of JSON.
+// object is a JSON object.
 type object = map[string]any
 
-// failure is an error with its status and the fields that RabbitMQ gives it.
+// failure is an error with an HTTP status code and the fields of a RabbitMQ error response.
 type failure struct {
 	status       int
 	kind, reason string
@@ -166,9 +170,9 @@ func unavailable(reason string) error {
 	return failure{http.StatusServiceUnavailable, "service_unavailable", reason}
 }
 
-// The result of a request is JSON with status 200, unless it has one of these types.
+// A handler's result is encoded as JSON with status 200, unless it has one of the following types.
 type (
-	status   int // without a body
+	status   int // status code with no body
 	response struct {
 		status int
 		body   object
@@ -176,7 +180,7 @@ type (
 	metricsText string
 )
 
-// declared returns the status of a PUT.
+// declared returns the status code for a successful PUT request.
 func declared(existed bool) status {
 	if existed {
 		return http.StatusNoContent
@@ -201,7 +205,7 @@ func respond(w http.ResponseWriter, result any, err error) {
 	case response:
 		w.Header().Set("Content-Type", "application/json")
 		w.WriteHeader(r.status)
-		_ = json.NewEncoder(w).Encode(r.body) // the client may be gone
+		_ = json.NewEncoder(w).Encode(r.body) // the client may have disconnected
 	default:
 		w.Header().Set("Content-Type", "application/json")
 		_ = json.NewEncoder(w).Encode(r)

@@ -13,23 +13,26 @@ import (
 	"quorumlab/mq/front"
 )
 
-// state is what this server knows. Names of queues and exchanges are qualified.
+// state is a snapshot of the local replica's state. Queue and exchange names are qualified with
+// their virtual host.
 type state struct {
 	mq.Listing
 	cluster broker.Status
 	hosts   []vhost.Host
-	blocked string // why publishers have to wait
-	current bool   // the leader has just answered
+	blocked string // reason why publishers are blocked; empty if they are not
+	current bool   // the leader has just responded, so the state is up to date
 }
 
 const (
 	noMajority = "no majority of the servers answers"
-	// leaderTimeout is how long a request waits for the leader. It is longer than an election.
+	// leaderTimeout is how long a request waits for the leader. It is long enough for an election
+	// to complete.
 	leaderTimeout = 5 * time.Second
 )
 
-// readState reads the replica. With catchUp, it first sends a command through the leader, which tells
-// this server about all earlier ones. So a client sees its own changes.
+// readState reads the state of the local replica. If catchUp is set, it first sends a command
+// through the leader, which ensures that the replica has applied all earlier commands. This lets
+// clients read their own writes.
 func readState(ctx context.Context, q Queue, catchUp bool) (s state, err error) {
 	current := catchUp && reachLeader(ctx, q)
 	err = q.Inspect(func(m *mq.Machine, status broker.Status) {
@@ -48,8 +51,9 @@ func readState(ctx context.Context, q Queue, catchUp bool) (s state, err error) 
 	return s, err
 }
 
-// readNamed returns a state that has only one host, and its queue and its exchange with a name. So
-// declaring or deleting something costs the same however many others there are.
+// readNamed returns a partial state that contains only virtual host h and its queue and exchange
+// with the given name. This keeps the cost of a declaration or deletion independent of the number
+// of other objects.
 func readNamed(ctx context.Context, q Queue, h vhost.Host, name string) (s state, err error) {
 	s.current, s.blocked = reachLeader(ctx, q), blockedReason(q)
 	if !s.current {
@@ -72,7 +76,8 @@ func readNamed(ctx context.Context, q Queue, h vhost.Host, name string) (s state
 	return s, errors.Join(err, ignoreRejection(exchangeErr), ignoreRejection(queueErr))
 }
 
-// ignoreRejection returns an error only if the queue hasn't answered.
+// ignoreRejection returns nil if err is a rejection by the queue, leaving only errors that indicate
+// a missing response.
 func ignoreRejection(err error) error {
 	if _, refused := errors.AsType[*mq.Error](err); refused {
 		return nil
@@ -80,7 +85,7 @@ func ignoreRejection(err error) error {
 	return err
 }
 
-// blockedReason returns why publishers have to wait, or an empty text.
+// blockedReason returns the reason why publishers are blocked, or "" if they are not.
 func blockedReason(q Queue) (reason string) {
 	if q, ok := q.(interface {
 		Blocked() (string, <-chan struct{})
@@ -90,7 +95,8 @@ func blockedReason(q Queue) (reason string) {
 	return reason
 }
 
-// isBookkeeping reports whether package mqtt has declared a queue for something else than messages.
+// isBookkeeping reports whether q is an internal queue that package mqtt uses for metadata rather
+// than messages.
 func isBookkeeping(q mq.ListedQueue) bool {
 	kind, _, _ := strings.Cut(q.Name, "/")
 	return q.Options.Arguments == "" && strings.HasPrefix(kind, "mqtt-") && kind != "mqtt-session" && kind != "mqtt-share"
@@ -99,7 +105,7 @@ func isBookkeeping(q mq.ListedQueue) bool {
 func reachLeader(ctx context.Context, q Queue) bool {
 	var known broker.Status
 	if q.Inspect(func(_ *mq.Machine, s broker.Status) { known = s }) != nil || known.Leader == 0 && 2*len(known.Running) <= len(known.Members) {
-		return false // commands would pile up
+		return false // without a majority, commands would pile up
 	}
 	answered := make(chan bool, 1)
 	go q.Do(mq.DescribeProducer{}, func(_ []byte, err error) { answered <- err == nil })

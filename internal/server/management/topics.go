@@ -23,7 +23,7 @@ func (r *request) readTopics() (v topicview.View, err error) {
 	return v, err
 }
 
-// topicObjects returns the topics and groups for the page.
+// topicObjects returns the Kafka topics and consumer groups to display on the management page.
 func topicObjects(v topicview.View) (all, groups []object) {
 	all, groups = []object{}, []object{}
 	for _, t := range v.Topics {
@@ -48,7 +48,8 @@ func topicObjects(v topicview.View) (all, groups []object) {
 	return all, groups
 }
 
-// topicMetrics have the names of kafka_exporter.
+// topicMetrics adds the metrics for Kafka topics and consumer groups, using the same names as
+// kafka_exporter.
 func topicMetrics(e *exposition, v topicview.View) {
 	partitions := func(value func(topics.Bounds) int64) {
 		for _, t := range v.Topics {
@@ -80,7 +81,7 @@ func topicMetrics(e *exposition, v topicview.View) {
 	}
 }
 
-// withTopic passes the topic in the query to a handler.
+// withTopic wraps a handler so that it receives the topic named in the URL query.
 func withTopic(handle func(*request, topics.TopicState) (any, error)) func(*request) (any, error) {
 	return func(r *request) (any, error) {
 		var t topics.TopicState
@@ -94,7 +95,7 @@ func withTopic(handle func(*request, topics.TopicState) (any, error)) func(*requ
 	}
 }
 
-// peekTopic shows the last records, the newest first.
+// peekTopic returns a preview of a topic's latest records, newest first.
 func (r *request) peekTopic(t topics.TopicState) (any, error) {
 	if err := r.usage.awaitMemory(messagesBytes); err != nil {
 		return nil, err
@@ -126,7 +127,7 @@ func (r *request) peekTopic(t topics.TopicState) (any, error) {
 	return list[:min(len(list), peekMessages)], nil
 }
 
-// produce appends a record to the first partition.
+// produce appends a record to the topic's first partition.
 func (r *request) produce(t topics.TopicState) (any, error) {
 	var m struct{ Payload string }
 	if err := cmp.Or(r.decode(&m), r.checkBlocked()); err != nil {

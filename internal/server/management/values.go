@@ -19,7 +19,8 @@ import (
 	"quorumlab/mq/table"
 )
 
-// decodeJSON ignores unknown fields, because RabbitMQ and its tools send many.
+// decodeJSON decodes text into v. It ignores unknown fields, because RabbitMQ and its tools send
+// many that we do not use.
 func decodeJSON(text []byte, v any) error {
 	if _, err := strictjson.Parse(text); err != nil {
 		line, column := strictjson.Position(text, err)
@@ -40,12 +41,12 @@ func decodeJSON(text []byte, v any) error {
 	return nil
 }
 
-// wrongType returns an error to which the decoder adds the name of the field.
+// wrongType returns a json.UnmarshalTypeError, to which the JSON decoder adds the field name.
 func wrongType[T any](text []byte) error {
 	return &json.UnmarshalTypeError{Value: fmt.Sprintf("%.40q", bytes.Trim(text, `"`)), Type: reflect.TypeFor[T]()}
 }
 
-// flag is a bool that may be in quotes, as rabbitmqadmin sends it.
+// flag is a JSON boolean that may also be quoted, because rabbitmqadmin sends booleans as strings.
 type flag bool
 
 func (f *flag) UnmarshalJSON(text []byte) error {
@@ -57,7 +58,7 @@ func (f *flag) UnmarshalJSON(text []byte) error {
 	return nil
 }
 
-// name is a string that fits into a short string of AMQP.
+// name is a JSON string that must fit in an AMQP short string.
 type name string
 
 func (n *name) UnmarshalJSON(text []byte) error {
@@ -67,15 +68,15 @@ func (n *name) UnmarshalJSON(text []byte) error {
 	return nil
 }
 
-// arguments is a table. Whole numbers are integers.
+// arguments is an AMQP field table in JSON form. Whole numbers are decoded as integers.
 type arguments client.Table
 
 func (a *arguments) UnmarshalJSON(text []byte) error {
 	var v any
 	d := json.NewDecoder(bytes.NewReader(text))
 	d.UseNumber()
-	_ = d.Decode(&v)                                             // the caller has parsed it
-	if list, ok := v.([]any); v == nil || ok && len(list) == 0 { // RabbitMQ writes some empty tables as lists
+	_ = d.Decode(&v)                                             // the caller has already validated the JSON
+	if list, ok := v.([]any); v == nil || ok && len(list) == 0 { // RabbitMQ encodes some empty tables as arrays
 		return nil
 	}
 	converted, err := toAMQP(v)
@@ -112,7 +113,7 @@ func toAMQP(v any) (_ any, err error) {
 	return v, err
 }
 
-// fromAMQP converts a value that the client library has read, for JSON.
+// fromAMQP converts a value from the AMQP client library to a form that can be encoded as JSON.
 func fromAMQP(v any) any {
 	switch v := v.(type) {
 	case client.Table:
@@ -130,14 +131,14 @@ func fromAMQP(v any) any {
 	case float32:
 		return fromAMQP(float64(v))
 	case float64:
-		if math.IsNaN(v) || math.IsInf(v, 0) { // JSON has no such numbers
+		if math.IsNaN(v) || math.IsInf(v, 0) { // JSON cannot represent these values
 			return fmt.Sprint(v)
 		}
 	}
 	return v
 }
 
-// fromFields converts a stored table.
+// fromFields converts a stored field table to arguments.
 func fromFields(fields []table.Field) arguments {
 	all := arguments{}
 	for _, f := range fields {
@@ -174,7 +175,8 @@ func fromValue(v table.Value) any {
 	return v.String()
 }
 
-// decodeArguments returns the arguments of a declaration, which package amqp stores together with durable.
+// decodeArguments decodes a declaration's arguments and its durable flag, which package amqp stores
+// in the same table.
 func decodeArguments(stored string) (a arguments, durable flag) {
 	fields, _, _ := table.Cut([]byte(stored))
 	a = fromFields(fields)

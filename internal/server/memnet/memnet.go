@@ -1,5 +1,6 @@
-// Package memnet has connections in memory. Unlike those of net.Pipe they have a buffer, so a writer
-// never waits for the reader. They wait only on channels and timers, so they work in testing/synctest.
+// Package memnet provides in-memory network connections. Unlike net.Pipe, they are buffered, so a
+// writer never blocks. Readers block only on channels and timers, so the connections work with
+// testing/synctest.
 package memnet
 
 import (
@@ -10,7 +11,8 @@ import (
 	"time"
 )
 
-// Listener accepts the connections that its method Dial makes. Create it with [Listen].
+// Listener is a net.Listener that accepts the connections created by its Dial method. Create it
+// with [Listen].
 type Listener struct {
 	address net.Addr
 	dialed  chan net.Conn
@@ -18,7 +20,7 @@ type Listener struct {
 	once    sync.Once
 }
 
-// Listen returns a listener that claims to have an address.
+// Listen returns a listener whose Addr method returns the given address.
 func Listen(address net.Addr) *Listener {
 	return &Listener{address: address, dialed: make(chan net.Conn), closed: make(chan struct{})}
 }
@@ -29,7 +31,8 @@ func (l *Listener) Dial() (net.Conn, error) {
 	return client, l.Offer(server)
 }
 
-// Offer lets Accept return a connection of any kind.
+// Offer passes an arbitrary connection to Accept. If the listener is closed, it closes c and
+// returns net.ErrClosed.
 func (l *Listener) Offer(c net.Conn) error {
 	select {
 	case l.dialed <- c:
@@ -56,22 +59,23 @@ func (l *Listener) Close() error {
 
 func (l *Listener) Addr() net.Addr { return l.address }
 
-// Pipe returns the two ends of a connection.
+// Pipe returns the two ends of a new in-memory connection.
 func Pipe(address net.Addr) (net.Conn, net.Conn) {
 	a, b := &buffer{changed: make(chan struct{})}, &buffer{changed: make(chan struct{})}
 	return &conn{a, b, address}, &conn{b, a, address}
 }
 
-// buffer is one direction of a connection.
+// buffer holds the data for one direction of a connection.
 type buffer struct {
 	mu                     sync.Mutex
 	data                   []byte
 	readerGone, writerGone bool
-	deadline               time.Time // of the reader
+	deadline               time.Time // read deadline
 	changed                chan struct{}
 }
 
-// update changes the buffer and wakes its reader. It fails if the reader has closed its end.
+// update applies change to the buffer and wakes its reader. It returns net.ErrClosed if the reader
+// has closed its end.
 func (b *buffer) update(change func()) error {
 	b.mu.Lock()
 	defer b.mu.Unlock()

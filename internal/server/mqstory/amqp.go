@@ -5,33 +5,35 @@ import (
 	"slices"
 )
 
-// AMQP returns a decoder for AMQP 0-9-1. An event of a message belongs to its last frame.
+// AMQP returns a decoder for AMQP 0-9-1. It reports the event for a multi-frame message at the
+// message's last frame.
 func AMQP() Decoder { return &amqpDecoder{channels: map[uint64]*channel{}} }
 
 type amqpDecoder struct {
-	begun    bool // the protocol header has passed
+	begun    bool // the protocol header has been decoded
 	channels map[uint64]*channel
 }
 
 type channel struct {
-	confirms    bool // or transactions
-	rolledBack  bool // so deliveries that were settled may be open again
+	confirms    bool // publisher confirms or transactions are enabled
+	rolledBack  bool // a rollback has occurred, so settled deliveries may be unsettled again
 	published   uint64
 	unconfirmed open
 	unsettled   open
-	consumers   map[string]Event // what their deliveries look like, by tag
-	template    Event            // the same for the last consume or get
+	consumers   map[string]Event // template for delivery events, keyed by consumer tag
+	template    Event            // template for the deliveries of the latest basic.consume or basic.get
 	in, out     content
 }
 
-// content is a message whose frames are passing.
+// content is a message whose frames are still being decoded.
 type content struct {
 	numbered
 	missing uint64
 	body    []byte
 }
 
-// The frames and methods that matter here (AMQP 0-9-1 §4.2.3; class<<16 | method).
+// The frame types and methods that the decoder handles (AMQP 0-9-1 §4.2.3). Methods are encoded as
+// class<<16 | method.
 const (
 	methodFrame, headerFrame, bodyFrame = 1, 2, 3
 
@@ -60,7 +62,7 @@ func (d *amqpDecoder) Next(toBroker bool, data []byte) (int, []Event) {
 	if len(data) < overhead {
 		return 0, nil
 	}
-	if !d.begun || data[0] == 'A' { // a server answers a wrong header with its own
+	if !d.begun || data[0] == 'A' { // a server responds to an invalid protocol header with its own header
 		d.begun = true
 		return headerBytes, nil
 	}
@@ -77,7 +79,7 @@ func (d *amqpDecoder) frame(toBroker bool, kind, number uint64, f fields) []Even
 	if kind == methodFrame {
 		switch method := f.number(4); {
 		case method == connectionClose:
-			defer clear(d.channels) // what crosses the close counts for nothing
+			defer clear(d.channels) // ignore any frames that are still in flight
 			return d.End()
 		case method == channelOpen:
 			d.channels[number] = &channel{consumers: map[string]Event{}}
@@ -135,7 +137,7 @@ func (ch *channel) fromClient(method uint64, f fields) []Event {
 		return ch.unsettled.resolve(Requeued, 0, true)
 	case basicAck, basicNack, basicReject:
 		tag, bits, step := f.number(8), f.number(1), Acknowledged
-		if method == basicReject { // as the bits of a nack
+		if method == basicReject { // move the requeue bit to its position in basic.nack
 			bits <<= 1
 		}
 		if method != basicAck {
@@ -158,7 +160,7 @@ func (ch *channel) fromClient(method uint64, f fields) []Event {
 func (ch *channel) fromBroker(method uint64, f fields) []Event {
 	switch method {
 	case basicConsumeOk:
-		if tag := f.text(1); ch.consumers[tag].Step == 0 { // the broker has chosen it
+		if tag := f.text(1); ch.consumers[tag].Step == 0 { // the broker generated the consumer tag
 			ch.consumers[tag] = ch.consumers[""]
 		}
 	case basicDeliver:

@@ -6,17 +6,20 @@ import (
 	"quorumlab/mq/table"
 )
 
-// DeclaredWith looks into the arguments that package amqp keeps with a queue or an exchange.
+// DeclaredWith reports whether the arguments that package amqp stores with a queue or exchange
+// contain the given name and value.
 func DeclaredWith(arguments, name, value string) bool {
 	fields, _, _ := table.Cut([]byte(arguments))
 	v, ok := table.Find(fields, name)
 	return ok && v.String() == value
 }
 
-// IsDurable reports whether a queue or an exchange with these arguments survives a restart of RabbitMQ.
+// IsDurable reports whether a queue or exchange with these arguments would survive a RabbitMQ
+// restart.
 func IsDurable(arguments string) bool { return !DeclaredWith(arguments, "durable", "false") }
 
-// ConsumerTimeout returns the x-consumer-timeout in the arguments of a queue.
+// ConsumerTimeout returns the value of a queue's x-consumer-timeout argument. If the argument is
+// missing or not positive, ok is false.
 func ConsumerTimeout(arguments string) (timeout time.Duration, ok bool) {
 	fields, _, _ := table.Cut([]byte(arguments))
 	v, ok := table.Find(fields, "x-consumer-timeout")
@@ -24,17 +27,19 @@ func ConsumerTimeout(arguments string) (timeout time.Duration, ok bool) {
 		return 0, false
 	}
 	milliseconds, ok := v.Int()
-	const maxMilliseconds = 1 << 40 // 35 years, so the product doesn't overflow
+	const maxMilliseconds = 1 << 40 // about 35 years; prevents the multiplication from overflowing
 	return time.Duration(min(milliseconds, maxMilliseconds)) * time.Millisecond, ok && milliseconds > 0
 }
 
-// LossInRestart says why a restart of RabbitMQ loses a message, or returns "". The arguments are those
-// of its queue, and the server has checked its properties.
+// LossInRestart returns the reason why RabbitMQ would lose a message in a restart, or "" if the
+// message would survive. It takes the arguments of the message's queue, and message properties that
+// the server has already validated.
 func LossInRestart(arguments string, properties []byte) string {
 	const contentType, contentEncoding, headers, deliveryMode, persistent = 1 << 7, 1 << 6, 1 << 5, 1 << 4, 2
 	if !IsDurable(arguments) {
 		return "because its queue isn't durable"
-	} else if len(properties) == 0 || DeclaredWith(arguments, "x-queue-type", "quorum") { // the first is not from AMQP
+		// a message without properties was not published over AMQP
+	} else if len(properties) == 0 || DeclaredWith(arguments, "x-queue-type", "quorum") {
 		return ""
 	}
 	flags, rest := properties[0], fields(properties[2:])

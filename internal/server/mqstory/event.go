@@ -1,65 +1,71 @@
-// Package mqstory follows messages between clients and a broker, and tells what happened to each:
+// Package mqstory traces messages between clients and a broker, and produces a timeline for each
+// message:
 //
 //	17 published, confirmed, delivered, acknowledgement lost, delivered again, acknowledged
 //
-// It has three parts, which can be used alone. A [Decoder] turns the bytes of one connection into
-// events. A [Tap] applies one to a net.Conn, and can break the connection at a chosen event. A [Story]
-// collects the events of all connections and words them. Nothing here has a goroutine or a clock.
+// The package has three components, which can be used independently. A [Decoder] converts the bytes
+// of one connection into events. A [Tap] applies a decoder to a net.Conn, and can break the
+// connection at a chosen event. A [Story] collects the events from all connections and formats
+// them. The package starts no goroutines and does not read the clock.
 //
-// A message is known by its body. So one that a client publishes again stays the same message.
+// Messages are identified by their bodies, so a message that a client republishes counts as the
+// same message.
 package mqstory
 
-// Step is a step in the life of a message.
+// Step is a stage in the lifecycle of a message.
 type Step int
 
 const (
-	Published     Step = iota + 1 // by a client
-	Confirmed                     // to its publisher
-	Refused                       // the broker has told the publisher that it didn't store it
-	Returned                      // to its publisher, because it reached no queue
-	Delivered                     // to a consumer
-	Acknowledged                  // by a consumer
-	Requeued                      // by a consumer
-	Rejected                      // by a consumer, for good
-	Abandoned                     // its consumer's channel or connection has ended without settling it
-	Committed                     // a Kafka group has sent an offset; the event has no body
-	CommitRefused                 // the broker has refused that offset
-	Concluded                     // a Kafka transaction has been committed; the event has no body
-	Aborted                       // the same for an aborted one
-	UnknownTag                    // an AMQP consumer has settled a delivery that it doesn't have; Offset is the tag
+	Published     Step = iota + 1 // a client published the message
+	Confirmed                     // the broker confirmed the message to its publisher
+	Refused                       // the broker told the publisher that the message was not stored
+	Returned                      // the broker returned the message to its publisher as unroutable
+	Delivered                     // the broker delivered the message to a consumer
+	Acknowledged                  // a consumer acknowledged the message
+	Requeued                      // a consumer returned the message to its queue
+	Rejected                      // a consumer rejected the message without requeueing it
+	Abandoned                     // the consumer's channel or connection closed before it settled the message
+	Committed                     // a Kafka consumer sent an offset commit; the event has no body
+	CommitRefused                 // the broker rejected an offset commit
+	Concluded                     // a Kafka transaction was committed; the event has no body
+	Aborted                       // a Kafka transaction was aborted; the event has no body
+	UnknownTag                    // an AMQP consumer settled an unknown delivery tag, which is stored in Offset
 )
 
-// Event is a step of a message, as a connection shows it.
+// Event is a step in a message's lifecycle, as observed on one connection.
 type Event struct {
 	Step Step
 	Body string
-	// Place is where a consumer gets the message from: a queue, or a Kafka topic. For MQTT, it is the client.
+	// Place is the queue or Kafka topic from which a consumer receives the message. For MQTT, it is
+	// the client ID.
 	Place string
-	// Lost means that the connection broke before the other side heard of the step.
+	// Lost reports that the connection broke before the event's frame reached the other side.
 	Lost bool
-	// Unanswered means that the client has asked for no confirmation, or will send no acknowledgement.
+	// Unanswered reports that the publisher did not request a confirmation, or that the consumer
+	// does not send acknowledgements.
 	Unanswered bool
-	// Once marks steps of MQTT's QoS 2.
+	// Once reports that the message uses MQTT QoS 2.
 	Once bool
 
-	// Only for Kafka:
-	Transaction string // the transactional ID
-	Group       string // of a commit
-	Member      string // that sends a commit outside a transaction
+	// The remaining fields apply only to Kafka.
+	Transaction string // transactional ID
+	Group       string // consumer group of an offset commit
+	Member      string // group member that sent a non-transactional commit
 	Partition   int32
 	Offset      int64
 }
 
-// Decoder follows one connection from its first byte.
+// Decoder decodes the traffic on one connection, starting from the first byte.
 type Decoder interface {
-	// Next reads the first frame of data, which goes to the broker or comes from it. It returns the
-	// frame's length, or zero if it is incomplete.
+	// Next decodes the first frame in data; toBroker specifies its direction. It returns the
+	// frame's length and events, or zero if the frame is incomplete.
 	Next(toBroker bool, data []byte) (length int, events []Event)
-	// End returns the events that the end of the connection causes.
+	// End returns the events caused by closing the connection.
 	End() []Event
 }
 
-// open holds the events that wait for an answer, in their order, with the number that the answer will have.
+// open lists, in order, the events that are awaiting a confirmation or settlement, each with the
+// number that will identify it.
 type open []numbered
 
 type numbered struct {
@@ -67,7 +73,8 @@ type numbered struct {
 	Event
 }
 
-// resolve removes the event with a number, or all up to it, and returns them as another step.
+// resolve removes the event with the given number or, if multiple is set, all events up to that
+// number. It returns the removed events with their Step replaced.
 func (o *open) resolve(step Step, number uint64, multiple bool) (answered []Event) {
 	kept := (*o)[:0]
 	for _, n := range *o {
@@ -82,7 +89,8 @@ func (o *open) resolve(step Step, number uint64, multiple bool) (answered []Even
 	return answered
 }
 
-// fields reads big-endian fields. Behind the end, it returns zeros; the server refuses such frames.
+// fields reads big-endian fields from a frame. Reads past the end return zero values, which is
+// harmless because the server rejects truncated frames.
 type fields []byte
 
 func (f *fields) take(n int) []byte {
@@ -99,5 +107,5 @@ func (f *fields) number(bytes int) (n uint64) {
 	return n
 }
 
-// text reads a string behind its length.
+// text reads a length-prefixed string.
 func (f *fields) text(lengthBytes int) string { return string(f.take(int(f.number(lengthBytes)))) }

@@ -10,12 +10,13 @@ import (
 	"quorumlab/internal/queue/topics/records"
 )
 
-// Kafka returns a decoder for the versions of Kafka's protocol that name topics. A record counts as
-// delivered when the client library gets it, which may be long before the program does.
+// Kafka returns a decoder for the Kafka protocol versions that identify topics by name. A record
+// counts as delivered when the client library receives it, which may be long before the application
+// does.
 func Kafka() Decoder { return &kafkaDecoder{requests: map[uint64]kmsg.Request{}} }
 
 type kafkaDecoder struct {
-	requests map[uint64]kmsg.Request // that wait for a response, by correlation ID
+	requests map[uint64]kmsg.Request // pending requests, keyed by correlation ID
 }
 
 func (d *kafkaDecoder) End() []Event { return nil }
@@ -37,7 +38,7 @@ func (d *kafkaDecoder) request(f fields) []Event {
 	if key != kmsg.Produce && key != kmsg.Fetch && key != kmsg.OffsetCommit && key != kmsg.TxnOffsetCommit && key != kmsg.EndTxn {
 		return nil
 	}
-	f.take(max(0, int(int16(f.number(2))))) // the client's ID
+	f.take(max(0, int(int16(f.number(2))))) // skip the client ID
 	request := key.Request()
 	request.SetVersion(version)
 	if request.ReadFrom(f.withoutTags(request.IsFlexible())) != nil {
@@ -49,7 +50,7 @@ func (d *kafkaDecoder) request(f fields) []Event {
 	return requestEvents(request)
 }
 
-// withoutTags skips the tagged fields of a header.
+// withoutTags returns the data that follows a header's tagged fields.
 func (f fields) withoutTags(flexible bool) []byte {
 	number := func() uint64 {
 		n, used := binary.Uvarint(f)
@@ -65,7 +66,7 @@ func (f fields) withoutTags(flexible bool) []byte {
 	return f
 }
 
-// template returns the events of a request.
+// requestEvents returns the events that a request represents.
 func requestEvents(request kmsg.Request) (events []Event) {
 	switch q := request.(type) {
 	case *kmsg.ProduceRequest:
@@ -102,7 +103,7 @@ func appendRecords(events []Event, e Event, batches []byte) []Event {
 	return events
 }
 
-// at returns an element of a list, or the zero value.
+// at returns list[i], or the zero value if i is past the end.
 func at[T any](list []T, i int) (element T) {
 	if i < len(list) {
 		return list[i]
@@ -110,7 +111,8 @@ func at[T any](list []T, i int) (element T) {
 	return element
 }
 
-// response relies on our server, which lists partitions in the order of the request.
+// response decodes a response frame. It assumes that partitions are listed in the same order as in
+// the request, which is true for our server.
 func (d *kafkaDecoder) response(f fields) (events []Event) {
 	id := f.number(4)
 	request := d.requests[id]
@@ -122,7 +124,7 @@ func (d *kafkaDecoder) response(f fields) (events []Event) {
 	if response.ReadFrom(f.withoutTags(response.IsFlexible())) != nil {
 		return nil
 	}
-	var codes []int16 // of a commit
+	var codes []int16 // error codes of an offset commit
 	switch a := response.(type) {
 	case *kmsg.ProduceResponse:
 		for i, t := range a.Topics {

@@ -2,7 +2,8 @@ package mqstory
 
 import "encoding/binary"
 
-// MQTT returns a decoder for MQTT 3.1, 3.1.1 and 5. With QoS 2, PUBREC is the confirmation or the acknowledgement.
+// MQTT returns a decoder for MQTT 3.1, 3.1.1 and 5. For QoS 2, it treats PUBREC as the confirmation
+// or acknowledgement.
 func MQTT() Decoder { return new(mqttDecoder) }
 
 type mqttDecoder struct {
@@ -11,7 +12,7 @@ type mqttDecoder struct {
 	unconfirmed, unsettled open
 }
 
-// The packets that matter here (MQTT 5 §2.1.2).
+// The packet types that the decoder handles (MQTT 5 §2.1.2).
 const connect, publish, puback, pubrec = 1, 3, 4, 5
 
 func (d *mqttDecoder) Next(toBroker bool, data []byte) (int, []Event) {
@@ -20,7 +21,7 @@ func (d *mqttDecoder) Next(toBroker bool, data []byte) (int, []Event) {
 	}
 	size, used := binary.Uvarint(data[1:])
 	if used < 0 || used > 4 {
-		return len(data), nil // the server refuses it
+		return len(data), nil // invalid length; the server will reject the packet
 	}
 	if used == 0 || uint64(len(data)-1-used) < size {
 		return 0, nil
@@ -32,9 +33,9 @@ func (d *mqttDecoder) Next(toBroker bool, data []byte) (int, []Event) {
 func (d *mqttDecoder) packet(toBroker bool, first byte, f fields) []Event {
 	switch first >> 4 {
 	case connect:
-		f.text(2) // the name of the protocol
+		f.text(2) // skip the protocol name
 		d.version = f.number(1)
-		f.take(3) // the flags and the keep alive
+		f.take(3) // skip the connect flags and keep-alive interval
 		d.skipProperties(&f)
 		d.client = f.text(2)
 	case publish:

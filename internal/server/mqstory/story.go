@@ -12,15 +12,16 @@ import (
 	"unicode/utf8"
 )
 
-// Story collects what happens to messages. The zero value is ready, and any goroutine may use it.
+// Story collects a timeline for each message. It is safe for concurrent use, and the zero value is
+// ready to use.
 type Story struct {
 	mu        sync.Mutex
-	timelines []*timeline // in the order of their first events
+	timelines []*timeline // ordered by first event
 	byBody    map[string]*timeline
-	records   map[partition]map[int64]string // the bodies that Kafka's consumers have got, by offset
-	commits   map[partition][2]int64         // the last offset of a group, and the one before
-	open      map[string][]step              // the steps of ongoing transactions, with the bodies as their texts
-	unknowns  int                            // see UnknownTag
+	records   map[partition]map[int64]string // bodies of the delivered Kafka records, keyed by offset
+	commits   map[partition][2]int64         // each group's latest and previous committed offsets
+	open      map[string][]step              // steps of each open transaction; text holds the message body
+	unknowns  int                            // number of UnknownTag events
 }
 
 type partition struct {
@@ -33,7 +34,7 @@ type timeline struct {
 	steps []step
 }
 
-// step is an event or, if that has no Step, a text.
+// step is one timeline entry. It is an event or, if Event.Step is zero, a free-form note.
 type step struct {
 	Event
 	text string
@@ -53,7 +54,7 @@ func (s *Story) timeline(body string) *timeline {
 	return s.byBody[body]
 }
 
-// Add adds an event.
+// Add adds an event to the timeline of each message that it affects.
 func (s *Story) Add(e Event) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -67,7 +68,7 @@ func (s *Story) Add(e Event) {
 	switch p := (partition{e.Group, e.Place, e.Partition}); {
 	case e.Step == UnknownTag:
 		s.unknowns++
-	case e.Step == Concluded || e.Step == Aborted: // the broker has done it, even if the answer is lost
+	case e.Step == Concluded || e.Step == Aborted: // the transaction has ended at the broker, even if the response was lost
 		for _, x := range s.open[e.Transaction] {
 			if p := (partition{x.Group, x.Place, x.Partition}); x.Step == Committed && e.Step == Aborted {
 				s.commits[p] = [2]int64{s.commits[p][1], s.commits[p][1]}
@@ -86,8 +87,8 @@ func (s *Story) Add(e Event) {
 	}
 }
 
-// Concerned returns the bodies of the messages that an event is about. A commit is about the
-// delivered records that its group hasn't committed before, which may be none.
+// Concerned returns the bodies of the messages that an event affects. An offset commit affects the
+// delivered records that its group had not already committed, so the result may be empty.
 func (s *Story) Concerned(e Event) []string {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -121,7 +122,7 @@ func (s *Story) concerned(e Event) (bodies []string) {
 	return bodies
 }
 
-// Note adds what a program has done with a message, such as "written".
+// Note adds an application-level step, such as "written", to a message's timeline.
 func (s *Story) Note(body, text string) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -129,7 +130,8 @@ func (s *Story) Note(body, text string) {
 	t.steps = append(t.steps, step{text: text})
 }
 
-// Fault adds a text such as "broker restarted" to the messages that are still on their way.
+// Fault adds a note, such as "broker restarted", to the timeline of every message that is still in
+// flight.
 func (s *Story) Fault(text string) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -149,7 +151,8 @@ func (t *timeline) ended() bool {
 	return false
 }
 
-// words has the text of each step, and that of its loss.
+// words maps each step to two descriptions: the normal one, and the one used if the step's frame
+// was lost.
 var words = map[Step][2]string{
 	Published:     {"published", "publish lost"},
 	Confirmed:     {"confirmed", "confirmation lost"},
@@ -166,7 +169,7 @@ var words = map[Step][2]string{
 	CommitRefused: {"commit refused", "commit refused"},
 }
 
-// format words a life, see [Line].
+// format formats the timeline as a single line, and reports whether it is unusual; see [Line].
 func (t *timeline) format() (line string, unusual bool) {
 	places := map[string]bool{}
 	for _, s := range t.steps {
@@ -178,9 +181,10 @@ func (t *timeline) format() (line string, unusual bool) {
 	for i, s := range t.steps {
 		text := s.text
 		switch {
-		case s.Step == Abandoned && lost[s.Place]: // the loss says it all
+		case s.Step == Abandoned && lost[s.Place]: // redundant after a lost delivery
 			continue
-		case s.Step == Committed && i+1 < len(t.steps) && t.steps[i+1].Step == CommitRefused: // so it wasn't committed
+		// the commit did not take effect
+		case s.Step == Committed && i+1 < len(t.steps) && t.steps[i+1].Step == CommitRefused:
 			continue
 		case s.Lost:
 			text = words[s.Step][1]
@@ -204,7 +208,7 @@ func (t *timeline) format() (line string, unusual bool) {
 		parts = append(parts, text)
 		unusual = unusual || again || s.Lost || strings.HasPrefix(text, "(") || s.Step == Refused || s.Step == Requeued || s.Step == Rejected
 	}
-	if n := len(parts); n > 50 { // a loop of retries
+	if n := len(parts); n > 50 { // abbreviate a retry loop
 		parts = slices.Replace(parts, 30, n-10, fmt.Sprintf("(%d more steps)", n-40))
 	}
 	return Quote(t.body) + " " + strings.Join(parts, ", "), unusual || !t.ended()
@@ -212,9 +216,10 @@ func (t *timeline) format() (line string, unusual bool) {
 
 var plain = regexp.MustCompile(`^[\w.:/-]{1,60}$`)
 
-// Quote makes a body or a name safe for a terminal, and short.
+// Quote returns a message body or name in a form that is safe to print on a terminal, truncating it
+// if it is long.
 func Quote(text string) string {
-	const maxRunes = 200 // bodies in JSON often differ only near their ends
+	const maxRunes = 200 // JSON bodies often differ only near the end
 	if plain.MatchString(text) {
 		return text
 	} else if utf8.RuneCountInString(text) > maxRunes {
@@ -225,7 +230,7 @@ func Quote(text string) string {
 	return strconv.Quote(text)
 }
 
-// Line returns the life of one message.
+// Line returns the formatted timeline of the message with the given body.
 func (s *Story) Line(body string) string {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -233,7 +238,7 @@ func (s *Story) Line(body string) string {
 	return line
 }
 
-// Lines returns each message with its life, in the order of their first events.
+// Lines returns the timeline of every message, ordered by first event.
 func (s *Story) Lines() (all []Line) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -245,17 +250,19 @@ func (s *Story) Lines() (all []Line) {
 	return all
 }
 
-// Line is the life of a message. It is unusual if a step was repeated or went wrong, or it has not ended.
+// Line is the formatted timeline of one message. Unusual is true if a step was repeated or failed,
+// or if the message is still in flight.
 type Line struct {
 	Body, Text     string
 	Unusual, Ended bool
 	Deliveries     int
 }
 
-// maxLines is the number of messages that String tells of.
+// maxLines is the maximum number of messages that String includes.
 const maxLines = 50
 
-// String returns a line for each message. Of many messages, it prefers the unusual ones.
+// String returns one line per message. If there are too many messages, it includes only the unusual
+// ones.
 func (s *Story) String() string {
 	var all, odd []string
 	for _, t := range s.Lines() {

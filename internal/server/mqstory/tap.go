@@ -8,16 +8,18 @@ import (
 	"sync"
 )
 
-// Tap watches the broker's ends of connections. A connection calls its functions one at a time.
+// Tap observes connections at the broker's end. Each connection calls the tap's functions
+// sequentially.
 type Tap struct {
 	Decoder func() Decoder
-	// Break reports whether the connection breaks now, so that the event's frame is lost. It may be nil.
+	// Break, if non-nil, reports whether to break the connection at an event, so that the event's
+	// frame is lost.
 	Break func(Event) bool
-	// Record gets each event before the other side does.
+	// Record is called with each event before its frame is passed on.
 	Record func(Event)
 }
 
-// Wrap returns a connection for the broker to use instead.
+// Wrap returns a tapped connection for the broker to use in place of c.
 func (t *Tap) Wrap(c net.Conn) net.Conn { return &conn{Conn: c, tap: t, decoder: t.Decoder()} }
 
 type conn struct {
@@ -26,12 +28,13 @@ type conn struct {
 
 	mu      sync.Mutex
 	decoder Decoder
-	in, out []byte // not decoded yet
-	passed  []byte // decoded, for Read
+	in, out []byte // bytes that have not been decoded yet
+	passed  []byte // decoded bytes that Read has not returned yet
 	broken  bool
 }
 
-// pass decodes the next frame of a buffer and removes it. It returns the frame unless it is lost.
+// pass decodes and removes the next frame from buffer, and records its events. It returns the
+// frame, or nil if the frame is lost.
 func (c *conn) pass(toBroker bool, buffer *[]byte) (frame []byte, complete bool) {
 	n, events := c.decoder.Next(toBroker, *buffer)
 	frame, *buffer = (*buffer)[:n], (*buffer)[n:]
@@ -46,7 +49,8 @@ func (c *conn) pass(toBroker bool, buffer *[]byte) (frame []byte, complete bool)
 	return frame, n > 0
 }
 
-// Read returns at most one frame, so that the broker has handled those before a lost one.
+// Read returns at most one frame per call, so that the broker handles all earlier frames before a
+// frame is lost.
 func (c *conn) Read(p []byte) (int, error) {
 	for {
 		c.mu.Lock()
@@ -92,7 +96,7 @@ func (c *conn) Write(p []byte) (int, error) {
 	return len(p), nil
 }
 
-// Close counts the frames that the broker hasn't read as lost.
+// Close closes the connection, and records any frames that the broker has not read as lost.
 func (c *conn) Close() error {
 	c.mu.Lock()
 	c.broken = true
@@ -106,7 +110,8 @@ func (c *conn) Close() error {
 	return c.Conn.Close()
 }
 
-// CloseWrite lets a server end a TCP connection without a reset.
+// CloseWrite half-closes the underlying connection, so that a server can end a TCP connection
+// without a reset.
 func (c *conn) CloseWrite() error {
 	if half, ok := c.Conn.(interface{ CloseWrite() error }); ok {
 		return half.CloseWrite()

@@ -1,5 +1,5 @@
-// Package refusals checks the passwords of clients, and logs the clients that a server refuses. Anybody
-// who can reach a port can cause such lines, so their number is limited.
+// Package refusals verifies client passwords and logs rejected clients. The log is rate-limited,
+// because anyone who can reach a port can trigger these warnings.
 package refusals
 
 import (
@@ -10,26 +10,28 @@ import (
 	"time"
 )
 
-// The log gets each message at most maxLines times in a period.
+// Each message is logged at most maxLines times per period.
 const (
 	maxLines = 10
 	period   = time.Minute
 )
 
-// Log limits the warnings about the clients of one port. The zero value is ready to use, by any goroutine.
+// Log rate-limits the warnings about one port's clients. It is safe for concurrent use, and the
+// zero value is ready to use.
 type Log struct {
 	mu     sync.Mutex
-	counts map[string]count // by message
+	counts map[string]count // keyed by message
 }
 
-// count is how often a message has occurred in its current period.
+// count tracks how many times a message has occurred in its current period.
 type count struct {
 	since time.Time
 	times int
 }
 
-// Warn logs a warning, unless its message has been too frequent. The message must have no text of a
-// client. A nil logger means slog.Default().
+// Warn logs a warning, unless the message has exceeded its rate limit. The message is the
+// rate-limiting key, so it must not contain client-supplied text. If logger is nil, slog.Default()
+// is used.
 func (l *Log) Warn(logger *slog.Logger, message string, attributes ...any) {
 	logger = cmp.Or(logger, slog.Default())
 	times, omitted := l.add(message)
@@ -44,7 +46,8 @@ func (l *Log) Warn(logger *slog.Logger, message string, attributes ...any) {
 	}
 }
 
-// add counts a message. If that begins a period, omitted is what the log has missed in the previous one.
+// add counts an occurrence of message. If this starts a new period, omitted is the number of
+// occurrences that were suppressed in the previous period.
 func (l *Log) add(message string) (times, omitted int) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -64,21 +67,22 @@ func (l *Log) add(message string) (times, omitted int) {
 // Login is a client's attempt to log in.
 type Login struct {
 	Protocol       string
-	Client         string // its address
+	Client         string // client's network address
 	User, Password string
 }
 
-// Guest is the only user of AMQP and HTTP if the operator has named none, as in RabbitMQ.
+// Guest is the default user list for AMQP and HTTP. As in RabbitMQ, it applies if the operator has
+// not configured any users.
 var Guest = map[string]string{"guest": "guest"}
 
-// IsValid reports whether the user has this password.
+// IsValid reports whether the user exists in users and the password matches.
 func (login Login) IsValid(users map[string]string) bool {
 	want, known := users[login.User]
 	return subtle.ConstantTimeCompare([]byte(login.Password), []byte(want)) == 1 && known
 }
 
-// WarnOfLogin logs a refused login. It names only a user that exists, because any other name may be a
-// password in the wrong field.
+// WarnOfLogin logs a failed login. It includes the user name only if that user exists, because an
+// unknown name may be a password that was entered in the wrong field.
 func (l *Log) WarnOfLogin(logger *slog.Logger, login Login, users map[string]string) {
 	user := "(unknown)"
 	if _, known := users[login.User]; known {

@@ -1,4 +1,4 @@
-// Package roster describes the connected clients of a server, so that the HTTP port can list them.
+// Package roster describes a server's client connections, so that the HTTP API can list them.
 package roster
 
 import (
@@ -9,43 +9,44 @@ import (
 	"quorumlab/mq/table"
 )
 
-// Connection is an open connection of AMQP.
+// Connection describes an open AMQP connection.
 type Connection struct {
 	Client, Server net.Addr
 	TLS            bool
 	User           string
 	Host           vhost.Host
-	Properties     []table.Field // what the client says about itself
+	Properties     []table.Field // client properties sent during the handshake
 	Began          time.Time
 	Heartbeat      time.Duration
 	MaxFrame       int
 	MaxChannels    int
 	Channels       int
 	Consumers      []Consumer
-	// Close tells the client a reason, and ends the connection. It doesn't wait.
+	// Close sends the reason to the client and closes the connection. It does not block.
 	Close func(reason string)
 }
 
-// Consumer is a consumer of a connection.
+// Consumer describes a consumer on an AMQP connection.
 type Consumer struct {
 	Channel      int
 	Tag          string
-	Queue        string // qualified with its host
+	Queue        string // qualified with the virtual host
 	Prefetch     int    // zero means no limit
 	Acknowledges bool
 	Exclusive    bool
-	// Unacknowledged counts the messages that it holds.
+	// Unacknowledged is the number of messages that the consumer has received but not settled.
 	Unacknowledged int
-	// TimeOut closes its channel with the error 406, as RabbitMQ does if an acknowledgement takes too long.
+	// TimeOut closes the consumer's channel with error 406, as RabbitMQ does when an
+	// acknowledgement times out.
 	TimeOut func()
 }
 
-// Lister is a server that lists its connections.
+// Lister is implemented by servers that can list their connections.
 type Lister interface {
 	Connections() []Connection
 }
 
-// Consumers returns those of all connections of a server.
+// Consumers returns the consumers on all of a server's connections.
 func Consumers(server Lister) (all []Consumer) {
 	for _, c := range server.Connections() {
 		all = append(all, c.Consumers...)

@@ -1,4 +1,5 @@
-// Package topicview reads Kafka's topics and groups from a replica, for the HTTP port and for mqtest.
+// Package topicview reads Kafka topics and consumer groups from a replica. It is used by the HTTP
+// API and by mqtest.
 package topicview
 
 import (
@@ -11,15 +12,16 @@ import (
 	"quorumlab/mq/front"
 )
 
-// Read answers a command that changes nothing.
+// Read runs a read-only command on m and returns the result.
 func Read[R any](m *mq.Machine, c topics.Command[R]) R {
 	command := mq.Topics{Command: topics.Encode(c)}
 	answer, _ := command.Result(m.Read(mq.Encode(command)))
-	result, _ := topics.Result(c, answer) // the machine refuses only malformed commands
+	result, _ := topics.Result(c, answer) // the state machine rejects only malformed commands
 	return result
 }
 
-// Ask applies any command. Use it only if a topic exists or the cluster is upgraded.
+// Ask submits a command to the queue and returns the result. Older releases do not support topic
+// commands, so use it only if a topic already exists or the cluster has been upgraded.
 func Ask[R any](q front.Queue, c topics.Command[R]) (result R, err error) {
 	answer, err := front.Ask(q, mq.Topics{Command: topics.Encode(c)})
 	if err != nil {
@@ -28,7 +30,7 @@ func Ask[R any](q front.Queue, c topics.Command[R]) (result R, err error) {
 	return topics.Result(c, answer)
 }
 
-// View has all topics and groups, sorted by name.
+// View lists all topics and consumer groups, sorted by name.
 type View struct {
 	Topics []topics.TopicState
 	Groups []Group
@@ -37,20 +39,20 @@ type View struct {
 // Group is a consumer group.
 type Group struct {
 	topics.GroupState
-	Readings []Reading // of the topics for which it has offsets or, if it is stable, members
+	Readings []Reading // topics for which the group has committed offsets or, if it is stable, subscribers
 }
 
-// Reading is the progress of a group in a topic.
+// Reading describes a consumer group's progress in one topic.
 type Reading struct {
 	Topic   string
-	Members int     // that subscribe to it; zero during a rebalance
-	Offsets []int64 // committed, by partition; -1 if there is none
-	// Lags are the offsets from there, or else from the start, to the end. As in Kafka's tools, the
-	// marker of a transaction counts.
+	Members int     // number of members subscribed to the topic; zero during a rebalance
+	Offsets []int64 // committed offset for each partition; -1 if there is none
+	// Lags holds the distance from each partition's committed offset to its end, or from its start
+	// if no offset is committed. As in Kafka's tools, transaction markers are included.
 	Lags []int64
 }
 
-// Of reads a machine.
+// Of returns a view of the topics and consumer groups in m.
 func Of(m *mq.Machine) View {
 	v := View{Topics: Read(m, topics.DescribeTopics{All: true})}
 	for _, listed := range Read(m, topics.ListGroups{}) {
@@ -83,7 +85,8 @@ func Of(m *mq.Machine) View {
 	return v
 }
 
-// Partitions returns those of a topic, or none if it doesn't exist.
+// Partitions returns the offset bounds of each partition in a topic, or nil if the topic does not
+// exist.
 func (v View) Partitions(topic string) []topics.Bounds {
 	if i, ok := slices.BinarySearchFunc(v.Topics, topic, func(t topics.TopicState, name string) int { return strings.Compare(t.Name, name) }); ok {
 		return v.Topics[i].Partitions
@@ -91,7 +94,7 @@ func (v View) Partitions(topic string) []topics.Bounds {
 	return nil
 }
 
-// Fetch returns the next batches that a consumer with read_committed gets.
+// Fetch returns the batches that a read_committed consumer would receive from the given offset.
 func Fetch(m *mq.Machine, p topics.Partition, from int64) topics.Fetched {
 	const bytes = 1 << 20
 	return Read(m, topics.Fetch{Committed: true, MaxBytes: bytes, From: []topics.Position{{Partition: p, Offset: from, MaxBytes: bytes}}})[0]

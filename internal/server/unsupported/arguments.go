@@ -1,8 +1,9 @@
-// Package unsupported knows which arguments of a declaration RabbitMQ accepts and this server doesn't.
-// The AMQP server refuses such a declaration, and the import of definitions skips it.
+// Package unsupported identifies the declaration arguments that RabbitMQ accepts but this server
+// does not. The AMQP server rejects a declaration with such an argument, and a definitions import
+// skips it.
 //
-// An unknown argument that begins with x- is among them, because it may ask for something that this
-// server doesn't do.
+// Any unknown argument that starts with "x-" is treated as unsupported, because it may request a
+// feature that this server does not implement.
 package unsupported
 
 import (
@@ -11,7 +12,7 @@ import (
 	"strings"
 )
 
-// ofQueues are the arguments whose values package amqp checks.
+// ofQueues lists the supported queue arguments. Package amqp validates their values.
 var ofQueues = []string{
 	"x-dead-letter-exchange", "x-dead-letter-routing-key", "x-dead-letter-strategy", "x-delivery-limit", "x-expires",
 	"x-max-in-memory-bytes", "x-max-in-memory-length", "x-max-length", "x-max-length-bytes", "x-max-priority",
@@ -19,13 +20,14 @@ var ofQueues = []string{
 	"x-queue-version", "x-quorum-initial-group-size", "x-single-active-consumer",
 }
 
-// ignored are accepted with any value.
+// ignored lists the arguments that are accepted with any value.
 var ignored = []string{
 	"x-ha-policy", "x-ha-policy-params", "x-ha-mode", "x-ha-params", "x-ha-nodes", "x-ha-sync-mode",
 	"x-quorum-target-group-size", "x-consumer-timeout",
 }
 
-// QueueArgument returns why a queue can't have an argument, or "". The value is given as text.
+// QueueArgument returns the reason why a queue argument is unsupported, or "" if it is supported.
+// The argument's value is passed in string form.
 func QueueArgument(name, value string) (reason string) {
 	switch {
 	case name == "x-queue-type" && value == "stream":
@@ -40,7 +42,7 @@ func QueueArgument(name, value string) (reason string) {
 	return unknown(name)
 }
 
-// ExchangeArgument is QueueArgument for an exchange.
+// ExchangeArgument is like QueueArgument, but for an exchange argument.
 func ExchangeArgument(name, _ string) (reason string) { return unknown(name) }
 
 func unknown(name string) (reason string) {

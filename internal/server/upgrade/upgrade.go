@@ -1,16 +1,17 @@
-// Package upgrade numbers what the servers of a cluster understand. Servers of different releases work
-// together during an upgrade. So a new command, message or file format belongs to a level, and is used
-// only once the cluster has reached it:
+// Package upgrade defines the feature levels used for rolling upgrades. During an upgrade, servers
+// from different releases run in the same cluster. Each new command, message or file format is
+// therefore assigned to a level, and is used only once the whole cluster has reached that level:
 //
 //	if upgrade.Reached(queue, upgrade.Release04) { ... }
 //
-// A cluster never returns to a lower level.
+// A cluster's level never decreases.
 package upgrade
 
-// Level is what a release understands. The numbers are stored and sent, so they never change.
+// Level identifies the set of features that a release supports. The values are stored on disk and
+// sent over the network, so they must never change.
 type Level uint32
 
-// The levels. A release that adds anything that older servers must not see gets a new one.
+// Feature levels. A release needs a new level if it adds anything that older servers cannot handle.
 const (
 	Release02 Level = iota
 	Release03
@@ -20,20 +21,21 @@ const (
 	Current = Release05
 )
 
-// Reached reports whether every member of a queue's cluster has reached a level. It is false for a queue
-// that can't tell.
+// Reached reports whether every member of the queue's cluster has reached the given level. It
+// returns false if queue has no Reached method.
 func Reached(queue any, level Level) bool {
 	q, ok := queue.(interface{ Reached(Level) bool })
 	return ok && q.Reached(level)
 }
 
-// Folder is the data folder around the folders of the servers in one process. It has the file that all
-// releases check before they start. Several goroutines use it.
+// Folder is the data directory that contains the subdirectories of a process's servers, and the
+// manifest that every release checks at startup. Implementations must be safe for concurrent use.
 type Folder interface {
 	Dir() string
 	Format() Level
-	// ClusterID is empty until Record has set it.
+	// ClusterID returns the cluster's ID, or "" if Record has not set it yet.
 	ClusterID() string
-	// Record raises the format, and sets the ID unless that is empty. Both are durable when it returns.
+	// Record raises the stored format to at least the given level, and sets the cluster ID unless
+	// clusterID is empty. Both changes are durable when Record returns.
 	Record(format Level, clusterID string) error
 }

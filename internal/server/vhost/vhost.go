@@ -1,13 +1,15 @@
-// Package vhost maps the virtual hosts of AMQP onto the one namespace of package mq.
+// Package vhost maps AMQP virtual hosts onto the flat namespace of package mq.
 //
-// Queues and exchanges of the host / have their own names. Those of another host have a prefix: a
-// zero byte, the host, and a zero byte. The bare prefix names two things:
+// Queues and exchanges in the default host, "/", keep their names. Names in any other host are
+// prefixed with a zero byte, the host name, and another zero byte. The prefix on its own is the
+// name of two objects:
 //
-//   - A direct exchange, which is the host's default exchange. Each queue is bound to it with its own
-//     name, so routing keys never contain a prefix, not even those of dead letters.
-//   - An empty queue, which exists as long as the host does. Connections watch it.
+//   - A direct exchange, which serves as the host's default exchange. Each queue is bound to it
+//     under its unprefixed name, so routing keys never contain a prefix, even for dead letters.
+//   - An empty marker queue, which exists for as long as the host does. Connections watch it to
+//     detect that the host has been deleted.
 //
-// So virtual hosts need no command and no snapshot format of their own.
+// As a result, virtual hosts require no additional commands or changes to the snapshot format.
 package vhost
 
 import (
@@ -24,15 +26,16 @@ import (
 // Host is the name of a virtual host.
 type Host string
 
-// Default always exists.
+// Default is the virtual host that always exists.
 const Default Host = "/"
 
-// MaxName is the length of the longest name of a host. It leaves room for names that the server gives.
+// MaxName is the maximum length of a host name in bytes. It leaves enough space in a qualified name
+// for the names that the server generates.
 const MaxName = 128
 
 const separator = "\x00"
 
-// Check returns an error if no host can have this name.
+// Check returns an error if h is not a valid host name.
 func (h Host) Check() error {
 	if h == "" || len(h) > MaxName || !utf8.ValidString(string(h)) || strings.Contains(string(h), separator) {
 		return fmt.Errorf("the name of a virtual host must have 1 to %d bytes of UTF-8, and no zero byte", MaxName)
@@ -40,8 +43,9 @@ func (h Host) Check() error {
 	return nil
 }
 
-// Qualify returns the name that a queue or exchange of the host has in package mq. If a name of the
-// default host could be mistaken for that of another, the result is a name that mq refuses.
+// Qualify returns the package mq name of a queue or exchange in host h. If a name in the default
+// host could be mistaken for a name in another host, Qualify returns a name that package mq
+// rejects.
 func (h Host) Qualify(name string) string {
 	switch {
 	case h != Default:
@@ -52,15 +56,15 @@ func (h Host) Qualify(name string) string {
 	return name
 }
 
-// invalid is no UTF-8.
+// invalid is a byte that never occurs in valid UTF-8.
 const invalid = "\xfe"
 
-// IsQualified reports whether a name belongs to another host than the default.
+// IsQualified reports whether name has the prefix of a non-default host.
 func IsQualified(name string) bool {
 	return strings.HasPrefix(name, separator) && strings.Contains(name[1:], separator)
 }
 
-// Split is the reverse of Qualify.
+// Split splits a qualified name into its host and unqualified name. It is the inverse of Qualify.
 func Split(qualified string) (h Host, name string) {
 	if !IsQualified(qualified) {
 		return Default, qualified
@@ -69,16 +73,17 @@ func Split(qualified string) (h Host, name string) {
 	return Host(host), name
 }
 
-// Name returns a name without its host.
+// Name returns a qualified name without its host prefix.
 func Name(qualified string) string {
 	_, name := Split(qualified)
 	return name
 }
 
-// Marker returns the name of the queue that exists as long as the host does. The default host has none.
+// Marker returns the name of the queue whose existence shows that the host exists. The default host
+// has no marker queue.
 func (h Host) Marker() string { return h.Qualify("") }
 
-// Exchanges returns the declarations of the exchanges that every host has.
+// Exchanges returns the declarations of the host's predefined exchanges.
 func (h Host) Exchanges() (all []mq.DeclareExchange) {
 	durable := mq.ExchangeOptions{Arguments: string(table.Append(nil, table.Field{Name: "durable", Value: table.Bool(true)}))}
 	add := func(name string, kind mq.ExchangeType) {
@@ -107,8 +112,8 @@ func (h Host) Exists(q front.Queue) (bool, error) {
 	return err == nil, err
 }
 
-// Declare creates the host, unless it exists. The marker comes last, so a crash leaves no host that
-// lacks an exchange.
+// Declare creates the host if it does not exist. The marker queue is declared last, so that a crash
+// cannot leave a host without its predefined exchanges.
 func (h Host) Declare(q front.Queue) (created bool, err error) {
 	if err := h.Check(); err != nil || h == Default {
 		return false, err

@@ -1,4 +1,4 @@
-// The page of the HTTP port. Names and messages come from clients, so they only ever become text nodes.
+// The management page. Names and message bodies are untrusted client input, so they are only ever inserted as text nodes.
 "use strict";
 
 /**
@@ -12,11 +12,11 @@
  * @typedef {{name: string, vhost?: string}} Choice a queue or, without a virtual host, a topic
  */
 
-/** The browser never gets the password, so it can't add it to the requests of other pages. */
+/** We send the credentials ourselves, so that the browser never caches them and cannot attach them to requests from other pages. */
 let authorization = basic("guest", "guest");
 /** @type {Choice | undefined} */
 let chosen;
-/** What each list shows. A list is replaced only if it has changed, so that it keeps the focus. */
+/** The current contents of each table. A table is re-rendered only if it has changed, so that it keeps the keyboard focus. */
 const shown = new Map();
 const maxRows = 500;
 
@@ -73,7 +73,7 @@ function cell(value) {
   if (typeof value === "number") return element("td", "number", value.toLocaleString("en"));
   if (typeof value === "string") return element("td", "", value);
   const button = element("button", "", value.name);
-  button.onpointerdown = button.onclick = () => act(async () => ((chosen = value), "")); // the row may be replaced before a click ends
+  button.onpointerdown = button.onclick = () => act(async () => ((chosen = value), "")); // a refresh may replace the row before the click completes
   return element("td", "", button);
 }
 
@@ -98,7 +98,7 @@ async function refresh() {
   await call("GET", "page/state").then(show, (error) => showProblem(error.message));
 }
 
-/** Names are in the query, because browsers remove the names . and .. from a path. @param {Choice} choice */
+/** Passes the name in the URL query, because browsers normalise the names . and .. out of a path. @param {Choice} choice */
 const pathOf = (choice) => `page/${choice.vhost ? "queue" : "topic"}?${new URLSearchParams({ name: choice.name, vhost: choice.vhost ?? "" })}`;
 
 /** @param {Message} m */
@@ -108,7 +108,7 @@ function message(m) {
   return element("li", "", element("small", "", [...m.notes, length, ...headers].join(" · ")), element("pre", "", m.payload));
 }
 
-/** Does something with the chosen queue or topic, and shows its messages. @param {() => Promise<string>} action returns what it has done */
+/** Runs an action on the selected queue or topic, and then shows its messages. @param {() => Promise<string>} action returns a status message */
 async function act(action) {
   try {
     byId("done").textContent = await action();
