@@ -19,7 +19,7 @@ func (s Scenario) WithChecker(c linearizability.Checker) Scenario {
 func (r *Result) checker() linearizability.Checker { return r.planned().checker }
 
 // overBudget is the note that a run reports when linearizability.Report.OverBudget is set.
-const overBudget = "Porcupine ran out of steps, so the fast checker decided alone."
+const overBudget = "Porcupine exceeded its step budget, so only the fast checker verified the history."
 
 // recordChecker records in the run's evidence which linearizability checkers accepted the history.
 // The answered argument is the number of completed operations in the history.

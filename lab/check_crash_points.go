@@ -28,14 +28,14 @@ func (r *Result) missedCrashPoint() sim.Fault {
 	return nil
 }
 
-var errMissedCrash = errors.New("the replay has no verdict, because one of its crashes did not happen")
+var errMissedCrash = errors.New("the replay has no verdict, because one of its crash points was never reached")
 
 // requireCrashPoints changes the verdict of a passing replay to unknown if one of its crash point
 // faults never fired, because the replay then did not repeat the original run.
 func (r *Result) requireCrashPoints() {
 	if missed := r.missedCrashPoint(); missed != nil && r.Verdict == linearizability.VerdictOK {
 		r.Verdict = linearizability.VerdictUnknown
-		r.Err = fmt.Errorf("%w (%v). If the handler has changed, run the test without -schedule", errMissedCrash, missed)
+		r.Err = fmt.Errorf("%w (%v); if the handler has changed, run the test without -schedule", errMissedCrash, missed)
 	}
 }
 
@@ -43,7 +43,7 @@ func (r *Result) requireCrashPoints() {
 // no consumer handler reached.
 func (r *Result) recordOfHit(h sim.Hit) evidence.Fault {
 	if line := sourceLineOf(h.Fault); line != "" && r.handlers != nil && !r.handlers.HandlersReached(line) {
-		return evidence.Fault{Obstacle: evidence.InSchedule, Why: "No handler has called its Job in that line. Change After."}
+		return evidence.Fault{Obstacle: evidence.InSchedule, Why: "No handler called a Job method on that line. Change the After field."}
 	}
 	return recordOf(h)
 }

@@ -37,14 +37,14 @@ func (r *Result) Evidence() evidence.Evidence {
 		r.addInvariants(&e)
 	}
 	if e.WritesConfirmed > 0 && e.WritesRead == 0 && s.Workload.Driver == nil {
-		e.AddNote("No confirmed write was followed by a read, so a lost write may have gone unnoticed.")
+		e.AddNote("No acknowledged write was followed by a read, so a lost write could have gone unnoticed.")
 	}
 	// if consumers have handlers, the expectations check for lost messages
 	if r.handlers == nil && r.losesMessagesAsAllowed() {
-		e.AddNote("Confirmed messages were lost, which the options of their queue allow. The measure losses counts them.")
+		e.AddNote("Confirmed messages were lost, which the queue's options allow. The \"losses\" metric counts them.")
 	}
 	if r.handlers != nil && len(s.expectations) == 0 && s.wantsEffects {
-		e.AddNote("The effects of the handlers were not checked. Add lab.ExactlyOnce, AtLeastOnce or AtMostOnce to Expect.")
+		e.AddNote("The handlers' effects were not checked. Add lab.ExactlyOnce, AtLeastOnce or AtMostOnce to Expect.")
 	}
 	for _, note := range s.unusedFields {
 		s.addIgnored(&e, note)

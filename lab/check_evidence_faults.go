@@ -62,15 +62,16 @@ func (r *Result) addFaults(e *evidence.Evidence) {
 		case !isCopy || !fixed[f] || builtIn[f] || !isRedundantCopy(h, first):
 			add(f, "", r.withIntendedEffect(h, r.recordOfHit(h)))
 		case due[f]:
-			add(f, " (repeated)", evidence.Fault{Miss: "No other server was left for it. Leave it out, or add servers."})
+			add(f, " (repeated)", evidence.Fault{Miss: "There was no other server for it to target. Remove it, or add servers."})
 		default:
-			const why = "Equal faults choose the same servers, unless they are in the Schedule. Move them there, or use a target such as followers."
+			const why = "Identical faults select the same servers unless they are listed in Schedule. " +
+				"Move them there, or use a target such as followers."
 			add(f, " (repeated)", evidence.Fault{Obstacle: evidence.InSchedule, Why: why})
 		}
 	}
 	for _, f := range s.schedule {
 		if start, _ := f.Window(); begun[f].Fault == nil && start >= r.Length && r.Violation == "" {
-			add(f, "", evidence.Fault{Obstacle: evidence.InSchedule, Why: "It begins after the end of the run. Set a longer duration."})
+			add(f, "", evidence.Fault{Obstacle: evidence.InSchedule, Why: "It starts after the run ends. Set a longer duration."})
 		}
 	}
 	injected := setOf(s.schedule)
@@ -135,17 +136,17 @@ func (r *Result) withIntendedEffect(h sim.Hit, record evidence.Fault) evidence.F
 
 // whyNoLeader explains that there was no leader when the fault f started, and suggests a fix.
 func (r *Result) whyNoLeader(f sim.Fault) string {
-	const missed = "No server was leader when it began, so it hit a random one. "
+	const missed = "There was no leader when it started, so it affected a random server. "
 	start, _ := f.Window()
 	next := slices.IndexFunc(r.Leaders, func(l Leadership) bool { return l.At >= start })
 	switch {
 	case len(r.Leaders) == 0:
-		return "No server ever said that it leads. Implement node.Leader, or use the target sim.AnyOne."
+		return "No server ever reported being the leader. Implement node.Leader, or use the target sim.AnyOne."
 	case next < 0:
-		return missed + "Let it begin while there is a leader."
+		return missed + "Schedule it for a time when there is a leader."
 	}
 	later := (r.Leaders[next].At + r.plan.electionTime()).Truncate(time.Second) + time.Second
-	return missed + fmt.Sprintf("Let it begin after the election, for example at %v.", later)
+	return missed + fmt.Sprintf("Schedule it after the election, for example at %v.", later)
 }
 
 // isSpecific reports whether a fault is protocol-specific, meaning that it names a message type, a
@@ -170,7 +171,7 @@ func recordOf(h sim.Hit) evidence.Fault {
 	start, end := h.Fault.Window()
 	switch {
 	case start < end && end < earliestEnd:
-		const why = "It is over before the cluster has started. Give its times a unit, as in sim.Between(1*time.Second, 2*time.Second)."
+		const why = "It ends before the cluster has started. Add units to its times, as in sim.Between(1*time.Second, 2*time.Second)."
 		return evidence.Fault{Obstacle: evidence.InSchedule, Why: why}
 	case h.Unsuited:
 		return evidence.Fault{Obstacle: evidence.InProtocol, Why: h.Obstacle}
@@ -244,15 +245,15 @@ func restartsMachines(f sim.Fault) bool { return sim.TraitsOf(f).Repairs == sim.
 func (g Guarantees) whyExcluded(f sim.Fault) string {
 	switch t := sim.TraitsOf(f); {
 	case t.Successor != "":
-		return "It was left out, because the Guarantees have NoLeader. Remove one of the two."
+		return "It was skipped because Guarantees.NoLeader is set. Remove the fault or clear NoLeader."
 	case t.Members != "":
-		return "It was left out. Set ChangesMembers in the Guarantees."
+		return "It was skipped. Set Guarantees.ChangesMembers to enable it."
 	case schedules.IsDiskFault(f) && g.NoDisk:
-		return "It was left out, because the Guarantees have NoDisk. Remove one of the two."
+		return "It was skipped because Guarantees.NoDisk is set. Remove the fault or clear NoDisk."
 	case t.Damages:
-		return "It was left out. Set RepairsDisks in the Guarantees."
+		return "It was skipped. Set Guarantees.RepairsDisks to enable it."
 	}
-	return "It was left out or aimed at other servers, so that not too many are down. Change MaxDown or NoDisk in the Guarantees."
+	return "It was skipped or retargeted to limit how many servers are down. Change Guarantees.MaxDown or Guarantees.NoDisk."
 }
 
 // addLateFaults records in e any faults that start after the original run ends, and were therefore
@@ -267,9 +268,9 @@ func (r *Result) addLateFaults(e *evidence.Evidence) {
 		switch {
 		case !schedules.BeginsAfter(end)(h.Fault) || isRepair(h.Fault):
 		case slices.Contains(s.dueFaults, h.Fault):
-			e.AddIgnored(visible(fmt.Sprintf("The fault %q begins after the end of the run. Set a longer duration.", h.Fault)))
+			e.AddIgnored(visible(fmt.Sprintf("The fault %q starts after the run ends. Set a longer duration.", h.Fault)))
 		default:
-			e.AddNote("Only the check of recovery saw a fault that begins after the end of the run. Set a longer duration to measure it.")
+			e.AddNote("A fault starts after the run ends, so only the recovery check included it. Set a longer duration to measure it.")
 			return
 		}
 	}

@@ -62,7 +62,8 @@ func (r *Result) addInvariants(e *evidence.Evidence) {
 		e.AddNote(why)
 	}
 	if s.only != "" && !containsFold(all, s.only) {
-		e.AddIgnored(fmt.Sprintf("Only names %q, which this protocol doesn't list. Check the spelling, or implement node.InvariantLister.", s.only))
+		const advice = "Check the spelling, or implement node.InvariantLister."
+		e.AddIgnored(fmt.Sprintf("Only(%q) matches none of this protocol's invariants. %s", s.only, advice))
 	}
 }
 
@@ -84,7 +85,7 @@ func (s Scenario) validateOnly(protocols []Protocol) error {
 		return nil
 	}
 	slices.Sort(known)
-	return fmt.Errorf("the invariant %q in Only is unknown; %s", s.only, names.Suggest(s.only, slices.Compact(known)))
+	return fmt.Errorf("unknown invariant %q passed to Only; %s", s.only, names.Suggest(s.only, slices.Compact(known)))
 }
 
 func containsFold(all []string, name string) bool {

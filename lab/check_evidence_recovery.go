@@ -17,7 +17,7 @@ func (r *Result) evidenceWithRecovery() evidence.Evidence {
 		e.Operations = own
 		e.Linearizable = maps.Clone(r.checks.Linearizable)
 	case own.Answered == 0 && e.Answered > 0:
-		e.AddNote("Operations were answered only in the check of recovery, after the end of the run. Set a longer duration.")
+		e.AddNote("Operations completed only during the recovery check, after the run had ended. Set a longer duration.")
 	}
 	r.addLateFaults(&e)
 	return e

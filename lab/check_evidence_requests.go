@@ -38,10 +38,11 @@ func isRequest(f sim.Fault) bool {
 // Explanations for a leadership transfer or membership change that had no effect.
 const (
 	alreadyLeader = "Its target was already the leader. Use the target sim.Follower."
-	sameMembers   = "The cluster already had these members. Name other servers."
-	noTransfer    = "Its target did not become the leader. Choose a member of the cluster and a time after the first election, " +
+	sameMembers   = "The cluster already had this membership. Specify different servers."
+	noTransfer    = "Its target did not become the leader. Choose a cluster member and a time after the first election, " +
 		"and check that the servers handle rsm.TransferLeadership."
-	noChange = "The members did not change. Choose a time after the first election, and check that the servers handle rsm.ChangeMembership."
+	noChange = "The membership did not change. Choose a time after the first election, " +
+		"and check that the servers handle rsm.ChangeMembership."
 )
 
 // whyNotGranted explains why a leadership transfer or membership change had no effect. It returns
@@ -109,13 +110,15 @@ func (r *Result) addRequests(e *evidence.Evidence) {
 		e.AddFault(record)
 	}
 	if s.Changes.Every > 0 && s.wantsChange {
-		add("a change of members (Changes)", r.requests.changed, "Lower Changes.Every, and check that the servers handle rsm.ChangeMembership.")
+		add("a membership change (Changes)", r.requests.changed,
+			"Reduce Changes.Every, and check that the servers handle rsm.ChangeMembership.")
 	}
 	if s.Transfers > 0 && s.wantsTransfer {
-		add("a leadership transfer (Transfers)", r.requests.transferred, "Lower Transfers, and check that the servers handle rsm.TransferLeadership.")
+		add("a leadership transfer (Transfers)", r.requests.transferred,
+			"Reduce Transfers, and check that the servers handle rsm.TransferLeadership.")
 	}
 	isLate := func(l Load) bool { return len(l.Calls) > 0 && l.Calls[len(l.Calls)-1].At >= s.Duration }
 	if slices.ContainsFunc(s.Clients, isLate) && s.wantsCalls {
-		s.addIgnored(e, "Some Calls of a client are due after the end of the run. Set a longer duration.")
+		s.addIgnored(e, "Some of a client's Calls are scheduled after the run ends. Set a longer duration.")
 	}
 }

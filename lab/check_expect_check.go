@@ -27,7 +27,7 @@ func Check(claim string, check func(t *CheckT, r *Result)) Expectation {
 		check:   func(r *Result, _ *expect.Run) expect.Outcome { return new(CheckT).run(check, r) },
 	}
 	if x.text == "" || check == nil {
-		x.invalid = errors.New(`a Check needs a claim, such as "no lost message", and a function`)
+		x.invalid = errors.New(`lab.Check requires a description, such as "no lost messages", and a non-nil function`)
 	}
 	return x
 }
@@ -72,11 +72,11 @@ func (t *CheckT) FailNow() {
 // run calls check in a separate goroutine, so that FailNow can stop it with runtime.Goexit.
 func (t *CheckT) run(check func(*CheckT, *Result), r *Result) expect.Outcome {
 	if r.Violation != "" || r.Err != nil {
-		return expect.Outcome{Status: expect.Untested, Text: "The run has failed in another way."}
+		return expect.Outcome{Status: expect.Untested, Text: "The run had already failed for another reason."}
 	}
 	own := *r
 	own.Operations = slices.Clone(r.Operations) // checks are likely to sort or filter this slice in place
-	mistake := "It ended its goroutine, as require does with the test's own t. Use the t that the Check gets."
+	mistake := "It called runtime.Goexit, as require does with the test's own t. Use the t that is passed to the Check function."
 	done := make(chan struct{})
 	go func() {
 		defer close(done)

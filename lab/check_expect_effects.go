@@ -57,11 +57,11 @@ func (c effectClaim) expectation(bound string) Expectation {
 func (c effectClaim) check(r *Result) expect.Outcome {
 	record := r.Messages
 	if record == nil || record.Journal == nil {
-		return expect.Outcome{Status: expect.Untested, Text: "No consumer has a handler. Give one to a Consumer of Queues.Scenario, with Handle."}
+		return expect.Outcome{Status: expect.Untested, Text: "No consumer has a handler. Set the Handle field of a Consumer in Queues."}
 	}
 	if message, endless := record.Journal.Endless(); endless { // the run ended before the other messages were processed
 		if !c.needed {
-			return expect.Outcome{Status: expect.Untested, Text: "A handler did not come to an end."}
+			return expect.Outcome{Status: expect.Untested, Text: "A handler never finished processing a message."}
 		}
 		return r.badEnd(message)
 	}
@@ -77,7 +77,7 @@ func (c effectClaim) check(r *Result) expect.Outcome {
 	}
 	switch {
 	case !record.Drained:
-		return expect.Outcome{Status: expect.Untested, Text: "Some messages were not done at the end."}
+		return expect.Outcome{Status: expect.Untested, Text: "Some messages were still unprocessed when the run ended."}
 	case !seen:
 		return expect.Outcome{Status: expect.Untested, Text: c.whyUnseen(record)}
 	}
@@ -91,20 +91,20 @@ func (c effectClaim) checkMessage(r *Result, m mqjudge.Trace) expect.Outcome {
 	needed := c.needed && r.Messages.Drained && m.Confirmed > 0 && !m.Poison && !lifecycle.Excused
 	switch missing := lifecycle.MissingKeys(c.effect); {
 	case c.unique && len(times) > due:
-		text := fmt.Sprintf("%q had it %d times", m.Value, len(times))
+		text := fmt.Sprintf("%q produced it %d times", m.Value, len(times))
 		if due > 1 {
 			text += fmt.Sprintf(" instead of %d", due)
 		}
 		if len(lifecycle.UsedKeys(c.effect)) > due {
-			text += ", because a repeated job used a new key"
+			text += ", because a retried job used a new key"
 		}
-		return r.brokenBy(m.Value, times[due], text, fmt.Sprintf("%q had %q %d times", m.Value, c.effect, len(times)))
+		return r.brokenBy(m.Value, times[due], text, fmt.Sprintf("%q produced %q %d times", m.Value, c.effect, len(times)))
 	case needed && len(times) == 0:
-		text := fmt.Sprintf("%q never had it%s", m.Value, c.spellingHint(journal))
-		return r.brokenBy(m.Value, lifecycle.End(), text, fmt.Sprintf("%q never had %q", m.Value, c.effect))
+		text := fmt.Sprintf("%q never produced it%s", m.Value, c.spellingHint(journal))
+		return r.brokenBy(m.Value, lifecycle.End(), text, fmt.Sprintf("%q never produced %q", m.Value, c.effect))
 	case needed && len(missing) > 0:
-		text := fmt.Sprintf("%q never had it with the key %q, which it has without faults", m.Value, missing[0])
-		return r.brokenBy(m.Value, lifecycle.End(), text, fmt.Sprintf("%q lacks a %q", m.Value, c.effect))
+		text := fmt.Sprintf("%q never produced it with the key %q, as it does in a fault-free run", m.Value, missing[0])
+		return r.brokenBy(m.Value, lifecycle.End(), text, fmt.Sprintf("%q is missing a %q effect", m.Value, c.effect))
 	case c.needed && lifecycle.BadEnd != nil:
 		return r.badEnd(m.Value)
 	}
@@ -146,7 +146,7 @@ func (r *Result) timelineOf(lifecycle *effects.Life) string {
 	if len(faults) > maxFaults {
 		faults = append(faults[:maxFaults], fmt.Sprintf("and %d more", len(faults)-maxFaults))
 	}
-	return lifecycle.Story() + "\n   Faults in that time: " + strings.Join(faults, "; ") + "."
+	return lifecycle.Story() + "\n   Faults during this period: " + strings.Join(faults, "; ") + "."
 }
 
 // spellingHint suggests a similarly named effect if no message produced c.effect. Otherwise, it
@@ -168,9 +168,10 @@ func (c effectClaim) whyUnseen(record *mqjudge.Record) string {
 	}
 	switch {
 	case len(published) == 0:
-		return "No message was published. Raise the Rate or the Duration."
+		return "No message was published. Increase Rate or Duration."
 	case !published[c.queue]:
-		return "No producer has published to this queue. Name one in which the messages begin: " + strings.Join(sortedKeys(published), " or ") + "."
+		queues := strings.Join(sortedKeys(published), " or ")
+		return "No producer published to this queue. Specify the queue that messages are first published to: " + queues + "."
 	}
-	return "No message has had this effect" + c.spellingHint(record.Journal) + ". Let a handler call Effect or EffectOnce with its name."
+	return "No message produced this effect" + c.spellingHint(record.Journal) + ". Call Effect or EffectOnce with this name in a handler."
 }

@@ -110,9 +110,10 @@ func comparesLogs(checker Invariants) bool {
 func (p *plan) whyNotCompared(protocol Protocol) string {
 	switch {
 	case protocol.fixed || p.Workload.Machine == nil:
-		return "Replicas were not compared, because Server makes its own state machine. Use a Protocol, whose Server gets one."
+		return "Replicas were not compared, because Server creates its own state machine. Use a Protocol, whose Server is passed one."
 	case protocol.Invariants != nil && !p.outsideOnly && !p.mayWrapMachine && !isOnlyRaftRules(protocol.Invariants()):
-		return "Replicas were not compared, because your Invariants may need the Workload's Machine as it is. Run a test with OutsideOnly too."
+		return "Replicas were not compared, because your Invariants may need the unwrapped Workload.Machine. " +
+			"Add a test with OutsideOnly."
 	}
 	return ""
 }
@@ -157,7 +158,7 @@ func (r *Result) CheckedInvariants() []node.Invariant {
 	s, p := r.planned(), r.Protocol
 	var all []node.Invariant
 	if s.outsideOnly {
-		return append([]node.Invariant{{Name: NoPanic, Text: "The program of a server never panics."}}, s.historyInvariants()...)
+		return append([]node.Invariant{{Name: NoPanic, Text: "Servers never panic."}}, s.historyInvariants()...)
 	}
 	if p.Invariants != nil {
 		if lister, ok := p.newInvariants().(node.InvariantLister); ok {
@@ -169,11 +170,11 @@ func (r *Result) CheckedInvariants() []node.Invariant {
 		checked    bool
 		name, text string
 	}{
-		{r.hasTerms, OneLeaderPerTerm, "A term has at most one leader, as the servers report it."},
-		{s.followsReplicas(p), ReplicasAgree, "After the same commands, all servers apply the same next command and give the same answer."},
+		{r.hasTerms, OneLeaderPerTerm, "At most one server reports being the leader in each term."},
+		{s.followsReplicas(p), ReplicasAgree, "After the same commands, all servers apply the same next command with the same result."},
 		{s.Workload.Reference != nil && !g.MayForget, StateEquality, "After the same number of commands, all servers have the same state."},
-		{s.Workload.Reference != nil && !g.MayForget, RightAnswer, "Each command gets the right answer."},
-		{g.RepairsDisks && !g.MayForget, DamageHasACause, "A server finds damage only on a disk that a fault has damaged."},
+		{s.Workload.Reference != nil && !g.MayForget, RightAnswer, "Every command returns the correct response."},
+		{g.RepairsDisks && !g.MayForget, DamageHasACause, "A server detects corruption only if a fault has corrupted its disk."},
 	} {
 		if i.checked {
 			all = append(all, node.Invariant{Name: i.name, Text: i.text})
@@ -188,10 +189,14 @@ func (r *Result) CheckedInvariants() []node.Invariant {
 // historyInvariants returns the safety and liveness properties that are checked against the client
 // history.
 func (p *plan) historyInvariants() []node.Invariant {
-	safety := []node.Invariant{{Name: "Linearizability", Text: "Clients see the operations as if each happened at one moment between its call and its answer."}}
-	liveness := node.Invariant{Name: "Liveness", Text: "Once the faults are over, every operation is answered."}
+	safety := []node.Invariant{{
+		Name: "Linearizability",
+		Text: "Each operation appears to take effect atomically at some point between its call and its response.",
+	}}
+	liveness := node.Invariant{Name: "Liveness", Text: "After the faults end, every operation receives a response."}
 	if p.Workload.Driver != nil {
-		safety, liveness = slices.Clone(p.Workload.Promises), node.Invariant{Name: undrained, Text: "Once the faults are over, the clients finish their work."}
+		safety = slices.Clone(p.Workload.Promises)
+		liveness = node.Invariant{Name: undrained, Text: "After the faults end, the clients finish their work."}
 	}
 	if p.SafetyOnly {
 		return safety

@@ -63,7 +63,7 @@ func (r *Result) judgeLiveness() liveness.Finding {
 	case !r.plan.SafetyOnly:
 		return r.forLiveness().Judge()
 	case len(r.Operations) > 0:
-		return liveness.Finding{Doubt: "Liveness was not checked at the end, because SafetyOnly is set."}
+		return liveness.Finding{Doubt: "Liveness was not checked, because SafetyOnly is set."}
 	}
 	return liveness.Finding{}
 }

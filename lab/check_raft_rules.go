@@ -158,7 +158,8 @@ func (e *watchedEnv) Exit(reason error) {
 func (r *raftRules) Check(id node.ID, server node.Handler) error {
 	switch {
 	case r.checker == nil:
-		return uncheckedRules{errors.New("they are inside another checker. Set them as the Invariants of the Protocol, and yours as those of the Scenario")}
+		return uncheckedRules{errors.New("they are wrapped in another checker. " +
+			"Assign them to Protocol.Invariants, and your checker to Scenario.Invariants")}
 	case r.exited[id-1]:
 		return explainViolations(r.checker.Exited(id))
 	}

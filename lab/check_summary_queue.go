@@ -113,13 +113,14 @@ func (c *QueueCounts) String() string {
 	fmt.Fprintf(&b, "  queue           %d confirmed, %d delivered, %d never delivered, %d delivered more than once, %d out of order\n",
 		c.Confirmed, c.Delivered, c.NeverDelivered, c.Duplicated, c.Reordered)
 	if c.NeverDelivered > 0 {
-		fmt.Fprintln(&b, "                  a queue's own rules can drop messages, such as expiry or delivery at most once; any other loss is a violation")
+		fmt.Fprintln(&b, "                  expiry and at-most-once delivery may drop messages; "+
+			"any loss that the queue's options do not allow is a violation")
 	}
 	if c.MaxDepth > 0 {
-		fmt.Fprintf(&b, "  longest queue   %d messages, waiting or leased\n", c.MaxDepth)
+		fmt.Fprintf(&b, "  max depth       %d messages, waiting or leased\n", c.MaxDepth)
 	}
 	if c.MaxLag > 0 {
-		fmt.Fprintf(&b, "  largest lag     %d records that a group had not committed\n", c.MaxLag)
+		fmt.Fprintf(&b, "  max lag         %d records not yet committed by a consumer group\n", c.MaxLag)
 	}
 	if c.Redelivered > 0 {
 		fmt.Fprintf(&b, "  redeliveries    %d", c.Redelivered)
@@ -129,7 +130,7 @@ func (c *QueueCounts) String() string {
 		fmt.Fprintln(&b)
 	}
 	if c.WorkedTwice+c.Refused > 0 {
-		fmt.Fprintf(&b, "  consumers       %d messages processed more than once, %d times by two at once; %d acknowledged too late\n",
+		fmt.Fprintf(&b, "  consumers       %d messages processed more than once, %d times concurrently; %d acknowledged too late\n",
 			c.WorkedTwice, c.WorksAtOnce, c.Refused)
 	}
 	if c.DeadLetters > 0 {
@@ -137,7 +138,8 @@ func (c *QueueCounts) String() string {
 		for _, reason := range sortedKeys(c.DeadLettersBy) {
 			by = append(by, fmt.Sprintf("%s %d", reason, c.DeadLettersBy[reason]))
 		}
-		fmt.Fprintf(&b, "  dead letters    %d (%s), %d of them good messages\n", c.DeadLetters, strings.Join(by, ", "), c.GoodDeadLetters)
+		fmt.Fprintf(&b, "  dead letters    %d (%s), of which %d could have been processed\n",
+			c.DeadLetters, strings.Join(by, ", "), c.GoodDeadLetters)
 	}
 	return b.String()
 }

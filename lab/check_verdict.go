@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"quorumlab/internal/text/names"
 	"quorumlab/linearizability"
 	"quorumlab/node"
 )
@@ -93,7 +94,9 @@ func (r *Result) checkLinearizability() linearizability.Verdict {
 	r.Report.Names = machinesOf(r.Operations)
 	if report.Verdict == linearizability.VerdictViolation {
 		r.Report.Times = timesOf(r.Operations)
-		r.violate(Class{Judge: Outside, Invariant: "Linearizability"}, fmt.Sprintf("Linearizability: %d operations%s that no order explains", len(report.Core), onKey(report.Key)))
+		text := fmt.Sprintf("Linearizability: no valid order exists for %s%s",
+			names.Count(len(report.Core), "operation"), onKey(report.Key))
+		r.violate(Class{Judge: Outside, Invariant: "Linearizability"}, text)
 	}
 	answered := 0
 	for i := range r.Operations {

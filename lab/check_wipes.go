@@ -30,7 +30,7 @@ func (r *Result) explainAmnesia() {
 		name = schedules.WithoutTimes(f)
 	}
 	headline, _, _ := strings.Cut(r.Violation, "\n")
-	why := fmt.Sprintf(". The fault %q goes beyond the protocol's promises, because %s", name, whyAmnesia(f))
+	why := fmt.Sprintf(". The fault %q is outside the protocol's fault model, because %s", name, whyAmnesia(f))
 	r.Violation = headline + why + r.Violation[len(headline):]
 }
 
@@ -38,9 +38,9 @@ func (r *Result) explainAmnesia() {
 func whyAmnesia(f sim.Fault) string {
 	switch t := sim.TraitsOf(f); {
 	case t.Wipes:
-		return "a server returns without its votes and its log. Use a crash, or a wipe without an end"
+		return "the server restarts without its votes and its log. Use a crash, or a wipe with no end time"
 	case t.Lies:
-		return "a server returns without data that it had synced. Leave it out, or let the server stay down after its crash"
+		return "the server restarts without data that it had synced. Remove the fault, or keep the server down after its crash"
 	}
-	return "it damages data that a server had synced. Leave it out, or set RepairsDisks in the Guarantees"
+	return "it corrupts data that the server had synced. Remove the fault, or set Guarantees.RepairsDisks"
 }

@@ -25,7 +25,7 @@ func (e *callbackError) Error() string {
 	if e.ending.Panic != nil {
 		return fmt.Sprintf("panic in %s: %v%s", e.name, e.ending.Panic, e.callsOf("panic"))
 	}
-	return fmt.Sprintf("%s ended its goroutine, as t.FailNow, require and runtime.Goexit do%s", e.name, e.callsOf("runtime.Goexit"))
+	return fmt.Sprintf("%s called runtime.Goexit, possibly through t.FailNow or require%s", e.name, e.callsOf("runtime.Goexit"))
 }
 
 // callsOf formats the stack frames that led to the given runtime function, one per line.

@@ -97,9 +97,10 @@ func (d *draft) validateCrashPoints() error {
 		case handlers == nil:
 			return nil
 		case traits.Affects != sim.PartPower:
-			return fmt.Errorf("fault %d (%v): a consumer with a handler can only crash or pause; leave out By, or set it to sim.ByLongPause", i+1, f)
+			return fmt.Errorf("fault %d (%v): a consumer with a handler can only crash or pause; omit By, or set it to sim.ByLongPause",
+				i+1, f)
 		case !sim.TargetOf(f).Includes(sim.Clients) && !slices.ContainsFunc(handlers, isTarget):
-			return fmt.Errorf("fault %d (%v): its target has no handler; want %s", i+1, f, sim.Machines(handlers...))
+			return fmt.Errorf("fault %d (%v): the target is not a consumer with a handler; want %s", i+1, f, sim.Machines(handlers...))
 		}
 	}
 	return nil

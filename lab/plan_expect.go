@@ -129,7 +129,7 @@ func CaughtUpBy(deadline time.Duration, servers sim.Target) Expectation {
 		scope:    thisSpan,
 		span:     sim.Between(deadline, deadline),
 		servers:  servers,
-		invalid:  cmp.Or(validatePositive("the moment", deadline), validateServers(servers)),
+		invalid:  cmp.Or(validatePositive("the deadline", deadline), validateServers(servers)),
 		needsLag: true,
 		check: func(r *Result, seen *expect.Run) expect.Outcome {
 			return seen.CaughtUp(r.plan.lagBefore(deadline), deadline, servers)
@@ -149,7 +149,7 @@ func validateSpan(span sim.Span) error {
 	start, end := span.Window()
 	switch {
 	case start < 0, end != 0 && end <= start:
-		return errors.New("the span is empty or negative; want a start and a later end, such as sim.Between(time.Second, 4*time.Second)")
+		return errors.New("the span is empty or negative; want an end after the start, such as sim.Between(time.Second, 4*time.Second)")
 	case end != 0:
 		return validatePositive("the end", end)
 	case start != 0:
@@ -162,7 +162,7 @@ func validateSpan(span sim.Span) error {
 // catches durations that were written without a unit.
 func validatePositive(what string, d time.Duration) error {
 	if d < earliestEnd || d > time.Hour {
-		return fmt.Errorf("%s is %v; want a time from %v to 1h, such as 500*time.Millisecond", what, d, earliestEnd)
+		return fmt.Errorf("%s is %v; want a duration between %v and 1h, such as 500*time.Millisecond", what, d, earliestEnd)
 	}
 	return nil
 }
@@ -170,7 +170,7 @@ func validatePositive(what string, d time.Duration) error {
 func validateServers(servers sim.Target) error {
 	isTarget := sim.Schedule{sim.Pause{Target: servers}}.Validate() == nil
 	if !isTarget || servers.Includes(sim.Clients) {
-		return fmt.Errorf("%q are no servers; want names such as S1+S2, or a role such as leader", servers)
+		return fmt.Errorf("invalid servers %q; want names such as S1+S2, or a role such as leader", servers)
 	}
 	return nil
 }
@@ -180,13 +180,14 @@ func validateServers(servers sim.Target) error {
 func (p *plan) validateExpectations() error {
 	for i, x := range p.expectations {
 		if x.check == nil {
-			return fmt.Errorf("expectation %d is empty; make it with a function such as lab.AnswersWithin", i+1)
+			return fmt.Errorf("expectation %d is empty; create it with a function such as lab.AnswersWithin", i+1)
 		}
 		if x.invalid != nil {
 			return fmt.Errorf("expectation %d (%q): %w", i+1, x, x.invalid)
 		}
 		if named, _ := x.servers.Machines(); len(named) > 0 && int(slices.Max(named)) > p.Servers+p.Spares {
-			return fmt.Errorf("expectation %d (%q): %s is no server; want S1 to S%d", i+1, x, sim.Name(slices.Max(named)), p.Servers+p.Spares)
+			return fmt.Errorf("expectation %d (%q): server %s does not exist; want S1 to S%d",
+				i+1, x, sim.Name(slices.Max(named)), p.Servers+p.Spares)
 		}
 	}
 	return nil

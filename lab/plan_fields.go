@@ -92,7 +92,7 @@ func (s Scenario) validateVaried() error {
 		return nil
 	}
 	if s.Invariants == nil && !s.hasFields() && s.Vary(1).Invariants != nil {
-		return errors.New("the scenario that Vary returns has Invariants, which have no effect there: set them beside Vary")
+		return errors.New("Invariants has no effect in the scenario that Vary returns; set it in the outer scenario")
 	}
 	unused := slices.DeleteFunc(slices.Clone(drawnFields), func(field string) bool { return !s.has(field) })
 	if !s.overrides().workload { // the built-in scenario set Workload, not the user
@@ -106,9 +106,10 @@ func (s Scenario) validateVaried() error {
 	case len(unused) == 0:
 		return nil
 	case s.hasFields():
-		return fmt.Errorf("%s has no effect, because the swarm chooses it at random: use Set to fix a value, or WithFaults for faults", unused[0])
+		return fmt.Errorf("%s has no effect, because the swarm chooses it at random; use Set to fix its value, or WithFaults for faults",
+			unused[0])
 	}
-	return fmt.Errorf("%s has no effect beside Vary: set it in the scenario that Vary returns", unused[0])
+	return fmt.Errorf("%s has no effect when Vary is set; set it in the scenario that Vary returns", unused[0])
 }
 
 // unusedBy returns a note for each scenario field that has no effect on protocol p. The same field
@@ -120,21 +121,21 @@ func (d *draft) unusedBy(p Protocol) (notes []string) {
 	g := p.Promises()
 	hasChanges := d.Changes.Every > 0 || !d.isSwarm && (d.Spares > 0 || !reflect.ValueOf(d.Changes).IsZero())
 	if !g.ChangesMembers && hasChanges && d.isChosen("changes") {
-		notes = append(notes, "Changes and Spares had no effect. Set ChangesMembers in the Guarantees.")
+		notes = append(notes, "Changes and Spares had no effect. Set Guarantees.ChangesMembers to enable them.")
 	}
 	if g.NoLeader && d.Transfers > 0 && d.isChosen("transfers") {
-		notes = append(notes, "Transfers had no effect, because the Guarantees have NoLeader.")
+		notes = append(notes, "Transfers had no effect, because Guarantees.NoLeader is set.")
 	}
 	if d.isSwarm {
 		return notes
 	}
 	if p.fixed && d.choosesProtocolOptions() {
-		notes = append(notes, "Settings had no effect on Server. Use a Protocol, whose Server gets them.")
+		notes = append(notes, "Settings had no effect on Scenario.Server. Use a Protocol, whose Server function receives the settings.")
 	}
 	if d.Workload.Driver != nil && d.hasClients() && p.Programs == nil {
 		for _, field := range []string{"Roam", "Timeout"} {
 			if d.written.has(field) {
-				notes = append(notes, field+" had no effect on the clients, because the Workload's Driver makes them. Leave it out.")
+				notes = append(notes, field+" had no effect, because Workload.Driver creates the clients. Remove it.")
 			}
 		}
 	}

@@ -74,11 +74,13 @@ func (p *plan) validateLimits(faults sim.Schedule) error {
 	}
 	switch seconds := p.Duration.Seconds(); {
 	case sessions > maxSessions:
-		return fmt.Errorf("clients: %d sessions are more than %d", sessions, maxSessions)
+		return fmt.Errorf("clients: %d sessions exceed the limit of %d", sessions, maxSessions)
 	case rate*seconds > maxArrivals:
-		return fmt.Errorf("clients: a rate of %g for %v makes more than %d operations; want a lower rate or a shorter run", rate, p.Duration, maxArrivals)
+		return fmt.Errorf("clients: a rate of %g for %v exceeds the limit of %d operations; use a lower rate or a shorter run",
+			rate, p.Duration, maxArrivals)
 	case p.Transfers > 0 && int(p.Duration/p.Transfers) > maxArrivals/10: // each transfer request is sent to every server
-		return fmt.Errorf("transfers: every %v is too often; want at least %v in a run of %v", p.Transfers, p.Duration/(maxArrivals/10), p.Duration)
+		return fmt.Errorf("transfers: an interval of %v is too short; want at least %v for a run of %v",
+			p.Transfers, p.Duration/(maxArrivals/10), p.Duration)
 	}
 	return nil
 }
@@ -92,9 +94,9 @@ func (d *draft) validateService() error {
 	switch {
 	case cmp.Or(p.original, &p).Name == d.runsOn || p.Programs != nil:
 	case p.Scenario != "" && (isOtherScenario || p.Server == nil && !d.driverCreatesServers()):
-		return names.Errorf("protocol", "%s needs its own clients; use the scenario %s, or another protocol", p.Name, p.Scenario)
+		return names.Errorf("protocol", "%s requires special clients; use the %s scenario, or choose another protocol", p.Name, p.Scenario)
 	case p.isBuiltIn() && d.runsOn != "" && d.driverCreatesServers():
-		return names.Errorf("protocol", "the scenario has its own servers; run it on %s, not on %s", d.runsOn, p.Name)
+		return names.Errorf("protocol", "the scenario provides its own servers; run it with %s, not %s", d.runsOn, p.Name)
 	}
 	return nil
 }

@@ -66,7 +66,7 @@ func (n *declaredNames) add(machine *mq.Machine, declaration mq.Command) error {
 	n.note(declaration)
 	if answer := machine.Apply(mq.Encode(declaration)); len(answer) > 0 && answer[0] != 0 {
 		err := mq.Acknowledge{}.Result(answer) // all commands use the same error encoding
-		return fmt.Errorf("the declaration %s is refused: %w", reference.Text(declaration), err)
+		return fmt.Errorf("invalid declaration %s: %w", reference.Text(declaration), err)
 	}
 	return nil
 }
@@ -78,7 +78,7 @@ func validateDeadLetters(queue string, o mq.QueueOptions, declared []string) err
 	case "":
 		return nil
 	case queue:
-		return fmt.Errorf("DeadLetters of queue %q: a queue can't get its own dead letters; name another queue", queue)
+		return fmt.Errorf("DeadLetters of queue %q: a queue cannot be its own dead-letter queue; specify a different queue", queue)
 	}
 	if err := requireName("queue", o.DeadLetters, declared); err != nil {
 		return fmt.Errorf("DeadLetters of queue %q: %w", queue, err)
@@ -111,7 +111,7 @@ func (n *declaredNames) validate(role queue.Role) error {
 		case role.Exchange != "":
 			return requireName("exchange", role.Exchange, n.exchanges)
 		case n.options[role.Key].Contract == mq.EffectivelyOnce && role.Producer == 0:
-			return fmt.Errorf("queue %q takes only numbered messages; set the publisher's Producer", role.Key)
+			return fmt.Errorf("queue %q requires sequence numbers for deduplication; set the publisher's Producer field", role.Key)
 		}
 		return requireName("queue", role.Key, n.queues)
 	}
@@ -126,7 +126,7 @@ func requireName(kind, name string, known []string) error {
 	if len(known) > 0 {
 		advice = cmp.Or(names.Similar(name, known), "declare it, or use one of "+strings.Join(known, ", "))
 	}
-	return fmt.Errorf("the %s %.80q is not declared; %s", kind, name, advice)
+	return fmt.Errorf("%s %.80q is not declared; %s", kind, name, advice)
 }
 
 // validateReceivers returns an error if messages are published to a queue that has no consumer and
@@ -139,7 +139,8 @@ func (n *declaredNames) validateReceivers(m queue.Messaging) error {
 	for _, i := range clientsWith[queue.Publisher](m) {
 		p := m.Roles[i].(queue.Publisher)
 		if p.Log == "" && p.Exchange == "" && !received[p.Key] && p.TTL == 0 && n.options[p.Key].TTL == 0 {
-			return fmt.Errorf("client C%d: the queue %q has no consumer; add one, and crash it for as long as it should be away", i+1, p.Key)
+			return fmt.Errorf("client C%d: queue %q has no consumer; add one, and use a crash fault if it should be absent for a while",
+				i+1, p.Key)
 		}
 	}
 	return nil

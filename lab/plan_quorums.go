@@ -39,9 +39,10 @@ func (d *draft) validateWriteQuorum(faults sim.Schedule) error {
 	switch quorum := d.Settings.WriteQuorum; {
 	case quorum == 0:
 	case quorum < 0 || quorum > d.Servers:
-		return fmt.Errorf("write-quorum: %d does not fit %s; want 1 to %d, or more servers", quorum, names.Count(d.Servers, "server"), d.Servers)
+		return fmt.Errorf("write-quorum: invalid value %d for %s; want 1 to %d, or add servers",
+			quorum, names.Count(d.Servers, "server"), d.Servers)
 	case d.Changes.Every > 0 || slices.ContainsFunc(faults, schedules.ChangesMembers):
-		return errors.New("write-quorum: needs members that stay the same; leave out the changes of the membership")
+		return errors.New("write-quorum: requires a fixed membership; remove the membership changes")
 	}
 	return nil
 }
@@ -51,9 +52,9 @@ func (d *draft) validateOptions(p Protocol) error {
 	name := cmp.Or(p.Family, p.Name)
 	switch {
 	case d.Settings.WriteQuorum != 0 && !p.TakesWriteQuorum:
-		return names.Errorf("protocol", "%s has no option for write-quorum; choose paxos, or leave out the setting", name)
+		return names.Errorf("protocol", "%s does not support write-quorum; choose paxos, or remove the setting", name)
 	case d.firstLeader != 0 && p.Promises().NoLeader:
-		return names.Errorf("protocol", "%s has no leader; choose another protocol, or leave out the setting leader", name)
+		return names.Errorf("protocol", "%s is leaderless; choose another protocol, or remove the leader setting", name)
 	}
 	return nil
 }

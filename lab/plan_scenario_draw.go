@@ -99,15 +99,15 @@ func (s Scenario) ignoredFieldNote(drawn *Scenario) string {
 		ours, overridden := s.isNamedSwarm(), s.overrides().drawnFields
 		for _, field := range drawnFields {
 			if s.has(field) && (ours && slices.Contains(overridden, field) || !drawn.has(field)) {
-				return field + " had no effect beside Vary. Use With or WithFaults."
+				return field + " had no effect, because Vary is set. Use With or WithFaults instead."
 			}
 		}
 		if s.Invariants == nil && drawn.Invariants != nil {
-			return "Invariants had no effect in the scenario that Vary returns. Set them beside Vary."
+			return "Invariants had no effect in the scenario that Vary returns. Set it in the outer scenario."
 		}
 	}
 	if s.hasUserFaults() && !s.sharedWith(drawn).faults {
-		return "The Faults that Vary returns have replaced those beside it. To keep those, use WithFaults."
+		return "The outer scenario's Faults were replaced by the Faults that Vary returns. To keep them, use WithFaults."
 	}
 	return drawn.ignored
 }

@@ -112,7 +112,7 @@ func (d *draft) validateTargets(faults sim.Schedule) error {
 func (s *Scenario) validateSchedule() error {
 	for i, f := range s.Schedule {
 		if reflect.ValueOf(f).Kind() != reflect.Struct {
-			return fmt.Errorf("fault %d of the Schedule is %T; want a value such as sim.Crash{…}, without &", i+1, f)
+			return fmt.Errorf("fault %d in Schedule has type %T; want a value such as sim.Crash{…}, without &", i+1, f)
 		}
 	}
 	var expected []sim.Target

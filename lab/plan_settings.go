@@ -86,11 +86,11 @@ func (s Setting) suits(d *draft) error {
 	}
 	switch {
 	case s.needs == needsConsensus && d.hasCustomServers():
-		return fmt.Errorf("%s: this scenario has servers of its own; choose a scenario of Raft and Paxos, such as steady", s.Name)
+		return fmt.Errorf("%s: this scenario provides its own servers; choose a Raft and Paxos scenario, such as steady", s.Name)
 	case s.needs == needsCommands && d.Workload.Driver != nil:
-		return fmt.Errorf("%s: this scenario has clients of its own; for a queue, set publish-rate or consumers", s.Name)
+		return fmt.Errorf("%s: this scenario provides its own clients; for a queue, set publish-rate or consumers", s.Name)
 	case s.needs == needsQueue && !d.hasWorkQueue():
-		return fmt.Errorf("%s: this scenario has no publishers and consumers of a queue; choose one such as queue-simple", s.Name)
+		return fmt.Errorf("%s: this scenario has no queue with publishers and consumers; choose a scenario such as queue-simple", s.Name)
 	}
 	return nil
 }
@@ -219,7 +219,7 @@ func (s Scenario) recordingSet() Scenario {
 		return s
 	}
 	if _, replaces := added[faultsName]; replaces && len(s.Schedule) > 0 {
-		s.invalid = errors.New(`in Set: "faults" would replace the Schedule; list all faults in the Schedule`)
+		s.invalid = errors.New(`in Set: "faults" would replace Schedule; list all faults in Schedule instead`)
 		return s
 	}
 	s, err := s.recording(settingsOf(added))
@@ -348,7 +348,7 @@ func (s Scenario) validateSettings() error {
 func (d *draft) validateMachines() error {
 	err := d.schedule.ValidateFor(d.Servers+d.Spares, len(d.Clients))
 	if err != nil && (d.isSet("servers") || d.isSet("consumers")) {
-		return fmt.Errorf("%s: the scenario's faults need more machines (%w)", strings.Join(d.set, " "), err)
+		return fmt.Errorf("%s: the scenario's faults require more machines (%w)", strings.Join(d.set, " "), err)
 	}
 	return nil
 }

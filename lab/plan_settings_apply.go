@@ -93,15 +93,15 @@ func (d *draft) checkConflicts() error {
 	timeout, heartbeat := options.Timeouts(d.Settings)
 	switch {
 	case heartbeat >= timeout:
-		return fmt.Errorf("heartbeat: %v is too long; want less than the election-timeout, %v", heartbeat, timeout)
+		return fmt.Errorf("heartbeat: %v is too long; want less than the election-timeout of %v", heartbeat, timeout)
 	case d.Settings.Reads == ReadLease && (d.Settings.NoPreVote || d.Settings.NoCheckQuorum) && d.set != nil:
-		return errors.New("reads: a lease is safe only with pre-vote=on and check-quorum=on")
+		return errors.New("reads: lease reads are safe only with pre-vote=on and check-quorum=on")
 	case d.isSet("rate") && (d.isSet("clients") || d.isSet("think")):
-		return errors.New("rate: replaces the clients that wait for answers; leave out clients and think")
+		return errors.New("rate: cannot be combined with clients or think, because it replaces the closed-loop clients")
 	case d.followsLeader && d.burst.client > 0 && d.Duration < burstStart+burstLength:
-		return fmt.Errorf("duration: %v ends before the burst does; want at least %v", d.Duration, burstStart+burstLength)
+		return fmt.Errorf("duration: %v is too short for the burst to finish; want at least %v", d.Duration, burstStart+burstLength)
 	case d.isSet("overflow") && !d.isSet("queue-limit"):
-		return errors.New("overflow: needs a queue that can be full; also set queue-limit, such as queue-limit=20")
+		return errors.New("overflow: requires a bounded queue; also set queue-limit, for example queue-limit=20")
 	}
 	return cmp.Or(d.checkLogConflicts(), d.checkSetFaults())
 }

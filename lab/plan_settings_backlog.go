@@ -11,19 +11,19 @@ import (
 // backlogSettings are the settings that create or limit a backlog of messages in a queue.
 var backlogSettings = []Setting{
 	{
-		Name: "burst", About: "the messages that one more publisher sends between 5 s and 6 s",
-		Label: "messages in the burst", Examples: []string{"0", "20", "40", "80"},
+		Name: "burst", About: "number of messages that an extra publisher sends between 5 s and 6 s",
+		Label: "burst size", Examples: []string{"0", "20", "40", "80"},
 		kind: wholeNumber(0, 10_000), needs: needsQueue,
 		apply: onQueue(setBurst),
 	},
 	{
-		Name: "queue-limit", About: "the number of messages that can wait in the queue",
-		Label: "limit of the queue", Examples: []string{"2", "5", "10", "20"},
+		Name: "queue-limit", About: "maximum number of messages waiting in the queue",
+		Label: "queue length limit", Examples: []string{"2", "5", "10", "20"},
 		kind: wholeNumber(1, 1_000_000), needs: needsQueue,
 		apply: onQueue(setQueueLimit),
 	},
 	{
-		Name: "overflow", About: "what happens at that limit: drop the oldest message, block the publisher, or refuse",
+		Name: "overflow", About: "policy for a full queue: drop the oldest message, block the publisher, or reject the new message",
 		Label: "overflow", Examples: []string{"drop", "block", "refuse"},
 		kind: word("drop", "block", "refuse"), needs: needsQueue,
 		apply: onQueue(setOverflow),

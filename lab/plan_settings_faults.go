@@ -16,7 +16,7 @@ const faultsName = "faults"
 const emptyFaults = "none"
 
 var faultsSetting = Setting{
-	Name: faultsName, About: "the faults, instead of the scenario's",
+	Name: faultsName, About: "faults to inject instead of the scenario's own",
 	Label: "faults", Separator: "|",
 	Examples: []string{
 		emptyFaults,
@@ -39,7 +39,7 @@ func faultList(text string) (settingValue, error) {
 	case text == "":
 		return settingValue{}, errors.New("the value is empty; want none, or a fault such as " + example)
 	case strings.Contains(text, "|"):
-		return settingValue{}, errors.New("| separates the values of --vary; put ; between the faults of one run")
+		return settingValue{}, errors.New("| separates the values of --vary; use ; to separate the faults of one run")
 	}
 	var faults sim.Schedule
 	for one := range strings.SplitSeq(text, ";") {
@@ -83,13 +83,13 @@ func (d *draft) checkSetFaults() error {
 	}
 	crashes := func(f sim.Fault) bool { return sim.TraitsOf(f).Stops != "" }
 	if d.neverCrashes && slices.ContainsFunc(listed.schedule, crashes) {
-		return fmt.Errorf("faults: the machines of %s can't restart after a crash; use pause or partition instead", d.written.Name)
+		return fmt.Errorf("faults: the machines in %s cannot restart after a crash; use pause or partition instead", d.written.Name)
 	}
 	switch err := d.validateTargets(listed.schedule); {
 	case err == nil:
 		return nil
 	case d.isSwarm && d.Config != nil:
-		return fmt.Errorf("faults: %w; a swarm draws its machines, so set servers and clients too", err)
+		return fmt.Errorf("faults: %w; a swarm chooses its machines at random, so also set servers and clients", err)
 	default:
 		return fmt.Errorf("faults: %w", err)
 	}

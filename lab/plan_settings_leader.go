@@ -17,7 +17,7 @@ const anyLeader = "any"
 
 // leaderSetting selects the first leader. It is applied by resolveLeader, after all other settings.
 var leaderSetting = Setting{
-	Name: "leader", About: "the server that leads first, or its region",
+	Name: "leader", About: "server, or region, that wins the first election",
 	Label: "first leader", Examples: []string{"S1", "S2", "S3"},
 	kind: serverOrRegion, needs: needsConsensus,
 }
@@ -27,7 +27,7 @@ func serverOrRegion(text string) (settingValue, error) {
 	if n, ok := serverNumber(text); ok && n >= 1 {
 		return settingValue{text: "S" + strconv.Itoa(n), number: math.NaN()}, nil
 	} else if ok || !regionName.MatchString(text) {
-		return settingValue{}, fmt.Errorf("%.40q does not fit; want a server such as S1, one of the regions, or %s", text, anyLeader)
+		return settingValue{}, fmt.Errorf("invalid value %.40q; want a server such as S1, a region, or %s", text, anyLeader)
 	}
 	return settingValue{text: text, number: math.NaN()}, nil
 }
@@ -54,13 +54,14 @@ func (d *draft) resolveLeader() error {
 	case slices.Contains(regions, name):
 		number = slices.Index(regions, name) + 1
 	case len(regions) == 0:
-		return fmt.Errorf("leader: %s is not a server, and there are no regions; want S1 to S%d, or set regions too", name, d.Servers)
+		return fmt.Errorf("leader: %s is not a server, and no regions are set; want S1 to S%d, or also set regions", name, d.Servers)
 	default:
-		return fmt.Errorf("leader: no server is in %s; want S1 to S%d, or one of %s", name, d.Servers, strings.Join(regions, ", "))
+		return fmt.Errorf("leader: there is no server in region %s; want S1 to S%d, or one of %s",
+			name, d.Servers, strings.Join(regions, ", "))
 	}
 	d.firstLeader = node.ID(number)
 	if int(d.firstLeader) > d.Servers {
-		return fmt.Errorf("leader: there is no S%d; want S1 to S%d, or more servers", d.firstLeader, d.Servers)
+		return fmt.Errorf("leader: server S%d does not exist; want S1 to S%d, or add servers", d.firstLeader, d.Servers)
 	}
 	return nil
 }
@@ -72,9 +73,10 @@ func (r *Result) checkFirstLeader() error {
 	switch {
 	case want == 0:
 	case len(r.Leaders) > 0 && r.Leaders[0].Leader != want:
-		return fmt.Errorf("leader: %s led first, not %s; let faults begin later, or leave out the setting if the protocol has a fixed first leader", sim.Name(r.Leaders[0].Leader), sim.Name(want))
+		return fmt.Errorf("leader: the first leader was %s, not %s; start the faults later, "+
+			"or remove the setting if the protocol has a fixed first leader", sim.Name(r.Leaders[0].Leader), sim.Name(want))
 	case len(r.Leaders) == 0 && slices.ContainsFunc(r.Operations, func(o Operation) bool { return o.Outcome == linearizability.OutcomeOK }):
-		return fmt.Errorf("leader: no server of %s says that it leads; implement node.Leader, or leave out the setting", r.Protocol.Name)
+		return fmt.Errorf("leader: no %s server reported being the leader; implement node.Leader, or remove the setting", r.Protocol.Name)
 	}
 	return nil
 }

@@ -17,27 +17,27 @@ import (
 // log; see logEdits.
 var logSettings = []Setting{
 	{
-		Name: "partitions", About: "the partitions of a log; publishers choose one at random for each message",
+		Name: "partitions", About: "number of log partitions; publishers pick one at random for each message",
 		Label: "partitions", Examples: []string{"1", "2", "4", "8"},
 		kind: wholeNumber(1, insyncload.MaxPartitions), needs: needsLog,
 	},
 	{
-		Name: "commit-interval", About: "the time between the commits of a log's consumer; with 0s it commits each message",
-		Label: "time between commits", Unit: "ms", Examples: []string{"0s", "100ms", "500ms", "1s"},
+		Name: "commit-interval", About: "interval between a log consumer's offset commits; 0s commits after every message",
+		Label: "commit interval", Unit: "ms", Examples: []string{"0s", "100ms", "500ms", "1s"},
 		kind: timeSpan(0, time.Minute, time.Millisecond), needs: needsLog,
 	},
 	{
-		Name: "acks", About: "which replicas have a message when it is confirmed: 0, 1 (the leader), or all that are in sync",
+		Name: "acks", About: "replicas that must store a message before it is confirmed: 0, 1 (the leader), or all in-sync replicas",
 		Label: "acks", Examples: []string{"0", "1", "all"},
 		kind: acksLevel, needs: needsInSync,
 	},
 	{
-		Name: "min-insync", About: "the fewest in-sync replicas that can commit a message, as Kafka's min.insync.replicas",
-		Label: "minimum of in-sync replicas", Examples: []string{"1", "2", "3"},
+		Name: "min-insync", About: "minimum number of in-sync replicas needed to commit a message, like Kafka's min.insync.replicas",
+		Label: "minimum in-sync replica count", Examples: []string{"1", "2", "3"},
 		kind: wholeNumber(1, 15), needs: needsInSync,
 	},
 	{
-		Name: "flush", About: "in-sync replicas wait for their disks, which Kafka's usually don't",
+		Name: "flush", About: "whether in-sync replicas sync to disk before acknowledging, which Kafka does not do by default",
 		Label: "flush", Examples: []string{"off", "on"},
 		kind: onOrOff, needs: needsInSync,
 	},
@@ -51,7 +51,7 @@ func acksLevel(text string) (settingValue, error) {
 		text = "all"
 	}
 	if _, known := acksLevels[text]; !known {
-		return settingValue{}, fmt.Errorf("%.40q does not fit; want 0, 1 or all", text)
+		return settingValue{}, fmt.Errorf("invalid value %.40q; want 0, 1 or all", text)
 	}
 	return settingValue{text: text, number: math.NaN()}, nil
 }
@@ -90,7 +90,8 @@ func (s Setting) suitsLog(d *draft) (decided bool, err error) {
 	case s.needs == needsInSync:
 		return true, fmt.Errorf("%s: this scenario has no log with in-sync replicas; choose insync-simple", s.Name)
 	case own != nil && (s.needs == needsLog || s.needs == needsQueue && !d.hasWorkQueue()):
-		return true, fmt.Errorf("%s: this scenario's log has no such setting; want one of %s", s.Name, strings.Join(slices.Sorted(maps.Keys(own)), ", "))
+		return true, fmt.Errorf("%s: this scenario's log does not support this setting; want one of %s",
+			s.Name, strings.Join(slices.Sorted(maps.Keys(own)), ", "))
 	case s.needs == needsLog:
 		return true, fmt.Errorf("%s: this scenario has no log with a consumer group; choose log-simple or insync-simple", s.Name)
 	}
@@ -101,7 +102,8 @@ func (s Setting) suitsLog(d *draft) (decided bool, err error) {
 // other.
 func (d *draft) checkLogConflicts() error {
 	if topic, ok := d.topic(); ok && d.isSet("min-insync") && topic.MinInSync > d.Servers {
-		return fmt.Errorf("min-insync: %d is more than the %d servers, so nothing could be committed; lower it, or set servers", topic.MinInSync, d.Servers)
+		return fmt.Errorf("min-insync: %d exceeds the number of servers (%d), so nothing could be committed; reduce it, or add servers",
+			topic.MinInSync, d.Servers)
 	}
 	return nil
 }

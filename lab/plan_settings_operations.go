@@ -74,7 +74,7 @@ const maxValueSize = 65_536
 // setValueSize sets the minimum size in bytes of the values that clients write.
 func (d *draft) setValueSize(size int) {
 	if builtin.Of(&d.Workload).Kind != builtin.KeyValue {
-		d.reject(errors.New("value-size: this scenario has no key-value store; choose one such as steady"))
+		d.reject(errors.New("value-size: this scenario has no key-value store; choose a scenario such as steady"))
 	}
 	d.valueSize = size
 }

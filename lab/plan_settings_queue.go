@@ -12,43 +12,43 @@ import (
 
 var queueSettings = []Setting{
 	{
-		Name: "publish-rate", About: "the messages per second of all publishers together",
+		Name: "publish-rate", About: "total messages per second across all publishers",
 		Label: "messages published per second", Examples: []string{"4", "8", "12", "15"},
 		kind: perSecond(0.1, 10_000), needs: needsQueue,
 		apply: onQueue(setPublishRate),
 	},
 	{
-		Name: "consumers", About: "the number of consumers",
+		Name: "consumers", About: "number of consumers",
 		Label: "consumers", Examples: []string{"1", "2", "3", "4"},
 		kind: wholeNumber(1, 64), needs: needsQueue,
 		apply: onQueue(setConsumers),
 	},
 	{
-		Name: "work-time", About: "the mean time that a consumer works on a message",
-		Label: "mean time of work on a message", Unit: "ms", Examples: []string{"10ms", "30ms", "50ms", "70ms"},
+		Name: "work-time", About: "mean time that a consumer takes to process a message",
+		Label: "mean processing time", Unit: "ms", Examples: []string{"10ms", "30ms", "50ms", "70ms"},
 		kind: timeSpan(0, time.Minute, time.Millisecond), needs: needsQueue,
 		apply: onConsumers(func(_ *queue.Receiver, load *Load, v settingValue) { load.Think = v.duration }),
 	},
 	{
-		Name: "work-distribution", About: "whether the times of work are exponential or constant",
-		Label: "times of work", Examples: []string{"exponential", "constant"},
+		Name: "work-distribution", About: "distribution of processing times: exponential or constant",
+		Label: "processing time distribution", Examples: []string{"exponential", "constant"},
 		kind: word("exponential", "constant"), needs: needsQueue,
 		apply: onConsumers(func(r *queue.Receiver, _ *Load, v settingValue) { r.ConstantWork = v.text == "constant" }),
 	},
 	{
-		Name: "prefetch", About: "the number of messages that a consumer holds at once",
+		Name: "prefetch", About: "maximum number of messages that a consumer holds at a time",
 		Label: "prefetch", Examples: []string{"1", "2", "4", "8"},
 		kind: wholeNumber(1, min(mq.MaxBatch, 1000)), needs: needsQueue,
 		apply: onConsumers(func(_ *queue.Receiver, load *Load, v settingValue) { load.Sessions = int(v.number) }),
 	},
 	{
-		Name: "lease", About: "the time after which an unacknowledged message is delivered again",
+		Name: "lease", About: "time after which an unacknowledged message is redelivered",
 		Label: "lease", Unit: "ms", Examples: []string{"100ms", "200ms", "400ms", "800ms"},
 		kind: timeSpan(10*time.Millisecond, time.Minute, time.Millisecond), needs: needsQueue,
 		apply: onQueue(setLease),
 	},
 	{
-		Name: "push", About: "the leader pushes messages to consumers, which otherwise ask for them",
+		Name: "push", About: "whether the leader pushes messages to consumers, instead of consumers polling for them",
 		Label: "push", Examples: []string{"off", "on"},
 		kind: onOrOff, needs: needsQueue,
 		apply: func(d *draft, v settingValue) { d.Settings.Polling = !v.on },

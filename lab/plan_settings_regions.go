@@ -15,7 +15,7 @@ import (
 )
 
 var regionsSetting = Setting{
-	Name: "regions", About: "where the servers are, and after a / the clients; cloud is VA+CA+OR+IR+JP",
+	Name: "regions", About: "server regions, optionally followed by / and the client regions; cloud means VA+CA+OR+IR+JP",
 	Label: "regions", Examples: []string{"none", "CA+OR+VA", "cloud", "cloud/JP", "A+B+C:40ms"},
 	kind: regionList, needs: needsConsensus,
 	apply: func(d *draft, v settingValue) { d.setRegions(v.regions) },
@@ -71,12 +71,13 @@ func readRegionNames(text string) (names []string, spelled string, err error) {
 		name = strings.TrimSpace(name)
 		_, isServer := serverNumber(name)
 		if !regionName.MatchString(name) || isServer || slices.Contains([]string{"none", "cloud", anyLeader}, name) {
-			return nil, "", fmt.Errorf("%.40q is not the name of a region; want none, cloud, a list such as VA+CA+OR, or your own regions with their round trip, such as A+B+C:40ms", name)
+			return nil, "", fmt.Errorf("invalid region name %.40q; want none, cloud, a list such as VA+CA+OR, "+
+				"or custom regions with a round-trip time, such as A+B+C:40ms", name)
 		}
 		names = append(names, name)
 	}
 	if len(names) > maxRegions {
-		return nil, "", fmt.Errorf("a list of %d regions is too long; want at most %d", len(names), maxRegions)
+		return nil, "", fmt.Errorf("too many regions (%d); want at most %d", len(names), maxRegions)
 	}
 	return names, strings.Join(names, "+"), nil
 }
@@ -86,7 +87,7 @@ func readRegionNames(text string) (names []string, spelled string, err error) {
 func checkRegionNames(regions sim.Regions) error {
 	for _, name := range slices.Concat(regions.Servers, regions.Clients) {
 		if word := strings.ToLower(name); word == "cloud" || word == "none" {
-			return fmt.Errorf("regions: %q would be the name of a single region; type %s", name, word)
+			return fmt.Errorf("regions: %q would be treated as a region name; did you mean %s?", name, word)
 		}
 	}
 	return nil
@@ -97,22 +98,22 @@ func checkRegionNames(regions sim.Regions) error {
 func readRoundTrips(texts, regions []string) (trips []sim.RoundTrip, err error) {
 	for _, text := range texts {
 		if strings.Contains(text, "/") {
-			return nil, errors.New("the clients' regions come before the round trips, as in A+B+C/A:40ms")
+			return nil, errors.New("client regions must come before the round-trip times, as in A+B+C/A:40ms")
 		}
 		var trip sim.RoundTrip
 		if pair, length, found := strings.Cut(text, "="); found {
 			trip.A, trip.B, _ = strings.Cut(pair, "-")
 			if trip.A == trip.B || !slices.Contains(regions, trip.A) || !slices.Contains(regions, trip.B) {
-				return nil, fmt.Errorf("%.40q is not a pair of the regions; want two of %s with a - between them", pair, strings.Join(regions, ", "))
+				return nil, fmt.Errorf("invalid region pair %.40q; want two of %s, separated by -", pair, strings.Join(regions, ", "))
 			}
 			text = length
 		}
 		v, err := timeSpan(0, maxDelay, time.Millisecond)(text)
 		if err != nil {
-			return nil, fmt.Errorf("round trip: %w", err)
+			return nil, fmt.Errorf("round-trip time: %w", err)
 		}
 		if _, twice := findRoundTrip(trips, trip.A, trip.B); twice {
-			return nil, errors.New("a round trip is given twice; leave out one")
+			return nil, errors.New("a round-trip time is specified twice; remove the duplicate")
 		}
 		trip.Time = v.duration
 		trips = append(trips, trip)
@@ -149,7 +150,9 @@ func roundTripsBetween(regions []string, given []sim.RoundTrip) (trips []sim.Rou
 				length, known = findRoundTrip(cloud.RoundTrips(), a, b)
 			}
 			if !known {
-				return nil, fmt.Errorf("the round trip between %s and %s is unknown; choose from %s, or add it as in :%[1]s-%[2]s=40ms", a, b, strings.Join(cloud.Regions(), ", "))
+				return nil, fmt.Errorf("the round-trip time between %s and %s is unknown; "+
+					"choose from %s, or specify it as in :%[1]s-%[2]s=40ms",
+					a, b, strings.Join(cloud.Regions(), ", "))
 			}
 			trips = append(trips, sim.RoundTrip{A: a, B: b, Time: length})
 		}

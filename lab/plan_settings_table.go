@@ -13,13 +13,13 @@ import (
 
 var clusterSettings = []Setting{
 	{
-		Name: "servers", About: "the number of servers",
+		Name: "servers", About: "number of servers",
 		Label: "servers", Examples: []string{"3", "5", "7", "9"},
 		kind: wholeNumber(1, 15), needs: needsConsensus,
 		apply: func(d *draft, v settingValue) { d.Servers = int(v.number) },
 	},
 	{
-		Name: "duration", About: "the time in which clients start operations",
+		Name: "duration", About: "how long clients keep starting operations",
 		Label: "duration", Unit: "s", Examples: []string{"10s", "20s", "40s"},
 		kind: timeSpan(100*time.Millisecond, time.Hour, time.Second),
 		apply: func(d *draft, v settingValue) {
@@ -29,26 +29,26 @@ var clusterSettings = []Setting{
 		},
 	},
 	{
-		Name: "latency", About: "the time that a message takes in one direction",
-		Label: "latency of the network", Unit: "ms", Examples: []string{"1ms", "2ms", "5ms", "10ms", "20ms"},
+		Name: "latency", About: "one-way network latency",
+		Label: "network latency", Unit: "ms", Examples: []string{"1ms", "2ms", "5ms", "10ms", "20ms"},
 		kind:  timeOrDistribution,
 		apply: func(d *draft, v settingValue) { d.World.Network.Latency = v.distribution },
 	},
 	{
-		Name: "loss", About: "the share of messages that the network loses",
-		Label: "messages lost", Unit: "%", Examples: []string{"0", "0.01", "0.02", "0.05", "0.1"},
+		Name: "loss", About: "fraction of messages that the network drops",
+		Label: "message loss", Unit: "%", Examples: []string{"0", "0.01", "0.02", "0.05", "0.1"},
 		kind:  fraction,
 		apply: func(d *draft, v settingValue) { d.World.Network.Loss = v.number / 100 },
 	},
 	{
-		Name: "sync", About: "the time that a disk takes for a sync",
-		Label: "time of a sync", Unit: "ms", Examples: []string{"1ms", "2ms", "5ms", "10ms"},
+		Name: "sync", About: "time that a disk sync takes",
+		Label: "disk sync time", Unit: "ms", Examples: []string{"1ms", "2ms", "5ms", "10ms"},
 		kind:  timeOrDistribution,
 		apply: func(d *draft, v settingValue) { d.World.Disk.Sync = v.distribution },
 	},
 	{
-		Name: "cpu", About: "the time that a machine takes to handle a message",
-		Label: "time to handle a message", Unit: "ms", Examples: []string{"0s", "100us", "200us", "400us"},
+		Name: "cpu", About: "CPU time to handle one message",
+		Label: "CPU time per message", Unit: "ms", Examples: []string{"0s", "100us", "200us", "400us"},
 		kind:  timeOrDistribution,
 		apply: func(d *draft, v settingValue) { d.World.CPU.PerMessage = v.distribution },
 	},
@@ -56,14 +56,14 @@ var clusterSettings = []Setting{
 
 var loadSettings = []Setting{
 	{
-		Name: "clients", About: "the number of clients, if all of them wait for each answer",
+		Name: "clients", About: "number of closed-loop clients, which wait for each response",
 		Label: "clients", Examples: []string{"1", "2", "4", "8", "16"},
 		kind: wholeNumber(1, 1000), needs: needsCommands,
 		apply: func(d *draft, v settingValue) { d.setSessions(int(v.number)) },
 	},
 	{
-		Name: "think", About: "the mean pause of such a client after an answer",
-		Label: "pause after an answer", Unit: "ms", Examples: []string{"5ms", "10ms", "20ms", "40ms"},
+		Name: "think", About: "mean time that a closed-loop client waits between a response and its next request",
+		Label: "think time", Unit: "ms", Examples: []string{"5ms", "10ms", "20ms", "40ms"},
 		kind: timeSpan(0, time.Minute, time.Millisecond), needs: needsCommands,
 		apply: func(d *draft, v settingValue) {
 			for i, load := range d.Clients {
@@ -74,38 +74,38 @@ var loadSettings = []Setting{
 		},
 	},
 	{
-		Name: "rate", About: "the requests per second, if no client waits for answers",
+		Name: "rate", About: "total requests per second from open-loop clients, which do not wait for responses",
 		Label: "requests per second", Examples: []string{"100", "200", "400", "800"},
 		kind: perSecond(0.1, 10_000), needs: needsCommands,
 		apply: func(d *draft, v settingValue) { d.setRate(v.number) },
 	},
 	{
-		Name: "read-share", About: "the share of operations that only read",
-		Label: "share of reads", Unit: "%", Examples: []string{"0", "0.5", "0.9", "1"},
+		Name: "read-share", About: "fraction of operations that are reads",
+		Label: "proportion of reads", Unit: "%", Examples: []string{"0", "0.5", "0.9", "1"},
 		kind: fraction, needs: needsCommands,
 		apply: func(d *draft, v settingValue) { d.setReadShare(v.number / 100) },
 	},
 	{
-		Name: "value-size", About: "the bytes of each value that a client writes; they take time only if the bandwidth is limited",
-		Label: "size of a value (bytes)", Examples: []string{"16", "128", "1024", "8192"},
+		Name: "value-size", About: "size of each written value in bytes; affects latency only if bandwidth is limited",
+		Label: "value size (bytes)", Examples: []string{"16", "128", "1024", "8192"},
 		kind: wholeNumber(8, maxValueSize), needs: needsCommands,
 		apply: func(d *draft, v settingValue) { d.setValueSize(int(v.number)) },
 	},
 	{
-		Name: "client-timeout", About: "the time after which a client asks again; otherwise it fits the network",
-		Label: "timeout of the clients", Unit: "ms", Examples: []string{"25ms", "50ms", "100ms", "400ms"},
+		Name: "client-timeout", About: "time after which a client retries a request; by default, it adapts to the network",
+		Label: "client timeout", Unit: "ms", Examples: []string{"25ms", "50ms", "100ms", "400ms"},
 		kind: timeSpan(time.Millisecond, time.Minute, time.Millisecond), needs: needsConsensus,
 		apply: func(d *draft, v settingValue) { d.clients.timeout = v.duration },
 	},
 	{
-		Name: "retries", About: "how often a client asks again after a timeout, before it gives up",
+		Name: "retries", About: "maximum number of retries after a timeout before a client gives up",
 		Label: "retries", Examples: []string{"0", "1", "2", "4"},
 		kind: wholeNumber(0, 100), needs: needsCommands,
 		apply: func(d *draft, v settingValue) { d.clients.tries = int(v.number) + 1 },
 	},
 	{
-		Name: "client-backoff", About: "the mean pause of a client before its first retry; it doubles with each further one",
-		Label: "pause before the first retry", Unit: "ms", Examples: []string{"0s", "50ms", "200ms", "800ms"},
+		Name: "client-backoff", About: "mean backoff before a client's first retry; doubles with each further retry",
+		Label: "initial retry backoff", Unit: "ms", Examples: []string{"0s", "50ms", "200ms", "800ms"},
 		kind: timeSpan(0, 10*time.Second, time.Millisecond), needs: needsCommands,
 		apply: func(d *draft, v settingValue) { d.clients.backoff = v.duration },
 	},
@@ -113,19 +113,19 @@ var loadSettings = []Setting{
 
 var protocolSettings = []Setting{
 	{
-		Name: "election-timeout", About: "the shortest election timeout; the longest is twice as long",
-		Label: "shortest election timeout", Unit: "ms", Examples: []string{"25ms", "50ms", "150ms", "300ms", "600ms"},
+		Name: "election-timeout", About: "minimum election timeout; the maximum is twice as long",
+		Label: "minimum election timeout", Unit: "ms", Examples: []string{"25ms", "50ms", "150ms", "300ms", "600ms"},
 		kind: timeSpan(time.Millisecond, time.Minute, time.Millisecond), needs: needsConsensus,
 		apply: func(d *draft, v settingValue) { d.Settings.ElectionTimeout = v.duration },
 	},
 	{
-		Name: "heartbeat", About: "the time between heartbeats; otherwise a third of the election timeout",
-		Label: "time between heartbeats", Unit: "ms", Examples: []string{"10ms", "25ms", "50ms", "100ms"},
+		Name: "heartbeat", About: "interval between heartbeats; defaults to a third of the election timeout",
+		Label: "heartbeat interval", Unit: "ms", Examples: []string{"10ms", "25ms", "50ms", "100ms"},
 		kind: timeSpan(100*time.Microsecond, time.Minute, time.Millisecond), needs: needsConsensus,
 		apply: func(d *draft, v settingValue) { d.Settings.Heartbeat = v.duration },
 	},
 	{
-		Name: "reads", About: "how the leader answers reads: log, quorum or lease",
+		Name: "reads", About: "how the leader serves reads: log, quorum or lease",
 		Label: "read method", Examples: []string{"log", "quorum", "lease"},
 		kind: word(string(ReadLog), string(ReadQuorum), string(ReadLease)), needs: needsConsensus,
 		apply: func(d *draft, v settingValue) {
@@ -135,35 +135,36 @@ var protocolSettings = []Setting{
 		},
 	},
 	{
-		Name: "write-quorum", About: "the servers that must store a command; an election needs the others and one more (Paxos)",
+		Name: "write-quorum", About: "number of servers that must store a command; an election then needs n - write-quorum + 1 (Paxos)",
 		Label: "write quorum", Examples: []string{"1", "2", "3"},
 		kind: quorumSize, needs: needsConsensus,
 		apply: (*draft).setWriteQuorum,
 	},
-	option("batching", "one message and one sync carry several commands", func(s *Settings, on bool) {
+	option("batching", "combine multiple commands into one message and one disk sync", func(s *Settings, on bool) {
 		s.NoBatching = !on
 	}),
-	option("pipelining", "the leader sends commands before earlier ones are answered", func(s *Settings, on bool) {
+	option("pipelining", "let the leader send new commands before earlier commands are acknowledged", func(s *Settings, on bool) {
 		s.NoPipelining = !on
 	}),
-	option("pre-vote", "a server asks first whether it could win an election", func(s *Settings, on bool) {
+	option("pre-vote", "make a server check that it could win before it starts an election", func(s *Settings, on bool) {
 		s.NoPreVote = !on
 	}),
-	option("check-quorum", "a leader steps down if it hears from no majority", func(s *Settings, on bool) {
+	option("check-quorum", "make a leader step down if it does not hear from a majority", func(s *Settings, on bool) {
 		s.NoCheckQuorum = !on
 	}),
-	option("backoff", "servers wait twice as long after each failed election, up to eight times", func(s *Settings, on bool) {
+	option("backoff", "double the election timeout after each failed election, up to a factor of eight", func(s *Settings, on bool) {
 		s.CandidateBackoff = on
 		s.NoBackoff = !on
 	}),
-	option("reorder-buffer", "a follower keeps entries that have overtaken earlier ones (Raft)", func(s *Settings, on bool) {
+	option("reorder-buffer", "let a follower buffer entries that arrive out of order (Raft)", func(s *Settings, on bool) {
 		s.NoReorderBuffer = !on
 	}),
-	option("early-requests", "clients don't wait for the first election, and a request can start it (Paxos)", func(s *Settings, on bool) {
+	option("early-requests", "start clients before the first election, which a request may trigger (Paxos)", func(s *Settings, on bool) {
 		s.EarlyRequests = on
 	}),
 	{
-		Name: "additions", About: "pipelining, pre-vote, check-quorum, backoff, reorder-buffer and parallel writes; the papers have none",
+		Name:  "additions",
+		About: "optimisations beyond the papers: pipelining, pre-vote, check-quorum, backoff, reorder-buffer and parallel writes",
 		Label: "additions", Examples: []string{"off", "on"},
 		kind: onOrOff, needs: needsConsensus,
 		apply: func(d *draft, v settingValue) { d.setAdditions(v.on) },
@@ -176,7 +177,7 @@ const termsName = "terms"
 // termsSetting selects the default protocol options. It is applied by chooseTerms, before all other
 // settings.
 var termsSetting = Setting{
-	Name: termsName, About: "equal options for Raft and Paxos, or each package's own defaults",
+	Name: termsName, About: "use a matched configuration for Raft and Paxos (equal), or each package's defaults (own)",
 	Label: "terms", Examples: []string{"own", "equal"},
 	kind: word("equal", "own"), needs: needsConsensus,
 }

@@ -34,7 +34,7 @@ func wholeNumber(low, high int) valueKind {
 	return func(text string) (settingValue, error) {
 		n, err := strconv.Atoi(text)
 		if err != nil || n < low || n > high {
-			return settingValue{}, fmt.Errorf("%.40q does not fit; want a whole number from %d to %d", text, low, high)
+			return settingValue{}, fmt.Errorf("invalid value %.40q; want an integer between %d and %d", text, low, high)
 		}
 		return settingValue{text: strconv.Itoa(n), number: float64(n)}, nil
 	}
@@ -45,7 +45,7 @@ func perSecond(low, high float64) valueKind {
 	return func(text string) (settingValue, error) {
 		rate, err := strconv.ParseFloat(strings.TrimSuffix(text, "/s"), 64)
 		if err != nil || !(rate >= low && rate <= high) {
-			return settingValue{}, fmt.Errorf("%.40q does not fit; want a number from %v to %v", text, low, high)
+			return settingValue{}, fmt.Errorf("invalid value %.40q; want a number between %v and %v", text, low, high)
 		}
 		return settingValue{text: strconv.FormatFloat(rate, 'f', -1, 64), number: rate}, nil
 	}
@@ -64,7 +64,8 @@ func timeSpan(low, high, unit time.Duration) valueKind {
 	return func(text string) (settingValue, error) {
 		d, err := time.ParseDuration(text)
 		if err != nil || d < low || d > high {
-			return settingValue{}, fmt.Errorf("%.40q does not fit; want a time with its unit, from %s to %s", text, durationText(low), durationText(high))
+			return settingValue{}, fmt.Errorf("invalid value %.40q; want a duration between %s and %s",
+				text, durationText(low), durationText(high))
 		}
 		return settingValue{text: durationText(d), number: float64(d) / float64(unit), duration: d}, nil
 	}
@@ -111,7 +112,7 @@ func onOrOff(text string) (settingValue, error) {
 func word(known ...string) valueKind {
 	return func(text string) (settingValue, error) {
 		if !slices.Contains(known, text) {
-			return settingValue{}, fmt.Errorf("%.40q does not fit; want one of %s", text, strings.Join(known, ", "))
+			return settingValue{}, fmt.Errorf("invalid value %.40q; want one of %s", text, strings.Join(known, ", "))
 		}
 		return settingValue{text: text, number: math.NaN()}, nil
 	}

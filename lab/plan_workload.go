@@ -175,11 +175,12 @@ func validateLoad(l Load) error {
 	case !(l.Rate >= 0 && l.Rate <= 10_000):
 		return fmt.Errorf("rate: %v is not between 0 and 10000", l.Rate)
 	case !slices.IsSortedFunc(l.Calls, func(a, b Call) int { return cmp.Compare(a.At, b.At) }):
-		return errors.New("calls: not in the order of their times")
+		return errors.New("calls: not sorted by time")
 	}
 	for i, c := range l.Calls {
 		if c.At < 0 || c.Number < 1 || c.Number > 1<<30 {
-			return fmt.Errorf("calls: call %d has number %d and time %v; want a positive number, and a time that is not negative", i+1, c.Number, c.At)
+			return fmt.Errorf("calls: call %d has number %d and time %v; want a positive number and a non-negative time",
+				i+1, c.Number, c.At)
 		}
 	}
 	return nil

@@ -199,21 +199,24 @@ func (g *guard) interval() time.Duration { return min(g.limits.call/4, 100*time.
 func (g *guard) checkLimits(now activity, still time.Duration) error {
 	switch {
 	case now.caller == "" && still > checkLimit:
-		return &node.Violation{Invariant: handlersReturn, Detail: fmt.Sprintf("checking a run took more than %v of real time%s", checkLimit, whereIs(<-g.main))}
+		detail := fmt.Sprintf("checking a run took more than %v of real time%s", checkLimit, whereIs(<-g.main))
+		return &node.Violation{Invariant: handlersReturn, Detail: detail}
 	case now.caller == "":
 		return nil
 	case still > lockLimit && waitsForLock(runningCoroutine(now.caller)):
 		return &node.Violation{Invariant: handlersReturn, Detail: lockedHandler + whereIs(now.caller)}
 	case still > g.limits.call:
-		return &node.Violation{Invariant: handlersReturn, Detail: fmt.Sprintf("a call of a handler took more than %v of real time%s", g.limits.call, whereIs(now.caller))}
+		detail := fmt.Sprintf("a handler call took more than %v of real time%s", g.limits.call, whereIs(now.caller))
+		return &node.Violation{Invariant: handlersReturn, Detail: detail}
 	}
 	// Allow extra memory for each linearizability search that may be running.
 	limit := g.limits.memory + uint64(max(0, checking.Load()))*linearizability.MaxSearchMemory
 	if g.full.Load() == nil && watchdog.HeapExceeds(limit) {
-		g.full.Store(&node.Violation{Invariant: memoryIsBounded, Detail: fmt.Sprintf("the runs of this process use more than %d MiB", g.limits.memory>>20)})
+		detail := fmt.Sprintf("the runs in this process use more than %d MiB of memory", g.limits.memory>>20)
+		g.full.Store(&node.Violation{Invariant: memoryIsBounded, Detail: detail})
 	}
 	if v := g.full.Load(); v != nil && still > looksBeforeExit*g.interval() {
-		panic(&node.Violation{Invariant: v.Invariant, Detail: v.Detail + ", and a call of a handler does not return" + whereIs(now.caller)})
+		panic(&node.Violation{Invariant: v.Invariant, Detail: v.Detail + ", and a handler call has not returned" + whereIs(now.caller)})
 	}
 	return nil
 }
@@ -229,7 +232,8 @@ const (
 const looksBeforeExit = 10
 
 // strayGoroutine is the hint printed for a panic that occurred outside any handler call.
-const strayGoroutine = "No handler was being called. If none of these calls is yours, a handler may have started a goroutine that uses its environment: go test -race finds that."
+const strayGoroutine = "The panic occurred outside a handler call. If your code is not in this stack trace, " +
+	"a handler may have started a goroutine that uses its node.Env. Run go test -race to check."
 
 // end returns the error, if any, that describes how the guarded function terminated.
 func (g *guard) end(e watchdog.Ending) error {
@@ -239,7 +243,8 @@ func (g *guard) end(e watchdog.Ending) error {
 	case e.Panic != nil:
 		return fmt.Errorf("%w\n%s", newCallbackError("a run", e), strayGoroutine)
 	case !e.Returned:
-		return &node.Violation{Invariant: handlersReturn, Detail: "a handler ended its goroutine, or another function of yours did, as t.FailNow, require and runtime.Goexit do; use panic instead"}
+		const detail = "a handler or another user function called runtime.Goexit, possibly through t.FailNow or require; use panic instead"
+		return &node.Violation{Invariant: handlersReturn, Detail: detail}
 	case g.ended.Load():
 		return g.full.Load()
 	}
@@ -315,9 +320,11 @@ func (l *callLimit) count(now time.Duration) error {
 	l.inInstant++
 	switch {
 	case l.inInstant > maxCallsPerInstant:
-		return &node.Violation{Invariant: endless, Detail: fmt.Sprintf("servers were called %d times at the same virtual time: time does not pass", maxCallsPerInstant)}
+		detail := fmt.Sprintf("servers were called %d times without virtual time advancing", maxCallsPerInstant)
+		return &node.Violation{Invariant: endless, Detail: detail}
 	case l.total > l.limit:
-		return &node.Violation{Invariant: endless, Detail: fmt.Sprintf("servers were called %d times: messages cause ever more messages", l.limit)}
+		detail := fmt.Sprintf("servers were called %d times, which suggests an endless loop of messages", l.limit)
+		return &node.Violation{Invariant: endless, Detail: detail}
 	}
 	return nil
 }

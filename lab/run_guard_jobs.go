@@ -14,7 +14,8 @@ import (
 // job in the same run can proceed in the meantime, so a longer wait indicates a deadlock.
 const lockLimit = 3 * time.Second
 
-const lockedHandler = "a handler waits for a lock that another job holds. Handlers must share no variables; take a lock with job.CompareAndSet"
+const lockedHandler = "a handler is blocked on a mutex that another job holds. " +
+	"Handlers must not share variables; implement locks with job.CompareAndSet instead"
 
 // runningCoroutine returns the name of the coroutine that the parent goroutine is waiting for, or
 // "" if there is none.

@@ -111,7 +111,7 @@ func (r *reconfigurer) probeCompleted(reply rsm.AdminReply) {
 		r.changed()
 		r.wait()
 	case rsm.Refused:
-		r.probe.last, r.requests = "refused: "+reply.Reason, 0
+		r.probe.last, r.requests = "rejected: "+reply.Reason, 0
 		r.env.SetTimer(0, requestInterval/4)
 	}
 }
@@ -140,6 +140,7 @@ func (s *simulation) membershipStuck() string {
 			return "" // a machine that is still faulty may be a member
 		}
 	}
-	return fmt.Sprintf("Administrator: membership changes were requested from %v on, and none had succeeded by %v; the last answer was %q",
+	return fmt.Sprintf("Administrator: membership changes were requested starting at %v, but none had succeeded by %v; "+
+		"the last response was %q",
 		p.from, s.world.Now(), p.last)
 }

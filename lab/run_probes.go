@@ -183,7 +183,7 @@ func (p *plan) describeProbes() string {
 	if p.queueProbes == nil && !slices.ContainsFunc(p.Clients, isProbeLoad) {
 		return ""
 	}
-	return "The test has added the last client, which asks each server. The faults of C1 hit it too."
+	return "The test added the last client to probe every server. It is subject to the same faults as C1."
 }
 
 // queueProber is the probe client for a queue. The queue checkers must see every state change, so

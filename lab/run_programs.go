@@ -40,7 +40,7 @@ func (s Switches) validate() error {
 	case s == Switches{}:
 		return nil
 	case s.By != "random" && s.By != "pct":
-		return fmt.Errorf("by: %.40q is unknown; want random or pct", s.By)
+		return fmt.Errorf("by: invalid value %.40q; want random or pct", s.By)
 	case s.Every < 2:
 		return fmt.Errorf("every: %d is less than 2", s.Every)
 	}
@@ -53,9 +53,9 @@ func (p Protocol) checkAffected(faults sim.Schedule, hasHandlers bool) error {
 	for i, f := range faults {
 		switch t := sim.TraitsOf(f); {
 		case p.Programs == nil && !hasHandlers && t.OnlyPrograms:
-			return fmt.Errorf("fault %d (%v) affects only the programs of package programs, and consumers with a handler; leave it out", i+1, f)
+			return fmt.Errorf("fault %d (%v) applies only to external programs and to consumers with a handler; remove it", i+1, f)
 		case p.Programs != nil && (t.OnlyHandlers || t.Successor != "" || t.Members != "" || t.Does != "" && !p.performs(t.Does)):
-			return fmt.Errorf("fault %d (%v) can't affect a program; leave it out", i+1, p.hosts().Replace(f.String()))
+			return fmt.Errorf("fault %d (%v) cannot affect an external program; remove it", i+1, p.hosts().Replace(f.String()))
 		}
 	}
 	return nil

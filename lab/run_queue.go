@@ -57,5 +57,5 @@ func (s *simulation) withMovements(machine func() rsm.StateMachine) func() rsm.S
 }
 
 // busyHandlers explains that a run has no verdict because its consumer handlers had not finished.
-const busyHandlers = "The handlers were still busy at the end, so it is unknown whether something was lost. " +
-	"Lower the Rate or the Duration, add consumers, or let the handler acknowledge each message within its lease."
+const busyHandlers = "The handlers were still busy when the run ended, so it is unknown whether any messages were lost. " +
+	"Reduce Rate or Duration, add consumers, or make the handler acknowledge each message before its lease expires."

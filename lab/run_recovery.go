@@ -31,7 +31,7 @@ func (r *Result) simulateRecovery() *Result {
 		r.recovery = longer
 		r.TooSlow = cmp.Or(r.TooSlow, longer.TooSlow)
 	default:
-		r.checks.AddNote("A longer run was to show that the service recovers, but got no verdict.")
+		r.checks.AddNote("Recovery was not verified, because the longer run that checks it had no verdict.")
 	}
 	return r
 }
@@ -52,7 +52,7 @@ func (r *Result) simulateRelief() *Result {
 	if relieved.Failure.Judge != Live {
 		return r
 	}
-	relieved.Violation += "\nThis run has ended the faults that had no end, to see whether they cause the outage."
+	relieved.Violation += "\nIn this run, the permanent faults were ended, to test whether they caused the outage."
 	return relieved
 }
 

@@ -64,7 +64,7 @@ func (s *simulation) addServers() {
 	p = s.startPrograms(p)
 	servers, members := s.plan.machines()
 	if p.Server == nil {
-		panic(fmt.Sprintf("lab: the protocol %q has no Server", p.Name))
+		panic(fmt.Sprintf("lab: protocol %q has no Server function", p.Name))
 	}
 	server := s.withChannels(p, members, s.setUpInvariants(p, s.withMovements(s.plan.Workload.Machine)))
 	server = withRaftRules(s.invariants, server, len(members), len(servers), s.plan.Workload)

@@ -50,19 +50,21 @@ func (s *simulation) simulateStandstill(r *Result) {
 		return
 	}
 	if !possible || w.interrupted {
-		r.TooSlow += fmt.Sprintf(". It had not recovered %v later, but perhaps no protocol could", w.waited())
-		r.checks.AddNote("The service may have stood still. A longer run could not tell, because no protocol is known to work with these values.")
+		r.TooSlow += fmt.Sprintf(". It had still not recovered %v later, but recovery may be impossible for any protocol", w.waited())
+		r.checks.AddNote("The service may have stalled. A longer run was inconclusive, " +
+			"because no protocol is known to work with these settings.")
 		return
 	}
 	if w.sim.plan.simulateWithoutDelays(first) {
-		r.TooSlow += ". It recovered only when messages and disks were made fast"
-		r.checks.AddNote("The service stood still until messages and disks were made fast. Its timeouts may be too short for these delays.")
+		r.TooSlow += ". It recovered only after network and disk delays were removed"
+		r.checks.AddNote("The service stalled until network and disk delays were removed. Its timeouts may be too short for these delays.")
 		return
 	}
 	headline, states, _ := strings.Cut(r.slow.text, "\n")
 	r.TooSlow = ""
 	r.Unanswered = r.slow.unanswered
-	r.fail(r.slow.class, strings.TrimSpace(fmt.Sprintf("%s. It was not just slow: without load, it still stood still %v later\n%s", headline, w.waited(), states)))
+	text := fmt.Sprintf("%s. The service is not merely slow: it was still stalled after %v without load\n%s", headline, w.waited(), states)
+	r.fail(r.slow.class, strings.TrimSpace(text))
 }
 
 // simulateControls returns the time that Raft and Paxos need to recover under the same conditions,
