@@ -13,7 +13,7 @@ func checkAdvertise(address string) error {
 	name, digits, _ := net.SplitHostPort(address)
 	port, _ := strconv.Atoi(digits)
 	if address != "" && (name == "" || strings.ContainsAny(name, "/, ") || net.ParseIP(name).IsUnspecified() || port < 1 || port > 65535) {
-		return fmt.Errorf("--kafka-advertise: %q: want the HOST:PORT that clients connect to, such as localhost:9092", address)
+		return fmt.Errorf("--kafka-advertise: invalid address %q; want the HOST:PORT that clients connect to, such as localhost:9092", address)
 	}
 	return nil
 }

@@ -37,21 +37,21 @@ func (c *Config) claimDataDir(ctx context.Context, m *members, security security
 	err = json.Unmarshal(text, &found) // future formats may add fields, but will keep Format
 	switch mismatch := c.checkManifest(found, err == nil && found.isIntact(), m); {
 	case found.Format > currentFormat:
-		return found, fmt.Errorf("--dir: %s has format %d, and this release reads formats up to %d; install a newer release. If none has used it, copy %s from the folder of another server", c.Dir, found.Format, currentFormat, manifestFile)
+		return found, fmt.Errorf("--dir: %s uses format %d, but this release supports formats up to %d; install a newer release or, if no newer release has used it, copy %s from another server's data directory", c.Dir, found.Format, currentFormat, manifestFile)
 	case mismatch != nil:
 		return found, mismatch
 	case c.needsReset(found, m):
 		return c.resetDataDir(ctx, m, security)
 	case found.Protocol != c.Protocol:
-		return found, fmt.Errorf("--dir: the queue in %s is replicated with %s; add --protocol %[2]s, or choose another folder", c.Dir, found.Protocol)
+		return found, fmt.Errorf("--dir: the queue in %s is replicated with %s; add --protocol %[2]s, or choose another directory", c.Dir, found.Protocol)
 	case c.ID == 0 && !slices.Equal(found.Servers, m.all):
-		return found, fmt.Errorf("--dir: %s belongs to a cluster of the servers %v, not %v; choose another folder", c.Dir, found.Servers, m.all)
+		return found, fmt.Errorf("--dir: %s belongs to a cluster with servers %v, not %v; choose another directory", c.Dir, found.Servers, m.all)
 	case c.ID == 0 && firstPeers(found.Cluster) != nil && len(c.serverDirs()) < 2:
-		return found, fmt.Errorf("--dir: %s belongs to one server of a cluster; add its --id, and --peers %s", c.Dir, found.Cluster)
+		return found, fmt.Errorf("--dir: %s belongs to one server of a multi-process cluster; add that server's --id and --peers %s", c.Dir, found.Cluster)
 	}
 	// Until a cluster has an ID, it can be identified only by its addresses.
 	if first := firstPeers(found.Cluster); found.ID == "" && c.ID != 0 && first[node.ID(c.ID)] != "" && !m.overlaps(first) {
-		return found, fmt.Errorf("--peers: %s belongs to the cluster %s; use its addresses until all servers have run this release, or choose another folder", c.Dir, found.Cluster)
+		return found, fmt.Errorf("--peers: %s belongs to the cluster %s; keep using those addresses until all servers have run this release, or choose another directory", c.Dir, found.Cluster)
 	}
 	if err := c.checkDirOwner(); err != nil {
 		return found, err
@@ -106,12 +106,12 @@ func (c *Config) markLostDirs(m *members) error {
 	case len(lost) == 0:
 		return nil
 	case len(lost) > 1 && kept != "":
-		return fmt.Errorf("--dir: the data in %s is lost, with its votes; put it back. If it is gone, copy %s to these places, "+
-			"and remove the files in all three whose names begin with a dot", strings.Join(lost, " and "), kept)
+		return fmt.Errorf("--dir: the data in %s is missing, including the servers' votes; restore it or, if it cannot be recovered, copy %s to those paths "+
+			"and delete the files whose names start with a dot from all three directories", strings.Join(lost, " and "), kept)
 	case kept == "":
-		return fmt.Errorf("--dir: the data in %s is lost, with its votes; restore a backup, or choose a new folder", strings.Join(lost, " and "))
+		return fmt.Errorf("--dir: the data in %s is missing, including the stored votes; restore a backup, or choose a new directory", strings.Join(lost, " and "))
 	}
-	c.Log.Error("the folder of a server is missing or empty", "folder", lost[0])
+	c.Log.Error("a server's data directory is missing or empty", "folder", lost[0])
 	if err := folder.Make(lost[0]); err != nil {
 		return fmt.Errorf("--dir: %w", err)
 	}
@@ -125,15 +125,15 @@ func (c *Config) checkDirOwner() error {
 	if c.ID == 0 || len(servers) == 0 || slices.Contains(servers, strconv.Itoa(c.ID)) {
 		return nil
 	}
-	return fmt.Errorf("--dir: %s has the data of server %s, not %d; choose the folder of this server", c.Dir, servers[0], c.ID)
+	return fmt.Errorf("--dir: %s contains the data of server %s, not server %d; specify this server's data directory", c.Dir, servers[0], c.ID)
 }
 
 func (c *Config) createDataDir(ctx context.Context, m *members, security security) (f manifest, err error) {
 	if len(c.find("[0-9]*/*-cluster*")) > 0 {
-		return f, fmt.Errorf("--dir: %s has the data of a server, but no %s; copy that from the folder of another server, or restore a backup", c.Dir, manifestFile)
+		return f, fmt.Errorf("--dir: %s contains server data but no %s; copy that file from another server's data directory, or restore a backup", c.Dir, manifestFile)
 	}
 	if slices.ContainsFunc(c.find("*"), isUsersFile) {
-		return f, fmt.Errorf("--dir: %s has other files; choose a new folder", c.Dir)
+		return f, fmt.Errorf("--dir: %s contains unrelated files; choose a new or empty directory", c.Dir)
 	}
 	f, err = c.manifestFromFlags(ctx, m, security)
 	if err != nil {
@@ -176,7 +176,7 @@ func (c *Config) resetDataDir(ctx context.Context, m *members, security security
 			return manifest{}, fmt.Errorf("--dir: %w", err)
 		}
 		if !locked {
-			return manifest{}, fmt.Errorf("--dir: another server uses the folder %s; stop it, or choose another folder", dir)
+			return manifest{}, fmt.Errorf("--dir: directory %s is in use by another server; stop that server, or choose another directory", dir)
 		}
 	}
 	f, err := c.manifestFromFlags(ctx, m, security)

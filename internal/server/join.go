@@ -32,7 +32,7 @@ func (c *Config) manifestForJoin(ctx context.Context, m *members, security secur
 	found, err := broker.Identify(asking, c.administratorID(), others, security.tls)
 	switch {
 	case errors.Is(err, context.DeadlineExceeded):
-		return f, errors.New("--join: no server of the cluster answers; start the others, or check the addresses in --peers")
+		return f, errors.New("--join: no server in the cluster responded; start the other servers, or check the addresses in --peers")
 	case err != nil:
 		return f, fmt.Errorf("--join: %w", err)
 	case found.Protocol != c.Protocol:
@@ -42,11 +42,11 @@ func (c *Config) manifestForJoin(ctx context.Context, m *members, security secur
 	// members.
 	used := append(slices.Collect(maps.Keys(firstPeers(found.Cluster))), found.Highest)
 	if highest := slices.Max(used); node.ID(c.ID) <= highest {
-		return f, fmt.Errorf("--join: the cluster has used the numbers up to %d; give the new server a higher one, such as --id %d", highest, highest+1)
+		return f, fmt.Errorf("--join: the cluster has already used server IDs up to %d; give the new server a higher ID, such as --id %d", highest, highest+1)
 	}
 	for _, id := range slices.Sorted(maps.Keys(others)) {
 		if found.Highest > 0 && id > found.Highest {
-			return f, fmt.Errorf("--peers: server %d is not a member of the cluster; leave it out, because servers join one at a time", id)
+			return f, fmt.Errorf("--peers: server %d is not a member of the cluster; remove it from the list, because servers must join one at a time", id)
 		}
 	}
 	return manifest{

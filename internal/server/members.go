@@ -25,7 +25,7 @@ type members struct {
 func (c *Config) members(security security) (*members, error) {
 	m := &members{peers: make(map[node.ID]string), listeners: make(map[node.ID]net.Listener)}
 	if c.Join && c.ID == 0 {
-		return nil, errors.New("--join: add --id with a number higher than any before, and --peers with all servers")
+		return nil, errors.New("--join: add --id with a higher ID than the cluster has ever used, and --peers with the addresses of all servers")
 	}
 	security.warnAboutOpenPeers()
 	if len(c.Peers) == 0 && c.ID == 0 {
@@ -49,7 +49,7 @@ func (c *Config) members(security security) (*members, error) {
 	case c.Join && len(m.all) == 1:
 		return nil, errors.New("--join: add the addresses of the other servers to --peers")
 	case m.peers[id] == "":
-		return nil, fmt.Errorf("--id: want the number of one of the --peers: %s", strings.Trim(fmt.Sprint(m.all), "[]"))
+		return nil, fmt.Errorf("--id: want one of the server IDs in --peers: %s", strings.Trim(fmt.Sprint(m.all), "[]"))
 	default:
 		if err := security.checkExposure(peersFlag, m.peers[id]); err != nil {
 			return nil, err
@@ -67,10 +67,10 @@ func (m *members) add(text string) error {
 	id, err := strconv.Atoi(number)
 	host, port, badAddress := net.SplitHostPort(address)
 	if err != nil || id < 1 || id > maxServerID || badAddress != nil || port == "" || port == "0" {
-		return fmt.Errorf("--peers: %q: want a number from 1 to %d and an address, such as 1=127.0.0.1:7001", text, maxServerID)
+		return fmt.Errorf("--peers: invalid entry %q; want a server ID from 1 to %d and an address, such as 1=127.0.0.1:7001", text, maxServerID)
 	}
 	if m.peers[node.ID(id)] != "" {
-		return fmt.Errorf("--peers: server %d is there twice", id)
+		return fmt.Errorf("--peers: server %d is listed twice", id)
 	}
 	if host == "" {
 		address = net.JoinHostPort("127.0.0.1", port)

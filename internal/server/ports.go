@@ -64,10 +64,10 @@ func (s *Server) openPorts() error {
 // portError wraps an error from opening a listener with advice for the operator.
 func portError(flag string, err error) error {
 	if errors.Is(err, syscall.EADDRINUSE) || errors.Is(err, windowsAddressInUse) {
-		return fmt.Errorf("%s: another program uses this port, perhaps another queue; stop it, or choose another port: %w", flag, err)
+		return fmt.Errorf("%s: the port is in use by another program, perhaps another queue server; stop that program, or choose another port: %w", flag, err)
 	}
 	if errors.Is(err, syscall.EADDRNOTAVAIL) || errors.Is(err, windowsAddressNotAvailable) {
-		return fmt.Errorf("%s: the address is of another computer; check it, and --id: %w", flag, err)
+		return fmt.Errorf("%s: the address does not belong to this machine; check the address and --id: %w", flag, err)
 	}
 	return fmt.Errorf("%s: %w", flag, err)
 }

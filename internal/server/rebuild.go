@@ -47,7 +47,7 @@ func (c *Config) rebuildManifest(m *members) error {
 	if !ok {
 		return nil
 	}
-	c.Log.Error("a file is missing, and is rebuilt from the folders of the servers", "file", path)
+	c.Log.Error("the manifest file is missing; rebuilding it from the servers' directories", "file", path)
 	return f.write(c.Dir)
 }
 
@@ -57,11 +57,11 @@ func (c *Config) checkManifest(found manifest, intact bool, m *members) error {
 	path := filepath.Join(c.Dir, manifestFile)
 	switch rebuilt, ok := c.manifestFromReplicas(m); {
 	case !intact && ok:
-		return fmt.Errorf("--dir: %s is damaged; remove it, and the next start rebuilds it", path)
+		return fmt.Errorf("--dir: %s is corrupt; delete it, and it will be rebuilt at the next start", path)
 	case !intact:
-		return fmt.Errorf("--dir: %s is damaged; copy it from the folder of another server, or restore a backup", path)
+		return fmt.Errorf("--dir: %s is corrupt; copy it from another server's data directory, or restore a backup", path)
 	case ok && !wal.SameCluster(found.Cluster, rebuilt.Cluster):
-		return fmt.Errorf("--dir: %s is of another cluster than the folders beside it; put the right files back, or remove it, and the next start rebuilds it", path)
+		return fmt.Errorf("--dir: %s belongs to a different cluster than the server directories next to it; restore the correct files, or delete it so that it is rebuilt at the next start", path)
 	}
 	return nil
 }

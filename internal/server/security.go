@@ -55,10 +55,10 @@ func (s security) checkExposure(flag, address string) error {
 		return nil
 	}
 	if !s.insecure {
-		return fmt.Errorf("--%s: other machines can reach %s; add --users FILE and --tls DIR, or use 127.0.0.1, "+
-			"or add --insecure for a test in a container", flag, address)
+		return fmt.Errorf("--%s: %s is reachable from other machines; add --users FILE and --tls DIR, use 127.0.0.1, "+
+			"or add --insecure for testing in a container", flag, address)
 	}
-	s.log.Warn(fmt.Sprintf("--insecure: anybody who can reach --%s %s %s", flag, address, s.exposure(flag)))
+	s.log.Warn(fmt.Sprintf("--insecure: anyone who can reach --%s %s %s", flag, address, s.exposure(flag)))
 	return nil
 }
 
@@ -66,7 +66,7 @@ func (s security) checkExposure(flag, address string) error {
 // not protect the peer ports.
 func (s security) warnAboutOpenPeers() {
 	if s.users != nil && s.tls == nil && !s.private {
-		s.log.Warn("--users protects only the ports for clients: any program on this computer " + s.exposure(peersFlag) + "; add --tls DIR")
+		s.log.Warn("--users protects only the client ports: any program on this machine " + s.exposure(peersFlag) + "; add --tls DIR")
 	}
 }
 
@@ -75,15 +75,15 @@ func (s security) warnAboutOpenPeers() {
 func (s security) exposure(flag string) string {
 	switch {
 	case flag == peersFlag && s.tls != nil:
-		return "needs a certificate of your authority"
+		return "still needs a certificate signed by your CA"
 	case flag == peersFlag:
-		return "can act as a server, and read and change all data without a password"
+		return "can impersonate a server, and read and modify all data without a password"
 	case s.users != nil:
-		return "gets in with a password of --users, and those are sent without encryption"
+		return "can log in with a password from --users, and passwords are sent unencrypted"
 	case flag == MQTT.Flag || flag == Kafka.Flag:
-		return "can read and change all data without a password"
+		return "can read and modify all data without a password"
 	default:
-		return "can read and change all data as the user guest with the password guest"
+		return "can read and modify all data by logging in as guest with the password guest"
 	}
 }
 
@@ -100,7 +100,7 @@ func readUsers(path string) (map[string]string, error) {
 	}
 	defer file.Close()
 	if info, err := file.Stat(); err == nil && info.Mode().Perm()&0o077 != 0 && runtime.GOOS != "windows" {
-		return nil, fmt.Errorf("other users of this computer can read %s; run %s", path, shell.Line("chmod", "600", path))
+		return nil, fmt.Errorf("%s is accessible to other users of this machine; run %s", path, shell.Line("chmod", "600", path))
 	}
 	text, err := userfile.ReadAll(file, maxUsersFile)
 	if err != nil {
@@ -115,12 +115,12 @@ func readUsers(path string) (map[string]string, error) {
 		name, password, _ := strings.Cut(line, " ")
 		password = strings.TrimSpace(password)
 		if password == "" || users[name] != "" {
-			return nil, fmt.Errorf("%s, line %d: want a new name, a space and a password", path, number+1)
+			return nil, fmt.Errorf("%s, line %d: want a unique user name, a space and a password", path, number+1)
 		}
 		users[name] = password
 	}
 	if len(users) == 0 {
-		return nil, fmt.Errorf("%s is empty: want a name, a space and a password on each line", path)
+		return nil, fmt.Errorf("%s contains no users; want a user name, a space and a password on each line", path)
 	}
 	return users, nil
 }
@@ -129,7 +129,7 @@ func readUsers(path string) (map[string]string, error) {
 func readCertificates(dir string) (*tls.Config, error) {
 	certificate, err := tls.LoadX509KeyPair(filepath.Join(dir, "cert.pem"), filepath.Join(dir, "key.pem"))
 	if err != nil {
-		return nil, fmt.Errorf("the folder needs the files cert.pem, key.pem and ca.pem: %w", err)
+		return nil, fmt.Errorf("the directory must contain cert.pem, key.pem and ca.pem: %w", err)
 	}
 	text, err := os.ReadFile(filepath.Join(dir, "ca.pem"))
 	if err != nil {
@@ -137,7 +137,7 @@ func readCertificates(dir string) (*tls.Config, error) {
 	}
 	authority := x509.NewCertPool()
 	if !authority.AppendCertsFromPEM(text) {
-		return nil, errors.New("ca.pem has no certificate")
+		return nil, errors.New("ca.pem contains no valid certificate")
 	}
 	return host.MutualTLS(certificate, authority), nil
 }

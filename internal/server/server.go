@@ -136,7 +136,7 @@ func (s *Server) open(ctx context.Context) (err error) {
 // CheckProtocol returns an error unless name is a valid value for Config.Protocol.
 func CheckProtocol(name string) error {
 	if !slices.Contains(broker.Protocols(), name) {
-		return fmt.Errorf("--protocol: %q is unknown; want raft or paxos", name)
+		return fmt.Errorf("--protocol: unknown protocol %q; want raft or paxos", name)
 	}
 	return nil
 }

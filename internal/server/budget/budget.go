@@ -175,10 +175,10 @@ func (b *Budget) Connect(conn net.Conn, log *slog.Logger) *Client {
 		}
 		return &Account{pool: p, warn: warn, Disconnect: func() { _ = conn.Close() }}
 	}
-	c.In = account(&b.incoming, "closing a connection whose unfinished messages hold memory that others need")
-	c.Out = account(&b.outgoing, "closing a connection whose unread messages hold memory that others need")
-	c.Work = account(&b.work, "closing a connection whose unread response holds memory that others need")
-	c.Polls = account(&b.polls, "closing a connection whose unfinished request holds memory that others need")
+	c.In = account(&b.incoming, "closing a stalled connection to free the memory held by its incomplete messages")
+	c.Out = account(&b.outgoing, "closing a stalled connection to free the memory held by its unread messages")
+	c.Work = account(&b.work, "closing a stalled connection to free the memory held by its unread response")
+	c.Polls = account(&b.polls, "closing a stalled connection to free the memory held by its pending request")
 	return c
 }
 

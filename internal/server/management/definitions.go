@@ -68,8 +68,8 @@ func ReadDefinitions(ctx context.Context, path string) (*Definitions, error) {
 // ignoredParts lists the sections of an export that are not imported, each with a hint for the
 // operator.
 var ignoredParts = [][2]string{
-	{"users", "; only --users adds some"}, {"permissions", "; every user may do everything"}, {"topic_permissions", ""},
-	{"policies", "; give the queues arguments instead"}, {"parameters", ", such as shovels and federation"}, {"global_parameters", ""}, {"limits", ""},
+	{"users", "; use --users to configure users"}, {"permissions", "; every user has full access"}, {"topic_permissions", ""},
+	{"policies", "; use queue arguments instead"}, {"parameters", ", such as shovels and federation"}, {"global_parameters", ""}, {"limits", ""},
 }
 
 // parseDefinitions parses an exported definitions file. If into is not empty, all objects are
@@ -148,7 +148,7 @@ func (d *Definitions) skipUnsupported() {
 	}
 	for _, h := range d.Hosts {
 		kind := cmp.Or(h.QueueType, h.Metadata.QueueType)
-		skip(!isClassic(kind), fmt.Sprintf("default_queue_type %q of vhost %q", kind, h.Name), "clients have to give x-queue-type")
+		skip(!isClassic(kind), fmt.Sprintf("default_queue_type %q of vhost %q", kind, h.Name), "clients must set x-queue-type explicitly")
 	}
 	d.Queues = slices.DeleteFunc(d.Queues, func(q queue) bool {
 		what := describe("queue", q.Name, q.Host)
@@ -161,13 +161,13 @@ func (d *Definitions) skipUnsupported() {
 		reason := x.Arguments.firstReason(unsupported.ExchangeArgument)
 		return strings.HasPrefix(string(x.Name), "amq.") || // predeclared in every virtual host
 			qualify(x.Host, x.Name) == mqttExchange && x.Type == "mqtt" || // the MQTT exchange, as this server lists it
-			skip(qualify(x.Host, x.Name) == mqttExchange, what, "MQTT needs this name") ||
+			skip(qualify(x.Host, x.Name) == mqttExchange, what, "the name is reserved for MQTT") ||
 			skip(strings.HasPrefix(string(x.Type), "x-"), what, fmt.Sprintf("the type %q is not supported", x.Type)) ||
 			skip(reason != "", what, reason)
 	})
 	d.Bindings = slices.DeleteFunc(d.Bindings, func(b binding) bool {
 		missing := skipped[describe("exchange", b.Source, b.Host)] || skipped[describe(b.Kind, b.Destination, b.Host)] || strings.HasPrefix(string(b.Source), "amq.rabbitmq.")
-		return skip(missing, b.String(), "one of them is missing")
+		return skip(missing, b.String(), "its source or destination was not imported")
 	})
 }
 
@@ -226,18 +226,18 @@ func (d *Definitions) importWithin(ctx context.Context, q Queue, limits *budget.
 		steps[h] = append(steps[h], step{what, declare, optional, skipNote})
 	}
 	for _, x := range d.Exchanges {
-		add(x.Host, describe("exchange", x.Name, x.Host), x.declare, x.Name != "" && before.hasExchange(qualify(x.Host, x.Name)), "stays as it is")
+		add(x.Host, describe("exchange", x.Name, x.Host), x.declare, x.Name != "" && before.hasExchange(qualify(x.Host, x.Name)), "was left unchanged")
 	}
 	for _, q := range d.Queues {
 		_, exists := before.queue(qualify(q.Host, q.Name))
-		add(q.Host, describe("queue", q.Name, q.Host), q.declare, exists, "stays as it is")
+		add(q.Host, describe("queue", q.Name, q.Host), q.declare, exists, "was left unchanged")
 	}
 	for _, b := range d.Bindings { // a definitions file cannot declare topics, so bindings to topics are optional
 		if b.usesMQTT() && vhost.Host(b.Host) != vhost.Default { // the file may have been exported from the virtual host "/"
-			add(b.Host, b.String(), b.declare, true, "needs the vhost /, which MQTT uses")
+			add(b.Host, b.String(), b.declare, true, "requires the vhost /, which MQTT uses")
 			continue
 		}
-		add(b.Host, b.String(), b.declare, strings.HasPrefix(string(b.Destination), mq.TopicPrefix), "needs the topic first")
+		add(b.Host, b.String(), b.declare, strings.HasPrefix(string(b.Destination), mq.TopicPrefix), "requires the topic to exist")
 	}
 	for _, h := range d.Hosts {
 		if err := vhost.Host(h.Name).Check(); err != nil {
@@ -376,7 +376,7 @@ func (r *request) importDefinitions() (any, error) {
 	}
 	err = d.Import(context.WithoutCancel(r.http.Context()), r.Queue) // finish the import even if the client disconnects
 	for _, what := range d.Skipped {
-		slog.Warn("HTTP: the import of definitions skips " + what)
+		slog.Warn("HTTP: definitions import skipped " + what)
 	}
 	return status(http.StatusNoContent), err
 }

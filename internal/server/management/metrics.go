@@ -14,17 +14,17 @@ var queueMetrics = []struct {
 	name, help string
 	value      func(mq.ListedQueue) uint64
 }{
-	{"rabbitmq_queue_messages", "Messages that are ready or unacknowledged.", func(q mq.ListedQueue) uint64 { return q.Ready + q.Leased }},
-	{"rabbitmq_queue_messages_ready", "Messages that are ready for delivery.", func(q mq.ListedQueue) uint64 { return q.Ready }},
-	{"rabbitmq_queue_messages_unacked", "Messages that are delivered but not acknowledged.", func(q mq.ListedQueue) uint64 { return q.Leased }},
-	{"rabbitmq_queue_messages_ready_bytes", "Length of the bodies that are ready.", func(q mq.ListedQueue) uint64 { return q.ReadyBytes }},
-	{"rabbitmq_queue_consumers", "Consumers on all servers.", func(q mq.ListedQueue) uint64 { return q.Subscriptions }},
-	{"rabbitmq_queue_messages_published_total", "Messages that publishers have stored.", func(q mq.ListedQueue) uint64 { return q.Published }},
-	{"quorumlab_queue_delivered_total", "Deliveries.", func(q mq.ListedQueue) uint64 { return q.Delivered }},
-	{"quorumlab_queue_redelivered_total", "Deliveries that were not the first of their message.", func(q mq.ListedQueue) uint64 { return q.Redelivered }},
-	{"quorumlab_queue_acknowledged_total", "Acknowledged messages.", func(q mq.ListedQueue) uint64 { return q.Acknowledged }},
-	{"quorumlab_queue_dead_lettered_total", "Messages that became dead letters elsewhere.", func(q mq.ListedQueue) uint64 { return q.DeadLettered }},
-	{"quorumlab_queue_discarded_total", "Messages that the queue gave up and discarded.", func(q mq.ListedQueue) uint64 { return q.Discarded }},
+	{"rabbitmq_queue_messages", "Number of ready and unacknowledged messages.", func(q mq.ListedQueue) uint64 { return q.Ready + q.Leased }},
+	{"rabbitmq_queue_messages_ready", "Number of messages ready for delivery.", func(q mq.ListedQueue) uint64 { return q.Ready }},
+	{"rabbitmq_queue_messages_unacked", "Number of messages delivered but not yet acknowledged.", func(q mq.ListedQueue) uint64 { return q.Leased }},
+	{"rabbitmq_queue_messages_ready_bytes", "Total size in bytes of the bodies of ready messages.", func(q mq.ListedQueue) uint64 { return q.ReadyBytes }},
+	{"rabbitmq_queue_consumers", "Number of consumers across all servers.", func(q mq.ListedQueue) uint64 { return q.Subscriptions }},
+	{"rabbitmq_queue_messages_published_total", "Total number of messages published to the queue.", func(q mq.ListedQueue) uint64 { return q.Published }},
+	{"quorumlab_queue_delivered_total", "Total number of deliveries.", func(q mq.ListedQueue) uint64 { return q.Delivered }},
+	{"quorumlab_queue_redelivered_total", "Total number of redeliveries.", func(q mq.ListedQueue) uint64 { return q.Redelivered }},
+	{"quorumlab_queue_acknowledged_total", "Total number of acknowledged messages.", func(q mq.ListedQueue) uint64 { return q.Acknowledged }},
+	{"quorumlab_queue_dead_lettered_total", "Total number of messages dead-lettered by the queue.", func(q mq.ListedQueue) uint64 { return q.DeadLettered }},
+	{"quorumlab_queue_discarded_total", "Total number of messages discarded by the queue.", func(q mq.ListedQueue) uint64 { return q.Discarded }},
 }
 
 // exposition builds output in the Prometheus text format, version 0.0.4.
@@ -60,12 +60,12 @@ func (e *exposition) sample(value any, labels ...string) {
 
 func (r *request) metrics() (any, error) {
 	e, c := new(exposition), r.cluster
-	e.family("quorumlab_server_id", "Number of this server.").sample(c.ID)
-	e.family("quorumlab_leader_id", "Number of the leader; 0 if this server knows none.").sample(c.Leader)
-	e.family("quorumlab_servers", "Members of the cluster.").sample(len(c.Members))
-	e.family("quorumlab_servers_running", "Members that this server has heard from lately, and itself.").sample(len(c.Running))
+	e.family("quorumlab_server_id", "ID of this server.").sample(c.ID)
+	e.family("quorumlab_leader_id", "ID of the leader, or 0 if it is unknown.").sample(c.Leader)
+	e.family("quorumlab_servers", "Number of servers in the cluster.").sample(len(c.Members))
+	e.family("quorumlab_servers_running", "Number of servers that this server has heard from recently, including itself.").sample(len(c.Running))
 	e.family("quorumlab_applied_index", "Index of the last log entry that this server has applied.").sample(c.Applied)
-	e.family("quorumlab_publishers_blocked", "1 if publishers have to wait.").sample(min(len(r.blocked), 1))
+	e.family("quorumlab_publishers_blocked", "1 if publishers are blocked, otherwise 0.").sample(min(len(r.blocked), 1))
 	for _, m := range queueMetrics {
 		e.family(m.name, m.help)
 		for _, q := range r.Queues {

@@ -67,15 +67,15 @@ func topicMetrics(e *exposition, v topicview.View) {
 			}
 		}
 	}
-	e.family("kafka_topic_partition_oldest_offset", "The first offset of a partition.")
+	e.family("kafka_topic_partition_oldest_offset", "Oldest offset in the partition.")
 	partitions(func(p topics.Bounds) int64 { return p.Start })
-	e.family("kafka_topic_partition_current_offset", "The offset after the last record of a partition.")
+	e.family("kafka_topic_partition_current_offset", "Offset after the last record in the partition.")
 	partitions(func(p topics.Bounds) int64 { return p.End })
-	e.family("kafka_consumergroup_current_offset", "The committed offset of a group; -1 if there is none.")
+	e.family("kafka_consumergroup_current_offset", "Committed offset of the consumer group, or -1 if there is none.")
 	groups(func(r topicview.Reading) []int64 { return r.Offsets })
-	e.family("kafka_consumergroup_lag", "Offsets from the committed one, or else the first, to the end.")
+	e.family("kafka_consumergroup_lag", "Lag of the consumer group, measured from the oldest offset if none is committed.")
 	groups(func(r topicview.Reading) []int64 { return r.Lags })
-	e.family("kafka_consumergroup_members", "Members of a group.")
+	e.family("kafka_consumergroup_members", "Number of members in the consumer group.")
 	for _, g := range v.Groups {
 		e.sample(len(g.Members), "consumergroup", g.Name)
 	}

@@ -156,7 +156,7 @@ func (t *timeline) ended() bool {
 var words = map[Step][2]string{
 	Published:     {"published", "publish lost"},
 	Confirmed:     {"confirmed", "confirmation lost"},
-	Refused:       {"refused", "refusal lost"},
+	Refused:       {"rejected by the broker", "broker's rejection lost"},
 	Returned:      {"returned as unroutable", "return lost"},
 	Delivered:     {"delivered", "delivery lost"},
 	Acknowledged:  {"acknowledged", "acknowledgement lost"},
@@ -164,9 +164,9 @@ var words = map[Step][2]string{
 	Rejected:      {"rejected", "rejection lost"},
 	Abandoned:     {"left unacknowledged"},
 	Committed:     {"offset committed", "commit lost"},
-	Concluded:     {"transaction committed", "transaction committed, answer lost"},
-	Aborted:       {"transaction aborted", "transaction aborted, answer lost"},
-	CommitRefused: {"commit refused", "commit refused"},
+	Concluded:     {"transaction committed", "transaction committed, response lost"},
+	Aborted:       {"transaction aborted", "transaction aborted, response lost"},
+	CommitRefused: {"commit rejected", "commit rejected"},
 }
 
 // format formats the timeline as a single line, and reports whether it is unusual; see [Line].
@@ -275,7 +275,7 @@ func (s *Story) String() string {
 	defer s.mu.Unlock()
 	if len(all) > maxLines {
 		odd = odd[:min(len(odd), maxLines)]
-		all = append(odd, fmt.Sprintf("%d other messages are left out", len(all)-len(odd)))
+		all = append(odd, fmt.Sprintf("%d other messages are not shown", len(all)-len(odd)))
 	}
 	if s.unknowns > 0 {
 		all = append(all, fmt.Sprintf("consumers settled unknown delivery tags (%d)", s.unknowns))

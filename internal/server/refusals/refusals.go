@@ -42,7 +42,7 @@ func (l *Log) Warn(logger *slog.Logger, message string, attributes ...any) {
 	case times <= maxLines:
 		logger.Warn(message, attributes...)
 	case times == maxLines+1:
-		logger.Warn(message + "; this happens often, so the log omits it for up to a minute")
+		logger.Warn(message + "; suppressing further occurrences for up to a minute")
 	}
 }
 

@@ -38,12 +38,12 @@ function element(tag, className, ...children) {
 /** @param {string} method @param {string} path @param {object} [body] */
 async function call(method, path, body) {
   const response = await fetch(path, { method, credentials: "omit", headers: { authorization }, body: JSON.stringify(body) }).catch(() => {
-    throw new Error("The server doesn't answer.");
+    throw new Error("The server is not responding.");
   });
   byId("login").hidden = response.status !== 401;
   byId("main").hidden = response.status === 401;
   const result = response.status === 204 ? undefined : await response.json();
-  if (!response.ok) throw new Error(response.status === 401 ? "Log in with a user of the queue." : result.reason);
+  if (!response.ok) throw new Error(response.status === 401 ? "Log in with your user name and password." : result.reason);
   return result;
 }
 
@@ -60,7 +60,7 @@ function showProblem(text) {
 function showTable(id, all, empty, cells) {
   const matching = all.filter((item) => item.name.toLowerCase().includes(byId("filter").value.toLowerCase()));
   const rows = matching.slice(0, maxRows).map(cells);
-  const note = all.length === 0 ? empty : rows.length < all.length ? `${rows.length} of ${all.length} are shown; change the filter to see others.` : "";
+  const note = all.length === 0 ? empty : rows.length < all.length ? `Showing ${rows.length} of ${all.length}. Change the filter to see the others.` : "";
   const content = JSON.stringify([rows, note]);
   if (shown.get(id) === content) return;
   shown.set(id, content);
@@ -81,10 +81,10 @@ function cell(value) {
 function show(state) {
   byId("servers").replaceChildren(...state.servers.map((s) => {
     const role = !s.running ? "silent" : s.leads ? "leader" : "follower";
-    return element("li", role, `server ${s.id}: ${role}${s.own ? " (this one)" : ""}`);
+    return element("li", role, `server ${s.id}: ${s.running ? role : "unreachable"}${s.own ? " (this server)" : ""}`);
   }));
   const led = state.servers.some((s) => s.leads && s.running);
-  showProblem(!led ? "There is no leader, so these numbers may be old." : state.blocked && `Publishers are blocked: ${state.blocked}.`);
+  showProblem(!led ? "There is no leader, so these numbers may be out of date." : state.blocked && `Publishers are blocked: ${state.blocked}.`);
   showTable("queues", state.queues, "No client has declared a queue.", (q) => [
     { name: q.name, vhost: q.vhost }, q.vhost, q.messages_ready, q.messages_unacknowledged, q.consumers, q.message_stats.publish, q.message_stats.redeliver,
   ]);
@@ -114,11 +114,11 @@ async function act(action) {
     byId("done").textContent = await action();
     const choice = /** @type {Choice} */ (chosen);
     byId("chosen").hidden = false;
-    byId("title").textContent = choice.vhost ? `${choice.name} in ${choice.vhost}: the first messages` : `${choice.name}: the last records`;
+    byId("title").textContent = choice.vhost ? `${choice.name} in ${choice.vhost}: first messages` : `${choice.name}: latest records`;
     byId("messages").replaceChildren();
     /** @type {Message[]} */
     const messages = await call("GET", pathOf(choice));
-    if (choice === chosen) byId("messages").replaceChildren(...(messages.length ? messages.map(message) : [element("li", "note", "It is empty.")]));
+    if (choice === chosen) byId("messages").replaceChildren(...(messages.length ? messages.map(message) : [element("li", "note", "No messages.")]));
   } catch (error) {
     byId("done").textContent = /** @type {Error} */ (error).message;
   }
@@ -136,7 +136,7 @@ byId("publish").onsubmit = (event) => {
 };
 byId("purge").onclick = () => {
   const choice = chosen;
-  if (choice && confirm(`Delete the waiting messages of ${choice.name}?`)) act(async () => (await call("DELETE", pathOf(choice)), "Purged."));
+  if (choice && confirm(`Delete all waiting messages in ${choice.name}?`)) act(async () => (await call("DELETE", pathOf(choice)), "Purged."));
 };
 byId("reload").onclick = () => act(async () => "");
 byId("filter").oninput = refresh;
