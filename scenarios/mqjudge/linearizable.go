@@ -7,6 +7,7 @@ import (
 	"slices"
 	"time"
 
+	"quorumlab/internal/text/names"
 	"quorumlab/linearizability"
 	"quorumlab/mq"
 )
@@ -93,7 +94,7 @@ func (ck checker) decide(model linearizability.Model, h linearizability.History,
 		if len(ck.found.Broken) == 0 {
 			ck.found.Report = report
 		}
-		ck.reportViolation("Linearizability", "%d operations on key %q that no order explains", len(report.Core), report.Key)
+		ck.reportViolation("Linearizability", "no valid order exists for %s on key %q", names.Count(len(report.Core), "operation"), report.Key)
 	case report.Verdict == linearizability.VerdictOK:
 		ck.found.Accepted = append(ck.found.Accepted, Accepted{report, answered, inWindows})
 	default:
