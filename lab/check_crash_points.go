@@ -19,7 +19,7 @@ func (r *Result) missedCrashPoint() sim.Fault {
 	if r.handlers == nil {
 		return nil
 	}
-	for _, f := range r.plan.schedule { // not r.Faults, in which the targets have already been resolved
+	for _, f := range r.plan.schedule { // not r.Faults, whose crash points World.Aimed has rewritten
 		struck := func(h sim.Hit) bool { return h.Fault == f && len(h.Machines) > 0 }
 		if isCrashPoint(f) && !slices.ContainsFunc(r.hits, struck) {
 			return f

@@ -35,8 +35,8 @@ type Summary struct {
 	Marks             map[string]int  `json:"marks"`
 	// GapMs is the longest response gap: the longest period in which clients were waiting but
 	// received no response. Studies use the same definition. GapMs is nil in files written before
-	// release 0.5. GapAtLeast reports whether the run ended during a gap, in which case GapMs is a
-	// lower bound.
+	// release 0.5. GapAtLeast reports that GapMs is only a lower bound, because the run ended
+	// during a significant gap.
 	GapMs      *float64 `json:"gapMs,omitempty"`
 	GapAtLeast bool     `json:"gapAtLeast,omitempty"`
 	// FirstLeaderMs is the time at which the first leader was elected, or nil if there never was a
