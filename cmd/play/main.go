@@ -16,10 +16,10 @@ import (
 )
 
 func main() {
-	port := flag.Int("port", 0, "port to serve the page on; 0 is a free one")
+	port := flag.Int("port", 0, "port to listen on; 0 selects a free port")
 	flag.Parse()
 	if flag.NArg() > 0 {
-		fail("this command takes no link or file; type go run ./cmd/quorumlab play LINK")
+		fail("this command takes no arguments; to open a link or file, run go run ./cmd/quorumlab play LINK")
 	}
 	listener, err := net.Listen("tcp", fmt.Sprintf("127.0.0.1:%d", *port))
 	if err != nil {

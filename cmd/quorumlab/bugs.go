@@ -32,19 +32,19 @@ func newBugs() *cobra.Command {
 	f := bugsFlags{Options: hunt.Options{Budget: lab.Budget{Runs: 10_000, CPUSeconds: 60}}}
 	c := &cobra.Command{
 		Use:   "bugs [NAME ...]",
-		Short: "Plant known bugs and see whether the checkers catch them",
-		Long: `Plant a known bug in a copy of this program, run seeds of the swarm until a
-checker catches the bug, and shrink that run. The same seeds must pass without
-the bug; otherwise the failure is a false alarm. Without a NAME, this is done
-for each bug.
+		Short: "Plant known bugs and verify that the checkers catch them",
+		Long: `Plant a known bug in a copy of this program, run swarm seeds until a checker
+catches the bug, and shrink the failing run. The same seeds must pass without
+the bug; otherwise the failure is a false alarm. If no NAME is specified, every
+bug is tested in turn.
 
---dir DIR takes the bugs from your own patches: all files NAME.patch and
-NAME.diff in this folder and below it, as git diff or diff -u prints them.
+--dir DIR uses your own patches instead of the built-in bugs. It reads every
+NAME.patch and NAME.diff file under DIR, in git diff or diff -u format.
 
-This needs the go command, but not the source: the program contains it. If you
-interrupt it, it prints the results so far.
+This command requires the Go toolchain, but not a checkout, because the source
+is embedded in the program. If interrupted, it prints the results so far.
 
-Exit codes: 0 all bugs caught, 1 a bug missed or a false alarm, 2 bad input,
+Exit codes: 0 all bugs caught, 1 missed bug or false alarm, 2 bad input,
 3 interrupted.`,
 		Example: `  quorumlab bugs --list
   quorumlab bugs vote-not-persisted --out out
@@ -53,16 +53,16 @@ Exit codes: 0 all bugs caught, 1 a bug missed or a false alarm, 2 bad input,
 	}
 	c.ValidArgsFunction = onlyOnce(anyNumber, bugWords)
 	flags := c.Flags()
-	flags.StringVar(&f.dir, "dir", "", "`DIR` with patches to use instead of the built-in bugs")
+	flags.StringVar(&f.dir, "dir", "", "use the patches in `DIR` instead of the built-in bugs")
 	seedFlag(c, &f.seed)
-	flags.IntVar(&f.Budget.Runs, "seeds", f.Budget.Runs, "maximum number of seeds for each bug")
-	flags.Float64Var(&f.Budget.CPUSeconds, "cpu-seconds", f.Budget.CPUSeconds, "maximum CPU time for each bug, without building and shrinking")
+	flags.IntVar(&f.Budget.Runs, "seeds", f.Budget.Runs, "maximum number of seeds per bug")
+	flags.Float64Var(&f.Budget.CPUSeconds, "cpu-seconds", f.Budget.CPUSeconds, "maximum CPU time per bug, in seconds, excluding building and shrinking")
 	flags.StringArrayVar(&f.Set, "set", nil, setUsage)
-	flags.StringVar(&f.Out, "out", "", "write the shrunk runs to `DIR`, for replay")
-	flags.BoolVar(&f.Outside, "outside", false, "turn off the protocols' own invariants, and use only the checks that every protocol gets")
-	flags.BoolVar(&f.Shrink, "shrink", true, "shrink each failing run; --shrink=false turns it off")
-	flags.BoolVar(&f.list, "list", false, "describe the bugs and run nothing")
-	flags.BoolVar(&f.json, "json", false, "print one JSON object")
+	flags.StringVar(&f.Out, "out", "", "write replay files for the shrunk runs to `DIR`")
+	flags.BoolVar(&f.Outside, "outside", false, "disable the protocols' invariant checks, and use only the history and liveness checks")
+	flags.BoolVar(&f.Shrink, "shrink", true, "shrink each failing run; disable with --shrink=false")
+	flags.BoolVar(&f.list, "list", false, "describe the bugs without running them")
+	flags.BoolVar(&f.json, "json", false, "print the result as JSON")
 	flags.BoolVar(&f.markdown, "markdown", false, "print the results as Markdown tables")
 	c.MarkFlagsMutuallyExclusive("json", "markdown")
 	return c
@@ -100,7 +100,7 @@ func (f *bugsFlags) run(c *cobra.Command, names []string) error {
 	started := time.Now()
 	f.Seed, f.Working = uint64(f.seed), func(tried int, doing fmt.Stringer) func() {
 		if tried == len(chosen) {
-			return showActivity(c.ErrOrStderr(), "the same seeds without bugs")
+			return showActivity(c.ErrOrStderr(), "running the same seeds without bugs")
 		}
 		return showActivity(c.ErrOrStderr(), fmt.Sprintf("bug %d of %d%s: %s", tried+1, len(chosen), describeSpeed(tried, len(chosen)-tried, time.Since(started)), chosen[tried].Name), doing)
 	}

@@ -19,7 +19,7 @@ func whereCaught(found hunt.Catch) string {
 	if found.Protocol == "" {
 		return ""
 	}
-	return fmt.Sprintf(", on %s from seed %d", found.Protocol, found.Seed)
+	return fmt.Sprintf(", on %s with seed %d", found.Protocol, found.Seed)
 }
 
 // printCatches prints each run that exposed the bug, with the command that replays it.
@@ -41,13 +41,13 @@ func (f *bugsFlags) printCatches(w io.Writer, row hunt.BugRow) {
 			fmt.Fprintf(w, "  false alarm     the shrunk run also fails without the bug\n")
 		}
 		if found.Replay != "" {
-			fmt.Fprintf(w, "To see it again: %s\n", commandOnFile("replay", found.Replay, f.dir))
+			fmt.Fprintf(w, "To replay it: %s\n", commandOnFile("replay", found.Replay, f.dir))
 		}
 	}
 }
 
 func (f *bugsFlags) printReport(w io.Writer, r *hunt.Report) error {
-	rows := table.New("BUG", "CAUGHT", "BY", "SEEDS", "CPU s", "FAULTS", "OF")
+	rows := table.New("BUG", "CAUGHT", "BY", "SEEDS", "CPU s", "FAULTS", "OUT OF")
 	for _, row := range r.Bugs {
 		if row.Error != "" {
 			rows.Add(row.Name, "error")
@@ -125,9 +125,9 @@ func listOf(bugs []planted.Bug) bugList {
 // scenarios/planted/results.md.
 func (f *bugsFlags) printMarkdown(w io.Writer, r *hunt.Report) error {
 	var b strings.Builder
-	fmt.Fprintf(&b, "Measured on %s from seed %v, with at most %d seeds and %g CPU seconds for each checker.\n\n",
+	fmt.Fprintf(&b, "Measured on %s, starting at seed %v, with at most %d seeds and %g CPU seconds per checker.\n\n",
 		time.Now().UTC().Format(time.DateOnly), f.seed.String(), f.Budget.Runs, f.Budget.CPUSeconds)
-	b.WriteString("| bug | wanted | caught | by | seeds | CPU s | faults | of | shrinking, CPU s |\n|---|---|---|---|---|---|---|---|---|\n")
+	b.WriteString("| bug | expected check | caught | by | seeds | CPU s | faults | out of | shrinking, CPU s |\n|---|---|---|---|---|---|---|---|---|\n")
 	var faults []int
 	var took []float64
 	for _, row := range r.Bugs {
@@ -153,7 +153,7 @@ func (f *bugsFlags) printMarkdown(w io.Writer, r *hunt.Report) error {
 	if len(faults) > 0 {
 		slices.Sort(faults)
 		slices.Sort(took)
-		fmt.Fprintf(&b, "\nAfter shrinking, the median run has %d faults (at most %d). Shrinking takes %.1f CPU seconds in the median (at most %.1f).\n",
+		fmt.Fprintf(&b, "\nAfter shrinking, the median run has %d faults (maximum %d). The median shrinking time is %.1f CPU seconds (maximum %.1f).\n",
 			faults[len(faults)/2], faults[len(faults)-1], took[len(took)/2], took[len(took)-1])
 	}
 	b.WriteString("\n| no bug | seeds | ok |\n|---|---|---|\n")

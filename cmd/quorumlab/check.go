@@ -27,99 +27,106 @@ func newCheck() *cobra.Command {
 	var f checkFlags
 	c := &cobra.Command{
 		Use:   "check FILE",
-		Short: "Check whether a history is linearizable, or keeps another promise",
-		Long: `Read a history, which is what the clients of a program saw, and check whether it
-is linearizable or keeps a weaker promise. The first line of the result has the
-verdict and the promise. With - instead of FILE, check reads the standard input.
-It detects these formats, also if compressed with gzip:
+		Short: "Check a history for linearizability or another consistency model",
+		Long: `Read a history, which is a record of the operations that a system's clients
+performed, and check it for linearizability or a weaker consistency model. The
+first line of the output states the verdict and the property that was checked.
+If FILE is -, the history is read from standard input.
 
-  JSON Lines         one operation per line, see below
-  JSON               the same objects in an array, or over several lines
-  CSV                the same fields as columns, with a header
-  calls and returns  two objects per operation: one with "kind":"call", one with
-                     "kind":"return", both with a "time"
-  Jepsen, Maelstrom  history.edn, history.txt, or the same maps as JSON; faults
-                     of the nemesis appear in the pictures of --out
-  Porcupine          operations or events as JSON, or a page with their picture
+These formats are detected automatically, and may be compressed with gzip:
 
-A line of JSON Lines is one operation:
+  JSON Lines         one operation per line, as described below
+  JSON               the same objects in an array, or spanning multiple lines
+  CSV                the same fields as columns, with a header row
+  calls and returns  two objects per operation, with "kind":"call" and
+                     "kind":"return", each with a "time"
+  Jepsen, Maelstrom  history.edn, history.txt, or the same maps as JSON; nemesis
+                     faults appear in the diagrams that --out writes
+  Porcupine          operations or events as JSON, or an HTML visualisation
+
+In JSON Lines, each line describes one operation:
 
   {"client":1,"op":"write","in":"a","call":3,"return":5,"outcome":"ok"}
 
   client        a number or a name
-  op            an operation of the model, see below
+  op            one of the model's operations, listed below
   key           optional; each key is checked separately
-  in, out       the argument and the answer; null is an empty answer
-  call, return  times; leave out an unknown return
+  in, out       the argument and the response; null is an empty response
+  call, return  timestamps; omit return if it is unknown
   outcome       ok, failed or unknown
 
-Values are never converted: 1 and "1" are different. Times may be numbers,
-durations like 1.5ms, or dates like 2006-01-02T15:04:05.123Z. If the file has
-other names for operations, say what they mean: --operations 0=read,1=write.
+Values are never converted, so 1 and "1" are different. Timestamps may be
+numbers, durations such as 1.5ms, or dates such as 2006-01-02T15:04:05.123Z. If
+the file uses other operation names, map them with --operations 0=read,1=write.
 
---model is needed only if the operations fit several models. These are the
-models and their operations:
+--model is required only if the operations match more than one model. The models
+and their operations are:
 
   register, kv  read, write, cas, delete
-  text          the same as kv, but without cas, and with append
+  text          like kv, but with append instead of cas
   counter       add, read; incr is an add that returns the new value
   queue         enqueue, dequeue, drain
   leased-queue  enqueue, receive, acknowledge, expire
-  log           send, poll; offsets have no gaps
-  set           insert, remove, contains; or add, and read of all elements
-  versioned-kv  get and put with a version, in the pages of MIT 6.5840
+  log           send, poll; offsets must be contiguous
+  set           insert, remove, contains; or add, with reads of the whole set
+  versioned-kv  get and put with a version, as in MIT 6.5840's visualisations
   lock          acquire, release ("in" is the owner)
-  total-queue   enqueue, dequeue; ignores the order, and checks only that no
-                message is lost or made up. Drain the queue at the end: a
-                message that is still in it counts as lost
-  list-append   transactions that append to lists and read them
+  total-queue   enqueue, dequeue; ignores order, and checks only for lost or
+                unexpected messages. Drain the queue at the end, because any
+                message that remains in it is reported as lost
+  list-append   transactions that append to and read lists
   rw-register   transactions that write and read registers
   bank          read, transfer; the total of all accounts must not change
-  etcd          the operations of a robustness report; FILE is its folder, or a
-                file operations.json with all clients
+  etcd          an etcd robustness report; FILE is the report directory, or an
+                operations.json file that covers all clients
 
-These models promise less. The names of Maelstrom's workloads work too.
+The following models check weaker guarantees. Maelstrom's workload names are
+also accepted.
 
-  eventual-set      add or broadcast, read; nothing is lost or made up
-  eventual-counter  add, read; final reads return the sum
-  unique-ids        generate; no two answers are equal
-  echo              echo; the answer is the input
+  eventual-set      add or broadcast, read; no lost or unexpected elements
+  eventual-counter  add, read; the final reads must return the sum
+  unique-ids        generate; all responses must be distinct
+  echo              echo; the response must equal the input
   kafka             send, poll, assign, subscribe; offsets may have gaps, but no
-                    consumer skips or repeats a record, and none is lost
+                    record may be lost, or be skipped or repeated by a consumer
 
-"go doc quorumlab/linearizability.ReadHistory" describes the format in full.
+For the full format, run "go doc quorumlab/linearizability.ReadHistory".
 
-If all written values differ, checking is fast at any length. Otherwise it needs
-a search, which can take very long: after --timeout, or with more than 2 GiB of
-memory, the verdict is unknown. Explaining a violation can take as long again.
+If all written values are distinct, checking is fast for a history of any
+length. Otherwise it requires a search, which can be very slow. If the search
+exceeds --timeout or 2 GiB of memory, the verdict is unknown. Explaining a
+violation can take the same amount of time again.
 
---checker porcupine lets Porcupine search, even if the fast checker can decide.
---checker both compares their verdicts. There, Porcupine has a budget in steps,
-and the fast checker decides alone beyond it.
+--checker porcupine uses Porcupine even if the fast checker could decide.
+--checker both runs both checkers and compares their verdicts. In that mode
+Porcupine has a step limit, beyond which the fast checker decides alone.
 
---initial gives the state before the first operation: a value for register, kv
-and lock, a number for counters, a list for queues and sets, the first offset
-for log. '{"a":1,"b":2}' gives each key its own. It can also be in the first
-line of the file: {"initial":1} or {"initial":1,"key":"a"}.
+--initial specifies the state before the first operation: a value for register,
+kv and lock, a number for counters, a list for queues and sets, or the first
+offset for log. Use '{"a":1,"b":2}' to set each key separately. The state can
+also be the first line of the file: {"initial":1} or {"initial":1,"key":"a"}.
 
-If a violation would be correct with an initial state, check suggests --initial.
-It doesn't if a bug could explain the value too: a failed operation that took
-effect, one that took effect twice, a write to another key, or a later write.
-In a page of Porcupine, all keys begin with '' if a read returns that. They
-begin with 0 if a read returns 0 and the page shows a valid history.
+If an initial state would make an invalid history valid, the output suggests
+--initial. The hint is omitted if a bug could also explain the value: a failed
+operation that took effect, an operation that took effect twice, a write to
+another key, or a later write.
 
---consistency sequential keeps only the order of each client's operations.
-Transactions must be strict-serializable, or satisfy the level that you choose:
-snapshot-isolation, read-committed, or another one that Jepsen knows. Anomalies
-also have the names of Jepsen, and --out draws the shortest cycles. A
-transaction is a list of steps, as in Jepsen's history.edn:
+In a Porcupine visualisation, every key starts as '' if any read returns ''.
+Every key starts as 0 if any read returns 0 and the page shows a valid history.
+
+--consistency sequential preserves only the order of each client's operations.
+
+Transactions are checked for strict serializability unless you choose another
+level, such as snapshot-isolation, read-committed, or any other level that
+Jepsen defines. Anomalies are reported under Jepsen's names, and --out draws the
+shortest cycles. A transaction is a list of steps, as in Jepsen's history.edn:
 
   {"client":1,"op":"txn","in":[["append","x",1],["r","x",null]],
    "out":[["append","x",1],["r","x",[1]]],"call":3,"return":5,"outcome":"ok"}
 
---annotations FILE adds faults and leaders to the page and picture of --out.
-Each line is an event in the time of the history. The end is optional. Use the
-lane "leaders" for changes of leader.
+--annotations FILE adds faults and leaders to the page and diagram that --out
+writes. Each line is an event, timed in the same unit as the history. The "end"
+field is optional. Use the "leaders" lane for leader changes.
 
   {"lane":"faults","description":"crash of S1","start":2,"end":6}
 
@@ -132,7 +139,7 @@ lane "leaders" for changes of leader.
   quorumlab check store/latest/history.edn --consistency snapshot-isolation`,
 		Args: func(c *cobra.Command, arguments []string) error {
 			if len(arguments) != 1 {
-				return fmt.Errorf("check takes one file, but got %d; name a history, or - for the standard input", len(arguments))
+				return fmt.Errorf("check takes one file, but got %d; specify a history file, or - for standard input", len(arguments))
 			}
 			return nil
 		},
@@ -140,16 +147,16 @@ lane "leaders" for changes of leader.
 	}
 	c.ValidArgsFunction = files("jsonl", "json", "edn", "txt", "csv", "html", "gz")
 	flags := c.Flags()
-	flags.StringVar(&f.Model, "model", "", "what the service promises: a `MODEL` from the list above")
-	flags.StringVar(&f.Consistency, "consistency", "linearizable", "the `LEVEL` to check: linearizable, sequential, or an isolation level of transactions")
-	flags.StringVar((*string)(&f.Checker), "checker", "fast", "`NAME` of the checker of linearizability: fast, porcupine, or both")
-	flags.DurationVar(&f.Timeout, "timeout", 60*time.Second, "maximum time for a search")
-	flags.StringVar(&f.Annotations, "annotations", "", "`FILE` with faults and leaders to show in the pictures of --out")
-	flags.StringVar(&f.Out, "out", "", "write the operations that prove a violation to `DIR`, as text, page and picture")
-	flags.StringToStringVar(&f.Operations, "operations", nil, "`NAMES` of operations in the file and what they mean, such as 0=read,1=write")
+	flags.StringVar(&f.Model, "model", "", "`MODEL` to check against, from the list above (default: detected)")
+	flags.StringVar(&f.Consistency, "consistency", "linearizable", "consistency `LEVEL`: linearizable, sequential, or a transaction isolation level")
+	flags.StringVar((*string)(&f.Checker), "checker", "fast", "`NAME` of the linearizability checker: fast, porcupine or both")
+	flags.DurationVar(&f.Timeout, "timeout", 60*time.Second, "time limit for a search")
+	flags.StringVar(&f.Annotations, "annotations", "", "show the faults and leaders from `FILE` in the diagrams")
+	flags.StringVar(&f.Out, "out", "", "write the operations that prove a violation to `DIR`, as text, HTML and a diagram")
+	flags.StringToStringVar(&f.Operations, "operations", nil, "map the file's operation `NAMES` to the model's, such as 0=read,1=write")
 	flags.Lookup("operations").DefValue = "" // otherwise the help shows the default as []
-	flags.StringVar(&f.Initial, "initial", "", "`STATE` before the first operation, as JSON")
-	flags.BoolVar(&f.json, "json", false, "print one JSON object")
+	flags.StringVar(&f.Initial, "initial", "", "initial `STATE`, as JSON")
+	flags.BoolVar(&f.json, "json", false, "print the result as JSON")
 	return c
 }
 
@@ -172,7 +179,7 @@ func (f *checkFlags) run(c *cobra.Command, file string) error {
 	default:
 		_, err = fmt.Fprintf(c.OutOrStdout(), "%s(%s; checked in %.3f s%s)\n", r.Text, describeSize(r), r.Seconds, f.describeCheckers(r))
 		if len(r.Written) > 0 {
-			fmt.Fprintf(c.OutOrStdout(), "To see it, open %s\n", r.Written[0])
+			fmt.Fprintf(c.OutOrStdout(), "For details, open %s\n", r.Written[0])
 		}
 	}
 	return errors.Join(err, exitWith(r.Outcome))
@@ -185,7 +192,7 @@ func (f *checkFlags) describeCheckers(r *check.Result) string {
 	case r.Agreed:
 		return " by Porcupine and the fast checker"
 	case r.OverBudget:
-		return " by the fast checker alone, because Porcupine ran out of steps"
+		return " by the fast checker alone, because Porcupine reached its step limit"
 	case f.Checker != linearizability.CheckerFast && r.Judge == linearizability.JudgePorcupine.String():
 		return " by Porcupine"
 	}

@@ -40,44 +40,46 @@ func newCompare() *cobra.Command {
 	c := &cobra.Command{
 		Use:   "compare [SCENARIO or ASPECT ...]",
 		Short: "Compare Raft and Paxos",
-		Long: `With --vary or --measure, compare runs a study of one scenario. It varies a
-setting, and measures Raft and Paxos with many seeds at each value. It says
-whether the protocols are alike, different or undecided, and prints a table with
-95 % intervals. It writes a figure as SVG, PNG and PDF, its numbers as CSV, and
-a text file with the method and the checks, which --details also prints.
---why splits each time into its parts, such as network, disk or failed
-elections, and names what limits the throughput. To find a cause, it repeats the
-seeds without a fault, or with one rule changed. --distribution and --timeline
-add a figure and a table each. --group-by splits a latency by kind of operation
-or by the client's region.
-"list settings" and "list measures" show the names. With --json it prints an
-object with the fields verdict, study and artifacts. To split a study among
-machines, give each a --shard and a file for --results, and then use merge.
+		Long: `With --vary or --measure, compare runs a study of one scenario. A study varies a
+setting and measures Raft and Paxos over many seeds at each value. It prints a
+table with 95 % confidence intervals, and labels each result equivalent,
+different or inconclusive. It also writes a figure (SVG, PNG and PDF), the data
+(CSV), and a text file on the method and checks, which --details prints too.
 
-Without these flags, compare runs scenarios on both protocols with the same
-seed, and measures how they differ in fixed aspects: the cost of a command,
-latency under load, fail-over time and more.
-Without arguments, compare runs all scenarios and measures all aspects; "list
-scenarios" and "list aspects" show them.
+--why breaks each duration down into components, such as network, disk or failed
+elections, and identifies the throughput bottleneck. To find the cause of a
+difference, it reruns the seeds with a fault removed or one rule changed.
+--distribution and --timeline each add a figure and a table. --group-by reports
+latency separately for each operation type or client region.
 
-Compare first says where the protocols are alike. It gives advice only where a
-paper names the cause of a difference and an experiment confirms it. Other
-differences may be only those of our implementations. --details prints all
-measurements.
+"list settings" and "list measures" show the available settings and metrics.
+With --json, a study prints an object with the fields verdict, study and
+artifacts. To distribute a study across machines, run it on each machine with
+--shard and --results, and then combine the files with merge.
 
-Both protocols run on equal terms, with PreVote, CheckQuorum, back-off,
-pipelining and parallel writes. --plain measures without these additions, and
-leaves out lease reads, which need them.
+Without the study flags, compare runs each SCENARIO on both protocols with the
+same seed, and measures each ASPECT. An aspect is a built-in comparison, such as
+the cost of a command, latency under load or fail-over time. The default is all
+scenarios and all aspects; see "list scenarios" and "list aspects".
 
-The page index.html in --out shows pictures of everything, and both runs of each
-scenario event by event. It is a single file that you can send to others. The
-next comparison overwrites it, but a copy remains under a name with the seed.
+The summary starts with the results in which the protocols are equivalent. It
+recommends a protocol only if a paper identifies the cause of a difference and
+an experiment confirms that cause. Other differences may be specific to our
+implementations. --details prints all measurements.
 
-Without arguments, it takes about 25 seconds of CPU time. The same seed always
-gives the same results, with any number of --workers.
+Both protocols run in a matched configuration, with PreVote, CheckQuorum,
+back-off, pipelining and parallel writes. --plain disables these extensions and
+omits lease reads, which depend on them.
 
-With --json it prints an object with the fields seed, runs (the objects that
-"run --json" prints), aspects and summary.
+The index.html page in the --out directory contains all the figures, and shows
+both runs of each scenario event by event. The page is self-contained, so it is
+easy to share. The next comparison overwrites it, but a copy is kept under a
+name that includes the seed.
+
+Without arguments, compare uses about 25 seconds of CPU time. The same seed
+always produces the same results, regardless of --workers. With --json, it
+prints an object with the fields seed, runs (in the format of "run --json"),
+aspects and summary.
 
 ` + exitCodes,
 		Example: `  quorumlab compare steady --vary servers=3,5,7,9 --measure p50,p99 --out out
@@ -89,7 +91,7 @@ With --json it prints an object with the fields seed, runs (the objects that
   quorumlab compare load fail-over --json`,
 		RunE: func(c *cobra.Command, arguments []string) error {
 			if c.Flags().Changed("workers") && (f.workers < 1 || f.workers > 1000) {
-				return fmt.Errorf("--workers: %d is not from 1 to 1000", f.workers)
+				return fmt.Errorf("--workers: invalid value %d; want 1 to 1000", f.workers)
 			}
 			if isStudy(c) {
 				if f.plain {
@@ -102,7 +104,7 @@ With --json it prints an object with the fields seed, runs (the objects that
 				return err
 			}
 			if f.plain && len(arguments) > 0 && len(chosen) > 0 {
-				return fmt.Errorf("--plain: the scenario %s has its own options; name only aspects, such as partitions", chosen[0].Name)
+				return fmt.Errorf("--plain: scenario %s sets its own protocol options; specify only built-in comparisons, such as partitions", chosen[0].Name)
 			}
 			if f.plain {
 				chosen = nil
@@ -117,12 +119,12 @@ With --json it prints an object with the fields seed, runs (the objects that
 	seedFlag(c, &f.seed)
 	addStudyFlags(c, &f.study)
 	c.Flags().StringVar(&f.shard, "shard", "", shard.Usage)
-	c.Flags().StringVar(&f.results, "results", "", "save the runs of a study to `FILE`, for merge")
-	c.Flags().IntVar(&f.workers, "workers", 0, "number of runs at the same time (default: number of cores)")
+	c.Flags().StringVar(&f.results, "results", "", "save the study's runs to `FILE`, for use with merge")
+	c.Flags().IntVar(&f.workers, "workers", 0, "number of runs to perform in parallel (default: number of cores)")
 	c.Flags().StringVar(&f.out, "out", "out", "write the page and plots to `DIR`")
 	c.Flags().BoolVar(&f.details, "details", false, "print all measurements and runs")
-	c.Flags().BoolVar(&f.plain, "plain", false, "measure the protocols of the papers, as with additions=off")
-	c.Flags().BoolVar(&f.json, "json", false, "print one JSON object")
+	c.Flags().BoolVar(&f.plain, "plain", false, "measure the protocols without extensions, as with additions=off")
+	c.Flags().BoolVar(&f.json, "json", false, "print the result as JSON")
 	return c
 }
 
@@ -139,7 +141,7 @@ func parseCompared(chosenNames []string) (chosen []lab.Scenario, aspects []compa
 	}
 	for i, name := range chosenNames {
 		if slices.Contains(chosenNames[:i], name) {
-			return nil, nil, fmt.Errorf("compare: %q is named twice", name)
+			return nil, nil, fmt.Errorf("compare: %q is specified twice", name)
 		}
 		if a, err := comparison.ByName(name); err == nil {
 			aspects = append(aspects, a)
@@ -151,7 +153,7 @@ func parseCompared(chosenNames []string) (chosen []lab.Scenario, aspects []compa
 			for _, s := range lab.Catalogue() {
 				known = append(known, s.Name)
 			}
-			return nil, nil, fmt.Errorf("scenario or aspect: %q is unknown; %s", name, names.Suggest(name, known))
+			return nil, nil, fmt.Errorf("unknown scenario or aspect %q; %s", name, names.Suggest(name, known))
 		}
 		chosen = append(chosen, s)
 	}
@@ -195,9 +197,9 @@ func (f *compareFlags) run(c *cobra.Command, chosen []lab.Scenario, aspects []co
 		err = json.NewEncoder(c.OutOrStdout()).Encode(results)
 	} else {
 		err = results.print(c.OutOrStdout(), f.details)
-		fmt.Fprintf(c.OutOrStdout(), "Pictures and details: %s\n", filepath.Join(f.out, "index.html"))
+		fmt.Fprintf(c.OutOrStdout(), "Figures and details: %s\n", filepath.Join(f.out, "index.html"))
 		if figureDir != f.out {
-			fmt.Fprintf(c.OutOrStdout(), "That page has everything. For slides, each aspect has a figure beside it,\nand those of single runs are in %s.\n", figureDir)
+			fmt.Fprintf(c.OutOrStdout(), "For slides, the same directory has a figure for each comparison.\nFigures for individual runs are in %s.\n", figureDir)
 		}
 	}
 	return errors.Join(err, exitWith(results.Comparison.Verdict()))
@@ -260,9 +262,10 @@ func (c compareResults) printRuns(w io.Writer) error {
 		return err
 	}
 	_, err := fmt.Fprint(w, `
-P50, P99 and GAP leave out the calls before the first leader, elected at START.
-Each is a single run with the scenario's own options, so a difference may be
-chance or an option. A "-" means too few operations.
+GAP is the longest response gap. P50, P99 and GAP exclude operations issued
+before START, when the first leader was elected. Each row is a single run with
+the scenario's options, so a difference may be due to chance or to an option.
+A "-" means that there were too few operations.
 `)
 	return err
 }

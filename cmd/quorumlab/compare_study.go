@@ -28,18 +28,18 @@ var viewFlags = []string{"distribution", "timeline", "align-at"}
 
 func addStudyFlags(c *cobra.Command, r *study.Request) {
 	flags := c.Flags()
-	flags.StringArrayVar(&r.Vary, "vary", nil, "vary a setting, as `NAME=VALUE,VALUE`; a second one gives several panels or curves")
-	flags.StringSliceVar(&r.Measure, "measure", nil, "what a study measures, as a `LIST` (default p50,p99)")
-	flags.StringVar(&r.GroupBy, "group-by", "", "split each latency of a study by `WHAT`: operation (its kind) or region (the client's)")
-	flags.BoolVar(&r.Distribution, "distribution", false, "also show how each measure of a study varies between runs, or latency between operations")
-	flags.BoolVar(&r.Timeline, "timeline", false, "also show all runs of a study over time, aligned at the fault")
+	flags.StringArrayVar(&r.Vary, "vary", nil, "setting to vary, as `NAME=VALUE,VALUE`; repeat for multiple panels or curves")
+	flags.StringSliceVar(&r.Measure, "measure", nil, "comma-separated `LIST` of metrics for a study (default p50,p99)")
+	flags.StringVar(&r.GroupBy, "group-by", "", "group a study's latencies by `KEY`: operation (its type) or region (of the client)")
+	flags.BoolVar(&r.Distribution, "distribution", false, "also show the distribution of each metric across runs, or of latency across operations")
+	flags.BoolVar(&r.Timeline, "timeline", false, "also plot all of a study's runs over time, aligned at the fault")
 	flags.IntVar(&r.AlignAt, "align-at", 0, "align the timeline at the `N`th fault (default: the first)")
-	flags.StringArrayVar(&r.Set, "set", nil, "change a setting for the whole study, as `NAME=VALUE`; repeatable")
-	flags.StringSliceVar(&r.Protocol, "protocol", nil, "the protocols of a study, as a `LIST` (default raft,paxos)")
-	flags.IntVar(&r.Seeds, "seeds", study.DefaultSeeds, "number of seeds for each point of a study")
-	flags.Float64Var(&r.Margin, "margin", study.DefaultMargin, "largest difference that a study calls alike, as a `FRACTION`")
-	flags.BoolVar(&r.Why, "why", false, "split each time of a study into its parts, and look for the cause with control experiments")
-	flags.BoolVar(&r.AllowNoEvidence, "allow-no-evidence", false, "let a study pass even if a fault can't hit anything")
+	flags.StringArrayVar(&r.Set, "set", nil, "apply a setting to the whole study, as `NAME=VALUE`; repeatable")
+	flags.StringSliceVar(&r.Protocol, "protocol", nil, "comma-separated `LIST` of protocols for a study (default raft,paxos)")
+	flags.IntVar(&r.Seeds, "seeds", study.DefaultSeeds, "number of seeds per data point in a study")
+	flags.Float64Var(&r.Margin, "margin", study.DefaultMargin, "largest relative difference that a study reports as equivalent, as a `FRACTION`")
+	flags.BoolVar(&r.Why, "why", false, "break a study's durations down into components, and look for causes with control experiments")
+	flags.BoolVar(&r.AllowNoEvidence, "allow-no-evidence", false, "let a study pass even if a fault cannot take effect")
 }
 
 func isStudy(c *cobra.Command) bool {
@@ -80,7 +80,7 @@ func (f *compareFlags) runShard(ctx context.Context, c *cobra.Command) error {
 	if err != nil {
 		return f.reportFailedStudy(c, err)
 	}
-	verdict, outcome := linearizability.VerdictOK, "has passed its "+names.Count(runs, "run")
+	verdict, outcome := linearizability.VerdictOK, "passed "+names.Count(runs, "run")
 	if unchecked > 0 {
 		verdict = linearizability.VerdictUnknown
 		outcome = fmt.Sprintf("has no verdict for %d of its %s", unchecked, names.Count(runs, "run"))
@@ -88,7 +88,7 @@ func (f *compareFlags) runShard(ctx context.Context, c *cobra.Command) error {
 	if f.json {
 		err = json.NewEncoder(c.OutOrStdout()).Encode(map[string]any{"verdict": verdict.String(), "shard": which.String(), "runs": runs})
 	} else {
-		_, err = fmt.Fprintf(c.OutOrStdout(), "Part %v %s. For the table and the figure, give the files of all parts to %s.\n",
+		_, err = fmt.Fprintf(c.OutOrStdout(), "Shard %v %s. To produce the table and figure, pass the files from all shards to %s.\n",
 			which, outcome, shell.Quorumlab("merge"))
 	}
 	return errors.Join(err, exitWith(verdict))
@@ -121,17 +121,17 @@ func (f *compareFlags) reportStudy(c *cobra.Command, table *study.Table) error {
 func (f *compareFlags) validateStudy(c *cobra.Command, arguments []string) (s study.Study, err error) {
 	switch {
 	case len(arguments) != 1:
-		return s, fmt.Errorf("a study takes one scenario, but got %d; type for example: %s compare steady --vary servers=3,5,7", len(arguments), programName)
+		return s, fmt.Errorf("a study takes one scenario, but got %d; for example: %s compare steady --vary servers=3,5,7", len(arguments), programName)
 	case f.shard != "" && f.results == "":
-		return s, errors.New("--shard: needs --results, the file for this part")
+		return s, errors.New("--shard: requires --results, the file in which to save this shard")
 	case f.seed == 0:
-		return s, errors.New("--seed: the seeds of a study begin at 1; want 1 or more")
+		return s, errors.New("--seed: invalid value 0; a study's seeds start at 1")
 	case f.study.Seeds == 0:
-		return s, fmt.Errorf("--seeds: 0 are too few for an interval; want at least %d", study.FewestSeeds)
+		return s, fmt.Errorf("--seeds: invalid value 0; a confidence interval requires at least %d", study.FewestSeeds)
 	case c.Flags().Changed("group-by") && f.study.GroupBy == "":
-		return s, fmt.Errorf("--group-by: is empty; want %s or %s", study.OperationKind, study.ClientRegion)
+		return s, fmt.Errorf("--group-by: empty value; want %s or %s", study.OperationKind, study.ClientRegion)
 	case f.study.Margin == 0:
-		return s, errors.New("--margin: 0 does not fit; want a fraction between 0 and 1, such as 0.05")
+		return s, errors.New("--margin: invalid value 0; want a fraction between 0 and 1, such as 0.05")
 	}
 	f.study.Scenario, f.study.Seed = arguments[0], uint64(f.seed)
 	if s, err = f.study.Study(); err == nil {
@@ -170,7 +170,7 @@ func (f *compareFlags) reportFailedStudy(c *cobra.Command, err error) error {
 	if f.json {
 		err = json.NewEncoder(c.OutOrStdout()).Encode(map[string]any{"verdict": r.Verdict.String(), "run": r.Summary(), "command": r.Command()})
 	} else {
-		_, err = fmt.Fprintf(c.OutOrStdout(), "%v\n%s\nThe study has no results. To look at this run: %s --out out\n", failure, failure.Details(), r.Command())
+		_, err = fmt.Fprintf(c.OutOrStdout(), "%v\n%s\nThe study produced no results. To inspect this run: %s --out out\n", failure, failure.Details(), r.Command())
 	}
 	return errors.Join(err, exitWith(r.Verdict))
 }

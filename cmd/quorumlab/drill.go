@@ -25,54 +25,57 @@ type drillFlags struct {
 	print, json bool
 }
 
-const drillHelp = `Start the servers of a real broker on this computer, inject faults while clients
-publish and consume, and check that every confirmed message arrives. FILE
-describes a broker. These are built in, with their choices for --set:
+const drillHelp = `Start a real broker's servers on this machine, inject faults while clients
+publish and consume, and check that every confirmed message is delivered. FILE
+is a broker description. The built-in brokers and their --set options are:
 
   quorumlab   protocol=raft|paxos, client=amqp|mqtt|kafka
   rabbitmq    queue=quorum|classic
   mosquitto   save=periodically|always
   nats        sync=periodically|always
 
-The same seed gives the same faults, but a real run can't be repeated exactly.
+The same seed injects the same faults, but real runs are not deterministic.
 
-A description is a TOML file. --print shows one to copy. Its fields:
+A broker description is a TOML file. Use --print to get a built-in description
+as a starting point. The fields are:
 
   command      the program and its arguments; it must stay in the foreground
-  servers      how many to start (1)
-  ports        names for the TCP ports of a server, on 127.0.0.1
-  ready        a regular expression for what a server prints when it is ready;
-               the drill also waits until messages pass through every server
-  timeout      for the servers to start or recover ("2m")
-  patience     how long newer messages must overtake a missing one before it
-               counts as lost ("60s")
+  servers      number of servers to start (default 1)
+  ports        names for each server's TCP ports, on 127.0.0.1
+  ready        a regular expression that matches a server's output once it is
+               ready; the drill also waits until every server carries messages
+  timeout      time limit for the servers to start or recover (default "2m")
+  patience     how long newer messages must keep arriving before a missing
+               message is considered lost (default "60s")
   needs        other programs that must be installed
-  install      how to install them
-  advice       what to print after a loss
-  [files]      names and contents of files to write into {{dir}}
+  install      installation instructions for the required programs
+  advice       text to print if messages are lost
+  [files]      names and contents of files to create in {{dir}}
   [env]        environment variables
-  [settings]   the choices for --set, with the default first
-  [helper]     command and ports of a program that gets no faults, such as epmd
+  [settings]   allowed values for --set, with the default first
+  [helper]     command and ports of a program exempt from faults, such as epmd
   [client]     protocol: amqp, mqtt or kafka; port: a name from ports; user,
                password; arguments: a table for the AMQP queue or Kafka topic;
-               queue_rules: check AMQP's priorities, expiry and length limits
+               queue_rules: check AMQP priorities, expiry and length limits
 
-Commands, files, variables and the client's texts are Go templates:
+Commands, files, environment variables and client fields are Go templates:
 
-  {{data}}     the server's data folder, in which it runs; only this loses power
-  {{dir}}      its folder for other files; {{here}} is that of the description
-  {{id}}       its number, from 1; {{range servers}}{{.}}{{end}} lists all
-  {{port "a"}} its port with that name; {{port "a" 2}} is that of server 2
+  {{data}}     the server's data directory and working directory; power
+               failures affect only this directory
+  {{dir}}      the server's directory for other files
+  {{here}}     the directory that contains the description
+  {{id}}       the server's ID, from 1; {{range servers}}{{.}}{{end}} lists all
+  {{port "a"}} the server's port named "a"; {{port "a" 2}} is server 2's port
   {{setting "a"}}, {{secret}} (a random password), {{quorumlab}} (this program)
 
-Exit codes: 0 ok, 1 violation, 2 bad input or the broker is not installed, 3 no
-verdict: the cluster didn't start or recover, or a fault had no effect.`
+Exit codes: 0 ok, 1 violation, 2 bad input or broker not installed, 3 no verdict
+(the cluster did not start or recover, or a fault had no effect).`
 
 func newDrill() *cobra.Command {
 	var f drillFlags
 	c := &cobra.Command{
 		Use:   "drill BROKER|FILE",
-		Short: "Find out what a real broker loses when it is killed or loses power",
+		Short: "Test whether a real broker loses messages in crashes or power loss",
 		Long:  drillHelp,
 		Example: `  quorumlab drill rabbitmq --for 60s
   quorumlab drill rabbitmq --set queue=classic --faults power --for 10s
@@ -89,15 +92,15 @@ func newDrill() *cobra.Command {
 		RunE: func(c *cobra.Command, arguments []string) error { return f.run(c, arguments[0]) },
 	}
 	flags := c.Flags()
-	flags.DurationVar(&f.Length, "for", time.Minute, "`TIME` for the faults; the drill also waits for servers to start and recover")
-	flags.StringSliceVar(&f.Faults, "faults", nil, "`KINDS` of faults: kill, pause, partition, power (default: all that are possible)")
-	flags.StringVar(&f.schedule, "schedule", "", "`FILE` with the faults, instead of --for and --faults")
-	flags.StringToStringVar(&f.settings, "set", nil, "choose a setting of the description: `NAME=VALUE`; repeatable")
+	flags.DurationVar(&f.Length, "for", time.Minute, "inject faults for `TIME`, excluding startup and recovery")
+	flags.StringSliceVar(&f.Faults, "faults", nil, "`KINDS` of fault to inject: kill, pause, partition, power (default: all that are supported)")
+	flags.StringVar(&f.schedule, "schedule", "", "read the faults from `FILE` instead of using --for and --faults")
+	flags.StringToStringVar(&f.settings, "set", nil, "set an option from the broker description, as `NAME=VALUE`; repeatable")
 	flags.Lookup("set").DefValue = "" // otherwise the help shows the default as []
-	flags.StringVar(&f.Out, "out", "out", "write the page, the history, the faults and the servers' output to `DIR`")
-	flags.BoolVar(&f.KeepData, "keep", false, "keep the data of the servers")
-	flags.BoolVar(&f.print, "print", false, "only print the description")
-	flags.BoolVar(&f.json, "json", false, "print one JSON object")
+	flags.StringVar(&f.Out, "out", "out", "write the report, history, faults and server logs to `DIR`")
+	flags.BoolVar(&f.KeepData, "keep", false, "keep the servers' data directories")
+	flags.BoolVar(&f.print, "print", false, "print the broker description and exit")
+	flags.BoolVar(&f.json, "json", false, "print the result as JSON")
 	seedFlag(c, &f.seed)
 	_ = c.RegisterFlagCompletionFunc("faults", words(drill.Faults))
 	return c
@@ -107,19 +110,19 @@ func (f *drillFlags) run(c *cobra.Command, broker string) (err error) {
 	out, changed := c.OutOrStdout(), c.Flags().Changed
 	switch {
 	case f.print && c.Flags().NFlag() > 1:
-		return errors.New("--print: leave out the other flags")
+		return errors.New("--print: cannot be combined with other flags")
 	case f.print:
 		text, err := drill.Text(broker)
 		_, failed := out.Write(text)
 		return errors.Join(err, failed)
 	case f.Length < drill.Shortest || f.Length > drill.Longest:
-		return fmt.Errorf("--for: want %v to %v", drill.Shortest, drill.Longest)
+		return fmt.Errorf("--for: want a duration between %v and %v", drill.Shortest, drill.Longest)
 	case changed("faults") && len(f.Faults) == 0:
-		return errors.New("--faults: want some of kill, pause, partition and power")
+		return errors.New("--faults: want one or more of kill, pause, partition and power")
 	case f.Out == "":
-		return errors.New("--out: want a folder")
+		return errors.New("--out: want a directory")
 	case changed("schedule") && (changed("for") || changed("faults")):
-		return errors.New("--schedule: leave out --for and --faults")
+		return errors.New("--schedule: cannot be combined with --for or --faults")
 	case changed("schedule"):
 		if f.Schedule, err = readDrillSchedule(f.schedule); err != nil {
 			return fmt.Errorf("--schedule: %w", err)
@@ -165,11 +168,11 @@ func readDrillSchedule(path string) (sim.Schedule, error) {
 func printDrill(out io.Writer, r *drill.Result, withFiles bool) {
 	fmt.Fprintln(out, strings.Join(r.Sentences, "\n"))
 	if withFiles && len(r.Files) > 0 {
-		fmt.Fprintf(out, "The seed %d gives the same faults again, but a real run can't be repeated exactly.\n", r.Seed)
-		fmt.Fprintf(out, "To see it, open %s. The history and the servers' output are beside it.\n", r.Files[0])
+		fmt.Fprintf(out, "Seed %d injects the same faults again, but real runs are not deterministic.\n", r.Seed)
+		fmt.Fprintf(out, "For details, open %s. The history and server logs are in the same directory.\n", r.Files[0])
 	}
 	if withFiles && r.Data != "" {
-		fmt.Fprintf(out, "The data and logs of the servers are in %s.\n", r.Data)
+		fmt.Fprintf(out, "The servers' data and logs are in %s.\n", r.Data)
 	}
 }
 

@@ -33,28 +33,28 @@ func newExperiment() *cobra.Command {
 	c := &cobra.Command{
 		Use:   "experiment [NAME ... | list]",
 		Short: "Reproduce published results",
-		Long: `Measure published results again, and print each number next to the published
-one. "experiment list" shows all experiments and their sources. Running all of
-them takes one or two minutes. The same seed always produces the same results,
-with any number of --workers.
+		Long: `Reproduce published experiments, and print each measurement next to the
+published value. "experiment list" shows all experiments and their sources.
+Running all of them takes one or two minutes. The same seed always produces the
+same results, regardless of --workers.
 
---case measures only this case. It may be one that was not published.
-"experiment list --json" shows the valid names.
+--case measures only the specified case, which need not be a published case.
+"experiment list --json" shows the valid case names.
 
---out DIR writes the numbers as JSON, CSV and Markdown, plots, and a page with
-everything, experiments.html. The next experiment overwrites the page, but a
-copy remains under a name with the seed.
+--out DIR writes the data (JSON, CSV and Markdown), the plots, and a combined
+report named experiments.html. The next experiment overwrites the report, but a
+copy is kept under a name that includes the seed.
 
-With --json it prints one object per experiment and line, with the fields
-experiment, source, trials, seed and rows. A row has the fields case, metric,
+--json prints one line per experiment, containing an object with the fields
+experiment, source, trials, seed and rows. Each row has the fields case, metric,
 measured, published, tolerance and ok:
 
-  published  null if the source gives no number
-  tolerance  in the unit of the metric; null if the source gives only a bound,
-             or is too vague to check against
+  published  null if the source reports no value
+  tolerance  in the metric's unit; null if the source states only a bound, or is
+             too vague to check against
   ok         null if there is nothing to check against
 
-Exit codes: 0 ok, 1 a number is out of tolerance, 2 bad input, 3 interrupted.`,
+Exit codes: 0 ok, 1 a value is out of tolerance, 2 bad input, 3 interrupted.`,
 		Example: `  quorumlab experiment list
   quorumlab experiment
   quorumlab experiment raft-figure-16 --case 12-24 --case 20-60
@@ -74,9 +74,9 @@ Exit codes: 0 ok, 1 a number is out of tolerance, 2 bad input, 3 interrupted.`,
 	}
 	c.ValidArgsFunction = onlyOnce(anyNumber, experimentWords)
 	flags := c.Flags()
-	flags.StringArrayVar(&f.cases, "case", nil, "measure this `CASE` instead of the published ones; repeatable")
-	flags.IntVar(&f.trials, "trials", 0, "number of trials of each case (default: depends on the experiment)")
-	flags.IntVar(&f.workers, "workers", 0, "number of trials at the same time (default: number of cores)")
+	flags.StringArrayVar(&f.cases, "case", nil, "measure `CASE` instead of the published cases; repeatable")
+	flags.IntVar(&f.trials, "trials", 0, "number of trials per case (default: depends on the experiment)")
+	flags.IntVar(&f.workers, "workers", 0, "number of trials to run in parallel (default: number of cores)")
 	seedFlag(c, &f.seed)
 	flags.StringVar(&f.out, "out", "", "write tables, plots and experiments.html to `DIR`")
 	flags.BoolVar(&f.json, "json", false, "print one JSON object per experiment")
@@ -96,21 +96,21 @@ func (f *experimentFlags) validate(c *cobra.Command, names []string) ([]experime
 			return nil, err
 		}
 		if slices.ContainsFunc(chosen, func(e experiment.Experiment) bool { return e.Name == name }) {
-			return nil, fmt.Errorf("experiment: %q is named twice", name)
+			return nil, fmt.Errorf("experiment: %q is specified twice", name)
 		}
 		chosen = append(chosen, e)
 	}
 	switch {
 	case c.Flags().Changed("trials") && (f.trials < 1 || f.trials > maxTrials):
-		return nil, fmt.Errorf("--trials: %d is not from 1 to %d", f.trials, maxTrials)
+		return nil, fmt.Errorf("--trials: invalid value %d; want 1 to %d", f.trials, maxTrials)
 	case c.Flags().Changed("workers") && (f.workers < 1 || f.workers > 1000):
-		return nil, fmt.Errorf("--workers: %d is not from 1 to 1000", f.workers)
+		return nil, fmt.Errorf("--workers: invalid value %d; want 1 to 1000", f.workers)
 	case len(f.cases) > 0 && len(names) != 1:
-		return nil, errors.New("--case: name the one experiment that it belongs to")
+		return nil, errors.New("--case: requires exactly one experiment name")
 	}
 	for i, name := range f.cases {
 		if slices.Contains(f.cases[:i], name) {
-			return nil, fmt.Errorf("--case: %q is named twice", name)
+			return nil, fmt.Errorf("--case: %q is specified twice", name)
 		}
 		if _, err := chosen[0].Case(name); err != nil {
 			return nil, fmt.Errorf("--case: %w", err)

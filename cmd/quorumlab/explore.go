@@ -45,15 +45,15 @@ func newExplore() *cobra.Command {
 	c := &cobra.Command{
 		Use:   "explore [FACT ...]",
 		Short: "Check every possible schedule of a tiny cluster",
-		Long: `Check a fact about a tiny cluster in every possible order of events: any message
-can arrive next, any timer can expire next, and any server can crash. "list
-facts" shows the facts. Without a FACT, this checks all of them, which takes one
-or two minutes.
+		Long: `Check a property of a tiny cluster under every possible order of events. At each
+step, any message can arrive, any timer can expire, and any server can crash.
+FACT names a property from "list facts". By default, all properties are checked,
+which takes one or two minutes.
 
-The search is breadth-first, so that it finds the shortest violation. It ends
-after --depth steps, or after the step in which it has found --states states.
+The search is breadth-first, so it finds the shortest violation. It stops after
+--depth steps, or at the end of the step in which it reaches --states states.
 
---walks N tries N long random schedules instead.
+--walks N tries N long random schedules instead of an exhaustive search.
 
 Exit codes: 0 no violation within the limits, 1 violation, 2 bad input,
 3 interrupted.`,
@@ -63,11 +63,11 @@ Exit codes: 0 no violation within the limits, 1 violation, 2 bad input,
 		RunE: func(c *cobra.Command, names []string) error { return f.run(c, names) },
 	}
 	c.ValidArgsFunction = onlyOnce(anyNumber, factWords)
-	c.Flags().IntVar(&f.bounds.Depth, "depth", 60, "maximum number of steps of a schedule")
-	c.Flags().IntVar(&f.bounds.States, "states", 100_000, "number of states after which the search begins no further step")
-	c.Flags().IntVar(&f.walks, "walks", 0, "number of random schedules to try instead of a search")
-	c.Flags().IntVar(&f.changes, "changes", 3, "how often the priorities change in a random schedule")
-	c.Flags().BoolVar(&f.asJSON, "json", false, "print a JSON object for each fact")
+	c.Flags().IntVar(&f.bounds.Depth, "depth", 60, "maximum number of steps per schedule")
+	c.Flags().IntVar(&f.bounds.States, "states", 100_000, "stop after the step that reaches this number of states")
+	c.Flags().IntVar(&f.walks, "walks", 0, "number of random schedules to try instead of an exhaustive search")
+	c.Flags().IntVar(&f.changes, "changes", 3, "number of priority changes in each random schedule")
+	c.Flags().BoolVar(&f.asJSON, "json", false, "print one JSON object per property")
 	seedFlag(c, &f.first)
 	return c
 }
@@ -79,7 +79,7 @@ func (f *exploreFlags) validate(c *cobra.Command) error {
 	case f.bounds.States < 1:
 		return errors.New("--states: want at least 1")
 	case f.walks < 0:
-		return errors.New("--walks: want at least 1, or leave it out to search")
+		return errors.New("--walks: want at least 1, or omit the flag for an exhaustive search")
 	case f.changes < 0:
 		return errors.New("--changes: want at least 0")
 	case f.walks > 0:
@@ -87,7 +87,7 @@ func (f *exploreFlags) validate(c *cobra.Command) error {
 	}
 	for _, flag := range []string{"seed", "changes"} {
 		if c.Flags().Changed(flag) {
-			return fmt.Errorf("--%s: works only with --walks", flag)
+			return fmt.Errorf("--%s: requires --walks", flag)
 		}
 	}
 	return nil
@@ -152,7 +152,7 @@ func factsNamed(chosen []string) ([]explore.Fact, error) {
 	for _, name := range chosen {
 		i := slices.Index(known, name)
 		if i < 0 {
-			return nil, fmt.Errorf("fact: %q is unknown; %s", name, names.Suggest(name, known))
+			return nil, fmt.Errorf("unknown property %q; %s", name, names.Suggest(name, known))
 		}
 		found = append(found, all[i])
 	}
@@ -209,5 +209,5 @@ func (r exploreResult) text(report explore.Report) string {
 	case report.Failure == nil:
 		return fmt.Sprintf("no violation in %d random schedules of up to %d steps, %.1f s", r.Walks, r.Depth, r.Seconds)
 	}
-	return fmt.Sprintf("the random schedule of seed %d, shortened: %v", r.Seed, report)
+	return fmt.Sprintf("random schedule from seed %d, after shrinking: %v", r.Seed, report)
 }

@@ -24,7 +24,7 @@ func (s *seed) Type() string   { return "number" }
 func (s *seed) Set(text string) error {
 	n, err := strconv.ParseUint(text, 10, 64)
 	if err != nil {
-		return fmt.Errorf("want a whole number from 0 to %d", uint64(1<<64-1))
+		return fmt.Errorf("want an integer between 0 and %d", uint64(1<<64-1))
 	}
 	*s = seed(n)
 	return nil
@@ -32,11 +32,11 @@ func (s *seed) Set(text string) error {
 
 func seedFlag(c *cobra.Command, s *seed) {
 	*s = 1
-	c.Flags().Var(s, "seed", "seed of all random numbers")
+	c.Flags().Var(s, "seed", "seed for all random choices")
 }
 
 // setUsage is the help text for the --set flag.
-const setUsage = "change a setting, or a field of a swarm, as `NAME=VALUE`; repeatable"
+const setUsage = "override a setting or swarm field, as `NAME=VALUE`; repeatable"
 
 // artifactFlags holds the flags that control which reports and files are produced for a run.
 type artifactFlags struct {
@@ -97,18 +97,18 @@ func (f *artifactFlags) find(r *lab.Result) (lab.Window, error) {
 func (f *artifactFlags) add(c *cobra.Command) {
 	detailsFlag(c, &f.details)
 	c.Flags().StringVar(&f.out, "out", "", "write the report, history, faults and plots to `DIR`")
-	c.Flags().BoolVar(&f.trace, "trace", false, "also write every event, as JSON Lines and for ShiViz and Perfetto; needs --out")
+	c.Flags().BoolVar(&f.trace, "trace", false, "also write an event log as JSON Lines and in ShiViz and Perfetto formats; requires --out")
 	f.at.at = &f.window.At
-	c.Flags().Var(&f.at, "at", "what the space-time diagram shows: a virtual time, or a `POSITION` such as election:2, crash, fault:2 or end:2; the default shows the violation, or else the first fault")
-	c.Flags().DurationVar(&f.window.Length, "window", 0, "virtual time that the space-time diagram covers; 0: as much as fits")
+	c.Flags().Var(&f.at, "at", "`POSITION` to show in the space-time diagram: a virtual time, or a name such as election:2, crash, fault:2 or end:2 (default: the violation, or else the first fault)")
+	c.Flags().DurationVar(&f.window.Length, "window", 0, "length of virtual time to show in the space-time diagram (default: as much as fits)")
 }
 
 func (f *artifactFlags) validate() error {
 	switch {
 	case f.trace && f.out == "":
-		return errors.New("--trace: add --out DIR, the folder to write to")
+		return errors.New("--trace: requires --out DIR")
 	case (f.window != (lab.Window{}) || f.at.text != "") && f.out == "":
-		return errors.New("--at, --window: add --out DIR, the folder to write to")
+		return errors.New("--at and --window require --out DIR")
 	}
 	if err := f.window.Validate(); err != nil {
 		return fmt.Errorf("--%w", err)
@@ -125,7 +125,7 @@ func (f *artifactFlags) write(c *cobra.Command, r *lab.Result) (written []string
 	}
 	what := "drawing"
 	if r.Violation != "" {
-		what = "looking for a smaller run and drawing"
+		what = "shrinking the run and drawing"
 	}
 	window, err := f.find(r)
 	if err != nil {
@@ -141,7 +141,7 @@ func (f *artifactFlags) write(c *cobra.Command, r *lab.Result) (written []string
 
 // patchFlag adds the --dir flag, which specifies a directory of planted-bug patches.
 func patchFlag(c *cobra.Command, dir *string) {
-	c.Flags().StringVar(dir, "dir", "", "`DIR` with the patch of the planted bug, if it is not a built-in one")
+	c.Flags().StringVar(dir, "dir", "", "`DIR` that contains the planted bug's patch, if the bug is not built in")
 }
 
 // validateBudget checks that the run limit and --cpu-seconds are positive. The flag argument is the
@@ -149,9 +149,9 @@ func patchFlag(c *cobra.Command, dir *string) {
 func validateBudget(flag string, runs int, cpuSeconds float64) error {
 	switch {
 	case runs < 1:
-		return fmt.Errorf("--%s: %d is not positive", flag, runs)
+		return fmt.Errorf("--%s: invalid value %d; want a positive number", flag, runs)
 	case !(cpuSeconds > 0): // also rejects NaN
-		return fmt.Errorf("--cpu-seconds: %v is not positive", cpuSeconds)
+		return fmt.Errorf("--cpu-seconds: invalid value %v; want a positive number", cpuSeconds)
 	}
 	return nil
 }

@@ -19,40 +19,41 @@ import (
 func newGrade() *cobra.Command {
 	f := grade.Options{Out: "grades.csv", Timeout: 10 * time.Minute}
 	c := &cobra.Command{
-		Use:   "grade FOLDER",
-		Short: "Grade the exercises that students have handed in",
-		Long: `Grade a folder with a folder, Go file or zip file for each student, or what
-Moodle, Canvas or GitHub Classroom has exported, zipped or not. The exercises
-are recognised by the name of their package: acceptor, commit, lease, orders,
-raft or paxos. Each one counts, unless --exercise names the one that was set.
-A solution that imports ours is refused.
+		Use:   "grade DIR",
+		Short: "Grade students' exercise submissions",
+		Long: `Grade the submissions in DIR, which contains a directory, Go file or zip file
+for each student. Exports from Moodle, Canvas and GitHub Classroom also work,
+zipped or not. Exercises are identified by package name: acceptor, commit,
+lease, orders, raft or paxos. Every exercise is graded unless --exercise selects
+one. A submission that imports the reference solution is rejected.
 
-The table has a line for each stage of each exercise: the student, the result,
-and a page or text that shows what is wrong. Each student also gets a total.
+The output table has a row for each stage of each exercise, with the student,
+the result, and a report that explains any failure. It also includes a total for
+each student.
 
-This runs the students' programs, with your rights. Time, memory and output are
-limited, but nothing keeps a program from reading or deleting your files. If you
-don't trust your students, use a virtual machine or a container.
+The students' code runs with your privileges. Time, memory and output are
+limited, but nothing prevents a submission from reading or deleting your files.
+Use a virtual machine or container for code that you do not trust.
 
-This needs the go command, but not the source: the program contains it. If you
-interrupt it, it writes the results so far.
+This command requires the Go toolchain, but not a checkout, because the source
+is embedded in the program. If interrupted, it writes the results so far.
 
 Exit codes: 0 graded, 2 bad input, 3 interrupted.`,
 		Example: "  quorumlab grade submissions --out grades.csv",
 		Args: func(_ *cobra.Command, arguments []string) error {
 			if len(arguments) != 1 {
-				return errors.New("want one FOLDER, with a folder, Go file or zip file for each student")
+				return errors.New("grade takes one directory, which contains a directory, Go file or zip file for each student")
 			}
 			return nil
 		},
 		ValidArgsFunction: dirs,
 		RunE:              func(c *cobra.Command, arguments []string) error { return runGrade(c, arguments[0], f) },
 	}
-	c.Flags().StringVar(&f.Out, "out", f.Out, "write the table to `FILE`, and pages to a folder beside it")
-	c.Flags().StringVar(&f.Exercise, "exercise", "", "grade only the exercise `NAME`, and give no points for others")
-	c.Flags().StringVar(&f.Gradescope, "gradescope", "", "grade FOLDER as the work of one student, and write Gradescope's results.json to `FILE`")
-	c.Flags().IntVar(&f.Seeds, "seeds", 0, "number of seeds for each stage of raft and paxos (default: 800 to 3000)")
-	c.Flags().DurationVar(&f.Timeout, "timeout", f.Timeout, "maximum time for each exercise of a student")
+	c.Flags().StringVar(&f.Out, "out", f.Out, "write the table to `FILE`, and the reports to a directory next to it")
+	c.Flags().StringVar(&f.Exercise, "exercise", "", "grade only exercise `NAME`, and award no points for other exercises")
+	c.Flags().StringVar(&f.Gradescope, "gradescope", "", "grade DIR as a single submission, and write Gradescope's results.json to `FILE`")
+	c.Flags().IntVar(&f.Seeds, "seeds", 0, "number of seeds per stage of the raft and paxos exercises (default: 800 to 3000)")
+	c.Flags().DurationVar(&f.Timeout, "timeout", f.Timeout, "time limit per student and exercise")
 	return c
 }
 
@@ -61,13 +62,13 @@ func runGrade(c *cobra.Command, dir string, f grade.Options) error {
 	case f.Seeds < 0:
 		return errors.New("--seeds: want a positive number")
 	case f.Timeout <= 0:
-		return errors.New("--timeout: want a positive time, such as 10m")
+		return errors.New("--timeout: want a positive duration, such as 10m")
 	}
 	if info, err := os.Stat(f.Out); err == nil && info.IsDir() {
-		return fmt.Errorf("--out: %s is a folder; want a file such as grades.csv", f.Out)
+		return fmt.Errorf("--out: %s is a directory; want a file such as grades.csv", f.Out)
 	}
 	if info, err := os.Stat(f.Gradescope); err == nil && info.IsDir() {
-		return fmt.Errorf("--gradescope: %s is a folder; want a file such as results.json", f.Gradescope)
+		return fmt.Errorf("--gradescope: %s is a directory; want a file such as results.json", f.Gradescope)
 	}
 	ctx, stop := untilStopped()
 	defer stop()
@@ -91,7 +92,7 @@ func runGrade(c *cobra.Command, dir string, f grade.Options) error {
 	}
 	fmt.Fprintf(c.OutOrStdout(), "wrote %s\n", f.Out)
 	if ctx.Err() != nil {
-		return fmt.Errorf("%w: the table has the results so far", cli.ErrInterrupted)
+		return fmt.Errorf("%w: the table contains the results so far", cli.ErrInterrupted)
 	}
 	if f.Gradescope != "" {
 		fmt.Fprintf(c.OutOrStdout(), "wrote %s\n", f.Gradescope)

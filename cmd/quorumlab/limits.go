@@ -37,11 +37,11 @@ func checkLimits(c *cobra.Command, _ []string) (err error) {
 		switch text := f.Value.String(); f.Value.Type() {
 		case "int", "int64", "uint", "uint64", "float64":
 			if n, _ := strconv.ParseFloat(text, 64); n > limit {
-				err = fmt.Errorf("--%s: %s is more than %.0f", f.Name, text, limit)
+				err = fmt.Errorf("--%s: %s exceeds the maximum of %.0f", f.Name, text, limit)
 			}
 		case "duration":
 			if d, _ := time.ParseDuration(text); d > maxDuration {
-				err = fmt.Errorf("--%s: %s is more than a year", f.Name, text)
+				err = fmt.Errorf("--%s: %s exceeds the maximum of one year", f.Name, text)
 			}
 		}
 	})

@@ -48,19 +48,19 @@ func listedScenarios() []lab.Scenario {
 
 // listKinds contains every category, in the order in which a new user is likely to need them.
 var listKinds = []listKind{
-	{"scenarios", []string{"SCENARIO", "WHAT HAPPENS"}, "", func() (all []listEntry, _ error) {
+	{"scenarios", []string{"SCENARIO", "DESCRIPTION"}, "", func() (all []listEntry, _ error) {
 		for _, s := range listedScenarios() {
 			all = append(all, listEntry{Name: s.Name, Title: s.Title})
 		}
 		return all, nil
 	}},
-	{"protocols", []string{"PROTOCOL", "WHAT IT IS"}, "", func() (all []listEntry, _ error) {
+	{"protocols", []string{"PROTOCOL", "DESCRIPTION"}, "", func() (all []listEntry, _ error) {
 		for _, p := range lab.AllProtocols() {
 			all = append(all, listEntry{Name: p.Name, Title: p.Title})
 		}
 		return all, nil
 	}},
-	{"settings", []string{"SETTING", "WHAT --set AND --vary CHANGE"}, "", func() (all []listEntry, _ error) {
+	{"settings", []string{"SETTING", "DESCRIPTION (EXAMPLE VALUES)"}, "", func() (all []listEntry, _ error) {
 		for _, s := range lab.AllSettings() {
 			examples := strings.Join(s.Examples, ",")
 			if s.Separator != "" { // these values are long, so show only two examples
@@ -70,37 +70,37 @@ var listKinds = []listKind{
 		}
 		return all, nil
 	}},
-	{"measures", []string{"MEASURE", "WHAT --measure REPORTS"}, "", func() (all []listEntry, _ error) {
+	{"measures", []string{"METRIC", "DESCRIPTION"}, "", func() (all []listEntry, _ error) {
 		for _, m := range study.Measures() {
 			all = append(all, listEntry{Name: m.String(), Title: m.About()})
 		}
 		return all, nil
 	}},
-	{"aspects", []string{"ASPECT", "WHAT COMPARE MEASURES"}, "", func() (all []listEntry, _ error) {
+	{"aspects", []string{"ASPECT", "BUILT-IN COMPARISON"}, "", func() (all []listEntry, _ error) {
 		for _, a := range comparison.Aspects() {
 			all = append(all, listEntry{Name: a.Name, Title: a.Title})
 		}
 		return all, nil
 	}},
-	{"facts", []string{"FACT", "WHAT EXPLORE CHECKS"}, "", func() (all []listEntry, _ error) {
+	{"facts", []string{"FACT", "PROPERTY CHECKED"}, "", func() (all []listEntry, _ error) {
 		for _, f := range explore.Facts() {
 			all = append(all, listEntry{Name: f.Name, Title: f.Claim})
 		}
 		return all, nil
 	}},
-	{"experiments", []string{"EXPERIMENT", "WHAT IT MEASURES"}, "Source", func() (all []listEntry, _ error) {
+	{"experiments", []string{"EXPERIMENT", "DESCRIPTION"}, "Source", func() (all []listEntry, _ error) {
 		for _, e := range experiment.All() {
 			all = append(all, listEntry{Name: e.Name, Title: e.Title, Source: e.Source, Cases: e.Cases, Family: e.Family})
 		}
 		return all, nil
 	}},
-	{"stories", []string{"STORY", "WHAT IT SHOWS"}, "", func() (all []listEntry, _ error) {
+	{"stories", []string{"STORY", "CASE STUDY"}, "", func() (all []listEntry, _ error) {
 		for _, s := range story.All() {
 			all = append(all, listEntry{Name: s.Name, Title: s.Title})
 		}
 		return all, nil
 	}},
-	{"bugs", []string{"BUG", "WHICH RULE IT BREAKS"}, "Seen in", func() (all []listEntry, _ error) {
+	{"bugs", []string{"BUG", "RULE VIOLATED"}, "Seen in", func() (all []listEntry, _ error) {
 		bugs, err := planted.All()
 		for _, b := range bugs {
 			all = append(all, listEntry{Name: b.Name, Title: b.Breaks, Source: b.SeenIn})
@@ -113,20 +113,21 @@ func newList() *cobra.Command {
 	var asJSON bool
 	c := &cobra.Command{
 		Use:   "list [KIND]",
-		Short: "List scenarios, protocols, experiments, stories, bugs and more",
-		Long: `List the names that other commands take:
+		Short: "List scenarios, protocols, settings, metrics, bugs and more",
+		Long: `List the names that other commands accept. KIND is one of:
 
-  scenarios    for run and compare
-  protocols    for --protocol
-  settings     for --set and --vary, with examples of values
-  measures     for --measure
-  aspects      for compare
-  facts        for explore
-  experiments  for experiment
-  stories      for story
-  bugs         for bugs
+  scenarios    scenarios for run and compare
+  protocols    protocols for --protocol
+  settings     settings for --set and --vary, with example values
+  measures     metrics for --measure
+  aspects      built-in comparisons for compare
+  facts        properties for explore
+  experiments  published experiments for experiment
+  stories      case studies for story
+  bugs         planted bugs for bugs
 
-With a KIND, list shows only this list, with its sources.`,
+By default, every list is printed. If KIND is specified, only that list is
+printed, and each entry includes its source, if it has one.`,
 		Example: `  quorumlab list
   quorumlab list experiments
   quorumlab list bugs --json`,
@@ -139,7 +140,7 @@ With a KIND, list shows only this list, with its sources.`,
 		},
 	}
 	c.ValidArgsFunction = onlyOnce(1, kindWords)
-	c.Flags().BoolVar(&asJSON, "json", false, "print one JSON object, with a list for each kind")
+	c.Flags().BoolVar(&asJSON, "json", false, "print a JSON object with an array for each kind")
 	return c
 }
 
@@ -161,7 +162,7 @@ func kindsNamed(arguments []string) ([]listKind, error) {
 	}
 	i := slices.IndexFunc(listKinds, func(k listKind) bool { return k.name == arguments[0] })
 	if i < 0 {
-		return nil, fmt.Errorf("kind: %q is unknown; %s", arguments[0], names.Suggest(arguments[0], kindWords()))
+		return nil, fmt.Errorf("unknown kind %q; %s", arguments[0], names.Suggest(arguments[0], kindWords()))
 	}
 	return listKinds[i : i+1], nil
 }
@@ -224,7 +225,7 @@ func listText(w io.Writer, chosen []listKind) error {
 // noArguments is like cobra.NoArgs, but returns a clearer error message.
 func noArguments(c *cobra.Command, arguments []string) error {
 	if len(arguments) > 0 {
-		return fmt.Errorf("%s takes no arguments, but got %q; %s --help lists its flags", c.Name(), arguments[0], c.CommandPath())
+		return fmt.Errorf("%s takes no arguments, but got %q; run %s --help for its flags", c.Name(), arguments[0], c.CommandPath())
 	}
 	return nil
 }

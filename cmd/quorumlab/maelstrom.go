@@ -22,9 +22,9 @@ func newMaelstrom() *cobra.Command {
 	c := &cobra.Command{
 		Use:   "maelstrom",
 		Short: "Test nodes for Maelstrom and Gossip Glomers, in any language",
-		Long: `Test a node that was written for Maelstrom or the Gossip Glomers challenges.
-Take a command from their guides, and type "quorumlab maelstrom" in the place
-of "./maelstrom". docs/tools/maelstrom.md says what differs.`,
+		Long: `Test a node written for Maelstrom or the Gossip Glomers challenges. To run a
+command from their guides, replace "./maelstrom" with "quorumlab maelstrom".
+See docs/tools/maelstrom.md for the differences.`,
 		Example: "  quorumlab maelstrom test -w echo --bin ./echo.py --node-count 1 --time-limit 10",
 		Args:    cobra.NoArgs,
 		RunE:    func(c *cobra.Command, _ []string) error { return c.Help() },
@@ -47,15 +47,15 @@ func newMaelstromTest() *cobra.Command {
 	c := &cobra.Command{
 		Use:   "test --bin PROGRAM [ARGUMENT...]",
 		Short: "Run a workload on your nodes and check the results",
-		Long: `Run a workload of Maelstrom on copies of a program, and check the results. The
-program runs with your rights: this is no sandbox.
+		Long: `Run a Maelstrom workload against multiple instances of a program, and check the
+results. The program runs with your privileges and is not sandboxed.
 
-On Linux on amd64, and for a .wasm file on any system, the nodes run in virtual
-time. The same seed then produces the same run, and a failure is shrunk.
-Elsewhere they run in real time.
+On Linux/amd64, and for .wasm files on any system, the nodes run in virtual
+time, so the same seed produces the same run and failures can be shrunk. On
+other systems, the nodes run in real time.
 
-Each test writes a folder with the log of each node, the history, and a page
-that shows every message. store/latest leads to the last one.
+Each test creates a directory that contains the node logs, the history, and a
+report that shows every message. store/latest links to the most recent test.
 
 ` + exitCodes,
 		Example: `  quorumlab maelstrom test -w broadcast --bin ./node.py --node-count 5 --time-limit 20 --rate 10 --nemesis partition
@@ -71,36 +71,36 @@ that shows every message. store/latest leads to the last one.
 		return pflag.NormalizedName(name)
 	})
 	list := func(values []string) string { return strings.Join(values, ", ") }
-	flags.StringVarP(&f.Workload, "workload", "w", f.Workload, "one of "+list(maelstrom.Workloads()))
-	flags.StringVar(&f.Bin, "bin", "", "the `PROGRAM` of a node, or a .wasm file for wasip1")
-	flags.IntVar(&f.nodeCount, "node-count", 0, "number of nodes, named n0, n1, ...; replaces --nodes")
-	flags.StringSliceVarP(&f.Nodes, "nodes", "n", f.Nodes, "`NAMES` of the nodes")
-	flags.StringVar(&f.nodesFile, "nodes-file", "", "a `FILE` with the names of the nodes, one on each line")
-	flags.StringVar(&f.Concurrency, "concurrency", f.Concurrency, "number of clients; 2n is two for each node")
-	flags.Float64Var(&f.TimeLimit, "time-limit", f.TimeLimit, "`SECONDS` in which clients make requests")
-	flags.Float64Var(&f.Rate, "rate", f.Rate, "requests per second, of all clients together")
+	flags.StringVarP(&f.Workload, "workload", "w", f.Workload, "workload to run: "+list(maelstrom.Workloads()))
+	flags.StringVar(&f.Bin, "bin", "", "node `PROGRAM`: an executable, or a .wasm file built for wasip1")
+	flags.IntVar(&f.nodeCount, "node-count", 0, "number of nodes, named n0, n1, ...; overrides --nodes")
+	flags.StringSliceVarP(&f.Nodes, "nodes", "n", f.Nodes, "comma-separated node `NAMES`")
+	flags.StringVar(&f.nodesFile, "nodes-file", "", "read node names from `FILE`, one per line")
+	flags.StringVar(&f.Concurrency, "concurrency", f.Concurrency, "number of clients; 2n means two per node")
+	flags.Float64Var(&f.TimeLimit, "time-limit", f.TimeLimit, "duration of the client workload, in `SECONDS`")
+	flags.Float64Var(&f.Rate, "rate", f.Rate, "total requests per second across all clients")
 	flags.Float64Var(&f.Latency, "latency", 0, "mean latency between nodes, in `MILLISECONDS`")
-	flags.StringVar(&f.LatencyDist, "latency-dist", f.LatencyDist, "constant, uniform or exponential")
-	flags.StringSliceVar(&f.Nemesis, "nemesis", nil, "`FAULTS`, with commas: "+list(maelstrom.Nemeses()))
-	flags.Float64Var(&f.NemesisInterval, "nemesis-interval", f.NemesisInterval, "mean `SECONDS` until a fault begins or ends")
-	flags.StringVar(&f.Topology, "topology", f.Topology, "for broadcast: "+list(maelstrom.Topologies()))
-	flags.StringVar(&f.Availability, "availability", "", "`FRACTION` of the operations that must succeed, or total")
-	flags.StringSliceVar(&f.ConsistencyModels, "consistency-models", f.ConsistencyModels, "`LEVELS` that transactions must have, with commas")
-	flags.IntVar(&f.KeyCount, "key-count", f.KeyCount, "keys in use at once, for transactions and kafka")
-	flags.IntVar(&f.MaxTxnLength, "max-txn-length", f.MaxTxnLength, "most steps of a transaction")
-	flags.IntVar(&f.MaxWritesPerKey, "max-writes-per-key", f.MaxWritesPerKey, "writes after which a key is replaced")
-	flags.BoolVar(&f.LogStderr, "log-stderr", false, "print what nodes write to standard error")
+	flags.StringVar(&f.LatencyDist, "latency-dist", f.LatencyDist, "latency distribution: constant, uniform or exponential")
+	flags.StringSliceVar(&f.Nemesis, "nemesis", nil, "comma-separated `FAULTS` to inject: "+list(maelstrom.Nemeses()))
+	flags.Float64Var(&f.NemesisInterval, "nemesis-interval", f.NemesisInterval, "mean time until a fault starts or ends, in `SECONDS`")
+	flags.StringVar(&f.Topology, "topology", f.Topology, "topology for the broadcast workload: "+list(maelstrom.Topologies()))
+	flags.StringVar(&f.Availability, "availability", "", "`FRACTION` of operations that must succeed, or \"total\"")
+	flags.StringSliceVar(&f.ConsistencyModels, "consistency-models", f.ConsistencyModels, "comma-separated consistency `LEVELS` that transactions must satisfy")
+	flags.IntVar(&f.KeyCount, "key-count", f.KeyCount, "number of active keys in the transaction and kafka workloads")
+	flags.IntVar(&f.MaxTxnLength, "max-txn-length", f.MaxTxnLength, "maximum number of operations per transaction")
+	flags.IntVar(&f.MaxWritesPerKey, "max-writes-per-key", f.MaxWritesPerKey, "number of writes after which a key is retired")
+	flags.BoolVar(&f.LogStderr, "log-stderr", false, "print the nodes' standard error output")
 	flags.BoolVar(&f.LogNetSend, "log-net-send", false, "print each message when it is sent")
 	flags.BoolVar(&f.LogNetRecv, "log-net-recv", false, "print each message when it arrives")
 	seedFlag(c, (*seed)(&f.Seed))
-	flags.IntVar(&f.Seeds, "seeds", f.Seeds, "number of seeds to run, starting with --seed; also --test-count")
+	flags.IntVar(&f.Seeds, "seeds", f.Seeds, "number of seeds to run, starting at --seed (alias --test-count)")
 	flags.StringVar(&f.Schedule, "schedule", "", "also inject the faults in `FILE`")
-	flags.DurationVar(&f.Shrink, "shrink", f.Shrink, "`TIME` to look for a smaller failing run; 0s turns it off")
-	flags.StringVar(&f.Replay, "replay", "", "run the shrunk run in `FILE`")
+	flags.DurationVar(&f.Shrink, "shrink", f.Shrink, "`TIME` limit for shrinking a failing run; 0s disables shrinking")
+	flags.StringVar(&f.Replay, "replay", "", "replay the shrunk run in `FILE`")
 	flags.BoolVar(&f.RealTime, "real-time", false, "run in real time, as Maelstrom does")
-	flags.DurationVar(&f.StepLimit, "cpu-limit", f.StepLimit, "CPU `TIME` after which a node that doesn't wait is in a loop")
-	flags.StringVar(&f.Out, "out", "store", "write the files below `DIR`; empty: write none")
-	flags.BoolVar(&f.json, "json", false, "print one JSON object")
+	flags.DurationVar(&f.StepLimit, "cpu-limit", f.StepLimit, "CPU `TIME` after which a node that has not blocked is considered stuck in a loop")
+	flags.StringVar(&f.Out, "out", "store", "write the output files under `DIR`; if empty, no files are written")
+	flags.BoolVar(&f.json, "json", false, "print the result as JSON")
 	return c
 }
 
@@ -192,8 +192,8 @@ func newMaelstromServe() *cobra.Command {
 	var dir string
 	c := &cobra.Command{
 		Use:   "serve",
-		Short: "Show the files of earlier tests in a browser",
-		Long:  "Serve the files of earlier tests, to this computer only. You can also open\nreport.html without a server.",
+		Short: "Browse the results of earlier tests",
+		Long:  "Serve the results of earlier tests on localhost. You can also open report.html\ndirectly, without a server.",
 		Args:  noArguments,
 		RunE: func(c *cobra.Command, _ []string) error {
 			store, err := os.OpenRoot(dir)
@@ -214,6 +214,6 @@ func newMaelstromServe() *cobra.Command {
 		},
 	}
 	c.Flags().IntVarP(&port, "port", "p", 8080, "port to listen on")
-	c.Flags().StringVar(&dir, "dir", "store", "the folder `DIR` with the tests")
+	c.Flags().StringVar(&dir, "dir", "store", "`DIR` that contains the test results")
 	return c
 }

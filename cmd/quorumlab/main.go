@@ -29,8 +29,8 @@ const (
 )
 
 // exitCodes is the paragraph about exit codes in the help text of commands that produce a verdict.
-const exitCodes = `Exit codes: 0 ok, 1 violation, 2 bad input, 3 no verdict: timed out or
-interrupted.`
+const exitCodes = `Exit codes: 0 ok, 1 violation, 2 bad input, 3 no verdict (timed out or
+interrupted).`
 
 // programName is the command with which the user invoked this program. It is the prefix of every
 // command line that the program suggests.
@@ -80,15 +80,17 @@ func newRoot(out, errOut io.Writer) *cobra.Command {
 		Long: `Quorumlab runs Raft, Paxos and message queues on simulated machines, injects
 faults, and checks the results. The same seed always produces the same run.
 
-To start, type quorumlab play. It shows a cluster and the course in a browser.
-To test, choose a scenario from the list and run it with --out DIR. This writes
-a report that shows the run event by event.
+To get started, run "quorumlab play", which serves an interactive cluster and
+the course for your browser.
 
-If a run fails, --out DIR also writes a replay file. The command shrink finds
-the smallest run that still fails, and replay runs it again.
+To test a protocol, choose a scenario from "quorumlab list" and run it with
+--out DIR. This writes a report that shows the run event by event.
+
+If a run fails, --out DIR also writes a replay file. Use the replay command to
+reproduce the failure, and the shrink command to find a minimal failing run.
 
 ` + exitCodes + `
-NO_COLOR=1 turns off colours.`,
+Set NO_COLOR=1 to disable colours.`,
 		Example: `  quorumlab play
   quorumlab list
   quorumlab run leader-crash --protocol raft --seed 7 --out out
@@ -118,7 +120,7 @@ NO_COLOR=1 turns off colours.`,
 		if errors.As(err, &missing) {
 			// single-hyphen flag, as accepted by go test
 			if name, _, _ := strings.Cut(missing.GetSpecifiedShortnames(), "="); c.Flags().Lookup(name) != nil {
-				return fmt.Errorf("-%s: type --%[1]s, with two hyphens", name)
+				return fmt.Errorf("-%s: use --%[1]s, with two hyphens", name)
 			}
 			if len(missing.GetSpecifiedName()) > 1 {
 				return withSuggestions(err, "--"+missing.GetSpecifiedName(), flags, c)
@@ -143,7 +145,7 @@ func printFirstSteps(w io.Writer) error {
   crash some servers   %[1]s play
   Raft or Paxos?       %[1]s compare
   see a classic bug    %[1]s story figure-8
-  hunt for a new one   %[1]s run swarm --seeds 200
+  search for new bugs  %[1]s run swarm --seeds 200
 
 All commands: %[1]s --help
 `, programName)
@@ -171,8 +173,8 @@ func configureBuiltins(root *cobra.Command) {
 	for _, c := range root.Commands() {
 		switch c.Name() {
 		case "help":
-			c.Short = "Show the help of a command"
-			c.Long = "Show the help of a command."
+			c.Short = "Show help for a command"
+			c.Long = "Show help for a command."
 			c.Example = "  quorumlab help run"
 			c.Args = func(_ *cobra.Command, arguments []string) error {
 				if found, _, err := root.Find(arguments); err != nil || len(arguments) > 0 && found == root {
@@ -181,7 +183,7 @@ func configureBuiltins(root *cobra.Command) {
 				return nil
 			}
 		case "completion":
-			c.Short = "Print a script that completes commands in your shell"
+			c.Short = "Print a shell completion script"
 			// Cobra does not validate Args unless the command has a run function.
 			c.RunE = func(c *cobra.Command, _ []string) error { return c.Help() }
 			c.Example = `  source <(quorumlab completion bash)
@@ -190,7 +192,7 @@ func configureBuiltins(root *cobra.Command) {
   quorumlab completion fish > ~/.config/fish/completions/quorumlab.fish`
 			c.Args = func(_ *cobra.Command, arguments []string) error {
 				if len(arguments) > 0 {
-					return fmt.Errorf("shell: %q is unknown; want bash, fish, powershell or zsh", arguments[0])
+					return fmt.Errorf("unknown shell %q; want bash, fish, powershell or zsh", arguments[0])
 				}
 				return nil
 			}
@@ -211,8 +213,8 @@ var (
 	badValue = regexp.MustCompile(`^invalid argument (".*") for "(?:-., )?(--\S+)" flag: (.*)$`)
 	// valueHints maps the prefix of a parse error to a description of the valid values.
 	valueHints = map[string]string{
-		"strconv.ParseInt":   "want a whole number",
-		"strconv.ParseUint":  "want a whole number that is not negative",
+		"strconv.ParseInt":   "want an integer",
+		"strconv.ParseUint":  "want a non-negative integer",
 		"strconv.ParseFloat": "want a number",
 		"strconv.ParseBool":  "want true or false",
 		"time":               "want a duration such as 1.5s or 20ms",
@@ -227,5 +229,5 @@ func explainFlagError(err error) error {
 		return err
 	}
 	by, _, _ := strings.Cut(m[3], ": ")
-	return fmt.Errorf("%s: %s: %s", m[2], m[1], cmp.Or(valueHints[by], m[3]))
+	return fmt.Errorf("%s: invalid value %s; %s", m[2], m[1], cmp.Or(valueHints[by], m[3]))
 }

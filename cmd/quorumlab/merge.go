@@ -48,21 +48,21 @@ func newMerge() *cobra.Command {
 	var f mergeFlags
 	c := &cobra.Command{
 		Use:   "merge FILE...",
-		Short: "Merge the results of a sweep, study or test from many machines",
-		Long: `Read the files that "run --results" has written on any number of machines. Print
-one line for each kind of failure: how often it happened, the limits of its true
-rate with 95 % confidence, and the smallest run that shows it. Seeds that are in
-several files count once.
+		Short: "Merge sweep, study or test results from multiple machines",
+		Long: `Combine the files that "run --results" wrote on any number of machines. For each
+kind of failure, merge prints the number of occurrences, a 95 % confidence
+interval for the failure rate, and the smallest failing run. A seed that appears
+in multiple files is counted once.
 
-The files of "compare --results" give the table of their study, and its figure
-in --out. Those of "test --results" give the report of that command.
+For files from "compare --results", merge prints the study's table and writes
+its figure to --out. For files from "test --results", it prints the test report.
 
-Each file says what was planned. If a part is missing, merge doesn't pass, and
-prints the command that runs that part.
+Each file records which seeds were planned. If a shard is missing, there is no
+verdict, and merge prints the command that runs the missing shard.
 
---open FILE keeps a list of failures from one sweep to the next, with one line
-each. A failure counts as fixed, and leaves the list, once so many seeds have
-passed that it would have shown again with 95 % confidence.
+--open FILE tracks open failures across sweeps, one per line. A failure is
+considered fixed, and is removed from the file, once enough seeds have passed
+that it would have recurred with 95 % confidence.
 
 ` + exitCodes,
 		Example: `  quorumlab merge sweep-*.jsonl
@@ -70,7 +70,7 @@ passed that it would have shown again with 95 % confidence.
   quorumlab merge study-*.jsonl --out out`,
 		Args: func(c *cobra.Command, arguments []string) error {
 			if len(arguments) == 0 {
-				return fmt.Errorf("name the files that \"run --results\" has written; see %s --help", c.CommandPath())
+				return fmt.Errorf("merge takes one or more files written by \"run --results\"; see %s --help", c.CommandPath())
 			}
 			return nil
 		},
@@ -78,9 +78,9 @@ passed that it would have shown again with 95 % confidence.
 	}
 	c.ValidArgsFunction = files("jsonl")
 	c.Flags().StringVar(&f.open, "open", "", "update the list of open failures in `FILE`")
-	c.Flags().StringVar(&f.out, "out", "out", "write the figure of a study to `DIR`")
-	c.Flags().BoolVar(&f.details, "details", false, "print all tables of a study, its method and its checks")
-	c.Flags().BoolVar(&f.json, "json", false, "print one JSON object")
+	c.Flags().StringVar(&f.out, "out", "out", "write a study's figure to `DIR`")
+	c.Flags().BoolVar(&f.details, "details", false, "print all of a study's tables, with its method and checks")
+	c.Flags().BoolVar(&f.json, "json", false, "print the result as JSON")
 	evidenceFlag(c, &f.allowNoEvidence)
 	return c
 }
@@ -129,7 +129,7 @@ func formatOfResults(paths []string) (common string, err error) {
 			common = format
 			firstPath = path
 		default:
-			return "", fmt.Errorf("%s has results of %q, but %s has results of %q; merge them separately",
+			return "", fmt.Errorf("%s contains %q results, but %s contains %q results; merge them separately",
 				firstPath, writerOf[common], path, writerOf[format])
 		}
 	}
@@ -197,7 +197,7 @@ func (r mergeReport) print(w io.Writer) error {
 			fmt.Fprintln(w)
 		}
 		if slices.ContainsFunc(r.Sweeps[:i], func(earlier *lab.Merged) bool { return titleOf(earlier) == titleOf(m) }) {
-			fmt.Fprintln(w, "From another build of quorumlab, or with another file of faults:")
+			fmt.Fprintln(w, "From a different build of quorumlab, or with a different fault schedule:")
 		}
 		if err := printMerged(w, m); err != nil {
 			return err
@@ -206,7 +206,7 @@ func (r mergeReport) print(w io.Writer) error {
 	if len(r.Open)+len(r.Fixed) == 0 {
 		return nil
 	}
-	t := table.New("OPEN FAILURE", "SCENARIO", "RATE", "SEEDS SINCE", "FIXED?")
+	t := table.New("OPEN FAILURE", "SCENARIO", "RATE", "SEEDS PASSED", "FIXED?")
 	for _, o := range append(r.Open, r.Fixed...) {
 		t.Add(o.Kind(), o.Scenario+" on "+o.Protocol, o.Rate, o.Clean, fixedState(o))
 	}
@@ -223,7 +223,7 @@ func printMerged(w io.Writer, m *lab.Merged) error {
 	}
 	rate := ""
 	if m.Failing.Runs > 0 {
-		rate = fmt.Sprintf("; true rate %v", m.Failing)
+		rate = fmt.Sprintf("; failure rate %v", m.Failing)
 	}
 	fmt.Fprintf(w, "%s: %s, %d failed%s%s\n", titleOf(m), names.Count(m.Seeds, "seed"), m.Failing.Times, rate, built)
 	if len(m.Kinds) > 0 {
@@ -238,22 +238,22 @@ func printMerged(w io.Writer, m *lab.Merged) error {
 	}
 	printEvidence(w, m.Sweep)
 	if m.Seeds == 0 {
-		printField(w, "no verdict", "no seed has run; continue the sweep with the command that began it")
+		printField(w, "no verdict", "no seeds have run; to resume the sweep, repeat the command that started it")
 	}
 	if len(m.NotReached) > 0 {
 		printField(w, "not reached", strings.Join(m.NotReached, ", "))
 	}
 	if len(m.Differing) > 0 {
-		printField(w, "not the same", fmt.Sprintf("seed %d had different results when it was run again, so the program is not deterministic", m.Differing[0]))
+		printField(w, "mismatch", fmt.Sprintf("seed %d produced different results when it was rerun, so the program is not deterministic", m.Differing[0]))
 	}
 	if m.Unplanned {
-		printField(w, "no plan", "files of go test and of releases before 0.4 don't say which seeds were planned, so check their number")
+		printField(w, "no plan", "files from go test and from releases before 0.4 do not record the planned seeds, so check the seed count yourself")
 	}
 	if !m.Unplanned && m.Program != quorumlab.ID() {
-		printField(w, "another build", "these results are not from this build of quorumlab; only the build that wrote them can continue them")
+		printField(w, "other build", "these results come from a different build of quorumlab, and only that build can resume the sweep")
 	}
 	if len(m.Kinds) > 0 {
-		fmt.Fprintf(w, "  To look at the first: %s%s --out out\n", shell.Quorumlab("run", m.Scenario, "--protocol", m.Protocol, "--seed", fmt.Sprint(m.Kinds[0].Smallest.Seed)), m.Flags)
+		fmt.Fprintf(w, "  To inspect the first failure: %s%s --out out\n", shell.Quorumlab("run", m.Scenario, "--protocol", m.Protocol, "--seed", fmt.Sprint(m.Kinds[0].Smallest.Seed)), m.Flags)
 	}
 	var parts []shard.Missing
 	for _, part := range m.Missing {
@@ -268,10 +268,10 @@ const maxMissingShown = 20
 
 func printMissing(w io.Writer, parts []shard.Missing) {
 	for _, part := range parts[:min(len(parts), maxMissingShown)] {
-		fmt.Fprintf(w, "  Part %v. To finish it:\n    %s\n", part, part.Command)
+		fmt.Fprintf(w, "  Shard %v. To finish it:\n    %s\n", part, part.Command)
 	}
 	if more := len(parts) - maxMissingShown; more > 0 {
-		fmt.Fprintf(w, "  %d more parts are missing; --json prints all.\n", more)
+		fmt.Fprintf(w, "  %d more shards are missing; use --json to list them all.\n", more)
 	}
 }
 
@@ -285,5 +285,5 @@ func fixedState(o lab.OpenFailure) string {
 	case o.Clean == 0:
 		return "no"
 	}
-	return fmt.Sprintf("%.0f %% sure; run %s", 100*confidence, names.Count(more, "more seed"))
+	return fmt.Sprintf("%.0f %% confidence; run %s", 100*confidence, names.Count(more, "more seed"))
 }

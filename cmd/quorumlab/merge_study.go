@@ -16,12 +16,12 @@ import (
 // command.
 func (f *mergeFlags) mergeStudy(c *cobra.Command, paths []string) error {
 	if f.open != "" {
-		return errors.New("--open: works only for sweeps, and these are the results of a study; leave it out")
+		return errors.New("--open: applies only to sweeps, but these files contain study results; remove the flag")
 	}
 	table, origin, err := study.Merge(paths, quorumlab.ID())
 	if origin.OtherBuild {
-		fmt.Fprintln(c.ErrOrStderr(), "These results are from another build of quorumlab, and only that build can continue them. "+
-			"This build may measure other numbers; CHANGELOG.md lists the corrected results.")
+		fmt.Fprintln(c.ErrOrStderr(), "These results come from a different build of quorumlab, and only that build can resume the study. "+
+			"This build may produce different measurements; CHANGELOG.md lists the corrected results.")
 	}
 	compare := compareFlags{out: f.out, json: f.json, details: f.details, study: origin.Request}
 	if incomplete, is := errors.AsType[*study.Incomplete](err); is {
@@ -44,7 +44,7 @@ func (f *mergeFlags) printIncomplete(c *cobra.Command, incomplete *study.Incompl
 	if f.json {
 		return json.NewEncoder(c.OutOrStdout()).Encode(map[string]any{"verdict": "unknown", "missing": incomplete.Missing})
 	}
-	fmt.Fprintln(c.OutOrStdout(), "The study is incomplete, so it has no table yet.")
+	fmt.Fprintln(c.OutOrStdout(), "The study is incomplete, so there are no results to show yet.")
 	printMissing(c.OutOrStdout(), incomplete.Missing)
 	return nil
 }

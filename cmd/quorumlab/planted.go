@@ -33,7 +33,7 @@ func bugNamed(name, dir string) (planted.Bug, error) {
 	for _, b := range known {
 		all = append(all, b.Name)
 	}
-	return planted.Bug{}, fmt.Errorf("bug: %q is unknown; %s", name, names.Suggest(name, all))
+	return planted.Bug{}, fmt.Errorf("unknown bug %q; %s", name, names.Suggest(name, all))
 }
 
 // bugsIn returns the bugs in the patch directory dir, or the built-in bugs if dir is empty. If some

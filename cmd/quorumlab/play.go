@@ -22,16 +22,17 @@ func newPlay() *cobra.Command {
 	var page, out, at, patches string
 	c := &cobra.Command{
 		Use:   "play [LINK | FILE]",
-		Short: "Watch a run in the browser, and change it",
-		Long: `Serve a page on this computer in which you watch a run and change it: crash a
-server, cut a link, and see what happens. Stop it with Ctrl-C.
+		Short: "Watch and interact with a run in the browser",
+		Long: `Serve the player on localhost. In the player, you can watch a run and intervene:
+crash a server or cut a network link, and see what happens. Press Ctrl-C to
+stop.
 
-LINK is the part of the page's address after #, such as leader-crash/raft/7?v=2,
-or the whole address. FILE is a replay file or a schedule. The faults of a
-schedule happen in a quiet cluster.
+LINK is a player URL, or just the part after #, such as leader-crash/raft/7?v=2.
+FILE is a replay file or a fault schedule. A schedule's faults are injected into
+an otherwise fault-free cluster.
 
---out DIR writes the page into a folder instead. It works on any web server, and
-when you open index.html from the folder. --out needs the Go toolchain.`,
+--out DIR writes the player as a static site instead. You can host the site on
+any web server, or open index.html directly. --out requires the Go toolchain.`,
 		Example: `  quorumlab play
   quorumlab play 'leader-crash/raft/7?v=2' --at election
   quorumlab play step/figure-8-overwritten
@@ -75,10 +76,10 @@ when you open index.html from the folder. --out needs the Go toolchain.`,
 			return serve(ctx, listener, handler)
 		},
 	}
-	c.Flags().IntVar(&port, "port", 0, "port to serve the page on; 0 is a free one")
+	c.Flags().IntVar(&port, "port", 0, "port to listen on; 0 selects a free port")
 	c.Flags().StringVar(&at, "at", "", "`POSITION` to open, such as election, fault:2, violation or 1.25s")
-	c.Flags().StringVar(&out, "out", "", "write the page into `DIR`")
-	c.Flags().StringVar(&page, "page", "", "serve the files in `DIR` instead of the page, to develop it")
+	c.Flags().StringVar(&out, "out", "", "write the player to `DIR` as a static site")
+	c.Flags().StringVar(&page, "page", "", "serve the files in `DIR` instead of the built-in page, for development")
 	c.Flags().MarkHidden("page")
 	patchFlag(c, &patches)
 	c.ValidArgsFunction = files("json")
@@ -96,7 +97,7 @@ func urlFragment(arguments []string, at string) (string, error) {
 	}
 	if step, err := play.StepLink(arguments[0]); step != "" || err != nil {
 		if at != "" {
-			return "", errors.New("--at: a link to step mode ends with the number of its moment, as in step/figure-7/12")
+			return "", errors.New("--at: not supported for step mode links; append the step number instead, as in step/figure-7/12")
 		}
 		return "#" + step, err
 	}
@@ -123,7 +124,7 @@ func urlFragment(arguments []string, at string) (string, error) {
 // publish writes the player to dir as a static site.
 func publish(c *cobra.Command, dir string, arguments []string) error {
 	if len(arguments) > 0 {
-		return errors.New("--out: writes a page for all runs; leave out LINK")
+		return errors.New("--out: cannot be combined with a link or file, because the site can play any run")
 	}
 	ctx, stop := untilStopped()
 	defer stop()

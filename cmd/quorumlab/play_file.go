@@ -59,7 +59,7 @@ func openFile(c *cobra.Command, path, at, patches string) (link string, recordin
 	}
 	pages, err := filepath.Glob(filepath.Join(dir, "*-report.html"))
 	if err != nil || len(pages) != 1 {
-		return "", nil, errors.Join(err, fmt.Errorf("%s: its run has no report", path))
+		return "", nil, errors.Join(err, fmt.Errorf("%s: the run did not produce a report", path))
 	}
 	page, err := os.ReadFile(pages[0])
 	return "", site.Recording(page), err

@@ -26,12 +26,14 @@ func newReplay() *cobra.Command {
 	var f replayFlags
 	c := &cobra.Command{
 		Use:   "replay FILE",
-		Short: "Run a saved run again",
-		Long: `Repeat the run in FILE, which "run --out" or "shrink" wrote. Replay checks the
-run, and says whether it ends as it did when the file was written. The file
-contains all clients and faults, and you can edit it.
+		Short: "Replay a saved run",
+		Long: `Replay the run in FILE, which is a replay file written by "run --out" or shrink.
+The run is checked again, and the output states whether its outcome matches the
+outcome recorded in the file. The file lists all clients and faults, and you can
+edit it.
 
-If the file belongs to a planted bug, replay builds the program with this bug.
+If the file refers to a planted bug, replay first builds a copy of this program
+that contains the bug.
 
 ` + exitCodes,
 		Example: `  quorumlab replay out/swarm-raft-7-replay.json
@@ -41,7 +43,7 @@ If the file belongs to a planted bug, replay builds the program with this bug.
 	}
 	c.ValidArgsFunction = files("json")
 	flags := c.Flags()
-	flags.BoolVar(&f.json, "json", false, "print one JSON object")
+	flags.BoolVar(&f.json, "json", false, "print the result as JSON")
 	f.artifactFlags.add(c)
 	patchFlag(c, &f.dir)
 	return c
@@ -60,7 +62,7 @@ func commandOnFile(command, path, patches string) string {
 
 func oneFile(c *cobra.Command, arguments []string) error {
 	if len(arguments) != 1 {
-		return fmt.Errorf("%s takes one file, but got %d; name the replay file that run --out writes for a failing run",
+		return fmt.Errorf("%s takes one file, but got %d; specify the replay file that \"run --out\" writes for a failing run",
 			c.Name(), len(arguments))
 	}
 	return nil
@@ -132,9 +134,9 @@ func describeReplay(f lab.Replay, r *lab.Result) string {
 	case f.Failure == (lab.Class{}) && f.Fingerprint == "":
 		return ""
 	case r.Failure != f.Failure:
-		return fmt.Sprintf("differently: %s. In the file: %v. Now: %v", changed, f.Failure, r.Failure)
+		return fmt.Sprintf("differently: %s. Recorded failure: %v. Current failure: %v", changed, f.Failure, r.Failure)
 	case r.Summary().Fingerprint != f.Fingerprint:
-		return fmt.Sprintf("with the same result, but other events: %s", changed)
+		return fmt.Sprintf("with the same result, but different events: %s", changed)
 	}
 	return "as in the file"
 }

@@ -48,35 +48,38 @@ func newRun() *cobra.Command {
 		Use:   "run SCENARIO",
 		Short: "Run a scenario and check the results",
 		Long: `Run a scenario on a protocol and check the results. "list scenarios" shows the
-scenarios.
+available scenarios.
 
---out DIR writes a report that shows the run event by event, plots, the history
-of all operations, and the faults. If the run fails, it also writes a file for
-shrink and replay.
+--out DIR writes a report that shows the run event by event, along with plots,
+the operation history and the fault schedule. If the run fails, it also writes a
+replay file for use with shrink and replay.
 
---seeds N runs N seeds on all cores and prints a summary. With --out, it also
-draws how latency and the longest gap without an answer vary between seeds.
---for 10m runs seeds for ten minutes, or up to --seeds if you give both.
+--seeds N runs a sweep of N seeds on all cores and prints a summary. With --out,
+it also plots how latency and the longest response gap vary across seeds.
 
---results FILE saves the summary of each seed. If you stop a sweep, run the same
-command again to continue it; the program must be built from the same source.
---results without --seeds runs nothing and summarises the file.
+--for 10m runs seeds for ten minutes. If --seeds is also set, the sweep stops at
+whichever limit it reaches first.
 
---set changes a setting of the scenario, such as servers=7; "list settings"
-shows them. The swarms choose a random configuration for each seed. There, --set
-fixes one of its fields, and an unknown name lists all fields.
+--results FILE saves a summary of each seed. To resume an interrupted sweep, run
+the same command again with a program built from the same source. Without
+--seeds, --results only summarises the existing file.
 
-Instead of a scenario, you can run a link of the player, such as
-leader-crash/raft/7?v=2, or the address of its page.
+--set overrides a scenario setting, such as servers=7; see "list settings".
+Swarm scenarios choose a random configuration for each seed, and --set pins one
+field of that configuration. Pass an unknown name to list all the fields.
 
-Both Porcupine and a fast checker check that the results are linearizable. In
-swarms, Porcupine checks only every 25th seed. --checker chooses for all runs.
+Instead of a scenario, you can specify a player link, such as
+leader-crash/raft/7?v=2, or the player's full URL.
 
---schedule FILE replaces the scenario's faults. --out writes such a file, and
-docs/reference/faults.md describes the format.
+Histories are checked for linearizability by both Porcupine and a fast checker,
+although in swarms Porcupine checks only every 25th seed. --checker selects the
+checker for all runs.
 
-There is no verdict if no operation was answered, if no write was confirmed, or
-if one of your faults can't hit anything.
+--schedule FILE replaces the scenario's faults. --out writes a file in the same
+format, which is described in docs/reference/faults.md.
+
+There is no verdict if no operation completes, if no write is acknowledged, or
+if one of your faults cannot take effect.
 
 ` + exitCodes,
 		Example: `  quorumlab run steady --protocol paxos
@@ -96,7 +99,7 @@ if one of your faults can't hit anything.
 			case len(arguments) == 0:
 				return fmt.Errorf("run takes one scenario, but got 0; see %s list", programName)
 			case len(arguments) > 1:
-				return fmt.Errorf("run takes one scenario, but got %d; choose the rest with flags, "+
+				return fmt.Errorf("run takes one scenario, but got %d; use flags for the other options, "+
 					"such as --protocol paxos --seed 7", len(arguments))
 			}
 			return nil
@@ -123,16 +126,16 @@ if one of your faults can't hit anything.
 	}
 	c.ValidArgsFunction = onlyOnce(1, scenarioWords)
 	flags := c.Flags()
-	flags.StringVar(&f.protocol, "protocol", "raft", "protocol to run; \"list protocols\" shows all")
+	flags.StringVar(&f.protocol, "protocol", "raft", "protocol to run; see \"list protocols\"")
 	seedFlag(c, &f.seed)
-	flags.IntVar(&f.seeds, "seeds", 0, "number of seeds to run, starting with --seed")
+	flags.IntVar(&f.seeds, "seeds", 0, "number of seeds to run, starting at --seed")
 	flags.DurationVar(&f.duration, "for", 0, "run seeds for this `TIME`, such as 10m")
-	flags.StringVar(&f.results, "results", "", "save the summary of each seed to `FILE`, and continue an earlier sweep")
+	flags.StringVar(&f.results, "results", "", "save a summary of each seed to `FILE`, resuming any earlier sweep in that file")
 	flags.StringVar(&f.shard, "shard", "", shard.Usage)
 	flags.StringArrayVar(&f.set, "set", nil, setUsage)
-	flags.StringVar(&f.schedule, "schedule", "", "inject the faults in `FILE` instead of the scenario's")
-	flags.StringVar(&f.checker, "checker", "", "`NAME` of the checker of linearizability: both, porcupine or fast")
-	flags.BoolVar(&f.json, "json", false, "print one JSON object")
+	flags.StringVar(&f.schedule, "schedule", "", "replace the scenario's faults with the schedule in `FILE`")
+	flags.StringVar(&f.checker, "checker", "", "`NAME` of the linearizability checker: both, porcupine or fast")
+	flags.BoolVar(&f.json, "json", false, "print the result as JSON")
 	evidenceFlag(c, &f.allowNoEvidence)
 	f.artifactFlags.add(c)
 	return c
@@ -143,7 +146,7 @@ if one of your faults can't hit anything.
 func (f *runFlags) runLink(c *cobra.Command, text string) error {
 	for _, name := range []string{"protocol", "seed", "seeds", "for", "results", "shard", "set", "schedule"} {
 		if c.Flags().Changed(name) {
-			return fmt.Errorf("--%s: a link already says what to run; leave out --%s", name, name)
+			return fmt.Errorf("--%s: the link already specifies the run; remove --%s", name, name)
 		}
 	}
 	link, err := play.ParseLink(text)
@@ -190,7 +193,7 @@ func (f *runFlags) limitTime(c *cobra.Command) error {
 	switch {
 	case !c.Flags().Changed("for"):
 	case f.duration <= 0:
-		return fmt.Errorf("--for: %v is not positive", f.duration)
+		return fmt.Errorf("--for: invalid value %v; want a positive duration", f.duration)
 	case !c.Flags().Changed("seeds"):
 		f.seeds, f.timeLimitOnly = maxSeeds, true
 	}
@@ -220,11 +223,11 @@ func (f *runFlags) validate(name string, sweep bool) (s lab.Scenario, p lab.Prot
 	}
 	switch {
 	case !sweep && f.shard != "":
-		return s, p, errors.New("--shard: needs --seeds, the number of seeds to split")
+		return s, p, errors.New("--shard: requires --seeds, the total number of seeds across all shards")
 	case sweep && f.trace:
-		return s, p, errors.New("--trace: works for one run only; leave out --seeds")
+		return s, p, errors.New("--trace: applies only to a single run; remove --seeds")
 	case sweep && (f.window != (lab.Window{}) || f.at.text != ""):
-		return s, p, errors.New("--at, --window: work for one run only; leave out --seeds")
+		return s, p, errors.New("--at and --window apply only to a single run; remove --seeds")
 	}
 	if err := f.artifactFlags.validate(); err != nil {
 		return s, p, err
@@ -265,7 +268,7 @@ func (f *runFlags) withChecker(s lab.Scenario) (lab.Scenario, error) {
 
 // titleWithCustomFaults returns the title for a scenario that runs with user-specified faults. The
 // original title, such as "Nothing goes wrong", would no longer be accurate.
-func titleWithCustomFaults(s lab.Scenario) string { return s.Name + ", with your own faults" }
+func titleWithCustomFaults(s lab.Scenario) string { return s.Name + ", with custom faults" }
 
 func (f *runFlags) runOnce(c *cobra.Command, s lab.Scenario, p lab.Protocol) error {
 	done := showActivity(c.ErrOrStderr(), "running")
@@ -335,7 +338,7 @@ func (f *runFlags) sweep(c *cobra.Command, s lab.Scenario, p lab.Protocol) (part
 	case ctx.Err() != nil || f.duration == 0:
 		part.Left = batch.Size() - part.Seeds
 	case part.Seeds == 0:
-		return part, fmt.Errorf("--for: %v is too short for one run", f.duration)
+		return part, fmt.Errorf("--for: %v is too short to complete a run", f.duration)
 	}
 	return part, nil
 }
@@ -357,7 +360,7 @@ func (f *runFlags) runSeeds(c *cobra.Command, s lab.Scenario, p lab.Protocol) er
 		// This error is only a warning, because the sweep's results do not depend on earlier
 		// failures.
 		if part.Earlier, err = sweep.SinceFailures(s, quorumlab.ID()); err != nil {
-			fmt.Fprintf(c.ErrOrStderr(), "earlier failures are not known: %v\n", err)
+			fmt.Fprintf(c.ErrOrStderr(), "warning: cannot compare with earlier failures: %v\n", err)
 		}
 	}
 	if f.json {
@@ -366,7 +369,7 @@ func (f *runFlags) runSeeds(c *cobra.Command, s lab.Scenario, p lab.Protocol) er
 		err = printSweep(c.OutOrStdout(), sweep)
 		printFailedSeeds(c.OutOrStdout(), sweep, f.details)
 		if part.shard.Count > 1 {
-			printField(c.OutOrStdout(), "part", fmt.Sprintf("%v; merge gives the result of all parts", part.shard))
+			printField(c.OutOrStdout(), "shard", fmt.Sprintf("%v; use merge to combine the results of all shards", part.shard))
 		}
 		for _, failure := range part.Earlier {
 			printField(c.OutOrStdout(), "fixed?", failure.Progress())
@@ -379,7 +382,7 @@ func (f *runFlags) runSeeds(c *cobra.Command, s lab.Scenario, p lab.Protocol) er
 		}
 		if len(sweep.FailedSeeds) > 0 {
 			first := &lab.Result{Scenario: s, Protocol: p, Seed: sweep.FailedSeeds[0]}
-			fmt.Fprintf(c.OutOrStdout(), "\nTo look at the first failure: %s --out out\n", first.Command())
+			fmt.Fprintf(c.OutOrStdout(), "\nTo inspect the first failure: %s --out out\n", first.Command())
 		}
 	}
 	return errors.Join(err, part.outcome())

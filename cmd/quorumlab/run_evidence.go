@@ -14,7 +14,7 @@ import (
 
 // evidenceFlag adds the --allow-no-evidence flag, which lets runs pass even if they tested nothing.
 func evidenceFlag(c *cobra.Command, allow *bool) {
-	c.Flags().BoolVar(allow, "allow-no-evidence", false, "pass even if nothing was answered, or a fault never did its job")
+	c.Flags().BoolVar(allow, "allow-no-evidence", false, "pass even if no operation completed or a fault never took effect")
 }
 
 // evaluateRun returns the summary and verdict of a single run. An ok verdict is downgraded to
@@ -25,7 +25,7 @@ func evaluateRun(r *lab.Result) (lab.Summary, linearizability.Verdict) {
 		return s, r.Verdict
 	}
 	if err := r.Scenario.Bites(r); err != nil {
-		s.Evidence.AddNote(fmt.Sprintf("This seed doesn't test what the scenario is for: %v. Try another seed.", err))
+		s.Evidence.AddNote(fmt.Sprintf("This seed does not exercise the scenario's intended behaviour: %v. Try another seed.", err))
 	}
 	s.Judgement = new(evidence.Judge(*s.Evidence, evidence.Options{Waiver: evidence.InCommand}))
 	if s.Judgement.Passes() {
@@ -57,6 +57,6 @@ func printJudgement(w io.Writer, j *evidence.Judgement) {
 func printEvidence(w io.Writer, s *lab.Sweep) {
 	printJudgement(w, s.Judgement)
 	if s.Idle > 0 && s.FailureRate().Runs > 0 {
-		printField(w, "note", fmt.Sprintf("The rate leaves out %s with too few answers to test anything.", names.Count(s.Idle, "seed")))
+		printField(w, "note", fmt.Sprintf("The failure rate excludes %s in which too few operations completed to test anything.", names.Count(s.Idle, "seed")))
 	}
 }

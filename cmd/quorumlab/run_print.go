@@ -52,17 +52,17 @@ func (s partialSweep) interrupted() bool { return s.Left > 0 || s.time > 0 }
 
 // text describes how much of an interrupted sweep remains and how to resume it.
 func (s partialSweep) text(results string) string {
-	how := "to continue a sweep later, run it with --results FILE"
+	how := "to make a sweep resumable, run it with --results FILE"
 	switch {
 	case s.WrittenBy != "":
-		how = "to run them, use another --results file"
+		how = "to run them, use a different --results file"
 	case results != "":
-		how = "run the same command again to continue"
+		how = "run the same command again to resume"
 	}
 	if s.time > 0 {
-		return fmt.Sprintf("%v before the end; %s", s.time.Round(time.Second), how)
+		return fmt.Sprintf("%v remaining; %s", s.time.Round(time.Second), how)
 	}
-	return fmt.Sprintf("%d of %d seeds are left; %s", s.Left, s.Seeds+s.Left, how)
+	return fmt.Sprintf("%d of %d seeds remaining; %s", s.Left, s.Seeds+s.Left, how)
 }
 
 // outcome returns an error that carries the sweep's exit code. An interrupted sweep has no verdict
@@ -80,7 +80,7 @@ func describeCrashes(machines, processes int) string {
 	if processes == 0 {
 		return fmt.Sprint(machines)
 	}
-	return fmt.Sprintf("%d (%d of them only the process)", machines+processes, processes)
+	return fmt.Sprintf("%d (%d process-only)", machines+processes, processes)
 }
 
 func describeRetries(operations int) string {
@@ -108,7 +108,7 @@ func printFaults(w io.Writer, faults []string) {
 		fmt.Fprintf(w, "  fault           %s\n", fault)
 	}
 	if more := len(faults) - maxFaultsShown; more > 0 {
-		fmt.Fprintf(w, "                  and %d more; --json prints all\n", more)
+		fmt.Fprintf(w, "                  and %d more; use --json to list them all\n", more)
 	}
 }
 
@@ -117,7 +117,7 @@ func printFaults(w io.Writer, faults []string) {
 func printWritten(w io.Writer, paths []string) {
 	page := slices.IndexFunc(paths, func(path string) bool { return strings.HasSuffix(path, "-report.html") })
 	if page >= 0 {
-		fmt.Fprintf(w, "  open            %s\n                  (%d other files are in the same folder)\n", paths[page], len(paths)-1)
+		fmt.Fprintf(w, "  open            %s\n                  (%d other files are in the same directory)\n", paths[page], len(paths)-1)
 		return
 	}
 	for _, path := range paths {
@@ -180,7 +180,7 @@ func describeStart(s lab.Summary) string {
 	}
 	text := "  first leader    after " + s.FirstLeader()
 	if early := s.LatencyOf.Early; early > 0 {
-		text += "; latency and gap leave out " + names.Count(early, "operation") + " that began earlier"
+		text += "; latency and gap exclude " + names.Count(early, "operation") + " issued earlier"
 	}
 	return text + "\n"
 }
@@ -191,7 +191,7 @@ func describeGap(s lab.Summary) string {
 	if s.Operations.OK+s.Operations.Failed+s.Operations.Unknown == 0 {
 		return "- (no operations)"
 	}
-	return s.Gap() + " without an answer"
+	return s.Gap() + " without a response"
 }
 
 // printRun prints the statistics of a run, or its failure report. If the build contains a bug from
@@ -237,7 +237,7 @@ func printFailure(w io.Writer, r *lab.Result, watch string, details bool) {
 
 // detailsFlag adds the --details flag to a command that prints failure reports.
 func detailsFlag(c *cobra.Command, details *bool) {
-	c.Flags().BoolVar(details, "details", false, "for a failure, also print all faults, the servers and the last events")
+	c.Flags().BoolVar(details, "details", false, "on failure, also print all faults, the server states and the last events")
 }
 
 func printNumbers(w io.Writer, r *lab.Result, s lab.Summary) error {
@@ -263,7 +263,7 @@ func printNumbers(w io.Writer, r *lab.Result, s lab.Summary) error {
 		}
 	}
 	if s.TooSlow != "" {
-		printField(w, "too slow", s.TooSlow+". With these settings, that is not counted as a violation.")
+		printField(w, "too slow", s.TooSlow+". With these settings, this is not considered a violation.")
 	}
 	if s.Config != nil {
 		set, err := describeSettings(s.Config)
@@ -281,7 +281,7 @@ func printNumbers(w io.Writer, r *lab.Result, s lab.Summary) error {
 }
 
 func printSweep(w io.Writer, s *lab.Sweep) error {
-	_, err := fmt.Fprintf(w, `%s on %s, %s from %d on: %d ok, %s, %d unknown
+	_, err := fmt.Fprintf(w, `%s on %s, %s starting at %d: %d ok, %s, %d unknown
   operations      %d ok, %d failed, %d unknown in %.0f virtual seconds%s
   leader changes  %d
   messages        %d sent, %d delivered, %d dropped, %d duplicated
@@ -292,11 +292,11 @@ func printSweep(w io.Writer, s *lab.Sweep) error {
 		s.Messages.Sent, s.Messages.Delivered, s.Messages.Dropped, s.Messages.Duplicated,
 		describeCrashes(s.Crashes, s.Exits), s.UnsyncedBytesLost, s.Queue)
 	if rate := s.FailureRate(); rate.Runs > 0 {
-		fmt.Fprintf(w, "  failure rate    %v of all seeds, with 95 %% confidence\n", rate)
+		fmt.Fprintf(w, "  failure rate    %v of all seeds (95 %% confidence)\n", rate)
 	}
 	printEvidence(w, s)
 	if s.TooSlow > 0 {
-		printField(w, "too slow", fmt.Sprintf("%s missed the check of liveness. With these settings, that is not counted as a violation.", names.Count(s.TooSlow, "run")))
+		printField(w, "too slow", fmt.Sprintf("%s missed the liveness deadline. With these settings, this is not considered a violation.", names.Count(s.TooSlow, "run")))
 	}
 	for _, mark := range names.MarksAlone(s.Marks) { // the counts during each kind of fault appear only with --json
 		fmt.Fprintf(w, "  reached         %s: %s\n", mark, names.Count(s.Marks[mark], "time"))

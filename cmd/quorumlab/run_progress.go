@@ -54,5 +54,5 @@ func (p *sweepProgress) line(s *lab.Sweep) string {
 // a coverage point and a kind of fault.
 func describeCoverage(marks map[string]int) string {
 	alone := len(names.MarksAlone(marks))
-	return fmt.Sprintf("%s reached, %d during faults", names.Count(alone, "situation"), len(marks)-alone)
+	return fmt.Sprintf("%s reached, %d during faults", names.Count(alone, "coverage point"), len(marks)-alone)
 }

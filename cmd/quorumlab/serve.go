@@ -29,23 +29,24 @@ func newServe() *cobra.Command {
 	c := &cobra.Command{
 		Use:   "serve",
 		Short: "Run a replicated message queue for real clients",
-		Long: `Run a message queue on this computer, for clients of RabbitMQ (AMQP), MQTT and
-Kafka. Three servers in this process replicate it. Stop them with Ctrl-C. The
-next start continues with their data. docs/server/serve.md has the manual.
+		Long: `Run a replicated message queue for AMQP (RabbitMQ), MQTT and Kafka clients. By
+default, three servers run in this process. Press Ctrl-C to stop them; their
+data persists across restarts. See docs/server/serve.md for the manual.
 
-With --id and --peers, this process runs only one of the servers. Start the
-others in the same way, each with its own folder. With --join, a new server
-takes the place of the one that --peers leaves out.
+With --id and --peers, this process runs only one server. Start the other
+servers in the same way, each with its own data directory. With --join, a new
+server replaces the existing server that --peers omits.
 
-By default, only this computer can connect. An address that other machines can
-reach needs --users and --tls, or --insecure for a test in a container.
+By default, the servers accept connections only from this machine. Listening on
+an externally reachable address requires --users and --tls, or --insecure for
+testing in a container.
 
---drill tests the queue on this computer. It starts three servers of its own,
-kills them while clients work, and checks that no confirmed message is lost and
-that priorities, expiry and length limits still hold.
+--drill tests the queue on this machine. It starts a separate three-server
+cluster and kills servers while clients are active. It then checks that no
+confirmed message was lost, and that priorities, expiry and length limits held.
 
-Exit codes: 0 stopped with Ctrl-C, 2 bad input or a server has failed. With
---drill: 0 ok, 1 violation, 3 no verdict.`,
+Exit codes: 0 stopped with Ctrl-C, 2 bad input or server failure. With --drill:
+0 ok, 1 violation, 3 no verdict.`,
 		Example: `  quorumlab serve --dir data
   quorumlab serve --dir data2 --id 2 --peers 1=:7001,2=:7002,3=:7003
   quorumlab serve --drill 60s`,
@@ -65,23 +66,23 @@ Exit codes: 0 stopped with Ctrl-C, 2 bad input or a server has failed. With
 			return o.run(ctx, c.OutOrStdout())
 		},
 	}
-	c.Flags().StringVar(&o.Dir, "dir", "quorumlab-data", "`DIR` for the data")
-	c.Flags().StringVar(&o.Protocol, "protocol", "raft", "protocol that replicates the queue: raft or paxos")
-	c.Flags().IntVar(&o.ID, "id", 0, "number of the server that this process runs; needs --peers")
-	c.Flags().StringSliceVar(&o.Peers, "peers", nil, "`ID=ADDRESS` of every server, separated by commas; needs --id")
-	c.Flags().BoolVar(&o.Join, "join", false, "join an existing cluster, which then has the servers in --peers")
-	c.Flags().StringVar(&o.Users, "users", "", "`FILE` with a name, a space and a password on each line")
-	c.Flags().StringVar(&o.TLS, "tls", "", "`DIR` with cert.pem, key.pem and ca.pem, to encrypt all connections")
-	c.Flags().BoolVar(&o.Insecure, "insecure", false, "let other machines connect without --users or --tls; only for tests")
-	c.Flags().StringVar(&o.definitions, "definitions", "", "`FILE` from RabbitMQ with virtual hosts, queues, exchanges and bindings to declare")
-	c.Flags().Var((*memoryLimit)(&o.Memory), "memory", "limit the memory of this process to `SIZE`, such as 256MiB (default 2GiB, or half of what the system allows)")
-	c.Flags().DurationVar(&o.drill, "drill", 0, "kill servers for this `TIME` while clients work, then check the queue")
-	c.Flags().BoolVar(&child, withParent, false, "stop when the standard input ends")
+	c.Flags().StringVar(&o.Dir, "dir", "quorumlab-data", "store the data in `DIR`")
+	c.Flags().StringVar(&o.Protocol, "protocol", "raft", "replication protocol: raft or paxos")
+	c.Flags().IntVar(&o.ID, "id", 0, "ID of the server that this process runs; requires --peers")
+	c.Flags().StringSliceVar(&o.Peers, "peers", nil, "comma-separated `ID=ADDRESS` pairs for all servers; requires --id")
+	c.Flags().BoolVar(&o.Join, "join", false, "join an existing cluster and change its membership to the servers in --peers")
+	c.Flags().StringVar(&o.Users, "users", "", "`FILE` with one user per line: a name and a password, separated by a space")
+	c.Flags().StringVar(&o.TLS, "tls", "", "encrypt all connections with cert.pem, key.pem and ca.pem from `DIR`")
+	c.Flags().BoolVar(&o.Insecure, "insecure", false, "allow remote connections without --users or --tls; for testing only")
+	c.Flags().StringVar(&o.definitions, "definitions", "", "import virtual hosts, queues, exchanges and bindings from a RabbitMQ definitions `FILE`")
+	c.Flags().Var((*memoryLimit)(&o.Memory), "memory", "limit this process's memory to `SIZE`, such as 256MiB (default 2GiB, or half of the system's limit)")
+	c.Flags().DurationVar(&o.drill, "drill", 0, "kill servers for `TIME` while clients are active, then check the queue")
+	c.Flags().BoolVar(&child, withParent, false, "stop when standard input is closed")
 	_ = c.Flags().MarkHidden(withParent)
 	for _, d := range listenerFlags {
-		o.addresses[d.Flag] = c.Flags().String(d.Flag, d.At("127.0.0.1").Address, "`ADDRESS` for "+d.Name+" clients, or none")
+		o.addresses[d.Flag] = c.Flags().String(d.Flag, d.At("127.0.0.1").Address, "listen `ADDRESS` for "+d.Name+" clients, or \"none\"")
 	}
-	c.Flags().StringVar(&o.Advertise, "kafka-advertise", "", "`HOST:PORT` at which Kafka clients reach this process, if it differs from --kafka")
+	c.Flags().StringVar(&o.Advertise, "kafka-advertise", "", "`HOST:PORT` to advertise to Kafka clients, if it differs from --kafka")
 	_ = c.RegisterFlagCompletionFunc("protocol", words(broker.Protocols))
 	return c
 }
@@ -93,11 +94,11 @@ const slowStart = 2 * time.Second
 // describeWait returns a message that explains why the queue is not ready yet.
 func (o *serveOptions) describeWait(s *server.Server) string {
 	if s.IsJoining() {
-		return "Waiting to join the cluster. That needs a majority of its servers, and takes longer if the queue has much data."
+		return "Waiting to join the cluster. This requires a majority of its servers, and takes longer if the queue holds a lot of data."
 	}
 	const waiting = "Waiting for a majority of the servers."
 	if len(o.Peers) > 1 {
-		return waiting + " Start the others in --peers if they don't run yet."
+		return waiting + " Start the other servers in --peers if they are not running yet."
 	}
 	return waiting
 }
@@ -125,7 +126,7 @@ func (o *serveOptions) run(ctx context.Context, out io.Writer) error {
 			printDefinitions(out, definitions)
 			fmt.Fprintf(out, "The queue is ready: %s, replicated with %s, data in %s.\n", names.Count(s.Size(), "server"), o.Protocol, o.Dir)
 			o.printConnectionHelp(out, s.Listeners())
-			fmt.Fprintln(out, "\nStop it with Ctrl-C.")
+			fmt.Fprintln(out, "\nPress Ctrl-C to stop.")
 		case <-ctx.Done():
 			return s.Stop()
 		case err := <-s.Failed():

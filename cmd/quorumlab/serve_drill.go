@@ -42,7 +42,7 @@ func (o *serveOptions) startDrill(c *cobra.Command) error {
 	var other error
 	c.Flags().Visit(func(f *pflag.Flag) {
 		if f.Name != "drill" && f.Name != "protocol" {
-			other = fmt.Errorf("--%s: a drill has its own servers; leave this out", f.Name)
+			other = fmt.Errorf("--%s: cannot be combined with --drill, which starts its own servers", f.Name)
 		}
 	})
 	if other != nil {

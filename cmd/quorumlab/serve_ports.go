@@ -31,28 +31,28 @@ var httpProtocol = server.Protocol{Name: "HTTP", Flag: "http", Port: 15672, New:
 // listenerFlags contains an entry for each client protocol that the server supports.
 var listenerFlags = []listenerFlag{{
 	Protocol: server.AMQP,
-	examples: `AMQP clients connect to amqp://guest:guest@%[1]s. With Debian's package amqp-tools, try:
+	examples: `AMQP clients connect to amqp://guest:guest@%[1]s. With Debian's amqp-tools package, try:
   amqp-declare-queue --url amqp://%[1]s --queue hello
   amqp-publish --url amqp://%[1]s --routing-key hello --body world
   amqp-get --url amqp://%[1]s --queue hello
 `,
 }, {
 	Protocol: server.MQTT,
-	examples: `MQTT clients connect to %[1]s. With Debian's package mosquitto-clients, try:
+	examples: `MQTT clients connect to %[1]s. With Debian's mosquitto-clients package, try:
   mosquitto_pub -L mqtt://%[1]s/hello -m world --retain
   mosquitto_sub -L mqtt://%[1]s/hello -C 1
 `,
 }, {
 	Protocol: server.Kafka,
 	optional: true,
-	examples: `Kafka clients connect to %[1]s. With Debian's package kcat, try:
+	examples: `Kafka clients connect to %[1]s. With Debian's kcat package, try:
   echo world | kcat -b %[1]s -t hello -P
   kcat -b %[1]s -t hello -C -e
 `,
 }, {
 	Protocol: httpProtocol,
 	optional: true,
-	examples: "HTTP clients connect to %[1]s. To see what is in the queue, open http://%[1]s/\n",
+	examples: "HTTP clients connect to %[1]s. To inspect the queue, open http://%[1]s/\n",
 }}
 
 // ports returns the listeners that the flags enable.
@@ -89,11 +89,11 @@ func (o *serveOptions) printConnectionHelp(out io.Writer, listeners map[string]n
 		}
 	}
 	if hasPublicPort {
-		fmt.Fprintln(out, "\nOn other machines, replace 127.0.0.1 with the name or address of this computer.")
+		fmt.Fprintln(out, "\nTo connect from another machine, replace 127.0.0.1 with this machine's name or address.")
 	}
 	for _, p := range o.ports() {
 		if listeners[p.Flag] == nil {
-			fmt.Fprintf(out, "\nThere is no port for %s, because %s is taken. Choose another with --%s.\n", p.Name, p.Address, p.Flag)
+			fmt.Fprintf(out, "\nThe %s listener is disabled because %s is in use. Choose another address with --%s.\n", p.Name, p.Address, p.Flag)
 		}
 	}
 }

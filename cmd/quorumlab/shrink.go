@@ -68,17 +68,19 @@ func newShrink() *cobra.Command {
 	c := &cobra.Command{
 		Use:   "shrink FILE",
 		Short: "Find the smallest run that still fails",
-		Long: `Read the replay file of a failing run and remove faults, servers, clients,
-operations and settings, as long as the run still breaks the same rule. The
-result is written to NAME-shrunk.json. Use replay to run it.
+		Long: `Read the replay file of a failing run, and remove as many faults, servers,
+clients, operations and settings as possible while the run still fails the same
+check. The result is written to NAME-shrunk.json, which you can pass to replay.
 
-A smaller run is kept only if correct code passes it, so that it still shows the
-bug. For a planted bug, the correct code is the program without the bug. For
-Raft it is Paxos, and for Paxos it is Raft.
+To make sure that the result still demonstrates the bug, a smaller run is kept
+only if a correct implementation passes it. For a planted bug, that is the same
+program without the bug. Otherwise, Raft and Paxos are checked against each
+other.
 
-If you interrupt it, it writes the smallest run so far.
+If interrupted, shrink writes the smallest run that it has found so far.
 
-Exit codes: 0 written, 2 bad input, or the run does not fail as its file says.`,
+Exit codes: 0 ok, 2 bad input, or the run does not reproduce the recorded
+failure.`,
 		Example: `  quorumlab shrink out/swarm-raft-7-replay.json
   quorumlab shrink replay.json --out smallest.json --cpu-seconds 300`,
 		Args: oneFile,
@@ -88,8 +90,8 @@ Exit codes: 0 written, 2 bad input, or the run does not fail as its file says.`,
 	flags := c.Flags()
 	flags.StringVar(&f.out, "out", "", "write the result to `FILE` (default: next to the original)")
 	flags.IntVar(&f.runs, "runs", f.runs, "maximum number of runs to try")
-	flags.Float64Var(&f.cpuSeconds, "cpu-seconds", f.cpuSeconds, "maximum CPU time")
-	flags.BoolVar(&f.json, "json", false, "print one JSON object")
+	flags.Float64Var(&f.cpuSeconds, "cpu-seconds", f.cpuSeconds, "maximum CPU time, in seconds")
+	flags.BoolVar(&f.json, "json", false, "print the result as JSON")
 	detailsFlag(c, &f.details)
 	patchFlag(c, &f.dir)
 	return c
@@ -140,7 +142,7 @@ func (f *shrinkFlags) run(c *cobra.Command, path string) error {
 	if stopped != nil || ctx.Err() == nil {
 		return stopped
 	}
-	_, err = fmt.Fprintln(c.OutOrStdout(), "Interrupted. To continue:", commandOnFile("shrink", out, f.dir))
+	_, err = fmt.Fprintln(c.OutOrStdout(), "Interrupted. To resume:", commandOnFile("shrink", out, f.dir))
 	return err
 }
 

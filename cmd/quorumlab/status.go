@@ -82,7 +82,7 @@ func describeSpeed(done, left int, took time.Duration) string {
 		return ""
 	}
 	each := took / time.Duration(done)
-	rate := fmt.Sprintf("%.0f a second", float64(time.Second)/float64(max(each, 1)))
+	rate := fmt.Sprintf("%.0f per second", float64(time.Second)/float64(max(each, 1)))
 	if each > time.Second/2 {
 		rate = fmt.Sprintf("%.1f s each", each.Seconds())
 	}

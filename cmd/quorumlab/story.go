@@ -19,14 +19,15 @@ func newStory() *cobra.Command {
 	c := &cobra.Command{
 		Use:   "story NAME ...",
 		Short: "Explain a classic bug and its fix, with runs that show both",
-		Long: `Explain a classic bug of a consensus protocol: what to watch, what happens, why,
-what to read, and a question. "list stories" shows the stories.
+		Long: `Present a case study of a classic consensus bug: what to look for, what happens
+and why, further reading, and a question. "list stories" shows the case studies.
 
-A story has several acts. Each act is a run, either with the protocol's rule or
-without it. If no setting can turn off the rule, the story names a planted bug
-to run instead. --account also shows the messages, or what the clients saw.
+A case study consists of multiple acts. Each act is a run with one protocol rule
+either enabled or disabled. If no setting can disable the rule, the case study
+names a planted bug to run instead. --account also shows the messages or the
+client history.
 
-Exit codes: 0 ok, 1 an act did not show what it should, 2 bad input,
+Exit codes: 0 ok, 1 an act did not have the expected outcome, 2 bad input,
 3 interrupted.`,
 		Example: `  quorumlab list stories
   quorumlab story figure-8
@@ -65,8 +66,8 @@ Exit codes: 0 ok, 1 an act did not show what it should, 2 bad input,
 	}
 	c.ValidArgsFunction = onlyOnce(anyNumber, storyWords)
 	seedFlag(c, &from)
-	c.Flags().BoolVar(&details, "account", false, "also show the messages, or what the clients saw")
-	c.Flags().BoolVar(&asJSON, "json", false, "print one JSON object per story")
+	c.Flags().BoolVar(&details, "account", false, "also show the messages or the client history")
+	c.Flags().BoolVar(&asJSON, "json", false, "print one JSON object per case study")
 	return c
 }
 
@@ -77,7 +78,7 @@ func storiesNamed(names []string) (chosen []story.Story, err error) {
 	}
 	for i, name := range names {
 		if slices.Contains(names[:i], name) {
-			return nil, fmt.Errorf("story: %q is named twice", name)
+			return nil, fmt.Errorf("story: %q is specified twice", name)
 		}
 		s, err := story.ByName(name)
 		if err != nil {

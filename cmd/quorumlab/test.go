@@ -33,14 +33,15 @@ func newTest() *cobra.Command {
 	f := testFlags{Options: seeded.Defaults()}
 	c := &cobra.Command{
 		Use:   "test [PACKAGE...] [-- ARGUMENT...]",
-		Short: "Run any Go tests in virtual time, from a seed",
-		Long: `Run the existing tests of a Go package many times, in virtual time. A seed
-decides the random numbers and the order of the goroutines, so a test that fails
-once in a hundred runs fails every time with the same seed. The package needs no
-change. It runs with your rights: this is no sandbox.
+		Short: "Run existing Go tests deterministically, in virtual time",
+		Long: `Run a Go package's existing tests many times, in virtual time. The seed
+determines all random numbers and the goroutine schedule, so a flaky test that
+fails once in a hundred runs fails every time with the same seed. The package
+needs no changes. It runs with your privileges and is not sandboxed.
 
-Flags may have one hyphen, as for go test. Arguments after -- go to the test
-binary. docs/tools/flaky-tests.md has an example, and says what can't run.
+Flags may be written with a single hyphen, as in go test. Arguments after -- are
+passed to the test binary. See docs/tools/flaky-tests.md for an example and the
+limitations.
 
 ` + exitCodes,
 		Example: `  quorumlab test ./raft --run Figure8 --seeds 200
@@ -56,25 +57,25 @@ binary. docs/tools/flaky-tests.md has an example, and says what can't run.
 		return pflag.NormalizedName(name)
 	})
 	flags.StringVar(&f.Run, "run", "", "run only the tests and subtests that match `REGEXP`")
-	flags.StringVar(&f.Skip, "skip", "", "leave out those that match `REGEXP`")
+	flags.StringVar(&f.Skip, "skip", "", "skip the tests and subtests that match `REGEXP`")
 	seedFlag(c, (*seed)(&f.Seed))
-	flags.IntVar(&f.Seeds, "seeds", f.Seeds, "number of seeds for each test, starting with --seed; 1 if there is only --seed; also --count")
+	flags.IntVar(&f.Seeds, "seeds", f.Seeds, "number of seeds per test, starting at --seed; 1 if only --seed is set; alias --count")
 	flags.StringVar(&f.shard, "shard", "", shard.Usage)
-	flags.StringVar(&f.results, "results", "", "save the results in `FILE`, for merge; the same command continues it")
-	flags.BoolVar(&f.FailFast, "failfast", false, "begin no more runs after the first failure")
-	flags.BoolVarP(&f.AllOutput, "verbose", "v", false, "print all output of one seed of each test, as for a single seed")
-	flags.BoolVar(&f.Race, "race", false, "use the race detector")
-	flags.BoolVar(&f.Leaks, "leaks", false, "fail a test that leaves a goroutine stuck for good")
-	flags.StringVar(&f.Tags, "tags", "", "build `TAGS`, with commas")
+	flags.StringVar(&f.results, "results", "", "save the results to `FILE` for merge; repeat the command to resume")
+	flags.BoolVar(&f.FailFast, "failfast", false, "do not start new runs after the first failure")
+	flags.BoolVarP(&f.AllOutput, "verbose", "v", false, "print the full output of one seed per test, as when running a single seed")
+	flags.BoolVar(&f.Race, "race", false, "enable the race detector")
+	flags.BoolVar(&f.Leaks, "leaks", false, "fail tests that leave a goroutine permanently blocked")
+	flags.StringVar(&f.Tags, "tags", "", "comma-separated build `TAGS`")
 	flags.BoolVar(&f.Short, "short", false, "make testing.Short return true")
-	flags.IntVar(&f.Parallel, "parallel", f.Parallel, "number of parallel subtests that run at once")
-	flags.DurationVar(&f.Timeout, "timeout", f.Timeout, "virtual `TIME` after which a run fails; 0s is no limit")
-	flags.DurationVar(&f.RealTimeout, "real-timeout", f.RealTimeout, "real `TIME` after which a run ends without a verdict")
-	flags.StringVar(&f.Switches, "switches", "", "force only the goroutine switches in this `LIST`, which a failure prints, or none")
-	flags.IntVar(&f.Shrink, "shrink", f.Shrink, "number of runs to find the switches that a failure needs; 0 turns it off")
-	flags.IntVar(&f.Workers, "workers", 0, "number of runs at once; 0: one for each core")
-	flags.StringVar(&f.Exec, "exec", "", "start the test binary with `PROGRAM`, such as an emulator")
-	flags.BoolVar(&f.json, "json", false, "print one JSON object")
+	flags.IntVar(&f.Parallel, "parallel", f.Parallel, "maximum number of parallel subtests to run concurrently")
+	flags.DurationVar(&f.Timeout, "timeout", f.Timeout, "fail a run after this much virtual `TIME`; 0s means no limit")
+	flags.DurationVar(&f.RealTimeout, "real-timeout", f.RealTimeout, "stop a run without a verdict after this much real `TIME`")
+	flags.StringVar(&f.Switches, "switches", "", "force only the goroutine switches in `LIST`, taken from a failure report, or \"none\"")
+	flags.IntVar(&f.Shrink, "shrink", f.Shrink, "maximum number of runs for minimising a failure's goroutine switches; 0 disables shrinking")
+	flags.IntVar(&f.Workers, "workers", 0, "number of runs to perform in parallel (default: number of cores)")
+	flags.StringVar(&f.Exec, "exec", "", "run the test binary using `PROGRAM`, such as an emulator")
+	flags.BoolVar(&f.json, "json", false, "print the result as JSON")
 	return c
 }
 
@@ -207,7 +208,7 @@ func printTests(out io.Writer, report *seeded.Report, asJSON bool) (err error) {
 // had run together.
 func (f *mergeFlags) mergeTests(c *cobra.Command, paths []string) error {
 	if f.open != "" {
-		return errors.New("--open: works only for sweeps, and these are the results of quorumlab test; leave it out")
+		return errors.New("--open: applies only to sweeps, but these files contain results from quorumlab test; remove the flag")
 	}
 	report, err := seeded.Merge(paths)
 	if err != nil {

@@ -29,13 +29,13 @@ func describeBuild(info *debug.BuildInfo) string {
 	if revision := set["vcs.revision"]; revision != "" {
 		text += fmt.Sprintf(", commit %.12s of %s", revision, cmp.Or(set["vcs.time"], "unknown time"))
 		if set["vcs.modified"] == "true" {
-			text += " with changes"
+			text += " with uncommitted changes"
 		}
 	} else if module := info.Main.Version; module != "" && module != "(devel)" {
 		text += ", module " + module
 	}
 	if plantedBug != "" {
-		text += ", with the bug " + plantedBug
+		text += ", with planted bug " + plantedBug
 	}
 	return text + ", built with " + info.GoVersion
 }

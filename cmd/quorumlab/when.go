@@ -24,18 +24,21 @@ func newWhen() *cobra.Command {
 	c := &cobra.Command{
 		Use:   "when FILE | LINK",
 		Short: "Find out when a failing run went wrong",
-		Long: `Find the moment at which a failing run went wrong, often long before the failure
-was noticed. FILE is a replay file, which "run --out" and "shrink" write. LINK
-is a link of the player.
+		Long: `Find the point at which a failing run went wrong, which is often long before the
+failure was detected. FILE is a replay file written by "run --out" or shrink.
+LINK is a player link.
 
-The command repeats the run up to some moment. It then continues many times with
-new random numbers, and leaves out some of the later faults. If the moment is
-before the cause, few of these runs fail in the same way. If it is after the
-cause, many do. The command looks for the moment at which this share jumps.
+The command replays the run up to a chosen time, and then continues from there
+many times, with new random choices and with some later faults omitted. If the
+chosen time is before the cause, few of these runs fail in the same way. If it
+is after the cause, many do. The command searches for the time at which the
+failure rate jumps.
 
-If the file belongs to a planted bug, the program is built with this bug.
+If the file refers to a planted bug, the command first builds a copy of this
+program that contains the bug.
 
-Exit codes: 0 ok, 2 bad input, or the run does not fail as its file says.`,
+Exit codes: 0 ok, 2 bad input, or the run does not reproduce the recorded
+failure.`,
 		Example: `  quorumlab when out/swarm-raft-7-replay.json
   quorumlab when out/swarm-raft-7-shrunk.json --runs 2000`,
 		Args: oneFile,
@@ -44,14 +47,14 @@ Exit codes: 0 ok, 2 bad input, or the run does not fail as its file says.`,
 	c.ValidArgsFunction = files("json")
 	flags := c.Flags()
 	flags.IntVar(&f.runs, "runs", 600, "maximum number of runs to try")
-	flags.BoolVar(&f.json, "json", false, "print one JSON object")
+	flags.BoolVar(&f.json, "json", false, "print the result as JSON")
 	patchFlag(c, &f.dir)
 	return c
 }
 
 func (f *whenFlags) run(c *cobra.Command, argument string) error {
 	if f.runs < lab.LeastCauseRuns {
-		return fmt.Errorf("--runs: %d are too few; want at least %d", f.runs, lab.LeastCauseRuns)
+		return fmt.Errorf("--runs: invalid value %d; want at least %d", f.runs, lab.LeastCauseRuns)
 	}
 	replay, s, p, err := failingRun(argument)
 	if err != nil {
@@ -62,7 +65,7 @@ func (f *whenFlags) run(c *cobra.Command, argument string) error {
 	}
 	ctx, stop := untilStopped()
 	defer stop()
-	done := showActivity(c.ErrOrStderr(), "running alternatives")
+	done := showActivity(c.ErrOrStderr(), "trying alternative runs")
 	var cause *lab.Cause
 	stopped := underGuard(c, s, func(s lab.Scenario) { cause, err = lab.FindCause(ctx, replay, s, p, f.runs) })
 	done()
