@@ -1,19 +1,18 @@
 // Package conformance grades an implementation of a replicated service.
 //
-// The [Parts] range from one client and one server to the whole swarm, so you can see what
-// works, what doesn't, and what to fix first. Each part tests one requirement with several
-// seeds. It earns its points only if every run is ok, because a service that is right in
-// nine of ten runs is not correct. [Test] is a go test with a subtest for each part. It
-// prints the [Report] as a table, and the command that shrinks a failing run.
+// The test suite is divided into [Parts], which range from a single client and server to the full
+// swarm of random faults, so that the results show what to fix first. Each part tests one
+// requirement with multiple seeds. It earns its points only if every run passes, because a service
+// that works nine times out of ten is not correct. [Test] runs each part as a Go subtest. It prints
+// the [Report] as a table and, for each failure, the command that shrinks the failing run.
 //
-// The parts check only what clients see: that results are linearizable, and that requests
-// are answered when no fault prevents it. An implementation only has to answer rsm.Request
-// with rsm.Reply. If its lab.Protocol has invariants, they are checked too. Parts use one,
-// three or five servers and two state machines, a key-value store and a counter, so
-// Protocol.Server must use the servers and the state machine that it is given.
+// The parts check only client-visible behaviour: results must be linearizable, and requests must
+// complete unless a fault prevents it. An implementation needs only to respond to rsm.Request with
+// rsm.Reply. If its lab.Protocol defines invariants, they are checked too. The parts use clusters
+// of one, three or five servers and two state machines, a key-value store and a counter, so
+// Protocol.Server must use the server list and state machine passed to it.
 //
-// Two parts check the code itself. The same seed must give the same run, so a handler must
-// not use global random numbers or depend on map order. And a message must not change
-// after it was sent. Grading ends at the first handler that doesn't return or uses too much
-// memory.
+// Two parts check that the code follows the simulator's rules. Runs must be deterministic, so a
+// handler must not use global random numbers or depend on map iteration order, and a message must
+// not be modified after it is sent. Grading stops if a handler hangs or uses too much memory.
 package conformance

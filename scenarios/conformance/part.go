@@ -9,20 +9,21 @@ import (
 	"quorumlab/sim"
 )
 
-// Part tests one requirement.
+// Part is a graded test of a single requirement.
 type Part struct {
 	Name     string
-	Asks     string // the requirement, in a sentence
+	Asks     string // one-sentence description of the requirement
 	Points   int
-	Seeds    int // how many runs must be ok
+	Seeds    int // number of runs, all of which must pass
 	Scenario lab.Scenario
-	// check, if set, replaces the usual run of the scenario.
+	// check, if non-nil, is called instead of lab.Run to test each seed.
 	check func(s lab.Scenario, p lab.Protocol, seed uint64) error
-	// limitedAsks replaces Asks for protocols that allow only some servers to be down at once.
+	// limitedAsks replaces Asks for protocols that do not tolerate all servers being down at the
+	// same time.
 	limitedAsks string
 }
 
-// Parts lists all parts, the easiest first. The points add up to 100.
+// Parts returns all the parts of the test suite, easiest first. Their points add up to 100.
 func Parts() []Part {
 	return []Part{
 		{Name: "one-server", Points: 5, Seeds: 3,
@@ -71,7 +72,8 @@ func Parts() []Part {
 	}
 }
 
-// oneClient is a single client, which waits for each answer.
+// oneClient is a single closed-loop client, which waits for each response before it sends the next
+// request.
 var oneClient = []lab.Load{{Sessions: 1, Think: 5 * time.Millisecond}}
 
 func repeat(clients []lab.Load, n int) []lab.Load {
@@ -82,7 +84,7 @@ func repeat(clients []lab.Load, n int) []lab.Load {
 	return all
 }
 
-// faultFree returns a scenario without faults, the base of all parts but the swarm.
+// faultFree returns the base scenario, without faults, that every part except the swarm builds on.
 func faultFree(servers int, clients []lab.Load) lab.Scenario {
 	return lab.Scenario{
 		Name:    "conformance",
@@ -99,8 +101,8 @@ func faultFree(servers int, clients []lab.Load) lab.Scenario {
 	}
 }
 
-// withCounter makes clients increment a counter. A command that is lost or applied twice then
-// makes every later answer wrong.
+// withCounter switches s to the counter workload, in which a lost or duplicated command makes every
+// later response wrong.
 func withCounter(s lab.Scenario) lab.Scenario {
 	s.Workload = lab.CounterWorkload()
 	return s
@@ -116,10 +118,10 @@ func shuffled(s lab.Scenario) lab.Scenario {
 	return s
 }
 
-// fault returns random faults of one kind.
+// fault generates a random fault schedule of a particular kind.
 type fault func(r *rand.Rand) sim.Schedule
 
-// withFaults adds faults and enough time to recover from them.
+// withFaults adds faults to s and extends the run to leave time for recovery.
 func withFaults(s lab.Scenario, faults ...fault) lab.Scenario {
 	s.Faults = func(r *rand.Rand, _ int) sim.Schedule {
 		var schedule sim.Schedule
@@ -132,8 +134,8 @@ func withFaults(s lab.Scenario, faults ...fault) lab.Scenario {
 	return s
 }
 
-// alwaysAvailable requires an answer to every operation as soon as a first leader is due, even during
-// faults.
+// alwaysAvailable requires every operation to complete, even during faults, once the cluster has
+// had time to elect its first leader.
 func alwaysAvailable(s lab.Scenario) lab.Scenario {
 	s.Due = lab.DefaultSettle
 	return s
@@ -144,8 +146,8 @@ func withDuration(d time.Duration, s lab.Scenario) lab.Scenario {
 	return s
 }
 
-// span returns a time span given in seconds, delayed by up to 300 ms. Over several seeds, a
-// fault then happens in different phases of the protocol.
+// span returns the interval between from and to, in seconds, shifted later by a random offset of up
+// to 300 ms. The offset makes the fault hit a different phase of the protocol for each seed.
 func span(r *rand.Rand, from, to float64) sim.Span {
 	shift := time.Duration(r.Int64N(int64(300 * time.Millisecond)))
 	second := func(s float64) time.Duration { return time.Duration(s*float64(time.Second)) + shift }
@@ -168,7 +170,7 @@ func badNetwork(r *rand.Rand) sim.Schedule {
 	return sim.Schedule{sim.Disturbance{Span: span(r, 1, 8), Loss: 0.1, Duplication: 0.2, Reordering: 0.2}}
 }
 
-// shapes returns every kind of partition, in random order.
+// shapes returns a schedule that applies each partition topology in turn, in random order.
 func shapes(r *rand.Rand) sim.Schedule {
 	names := []sim.ShapeName{
 		sim.Halves, sim.RandomHalves, sim.IsolateOne, sim.IsolateLeader, sim.MinorityThird, sim.Bridge,
@@ -191,12 +193,12 @@ func pausesAndClocks(r *rand.Rand) sim.Schedule {
 	}
 }
 
-// swarm returns the swarm without read optimisations, which are optional, and with the
-// key-value store.
+// swarm returns the swarm scenario, restricted to the key-value workload. Read optimisations are
+// disabled, because implementations are not required to support them.
 func swarm() lab.Scenario {
 	s, err := lab.SwarmScenario(map[string]string{"reads": "log", "counter": "false"})
 	if err != nil {
-		panic(err) // the field exists
+		panic(err) // unreachable: both swarm fields exist
 	}
 	return s
 }

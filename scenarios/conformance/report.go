@@ -17,17 +17,17 @@ import (
 	"quorumlab/linearizability"
 )
 
-// Mark is the result of one part.
+// Mark is the result of grading one [Part].
 type Mark struct {
 	Part   Part
-	Passed int    // number of runs that were ok
-	Seed   uint64 // the first seed that failed; 0 if none was tried
-	Wrong  string // the failure of that seed; empty if all runs were ok
+	Passed int    // number of runs that passed
+	Seed   uint64 // first failing seed, or 0 if no run failed
+	Wrong  string // reason for the failure; empty if the part passed
 
-	hangs bool // a run did not end
+	hangs bool // a run did not terminate
 }
 
-// Points returns the points that the part earned: all or none.
+// Points returns the part's full points if it passed, and zero otherwise.
 func (m Mark) Points() int {
 	if m.Wrong != "" {
 		return 0
@@ -35,15 +35,15 @@ func (m Mark) Points() int {
 	return m.Part.Points
 }
 
-// Report is an implementation's grade.
+// Report contains the grades of an implementation, with one [Mark] per part.
 type Report struct {
 	Protocol string
 	Marks    []Mark
 
-	hangs bool // a run did not end, so no more parts are tried
+	hangs bool // a run did not terminate, so the remaining parts are skipped
 }
 
-// Points returns the points earned and the maximum.
+// Points returns the number of points earned and the total number available.
 func (r Report) Points() (earned, total int) {
 	for _, m := range r.Marks {
 		earned += m.Points()
@@ -52,7 +52,7 @@ func (r Report) Points() (earned, total int) {
 	return earned, total
 }
 
-// String returns the table.
+// String formats the report as a table with one row per part.
 func (r Report) String() string {
 	var b strings.Builder
 	earned, total := r.Points()
@@ -71,8 +71,8 @@ func (r Report) String() string {
 	return b.String() + rows.String()
 }
 
-// grade grades a part and adds its mark. After a run that did not end it tries no more parts:
-// that run still uses a core, and other runs would probably hang too.
+// grade runs a part and appends its result to the report. Once a run has hung, the remaining parts
+// are skipped, because the hung run still occupies a core and other runs would probably hang too.
 func (r *Report) grade(part Part, p lab.Protocol) Mark {
 	m := Mark{Part: part, Wrong: "not tried, because a run of another part did not end"}
 	if !r.hangs {
@@ -83,20 +83,23 @@ func (r *Report) grade(part Part, p lab.Protocol) Mark {
 	return m
 }
 
-// withMessages returns the protocol with its message types, which the swarm needs.
+// withMessages returns p with its message types filled in, so that the swarm's faults can target
+// them.
 func withMessages(p lab.Protocol) lab.Protocol {
 	if _, err := lab.ProtocolByName(p.Name); err == nil {
-		return p // the swarm knows them
+		return p // the message types of built-in protocols are already known
 	}
 	return p.WithMessages(lab.Scenario{Servers: 3})
 }
 
-// shortSeeds is the most seeds that a part runs with -short.
+// shortSeeds is the maximum number of seeds per part when the -short flag is set.
 const shortSeeds = 2
 
-// Test grades an implementation and logs the table. Each part is a subtest, which fails if any
-// of its runs fails. With -short, it runs fewer seeds. With -seed, -seeds or -schedule, it
-// gives no grades, but runs the parts selected by -run with [lab.Test], to examine a failure.
+// Test grades an implementation and logs the report. Each part runs as a subtest, which fails if
+// any of its runs fails. The -short flag reduces the number of seeds.
+//
+// To debug a failure, pass -seed, -seeds or -schedule. Test then skips grading and runs the parts
+// selected by -run with [lab.Test].
 func Test(t *testing.T, p lab.Protocol) {
 	t.Helper()
 	p = withMessages(p)
@@ -125,19 +128,20 @@ func Test(t *testing.T, p lab.Protocol) {
 	}
 }
 
-// isDebugging reports whether go test was called with a flag of lab.Test.
+// isDebugging reports whether go test was run with the -seed, -seeds or -schedule flag.
 func isDebugging() bool {
 	return slices.ContainsFunc([]string{"seed", "seeds", "schedule"}, testflags.Given)
 }
 
-// scenarioFor returns the part's scenario for a protocol.
+// scenarioFor returns the part's scenario, configured to run protocol p.
 func (part Part) scenarioFor(p lab.Protocol) lab.Scenario {
 	s := part.Scenario
 	s.Protocols, s.Seeds = []lab.Protocol{p}, part.Seeds
 	return s
 }
 
-// command returns the command that shrinks the failing run and shows it.
+// command returns the go test command that reproduces and shrinks the failing run, or "" if the
+// part uses a custom check.
 func (m Mark) command(test string) string {
 	if m.Part.check != nil {
 		return ""
@@ -145,11 +149,11 @@ func (m Mark) command(test string) string {
 	return shell.GoTest(test, testflags.Name("seed"), strconv.FormatUint(m.Seed, 10), "-artifacts")
 }
 
-// Grade runs one part with the seeds 1, 2, 3, ... It stops at the first run in which a handler
-// doesn't return or uses too much memory.
+// Grade runs the part against p with seeds 1 to part.Seeds. It stops early if a handler hangs or
+// uses too much memory.
 func (part Part) Grade(p lab.Protocol) Mark { return part.gradeWithin(lab.CallLimit, p) }
 
-// gradeWithin is Grade with a time limit for each call of a handler.
+// gradeWithin is like Grade, but uses the given time limit for each handler call.
 func (part Part) gradeWithin(limit time.Duration, p lab.Protocol) Mark {
 	if part.limitedAsks != "" && p.Promises().MostDown(part.Scenario.Servers) < part.Scenario.Servers {
 		part.Asks = part.limitedAsks
@@ -176,7 +180,7 @@ func (part Part) gradeWithin(limit time.Duration, p lab.Protocol) Mark {
 	return m
 }
 
-// run runs one seed and returns its failure.
+// run runs a single seed and returns an error if the run fails.
 func (part Part) run(s lab.Scenario, p lab.Protocol, seed uint64) error {
 	if part.check != nil {
 		return part.check(s, p, seed)
@@ -191,10 +195,10 @@ func (part Part) run(s lab.Scenario, p lab.Protocol, seed uint64) error {
 	return fmt.Errorf("the checker ran out of time")
 }
 
-// missingEvidence returns an error if the clients of a run got too few answers to show anything.
+// missingEvidence returns an error if too few operations completed for the run to be meaningful.
 func missingEvidence(r *lab.Result) error {
 	e := r.Evidence()
-	e.Faults = nil // they are ours, and not each of them suits every protocol
+	e.Faults = nil // the suite chose these faults, and some do not affect every protocol
 	if j := evidence.Judge(e, evidence.Options{MayMiss: true}); !j.Passes() {
 		return errors.New(j.Missing[0])
 	}

@@ -12,28 +12,29 @@ import (
 	"quorumlab/sim"
 )
 
-// protocol is a protocol to measure.
+// protocol describes how to set up and drive a consensus protocol in an experiment.
 type protocol struct {
 	name string
-	// server returns a server of a cluster that is silent until a client sends a request: no
-	// heartbeats and no timeouts.
+	// server creates a server with heartbeats and timeouts effectively disabled, so that the
+	// cluster sends no messages until a client issues a request.
 	server func(env node.Env, c clusterConfig) node.Handler
-	// lead is a message that makes a server the first leader. It is nil if a request does that.
+	// lead is the message that makes a server the initial leader. It is nil if a client request is
+	// enough to trigger an election.
 	lead node.Message
-	// The message types with which a leader replicates commands, and of their answers.
+	// request and response name the message types that the protocol uses to replicate commands.
 	request, response string
 }
 
 // clusterConfig configures a cluster.
 type clusterConfig struct {
 	servers     []node.ID
-	phase2      int // quorum; zero is a majority
+	phase2      int // phase 2 quorum size; zero means a majority
 	eagerCommit bool
 }
 
 var errNoResponse = errors.New("a request is not answered")
 
-// never is longer than any run of an experiment.
+// never is a timeout too long to expire in any experiment.
 const never = 1000 * time.Hour
 
 var raftProtocol = protocol{
@@ -66,7 +67,7 @@ var paxosProtocol = protocol{
 	request: paxos.FaultTargets().Messages[node.Replicate], response: paxos.FaultTargets().Messages[node.Replicated],
 }
 
-// protocolNamed finds a protocol.
+// protocolNamed returns the protocol with the given name, and whether it exists.
 func protocolNamed(name string) (protocol, bool) {
 	for _, p := range []protocol{raftProtocol, paxosProtocol} {
 		if p.name == name {
@@ -76,7 +77,7 @@ func protocolNamed(name string) (protocol, bool) {
 	return protocol{}, false
 }
 
-// build returns a world with a silent cluster.
+// build returns a simulation containing an idle cluster of this protocol's servers.
 func (p protocol) build(config sim.Config, c clusterConfig) *sim.World {
 	w := sim.New(config)
 	for range c.servers {
@@ -85,19 +86,19 @@ func (p protocol) build(config sim.Config, c clusterConfig) *sim.World {
 	return w
 }
 
-// closedLoopClient is a client that makes a server the leader, and then sends it one command at a time. It
-// pauses after each answer.
+// closedLoopClient makes a server the leader and then sends it one command at a time, pausing after
+// each response.
 type closedLoopClient struct {
 	env    node.Env
 	server node.ID
 	lead   node.Message
-	settle time.Duration // before the first command
+	settle time.Duration // delay before the first command
 	pause  time.Duration
 	count  int
 
 	sentAt   time.Duration
 	sequence uint64
-	latency  []time.Duration // of answered commands
+	latency  []time.Duration // latency of each completed command
 }
 
 // Start implements node.Handler.
@@ -108,7 +109,7 @@ func (c *closedLoopClient) Start() {
 	c.env.SetTimer(0, c.settle)
 }
 
-// Timeout implements node.Handler: it is time for the next command.
+// Timeout implements node.Handler by sending the next command.
 func (c *closedLoopClient) Timeout(node.Timer) {
 	c.sequence++
 	c.sentAt = c.env.Now()
@@ -130,7 +131,8 @@ func (c *closedLoopClient) Receive(_ node.ID, m node.Message) {
 // Synced implements node.Handler.
 func (*closedLoopClient) Synced(node.Sync, error) {}
 
-// sendRequest adds an asker to a world, runs it, and returns the latency of each command.
+// run adds the client to w, runs the simulation until all commands have completed, and returns
+// their latencies.
 func (c *closedLoopClient) run(w *sim.World) ([]time.Duration, error) {
 	w.AddClient(func(env node.Env) node.Handler { c.env = env; return c })
 	for len(c.latency) < c.count {
@@ -141,8 +143,8 @@ func (c *closedLoopClient) run(w *sim.World) ([]time.Duration, error) {
 	return c.latency, nil
 }
 
-// allEqual returns the common value of all durations, in the given unit, or not a number if they
-// differ.
+// allEqual returns the common value of the durations as a multiple of unit, or NaN if they are not
+// all equal.
 func allEqual(durations []time.Duration, unit time.Duration) float64 {
 	for _, d := range durations {
 		if d != durations[0] {

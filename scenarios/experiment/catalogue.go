@@ -1,6 +1,6 @@
 package experiment
 
-// All lists the built-in experiments.
+// All returns the built-in experiments.
 func All() []Experiment {
 	return []Experiment{
 		constantDelay, quorumLatency, queueing, splitVotes,

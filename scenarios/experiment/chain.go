@@ -9,7 +9,7 @@ import (
 	"quorumlab/sim"
 )
 
-// parseChain returns the case of a message that is forwarded.
+// parseChain parses the K in "chain=K", and returns a case that forwards messages over K hops.
 func parseChain(text string) (c Case, err error) {
 	k, err := strconv.Atoi(text)
 	if err != nil || k < 1 || k > 20 {
@@ -24,7 +24,7 @@ func parseChain(text string) (c Case, err error) {
 	}, nil
 }
 
-// chain measures how long messages take over k machines.
+// chain measures the end-to-end latency of messages forwarded along a chain of k machines.
 func chain(k int, seed uint64, values []float64) error {
 	w := sim.New(sim.Config{Seed: seed, Network: sim.Network{Latency: sim.Exponential(time.Millisecond)}})
 	count := 0
@@ -42,8 +42,8 @@ func chain(k int, seed uint64, values []float64) error {
 	return nil
 }
 
-// forwarder is a machine of a chain, or the client that sends messages to the first. Each message
-// contains the time at which it was sent.
+// forwarder is either a machine in the chain or the client that sends messages to the first
+// machine. Each message contains its original send time.
 type forwarder struct {
 	silentMachine
 	env      node.Env

@@ -9,7 +9,8 @@ import (
 	"quorumlab/rsm"
 )
 
-// emptyMachine is a state machine without a state. Elections need none.
+// emptyMachine is a no-op state machine, for experiments that do not depend on the application
+// state.
 type emptyMachine struct{}
 
 func (emptyMachine) Apply([]byte) []byte  { return nil }
@@ -17,7 +18,7 @@ func (emptyMachine) Read([]byte) []byte   { return nil }
 func (emptyMachine) Snapshot() []byte     { return nil }
 func (emptyMachine) Restore([]byte) error { return nil }
 
-// firstServers returns the servers of a cluster of n.
+// firstServers returns the server IDs 1 to n.
 func firstServers(n int) []node.ID {
 	servers := make([]node.ID, n)
 	for i := range servers {
@@ -26,8 +27,8 @@ func firstServers(n int) []node.ID {
 	return servers
 }
 
-// plainRaft is Raft as in Figure 2 of the paper. Its heartbeat interval is half the shortest
-// election timeout.
+// plainRaft returns a configuration for basic Raft, as in Figure 2 of the paper, without PreVote or
+// CheckQuorum. The heartbeat interval is half the minimum election timeout.
 func plainRaft(servers []node.ID, minTimeout, maxTimeout time.Duration) raft.Config {
 	c := raft.DefaultConfig(servers)
 	c.ElectionTimeoutMin, c.ElectionTimeoutMax = minTimeout, maxTimeout
@@ -36,7 +37,7 @@ func plainRaft(servers []node.ID, minTimeout, maxTimeout time.Duration) raft.Con
 	return c
 }
 
-// someEntries returns a log of n entries of term 1. The entries must not change.
+// someEntries returns n log entries from term 1. Callers must not modify them.
 func someEntries(n int) []raft.Entry {
 	entries := make([]raft.Entry, n)
 	for i := range entries {
@@ -45,12 +46,12 @@ func someEntries(n int) []raft.Entry {
 	return entries
 }
 
-// rand returns the random numbers that a trial uses outside of its world.
+// rand returns a random number generator for choices that a trial makes outside the simulator.
 func rand(seed uint64) *randv2.Rand { return randv2.New(randv2.NewPCG(seed, 0)) }
 
 func milliseconds(d time.Duration) float64 { return float64(d) / float64(time.Millisecond) }
 
-// silentMachine is a machine that never sends anything.
+// silentMachine is a handler that ignores all events and never sends a message.
 type silentMachine struct{}
 
 func (silentMachine) Start()                        {}
@@ -58,14 +59,15 @@ func (silentMachine) Receive(node.ID, node.Message) {}
 func (silentMachine) Timeout(node.Timer)            {}
 func (silentMachine) Synced(node.Sync, error)       {}
 
-// leadership is the current leader, and the start of its term in office.
+// leadership tracks the current leader and the time at which it was elected.
 type leadership struct {
 	leader node.ID
 	term   uint64
 	since  time.Duration
 }
 
-// observe notices that a server became leader in a later term, or that the leader stepped down.
+// observe updates the current leader if the server has won a later term, or clears it if the leader
+// has stepped down.
 func (ls *leadership) observe(now time.Duration, id node.ID, h node.Handler) {
 	l, ok := h.(node.Leader)
 	if !ok {
@@ -79,7 +81,7 @@ func (ls *leadership) observe(now time.Duration, id node.ID, h node.Handler) {
 	}
 }
 
-// held reports whether the leader has led for at least the given time.
+// held reports whether the current leader has been leader for at least the given duration.
 func (ls *leadership) held(now, long time.Duration) bool {
 	return ls.leader != 0 && now-ls.since >= long
 }

@@ -47,7 +47,7 @@ var constantDelay = Experiment{
 	draw:   drawConstantDelay,
 }
 
-// delay is d, and syncTime is W.
+// In the experiment's formulas, the message delay is called d and the sync time is called W.
 const (
 	delay    = 7 * time.Millisecond
 	syncTime = 3 * time.Millisecond
@@ -89,8 +89,9 @@ func parseConstantDelay(name string) (c Case, err error) {
 	return c, nil
 }
 
-// messageRows counts messages. Each peer gets one request and sends one answer. With eager commits, it
-// is also told at once what was chosen.
+// messageRows compares the message counts with the expected values. Each follower receives one
+// request and sends one response per command. With eager commits, each follower also receives a
+// commit notification.
 func (cc constantCluster) messageRows(s Sample) []Row {
 	peers, told := float64(len(cc.cluster.servers)-1), 0.0
 	if cc.cluster.eagerCommit {
@@ -103,7 +104,8 @@ func (cc constantCluster) messageRows(s Sample) []Row {
 	}
 }
 
-// diskRows compares a leader that writes while it sends with one that writes first.
+// diskRows compares a leader that writes to disk in parallel with replication against a leader that
+// writes first.
 func diskRows(s Sample) []Row {
 	const d, w = float64(delay), float64(syncTime)
 	return []Row{
@@ -113,19 +115,21 @@ func diskRows(s Sample) []Row {
 	}
 }
 
-// constantCluster returns a cluster in which everything can be counted.
+// constantCluster describes a cluster with constant message delays, so that latencies and message
+// counts can be predicted exactly.
 type constantCluster struct {
 	protocol protocol
 	cluster  clusterConfig
 }
 
-// only returns a case with a single exact number.
+// only configures c to measure a single metric that must equal the published value exactly.
 func (cc constantCluster) only(c *Case, measure func(seed uint64, values []float64) error, metric string, published float64) {
 	c.measure = measure
 	c.rows = func(s Sample) []Row { return []Row{exactRow(metric, s.Mean(0), published)} }
 }
 
-// steady sends commands and measures the later ones, which must all take equally long.
+// steady measures the steady-state commit latency, which must be the same for every command after
+// the first.
 func (cc constantCluster) steady(seed uint64, values []float64) error {
 	w := cc.protocol.build(sim.Config{Seed: seed, Network: sim.Network{Latency: sim.Constant(delay)}}, cc.cluster)
 	a := closedLoopClient{server: 1, lead: cc.protocol.lead, settle: time.Second, count: 100}
@@ -137,7 +141,7 @@ func (cc constantCluster) steady(seed uint64, values []float64) error {
 	return nil
 }
 
-// phase1 sends a command to a cluster that has never had a leader.
+// phase1 measures the latency of a command sent to a cluster that has not yet elected a leader.
 func (cc constantCluster) phase1(seed uint64, values []float64) error {
 	w := cc.protocol.build(sim.Config{Seed: seed, Network: sim.Network{Latency: sim.Constant(delay)}}, cc.cluster)
 	a := closedLoopClient{server: 1, count: 1}
@@ -149,7 +153,8 @@ func (cc constantCluster) phase1(seed uint64, values []float64) error {
 	return nil
 }
 
-// messages counts the messages between servers after the first command.
+// messages measures the number of messages that servers exchange per command, excluding the first
+// command.
 func (cc constantCluster) messages(seed uint64, values []float64) error {
 	const commands = 100
 	w := cc.protocol.build(sim.Config{Seed: seed, Network: sim.Network{Latency: sim.Constant(delay)}}, cc.cluster)
@@ -158,7 +163,7 @@ func (cc constantCluster) messages(seed uint64, values []float64) error {
 	w.Observe(observer(func(ev *sim.Event) {
 		_, name, _ := strings.Cut(fmt.Sprintf("%T", ev.Message), ".")
 		if a.sequence < 2 || ev.Machine > 100 || ev.Peer > 100 {
-			return // of the election or the first command, or a client's
+			return // skip the election, the first command and client traffic
 		}
 		switch name {
 		case cc.protocol.request:
@@ -181,8 +186,8 @@ func (cc constantCluster) messages(seed uint64, values []float64) error {
 	return nil
 }
 
-// disk measures a leader that writes in parallel with its followers, and one that writes before it
-// sends.
+// disk measures the commit latency twice: with a leader that writes to disk in parallel with its
+// followers, and with a leader that syncs before it replicates.
 func (cc constantCluster) disk(seed uint64, values []float64) error {
 	for i, serial := range []bool{false, true} {
 		w := sim.New(sim.Config{

@@ -55,7 +55,7 @@ var queueDelivery = Experiment{
 	draw:   drawDelivery,
 }
 
-// The contracts and faults, in the order of the table.
+// The delivery guarantees and faults to test, in the order in which they appear in the results.
 var (
 	deliveryContracts = []mq.Contract{mq.AtMostOnce, mq.AtLeastOnce, mq.EffectivelyOnce}
 	deliveryFaults    = []string{"none", "consumer-crash", "lost-ack", "leader-crash", "lagging-crash", "producer-retry"}
@@ -75,10 +75,11 @@ func deliveryCases() (names []string) {
 	return names
 }
 
-// contractName is a contract in the name of a case.
+// contractName formats a delivery guarantee for use in a case name, such as "at-least-once".
 func contractName(c mq.Contract) string { return strings.ReplaceAll(c.String(), " ", "-") }
 
-// delivery is a queue with a contract and a fault.
+// delivery is one case of the queue-delivery experiment: a queue service, a delivery guarantee and
+// a fault.
 type delivery struct {
 	service  lab.Protocol
 	contract mq.Contract
@@ -113,9 +114,9 @@ func parseDelivery(name string) (c Case, err error) {
 	return c, nil
 }
 
-// Leases are short, so that they end within a run. But they are twenty times the mean processing
-// time, which is exponentially distributed, so that processing seldom takes longer. Consumers are
-// just fast enough, so some messages always wait.
+// Leases are short enough to expire during a run, but twenty times the mean of the exponentially
+// distributed processing time, so they rarely expire during normal processing. Consumers barely
+// keep up with producers, so there is always a backlog.
 const (
 	deliveryLease    = 600 * time.Millisecond
 	deliveryWork     = 30 * time.Millisecond
@@ -155,7 +156,8 @@ func (d delivery) scenario() lab.Scenario {
 	return s
 }
 
-// faults makes the schedule. C1 and C2 produce, C3 and C4 consume.
+// faults returns the fault schedule for a trial. C1 and C2 are the producers, and C3 and C4 are the
+// consumers.
 func (d delivery) faults(r *randv2.Rand, _ int) (faults sim.Schedule) {
 	moment := func(after time.Duration) time.Duration {
 		return after + time.Duration(r.Int64N(int64(100*time.Millisecond)))
@@ -180,7 +182,7 @@ func (d delivery) faults(r *randv2.Rand, _ int) (faults sim.Schedule) {
 	return faults
 }
 
-// The numbers of a trial.
+// Indexes of the values that each trial records.
 const (
 	lostColumn = iota
 	duplicatedColumn
@@ -194,7 +196,7 @@ const (
 func (d delivery) measure(seed uint64, values []float64) error {
 	s := d.scenario()
 	r := lab.Run(s.WithChecker(linearizability.CheckerFast), d.service, seed)
-	// Only an empty queue shows which messages are lost.
+	// Lost messages can be counted only once the queue has been drained.
 	if r.Verdict == linearizability.VerdictUnknown || r.Failure.Judge == lab.Live || r.Length >= s.Duration+deliveryDrain {
 		return fmt.Errorf("the queue was not drained: %v %s", r.Verdict, r.Violation)
 	}
@@ -209,7 +211,7 @@ func (d delivery) measure(seed uint64, values []float64) error {
 	return nil
 }
 
-// rows compares the counts with what the contract promises.
+// rows compares the message counts with the limits that the delivery guarantee implies.
 func (d delivery) rows(s Sample) []Row {
 	lost, duplicated := sum(s.Column(lostColumn)), sum(s.Column(duplicatedColumn))
 	rows := []Row{d.lost(lost), d.duplicated(duplicated), exactRow("unexpected", sum(s.Column(unexpectedColumn)), 0)}

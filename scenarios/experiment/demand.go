@@ -9,20 +9,22 @@ import (
 	"quorumlab/sim"
 )
 
-// service records the commands that a cluster has committed.
+// service tracks a cluster's progress in committing commands.
 type service struct {
-	commands int           // applied by the most advanced server that has applied most
-	last     time.Duration // time of the last one
-	gap      time.Duration // longest time between two, since start
+	commands int           // number of commands applied by the most up-to-date server
+	last     time.Duration // time at which the latest command was first applied
+	gap      time.Duration // longest interval between commands since the call to start
 }
 
-// start starts to measure gaps.
+// start resets the gap measurement.
 func (s *service) start(now time.Duration) { s.last, s.gap = now, 0 }
 
-// longestGap returns the longest time without a new command, up to now.
+// longestGap returns the longest interval in which no new command was applied, including the
+// interval that ends now.
 func (s *service) longestGap(now time.Duration) time.Duration { return max(s.gap, now-s.last) }
 
-// firstApplyRecorder is a state machine that records when it is the first of its cluster to apply a command.
+// firstApplyRecorder is a state machine that updates the cluster's progress whenever its server is
+// the first to apply a command.
 type firstApplyRecorder struct {
 	emptyMachine
 	service *service
@@ -41,21 +43,21 @@ func (r *firstApplyRecorder) Apply([]byte) []byte {
 	return nil
 }
 
-// openLoopClient is a client that makes a server the leader. Then it sends new commands to all servers,
-// without waiting for answers. The leader accepts them.
+// openLoopClient makes a server the leader and then broadcasts commands at a fixed rate, without
+// waiting for responses. Whichever server is currently the leader accepts them.
 type openLoopClient struct {
 	silentMachine
 	env      node.Env
 	servers  []node.ID
 	first    node.ID
 	every    time.Duration
-	pause    sim.Span // without requests
+	pause    sim.Span // interval in which no requests are sent
 	requests int
 }
 
 // Start implements node.Handler.
 func (c *openLoopClient) Start() {
-	c.env.Send(c.first, raft.TimeoutNow{}) // Paxos ignores this message, and needs none
+	c.env.Send(c.first, raft.TimeoutNow{}) // ignored by Paxos, where the first request triggers an election
 	c.sendRequest(c.first)
 	c.env.SetTimer(0, c.every)
 }
@@ -76,15 +78,15 @@ func (c *openLoopClient) sendRequest(servers ...node.ID) {
 	}
 }
 
-// termLog counts terms.
+// termLog counts term changes and elections across a cluster.
 type termLog struct {
-	highest uint64 // of any server
-	changes int    // of highest
-	led     uint64 // the highest term that was led
-	elected int    // changes of led
+	highest uint64 // highest term seen on any server
+	changes int    // number of times that highest increased
+	led     uint64 // highest term that had a leader
+	elected int    // number of leaders elected
 }
 
-// observe records the term of a server.
+// observe updates the counts from a server's current term and role.
 func (l *termLog) observe(h node.Handler) {
 	leader, ok := h.(node.Leader)
 	if !ok {

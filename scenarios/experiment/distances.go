@@ -11,7 +11,8 @@ import (
 	"quorumlab/sim"
 )
 
-// regions lists the round-trip times between regions.
+// regions lists the default regions for the WAN cases, and roundTrips lists the round-trip times
+// between them.
 var regions = []string{"VA", "CA", "OR", "IR", "JP"}
 
 var roundTrips = []sim.RoundTrip{
@@ -22,13 +23,14 @@ var roundTrips = []sim.RoundTrip{
 	{A: "OR", B: "JP", Time: 115 * time.Millisecond}, {A: "IR", B: "JP", Time: 218 * time.Millisecond},
 }
 
-// distances are regions with the round-trip times between them.
+// distances is a set of regions and the round-trip times between them.
 type distances struct {
 	regions []string
 	trips   []sim.RoundTrip
 }
 
-// parseDistances reads a matrix.
+// parseDistances parses a matrix of round-trip times in milliseconds, such as
+// "A-B=86+A-C=65+B-C=28".
 func parseDistances(text string) (d distances, err error) {
 	for field := range strings.SplitSeq(text, "+") {
 		pair, value, valued := strings.Cut(field, "=")
@@ -55,7 +57,7 @@ func parseDistances(text string) (d distances, err error) {
 	return d, nil
 }
 
-// nearest returns the round-trip time to the k-th nearest of the other regions, in milliseconds.
+// nearest returns the round-trip time in milliseconds from region to the k-th nearest other region.
 func (d distances) nearest(region string, k int) float64 {
 	trips := []float64{0}
 	for _, t := range d.trips {
@@ -67,7 +69,8 @@ func (d distances) nearest(region string, k int) float64 {
 	return trips[k]
 }
 
-// parseWANCommit returns the case of a leader in one of several regions.
+// parseWANCommit returns a case that measures commit latency with one server per region and the
+// leader in the given region.
 func parseWANCommit(c Case, kind string, p protocol, where string) (Case, error) {
 	d := distances{regions, roundTrips}
 	region, matrix, given := strings.Cut(where, "/")
@@ -96,7 +99,8 @@ func parseWANCommit(c Case, kind string, p protocol, where string) (Case, error)
 		config := sim.Config{Seed: seed, Network: sim.Network{Regions: sim.Regions{
 			Servers: d.regions, Clients: []string{region}, RoundTrips: d.trips,
 		}}}
-		// The first command includes phase 1 of Paxos, and must end before the next.
+		// Pause between commands so that the first command, which includes Paxos phase 1, cannot
+		// affect the next.
 		a := closedLoopClient{server: node.ID(leader + 1), lead: p.lead, settle: time.Minute, pause: time.Minute, count: 20}
 		latency, err := a.run(p.build(config, cluster))
 		if err != nil {

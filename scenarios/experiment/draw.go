@@ -8,7 +8,7 @@ import (
 	"quorumlab/plots"
 )
 
-// sampleOf returns the measurements of a case.
+// sampleOf returns the measurements for the named case, and whether that case was run.
 func (r *Result) sampleOf(name string) (Sample, bool) {
 	for i, c := range r.cases {
 		if c.Name == name {
@@ -18,7 +18,8 @@ func (r *Result) sampleOf(name string) (Sample, bool) {
 	return Sample{}, false
 }
 
-// value returns the measured number of a row.
+// value returns the measured value from the first row of the given case whose metric name starts
+// with metric.
 func (r *Result) value(which, metric string) (float64, bool) {
 	for _, row := range r.Rows {
 		if row.Case == which && strings.HasPrefix(row.Metric, metric) {
@@ -28,11 +29,11 @@ func (r *Result) value(which, metric string) (float64, bool) {
 	return 0, false
 }
 
-// fraction is the vertical axis of a distribution.
+// fraction is the Y axis for cumulative distribution plots.
 var fraction = plots.Axis{Label: "fraction of trials", Min: 0, Max: 1}
 
-// drawPartial draws a matrix of rules and shapes for each election timeout, and for each length if one
-// is given.
+// drawPartial draws a matrix of election rules against network topologies for each combination of
+// election timeout and failure duration.
 func drawPartial(r *Result) []Picture {
 	var times, shapes, rules []string
 	for _, c := range r.cases {
@@ -63,7 +64,7 @@ func drawPartial(r *Result) []Picture {
 	return []Picture{{"partial-connectivity", f}}
 }
 
-// partialCell describes the result of a rule in a shape.
+// partialCell returns the matrix cell that summarises the named partial-connectivity case.
 func (r *Result) partialCell(name string) plots.Cell {
 	settles, ok := r.value(name, "settles")
 	if !ok {
@@ -85,7 +86,7 @@ func (r *Result) partialCell(name string) plots.Cell {
 	return plots.Cell{Text: fmt.Sprintf("%.1f", down), Shade: plots.Good}
 }
 
-// drawDelivery draws a matrix of contracts and faults for each service.
+// drawDelivery draws a matrix of delivery guarantees against faults for each queue service.
 func drawDelivery(r *Result) []Picture {
 	var services []string
 	for _, c := range r.cases {
@@ -120,7 +121,7 @@ func drawDelivery(r *Result) []Picture {
 	return []Picture{{"queue-delivery", f}}
 }
 
-// deliveryCell describes the result of a contract with a fault.
+// deliveryCell returns the matrix cell that summarises the named queue-delivery case.
 func (r *Result) deliveryCell(name string) plots.Cell {
 	lost, ok := r.value(name, "lost")
 	if !ok {

@@ -9,7 +9,8 @@ import (
 	"quorumlab/plots"
 )
 
-// publishedQuantiles are points of a published distribution. Zero means unknown.
+// publishedQuantiles converts published percentiles to points on a CDF. Zero values are unknown and
+// are omitted.
 func publishedQuantiles(p50, p95, p99 float64) (points []plots.Point) {
 	for _, q := range []plots.Point{{X: p50, Y: 0.5}, {X: p95, Y: 0.95}, {X: p99, Y: 0.99}} {
 		if q.X > 0 {
@@ -19,7 +20,8 @@ func publishedQuantiles(p50, p95, p99 float64) (points []plots.Point) {
 	return points
 }
 
-// axis has the range of the published figure, or more if other cases need it.
+// axis returns the axis of the published figure. If the result includes custom cases, it clears the
+// range so that the axis scales to fit the data.
 func (r *Result) axis(published plots.Axis) plots.Axis {
 	for _, c := range r.cases {
 		if !slices.Contains(r.Experiment.Cases, c.Name) {
@@ -29,8 +31,8 @@ func (r *Result) axis(published plots.Axis) plots.Axis {
 	return published
 }
 
-// drawFigure16 draws the two graphs of the paper: how much randomness is needed, and how short
-// timeouts may be.
+// drawFigure16 draws the two plots from Figure 16 of the Raft paper, which vary the randomisation
+// and the length of election timeouts.
 func drawFigure16(r *Result) (pictures []Picture) {
 	var random, short []plots.Curve
 	curve := func(curves []plots.Curve, name string, column Sample) []plots.Curve {
@@ -76,11 +78,12 @@ func drawFigure16(r *Result) (pictures []Picture) {
 	return pictures
 }
 
-// drawWAN draws the elections with the same and with differing logs.
+// drawWAN plots the distribution of election times, with one chart for identical logs and one for
+// differing logs.
 func drawWAN(r *Result) []Picture {
 	var (
 		charts []plots.Chart
-		names  []string // a name has one colour in both
+		names  []string // curve names, so that each has the same colour in both charts
 	)
 	for _, logs := range []string{"same", "differing"} {
 		chart := plots.Chart{
@@ -115,7 +118,8 @@ func drawWAN(r *Result) []Picture {
 	return []Picture{{"raft-wan-election", f}}
 }
 
-// drawSplit draws the probability of a split vote over latency, with the closed form as a line.
+// drawSplit plots the measured probability of a split vote against latency, together with the
+// closed-form prediction.
 func drawSplit(r *Result) []Picture {
 	chart := plots.Chart{
 		X: plots.Axis{Label: "latency, as a fraction of the range of election timeouts", Min: 0, Max: 0.5},
@@ -128,7 +132,7 @@ func drawSplit(r *Result) []Picture {
 		l, err := strconv.ParseFloat(text, 64)
 		p, ok := r.value(c.Name, "P(split)")
 		if err != nil || !ok {
-			continue // fields in another order
+			continue // the case name lists its fields in a non-standard order
 		}
 		if _, known := series[cluster]; !known {
 			series[cluster] = len(order)
@@ -142,7 +146,8 @@ func drawSplit(r *Result) []Picture {
 	return []Picture{{"split-votes", f}}
 }
 
-// splitCurve is the closed form for a cluster.
+// splitCurve returns the predicted split vote probability for a cluster, such as "n=5,s=4", as a
+// function of latency.
 func splitCurve(cluster string, series int) plots.Curve {
 	curve := plots.Curve{Name: cluster, Series: series}
 	fields, err := parseFields(cluster, "n", "s")
@@ -158,7 +163,8 @@ func splitCurve(cluster string, series int) plots.Curve {
 	return curve
 }
 
-// drawRefloated draws the distributions with and without the shorter timeout.
+// drawRefloated plots the distribution of election times with and without a shorter candidate
+// timeout.
 func drawRefloated(r *Result) []Picture {
 	chart := plots.Chart{X: r.axis(plots.Axis{Label: "time without a leader (ms)", Log: true, Min: 50, Max: 2000}), Y: fraction}
 	for i, c := range r.cases {

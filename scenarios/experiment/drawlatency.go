@@ -8,7 +8,7 @@ import (
 	"quorumlab/plots"
 )
 
-// drawQuorumLatency draws means over the size of the cluster.
+// drawQuorumLatency plots the mean commit latency against cluster size.
 func drawQuorumLatency(r *Result) []Picture {
 	chart := plots.Chart{
 		X: plots.Axis{Label: "servers", Min: 1.5, Max: 9.5},
@@ -38,7 +38,7 @@ func drawQuorumLatency(r *Result) []Picture {
 	return []Picture{{"quorum-latency", f}}
 }
 
-// drawQueueing draws waits over load.
+// drawQueueing plots the mean waiting time against utilisation.
 func drawQueueing(r *Result) []Picture {
 	chart := plots.Chart{
 		X: plots.Axis{Label: "load ρ", Min: 0, Max: 0.95},
@@ -65,7 +65,8 @@ func drawQueueing(r *Result) []Picture {
 	return []Picture{{"queueing", f}}
 }
 
-// drawConstantDelay draws what a smaller quorum saves between continents.
+// drawConstantDelay plots WAN commit latency for each leader region, comparing majority quorums
+// with a smaller phase 2 quorum.
 func drawConstantDelay(r *Result) []Picture {
 	chart := plots.Chart{
 		X: plots.Axis{Label: "region of the leader", Names: regions},

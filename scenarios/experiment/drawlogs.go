@@ -8,7 +8,8 @@ import (
 	"quorumlab/plots"
 )
 
-// drawLogs draws the logs before, and after s1 or s2 has led, side by side.
+// drawLogs draws the initial logs next to the logs that result from an election in Paxos and in
+// Raft.
 func drawLogs(r *Result) []Picture {
 	columns := []string{"1", "2", "3", "4"}
 	logs := func(heading string, rows ...[]string) plots.Matrix {
@@ -36,7 +37,7 @@ func drawLogs(r *Result) []Picture {
 	return []Picture{{"paxos-raft-logs", f}}
 }
 
-// drawKafkaLog draws a matrix of cases and errors.
+// drawKafkaLog draws a matrix of anomaly counts, with one row per case.
 func drawKafkaLog(r *Result) []Picture {
 	m := plots.Matrix{Columns: []string{"gone", "lost", "twice", "conflict", "poll back", "send back", "skipped", "refused"}}
 	metrics := []string{missingAtEndMetric, "lost-write", "duplicate", "inconsistent", "nonmonotonic-poll", "nonmonotonic-send", "poll-skip", "refused"}

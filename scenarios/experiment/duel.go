@@ -77,17 +77,18 @@ func parseDuel(name string) (c Case, err error) {
 	return c, nil
 }
 
-// duel is a number of attempts of two competing proposers.
+// duel configures a run of competing Paxos proposers, which ends after a maximum number of
+// attempts.
 type duel struct {
 	proposers int
 	backoff   time.Duration
 	attempts  int
 }
 
-// duelDelay is d.
+// duelDelay is the message delay, called d in the experiment's description.
 const duelDelay = time.Millisecond
 
-// duelEvent is something that a picture shows.
+// duelEvent is an event to plot in the dueling proposers figure.
 type duelEvent struct {
 	at       time.Duration
 	proposer int
@@ -95,17 +96,18 @@ type duelEvent struct {
 	what     duelEventKind
 }
 
-// duelEventKind is what a picture shows of an attempt.
+// duelEventKind identifies the stage that a proposer's attempt has reached.
 type duelEventKind uint8
 
 const (
-	duelPrepares duelEventKind = iota // a Prepare is sent
-	duelRefused                       // the proposer hears that its Accept is refused
-	duelChosen                        // the proposer knows its value to be chosen
+	duelPrepares duelEventKind = iota // the proposer sends a Prepare
+	duelRefused                       // the proposer learns that its Accept was rejected
+	duelChosen                        // the proposer learns that its value was chosen
 )
 
-// run runs the duel and reports its events. It returns whether a value was chosen, and after how
-// many attempts. If events is not nil, it stores the messages there.
+// run simulates the competing proposers and calls emit for each event to plot. It returns whether a
+// value was chosen and the total number of attempts. If events is non-nil, run also appends the
+// message trace to it.
 func (d duel) run(seed uint64, emit func(duelEvent), events *[]sim.Event) (chosen bool, attempts int) {
 	w := sim.New(sim.Config{Seed: seed, Network: sim.Network{Latency: sim.Constant(duelDelay)}})
 	if events != nil {
@@ -126,7 +128,8 @@ func (d duel) run(seed uint64, emit func(duelEvent), events *[]sim.Event) (chose
 	}
 	w.Inject(sim.Schedule{
 		sim.Filter{Types: "Accept", Delay: sim.Constant(10 * duelDelay)},
-		sim.Pause{Span: sim.Between(0, 5*duelDelay), Target: "S2"}, // the second begins when the first is in phase 2
+		// start the second proposer while the first is in phase 2
+		sim.Pause{Span: sim.Between(0, 5*duelDelay), Target: "S2"},
 	})
 	last, lastAttempt := [3]synod.Number{}, [3]int{}
 	w.Observe(observer(func(e *sim.Event) {
@@ -157,7 +160,7 @@ func (d duel) run(seed uint64, emit func(duelEvent), events *[]sim.Event) (chose
 	return chosen, attempts
 }
 
-// drawDuel draws the first attempts of the duel, and of one with pauses.
+// drawDuel plots the proposers' first attempts, with and without random backoff.
 func drawDuel(r *Result) []Picture {
 	without, with := duel{2, 0, 12}, duel{2, 40 * duelDelay, 12}
 	seed := with.exampleSeed(r.Seed)
@@ -166,11 +169,12 @@ func drawDuel(r *Result) []Picture {
 		with.chart(fmt.Sprintf("random pauses (seed %d): a value is chosen", seed), seed))}}
 }
 
-// duelShown is the time that a picture shows, in units of d.
+// duelShown is the length of the figure's time axis, in message delays.
 const duelShown = 90
 
-// exampleSeed finds a seed in which some attempts are refused before one succeeds, and which fits
-// into the picture.
+// exampleSeed searches for a seed that makes a good illustration: several attempts fail, and a
+// value is then chosen within the figure's time range. It returns the starting seed if it finds
+// none.
 func (d duel) exampleSeed(seed uint64) uint64 {
 	for from := seed; from < seed+1000; from++ {
 		end := time.Duration(0)
@@ -182,7 +186,7 @@ func (d duel) exampleSeed(seed uint64) uint64 {
 	return seed
 }
 
-// chart draws a duel.
+// chart runs the duel and plots each attempt against time.
 func (d duel) chart(heading string, seed uint64) plots.Chart {
 	chart := plots.Chart{
 		Heading: heading,
@@ -190,7 +194,7 @@ func (d duel) chart(heading string, seed uint64) plots.Chart {
 		Y:       plots.Axis{Label: "attempt", Min: 0, Max: 13},
 	}
 	began := make(map[int]float64)
-	var points [3][3][]plots.Point // by proposer and moment
+	var points [3][3][]plots.Point // indexed by proposer and event kind
 	d.run(seed, func(e duelEvent) {
 		point := plots.Point{X: float64(e.at) / float64(duelDelay), Y: float64(e.attempt)}
 		points[e.proposer][e.what] = append(points[e.proposer][e.what], point)
@@ -205,7 +209,7 @@ func (d duel) chart(heading string, seed uint64) plots.Chart {
 			plots.Curve{Name: fmt.Sprintf("proposer %d prepares", i), Points: points[i][duelPrepares], Style: plots.Dots, Series: i - 1},
 			plots.Curve{Name: fmt.Sprintf("proposer %d hears that it is refused", i), Points: points[i][duelRefused], Style: plots.Rings, Series: i - 1})
 		if chosen := points[i][duelChosen]; len(chosen) > 0 {
-			const chosenSeries = 2 // neither proposer's colour
+			const chosenSeries = 2 // use a different colour from both proposers
 			chart.Curves = append(chart.Curves, plots.Curve{Name: fmt.Sprintf("the value of proposer %d is chosen", i), Points: chosen, Style: plots.Dots, Series: chosenSeries})
 		}
 	}

@@ -9,41 +9,45 @@ import (
 	"quorumlab/sim"
 )
 
-// Experiment is a published result that the simulator measures again.
+// Experiment reproduces a published result in the simulator.
 type Experiment struct {
 	Name   string
-	Title  string // what is measured, in a line
-	Source string // who published it, and where
-	// Story explains the setup, the measurements and the result to a student, in Markdown.
+	Title  string // one-line description of what is measured
+	Source string // citation for the published result
+	// Story is a Markdown description of the setup, the measurements and the result, written for
+	// students.
 	Story string
 	// Trials is the default number of trials for each case.
 	Trials int
-	// Cases are the cases of the source, which run by default.
+	// Cases names the cases that the source covers. They are run by default.
 	Cases []string
-	// Family describes the names of further cases. It is empty if there are none.
+	// Family describes the syntax of custom case names. It is empty if the experiment does not
+	// accept custom cases.
 	Family string
 
 	parse func(name string) (Case, error)
 	draw  func(r *Result) []Picture
 }
 
-// Case is one setting of an experiment: a line of a table, or a curve.
+// Case is one configuration of an experiment, such as a row in a published table or a curve in a
+// figure.
 type Case struct {
 	Name string
 
-	batch int // trials that one world makes; zero means 1
-	width int // numbers of each trial; zero means 1
+	batch int // number of trials per simulation; zero means 1
+	width int // number of values per trial; zero means 1
 	limit int // maximum number of trials; zero means no limit
-	// measure runs one batch of trials and puts the results into values, width numbers for each trial. It
-	// depends only on the seed, and may be called from several goroutines at once.
+	// measure runs one batch of trials and stores width results per trial in values. It must be
+	// deterministic for a given seed, and safe for concurrent use.
 	measure func(seed uint64, values []float64) error
-	// rows summarises all trials.
+	// rows summarises the measurements from all trials.
 	rows func(s Sample) []Row
-	// trace makes one trial and returns the events that a reader should see. It may be nil.
+	// trace, if non-nil, runs one trial and returns the events to display.
 	trace func(seed uint64) ([]sim.Event, error)
 }
 
-// Trace makes one trial and returns its most telling events, or none if the case keeps none.
+// Trace runs one trial and returns its most relevant events. It returns nil if the case does not
+// support tracing.
 func (c Case) Trace(seed uint64) ([]sim.Event, error) {
 	if c.trace == nil {
 		return nil, nil
@@ -51,7 +55,7 @@ func (c Case) Trace(seed uint64) ([]sim.Event, error) {
 	return c.trace(seed)
 }
 
-// record keeps the events of some kinds, as long as there are fewer than a reader will read.
+// record appends events of the given kinds to events, up to a limit that keeps the trace readable.
 func record(w *sim.World, events *[]sim.Event, kinds ...sim.Kind) {
 	const maxEvents = 300
 	w.Observe(observer(func(e *sim.Event) {
@@ -61,7 +65,8 @@ func record(w *sim.World, events *[]sim.Event, kinds ...sim.Kind) {
 	}), kinds...)
 }
 
-// Case returns the case with a name, which need not be one of Cases.
+// Case returns the case with the given name, which may be one of e.Cases or a custom case in the
+// syntax that e.Family describes. It returns an error if the name is invalid.
 func (e Experiment) Case(name string) (Case, error) {
 	c, err := e.parse(name)
 	switch {
@@ -80,7 +85,7 @@ func (e Experiment) Case(name string) (Case, error) {
 		e.Name, name, err, strings.Join(some, ", "), e.Family)
 }
 
-// fixedCases is the parser of an experiment whose cases are a list.
+// fixedCases returns a case parser that accepts only the given cases.
 func fixedCases(cases ...Case) func(name string) (Case, error) {
 	return func(name string) (Case, error) {
 		i := slices.IndexFunc(cases, func(c Case) bool { return c.Name == name })
@@ -91,7 +96,6 @@ func fixedCases(cases ...Case) func(name string) (Case, error) {
 	}
 }
 
-// namesOf lists the names of cases.
 func namesOf(cases []Case) []string {
 	var names []string
 	for _, c := range cases {
@@ -100,7 +104,7 @@ func namesOf(cases []Case) []string {
 	return names
 }
 
-// ByName finds an experiment.
+// ByName returns the experiment with the given name, or an error if there is none.
 func ByName(name string) (Experiment, error) {
 	var known []string
 	for _, e := range All() {

@@ -47,7 +47,8 @@ var raftFigure16 = Experiment{
 	draw:   drawFigure16,
 }
 
-// figure16 has the numbers of the paper and of its released samples, in milliseconds.
+// figure16 contains the election times from the Raft paper and its published data, in milliseconds,
+// keyed by election timeout range.
 var figure16 = map[string]struct{ p50, mean, p95, p99 float64 }{
 	"150-150": {p50: 41109, mean: 54336},
 	"150-151": {1199, 1536, 4007, 6013},
@@ -58,7 +59,7 @@ var figure16 = map[string]struct{ p50, mean, p95, p99 float64 }{
 	"12-24":   {mean: 35},
 }
 
-// parseFigure16 returns the case of a range of election timeouts.
+// parseFigure16 parses a case name that specifies an election timeout range, such as "150-300".
 func parseFigure16(name string) (c Case, err error) {
 	times, noJitter := strings.CutSuffix(name, "/no-jitter")
 	times, settings, err := cutSettings(times, []string{"n=", "latency="}, map[string]string{"n": "5", "latency": "2.1-3.9"})
@@ -104,13 +105,13 @@ func parseFigure16(name string) (c Case, err error) {
 	return Case{measure: e.measure, rows: func(s Sample) []Row { return figure16Rows(s, name) }}, nil
 }
 
-// neverElected returns the rows if no trial should elect a leader.
+// neverElected returns the result rows for a case in which no trial is expected to elect a leader.
 func neverElected(s Sample) []Row {
 	return []Row{measured("trials", float64(s.Trials())), exactRow("leaders elected within 1000 timeouts", float64(len(s.Sorted(0))), 0)}
 }
 
-// electedLate compares cases with equal timeouts with the bound that the source gives for its own
-// case.
+// electedLate returns the result rows for a case without timeout randomisation. For 150-150, it
+// checks the minimum election time against the lower bound from the paper.
 func electedLate(s Sample, name string) []Row {
 	sorted := s.Sorted(0)
 	rows := []Row{measured("trials", float64(s.Trials()))}
@@ -125,12 +126,13 @@ func electedLate(s Sample, name string) []Row {
 		shownRow("mean", mean(sorted), source.mean))
 }
 
-// releasedMinimum is the shortest of the released samples of 150-150.
+// releasedMinimum is the shortest election time in the published data for 150-150, in milliseconds.
 const releasedMinimum = 9865
 
-// figure16Rows compares with the published numbers. Two kinds of numbers are only shown beside the
-// measured ones. Ranges narrower than 150-155 depend on how real clocks and threads behave within a
-// millisecond. And the p99 of the paper's thousand trials depends on only ten of them.
+// figure16Rows compares the election times with the published values. Two kinds of value are shown
+// but not checked: results for ranges narrower than 150-155, which depend on the sub-millisecond
+// behaviour of real clocks and threads, and the p99, which rests on only ten of the paper's 1000
+// trials.
 func figure16Rows(s Sample, name string) []Row {
 	sorted := s.Sorted(0)
 	source := figure16[name]
@@ -151,20 +153,21 @@ func figure16Rows(s Sample, name string) []Row {
 	}
 }
 
-// crashElection is an election after the crash of a leader, as in Figure 16.
+// crashElection simulates the election that follows a leader crash, as in Figure 16 of the Raft
+// paper.
 type crashElection struct {
 	config  raft.Config
 	latency sim.Distribution
-	// drift is the maximum error of each server's clock rate.
+	// drift is the maximum relative error in each server's clock rate.
 	drift float64
-	// late is the maximum delay of a timer.
+	// late is the maximum time by which an election timer may fire late.
 	late time.Duration
-	// requestTimeout is the time after which a trial gives up.
+	// timeLimit is the virtual time after which a trial is abandoned if no leader has been elected.
 	timeLimit time.Duration
 }
 
-// measure crashes the leader once, and measures the time until all others have received the first
-// heartbeat of a new leader, in milliseconds.
+// measure crashes the leader and records the time, in milliseconds, until a new leader's first
+// heartbeat has reached all the remaining followers.
 func (e *crashElection) measure(seed uint64, values []float64) error {
 	w := sim.New(sim.Config{Seed: seed, Network: sim.Network{Latency: e.latency}})
 	old := &crashingLeader{servers: e.config.Servers, interval: e.config.HeartbeatInterval}
@@ -186,7 +189,7 @@ func (e *crashElection) measure(seed uint64, values []float64) error {
 	return nil
 }
 
-// drifts gives each server's clock its own rate.
+// drifts returns faults that give each surviving server a random clock drift.
 func (e *crashElection) drifts(seed uint64) (faults sim.Schedule) {
 	if e.drift == 0 {
 		return nil
@@ -198,9 +201,9 @@ func (e *crashElection) drifts(seed uint64) (faults sim.Schedule) {
 	return faults
 }
 
-// crashingLeader leads term 1. When the world begins, it sends its last heartbeat to all servers. It
-// crashes at a random time before the next one. With the heartbeat it sends a part of its log,
-// which is longer for followers with lower numbers.
+// crashingLeader stands in for the leader of term 1. It sends a final heartbeat at the start of the
+// simulation, and crashes at a random time before the next heartbeat is due. The heartbeat carries
+// more log entries for followers with lower IDs, so that their logs differ in length.
 type crashingLeader struct {
 	env      node.Env
 	servers  []node.ID
@@ -208,8 +211,8 @@ type crashingLeader struct {
 	crash    time.Duration
 }
 
-// unequalLogs are the parts of the leader's log on its followers. Of four followers, the first has
-// four entries and the last has one.
+// unequalLogs is the old leader's log, of which each follower receives a different prefix. With
+// four followers, the prefixes range from four entries down to one.
 var unequalLogs = someEntries(25)
 
 // Start implements node.Handler.
@@ -231,10 +234,11 @@ func (*crashingLeader) Receive(node.ID, node.Message) {}
 // Synced implements node.Handler.
 func (*crashingLeader) Synced(node.Sync, error) {}
 
-// survivor counts the servers that have heard from a leader of a term after 1.
+// survivor wraps a Raft server and increments a shared counter whenever the server first hears from
+// a newly elected leader.
 type survivor struct {
 	*raft.Server
-	term  raft.Term // of the last leader that was heard
+	term  raft.Term // term of the last new leader that this server heard from
 	heard *int
 }
 
@@ -247,12 +251,12 @@ func (s *survivor) Receive(from node.ID, m node.Message) {
 	}
 }
 
-// logCabinTimers is an environment whose election timer behaves as in LogCabin, the measured
-// implementation. It rounds the timeout to whole milliseconds, and the operating system may wake
-// the thread late.
+// logCabinTimers wraps an Env to mimic the election timer of LogCabin, the implementation that the
+// Raft paper measured. Timeouts are rounded to whole milliseconds, and may fire late to model
+// operating system scheduling.
 type logCabinTimers struct {
 	node.Env
-	late time.Duration // at most
+	late time.Duration // maximum extra delay
 }
 
 // SetTimer implements node.Env.

@@ -54,19 +54,19 @@ var figure8 = Experiment{
 	),
 }
 
-// scriptedMessage is a message that a conductor sends at a given time.
+// scriptedMessage is a message that a scriptedClient sends at a fixed time.
 type scriptedMessage struct {
 	at      time.Duration
 	to      node.ID
 	message node.Message
 }
 
-// scriptedClient is a client that sends messages at given times, in order.
+// scriptedClient sends a fixed sequence of messages, each at its scheduled time.
 type scriptedClient struct {
 	silentMachine
 	env     node.Env
 	script  []scriptedMessage
-	replies []rsm.AdminReply // to what it asked
+	replies []rsm.AdminReply // responses to membership change requests
 }
 
 // Receive implements node.Handler.
@@ -89,7 +89,8 @@ func (c *scriptedClient) Timeout(node.Timer) {
 	}
 }
 
-// figure8World returns the cluster after (b), in which S1 is about to run for election.
+// figure8World returns a cluster in the state that follows step (b) of Figure 8, with S1 about to
+// start an election.
 func figure8World(seed uint64, events *[]sim.Event, script ...scriptedMessage) *sim.World {
 	w := sim.New(sim.Config{Seed: seed, Network: sim.Network{Latency: sim.Constant(time.Millisecond)}})
 	if events != nil {
@@ -122,7 +123,7 @@ func figure8World(seed uint64, events *[]sim.Event, script ...scriptedMessage) *
 	return w
 }
 
-// withEntry counts the servers that hold an entry of a term at index 2.
+// withEntry returns the number of servers whose entry at index 2 has the given term.
 func withEntry(w *sim.World, term raft.Term) (count float64) {
 	for id := node.ID(1); id <= 5; id++ {
 		if s, ok := w.Handler(id).(*raft.Server); ok && s.LastIndex() >= 2 && s.Entry(2).Term == term {
@@ -132,7 +133,8 @@ func withEntry(w *sim.World, term raft.Term) (count float64) {
 	return count
 }
 
-// firstTerm makes S1 the leader, records the result, and crashes it.
+// firstTerm runs until S1 has been elected, records the number of copies of its old entry and its
+// commit index, and then crashes S1.
 func firstTerm(w *sim.World, values []float64) error {
 	if err := w.Run(20 * time.Millisecond); err != nil {
 		return err
@@ -146,7 +148,8 @@ func firstTerm(w *sim.World, values []float64) error {
 	return nil
 }
 
-// figure8End continues the figure after (b). If events is not nil, it stores the events there.
+// figure8End runs one of the two endings of Figure 8, starting after step (b). If events is
+// non-nil, the trace is appended to it.
 type figure8End func(seed uint64, values []float64, events *[]sim.Event) error
 
 func untraced(story figure8End) func(seed uint64, values []float64) error {
@@ -162,8 +165,8 @@ func traced(story figure8End) func(seed uint64) ([]sim.Event, error) {
 
 func figure8Story1(seed uint64, values []float64, events *[]sim.Event) error {
 	w := figure8World(seed, events, scriptedMessage{60 * time.Millisecond, 5, raft.TimeoutNow{Term: 4}})
-	// S1 becomes leader after 3 ms. Only S3 hears from it, and only until it has the entry that it
-	// lacked.
+	// S1 becomes leader after 3 ms. Its AppendEntries messages reach only S3, and only until S3 has
+	// received the missing entry from term 2.
 	w.Inject(sim.Schedule{
 		sim.Filter{Span: sim.Between(0, 55*time.Millisecond), Types: "AppendEntries", From: "S1", To: "S2+S4+S5", Drop: 1},
 		sim.Filter{Span: sim.Between(6*time.Millisecond, 55*time.Millisecond), Types: "AppendEntries", From: "S1", To: "S3", Drop: 1},

@@ -80,7 +80,8 @@ func parseFlexible(name string) (c Case, err error) {
 	return c, nil
 }
 
-// flexible is a cluster with quorums of two sizes.
+// flexible describes a Flexible Paxos cluster of n servers, with phase 1 and phase 2 quorum sizes
+// q1 and q2.
 type flexible struct{ n, q1, q2 int }
 
 func (f flexible) config(servers []node.ID) paxos.Config {
@@ -89,15 +90,15 @@ func (f flexible) config(servers []node.ID) paxos.Config {
 	return c
 }
 
-// commitsWithDown reports whether a leader still commits while a number of the other servers are
-// down.
+// commitsWithDown reports whether the leader can still commit commands after the given number of
+// followers have crashed.
 func (f flexible) commitsWithDown(seed uint64, down int) bool {
 	w := sim.New(sim.Config{Seed: seed, Network: sim.Network{Latency: sim.Constant(time.Millisecond)}})
 	servers := firstServers(f.n)
 	for range servers {
 		w.AddServer(func(env node.Env) node.Handler {
 			c := f.config(servers)
-			c.CheckQuorum = false // the leader stays, whichever servers are down
+			c.CheckQuorum = false // keep the leader from stepping down when followers crash
 			return paxos.New(env, c, emptyMachine{})
 		})
 	}
@@ -112,7 +113,7 @@ func (f flexible) commitsWithDown(seed uint64, down int) bool {
 	return len(a.latency) == a.count
 }
 
-// protocol is Multi-Paxos with these quorums.
+// protocol returns Multi-Paxos configured with f's quorum sizes.
 func (f flexible) protocol() lab.Protocol {
 	p := lab.Paxos
 	p.Server = func(servers []node.ID, machine func() rsm.StateMachine, _ lab.Settings) node.Factory {
@@ -122,7 +123,8 @@ func (f flexible) protocol() lab.Protocol {
 	return p
 }
 
-// scenario returns a scenario in which the leader crashes repeatedly, for a short time.
+// scenario returns a scenario in which the leader repeatedly crashes and restarts shortly
+// afterwards.
 func (f flexible) scenario() lab.Scenario {
 	return lab.Scenario{
 		Servers: f.n,

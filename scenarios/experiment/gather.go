@@ -9,8 +9,8 @@ import (
 	"quorumlab/sim"
 )
 
-// parseQuorum returns the case of a machine that waits for k of n answers. If k is a majority, this
-// is phase 1 of a proposer.
+// parseQuorum parses the K/N in "quorum=K/N", and returns a case that measures the time to receive
+// K of N responses. If K is a minimal majority, the case measures phase 1 of a real Paxos proposer.
 func parseQuorum(text string) (c Case, err error) {
 	text, settings, err := cutSettings(text, []string{"rtt="}, map[string]string{"rtt": "exp"})
 	if err != nil {
@@ -30,7 +30,7 @@ func parseQuorum(text string) (c Case, err error) {
 		return c, err
 	}
 	c.rows = func(s Sample) []Row { return latencyRows(s, &orderStatistic{k, n, t.roundTrip}, 0.01, 0.02) }
-	if k == n/2+1 && n <= 25 { // larger ones would take long
+	if k == n/2+1 && n <= 25 { // simulating Paxos is too slow for larger clusters
 		c.measure = func(seed uint64, values []float64) error { return phase1(n, t, seed, values) }
 		return c, nil
 	}
@@ -39,7 +39,7 @@ func parseQuorum(text string) (c Case, err error) {
 	return c, nil
 }
 
-// phase1 measures how long phase 1 of a single proposer takes.
+// phase1 measures the duration of Paxos phase 1 with one proposer and n acceptors.
 func phase1(n int, t trip, seed uint64, values []float64) error {
 	w := sim.New(sim.Config{Seed: seed})
 	acceptors := firstServers(n)
@@ -62,7 +62,7 @@ func phase1(n int, t trip, seed uint64, values []float64) error {
 	return nil
 }
 
-// gather measures how long it takes to get k answers from n machines.
+// gather measures the time to receive k responses to a request that is broadcast to n machines.
 func gather(k, n int, t trip, seed uint64, values []float64) error {
 	w := sim.New(sim.Config{Seed: seed})
 	for range n {
@@ -88,8 +88,8 @@ func (r *responder) Receive(from node.ID, m node.Message) {
 	}
 }
 
-// gatherer sends a question to all machines. When all messages of a round have arrived, it starts
-// the next.
+// gatherer broadcasts a request in each round and measures the time until enough responses arrive.
+// It waits for the remaining responses before it starts the next round.
 type gatherer struct {
 	silentMachine
 	env      node.Env
@@ -105,7 +105,7 @@ type gatherer struct {
 // Start implements node.Handler.
 func (g *gatherer) Start() { g.Timeout(0) }
 
-// Timeout implements node.Handler: the next round begins.
+// Timeout implements node.Handler by starting the next round.
 func (g *gatherer) Timeout(node.Timer) {
 	g.round++
 	g.sentAt, g.responses = g.env.Now(), 0
@@ -126,7 +126,7 @@ func (g *gatherer) Receive(_ node.ID, m node.Message) {
 	}
 }
 
-// observer is a function that observes a trace.
+// observer adapts a function to the sim.Observer interface.
 type observer func(e *sim.Event)
 
 // Observe implements sim.Observer.

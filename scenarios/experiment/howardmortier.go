@@ -68,7 +68,8 @@ var paxosRaftLogs = Experiment{
 
 func sum(values []float64) float64 { return mean(values) * float64(len(values)) }
 
-// entryOf reads an entry of a log: its term or ballot, and its value.
+// entryOf parses a log entry such as "2:B" into its term or ballot number and a request that
+// carries its value.
 func entryOf(word string) (number int, request rsm.Request) {
 	var value string
 	if _, err := fmt.Sscanf(word, "%d:%s", &number, &value); err != nil {
@@ -77,15 +78,16 @@ func entryOf(word string) (number int, request rsm.Request) {
 	return number, rsm.Request{Client: rsm.ClientID(value[0]), Sequence: 1, Command: []byte(value)}
 }
 
-// ballotOf numbers the ballots of three servers: 1, 2, 3, 4, ... are 1.1, 1.2, 1.3,
-// 2.1, ...
+// ballotOf converts the paper's sequential ballot numbers for three servers to Paxos ballots, so
+// that 1, 2, 3 and 4 become 1.1, 1.2, 1.3 and 2.1.
 func ballotOf(number int) paxos.Ballot {
 	return paxos.Ballot(1000*((number-1)/3+1) + (number-1)%3 + 1)
 }
 
 func numberOf(b paxos.Ballot) int { return 3*(int(b.Round())-1) + int(b.Server()) }
 
-// paxosWithLogs returns a cluster whose servers have accepted the logs. s3 is down.
+// paxosWithLogs returns a Paxos cluster whose servers have accepted the entries in pastLogs, and in
+// which s3 is down.
 func paxosWithLogs(seed uint64) *sim.World {
 	w := sim.New(sim.Config{Seed: seed, Network: sim.Network{Latency: sim.Constant(time.Millisecond)}})
 	config := paxos.DefaultConfig(firstServers(3))
@@ -100,8 +102,9 @@ func paxosWithLogs(seed uint64) *sim.World {
 				panic(err)
 			}
 			own := config
-			if i != 0 { // s1 is the first to miss a leader
-				own.LeaderTimeoutMax = 1000 * never // the minimum is also how long a restarted server refuses promises
+			if i != 0 { // ensure that s1 times out first
+				// leave the minimum, which also sets how long a restarted server withholds promises
+				own.LeaderTimeoutMax = 1000 * never
 			}
 			return paxos.New(env, own, emptyMachine{})
 		})
@@ -110,8 +113,8 @@ func paxosWithLogs(seed uint64) *sim.World {
 	return w
 }
 
-// paxosFromLogs makes s1 run for leader. It records whether s1 succeeds, its ballot, and whether
-// its log is the expected one.
+// paxosFromLogs lets s1 try to become the Paxos leader. It records whether s1 succeeds, its ballot
+// number, and whether its resulting log matches the paper.
 func paxosFromLogs(seed uint64, values []float64) error {
 	w := paxosWithLogs(seed)
 	if err := w.Run(time.Second); err != nil {
@@ -124,7 +127,7 @@ func paxosFromLogs(seed uint64, values []float64) error {
 	return nil
 }
 
-// paxosLog writes a server's log.
+// paxosLog formats a server's log as entries of the form "ballot:value".
 func paxosLog(s *paxos.Server) (words []string) {
 	for slot := s.First(); slot <= s.Last(); slot++ {
 		p := s.At(slot)
@@ -133,8 +136,8 @@ func paxosLog(s *paxos.Server) (words []string) {
 	return words
 }
 
-// raftWithLogs returns a cluster with the logs. s3 is down, and only one server ever runs for
-// election.
+// raftWithLogs returns a Raft cluster whose servers start with the entries in pastLogs. Server s3
+// is down, and only candidate ever starts an election.
 func raftWithLogs(seed uint64, candidate node.ID) *sim.World {
 	w := sim.New(sim.Config{Seed: seed, Network: sim.Network{Latency: sim.Constant(time.Millisecond)}})
 	config := plainRaft(firstServers(3), 150*time.Millisecond, 300*time.Millisecond)
@@ -159,8 +162,8 @@ func raftWithLogs(seed uint64, candidate node.ID) *sim.World {
 	return w
 }
 
-// raftFromLogs lets one server run for election until it is leader, for at most ten seconds. It
-// records whether it succeeds, and the number of elections.
+// raftFromLogs returns a trial in which only candidate starts elections, for ten seconds of virtual
+// time. The trial records whether the candidate becomes leader and how many elections it starts.
 func raftFromLogs(candidate node.ID) func(seed uint64, values []float64) error {
 	return func(seed uint64, values []float64) error {
 		w := raftWithLogs(seed, candidate)
@@ -178,7 +181,7 @@ func raftFromLogs(candidate node.ID) func(seed uint64, values []float64) error {
 	}
 }
 
-// elections are five servers whose timers start at the same time.
+// elections returns a five-server cluster in which all election timers start at the same time.
 func elections(seed uint64, server func(env node.Env, servers []node.ID) node.Handler) *sim.World {
 	w := sim.New(sim.Config{Seed: seed, Network: sim.Network{Latency: sim.Constant(15 * time.Millisecond)}})
 	servers := firstServers(5)
@@ -188,8 +191,8 @@ func elections(seed uint64, server func(env node.Env, servers []node.ID) node.Ha
 	return w
 }
 
-// paxosElection records whether two servers prepared the same ballot, and the number of ballots
-// that were overtaken before one succeeded.
+// paxosElection records whether two servers prepared the same ballot, and how many ballots were
+// preempted before a leader was elected.
 func paxosElection(seed uint64, values []float64) error {
 	w := elections(seed, func(env node.Env, servers []node.ID) node.Handler {
 		config := paxos.DefaultConfig(servers)
@@ -214,7 +217,7 @@ func paxosElection(seed uint64, values []float64) error {
 	return nil
 }
 
-// raftElection records whether the first term ended without a leader.
+// raftElection records whether the first term ended in a split vote.
 func raftElection(seed uint64, values []float64) error {
 	w := elections(seed, func(env node.Env, servers []node.ID) node.Handler {
 		return raft.New(env, plainRaft(servers, 150*time.Millisecond, 300*time.Millisecond), emptyMachine{})
@@ -231,8 +234,8 @@ func raftElection(seed uint64, values []float64) error {
 	return nil
 }
 
-// logsAfter returns the logs of the running servers after a leader, s1 in Paxos and s2 in Raft, has
-// led for a second.
+// logsAfter runs both protocols for one second and returns the logs of the surviving servers. The
+// leader is s1 in Paxos and s2 in Raft.
 func logsAfter(seed uint64) (underPaxos, underRaft [][]string) {
 	p, r := paxosWithLogs(seed), raftWithLogs(seed, 2)
 	for _, w := range []*sim.World{p, r} {

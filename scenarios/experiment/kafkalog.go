@@ -69,14 +69,14 @@ var kafkaLog = Experiment{
 
 var kafkaFaults = []string{"none", "leader-crash", "lagging-crash", "isolated-leader", "followers-down", "out-of-sync", "producer-retry", "slow-consumer", "mixed"}
 
-// logErrors are the errors of a log, as the log checker names them.
+// logErrors lists the names of the anomalies that the log checker reports.
 var logErrors = []string{"lost-write", "duplicate", "inconsistent-offsets", "nonmonotonic-poll", "nonmonotonic-send", "poll-skip", "aborted-read"}
 
-// missingAtEndMetric counts all lost records. Jepsen's lost-write doesn't count records that a consumer
-// has read before they were lost.
+// missingAtEndMetric names the metric that counts all lost records. It differs from Jepsen's
+// lost-write, which excludes records that a consumer read before they were lost.
 const missingAtEndMetric = "acknowledged, and gone in the end"
 
-// kafka is the settings of a log, and a fault.
+// kafka is one case of the kafka-log experiment: a replication configuration and a fault.
 type kafka struct {
 	replicas int
 	config   insync.Config
@@ -121,33 +121,34 @@ func parseKafkaLog(name string) (c Case, err error) {
 	return c, nil
 }
 
-// The numbers of a trial, after those of the errors.
+// Indexes of the values that each trial records. The first seven values are the counts for
+// logErrors.
 const (
 	ackedColumn = iota + 7
 	refusedColumn
 	unansweredColumn
-	missingAtEndColumn // acknowledged, and not there in the end
-	tooFewColumn       // acknowledged while all followers were down
+	missingAtEndColumn // records acknowledged but missing from the final log
+	tooFewColumn       // records acknowledged while all followers were down
 	leadersColumn
 	uncleanColumn
 	kafkaColumns
 )
 
-// Producers send for kafkaDuration. Consumers then have kafkaDrain to read the rest.
+// Producers send records for kafkaDuration, after which consumers have kafkaDrain to catch up.
 const (
 	kafkaDuration      = 2500 * time.Millisecond
 	kafkaDrain         = 2 * time.Second
-	kafkaFollowersDown = time.Second // the time of the crash in followers-down
+	kafkaFollowersDown = time.Second // time at which the followers-down fault starts
 )
 
-// The first client is the controller, which faults of servers don't affect. The last one reads the
-// whole log at the end.
+// The controller runs as the first client, so that server faults do not affect it. The auditor is
+// the last client, and reads the entire log at the end of the run.
 const (
 	controllerID = 1001
 	kafkaAuditor = 1006
 )
 
-// measure makes one run.
+// measure runs one trial.
 func (k kafka) measure(seed uint64, values []float64) error {
 	w := sim.New(sim.Config{
 		Seed:    seed,
@@ -171,7 +172,7 @@ func (k kafka) measure(seed uint64, values []float64) error {
 			return recorder.producer(env, brokers, k.acks, !k.retry)
 		})
 	}
-	for range 3 { // the third reads the whole log in the end
+	for range 3 { // two regular consumers and the auditor
 		w.AddClient(func(env node.Env) node.Handler {
 			start := time.Duration(0)
 			if env.ID() == kafkaAuditor {
@@ -190,19 +191,20 @@ func (k kafka) measure(seed uint64, values []float64) error {
 	return recorder.check(config, values)
 }
 
-// check counts the results of sends, and the errors that the log checker finds.
+// check runs the log checker on the recorded history, and stores the counts of anomalies and send
+// outcomes in values.
 func (lr *logRecorder) check(config insync.Config, values []float64) error {
 	check, err := linearizability.CheckLog(lr.history)
 	if err != nil {
 		return err
 	}
-	if len(check.Unexpected) > 0 { // No setting allows it, so it has no column.
+	if len(check.Unexpected) > 0 { // never legal in any configuration, so fail the trial
 		return fmt.Errorf("a consumer got a record that was never sent: %v", check.Unexpected[0])
 	}
 	for _, e := range check.Errors() {
 		values[slices.Index(logErrors, e.Name)] = float64(len(e.Operations))
 	}
-	// The whole log was read, so a record that was not read is lost.
+	// The auditor read the entire log, so any acknowledged record that was never read is lost.
 	values[slices.Index(logErrors, "lost-write")] += float64(check.Unseen)
 	there := make(map[string]bool)
 	for _, op := range lr.history {
@@ -221,7 +223,8 @@ func (lr *logRecorder) check(config insync.Config, values []float64) error {
 		case linearizability.OutcomeOK:
 			values[ackedColumn]++
 			values[missingAtEndColumn] += number(!there[send.Value])
-			// At that time, the leader has noticed the crash, and no follower has restarted.
+			// Count only sends made after the leader has detected the crash and before any follower
+			// restarts.
 			values[tooFewColumn] += number(lr.called[i] > kafkaFollowersDown+config.SessionTimeout+2*config.HeartbeatInterval && lr.called[i] < kafkaFollowersDown+900*time.Millisecond)
 		case linearizability.OutcomeFailed:
 			values[refusedColumn]++
@@ -232,10 +235,10 @@ func (lr *logRecorder) check(config insync.Config, values []float64) error {
 	return nil
 }
 
-// faults returns the schedule. C1 is the controller, C2 and C3 are producers, C4 and C5 are
-// consumers.
+// faults returns the fault schedule for a trial. C1 is the controller, C2 and C3 are the producers,
+// and C4 and C5 are the consumers.
 func (k kafka) faults(r *randv2.Rand) (faults sim.Schedule) {
-	const everybody = "all+C1" // the machines on the other side of a partition
+	const everybody = "all+C1" // all brokers and the controller
 	between := func(from, to time.Duration) time.Duration { return from + time.Duration(r.Int64N(int64(to-from))) }
 	start := between(700*time.Millisecond, 800*time.Millisecond)
 	last := sim.Machine(node.ID(k.replicas))
@@ -253,7 +256,7 @@ func (k kafka) faults(r *randv2.Rand) (faults sim.Schedule) {
 		faults = sim.Schedule{sim.Partition{Span: sim.Between(start, start+800*time.Millisecond), Side: last, Other: everybody}}
 		for i := range k.replicas - 1 {
 			crash := start + 550*time.Millisecond
-			if i == k.replicas-2 { // the controller has noticed before the last one goes
+			if i == k.replicas-2 { // crash the last replica after the controller has detected the other crashes
 				crash = start + 700*time.Millisecond
 			}
 			faults = append(faults, sim.Crash{Span: sim.Between(crash, start+1500*time.Millisecond), Target: sim.Machine(node.ID(i + 1))})

@@ -6,7 +6,7 @@ import (
 	"quorumlab/scenarios/insync"
 )
 
-// rows compares the counts with what the settings promise.
+// rows compares the anomaly counts with the guarantees of the configuration.
 func (k kafka) rows(s Sample) (rows []Row) {
 	count := func(column int) float64 { return sum(s.Column(column)) }
 	add := func(metric string, column int) {
@@ -41,17 +41,19 @@ func (k kafka) rows(s Sample) (rows []Row) {
 		measured("leaders per run", s.Mean(leadersColumn)), measured("unclean leaders per run", s.Mean(uncleanColumn)))
 }
 
-// safe reports whether no acknowledged record may be lost. If replicas don't wait for their disks,
-// this holds for one crash, but not if all crash at once.
+// safe reports whether the configuration guarantees that no acknowledged record is lost under this
+// fault. Without flushing, replication protects against a single crash, but not against
+// simultaneous crashes of all replicas.
 func (k kafka) safe() bool {
 	return k.acks == insync.AcksAll && !k.config.Unclean && (k.config.Flush || k.config.MinInSync > 1 && k.fault != "mixed")
 }
 
-// happens reports whether an error must occur.
+// happens reports whether the named anomaly is expected to occur at least once.
 func (k kafka) happens(name string) bool {
 	crash := k.acks == insync.AcksLeader && slices.Contains([]string{"leader-crash", "lagging-crash", "isolated-leader"}, k.fault) ||
 		k.acks == insync.AcksNone && k.fault == "leader-crash"
-	// If all replicas must be in sync, no record is accepted that one of them has missed.
+	// If MinInSync equals the number of replicas, every accepted record is on every replica, so an
+	// unclean election loses nothing.
 	unclean := k.acks != insync.AcksNone && k.config.Unclean && k.fault == "out-of-sync" && k.config.MinInSync < k.replicas
 	switch name {
 	case "lost-write":
@@ -68,7 +70,8 @@ func (k kafka) happens(name string) bool {
 	return false
 }
 
-// neverHappens reports whether an error must not occur.
+// neverHappens reports whether the named anomaly must never occur with this configuration and
+// fault.
 func (k kafka) neverHappens(name string) bool {
 	harmless := slices.Contains([]string{"none", "slow-consumer", "followers-down"}, k.fault) && k.acks != insync.AcksNone
 	switch name {

@@ -10,15 +10,15 @@ import (
 	"quorumlab/sim"
 )
 
-// logRecorder records what the clients of a log saw: a history for the checker, and the time of each
-// call.
+// logRecorder records the operations of producers and consumers as a history for the log checker,
+// along with the start time of each operation.
 type logRecorder struct {
 	events  int64
 	history linearizability.History
 	called  []time.Duration
 }
 
-// call records the start of an operation.
+// call records the start of an operation and returns its index in the history.
 func (lr *logRecorder) call(now time.Duration, client node.ID, in linearizability.Input) int {
 	lr.events++
 	lr.history = append(lr.history, linearizability.Operation{
@@ -28,7 +28,7 @@ func (lr *logRecorder) call(now time.Duration, client node.ID, in linearizabilit
 	return len(lr.history) - 1
 }
 
-// end records the result of an operation.
+// end records the result of the operation at index i.
 func (lr *logRecorder) end(i int, outcome linearizability.Outcome, output any) {
 	lr.events++
 	op := &lr.history[i]
@@ -37,15 +37,16 @@ func (lr *logRecorder) end(i int, outcome linearizability.Outcome, output any) {
 	op.Output = output
 }
 
-// The timeouts of clients for an answer of a broker, and of a producer for a record.
+// requestTimeout limits how long a client waits for a broker's response, and deliveryTimeout limits
+// how long a producer keeps retrying a record.
 const (
 	requestTimeout  = 60 * time.Millisecond
 	deliveryTimeout = 300 * time.Millisecond
 )
 
-// producer is a producer whose operations are recorded.
+// producer returns a producer that records its operations in the history.
 func (lr *logRecorder) producer(env node.Env, brokers []node.ID, acks insync.Acks, numbered bool) node.Handler {
-	sending := 0 // the operation under way
+	sending := 0 // index of the pending operation
 	return insync.NewProducer(env, insync.ProducerConfig{
 		ClientConfig: insync.ClientConfig{Brokers: brokers, Patience: requestTimeout, Every: 5 * time.Millisecond},
 		Acks:         acks, Numbered: numbered, DeliveryTimeout: deliveryTimeout,
@@ -65,10 +66,10 @@ func (lr *logRecorder) producer(env node.Env, brokers []node.ID, acks insync.Ack
 	})
 }
 
-// consumer is a consumer whose operations are recorded. A failed poll has no effect, because the
-// consumer itself keeps its offset.
+// consumer returns a consumer that records its operations in the history. A failed poll has no side
+// effects, because the consumer tracks its offset locally.
 func (lr *logRecorder) consumer(env node.Env, brokers []node.ID, start time.Duration, latest bool) node.Handler {
-	polling := 0 // the operation under way
+	polling := 0 // index of the pending operation
 	return insync.NewConsumer(env, insync.ConsumerConfig{
 		ClientConfig: insync.ClientConfig{Brokers: brokers, Patience: requestTimeout, Every: 10 * time.Millisecond},
 		Start:        start, Latest: latest,

@@ -38,8 +38,8 @@ var membership2015 = Experiment{
 	}}),
 }
 
-// changeMembers runs the scenario. It records whether the first change was refused, whether the
-// second succeeded, and whether S1 ever became leader again.
+// changeMembers runs the 2015 membership change scenario. It records whether the first change was
+// rejected, whether the second succeeded, and whether S1 ever became leader again.
 func changeMembers(seed uint64, values []float64) error {
 	const ms = time.Millisecond
 	w := sim.New(sim.Config{Seed: seed, Network: sim.Network{Latency: sim.Constant(ms)}})
@@ -60,8 +60,8 @@ func changeMembers(seed uint64, values []float64) error {
 	}
 	remove := func(id uint64) node.Message { return rsm.ChangeMembership{ID: id, Servers: []node.ID{2, 3, 4}} }
 	c := &scriptedClient{script: []scriptedMessage{
-		{0, 2, raft.TimeoutNow{Term: 1}}, // S2 leads after 3 ms
-		{3 * ms, 2, remove(1)},           // arrives before any follower can have answered
+		{0, 2, raft.TimeoutNow{Term: 1}}, // S2 becomes leader after 3 ms
+		{3 * ms, 2, remove(1)},           // arrives before S2 can commit an entry
 		{20 * ms, 2, remove(2)},
 		{70 * ms, 1, raft.TimeoutNow{Term: 1}},
 		{80 * ms, 1, raft.TimeoutNow{Term: 2}},

@@ -36,7 +36,8 @@ var mqttQoS = Experiment{
 	parse:  parseMQTT,
 }
 
-// exchange is a publisher, a broker and subscribers, with their quality of service.
+// exchange is one case of the mqtt-qos experiment: the QoS levels of the publisher and subscribers,
+// the packet loss rate and the number of subscribers.
 type exchange struct {
 	qos, sub    mqtt.QoS
 	loss        float64
@@ -72,14 +73,14 @@ func parseMQTT(name string) (c Case, err error) {
 	return Case{limit: 10_000, width: mqttColumns, measure: e.measure, rows: e.rows}, nil
 }
 
-// The numbers of a trial.
+// Indexes of the values that each trial records.
 const (
 	firstHopColumn = iota // packets between publisher and broker
-	lastHopColumn         // between broker and subscribers
+	lastHopColumn         // packets between broker and subscribers
 	publishedColumn
 	arrivedColumn   // deliveries to subscribers
-	missingColumn   // messages that a subscriber has not got
-	duplicateColumn // deliveries of a message that the subscriber has got before
+	missingColumn   // messages that never reached a subscriber
+	duplicateColumn // duplicate deliveries to subscribers
 	mqttColumns
 )
 
@@ -88,9 +89,9 @@ const (
 	mqttRetryTimeout = 100 * time.Millisecond
 )
 
-// measure makes one run.
+// measure runs one trial.
 func (e exchange) measure(seed uint64, values []float64) error {
-	// All messages take the same time, so they arrive in order, as on a TCP connection.
+	// Use a constant latency so that packets arrive in order, as they would over TCP.
 	w := sim.New(sim.Config{Seed: seed, Network: sim.Network{Latency: sim.Constant(5 * time.Millisecond), Loss: e.loss}})
 	const broker, publisher = 1, 1001
 	var subscribers []node.ID
@@ -128,7 +129,7 @@ func (e exchange) measure(seed uint64, values []float64) error {
 		}
 	}), sim.Sent)
 	values[publishedColumn] = mqttMessages
-	// Ten minutes is enough to send everything again a thousand times.
+	// Allow ten extra minutes, which is enough for thousands of retransmissions.
 	if err := w.Run(mqttMessages*mqttInterval + 10*time.Minute); err != nil {
 		return err
 	}
@@ -138,7 +139,7 @@ func (e exchange) measure(seed uint64, values []float64) error {
 	return nil
 }
 
-// rows compares with what the standard says.
+// rows compares the packet and delivery counts with the values that the MQTT specification implies.
 func (e exchange) rows(s Sample) []Row {
 	packets := []float64{1, 2, 4}
 	count := func(column int) float64 { return sum(s.Column(column)) }
@@ -153,7 +154,8 @@ func (e exchange) rows(s Sample) []Row {
 			exactRow("delivered twice", count(duplicateColumn), 0),
 		}
 	}
-	// The rate at which the broker takes a repeated message for a new one.
+	// taken is the mean number of times that the broker forwards each message, allowing for loss at
+	// QoS 0 and duplicates at QoS 1.
 	taken := []float64{1 - e.loss, 1 / (1 - e.loss), 1}[e.qos]
 	rows := []Row{
 		relativeRow("messages per message published, publisher to broker", first, packetsOf(e.qos, e.loss), 0.05),
@@ -164,24 +166,25 @@ func (e exchange) rows(s Sample) []Row {
 	if last == 0 {
 		rows[2] = atLeast("lost, at least", count(missingColumn), 1)
 	}
-	if e.qos == 1 || last == 1 { // a broker takes a repeated message for another one
+	if e.qos == 1 || last == 1 { // QoS 1 does not detect retransmissions
 		rows[3] = atLeast("delivered twice, at least", count(duplicateColumn), 1)
 	}
 	return rows
 }
 
-// packetsOf returns the expected number of packets to deliver a message, if each packet is lost
-// with probability p. A packet and its answer both arrive with probability (1-p)², so the packet is
-// sent 1/(1-p)² times, and the answer 1/(1-p) times. At level 2 there are two such exchanges.
+// packetsOf returns the expected number of packets needed to deliver a message if each packet is
+// lost with probability p. A packet and its acknowledgement both arrive with probability (1-p)², so
+// on average the packet is sent 1/(1-p)² times and the acknowledgement 1/(1-p) times. QoS 2 needs
+// two such exchanges.
 func packetsOf(qos mqtt.QoS, loss float64) float64 {
 	exchange := 1/((1-loss)*(1-loss)) + 1/(1-loss)
 	return []float64{1, exchange, 2 * exchange}[qos]
 }
 
-// mqttInterval is the time between two messages of the publisher.
+// mqttInterval is the interval between published messages.
 const mqttInterval = 20 * time.Millisecond
 
-// mqttPublisher publishes one message at a time.
+// mqttPublisher publishes messages at a fixed interval and retransmits unacknowledged packets.
 type mqttPublisher struct {
 	silentMachine
 	env       node.Env
@@ -190,7 +193,7 @@ type mqttPublisher struct {
 	published int
 }
 
-// The timers of a publisher: for the next message, and to send again.
+// The publisher's timers, for sending the next message and for retransmission.
 const (
 	publishTimer node.Timer = iota
 	resendTimer
@@ -219,7 +222,7 @@ func (p *mqttPublisher) Timeout(t node.Timer) {
 // Receive implements node.Handler.
 func (p *mqttPublisher) Receive(_ node.ID, m node.Message) { p.hop.Receive(m) }
 
-// mqttSubscriber receives messages.
+// mqttSubscriber adapts an mqtt.Receiver to the node.Handler interface.
 type mqttSubscriber struct {
 	silentMachine
 	hop *mqtt.Receiver

@@ -2,19 +2,18 @@ package experiment
 
 import "math"
 
-// orderStatistic is the k-th smallest of n independent random numbers. Their distribution is given
-// by the probability that a number is at most t.
+// orderStatistic is the k-th smallest of n independent random variables that share the cumulative
+// distribution function cdf.
 type orderStatistic struct {
 	k, n int
 	cdf  func(t float64) float64
 }
 
-// probability returns the probability that the order statistic is at most t, which means that at
-// least k of the n numbers are.
+// probability returns the probability that the order statistic is at most t, which is the
+// probability that at least k of the n variables are at most t.
 func (o orderStatistic) probability(t float64) float64 { return binomialTail(o.n, o.cdf(t), o.k) }
 
-// quantile returns the smallest t such that the order statistic is at most t with probability p. It
-// uses bisection.
+// quantile returns the p-quantile of the order statistic, found by bisection.
 func (o orderStatistic) quantile(p float64) float64 {
 	low, high := 0.0, 1.0
 	for o.probability(high) < p {
@@ -30,9 +29,9 @@ func (o orderStatistic) quantile(p float64) float64 {
 	return high
 }
 
-// mean returns the mean: the integral of the probability of more than t. It ends where this
-// probability is below 10⁻¹². The parts of the integral double in length, because the tail may be
-// long.
+// mean returns the expected value of the order statistic by integrating its survival function, up
+// to the point where that function falls below 10⁻¹². Each integration interval is twice as long as
+// the previous one, to cope with long tails.
 func (o orderStatistic) mean() float64 {
 	end := o.quantile(1 - 1e-12)
 	sum, from, to := 0.0, 0.0, o.quantile(0.5)/2
@@ -44,7 +43,7 @@ func (o orderStatistic) mean() float64 {
 	return sum
 }
 
-// integrate is Simpson's rule.
+// integrate integrates the survival function over [from, to] using Simpson's rule.
 func (o orderStatistic) integrate(from, to float64) float64 {
 	const steps = 2000
 	h := (to - from) / steps
@@ -62,12 +61,14 @@ func (o orderStatistic) integrate(from, to float64) float64 {
 	return sum * h / 3
 }
 
-// The distributions of a round trip, in units of the mean or the longest one-way delay.
+// The following CDFs are normalised: the exponential distribution has mean 1, and the uniform
+// distribution ranges from 0 to 1.
 func exponentialCDF(t float64) float64 { return 1 - math.Exp(-max(t, 0)) }
 
 func uniformCDF(t float64) float64 { return min(max(t, 0), 1) }
 
-// scaled stretches and shifts a distribution. Without a width it is a constant.
+// scaled returns cdf stretched by width and shifted by shift. If width is zero, the result is the
+// CDF of the constant shift.
 func scaled(cdf func(t float64) float64, shift, width float64) func(t float64) float64 {
 	return func(t float64) float64 {
 		if width == 0 {
@@ -77,7 +78,7 @@ func scaled(cdf func(t float64) float64, shift, width float64) func(t float64) f
 	}
 }
 
-// erlangCDF is the distribution of the sum of k exponential numbers.
+// erlangCDF returns the CDF of the sum of k independent exponential variables with mean 1.
 func erlangCDF(k int) func(t float64) float64 {
 	return func(t float64) float64 {
 		t = max(t, 0)
@@ -90,7 +91,7 @@ func erlangCDF(k int) func(t float64) float64 {
 	}
 }
 
-// triangleCDF is the distribution of the sum of two uniform numbers.
+// triangleCDF is the CDF of the sum of two independent variables that are uniform on [0, 1].
 func triangleCDF(t float64) float64 {
 	t = min(max(t, 0), 2)
 	if t <= 1 {
@@ -99,12 +100,12 @@ func triangleCDF(t float64) float64 {
 	return 1 - (2-t)*(2-t)/2
 }
 
-// paretoCDF is the Pareto distribution with a minimum of 1.
+// paretoCDF returns the CDF of the Pareto distribution with minimum 1 and shape alpha.
 func paretoCDF(alpha float64) func(t float64) float64 {
 	return func(t float64) float64 { return 1 - math.Pow(max(t, 1), -alpha) }
 }
 
-// logNormalCDF is the log-normal distribution with a median of 1.
+// logNormalCDF returns the CDF of the log-normal distribution with median 1 and shape sigma.
 func logNormalCDF(sigma float64) func(t float64) float64 {
 	return func(t float64) float64 {
 		if t <= 0 {

@@ -11,7 +11,8 @@ import (
 	"quorumlab/sim"
 )
 
-// parseDuration reads a time such as 200ms or 5s. A number without a unit means milliseconds.
+// parseDuration parses a duration such as "200ms" or "5s" and checks that it is within range. A
+// number without a unit is interpreted as milliseconds.
 func parseDuration(field, text string, minValue, maxValue time.Duration) (time.Duration, error) {
 	unit := ""
 	if _, err := strconv.ParseFloat(text, 64); err == nil {
@@ -24,7 +25,7 @@ func parseDuration(field, text string, minValue, maxValue time.Duration) (time.D
 	return d, nil
 }
 
-// parseCount reads a whole number within bounds.
+// parseCount parses an integer and checks that it is between minValue and maxValue, inclusive.
 func parseCount(field, text string, minValue, maxValue int) (int, error) {
 	n, err := strconv.Atoi(text)
 	if err != nil || n < minValue || n > maxValue {
@@ -33,7 +34,7 @@ func parseCount(field, text string, minValue, maxValue int) (int, error) {
 	return n, nil
 }
 
-// parseRange reads two whole numbers joined by a hyphen or a dash.
+// parseRange parses two integers separated by a hyphen or an en dash, such as "150-300".
 func parseRange(text string) (low, high int, err error) {
 	first, second, found := strings.Cut(strings.ReplaceAll(text, "–", "-"), "-")
 	low, errLow := strconv.Atoi(first)
@@ -47,7 +48,7 @@ func parseRange(text string) (low, high int, err error) {
 	return low, high, nil
 }
 
-// parseTimes reads two times in milliseconds, joined by a dash. They may have decimals.
+// parseTimes parses a range of durations in milliseconds, such as "30-40" or "0.5-1".
 func parseTimes(field, text string, minValue, maxValue time.Duration) (low, high time.Duration, err error) {
 	first, second, _ := strings.Cut(strings.ReplaceAll(text, "–", "-"), "-")
 	l, errLow := strconv.ParseFloat(first, 64)
@@ -60,7 +61,7 @@ func parseTimes(field, text string, minValue, maxValue time.Duration) (low, high
 	return low, high, nil
 }
 
-// uniform returns the uniform distribution of a range, which may be a single time.
+// uniform returns the uniform distribution between low and high, or a constant if they are equal.
 func uniform(low, high time.Duration) sim.Distribution {
 	if low == high {
 		return sim.Constant(low)
@@ -68,8 +69,9 @@ func uniform(low, high time.Duration) sim.Distribution {
 	return sim.Uniform(low, high)
 }
 
-// parseSettings reads settings joined by commas, in any order and without repetition. Keys that end
-// with = have a value. Settings that are not given keep their default.
+// parseSettings parses a comma-separated list of settings, each of which may appear at most once. A
+// key that ends in "=" takes a value, and any other key is a boolean flag. Omitted settings keep
+// their defaults.
 func parseSettings(text string, keys []string, defaults map[string]string) (map[string]string, error) {
 	values := maps.Clone(defaults)
 	if values == nil {
@@ -94,7 +96,7 @@ func parseSettings(text string, keys []string, defaults map[string]string) (map[
 	return values, nil
 }
 
-// cutSettings splits a name at its first comma, and parses the settings after it.
+// cutSettings splits a case name at the first comma and parses the remainder with parseSettings.
 func cutSettings(name string, keys []string, defaults map[string]string) (before string, values map[string]string, err error) {
 	before, rest, found := strings.Cut(name, ",")
 	if !found {
@@ -104,7 +106,8 @@ func cutSettings(name string, keys []string, defaults map[string]string) (before
 	return before, values, err
 }
 
-// parseFields reads name=value pairs joined by commas, in any order. Every name must appear once.
+// parseFields parses a comma-separated list of name=value pairs, in which each of the given names
+// must appear exactly once.
 func parseFields(text string, names ...string) (map[string]string, error) {
 	form := strings.Join(names, "=…,") + "=…"
 	fields := make(map[string]string)

@@ -74,7 +74,8 @@ func partialCases() (names []string) {
 	return names
 }
 
-// electionRule is a way to elect leaders. Its servers apply commands to the given machine.
+// electionRule is a named variant of leader election, such as Raft with PreVote. Its server
+// function creates a server that uses the variant.
 type electionRule struct {
 	name   string
 	server func(env node.Env, servers []node.ID, timeout time.Duration, machine rsm.StateMachine) node.Handler
@@ -89,7 +90,8 @@ var electionRules = []electionRule{
 	{"multi-paxos", paxosRule(true)},
 }
 
-// raftRule is Raft with some of the settings of a configuration.
+// raftRule returns a constructor for Raft servers that take their PreVote, CheckQuorum and SkipNoOp
+// options from rule.
 func raftRule(rule raft.Config) func(node.Env, []node.ID, time.Duration, rsm.StateMachine) node.Handler {
 	return func(env node.Env, servers []node.ID, timeout time.Duration, machine rsm.StateMachine) node.Handler {
 		c := plainRaft(servers, timeout, 2*timeout)
@@ -141,20 +143,22 @@ func parsePartial(name string) (c Case, err error) {
 	return Case{width: partialColumns, measure: p.measure, rows: p.rows}, nil
 }
 
-// partial is a network with broken links, and an election rule.
+// partial is one case of the partial-connectivity experiment: a topology with broken links, an
+// election rule and an election timeout.
 type partial struct {
 	shape   partialShape
 	rule    electionRule
 	timeout time.Duration
-	length  time.Duration // of the failure
+	length  time.Duration // duration of the network failure
 }
 
-// decided is a measurement by the authors of Omni-Paxos: the millions of commands that raft-rs
-// decided in a chained failure with one election rule, and half of the 95 % confidence interval.
+// decided is a measurement from the Omni-Paxos paper: the number of commands, in millions, that
+// raft-rs committed in the chained topology, both as plain Raft and with PreVote and CheckQuorum.
+// Each interval is the half-width of the 95% confidence interval.
 type decided struct{ plain, plainInterval, checked, checkedInterval float64 }
 
-// decidedInChain is their released data, by length and election timeout
-// (plot_chained_all.py of the artifact).
+// decidedInChain contains the published Omni-Paxos data, keyed by failure duration and then by
+// election timeout. The values come from plot_chained_all.py in the paper's artifact.
 var decidedInChain = map[time.Duration]map[time.Duration]decided{
 	time.Minute: {
 		50 * time.Millisecond:  {5.520543, 0.449534, 5.273627, 0.495906},
@@ -173,14 +177,14 @@ var decidedInChain = map[time.Duration]map[time.Duration]decided{
 	},
 }
 
-// ratio returns the number of commands that plain Raft decided, relative to Raft with PreVote and
-// CheckQuorum, and its uncertainty.
+// ratio returns the throughput of plain Raft relative to Raft with PreVote and CheckQuorum, and the
+// uncertainty of that ratio.
 func (d decided) ratio() (value, interval float64) {
 	value = d.plain / d.checked
 	return value, value * math.Hypot(d.plainInterval/d.plain, d.checkedInterval/d.checked)
 }
 
-// The numbers of a trial.
+// Indexes of the values that each trial records.
 const (
 	downColumn = iota
 	servesColumn
@@ -191,7 +195,7 @@ const (
 	partialColumns
 )
 
-// rows compares with the published results.
+// rows compares the measurements with the published results for this topology and election rule.
 func (p partial) rows(s Sample) []Row {
 	published := p.shape.published[p.rule.name]
 	statement := func(metric string, column int, claimed *bool) Row {
@@ -199,8 +203,8 @@ func (p partial) rows(s Sample) []Row {
 			return measured(metric, s.Mean(column))
 		}
 		if *claimed {
-			// With long election timeouts, a minute is only about a dozen of them. One trial in ten
-			// may then not have settled.
+			// With long election timeouts, the failure lasts only about a dozen timeouts, so allow
+			// one trial in ten not to have stabilised.
 			return absoluteRow(metric, s.Mean(column), 1, 0.1)
 		}
 		return exactRow(metric, s.Mean(column), 0)
@@ -231,7 +235,7 @@ func (p partial) rows(s Sample) []Row {
 	}
 	plain := p.rule.name == "raft" || p.rule.name == "raft-no-op"
 	if p.shape.name == "chained" && plain {
-		rows[2] = shownRow("settles", s.Mean(settlesColumn), 0) // see the story
+		rows[2] = shownRow("settles", s.Mean(settlesColumn), 0) // not checked; partialStory explains why
 		if d, known := decidedInChain[p.length][p.timeout]; known {
 			value, interval := d.ratio()
 			rows[5] = absoluteRow("committed", s.Mean(committedColumn), value, interval)
@@ -240,7 +244,7 @@ func (p partial) rows(s Sample) []Row {
 	return rows
 }
 
-// measure runs one network failure.
+// measure runs one trial, in which the links fail once a leader has been established.
 func (p partial) measure(seed uint64, values []float64) error {
 	w := sim.New(sim.Config{Seed: seed, Network: sim.Network{Latency: sim.Uniform(500*time.Microsecond, 1500*time.Microsecond)}})
 	servers := firstServers(p.shape.servers)
@@ -256,7 +260,7 @@ func (p partial) measure(seed uint64, values []float64) error {
 	w.Watch(func(_ node.ID, h node.Handler) error { terms.observe(h); return nil })
 	begin := 10 * p.timeout
 	end := begin + p.length
-	if p.shape.idle { // all messages have arrived when it begins
+	if p.shape.idle { // stop requests early, so that none are in flight when the links fail
 		demand.pause = sim.Between(begin-2*p.timeout, end)
 	}
 	w.Inject(p.shape.faults(sim.Between(begin, end), p.timeout))
@@ -268,7 +272,7 @@ func (p partial) measure(seed uint64, values []float64) error {
 	}
 	service.start(begin)
 	before, asked, committed := terms, demand.requests, service.commands
-	if err := w.Run(begin + p.timeout); err != nil { // until all messages have arrived
+	if err := w.Run(begin + p.timeout); err != nil { // let in-flight commands commit
 		return err
 	}
 	served := service.commands
@@ -290,7 +294,7 @@ func (p partial) measure(seed uint64, values []float64) error {
 	if err := w.Run(end + 20*p.timeout); err != nil {
 		return err
 	}
-	if p.shape.name == "rejoin" { // the harm comes with the return
+	if p.shape.name == "rejoin" { // the disruption occurs after the partition heals
 		values[downColumn] = float64(service.longestGap(w.Now())) / float64(p.timeout)
 	}
 	values[afterColumn] = float64(terms.changes - broken.changes)

@@ -9,18 +9,19 @@ import (
 	"quorumlab/sim"
 )
 
-// partialShape is a network with some broken links.
+// partialShape is a network topology in which some links are broken.
 type partialShape struct {
 	name    string
 	servers int
 	leader  node.ID
-	idle    bool // there are no requests during the failure
+	idle    bool // whether clients stop sending requests during the failure
 	faults  func(span sim.Span, timeout time.Duration) sim.Schedule
-	// published lists the results of the sources for each rule.
+	// published maps each election rule to the behaviour that the literature reports for it.
 	published map[string]claim
 }
 
-// claim is the published result for the service or its leaders. Nil means none.
+// claim is the published behaviour of an election rule in a topology. A nil field means that the
+// source makes no claim about that property.
 type claim struct{ serves, settles, keepsLeader, keepsTerm *bool }
 
 var (
@@ -39,7 +40,7 @@ var partialShapes = []partialShape{
 		"raft": serves, "raft-no-op": serves, "raft-prevote": servesNot, "raft-prevote-checkquorum": serves, "leader-alive": servesNot,
 	}},
 	{"constrained-election", 5, 3, false, func(span sim.Span, timeout time.Duration) sim.Schedule {
-		// The delay is so short that no follower misses the leader before it ends.
+		// Keep the lag short enough that no follower times out while it lasts.
 		return sim.Schedule{sim.ConstrainedElection{Span: span, Lag: sim.Duration(timeout / 2)}}
 	}, map[string]claim{
 		"raft": servesNot, "raft-no-op": servesNot, "raft-prevote": servesNot, "raft-prevote-checkquorum": servesNot, "multi-paxos": serves,
@@ -61,14 +62,14 @@ var partialShapes = []partialShape{
 	}},
 }
 
-// shaped returns the faults of a shape that the simulator has.
+// shaped returns a fault generator for one of the simulator's built-in partition topologies.
 func shaped(name sim.ShapeName) func(sim.Span, time.Duration) sim.Schedule {
 	return func(span sim.Span, _ time.Duration) sim.Schedule {
 		return sim.Schedule{sim.Shape{Span: span, Name: name}}
 	}
 }
 
-// cutLinks returns faults that cut links.
+// cutLinks returns a fault generator that breaks the given links, each written as "S1-S4".
 func cutLinks(links ...string) func(sim.Span, time.Duration) sim.Schedule {
 	return func(span sim.Span, _ time.Duration) (faults sim.Schedule) {
 		for _, link := range links {
@@ -79,7 +80,8 @@ func cutLinks(links ...string) func(sim.Span, time.Duration) sim.Schedule {
 	}
 }
 
-// parseShape finds a shape by its name, or parses one that is not in the sources.
+// parseShape returns the predefined topology with the given name, or parses a custom topology of
+// the form "n=N,leader=L,cut=A-B+C-D".
 func parseShape(text string) (partialShape, error) {
 	var names []string
 	for _, s := range partialShapes {

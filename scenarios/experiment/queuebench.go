@@ -7,7 +7,7 @@ import (
 	"quorumlab/mq"
 )
 
-// bench is a single queue with its own clock.
+// bench drives a queue state machine directly, without a cluster, using a manually advanced clock.
 type bench struct {
 	machine *mq.Machine
 	now     time.Duration
@@ -27,10 +27,11 @@ func (b *bench) apply(c mq.Command) []byte {
 	return b.machine.Apply(b.machine.Stamp(mq.Encode(c), 1, b.now))
 }
 
-// receive receives up to a number of messages.
+// receive leases up to maxMessages messages from the queue. A zero timeout selects the queue's
+// default lease.
 func (b *bench) receive(maxMessages int, timeout time.Duration) []mq.Delivery {
 	c := mq.Receive{Queue: "work", Consumer: 1, Max: maxMessages, Lease: timeout}
-	received, _ := c.Result(b.apply(c)) // there are no messages if it fails
+	received, _ := c.Result(b.apply(c)) // an error results in no deliveries
 	return received.Deliveries
 }
 
@@ -43,7 +44,8 @@ func (b *bench) statistics(queue string) (mq.QueueStatistics, error) {
 	return c.Result(b.apply(c))
 }
 
-// visible returns the time in seconds until a message can be received again.
+// visible advances the clock until a message can be received again, and returns the elapsed time in
+// seconds. It returns -1 if no message appears within 13 hours.
 func (b *bench) visible() float64 {
 	for began := b.now; b.now < began+13*time.Hour; b.now += time.Second {
 		if len(b.receive(1, 0)) > 0 {

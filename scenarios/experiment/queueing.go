@@ -55,17 +55,18 @@ func parseQueueing(name string) (c Case, err error) {
 	return Case{batch: 20_000, width: 3, measure: q.measure, rows: q.rows}, nil
 }
 
-// queue is one of the simulator's queues, with its load.
+// queue is one case of the queueing experiment: a simulated resource (CPU, link or disk) and its
+// utilisation.
 type queue struct {
 	resource string
-	constant bool // service times; else they are exponential
+	constant bool // whether service times are constant rather than exponential
 	load     float64
 }
 
 // serviceTime is the mean service time.
 const serviceTime = time.Millisecond
 
-// rows compares with the formulas.
+// rows compares the measurements with the predictions of queueing theory.
 func (q queue) rows(s Sample) []Row {
 	wait := q.load / (1 - q.load)
 	if q.constant {
@@ -81,23 +82,25 @@ func (q queue) rows(s Sample) []Row {
 	}
 }
 
-// warmUp is the number of requests before the measurement. The queue starts empty, and this affects
-// only the first requests.
+// warmUp returns the number of initial requests to discard. The queue starts empty, so early
+// requests wait less than they would in the steady state.
 func (q queue) warmUp() int { return max(1000, int(10/math.Pow(1-math.Sqrt(q.load), 2))) }
 
-// relativeVariance is the variance of the mean wait of n successive requests in an M/M/1 queue, times n,
-// relative to the square of the expected wait.
+// relativeVariance estimates how noisy the mean waiting time of an M/M/1 queue is at the given
+// load. It returns n times the variance of the mean over n consecutive requests, divided by the
+// square of the expected waiting time.
 func relativeVariance(load float64) float64 {
 	return (2 + load*(5+load*(load-4))) / (load * math.Pow(1-load, 2))
 }
 
-// requestsPerTrial is the number of requests of a trial, which measures their mean.
+// requestsPerTrial returns the number of requests to average in each trial. It increases above a
+// load of 0.8, to keep the relative error constant.
 func (q queue) requestsPerTrial() int {
 	return max(1, int(math.Ceil(relativeVariance(q.load)/relativeVariance(0.8)-1e-9)))
 }
 
-// measure sends requests. For each, it records its time in the queue, the integral of the queue
-// length over time since the previous request arrived, and the time since then.
+// measure runs a batch of trials. For each request, it records three values: the time spent in the
+// system, the integral of the queue length since the previous arrival, and the inter-arrival time.
 func (q queue) measure(seed uint64, values []float64) error {
 	w := sim.New(q.world(seed))
 	m := &meter{values: values, requestsPerTrial: q.requestsPerTrial(), warmUp: q.warmUp(), now: w.Now}
@@ -122,7 +125,7 @@ func (q queue) measure(seed uint64, values []float64) error {
 	return nil
 }
 
-// world returns a world with the queue.
+// world returns a simulator configuration in which only the resource under test takes any time.
 func (q queue) world(seed uint64) sim.Config {
 	config := sim.Config{Seed: seed}
 	service := sim.Exponential(serviceTime)
@@ -140,38 +143,39 @@ func (q queue) world(seed uint64) sim.Config {
 	return config
 }
 
-// meter measures a queue that serves requests in the order of their arrival.
+// meter collects statistics for a FIFO queue.
 type meter struct {
 	values           []float64
-	requestsPerTrial int // requests, of which a trial is the mean
-	warmUp           int // requests that do not count
+	requestsPerTrial int // number of requests averaged in each trial
+	warmUp           int // number of initial requests to discard
 	now              func() time.Duration
-	arrivalTimes     []time.Duration // when the requests in the queue came
+	arrivalTimes     []time.Duration // arrival times of the requests still in the queue
 	arrived          int
 	left             int
-	since            time.Duration // of the last event
-	area             float64       // since the last request came
+	since            time.Duration // time of the last arrival or departure
+	area             float64       // integral of the queue length since the last arrival
 	lastArrival      time.Duration
 }
 
-// all returns the total number of requests.
+// all returns the total number of requests to send, including the warm-up.
 func (m *meter) all() int { return m.warmUp + len(m.values)/3*m.requestsPerTrial }
 
-// add adds to a measurement of the trial that a request belongs to.
+// add accumulates a measurement for the given request into its trial's mean. Warm-up requests are
+// ignored.
 func (m *meter) add(request, column int, time float64) {
 	if i := request - m.warmUp; i >= 0 && i < len(m.values)/3*m.requestsPerTrial {
 		m.values[3*(i/m.requestsPerTrial)+column] += time / float64(serviceTime) / float64(m.requestsPerTrial)
 	}
 }
 
-// pass counts the time since the last event.
+// pass updates the integral of the queue length up to the current time.
 func (m *meter) pass() {
 	now := m.now()
 	m.area += float64(len(m.arrivalTimes)) * float64(now-m.since)
 	m.since = now
 }
 
-// arrives counts a request that enters the queue.
+// arrives records the arrival of a request.
 func (m *meter) arrives() {
 	m.pass()
 	m.add(m.arrived, 1, m.area)
@@ -181,7 +185,7 @@ func (m *meter) arrives() {
 	m.arrivalTimes = append(m.arrivalTimes, m.since)
 }
 
-// leaves counts a request that leaves.
+// leaves records the departure of the oldest request.
 func (m *meter) leaves() {
 	m.pass()
 	m.add(m.left, 0, float64(m.since-m.arrivalTimes[0]))
@@ -189,12 +193,12 @@ func (m *meter) leaves() {
 	m.arrivalTimes = append(m.arrivalTimes[:0], m.arrivalTimes[1:]...)
 }
 
-// arrivals is a machine that generates requests at random times.
+// arrivals schedules requests according to a Poisson process.
 type arrivals struct {
 	silentMachine
 	env   node.Env
 	meter *meter
-	mean  float64 // time between two, in nanoseconds
+	mean  float64 // mean inter-arrival time, in nanoseconds
 }
 
 func (q queue) arrivals(env node.Env, m *meter) arrivals {
@@ -210,22 +214,23 @@ func (a *arrivals) next() {
 	}
 }
 
-// sender sends its requests to S1.
+// sender sends a packet to S1 for each request.
 type sender struct {
 	arrivals
-	constant bool // length
+	constant bool // whether packet sizes are constant rather than exponential
 }
 
-// packet is a message with a given length.
+// packet is a message whose value is its size in bytes.
 type packet int
 
-// packetBytes is the mean length. It is so large that rounding to whole bytes doesn't matter.
+// packetBytes is the mean packet size. It is large enough that the error from rounding to whole
+// bytes is negligible.
 const packetBytes = 100_000
 
 // Size implements node.Sizer.
 func (p packet) Size() int { return int(p) }
 
-// Timeout implements node.Handler: a request comes up.
+// Timeout implements node.Handler by sending the next request.
 func (s *sender) Timeout(node.Timer) {
 	size := float64(packetBytes)
 	if !s.constant {
@@ -236,8 +241,8 @@ func (s *sender) Timeout(node.Timer) {
 	s.next()
 }
 
-// receiver receives the requests. If it has an environment, it forwards each of them after
-// processing it.
+// receiver is the destination of the requests. If env is set, it forwards each request, so that an
+// observer can tell when processing has finished. Otherwise, it records the departure itself.
 type receiver struct {
 	silentMachine
 	env   node.Env
@@ -253,13 +258,13 @@ func (r *receiver) Receive(_ node.ID, m node.Message) {
 	r.env.Send(1002, m)
 }
 
-// syncs is a machine that syncs its disk for each request.
+// syncs is a machine that issues one disk sync per request.
 type syncs struct {
 	arrivals
 	disk node.Disk
 }
 
-// Timeout implements node.Handler: a request comes up.
+// Timeout implements node.Handler by starting the next sync.
 func (s *syncs) Timeout(node.Timer) {
 	s.meter.arrives()
 	s.disk.Sync()

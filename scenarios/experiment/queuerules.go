@@ -38,8 +38,8 @@ var queueRules = Experiment{
 	parse:  parseQueueRule,
 }
 
-// rule is a documented behaviour: names and expected values of numbers, and a function that
-// measures them.
+// rule is a documented queue behaviour, expressed as a list of metrics with expected values and a
+// function that measures them.
 type rule struct {
 	facts   []fact
 	measure func(values []float64) error
@@ -102,8 +102,9 @@ func (r rule) rows(s Sample) (rows []Row) {
 	return rows
 }
 
-// deliveryLimit makes every delivery of a message fail. The consumer returns the first message, and
-// lets the lease of the second end. A limit of zero means the default.
+// deliveryLimit returns a rule that fails every delivery until the queue reaches its delivery
+// limit. The consumer repeatedly returns the first message, and repeatedly lets the lease on the
+// second message expire. A limit of zero selects the default.
 func deliveryLimit(limit int, drop bool) rule {
 	expected := float64(limit)
 	if limit == 0 {
@@ -132,7 +133,7 @@ func deliveryLimit(limit int, drop bool) rule {
 						return errors.New("the queue never gives a message up")
 					}
 				}
-				if i == 0 { // receiving the second message failed; this is the first delivery of the second round; it is the first delivery of the second round
+				if i == 0 { // the loop ended by receiving the second message, so count that delivery
 					values[1]++
 					b.now += mq.DefaultLease
 				}
@@ -150,7 +151,8 @@ func deliveryLimit(limit int, drop bool) rule {
 	}
 }
 
-// returnPlace receives the first k of n messages, and returns the first to the queue.
+// returnPlace returns a rule that checks redelivery order. It receives the first k of n messages
+// and then returns the first message to the queue.
 func returnPlace(k, n int) rule {
 	return rule{
 		[]fact{
@@ -188,7 +190,7 @@ func returnPlace(k, n int) rule {
 	}
 }
 
-// doubleAck acknowledges a message twice.
+// doubleAck checks that the queue rejects a second acknowledgement of the same message.
 var doubleAck = rule{
 	[]fact{
 		{"first acknowledgement is taken", 1}, {"second is refused", 1}, {"because the message is settled", 1},
@@ -214,8 +216,8 @@ var doubleAck = rule{
 	},
 }
 
-// parseSeconds reads a time in whole seconds, as SQS uses them. A number without a unit means
-// seconds.
+// parseSeconds parses a duration that must be a whole number of seconds, as SQS requires. A number
+// without a unit is interpreted as seconds.
 func parseSeconds(field, text string, maxValue time.Duration) (time.Duration, error) {
 	if _, err := strconv.Atoi(text); err == nil {
 		text += "s"
@@ -227,7 +229,7 @@ func parseSeconds(field, text string, maxValue time.Duration) (time.Duration, er
 	return d, err
 }
 
-// The histories of Jepsen's test.
+// These are the two histories that Jepsen uses to test its total-queue checker.
 var (
 	sane = linearizability.History{
 		{Client: 1, Call: 1, Input: linearizability.Enqueue{Value: "1"}, Outcome: linearizability.OutcomeUnknown},
@@ -246,8 +248,8 @@ var (
 	}
 )
 
-// totalQueue counts the results of the values in a history. The expected values are in the order of
-// the metrics.
+// totalQueue returns a rule that runs the total-queue checker on h. The expected counts must be in
+// the same order as the metric names below.
 func totalQueue(h linearizability.History, expected ...float64) (r rule) {
 	for i, metric := range []string{"attempted", "acknowledged", "ok", "lost", "unexpected", "duplicated", "recovered", "valid"} {
 		r.facts = append(r.facts, fact{metric, expected[i]})

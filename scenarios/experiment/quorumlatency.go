@@ -90,8 +90,9 @@ func parseQuorumLatency(name string) (c Case, err error) {
 	}}, nil
 }
 
-// latencyRows compares the mean and p99 with those of an order statistic, if there is one. With a
-// fraction of zero, it only shows them.
+// latencyRows compares the measured mean and p99 with those of the expected order statistic, using
+// the relative tolerances ofMean and ofP99. If expected is nil or a tolerance is zero, the
+// corresponding values are reported without being checked.
 func latencyRows(s Sample, expected *orderStatistic, ofMean, ofP99 float64) []Row {
 	sorted := s.Sorted(0)
 	mean, p99 := mean(sorted), quantile(sorted, 0.99)
@@ -99,8 +100,8 @@ func latencyRows(s Sample, expected *orderStatistic, ofMean, ofP99 float64) []Ro
 	if expected == nil {
 		return rows
 	}
-	// If a distribution varies more than the exponential one, a hundred thousand trials can't
-	// determine p99 to one percent.
+	// For distributions with a heavier tail than the exponential, even 100,000 trials cannot
+	// estimate the p99 to within 1%, so report the values without checking them.
 	if deviation(sorted) > 1.1*mean {
 		return []Row{shownRow("mean", mean, expected.mean()), shownRow("p99", p99, expected.quantile(0.99))}
 	}
@@ -113,7 +114,7 @@ func latencyRows(s Sample, expected *orderStatistic, ofMean, ofP99 float64) []Ro
 	return rows
 }
 
-// commitLatency measures how long commits take in a cluster of n.
+// commitLatency measures the commit latency of an n-server cluster.
 type commitLatency struct {
 	protocol protocol
 	n        int
@@ -121,11 +122,11 @@ type commitLatency struct {
 	trip     trip
 }
 
-// settleTime is a pause in which all messages arrive, except for the extremes of a heavy tail. Virtual
-// time costs nothing.
+// settleTime is a pause long enough for all in-flight messages to arrive, except for extreme
+// outliers of heavy-tailed distributions. Long pauses are free in virtual time.
 const settleTime = time.Minute
 
-// measure sends one command for each value.
+// measure sends one command per element of values and records its latency in milliseconds.
 func (c commitLatency) measure(seed uint64, values []float64) error {
 	w := c.protocol.build(sim.Config{Seed: seed}, clusterConfig{servers: firstServers(c.n), phase2: c.quorum})
 	delayed := c.protocol.request
@@ -133,8 +134,8 @@ func (c commitLatency) measure(seed uint64, values []float64) error {
 		delayed += "+" + c.protocol.response
 	}
 	w.Inject(sim.Schedule{sim.Filter{Types: delayed, Delay: c.trip.distribution}})
-	// The client is next to the leader, so it waits only for the commit. Its first command is not
-	// counted, because it includes phase 1 of Paxos.
+	// Client messages have no delay, so the client measures only the commit latency. The first
+	// command is discarded because it includes Paxos phase 1.
 	a := closedLoopClient{server: 1, lead: c.protocol.lead, settle: settleTime, pause: settleTime, count: len(values) + 1}
 	latency, err := a.run(w)
 	if err != nil {
@@ -146,7 +147,8 @@ func (c commitLatency) measure(seed uint64, values []float64) error {
 	return nil
 }
 
-// question is a message to machines, which send it back. It contains the number of the round.
+// question and answer are the request and response that gatherer uses. Each contains the round
+// number.
 type (
 	question int
 	answer   int

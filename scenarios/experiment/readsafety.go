@@ -36,12 +36,13 @@ var readSafety = Experiment{
 	parse:  parseReadSafety,
 }
 
-// readCase is a way to answer reads, with a leader whose clock may be wrong.
+// readCase is one case of the read-safety experiment: a protocol, a read mode and the leader's
+// clock drift.
 type readCase struct {
 	protocol lab.Protocol
 	reads    lab.Reads
-	drift    float64 // of the leader's clock while it is cut off
-	slow     bool    // so slow that some run must have a stale read to come in some run
+	drift    float64 // drift of the leader's clock while it is partitioned
+	slow     bool    // whether the drift is so large that at least one run must have a stale read
 }
 
 func parseReadSafety(name string) (c Case, err error) {
@@ -68,16 +69,16 @@ func parseReadSafety(name string) (c Case, err error) {
 		return c, errors.New("it is unknown")
 	}
 	if r.exceedsDriftBound() {
-		r.protocol.Invariants = nil // which see a second leader before a client can tell
+		r.protocol.Invariants = nil // they would report the second leader before any client saw a stale read
 	}
 	c.limit, c.width = 1000, 2
 	c.measure, c.rows = r.measure, r.rows
 	return c, nil
 }
 
-// exceedsDriftBound reports whether the clock is slower than leases allow. Other servers may elect a leader
-// one election timeout after they last heard from the old one. Its lease is shorter than that by
-// the drift bound.
+// exceedsDriftBound reports whether the leader's clock is too slow for lease reads to be safe. The
+// other servers may elect a new leader one election timeout after they last heard from the old
+// leader, and the lease is shorter than that timeout only by the drift bound.
 func (r readCase) exceedsDriftBound() bool { return r.reads == lab.ReadLease && 1/(1+r.drift) > 1.1 }
 
 func (r readCase) scenario() lab.Scenario {
@@ -91,7 +92,7 @@ func (r readCase) scenario() lab.Scenario {
 		Settle:   time.Second,
 		Faults: func(*randv2.Rand, int) sim.Schedule {
 			span := sim.Between(time.Second, 2*time.Second)
-			// One client stays with the old leader.
+			// Client C4 stays on the old leader's side of the partition.
 			faults := sim.Schedule{sim.Partition{Span: span, Side: sim.Leader + "+C4", Other: "all+C1+C2+C3"}}
 			if r.drift != 0 {
 				faults = append(faults, sim.ClockDrift{Span: span, Target: sim.Leader, Rate: r.drift})
@@ -101,7 +102,7 @@ func (r readCase) scenario() lab.Scenario {
 	}
 }
 
-// measure records whether a read was stale, and the number of leaders.
+// measure runs one trial, and records whether any read was stale and how many leaders were elected.
 func (r readCase) measure(seed uint64, values []float64) error {
 	result := lab.Run(r.scenario().WithChecker(linearizability.CheckerFast), r.protocol, seed)
 	values[0] = number(result.Report.Verdict == linearizability.VerdictViolation)
@@ -121,7 +122,7 @@ func (r readCase) rows(sample Sample) []Row {
 	switch {
 	case r.slow:
 		return []Row{atLeast("runs with a stale read, at least", stale, 1), leaders}
-	case r.exceedsDriftBound(): // when it shows depends on the time of the fault on when it happens
+	case r.exceedsDriftBound(): // a stale read is possible, but depends on timing
 		return []Row{measured("runs with a stale read", stale), leaders}
 	}
 	return []Row{exactRow("runs with a stale read", stale, 0), leaders}

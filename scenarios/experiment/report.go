@@ -21,14 +21,14 @@ import (
 	"quorumlab/report"
 )
 
-// Picture is a figure with its file name, without extension.
+// Picture is a figure together with its file name, without an extension.
 type Picture struct {
 	Name   string
 	Figure *plots.Figure
 }
 
-// summary is a result as scripts read it. Fields are added over time and never
-// renamed.
+// summary is the JSON representation of a Result. Future releases may add fields, but must not
+// rename existing ones.
 type summary struct {
 	Experiment string `json:"experiment"`
 	Source     string `json:"source"`
@@ -42,7 +42,8 @@ func (r *Result) MarshalJSON() ([]byte, error) {
 	return json.Marshal(summary{r.Experiment.Name, r.Experiment.Source, r.Trials, r.Seed, r.Rows})
 }
 
-// MarshalJSON implements json.Marshaler. Values that could not be measured are null.
+// MarshalJSON implements json.Marshaler. A measured value that is NaN or infinite is encoded as
+// null.
 func (r Row) MarshalJSON() ([]byte, error) {
 	type plain Row
 	if !math.IsNaN(r.Measured) && !math.IsInf(r.Measured, 0) {
@@ -54,7 +55,7 @@ func (r Row) MarshalJSON() ([]byte, error) {
 	}{plain: plain(r)})
 }
 
-// Command returns the command that repeats this result.
+// Command returns the shell command that reproduces this result.
 func (r *Result) Command() string {
 	words := []string{"experiment", r.Experiment.Name, "--trials", strconv.Itoa(r.Trials), "--seed", strconv.FormatUint(r.Seed, 10)}
 	names := namesOf(r.cases)
@@ -66,15 +67,15 @@ func (r *Result) Command() string {
 	return shell.Quorumlab(words...)
 }
 
-// cells are the columns of a table, for people.
+// cells formats the row for display, with one string per table column.
 func (r Row) cells() []string {
 	return []string{r.Case, r.Metric, digits(r.Measured), optional(r.Published), optional(r.Tolerance), r.Verdict()}
 }
 
 var columns = []string{"case", "metric", "measured", "published", "tolerance", "ok"}
 
-// Verdict returns "ok" if the row agrees with the source, "OUT" if not, and an empty string if
-// there is nothing to compare with.
+// Verdict returns "ok" if the measured value agrees with the published value, "OUT" if it is out of
+// tolerance, and "" if the row is not checked.
 func (r Row) Verdict() string {
 	switch {
 	case r.OK == nil:
@@ -85,7 +86,8 @@ func (r Row) Verdict() string {
 	return "OUT"
 }
 
-// digits formats a number with five significant digits and no exponent.
+// digits formats v without an exponent, rounding it to five significant digits unless it is very
+// large or very small.
 func digits(v float64) string {
 	if v != 0 && math.Abs(v) >= 1e5 {
 		return strconv.FormatFloat(v, 'f', 0, 64)
@@ -104,7 +106,7 @@ func optional(v *float64) string {
 	return digits(*v)
 }
 
-// WriteText writes a table for a terminal.
+// WriteText writes the result to w as a plain-text table.
 func (r *Result) WriteText(w io.Writer) error {
 	fmt.Fprintf(w, "%s: %s\n  %s\n  trials %d, seed %d\n\n", r.Experiment.Name, r.Experiment.Title, r.Experiment.Source, r.Trials, r.Seed)
 	text := r.table()
@@ -116,7 +118,7 @@ func (r *Result) WriteText(w io.Writer) error {
 	return err
 }
 
-// table returns the rows for readers.
+// table returns the result rows as a human-readable table.
 func (r *Result) table() *table.Table {
 	t := table.New(columns...)
 	for _, row := range r.Rows {
@@ -125,7 +127,7 @@ func (r *Result) table() *table.Table {
 	return t
 }
 
-// conclusion summarises the comparison in a sentence.
+// conclusion returns a sentence that states how many published values were reproduced.
 func (r *Result) conclusion() string {
 	compared := 0
 	for _, row := range r.Rows {
@@ -143,7 +145,7 @@ func (r *Result) conclusion() string {
 	return text
 }
 
-// markdown writes the result as a page.
+// markdown renders the result as a Markdown page.
 func (r *Result) markdown() []byte {
 	var b bytes.Buffer
 	fmt.Fprintf(&b, "# %s\n\n%s. Source: %s.\n\n%s\n\n", r.Experiment.Name, r.Experiment.Title, r.Experiment.Source, r.Experiment.Story)
@@ -155,7 +157,7 @@ func (r *Result) markdown() []byte {
 	return b.Bytes()
 }
 
-// csv returns the result for spreadsheets, with all digits.
+// csv encodes the result rows as CSV, at full precision.
 func (r *Result) csv() ([]byte, error) {
 	var b bytes.Buffer
 	w := csv.NewWriter(&b)
@@ -177,7 +179,7 @@ func (r *Result) csv() ([]byte, error) {
 	return b.Bytes(), err
 }
 
-// figures draws the result on slides.
+// figures returns the experiment's figures, split as necessary so that each fits on a slide.
 func (r *Result) figures() (slides []Picture) {
 	if r.Experiment.draw == nil {
 		return nil
@@ -195,7 +197,7 @@ func (r *Result) figures() (slides []Picture) {
 	return slides
 }
 
-// pictures lists the names of the PNG files.
+// pictures returns the file names of the PNG figures.
 func (r *Result) pictures() (names []string) {
 	for _, p := range r.figures() {
 		names = append(names, p.Name+".png")
@@ -203,8 +205,8 @@ func (r *Result) pictures() (names []string) {
 	return names
 }
 
-// Save writes the result into an existing folder: as JSON, CSV and Markdown, and
-// its pictures as PNG and SVG. It returns the paths of the files.
+// Save writes the result to dir as JSON, CSV and Markdown, and its figures as PNG and SVG. The
+// directory must already exist. Save returns the paths of the files that it wrote.
 func (r *Result) Save(dir string) (paths []string, err error) {
 	object, err := json.MarshalIndent(r, "", "  ")
 	if err != nil {
@@ -239,7 +241,7 @@ var pageSource string
 
 var pageBody = template.Must(template.New("page").Parse(pageSource))
 
-// WritePage writes a page that shows results. It is a single file.
+// WritePage writes a self-contained HTML report of the results to path.
 func WritePage(path string, results []*Result) error {
 	type shown struct {
 		*Result
@@ -266,14 +268,14 @@ func WritePage(path string, results []*Result) error {
 	}.Save(path)
 }
 
-// paragraph is a paragraph of a story: text, list items, or preformatted lines.
+// paragraph is a block of an experiment's description: plain text, a list, or preformatted text.
 type paragraph struct {
 	Text     string
 	Items    []string
 	Verbatim string
 }
 
-// paragraphs splits a story into paragraphs.
+// paragraphs splits an experiment's Markdown description into blocks.
 func paragraphs(story string) (all []paragraph) {
 	for text := range strings.SplitSeq(story, "\n\n") {
 		switch {

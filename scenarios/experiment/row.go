@@ -5,53 +5,54 @@ import (
 	"strings"
 )
 
-// Row is a measured number with the published one. Later releases may add fields, but never rename
-// them.
+// Row compares a measured value with its published counterpart. Future releases may add fields, but
+// will not rename existing ones.
 type Row struct {
 	Case     string  `json:"case"`
 	Metric   string  `json:"metric"`
 	Measured float64 `json:"measured"`
-	// Published is the source's number, or the value of a formula. Tolerance is the allowed
-	// difference, in the unit of the metric. Both are nil if there is nothing to compare with. If
-	// the source gives a bound, there is no tolerance, and the name of the metric says which kind
-	// of bound it is.
+	// Published is the value from the source or from a formula, and Tolerance is the maximum
+	// allowed difference, in the unit of the metric. Both are nil if there is no published value.
+	// Tolerance alone is nil if the value is shown only for reference, or if it is a bound, in
+	// which case the metric name ends in "at least" or "at most".
 	Published *float64 `json:"published"`
 	Tolerance *float64 `json:"tolerance"`
-	// OK reports whether the measured number agrees with the source. It is nil if the source has no
-	// number to compare with.
+	// OK reports whether the measured value agrees with the published value. It is nil if the row
+	// is not checked.
 	OK *bool `json:"ok"`
 }
 
-// String shows the row on one line.
+// String formats the row as a single line.
 func (r Row) String() string { return strings.Join(r.cells(), " | ") }
 
-// measured returns a row without a published number.
+// measured returns a row that has no published value.
 func measured(metric string, value float64) Row { return Row{Metric: metric, Measured: value} }
 
-// shownRow returns a row with a published number that is only shown, because the source doesn't
-// describe its setup well enough.
+// shownRow returns a row whose published value is shown for reference but not checked, because the
+// source does not describe its setup in enough detail.
 func shownRow(metric string, value, published float64) Row {
 	return Row{Metric: metric, Measured: value, Published: &published}
 }
 
-// absoluteRow compares a number with a published one, with an absolute tolerance.
+// absoluteRow returns a row that checks value against published with an absolute tolerance.
 func absoluteRow(metric string, value, published, tolerance float64) Row {
-	// Allow for rounding errors: exact means equal to twelve digits.
+	// Allow for floating-point error by treating values that agree to twelve digits as equal.
 	ok := math.Abs(value-published) <= tolerance+1e-12*math.Abs(published)
 	return Row{Metric: metric, Measured: value, Published: &published, Tolerance: &tolerance, OK: &ok}
 }
 
-// relativeRow compares a number with a published one, with a relative tolerance.
+// relativeRow returns a row whose tolerance is the given fraction of the published value.
 func relativeRow(metric string, value, published, fraction float64) Row {
 	return absoluteRow(metric, value, published, fraction*math.Abs(published))
 }
 
-// exactRow compares a number with a published one, without a tolerance.
+// exactRow returns a row that requires value to equal published.
 func exactRow(metric string, value, published float64) Row {
 	return absoluteRow(metric, value, published, 0)
 }
 
-// atMost and atLeast compare a number with a bound. The name of the metric must say so.
+// atMost returns a row that checks value against an upper bound, and atLeast does the same for a
+// lower bound. The metric name must end in "at most" or "at least" accordingly.
 func atMost(metric string, value, bound float64) Row {
 	ok := value <= bound
 	return Row{Metric: metric, Measured: value, Published: &bound, OK: &ok}
@@ -62,7 +63,7 @@ func atLeast(metric string, value, bound float64) Row {
 	return Row{Metric: metric, Measured: value, Published: &bound, OK: &ok}
 }
 
-// truthRow compares a statement with the source. True is 1 and false is 0.
+// truthRow is like exactRow, but compares booleans, which it reports as 1 and 0.
 func truthRow(metric string, holds, published bool) Row {
 	return exactRow(metric, number(holds), number(published))
 }

@@ -9,19 +9,20 @@ import (
 	"quorumlab/internal/system/parallel"
 )
 
-// Options configure an experiment. The zero value runs the source's cases with the experiment's own
-// number of trials, on all cores.
+// Options configures [Run]. The zero value runs the experiment's default cases with its default
+// number of trials, using all CPU cores.
 type Options struct {
-	Cases   []string // names; none means the experiment's own
-	Trials  int      // of each case; zero means the experiment's own
+	Cases   []string // names of the cases to run; if empty, Experiment.Cases is used
+	Trials  int      // trials per case; if zero, Experiment.Trials is used
 	Seed    uint64
-	Workers int // number of parallel trials; zero means one per core
-	// Progress is called after some trials, from one goroutine at a time.
+	Workers int // number of trials to run in parallel; zero means one per core
+	// Progress, if non-nil, is called periodically with the number of completed batches of trials
+	// and the total. It is never called concurrently.
 	Progress func(done, all int)
 }
 
-// Result is the result of an experiment. It depends only on the experiment, the cases, the number
-// of trials and the seed.
+// Result is the outcome of running an experiment. It is deterministic for a given experiment, list
+// of cases, number of trials and seed.
 type Result struct {
 	Experiment Experiment
 	Trials     int
@@ -29,11 +30,12 @@ type Result struct {
 	Rows       []Row
 
 	cases   []Case
-	samples []Sample // of each case
+	samples []Sample // one per case
 }
 
-// Run runs the trials of an experiment. It stops early only if a trial fails or the context ends.
-// If several trials fail, it returns the error of the first.
+// Run runs an experiment. It stops early only if a trial returns an error or ctx is done. If
+// multiple trials fail, Run returns the error from the first. Values that are out of tolerance are
+// not errors; use [Result.OK] to check for them.
 func Run(ctx context.Context, e Experiment, o Options) (*Result, error) {
 	if o.Trials == 0 {
 		o.Trials = e.Trials
@@ -68,10 +70,10 @@ func Run(ctx context.Context, e Experiment, o Options) (*Result, error) {
 	return r, nil
 }
 
-// batch is a range of trials of a case. The end is exclusive.
+// batch identifies the trials in the range [from, to) of the case with index which.
 type batch struct{ which, from, to int }
 
-// splitIntoBatches divides the trials of a case into batches.
+// splitIntoBatches divides a case's trials into batches.
 func splitIntoBatches(which int, c Case, trials int) []batch {
 	var all []batch
 	for from := 0; from < trials; from += c.batch {
@@ -80,20 +82,19 @@ func splitIntoBatches(which int, c Case, trials int) []batch {
 	return all
 }
 
-// seedOf returns the seed of a batch. It depends only on the seed of the experiment, the name of
-// the case and the number of the trial. So the other cases and the number of workers make no
-// difference.
+// seedOf returns the seed for a batch. It is derived from the experiment's seed and name, the case
+// name and the trial number, so it is unaffected by other cases or the number of workers.
 func (r *Result) seedOf(b batch) uint64 {
 	h := fnv.New64a()
 	fmt.Fprintf(h, "%d %s/%s %d", r.Seed, r.Experiment.Name, r.cases[b.which].Name, b.from)
 	return h.Sum64()
 }
 
-// batchesPerTask is the number of batches that a worker takes at a time. It is small enough to share the
-// last ones evenly, and large enough that workers seldom wait for each other.
+// batchesPerTask is the number of batches that a worker claims at a time. It is small enough to
+// balance the load at the end of a run, and large enough to keep contention low.
 const batchesPerTask = 16
 
-// run runs the batches on several workers.
+// run runs the batches in parallel.
 func (r *Result) run(ctx context.Context, batches []batch, o Options) error {
 	tasks := slices.Collect(slices.Chunk(batches, batchesPerTask))
 	return parallel.For(ctx, o.Workers, len(tasks), func(i int) error {
@@ -110,7 +111,6 @@ func (r *Result) run(ctx context.Context, batches []batch, o Options) error {
 	})
 }
 
-// runBatch runs one batch.
 func (r *Result) runBatch(b batch) error {
 	c := r.cases[b.which]
 	values := r.samples[b.which].values[b.from*c.width : b.to*c.width]
@@ -120,10 +120,10 @@ func (r *Result) runBatch(b batch) error {
 	return nil
 }
 
-// OK reports whether no row is out of its tolerance.
+// OK reports whether all checked rows are within tolerance.
 func (r *Result) OK() bool { return len(r.Failed()) == 0 }
 
-// Failed returns the rows that are out of their tolerance.
+// Failed returns the rows that are out of tolerance.
 func (r *Result) Failed() []Row {
 	var failed []Row
 	for _, row := range r.Rows {

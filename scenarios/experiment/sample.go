@@ -7,16 +7,17 @@ import (
 	"quorumlab/internal/text/latency"
 )
 
-// Sample is the measurements of a case: the same number of values for each trial.
+// Sample holds the measurements for a case, as a table with one row per trial and one column per
+// measured quantity.
 type Sample struct {
 	width  int
-	values []float64 // trial after trial
+	values []float64 // in row-major order
 }
 
 // Trials returns the number of trials.
 func (s Sample) Trials() int { return len(s.values) / s.width }
 
-// Column returns one value of each trial, in the order of the trials.
+// Column returns the i-th value from each trial, in trial order.
 func (s Sample) Column(i int) []float64 {
 	column := make([]float64, 0, s.Trials())
 	for at := i; at < len(s.values); at += s.width {
@@ -25,11 +26,11 @@ func (s Sample) Column(i int) []float64 {
 	return column
 }
 
-// Mean returns the mean of a column.
+// Mean returns the mean of column i.
 func (s Sample) Mean(i int) float64 { return mean(s.Column(i)) }
 
-// Sorted returns a column in ascending order, without the trials that could not measure the value.
-// They have recorded not a number.
+// Sorted returns column i in ascending order. It omits NaN values, which indicate that a trial
+// could not take the measurement.
 func (s Sample) Sorted(i int) []float64 {
 	column := slices.DeleteFunc(s.Column(i), math.IsNaN)
 	slices.Sort(column)
@@ -47,7 +48,7 @@ func mean(values []float64) float64 {
 	return sum / float64(len(values))
 }
 
-// deviation returns the standard deviation.
+// deviation returns the population standard deviation of values.
 func deviation(values []float64) float64 {
 	m, sum := mean(values), 0.0
 	for _, v := range values {

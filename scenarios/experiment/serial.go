@@ -8,8 +8,8 @@ import (
 	"quorumlab/raft"
 )
 
-// serial is a server that sends requests to replicate commands only when its own disk has stored
-// all earlier writes.
+// serial wraps a server and holds back its replication requests until its disk sync completes, to
+// model a leader that does not write in parallel with its followers.
 type serial struct {
 	node.Handler
 	env serialEnv
@@ -21,7 +21,7 @@ type serialEnv struct {
 	held    *[]heldMessage
 }
 
-// heldMessage is a message that waits for a sync.
+// heldMessage is an outgoing message that is waiting for a sync to complete.
 type heldMessage struct {
 	to      node.ID
 	message node.Message
@@ -43,7 +43,7 @@ func (e serialEnv) Send(to node.ID, m node.Message) {
 	*e.held = append(*e.held, heldMessage{to, m})
 }
 
-// Synced implements node.Handler. It sends the messages that waited.
+// Synced implements node.Handler. It sends the held messages before it notifies the wrapped server.
 func (s *serial) Synced(n node.Sync, err error) {
 	for _, h := range *s.env.held {
 		s.env.Env.Send(h.to, h.message)

@@ -36,7 +36,8 @@ var splitVotes = Experiment{
 	draw:   drawSplit,
 }
 
-// splitElectionTimes has the mean length of an election in the thesis, in units of T.
+// splitElectionTimes contains the mean election times from Ongaro's dissertation, as multiples of
+// the minimum election timeout.
 var splitElectionTimes = map[string]float64{"n=3,s=2,l=0.1": 1.62, "n=5,s=4,l=0.1": 1.222, "n=5,s=3,l=0.1": 1.702}
 
 func splitCases() (names []string) {
@@ -48,7 +49,7 @@ func splitCases() (names []string) {
 	return names
 }
 
-// splitElection is an election in a cluster in which some servers are down.
+// splitElection simulates an election in a cluster in which some servers may be down.
 type splitElection struct {
 	config raft.Config
 	alive  int
@@ -88,15 +89,17 @@ func parseSplit(name string) (c Case, err error) {
 	}}, nil
 }
 
-// splitRange is T.
+// splitRange is both the minimum election timeout and the width of the timeout range. The
+// experiment's description calls it T.
 const splitRange = time.Second
 
-// measure runs one election. It records whether the vote of the first term was split, when the
-// first server ran for election, and the time from the crash to the new leader.
+// measure runs one election. It records whether the first term ended in a split vote, when the
+// first server became a candidate, and the time from the crash until a new leader was elected.
 func (e splitElection) measure(seed uint64, values []float64) error {
 	latency := time.Duration(e.l * float64(splitRange))
 	w := sim.New(sim.Config{Seed: seed, Network: sim.Network{Latency: sim.Constant(latency)}})
-	// The old leader set the timers with its last heartbeat, and crashed before they ended.
+	// The old leader's last heartbeat reset all timers at time zero, and the leader crashed before
+	// its next heartbeat.
 	crash := time.Duration(rand(seed).Int64N(int64(e.config.HeartbeatInterval)))
 	for i := range e.config.Servers {
 		if i >= e.alive {
@@ -125,7 +128,8 @@ func (e splitElection) measure(seed uint64, values []float64) error {
 	return nil
 }
 
-// binomialTail is P[Bin(n, p) ≥ k].
+// binomialTail returns the probability of at least k successes in n independent trials with success
+// probability p.
 func binomialTail(n int, p float64, k int) float64 {
 	sum := 0.0
 	for i := max(k, 0); i <= n; i++ {
@@ -134,7 +138,7 @@ func binomialTail(n int, p float64, k int) float64 {
 	return sum
 }
 
-// choose is the number of ways to choose k of n.
+// choose returns the binomial coefficient "n choose k".
 func choose(n, k int) float64 {
 	ways := 1.0
 	for i := range k {

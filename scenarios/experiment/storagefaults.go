@@ -78,13 +78,14 @@ func parseStorage(name string) (c Case, err error) {
 	c.rows = func(sample Sample) []Row {
 		return []Row{
 			exactRow("runs that lose something, or do not come back", sum(sample.Column(0)), 0),
-			atLeast(what+", at least", sum(sample.Column(1)), 1), // or nothing was tested
+			atLeast(what+", at least", sum(sample.Column(1)), 1), // verify that the fault took effect
 		}
 	}
 	return c, nil
 }
 
-// crashOfAll returns a scenario in which all servers crash at once, with some disk faults.
+// crashOfAll returns a scenario in which all servers crash simultaneously, in addition to the given
+// disk faults.
 func crashOfAll(diskFaults sim.Schedule) lab.Scenario {
 	crash := sim.Crash{Span: sim.Between(1500*time.Millisecond, 1600*time.Millisecond), Target: sim.All}
 	return lab.Scenario{

@@ -9,14 +9,16 @@ import (
 	"quorumlab/sim"
 )
 
-// trip is the time that a message takes, or a message and its answer.
+// trip describes a network delay distribution, specified either per one-way message or per round
+// trip.
 type trip struct {
-	distribution sim.Distribution // of one leg, or of the round trip, in milliseconds
+	distribution sim.Distribution // one-way delay if legs is set, otherwise round-trip time
 	legs         bool
-	roundTrip    func(t float64) float64 // its distribution; nil if there is no formula
+	roundTrip    func(t float64) float64 // CDF of the round-trip time in ms; nil if there is no closed form
 }
 
-// parseTrip reads one of the distributions of Family.
+// parseTrip parses a delay distribution such as "exp" or "uniform:5-10". If legs is set, the
+// distribution applies to each direction separately.
 func parseTrip(text string, legs bool) (t trip, err error) {
 	const unit = time.Millisecond
 	t.legs = legs
@@ -30,7 +32,7 @@ func parseTrip(text string, legs bool) (t trip, err error) {
 		}
 		return value
 	}
-	var single func(t float64) float64 // of one leg
+	var single func(t float64) float64 // CDF of a single sample
 	switch {
 	case name == "exp":
 		mean := number(1)

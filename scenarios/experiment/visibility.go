@@ -8,7 +8,7 @@ import (
 	"quorumlab/mq"
 )
 
-// parseVisibility reads a timeout, and optionally a second one that replaces it.
+// parseVisibility parses a case name of the form "visibility-timeout=T[,change=T,at=T]".
 func parseVisibility(name string) (r rule, err error) {
 	names := []string{"visibility-timeout"}
 	if strings.Contains(name, ",") {
@@ -23,7 +23,7 @@ func parseVisibility(name string) (r rule, err error) {
 	case err != nil:
 		return r, err
 	case timeout == 0:
-		return visibilityTimeout(mq.DefaultLease, 0, 0), nil // a timeout of zero is one that is changed to zero
+		return visibilityTimeout(mq.DefaultLease, 0, 0), nil // a zero lease means the default, so change it to zero instead
 	case len(names) == 1:
 		return visibilityTimeout(timeout, -1, 0), nil
 	}
@@ -35,8 +35,9 @@ func parseVisibility(name string) (r rule, err error) {
 	return visibilityTimeout(timeout, change, at), err
 }
 
-// visibilityTimeout receives a message with a timeout, zero for the queue's default. A while later it
-// changes the timeout, unless the change is negative.
+// visibilityTimeout returns a rule that measures when a received message becomes visible again. A
+// zero timeout selects the queue's default. Unless change is negative, the consumer changes the
+// timeout to that value after the delay at.
 func visibilityTimeout(timeout, change, at time.Duration) rule {
 	expected, metric := timeout, "visible again after (s)"
 	if timeout == 0 {
@@ -66,7 +67,7 @@ func visibilityTimeout(timeout, change, at time.Duration) rule {
 	}
 }
 
-// visibilityBounds looks which timeouts are taken.
+// visibilityBounds checks the range of visibility timeouts that the queue accepts.
 var visibilityBounds = rule{
 	[]fact{
 		{"largest timeout of a queue (s)", 43200}, {"largest timeout that a receive asks for (s)", 43200}, {"largest change right after the receive (s)", 43200},
@@ -74,7 +75,8 @@ var visibilityBounds = rule{
 	},
 	func(values []float64) error {
 		seconds := func(n int) time.Duration { return time.Duration(n) * time.Second }
-		// largest finds the largest accepted number of seconds, by bisection.
+		// largest uses binary search to find the largest timeout, in seconds, that the queue
+		// accepts.
 		largest := func(taken func(timeout time.Duration) bool) float64 {
 			low, high := -1, 1_000_000
 			for high-low > 1 {

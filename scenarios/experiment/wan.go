@@ -40,8 +40,9 @@ var raftWAN = Experiment{
 	draw:   drawWAN,
 }
 
-// wan has the values of the dissertation's curves, in milliseconds. The curves for two isolated
-// servers end before the last value, which is from the text.
+// wan contains the election times read from the plots in Ongaro's dissertation, in milliseconds.
+// The plots for two isolated servers end before the 99.9th percentile, so that value comes from the
+// text where available.
 var wan = map[string]struct{ p50, mean, p95, p99, p999 float64 }{
 	"same/0":      {410, 430, 526, 833, 991},
 	"same/1":      {423, 469, 814, 1005, 1387},
@@ -81,7 +82,7 @@ func parseWAN(name string) (c Case, err error) {
 		return c, err
 	}
 	if maps.Equal(settings, defaults) {
-		name = which // as the source has it
+		name = which // use the name under which the published values are stored
 	}
 	e := wanElection{config: plainRaft(firstServers(n), minTimeout, maxTimeout), latency: uniform(minLatency, maxLatency), isolated: isolated}
 	c.rows = func(s Sample) []Row { return wanRows(s, name) }
@@ -89,8 +90,8 @@ func parseWAN(name string) (c Case, err error) {
 	return c, err
 }
 
-// withLogs measures elections among servers with the same logs, with differing logs, or with both
-// in turn.
+// withLogs returns the measure function for the given kind of initial logs: "same", "differing" or
+// "both".
 func (e wanElection) withLogs(logs string) (func(seed uint64, values []float64) error, error) {
 	differing := e
 	differing.differing = true
@@ -99,7 +100,7 @@ func (e wanElection) withLogs(logs string) (func(seed uint64, values []float64) 
 		return e.measure, nil
 	case "differing":
 		return differing.measure, nil
-	case "both": // half of the trials each
+	case "both": // use each kind in about half of the trials
 		return func(seed uint64, values []float64) error {
 			if seed%2 == 0 {
 				return e.measure(seed, values)
@@ -110,15 +111,16 @@ func (e wanElection) withLogs(logs string) (func(seed uint64, values []float64) 
 	return nil, fmt.Errorf("logs are the same, or differing, or both, not %q", logs)
 }
 
-// wanElection is the first election of a cluster.
+// wanElection simulates the first election in a newly started cluster.
 type wanElection struct {
 	config    raft.Config
 	latency   sim.Distribution
-	isolated  int // servers
+	isolated  int // number of unreachable servers
 	differing bool
 }
 
-// stableHeartbeats is the number of heartbeats after which a leader counts as stable.
+// stableHeartbeats is the number of heartbeat intervals for which a leader must survive to be
+// considered stable.
 const stableHeartbeats = 16
 
 // measure records the time at which the first stable leader was elected, in milliseconds.
@@ -126,7 +128,7 @@ func (e wanElection) measure(seed uint64, values []float64) error {
 	w := sim.New(sim.Config{Seed: seed, Network: sim.Network{Latency: e.latency}})
 	var current leadership
 	for i := range e.config.Servers {
-		if i >= len(e.config.Servers)-e.isolated { // isolated
+		if i >= len(e.config.Servers)-e.isolated { // model an isolated server as a silent machine
 			w.AddServer(func(node.Env) node.Handler { return silentMachine{} })
 			continue
 		}
@@ -148,7 +150,7 @@ func (e wanElection) measure(seed uint64, values []float64) error {
 	return nil
 }
 
-// wanRows compares with the published numbers.
+// wanRows compares the measured election times with the values from Ongaro's dissertation.
 func wanRows(s Sample, name string) []Row {
 	sorted := s.Sorted(0)
 	source := wan[name]

@@ -1,63 +1,63 @@
-// Package explore tries every schedule of a tiny system, instead of a few random
-// schedules of a large one.
+// Package explore is a model checker. It tries every schedule (interleaving of steps) of a very
+// small system, whereas the simulator samples random schedules of a large one.
 //
-// Package sim has a clock, so it tries only event orders that are likely with its
-// latencies and timeouts. Package explore has no clock. At each step, any message under
-// way may arrive, any timer that is due next on its machine may fire, and any machine
-// may crash. [Search] tries all of this, breadth first, up to a given depth or until it
-// finds no new state. If it finds a failure, it shows a shortest schedule that leads
-// there. If it finds none, there is none within the given bounds. This proves a small
-// fact by exhaustion. The handlers are the same as everywhere else.
+// Package sim has a clock, so it produces only the event orderings that are likely for its
+// latencies and timeouts. Package explore has no clock. At each step, any in-flight message may
+// arrive, any machine's earliest timer may fire, and any machine may crash. [Search] explores all
+// of these choices breadth first, until it reaches a given depth or finds no new states. If it
+// finds a violation, it reports a shortest schedule that causes it. Otherwise, the search is an
+// exhaustive proof that no violation exists within the given bounds. The package runs the same
+// handlers as the simulator, without modification.
 //
-// # States are replayed
+// # Replaying states
 //
-// The state of a handler can't be copied. So the package stores the steps that lead to
-// a state, and repeats them in a new system to return there. This works because a
-// handler is deterministic. The method is called stateless model checking (Godefroid,
-// "Model Checking for Programming Languages using VeriSoft", POPL 1997).
+// A handler's state cannot be copied, so the search stores the steps that lead to each state, and
+// restores the state by replaying those steps on a fresh system. This works because handlers are
+// deterministic. The technique is known as stateless model checking (Godefroid, "Model Checking for
+// Programming Languages using VeriSoft", POPL 1997).
 //
-// To avoid duplicate work, the search remembers the hash of every state, and continues
-// only one of several schedules that lead to the same state. The hash covers everything
-// that reflection reaches: handlers, disks, clocks, random streams, messages under way,
-// the remaining faults, and the records of the checker. It ignores functions and the
-// machine's own [node.Env], so don't explore a handler that keeps state in a closure.
-// The hash has 64 bits. With n states, the chance of missing one because two share a
-// hash is about n²/2⁶⁵: 10⁻⁷ for a million states.
+// To avoid duplicate work, the search records a hash of every state, and extends only the first
+// schedule that reaches each state. The hash covers everything that is reachable by reflection:
+// handlers, disks, clocks, random number generators, in-flight messages, the remaining fault
+// budget, and the checker's state. It ignores functions and the machine's [node.Env], so handlers
+// must not keep state in closures. The hash is 64 bits long. With n states, the probability that a
+// collision hides a state is about n²/2⁶⁵, which is less than 10⁻⁷ for a million states.
 //
 // # Time
 //
-// A machine's clock stands still until one of its timers fires. Then it shows the
-// timer's deadline. A timer may fire as soon as it is set, whatever its delay, but the
-// timers of one machine fire in the order of their deadlines. This is the asynchronous
-// model, in which safety must hold. Nothing here says how long anything takes, so the
-// package can't check what depends on clocks, such as leases.
+// A machine's clock advances only when one of its timers fires, at which point it jumps to the
+// timer's deadline. A timer may fire as soon as it is set, regardless of its delay, but each
+// machine's timers fire in deadline order. This is the asynchronous model, in which safety must
+// hold. Because the model places no bound on delays, it cannot check mechanisms that rely on
+// clocks, such as leases.
 //
-// A message may stay under way forever, which is the same as being lost.
+// A message may remain in flight forever, which is equivalent to being lost.
 //
 // # Exchanges
 //
-// With System.Exchanges, a step is a client's message or a timer that fires, with all
-// messages that follow from it. Then an election or a command takes one step instead of
-// ten, and bugs that need several leaders are within reach. In exchange, the messages of
-// a step arrive in the order in which they were sent. What can go wrong is that one
-// machine is cut off, one crashes before its disk holds anything of the step, or an old
-// message arrives again.
+// If System.Exchanges is set, a step consists of a client request or a timer expiry, together with
+// all the messages that it triggers. An election or a command then takes one step instead of ten,
+// so the search can reach bugs that involve multiple leaders. The trade-off is that messages within
+// a step arrive in the order in which they were sent. The possible faults are that one machine is
+// isolated, one machine crashes and loses all its writes from that step, or an old message is
+// delivered again.
 //
-// All clocks show the same time, which only passes when a timer fires. A machine whose
-// timer was due earlier was slow: it handles this timer before its next message. So
-// protocols may rely on clocks that run equally fast.
+// In this mode, all machines share one clock, which advances only when a timer fires. A machine
+// with an overdue timer is treated as slow, and handles that timer before its next message.
+// Protocols may therefore assume that all clocks run at the same rate.
 //
-// States that differ only in times, random numbers, or fields that also change in an idle
-// cluster count as the same. So a search may miss a failure that depends on these.
+// States are considered equal if they differ only in times, random numbers, or fields that change
+// even in an idle cluster. The search may miss violations that depend on these values.
 //
-// # Walks
+// # Random walks
 //
-// If there are too many schedules, [Walk] tries one at random. Each pair of machines
-// and type of message gets a random priority, and the possible step with the highest
-// priority is next. At a few random steps, the highest priority becomes the lowest.
-// Suppose that a bug needs d events in a certain order. The chance to find it falls
-// with the d-th power of the schedule's length, not exponentially (Burckhardt et al.,
-// "A Randomized Scheduler with Probabilistic Guarantees of Finding Bugs", ASPLOS 2010;
-// for messages: Ozkan et al., "Randomized Testing of Distributed Systems with
-// Probabilistic Guarantees", OOPSLA 2018). A failing walk is shortened step by step.
+// When there are too many schedules to search, [Walk] tries one at random. It assigns a random
+// priority to each combination of sender, receiver and message type, and always takes the enabled
+// step with the highest priority. At a few randomly chosen points, the highest priority is demoted
+// to the lowest. For a bug that requires d events in a particular order, the probability of finding
+// it decreases with the d-th power of the schedule length, rather than exponentially (Burckhardt et
+// al., "A Randomized Scheduler with Probabilistic Guarantees of Finding Bugs", ASPLOS 2010; for
+// message passing, Ozkan et al., "Randomized Testing of Distributed Systems with Probabilistic
+// Guarantees", OOPSLA 2018). If a walk fails, its schedule is shrunk by removing one step at a
+// time.
 package explore

@@ -11,46 +11,50 @@ import (
 	"quorumlab/sim"
 )
 
-// stepFaults is what goes wrong in a step with System.Exchanges. The zero value is nothing.
+// stepFaults specifies the faults to inject during a step when System.Exchanges is set. The zero
+// value injects no faults.
 type stepFaults struct {
-	// cut is a machine that the others can't reach, after this number of rounds of
-	// messages. Clients can.
+	// cut is the machine to isolate from the other servers, starting after the given number of
+	// message rounds. Clients can still reach it.
 	cut    node.ID
 	rounds uint8
-	// crash is a machine that crashes at the end, before its disk holds anything of this
-	// step. It restarts at once.
+	// crash is the machine that crashes at the end of the step, losing everything that it wrote
+	// during the step. It restarts immediately.
 	crash node.ID
 }
 
 const (
-	maxRounds   = 50 // of messages in a step; the others stay under way
-	maxOverdue  = 50 // timers that a machine handles before a message
-	maxCutAfter = 3  // rounds
+	maxRounds   = 50 // message rounds per step; any remaining messages stay in flight
+	maxOverdue  = 50 // overdue timers that a machine handles before it receives a message
+	maxCutAfter = 3  // maximum number of message rounds before a partition starts
 )
 
-// Client is implemented by a [Judge] that plays the clients of a System with Exchanges.
+// Client is implemented by a [Judge] that also acts as the clients when System.Exchanges is set.
 type Client interface {
-	// Requests returns the messages that clients may send next, to any machine.
+	// Requests returns the requests that clients may send next. Each request may be sent to any
+	// machine.
 	Requests() []Request
-	// Notes says what has happened since its last call, for people to read.
+	// Notes returns human-readable descriptions of the events since the previous call.
 	Notes() []string
 }
 
-// Machine is what the [node.Env] of an explored handler also implements.
+// Machine extends [node.Env] with access to the checker. The Env that this package passes to a
+// handler always implements Machine.
 type Machine interface {
 	node.Env
-	// Judge returns the checker of the schedule.
+	// Judge returns the checker for the current schedule.
 	Judge() Judge
 }
 
-// Request is a message of a client.
+// Request is a message that a client may send.
 type Request struct {
 	From    node.ID
 	Message node.Message
-	Text    func() string // says who sends what, such as "C1 sends read()"
+	Text    func() string // describes the request, such as "C1 sends read()"
 }
 
-// requests returns what clients may send next.
+// requests returns the requests that clients may send next, or nil if the checker does not
+// implement Client.
 func (w *world) requests() []Request {
 	if c, ok := w.judge.(Client); ok {
 		return c.Requests()
@@ -58,7 +62,7 @@ func (w *world) requests() []Request {
 	return nil
 }
 
-// events returns the steps that are possible, without what can go wrong.
+// events returns the enabled steps, without any faults attached.
 func (w *world) events() []Step {
 	requests := w.requests()
 	all := make([]Step, 0, (len(requests)+1)*len(w.machines))
@@ -77,7 +81,7 @@ func (w *world) events() []Step {
 	return all
 }
 
-// isFirst reports whether no timer is due before this one.
+// isFirst reports whether no timer on any machine has an earlier deadline than a.
 func (w *world) isFirst(a fakemachine.Timer) bool {
 	return !slices.ContainsFunc(w.machines, func(m *machine) bool {
 		next := m.earliestTimers()
@@ -85,8 +89,9 @@ func (w *world) isFirst(a fakemachine.Timer) bool {
 	})
 }
 
-// exchanges returns the possible steps in which at most one thing goes wrong, from the
-// beginning. Others are left to random schedules, because there are too many.
+// exchanges returns the enabled steps, each with at most one fault. Partitions always start at the
+// beginning of the step. There are too many other fault combinations to enumerate, so only random
+// walks try them.
 func (w *world) exchanges() (all []Step) {
 	for _, s := range w.events() {
 		all = append(all, s)
@@ -104,7 +109,8 @@ func (w *world) exchanges() (all []Step) {
 	return all
 }
 
-// randomStep returns a random step. Calm is the share of steps in which nothing goes wrong.
+// randomStep chooses a random enabled step. The faultFree argument is the probability of choosing a
+// step without a partition or crash.
 func (w *world) randomStep(r *rand.Rand, faultFree float64) (s Step, possible bool) {
 	all := w.events()
 	if w.duplicates > 0 && len(w.past) > 0 && r.IntN(4) == 0 {
@@ -131,7 +137,7 @@ func (w *world) randomStep(r *rand.Rand, faultFree float64) (s Step, possible bo
 	return s, true
 }
 
-// allows reports whether a step is possible.
+// allows reports whether s is enabled in the current state.
 func (w *world) allows(s Step) bool {
 	if !w.system.Exchanges {
 		return slices.Contains(w.steps(), s)
@@ -146,7 +152,8 @@ func (w *world) allows(s Step) bool {
 	return slices.Contains(w.events(), s)
 }
 
-// pastMessage returns a message of an earlier step, of which another copy arrives now.
+// pastMessage returns the previously sent message that the duplicate step s redelivers, or nil if
+// there is no such message.
 func (w *world) pastMessage(s Step) *letter {
 	for i, l := range w.past {
 		if l.From == s.from && l.To == s.machine && hashOf(l.Message) == s.message {
@@ -156,7 +163,8 @@ func (w *world) pastMessage(s Step) *letter {
 	return nil
 }
 
-// exchange takes a step of this kind.
+// exchange executes a step when System.Exchanges is set. It delivers the request, duplicate or
+// timer expiry, and then all the resulting messages.
 func (w *world) exchange(s Step) {
 	m := w.machine(s.machine)
 	w.slowDisk = s.crash
@@ -198,13 +206,14 @@ func (w *world) exchange(s Step) {
 	}
 }
 
-// numberMessage numbers a message.
+// numberMessage assigns the next message ID to l.
 func (w *world) numberMessage(l Letter) letter {
 	w.messages++
 	return letter{Letter: l, number: w.messages}
 }
 
-// enqueue puts a message under way. It needs no hash, because no step has to find it.
+// enqueue adds a message to the in-flight list, unless it is addressed to a client. It skips
+// computing the hash, because in Exchanges mode no step looks up an in-flight message.
 func (w *world) enqueue(l Letter, toClient bool) {
 	posted := w.numberMessage(l)
 	w.system.emitter.sent(posted, toClient)
@@ -213,8 +222,8 @@ func (w *world) enqueue(l Letter, toClient bool) {
 	}
 }
 
-// settle delivers messages until none is under way. A cut lasts to the end, so a machine that misses one
-// round of a step also misses the later ones.
+// settle delivers messages in rounds until none are in flight. A partition lasts until the end of
+// the step, so a machine that misses one round also misses all later rounds.
 func (w *world) settle(faults stepFaults) {
 	for round := 0; round < maxRounds && w.failure == nil; round++ {
 		if faults.cut != 0 && round == int(faults.rounds) {
@@ -240,7 +249,8 @@ func (w *world) settle(faults stepFaults) {
 	}
 }
 
-// expireWithoutDelay lets the timers fire that were set without a delay, and reports whether there were any.
+// expireWithoutDelay fires all timers that were set with a zero delay, and reports whether there
+// were any.
 func (w *world) expireWithoutDelay() (some bool) {
 	for _, m := range w.machines {
 		for _, a := range slices.Clone(m.Timers) {
@@ -253,7 +263,7 @@ func (w *world) expireWithoutDelay() (some bool) {
 	return some
 }
 
-// arrive delivers a message, after the timers that were due before.
+// arrive fires the recipient's overdue timers and then delivers the message.
 func (w *world) arrive(l letter) {
 	m := w.machine(l.To)
 	for range maxOverdue {
@@ -269,7 +279,8 @@ func (w *world) arrive(l letter) {
 	}
 }
 
-// describeExchange describes a step before it is taken.
+// describeExchange returns a description of an Exchanges step. It must be called before the step is
+// executed.
 func (w *world) describeExchange(s Step) string {
 	text := ""
 	switch s.kind {
@@ -299,9 +310,10 @@ func (w *world) describeExchange(s Step) string {
 	return text
 }
 
-// simplifications returns schedules that are simpler than the given one. The rest is the schedule
-// without a step. In some, the following step makes up for it, because a machine is cut off.
-// In the others, less goes wrong in the step.
+// simplifications returns candidate schedules for shrinking the step at index. The rest argument is
+// schedule with that step removed. Some candidates are copies of rest in which the following step
+// isolates a machine, to compensate for the removed step. The other candidates keep the step but
+// inject fewer faults.
 func (s *System) simplifications(schedule, rest []Step, index int) (all [][]Step) {
 	with := func(schedule []Step, faults stepFaults) {
 		changed := slices.Clone(schedule)
@@ -316,7 +328,7 @@ func (s *System) simplifications(schedule, rest []Step, index int) (all [][]Step
 	now := schedule[index].stepFaults
 	for _, less := range []stepFaults{{}, {cut: now.cut}, {cut: now.cut, rounds: now.rounds}, {crash: now.crash}, {cut: now.cut, crash: now.crash}} {
 		if less == now {
-			break // the others are no simpler
+			break // the remaining candidates are no simpler
 		}
 		with(schedule, less)
 	}

@@ -11,12 +11,12 @@ import (
 	"quorumlab/rsm"
 )
 
-// Fact is a claim about a system so small that trying every schedule proves it.
+// Fact is a safety property of a system that is small enough to verify by exhaustive search.
 type Fact struct {
 	Name   string
-	Claim  string // what the checker verifies in every state
+	Claim  string // the property that is checked in every state
 	System System
-	Trace  string // the protocol of package trace that shows a violation step by step
+	Trace  string // protocol name to use when replaying a violation with package trace
 }
 
 // Facts returns the built-in facts, smallest first.
@@ -67,9 +67,9 @@ func Facts() []Fact {
 	}
 }
 
-// Synod is single-decree Paxos. Each proposer has its own value. The proposers are the
-// first machines, followed by the acceptors. Each timeout is another attempt of one
-// proposer.
+// Synod returns a single-decree Paxos system in which each proposer proposes a different value. The
+// proposers have the lowest IDs, followed by the acceptors. Each timeout allows one proposer to
+// retry.
 func Synod(proposers, acceptors, timeouts, crashes int) System {
 	config := synod.Config{Patience: time.Second, Backoff: time.Millisecond}
 	for i := range proposers + acceptors {
@@ -94,14 +94,15 @@ func Synod(proposers, acceptors, timeouts, crashes int) System {
 	return s
 }
 
-// synodJudge checks the messages, and what the machines consider chosen.
+// synodJudge checks the Synod invariants against the messages sent and the values that machines
+// consider chosen.
 type synodJudge struct{ *synod.Invariants }
 
 func (j synodJudge) Sent(l Letter) error                     { return j.Invariants.Sent(l.From, l.Message) }
 func (j synodJudge) Called(id node.ID, h node.Handler) error { return j.Check(id, h) }
 
-// Raft is a cluster of Raft servers. Each command was sent to every server. Pre-votes
-// are off, because they only add steps before an election.
+// Raft returns a Raft cluster in which each client command is initially in flight to every server.
+// PreVote is disabled, because it would only add steps before each election.
 func Raft(servers, timeouts, crashes, commands int) System {
 	config := raft.DefaultConfig(members(servers))
 	config.PreVote, config.CheckQuorum = false, false
@@ -113,7 +114,7 @@ func Raft(servers, timeouts, crashes, commands int) System {
 	return s
 }
 
-// Paxos is the same with Paxos.
+// Paxos is like [Raft], but returns a Multi-Paxos cluster.
 func Paxos(servers, timeouts, crashes, commands int) System {
 	config := paxos.DefaultConfig(members(servers))
 	config.KeepLeader, config.CheckQuorum = false, false
@@ -133,7 +134,8 @@ func members(n int) []node.ID {
 	return ids
 }
 
-// requests returns commands of different clients, each sent to every server.
+// requests returns the initial client requests. Each command comes from a different client and is
+// sent to every server.
 func requests(servers, commands int) []Letter {
 	var all []Letter
 	for i := range commands {
@@ -148,7 +150,7 @@ func requests(servers, commands int) []Letter {
 	return all
 }
 
-// serverJudge checks the invariants of a protocol.
+// serverJudge adapts a protocol's invariant checker to the Judge interface.
 type serverJudge[S node.Handler] struct {
 	invariants interface{ Check(node.ID, S) error }
 }

@@ -7,11 +7,11 @@ import (
 	"strings"
 )
 
-// hash returns the hash of a world's state.
+// hash returns a hash of the entire system state.
 func (w *world) hash() uint64 {
 	h := hasher{noise: w.system.noise, remaining: new(maxValues)}
 	h.add(uint64(w.timeouts), uint64(w.crashes), uint64(w.duplicates))
-	var inFlight uint64 // in any order
+	var inFlight uint64 // summed so that the order does not matter
 	for _, l := range w.inFlight {
 		one := hasher{}
 		one.add(uint64(l.From), uint64(l.To), l.hash)
@@ -34,9 +34,9 @@ func (h *hasher) machine(m *machine) {
 		h.value(reflect.ValueOf(&m.Handler).Elem())
 		return
 	}
-	state, _ := m.Source.MarshalBinary() // never fails
+	state, _ := m.Source.MarshalBinary() // cannot fail
 	h.bytes(state)
-	var timers uint64 // in any order
+	var timers uint64 // summed so that the order does not matter
 	for _, a := range m.Timers {
 		one := hasher{}
 		one.add(uint64(a.ID), uint64(a.Deadline-m.Now()))
@@ -47,15 +47,16 @@ func (h *hasher) machine(m *machine) {
 	h.value(reflect.ValueOf(&m.Handler).Elem())
 }
 
-// hashOf hashes a value and everything that it points to.
+// hashOf returns a hash of v and everything reachable from it.
 func hashOf(v any) uint64 {
 	h := hasher{remaining: new(maxValues)}
 	h.value(reflect.ValueOf(v))
 	return h.result()
 }
 
-// maxValues limits the values in a hash. A handler may lead to far more, for example if it keeps a
-// description of its types. Then all its states count as equal, and only random schedules are tried.
+// maxValues limits the number of values visited while computing one hash. A handler can reference
+// far more, for example through type descriptors. In that case, all of its states hash to zero and
+// appear equal, so only random walks can test it.
 const maxValues = 1_000_000
 
 func (h *hasher) result() uint64 {
@@ -65,12 +66,12 @@ func (h *hasher) result() uint64 {
 	return h.sum
 }
 
-// hasher hashes the contents of values, not their addresses.
+// hasher computes a deep hash that depends on the contents of values, not on their addresses.
 type hasher struct {
 	sum       uint64
-	noise     *noise    // what to ignore, or nil
-	path      []uintptr // the pointers that lead to the current value, to detect cycles
-	remaining *int      // values that may still be added
+	noise     *noise    // fields to ignore, or nil
+	path      []uintptr // pointers followed to reach the current value, for cycle detection
+	remaining *int      // number of values that may still be hashed
 }
 
 func (h *hasher) add(words ...uint64) {
@@ -91,11 +92,12 @@ func (h *hasher) bytes(b []byte) {
 	}
 }
 
-// isEnvironment reports whether a type is that of a machine, which the world hashes itself.
+// isEnvironment reports whether t is *machine. Machines are skipped during traversal because
+// world.hash hashes them separately.
 func isEnvironment(t reflect.Type) bool { return t == reflect.TypeFor[*machine]() }
 
-// value adds a value. It ignores the machine's environment, which is not part of the
-// handler's state, and functions, whose state can't be read.
+// value adds v to the hash. It skips the machine's Env, which is not part of the handler's state,
+// and functions, whose captured state is not accessible through reflection.
 func (h *hasher) value(v reflect.Value) {
 	*h.remaining--
 	if !v.IsValid() || *h.remaining < 0 {
@@ -130,7 +132,7 @@ func (h *hasher) value(v reflect.Value) {
 		}
 	case reflect.Struct:
 		if strings.HasPrefix(v.Type().PkgPath(), "google.golang.org/protobuf/internal/") {
-			return // in each message, a description of its type
+			return // skip the type descriptor embedded in every protobuf message
 		}
 		if h.noise != nil {
 			h.fields(v)
@@ -159,7 +161,7 @@ func (h *hasher) elements(v reflect.Value) {
 	}
 }
 
-// entries adds a map, independent of its order.
+// entries adds a map's entries to the hash, independently of iteration order.
 func (h *hasher) entries(v reflect.Value) {
 	var sum uint64
 	for each := v.MapRange(); each.Next(); {
@@ -178,7 +180,7 @@ func (h *hasher) pointer(v reflect.Value) {
 	}
 	for i, p := range h.path {
 		if p == v.Pointer() {
-			h.add(3, uint64(len(h.path)-i)) // the length of the cycle
+			h.add(3, uint64(len(h.path)-i)) // hash the cycle's length instead of recursing
 			return
 		}
 	}

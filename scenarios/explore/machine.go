@@ -10,7 +10,7 @@ import (
 	"quorumlab/sim"
 )
 
-// machine is a machine of a world, and the environment of its handler.
+// machine is a simulated machine. It serves as the node.Env for its handler.
 type machine struct {
 	fakemachine.Machine
 	world *world
@@ -38,7 +38,7 @@ func (m *machine) Send(to node.ID, message node.Message) {
 	m.world.send(Letter{From: m.ID(), To: to, Message: message})
 }
 
-// earliestTimers returns the timers that may fire next: those with the earliest deadline.
+// earliestTimers returns the machine's timers with the earliest deadline. Only these may fire next.
 func (m *machine) earliestTimers() []fakemachine.Timer {
 	var next []fakemachine.Timer
 	for _, a := range m.Timers {
@@ -52,7 +52,7 @@ func (m *machine) earliestTimers() []fakemachine.Timer {
 	return next
 }
 
-// expire lets a pending timer fire.
+// expire fires a pending timer.
 func (m *machine) expire(t node.Timer) {
 	if n := m.world.system.emitter; n != nil {
 		n.emit(sim.Event{Kind: sim.Expired, Machine: m.ID(), Timer: t, TimerName: m.TimerName(t)})
@@ -60,18 +60,19 @@ func (m *machine) expire(t node.Timer) {
 	m.call(func() { m.Fire(t) })
 }
 
-// boot creates a handler that starts from the machine's disk.
+// boot creates a new handler and starts it, so that it recovers its state from the machine's disk.
 func (m *machine) boot() {
 	m.Handler = m.world.system.Machines[m.ID()-1](m)
 	m.world.system.emitter.machineEvent(sim.Started, m.ID())
 	m.call(m.Handler.Start)
 }
 
-// maxSyncs limits the syncs that end with one call, because each may start another one.
+// maxSyncs limits the number of syncs completed after one handler call, because each completion may
+// start another sync.
 const maxSyncs = 100
 
-// call calls a method of the handler. Unless disks are slow, it also completes the
-// syncs that the method started.
+// call invokes a handler method. Unless the disk is slow, it then completes any syncs that the
+// method started.
 func (m *machine) call(method func()) {
 	m.callOnce(method)
 	for n := 0; n < maxSyncs && m.Handler != nil && !m.world.system.SlowDisks && m.world.slowDisk != m.ID() && m.Storage.Syncs() > 0 && m.world.failure == nil; n++ {
@@ -80,8 +81,8 @@ func (m *machine) call(method func()) {
 	}
 }
 
-// callOnce makes one call and checks the result. A handler can also report a violation
-// with a panic.
+// callOnce invokes a handler method and then runs the checker. A panic in the handler is treated as
+// a violation.
 func (m *machine) callOnce(method func()) {
 	err := fakemachine.Recover(func() {
 		method()

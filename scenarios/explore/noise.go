@@ -7,23 +7,25 @@ import (
 	"time"
 )
 
-// noise is the set of fields that a search ignores when it compares states: times, random
-// numbers, and whatever changes while a cluster is idle, such as a counter of heartbeats.
-// Otherwise, each heartbeat would lead to a new state.
+// noise is the set of fields that a search ignores when it compares states: times, random number
+// generators, and fields that change while the cluster is idle, such as heartbeat counters. Without
+// it, every heartbeat would produce a new state.
 type noise struct {
-	// Not a sync.Map, which Go would compile again in every package that imports lab.
+	// We use a mutex rather than a sync.Map, which would be recompiled in every package that
+	// imports lab.
 	mutex   sync.Mutex
-	ignored map[reflect.Type][]bool // one for each field of a struct
-	idle    map[field]uint64        // while learning: the hash of the values of each field
+	ignored map[reflect.Type][]bool // indexed by struct type, then by field index
+	idle    map[field]uint64        // hash of each field's values; non-nil only during learnNoise
 }
 
-// field is a field of a type of struct.
+// field identifies a field of a struct type.
 type field struct {
 	of    reflect.Type
 	index int
 }
 
-// ignoredFields returns which fields of a struct are ignored.
+// ignoredFields returns a slice that indicates, for each field of the struct type t, whether the
+// field is ignored.
 func (n *noise) ignoredFields(t reflect.Type) []bool {
 	n.mutex.Lock()
 	defer n.mutex.Unlock()
@@ -41,7 +43,7 @@ func (n *noise) ignoredFields(t reflect.Type) []bool {
 	return ignored
 }
 
-// fields adds the fields of a struct that are not ignored.
+// fields adds the fields of the struct v to the hash, skipping any ignored fields.
 func (h *hasher) fields(v reflect.Value) {
 	t := v.Type()
 	for i, ignored := range h.noise.ignoredFields(t) {
@@ -50,14 +52,15 @@ func (h *hasher) fields(v reflect.Value) {
 		case h.noise.idle != nil && isPlain(t.Field(i).Type):
 			one := hasher{path: h.path, remaining: h.remaining}
 			one.value(v.Field(i))
-			h.noise.idle[field{t, i}] += one.sum // of several structs, in any order
+			h.noise.idle[field{t, i}] += one.sum // summed over all instances, in any order
 		default:
 			h.value(v.Field(i))
 		}
 	}
 }
 
-// isPlain reports whether values of a type have no fields of their own.
+// isPlain reports whether t, or its element type if it is a pointer or container, is something
+// other than a struct, interface or function.
 func isPlain(t reflect.Type) bool {
 	switch t.Kind() {
 	case reflect.Struct, reflect.Interface, reflect.Func:
@@ -68,10 +71,12 @@ func isPlain(t reflect.Type) bool {
 	return true
 }
 
-// idleTicks is enough for every kind of timer to fire in an idle cluster.
+// idleTicks is a number of timer expiries large enough for every kind of timer to fire in an idle
+// cluster.
 const idleTicks = 30
 
-// learnNoise watches an idle cluster.
+// learnNoise runs a cluster without requests or faults, and marks the fields that keep changing as
+// noise.
 func learnNoise(s *System) *noise {
 	n := &noise{ignored: make(map[reflect.Type][]bool)}
 	s.noise = n
@@ -83,7 +88,7 @@ func learnNoise(s *System) *noise {
 		return n.idle
 	}
 	var before map[field]uint64
-	for tick := range 2 * idleTicks { // it becomes idle in the first half
+	for tick := range 2 * idleTicks { // the first half lets the cluster settle
 		for _, m := range w.machines {
 			if next := m.earliestTimers(); len(next) > 0 && w.isFirst(next[0]) && w.failure == nil {
 				w.exchange(Step{kind: expiry, machine: m.ID(), timer: next[0].ID})

@@ -7,18 +7,18 @@ import (
 	"quorumlab/sim"
 )
 
-// The times that an observer of [Replay] sees. The servers see others, because no time passes for them while
-// messages arrive.
+// These constants define the synthetic timestamps that [Replay] reports to its observer. They
+// differ from the servers' clocks, which do not advance while messages are delivered.
 const (
-	// StepLength is the time between the beginnings of two steps.
+	// StepLength is the interval between the start times of consecutive steps.
 	StepLength  = 10 * time.Millisecond
-	roundLength = StepLength / 20 // the time that a message takes
+	roundLength = StepLength / 20 // apparent latency of a message
 	crashTime   = StepLength - 2*roundLength
 	restartTime = StepLength - roundLength
 )
 
-// Replay takes the steps of a report again. The system must have Exchanges. The observer sees step n at n times
-// [StepLength].
+// Replay re-executes the steps from a [Report] and sends the resulting events to o. The system must
+// have Exchanges set. Step n, counting from 1, appears to start at n times [StepLength].
 func Replay(s System, steps []Step, o sim.Observer) {
 	s.validate()
 	s.emitter = &emitter{observer: o}
@@ -29,14 +29,14 @@ func Replay(s System, steps []Step, o sim.Observer) {
 	}
 }
 
-// emitter tells an observer what happens in a world. A nil emitter does nothing.
+// emitter reports the events of a replay to an observer. A nil emitter discards them.
 type emitter struct {
 	observer  sim.Observer
 	events    uint64
-	step      time.Duration // when the current step began
-	passed    time.Duration // since then
-	replies   []letter      // to clients, which arrive in the next round
-	partition sim.Fault     // cuts off a machine in the current step, or nil
+	step      time.Duration // start time of the current step
+	passed    time.Duration // time elapsed in the current step
+	replies   []letter      // client responses to deliver in the next round
+	partition sim.Fault     // partition active in the current step, or nil
 }
 
 func (em *emitter) emit(e sim.Event) {
@@ -45,14 +45,14 @@ func (em *emitter) emit(e sim.Event) {
 	em.observer.Observe(&e)
 }
 
-// machineEvent tells what happens to a machine.
+// machineEvent emits an event for a machine, such as a crash or a completed sync.
 func (em *emitter) machineEvent(kind sim.Kind, id node.ID) {
 	if em != nil {
 		em.emit(sim.Event{Kind: kind, Machine: id})
 	}
 }
 
-// messageEvent tells what happens to a message.
+// messageEvent emits an event for a message that is sent, delivered or dropped.
 func (em *emitter) messageEvent(kind sim.Kind, l letter) {
 	if em == nil {
 		return
@@ -69,7 +69,8 @@ func (em *emitter) messageEvent(kind sim.Kind, l letter) {
 	em.emit(e)
 }
 
-// sent tells that a message was sent. Replies to clients always arrive.
+// sent emits a Sent event. Responses to clients are never lost, so they are queued for delivery in
+// the next round.
 func (em *emitter) sent(l letter, toClient bool) {
 	if em == nil {
 		return
@@ -80,7 +81,7 @@ func (em *emitter) sent(l letter, toClient bool) {
 	}
 }
 
-// nextRound is called before the messages of a round arrive.
+// nextRound advances the time to the next message round and delivers the pending client responses.
 func (em *emitter) nextRound() {
 	if em == nil {
 		return
@@ -92,7 +93,7 @@ func (em *emitter) nextRound() {
 	em.replies = nil
 }
 
-// cut tells that a machine is cut off until the end of the step.
+// cut emits the start of a partition that isolates a machine for the rest of the step.
 func (em *emitter) cut(id node.ID) {
 	if em == nil {
 		return
@@ -101,14 +102,14 @@ func (em *emitter) cut(id node.ID) {
 	em.emit(sim.Event{Kind: sim.FaultBegan, Note: em.partition})
 }
 
-// deliverReplies lets the last replies of a step arrive.
+// deliverReplies delivers any client responses that are still pending at the end of a step.
 func (em *emitter) deliverReplies() {
 	if em != nil && len(em.replies) > 0 {
 		em.nextRound()
 	}
 }
 
-// rejoin tells that no machine is cut off any more.
+// rejoin emits the end of the current partition, if there is one.
 func (em *emitter) rejoin() {
 	if em == nil || em.partition == nil {
 		return
@@ -118,7 +119,8 @@ func (em *emitter) rejoin() {
 	em.partition = nil
 }
 
-// crash tells that a machine crashes at the end of the step, and restarts at once.
+// crash emits the events for a machine that crashes at the end of the step and restarts
+// immediately.
 func (em *emitter) crash(id node.ID) {
 	if em == nil {
 		return

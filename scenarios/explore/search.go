@@ -10,37 +10,42 @@ import (
 	"quorumlab/internal/worlds/describe"
 )
 
-// Bounds limit a search, in addition to the faults that the System allows.
+// Bounds limits the size of a search. The number of faults is limited separately, by [System].
 type Bounds struct {
-	Depth  int // maximum length of a schedule; zero means no limit
-	States int // the search ends after the step in which it has found this many states; zero means no limit
-	// Progress, if not nil, is called during the search, always from the same
+	Depth int // maximum number of steps in a schedule; zero means no limit
+	// States stops the search once it has found this many states. The limit is checked after each
+	// depth is completed. Zero means no limit.
+	States int
+	// Progress, if non-nil, is called periodically during the search, always from the same
 	// goroutine.
 	Progress func(Progress)
 }
 
-// Progress is the progress of a search.
+// Progress describes how far a running search has advanced.
 type Progress struct {
-	Depth  int     // the current step
-	Part   float64 // part of this step that is done, from 0 to 1
-	States int     // states found before this step
+	Depth  int     // depth currently being explored
+	Part   float64 // fraction of this depth that is complete, from 0 to 1
+	States int     // number of states found at lower depths
 }
 
-// Report is the result of a search or walk.
+// Report is the result of [Search] or [Walk].
 type Report struct {
-	States int // number of different states
-	Depth  int // all schedules up to this length were tried, or lead to the same state as one that was
-	// Exhausted means that no longer schedule leads to a new state, so a failure that
-	// was not found doesn't exist.
+	States int // number of distinct states visited
+	// Depth is the schedule length that was reached. After a search, every schedule up to this
+	// length was either tried or leads to the same state as a schedule that was tried.
+	Depth int
+	// Exhausted reports whether the search visited every reachable state. If so, longer schedules
+	// cannot reveal any violation.
 	Exhausted bool
 	// Failure is the violation that was found, or nil.
 	Failure error
-	// Schedule is the list of steps that lead to the failure, one sentence each. After
-	// a search, no schedule to a failure is shorter.
+	// Schedule describes the steps that lead to the violation, with one sentence per step. For a
+	// search, it is a shortest such schedule.
 	Schedule []string
-	// Steps are the same steps, for [Replay].
+	// Steps contains the failing schedule in the form that [Replay] accepts.
 	Steps []Step
-	// Commands are the same steps for package trace, after a command that starts the cluster.
+	// Commands contains the failing schedule as commands for package trace. It does not include the
+	// initial command that creates the cluster.
 	Commands []string
 }
 
@@ -59,14 +64,14 @@ func (r Report) String() string {
 	return text
 }
 
-// path is a schedule: its last step, and the path before it.
+// path is a schedule, stored as a linked list from the last step back to the first.
 type path struct {
 	before *path
 	step   Step
-	failed bool // whether the last step fails
+	failed bool // whether the last step causes a violation
 }
 
-// steps returns the steps in order.
+// steps returns the path's steps in execution order.
 func (p *path) steps() []Step {
 	var reversed []Step
 	for ; p != nil; p = p.before {
@@ -78,7 +83,7 @@ func (p *path) steps() []Step {
 	return reversed
 }
 
-// replay returns the world after a schedule.
+// replay runs a schedule on a fresh system and returns the resulting state.
 func replay(s *System, schedule []Step) *world {
 	w := newWorld(s)
 	for _, step := range schedule {
@@ -87,14 +92,15 @@ func replay(s *System, schedule []Step) *world {
 	return w
 }
 
-// successor is a state that was reached.
+// successor is a state reached by the search, identified by its hash and the path that leads to it.
 type successor struct {
 	hash uint64
 	path *path
 }
 
-// Search tries every schedule of a system, breadth first, within bounds. It uses all
-// cores, but the report doesn't depend on their number.
+// Search explores every schedule of s breadth first, within the given bounds, and stops at the
+// first violation. It uses all CPU cores, but its result is deterministic. Search panics if s is
+// invalid.
 func Search(s System, bounds Bounds) Report {
 	s.validate()
 	if s.Exchanges {
@@ -140,14 +146,14 @@ func Search(s System, bounds Bounds) Report {
 	return report
 }
 
-// chunkSize is the number of states that a goroutine expands at a time.
+// chunkSize is the number of states that a goroutine expands in one task.
 const chunkSize = 64
 
-// expand takes every possible next step from each state. It returns the new states in
-// the order of the frontier, and calls tried as it proceeds.
+// expand takes every enabled step from each state in the frontier, and returns the resulting states
+// in frontier order. It calls progress with the fraction of the frontier processed so far.
 func expand(s *System, frontier []*path, progress func(part float64)) []successor {
 	parts := make([][]successor, (len(frontier)+chunkSize-1)/chunkSize)
-	_ = parallel.For(context.Background(), 0, len(parts), func(i int) error { // it can't fail
+	_ = parallel.For(context.Background(), 0, len(parts), func(i int) error { // never returns an error
 		for _, p := range frontier[i*chunkSize : min((i+1)*chunkSize, len(frontier))] {
 			parts[i] = append(parts[i], successors(s, p)...)
 		}
@@ -156,7 +162,7 @@ func expand(s *System, frontier []*path, progress func(part float64)) []successo
 	return slices.Concat(parts...)
 }
 
-// successors returns all states that are one step further.
+// successors returns the states reachable from p in one step.
 func successors(s *System, p *path) []successor {
 	schedule := p.steps()
 	w := replay(s, schedule)
@@ -164,7 +170,7 @@ func successors(s *System, p *path) []successor {
 	reached := make([]successor, 0, len(steps))
 	for i, step := range steps {
 		if i > 0 {
-			w = replay(s, schedule) // the last world has already taken another step
+			w = replay(s, schedule) // the previous iteration modified w
 		}
 		w.take(step)
 		reached = append(reached, successor{w.hash(), &path{p, step, w.failure != nil}})
@@ -172,7 +178,8 @@ func successors(s *System, p *path) []successor {
 	return reached
 }
 
-// describeSchedule replays a schedule and describes each step.
+// describeSchedule replays a failing schedule to fill in the report's failure and step
+// descriptions.
 func (r *Report) describeSchedule(s *System, schedule []Step) {
 	r.Steps = schedule
 	w := newWorld(s)

@@ -7,13 +7,13 @@ import (
 	"quorumlab/node"
 )
 
-// Step is one step of a schedule. It identifies its message or timer by content, not by
-// position, so it is still valid if earlier steps are removed.
+// Step is one step of a schedule. It identifies its message or timer by content rather than by
+// position, so that it remains valid when shrinking removes earlier steps.
 type Step struct {
 	kind    stepKind
-	machine node.ID    // the machine on which it happens
-	from    node.ID    // of the message
-	timer   node.Timer // that fires
+	machine node.ID    // machine that takes the step
+	from    node.ID    // sender of the message
+	timer   node.Timer // timer that fires
 	message uint64     // hash of the message
 	stepFaults
 }
@@ -22,16 +22,17 @@ type stepKind uint8
 
 const (
 	delivery    stepKind = iota // a message arrives
-	duplicate                   // a message arrives, and another copy stays under way
+	duplicate                   // a message arrives, and a copy remains in flight
 	expiry                      // a timer fires
-	synced                      // the oldest sync under way ends
-	forgetCrash                 // a machine crashes and loses what was not synced
-	keepCrash                   // a machine crashes, but its disk keeps everything written
+	synced                      // the oldest pending sync completes
+	forgetCrash                 // a machine crashes and loses its unsynced writes
+	keepCrash                   // a machine crashes, but its unsynced writes survive
 	restart                     // a machine restarts
-	request                     // a client's message arrives
+	request                     // a client request arrives
 )
 
-// describeStep describes a step before it is taken.
+// describeStep returns a human-readable description of s. It must be called before the step is
+// executed.
 func (w *world) describeStep(s Step) string {
 	if w.system.Exchanges {
 		return w.describeExchange(s)

@@ -7,48 +7,48 @@ import (
 	"quorumlab/node"
 )
 
-// System is the system to explore, with the faults that may happen.
+// System describes the machines to explore and the faults that may occur.
 type System struct {
-	// Machines create the handlers of the machines 1, 2, 3, and so on, each time the
-	// machine boots.
+	// Machines contains a handler factory for each machine, in ID order starting at 1. A factory is
+	// called each time its machine boots.
 	Machines []node.Factory
-	// Letters are messages that are under way at the beginning, for example from
-	// clients. Use IDs for the clients that are higher than those of the machines.
-	// Messages to such IDs are only seen by the checker.
+	// Letters lists the messages that are initially in flight, such as client requests. Client IDs
+	// must be higher than all machine IDs. Messages sent to a client are passed only to the
+	// checker.
 	Letters []Letter
-	// Judge creates the checker for one schedule.
+	// Judge returns a new checker for each schedule. It must not be nil.
 	Judge func() Judge
 
-	// Timeouts is the total number of timers that may fire. Timers without a delay
-	// don't count.
+	// Timeouts is the maximum number of timers that may fire in a schedule. Timers with a zero
+	// delay are not counted.
 	Timeouts int
-	// Crashes is the total number of crashes. A crashed machine may restart at any
-	// later time.
+	// Crashes is the maximum number of crashes in a schedule. A crashed machine may restart at any
+	// later step.
 	Crashes int
-	// Duplicates is the total number of messages that may arrive twice.
+	// Duplicates is the maximum number of duplicate message deliveries in a schedule.
 	Duplicates int
-	// SlowDisks makes the end of each sync a separate step. Otherwise, a sync ends
-	// directly after the call that started it.
+	// SlowDisks makes the completion of each sync a separate step. By default, a sync completes
+	// immediately after the handler call that started it.
 	SlowDisks bool
-	// Immediate, if not nil, selects messages that arrive in the same step in which
-	// they are sent. This reduces the number of schedules a lot, but misses failures
-	// that need such a message to be late.
+	// Immediate, if non-nil, reports whether a message should be delivered in the same step in
+	// which it is sent. This greatly reduces the number of schedules, but misses violations that
+	// require such a message to be delayed.
 	Immediate func(Letter) bool
 
-	// Exchanges makes each step last until no message is under way. During a step, one
-	// machine may be cut off from the others, and one may crash. Timeouts has no effect
-	// then, Duplicates is the number of old messages that arrive again, and a Judge that
-	// is a [Client] makes requests.
+	// Exchanges makes each step continue until no messages are in flight. During a step, one
+	// machine may be isolated from the others, and one may crash. In this mode, Timeouts is
+	// ignored, Duplicates limits the redelivery of old messages, and the Judge supplies client
+	// requests if it implements [Client].
 	Exchanges bool
-	// Connected means that no machine is cut off, and Punctual that timers fire in the
-	// order of their deadlines. They only matter with Exchanges.
+	// Connected disables network partitions. Punctual makes timers fire in deadline order across
+	// all machines. Both apply only if Exchanges is set.
 	Connected, Punctual bool
 
-	noise   *noise   // nil without Exchanges
-	emitter *emitter // nil except in Replay
+	noise   *noise   // nil unless Exchanges is set
+	emitter *emitter // nil except during Replay
 }
 
-// Letter is a message under way.
+// Letter is an in-flight message, with its sender and recipient.
 type Letter struct {
 	From, To node.ID
 	Message  node.Message
@@ -58,17 +58,17 @@ func (l Letter) String() string {
 	return fmt.Sprintf("%s→%s %s", name(l.From), name(l.To), describe.Value(l.Message))
 }
 
-// Judge is a checker for one schedule. Its records are part of the state and are hashed
-// like the rest.
+// Judge checks a single schedule for violations, which it reports by returning an error. Its fields
+// are hashed as part of the system state.
 type Judge interface {
 	// Sent is called for each message that a machine sends.
 	Sent(l Letter) error
-	// Called is called after each call of a handler.
+	// Called is invoked after every call to a handler method.
 	Called(id node.ID, h node.Handler) error
 }
 
-// validate panics if the system is invalid, because this is a mistake in the calling
-// program.
+// validate panics if the system is invalid, because that indicates a programming error in the
+// caller.
 func (s *System) validate() {
 	switch {
 	case len(s.Machines) == 0:

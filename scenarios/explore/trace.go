@@ -4,8 +4,9 @@ import (
 	"fmt"
 )
 
-// command returns a step as a command of package trace, before it is taken. It is empty for steps that
-// follow by themselves there: ends of syncs, and timers without a delay.
+// command translates s into a command for package trace, and must be called before the step is
+// executed. It returns "" for steps that package trace performs automatically: sync completions and
+// zero-delay timers.
 func (w *world) command(s Step) string {
 	if w.system.Exchanges {
 		return ""

@@ -7,10 +7,10 @@ import (
 	"slices"
 )
 
-// Walk tries one random schedule with at most the given number of steps. The seed
-// determines the priorities, and changes is how often one of them drops. A failing
-// schedule is shortened until no step can be removed. States in the report counts the
-// steps taken.
+// Walk runs one random schedule of at most the given number of steps. The seed determines the step
+// priorities, and changes specifies how many times the highest priority is demoted. If the schedule
+// fails, Walk shrinks it until no step can be removed. The report's States field counts the states
+// along the walk, including repeats.
 func Walk(s System, seed uint64, steps, changes int) Report {
 	s.validate()
 	schedule, failed := walk(&s, rand.New(rand.NewPCG(seed, 1)), steps, changes)
@@ -21,11 +21,11 @@ func Walk(s System, seed uint64, steps, changes int) Report {
 	return report
 }
 
-// chain identifies steps that share a priority: messages of one type between two
-// machines, or other events of one kind on one machine.
+// chain identifies a group of steps that share a priority: either messages of one type from one
+// machine to another, or other events of one kind on one machine.
 type chain struct {
 	step Step
-	kind string // type of the message
+	kind string // message type
 }
 
 func walk(s *System, r *rand.Rand, steps, changes int) (schedule []Step, failed bool) {
@@ -42,7 +42,7 @@ func walk(s *System, r *rand.Rand, steps, changes int) (schedule []Step, failed 
 		return schedule, w.failure != nil
 	}
 	priorities := make(map[chain]float64)
-	var changePoints []int // the steps at which the highest priority drops
+	var changePoints []int // step numbers at which the highest priority is demoted
 	for range changes {
 		changePoints = append(changePoints, r.IntN(steps))
 	}
@@ -73,7 +73,7 @@ func walk(s *System, r *rand.Rand, steps, changes int) (schedule []Step, failed 
 	return schedule, w.failure != nil
 }
 
-// chain returns the chain of a step.
+// chain returns the priority group that s belongs to.
 func (w *world) chain(s Step) chain {
 	c := chain{step: s}
 	if l, index := w.find(s); index >= 0 && (s.kind == delivery || s.kind == duplicate) {
@@ -83,8 +83,9 @@ func (w *world) chain(s Step) chain {
 	return c
 }
 
-// shorten removes steps from a failing schedule, one by one from its end, as long as it
-// still fails. Steps that are then impossible are removed too.
+// shorten shrinks a failing schedule. It tries removing each step, starting from the end, and keeps
+// the result if the schedule still fails. Any later steps that are no longer enabled are dropped
+// too.
 func shorten(s *System, schedule []Step) []Step {
 	for shorter := true; shorter; {
 		shorter = false
@@ -106,7 +107,8 @@ func shorten(s *System, schedule []Step) []Step {
 	return schedule
 }
 
-// attempt takes the possible steps of a schedule, up to the first failure.
+// attempt runs a schedule until the first violation, skipping steps that are not enabled. It
+// returns the steps that it executed.
 func attempt(s *System, schedule []Step) (taken []Step, failed bool) {
 	w := newWorld(s)
 	for _, step := range schedule {

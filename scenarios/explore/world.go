@@ -7,36 +7,36 @@ import (
 	"quorumlab/node"
 )
 
-// world is a system in one state.
+// world is the state of a System at one point in a schedule.
 type world struct {
 	system   *System
 	judge    Judge
 	machines []*machine
-	inFlight []letter // under way
+	inFlight []letter
 
-	immediate []Letter // messages that arrive before this step ends
-	arrived   []Letter // those that have arrived
+	immediate []Letter // messages to deliver before the current step ends
+	arrived   []Letter // immediate messages delivered in the current step
 
-	timeouts, crashes, duplicates int // how many more may happen
+	timeouts, crashes, duplicates int // remaining fault budget
 
-	failure error // the first one
+	failure error // first violation found
 
-	// These are used with System.Exchanges.
-	now      time.Duration // the time on all clocks
-	past     []letter      // messages that have arrived or were lost
-	slowDisk node.ID       // the machine whose syncs don't end
-	messages uint64        // sent so far
+	// The remaining fields are used only if System.Exchanges is set.
+	now      time.Duration // clock shared by all machines
+	past     []letter      // messages already delivered or dropped, which may be duplicated
+	slowDisk node.ID       // machine whose syncs do not complete in this step
+	messages uint64        // number of messages sent so far
 }
 
-// letter is a Letter with its hash.
+// letter is a Letter with the metadata needed to identify it.
 type letter struct {
 	Letter
 	hash        uint64
-	number      uint64 // counts messages, for an emitter
-	isDuplicate bool   // it has arrived before
+	number      uint64 // message ID used in emitted events
+	isDuplicate bool
 }
 
-// newWorld returns the system in its first state, after all machines have booted.
+// newWorld boots all the machines of s and returns the initial state.
 func newWorld(s *System) *world {
 	w := &world{
 		system: s, judge: s.Judge(),
@@ -58,15 +58,15 @@ func newWorld(s *System) *world {
 	return w
 }
 
-// fail records the first failure.
+// fail records err as the violation, unless an earlier violation has been recorded.
 func (w *world) fail(err error) {
 	if w.failure == nil {
 		w.failure = err
 	}
 }
 
-// send puts a message under way. If its receiver is no machine of the system, only the
-// checker sees it.
+// send passes a message to the checker and queues it for delivery. Messages addressed to clients
+// are not delivered.
 func (w *world) send(l Letter) {
 	w.fail(w.judge.Sent(l))
 	toClient := l.To < 1 || int(l.To) > len(w.machines)
@@ -83,7 +83,7 @@ func (w *world) send(l Letter) {
 	}
 }
 
-// deliver delivers all immediate messages in the order in which they were sent.
+// deliver delivers the messages selected by System.Immediate, in the order in which they were sent.
 func (w *world) deliver() {
 	w.arrived = nil
 	for len(w.immediate) > 0 && w.failure == nil {
@@ -98,7 +98,7 @@ func (w *world) deliver() {
 
 func (w *world) machine(id node.ID) *machine { return w.machines[id-1] }
 
-// steps returns all possible next steps, without duplicates.
+// steps returns the distinct steps that are enabled in the current state.
 func (w *world) steps() []Step {
 	if w.failure != nil {
 		return nil
@@ -146,7 +146,8 @@ func (w *world) steps() []Step {
 	return all
 }
 
-// find returns the message that a step delivers.
+// find returns the in-flight message that s delivers and its index, or -1 if there is no such
+// message.
 func (w *world) find(s Step) (l letter, index int) {
 	index = slices.IndexFunc(w.inFlight, func(l letter) bool {
 		return l.To == s.machine && l.From == s.from && l.hash == s.message
@@ -157,7 +158,7 @@ func (w *world) find(s Step) (l letter, index int) {
 	return w.inFlight[index], index
 }
 
-// take executes a step, which must be one of steps.
+// take executes s, which must be enabled in the current state.
 func (w *world) take(s Step) {
 	if w.system.Exchanges {
 		w.exchange(s)

@@ -14,8 +14,8 @@ import (
 	"github.com/bluekeyes/go-gitdiff/gitdiff"
 )
 
-// Apply applies the patch to the source in a folder. It returns the new content of each
-// changed file, by path relative to the folder. The content of a removed file is nil.
+// Apply applies the patch, in memory, to the source tree at root. It returns the new contents of
+// each changed file, keyed by its path relative to root. A deleted file has nil contents.
 func (b Bug) Apply(root string) (map[string][]byte, error) {
 	return b.applyTo(os.DirFS(cmp.Or(root, ".")))
 }
@@ -30,13 +30,13 @@ func (b Bug) applyTo(source fs.FS) (map[string][]byte, error) {
 	return t.changed, nil
 }
 
-// tree is the source with the changes of a patch so far.
+// tree is a source tree overlaid with the changes that a patch has made so far.
 type tree struct {
 	source  fs.FS
 	changed map[string][]byte
 }
 
-// read returns the lines of a file. A file that can't be read has none.
+// read returns the lines of a file, or nil if the file cannot be read.
 func (t tree) read(at string) []string {
 	content, ok := t.changed[at]
 	if !ok {
@@ -47,7 +47,8 @@ func (t tree) read(at string) []string {
 
 func (t tree) write(at string, lines []string) { t.changed[at] = []byte(strings.Join(lines, "")) }
 
-// applyFile applies the changes of one file, which may also exist under its old name.
+// applyFile applies the diff for one file. If the file is not found under the name in the diff,
+// applyFile tries oldName, and then looks for code that has moved.
 func (t tree) applyFile(f *gitdiff.File, oldName string) error {
 	at, err := t.locate(name(f), f.IsNew)
 	if err != nil {
@@ -88,8 +89,8 @@ func (t tree) applyFile(f *gitdiff.File, oldName string) error {
 	return err
 }
 
-// locate finds the file that a patch names. It also tries the name without its first
-// folders, such as the a/ and b/ of git.
+// locate resolves a path from a patch to a path in the tree. It strips leading directories, such as
+// git's a/ and b/ prefixes, until it finds a match.
 func (t tree) locate(full string, isNew bool) (string, error) {
 	full = filepath.ToSlash(full)
 	if !filepath.IsLocal(strings.TrimLeft(full, "/")) {
@@ -98,7 +99,7 @@ func (t tree) locate(full string, isNew bool) (string, error) {
 	for path := stdpath.Clean(strings.TrimLeft(full, "/")); ; {
 		where := path
 		if isNew {
-			where, _, _ = strings.Cut(path, "/") // only the first of its folders has to exist
+			where, _, _ = strings.Cut(path, "/") // for a new file, only the top-level directory must exist
 		}
 		_, err := fs.Stat(t.source, where)
 		if err == nil {
@@ -118,17 +119,18 @@ func (t tree) locate(full string, isNew bool) (string, error) {
 	}
 }
 
-// maxFuzz is the number of context lines at each end of a fragment that may have changed,
-// as with patch(1).
+// maxFuzz is the number of context lines at each end of a hunk that are allowed to differ, like the
+// fuzz factor of patch(1).
 const maxFuzz = 2
 
-// apply applies fragments in order. It may ignore fuzz lines of context at both ends of each.
+// apply applies the hunks to lines in order, ignoring up to fuzz lines of context at each end of a
+// hunk.
 func apply(lines []string, fragments []*gitdiff.TextFragment, fuzz int) ([]string, error) {
-	shift := 0 // by how much lines have moved, as far as the fragments so far tell
+	shift := 0 // line offset accumulated from the previous hunks
 	for i, f := range fragments {
 		expected := int(f.OldPosition) - 1 + shift
 		if f.OldLines == 0 {
-			expected++ // the position is that of the line before
+			expected++ // a pure insertion is positioned at the preceding line
 		}
 		to, found := locateChange(lines, f.Lines, expected, fuzz)
 		if !found {
@@ -143,14 +145,15 @@ func apply(lines []string, fragments []*gitdiff.TextFragment, fuzz int) ([]strin
 	return lines, nil
 }
 
-// change says which lines of a file a fragment replaces, and with what.
+// change is the range of lines that a hunk replaces, together with the replacement.
 type change struct {
 	at, length  int
 	replacement []string
-	moved       int // by how much the lines have moved
+	moved       int // offset from the expected position, in lines
 }
 
-// locateChange finds the lines that a fragment replaces.
+// locateChange finds the lines that a hunk replaces, preferring the match closest to the expected
+// position.
 func locateChange(lines []string, patch []gitdiff.Line, expected, fuzz int) (c change, found bool) {
 	isChange := func(line gitdiff.Line) bool { return line.Op != gitdiff.OpContext }
 	first := max(slices.IndexFunc(patch, isChange), 0)
@@ -168,11 +171,11 @@ func locateChange(lines []string, patch []gitdiff.Line, expected, fuzz int) (c c
 	return change{}, false
 }
 
-// locateCode is like locateChange, but ignores lines that contain only a comment. The replaced
-// lines lose theirs.
+// locateCode is like locateChange, but ignores comment-only lines when matching. Any such lines
+// within the replaced range are dropped.
 func locateCode(lines []string, patch []gitdiff.Line, expected, fuzz int) (c change, found bool) {
 	var code []string
-	var indexes []int // in lines
+	var indexes []int // index in lines of each element of code
 	for i, line := range lines {
 		if !isComment(line) {
 			code, indexes = append(code, line), append(indexes, i)
@@ -190,13 +193,14 @@ func locateCode(lines []string, patch []gitdiff.Line, expected, fuzz int) (c cha
 	return c, true
 }
 
-// isComment reports whether a line of Go contains only a comment, which is no directive.
+// isComment reports whether line contains only a Go comment. Compiler directives are not treated as
+// comments.
 func isComment(line string) bool {
 	text := strings.TrimSpace(line)
 	return strings.HasPrefix(text, "//") && !strings.HasPrefix(text, "//go:")
 }
 
-// sides returns the lines before and after a change.
+// sides splits a hunk into its old lines and its new lines.
 func sides(patch []gitdiff.Line) (old, replacement []string) {
 	for _, line := range patch {
 		if line.Old() {
@@ -209,7 +213,7 @@ func sides(patch []gitdiff.Line) (old, replacement []string) {
 	return old, replacement
 }
 
-// find returns the position of the given lines that is nearest to the expected one.
+// find returns the index of the occurrence of wanted in lines that is closest to expected.
 func find(lines, wanted []string, expected int) (at int, found bool) {
 	expected = min(max(expected, 0), len(lines))
 	for distance := 0; distance <= len(lines); distance++ {
@@ -222,8 +226,8 @@ func find(lines, wanted []string, expected int) (at int, found bool) {
 	return 0, false
 }
 
-// sameLine compares two lines without their line ends, because the last line of a file
-// may have none.
+// sameLine reports whether two lines are equal, ignoring line endings, because the last line of a
+// file may not end in a newline.
 func sameLine(a, b string) bool {
 	return strings.TrimRight(a, "\r\n") == strings.TrimRight(b, "\r\n")
 }

@@ -11,22 +11,24 @@ import (
 	"quorumlab/internal/tools/patched"
 )
 
-// Source creates a folder with the source of this program. The caller has to remove it.
+// Source is like [Unpack], but if it needs to extract the source, it uses a new temporary
+// directory, which the caller is responsible for removing.
 //
-// Deprecated: Use [Unpack], which lets you choose the folder.
+// Deprecated: Use [Unpack], which lets you choose the directory.
 func Source() (string, error) {
 	dir, err := os.MkdirTemp("", "quorumlab-")
 	if err != nil {
 		return "", err
 	}
-	defer os.Remove(dir) // only removes it if it is still empty
+	defer os.Remove(dir) // succeeds only if the directory was not used
 	return Unpack(dir)
 }
 
-// Unpack returns a folder with the source of this program, for [Bug.Build]. The program
-// contains its source, so it can be installed anywhere. If the folder in which it was
-// built still has the same source, Unpack returns that, because the go command has
-// cached the compiled packages. Otherwise it copies the source into dir.
+// Unpack returns the root of a copy of Quorumlab's source, for use with [Bug.Build]. The source is
+// embedded in the binary, so this works wherever the binary is installed. If the directory in which
+// the binary was built still contains the same source, Unpack returns that directory to take
+// advantage of the Go build cache. Otherwise, it extracts the source into dir. Unpack returns an
+// error if the go command is not installed.
 func Unpack(dir string) (root string, err error) {
 	if _, err := exec.LookPath("go"); err != nil {
 		return "", errors.New("planting a bug needs the go command, which is not in the PATH; install it from https://go.dev/dl")
@@ -34,9 +36,9 @@ func Unpack(dir string) (root string, err error) {
 	return quorumlab.Unpack(dir)
 }
 
-// Build compiles the command quorumlab with the bug, from the source in root, which it
-// does not change. It writes the program and temporary files to dir, and returns the
-// program's path.
+// Build compiles the quorumlab command from the source in root with the bug applied, without
+// modifying the source. It writes the binary and any temporary files to dir, and returns the path
+// of the binary.
 func (b Bug) Build(ctx context.Context, root, dir string) (program string, err error) {
 	changed, err := b.Apply(root)
 	if err != nil {
@@ -46,8 +48,8 @@ func (b Bug) Build(ctx context.Context, root, dir string) (program string, err e
 	if err := files.RequireSource(); err != nil {
 		return "", fmt.Errorf("%s: %w", b.Name, err)
 	}
-	// The program contains the name of its bug. It is quoted, because a file name can
-	// contain any character.
+	// Embed the bug's name in the binary. The name is quoted because it comes from a file name,
+	// which may contain any character.
 	files["cmd/quorumlab/planted_name.go"] = fmt.Appendf(nil, "package main\n\nfunc init() { plantedBug = %q }\n", b.Name)
 	program, err = files.Build(ctx, root, "cmd/quorumlab", dir)
 	if err != nil && ctx.Err() == nil {
@@ -56,9 +58,9 @@ func (b Bug) Build(ctx context.Context, root, dir string) (program string, err e
 	return program, err
 }
 
-// Command returns a program that is interrupted when the context is done, so that it
-// can stop its own processes and remove its files. If it doesn't stop in time, it is
-// killed.
+// Command is like exec.CommandContext, but interrupts the process when ctx is done, so that it can
+// stop its child processes and remove its temporary files. The process is killed if it does not
+// exit in time.
 func Command(ctx context.Context, program string, arguments ...string) *exec.Cmd {
 	return patched.Command(ctx, program, arguments...)
 }

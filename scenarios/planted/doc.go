@@ -1,54 +1,54 @@
-// Package planted keeps known bugs of real systems as patches to the source. They show
-// that Quorumlab finds such bugs. The source itself has no switches for bugs.
+// Package planted contains known bugs from real systems, in the form of patches to Quorumlab's
+// source. They demonstrate that Quorumlab can find such bugs, without requiring the protocols to
+// contain flags that enable them.
 //
-// A [Bug] is a unified diff with a description: which rule it breaks, which system had
-// it, what clients see, and which checker must catch it. [Bug.Build] compiles the
-// command quorumlab with the bug, using go build -overlay, which replaces files without
-// changing the source. `quorumlab bugs` compiles only the swarm in this way, which is faster.
+// A [Bug] is a unified diff with a description that states which rule the bug breaks, which system
+// had it, what clients observe, and which checker must detect it. [Bug.Build] compiles the
+// quorumlab command with the bug applied, using go build -overlay so that the source is not
+// modified. `quorumlab bugs` uses the same technique, but compiles only the swarm, which is faster.
 //
 // # Patch format
 //
-// A patch file, NAME.patch, contains the output of `git diff` or `diff -u` for files of
-// this module. The text above it is free, except for lines that begin with one of these
-// words:
+// A patch file, NAME.patch, contains the output of `git diff` or `diff -u` for files in this
+// module. The text before the diff is free-form, except for the following header lines:
 //
-//	Breaks:    the rule, and where it is written
-//	Seen in:   the system that had it
-//	Clients:   what a client sees
+//	Breaks:    the rule, and where it is specified
+//	Seen in:   the system that had the bug
+//	Clients:   what a client observes
 //	Caught by: inside: Election Safety
 //	Caught by: outside
 //	Protocol:  raft
 //	Set:       reads=lease
 //	Scenario:  swarm
 //
-// "Caught by" names a checker: inside, outside or live. Inside can also name the
-// invariant. If there are several lines, each checker must catch the bug on its own.
-// Without such a line, any checker may catch it.
+// "Caught by" names a checker: inside (invariant checks), outside (history checks) or live
+// (liveness checks). For inside, it may also name an invariant. If there are multiple "Caught by"
+// lines, each checker must detect the bug independently. If there are none, any checker may detect
+// it.
 //
-// If an invariant is named, only that one ends a run, because a stricter one might
-// report the same bug earlier. (A checker that finds several violations can return them
-// joined.) The outside and live checkers run without the inside ones, which would
-// otherwise end the run before a client notices anything.
+// When an invariant is named, only that invariant stops a run, because a stricter invariant might
+// otherwise report the same bug first. (A checker that finds multiple violations can return them as
+// a joined error.) History and liveness checks run with invariant checks disabled, which would
+// otherwise stop the run before any client was affected.
 //
-// "Protocol" lists the protocols to run. The default is those whose packages the patch
-// changes, or all protocols if it only changes shared packages.
+// "Protocol" lists the protocols to run. It defaults to the protocols whose packages the patch
+// changes, or to all protocols if the patch changes only shared packages.
 //
-// "Set" fixes a field of the swarm's configuration, like --set, if random
-// configurations rarely trigger the bug. The program without the bug runs with the same
-// setting.
+// "Set" pins a swarm setting, like the --set flag, for bugs that random configurations rarely
+// trigger. The unpatched program is run with the same setting.
 //
-// "Scenario" replaces the default scenario. The default is
+// "Scenario" overrides the default scenario, which is:
 //
-//   - duels for paxos/synod, insync-swarm for scenarios/insync, and mqtt-swarm for
-//     scenarios/mqtt;
+//   - duels for paxos/synod, insync-swarm for scenarios/insync, and mqtt-swarm for scenarios/mqtt;
+//   - kafka-swarm for Kafka topics and their clients;
 //   - queue-swarm for the message queue, its checker and its clients;
 //   - swarm for everything else.
 //
-// If one of these words is followed by an invalid value, the line is ignored, and the
-// error is in [Bug.Complaints].
+// A header line with an invalid value is ignored, and the error is recorded in [Bug.Complaints].
 //
-// As with patch(1), lines may have moved: each part of a patch is searched near its
-// original position, and up to two lines of context at each end may have changed. Lines that
-// contain only a comment may have changed anywhere. If code has moved, the patch follows it: to a
-// file with the same name or a new prefix, or to the only file in the same top folder that it fits.
+// Like patch(1), the package tolerates small changes to the source. It searches for each hunk near
+// its original position, allows up to two lines of context at each end to differ, and ignores
+// differences in comment-only lines. If the code has moved, the patch is applied to a file with the
+// same name (possibly with a new prefix), or to the only matching file in the same top-level
+// directory.
 package planted

@@ -12,9 +12,10 @@ import (
 	"quorumlab/internal/tools/patched"
 )
 
-// applyMoved applies the fragments for a file whose code is no longer where the patch says. It reports
-// false unless each fragment fits exactly one file. If the file is missing, files with a similar name
-// come first. The others are Go files in the same top folder: Raft's bugs must not end up in Paxos.
+// applyMoved applies hunks whose code has moved to other files, and reports whether it succeeded.
+// Each hunk must match exactly one file. If the original file is missing, files with a similar name
+// are tried first. Otherwise, the search is limited to Go files in the same top-level directory, so
+// that a Raft bug is never applied to Paxos.
 func (t tree) applyMoved(name string, missing bool, fragments []*gitdiff.TextFragment) bool {
 	if at, lines, ok := t.uniqueMatch(t.similarNames(name), fragments); ok && missing {
 		t.write(at, lines)
@@ -45,8 +46,9 @@ func (t tree) applyMoved(name string, missing bool, fragments []*gitdiff.TextFra
 	return len(targets) > 0
 }
 
-// uniqueMatch returns the only file to which the fragments apply, and its new lines. It ignores as little
-// context as possible.
+// uniqueMatch finds the one file in paths to which the hunks apply, using the lowest possible fuzz
+// factor, and returns its path and patched lines. It returns false if no file matches or the match
+// is ambiguous.
 func (t tree) uniqueMatch(paths []string, fragments []*gitdiff.TextFragment) (at string, changed []string, ok bool) {
 	for fuzz := 0; fuzz <= maxFuzz && !ok; fuzz++ {
 		for _, candidate := range paths {
@@ -63,19 +65,20 @@ func (t tree) uniqueMatch(paths []string, fragments []*gitdiff.TextFragment) (at
 	return at, changed, ok
 }
 
-// similarNames lists the files that a name may mean, if the diff was made in the file's own folder or
-// the file has moved.
+// similarNames returns the files that name might refer to, in case the file has moved or the diff
+// was created from within a subdirectory.
 func (t tree) similarNames(name string) []string {
 	return t.list(func(at string) bool { return isSimilar(at, name) })
 }
 
-// isSimilar reports whether a path ends with a file's name. A prefix counts as a folder, so c.go may
-// be b_c.go, and b_c.go may be b/c.go.
+// isSimilar reports whether the path at ends with the base name of name. Underscores and slashes
+// are treated as equivalent, so c.go matches b_c.go, and b_c.go matches b/c.go.
 func isSimilar(at, name string) bool {
 	return strings.HasSuffix(strings.ReplaceAll("/"+at, "/", "_"), "_"+path.Base(name))
 }
 
-// list returns the paths of the wanted files, without test data and hidden folders.
+// list returns the paths of the files for which wanted returns true, skipping testdata and hidden
+// directories.
 func (t tree) list(wanted func(at string) bool) (paths []string) {
 	_ = fs.WalkDir(t.source, ".", func(at string, entry fs.DirEntry, err error) error {
 		switch {
@@ -90,10 +93,11 @@ func (t tree) list(wanted func(at string) bool) (paths []string) {
 	return paths
 }
 
-// importLine matches a line that imports a package: the quoted path, and the package's name.
+// importLine matches an import line, capturing the quoted path and the package name.
 var importLine = regexp.MustCompile(`^(?:import)?\s*("(?:[^"]*?/)??(\w+)(?:/v\d+)?")$`)
 
-// importChanges returns the imports that a fragment adds or removes, or nil if it also changes code.
+// importChanges returns the import lines that a hunk adds or removes, or nil if the hunk also
+// changes other code.
 func importChanges(f *gitdiff.TextFragment) (changes []gitdiff.Line) {
 	for _, line := range f.Lines {
 		switch text := strings.TrimSpace(line.Line); {
@@ -107,8 +111,8 @@ func importChanges(f *gitdiff.TextFragment) (changes []gitdiff.Line) {
 	return changes
 }
 
-// fixImports makes a file import each of the packages if and only if its code uses it. After files
-// were merged or split, the patch is no longer right about that.
+// fixImports adds or removes each of the given imports according to whether the file uses the
+// package. The patch's own import changes may be wrong if files have since been merged or split.
 func fixImports(lines []string, imports []gitdiff.Line) []string {
 	code := strings.Join(slices.DeleteFunc(slices.Clone(lines), isComment), "")
 	for _, change := range imports {
@@ -127,7 +131,8 @@ func fixImports(lines []string, imports []gitdiff.Line) []string {
 	return lines
 }
 
-// packageLine returns the index of the package clause, or -1.
+// packageLine returns the index of the line that contains the package clause, or -1 if there is
+// none.
 func packageLine(lines []string) int {
 	return slices.IndexFunc(lines, func(line string) bool { return strings.HasPrefix(line, "package ") })
 }

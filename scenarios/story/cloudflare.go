@@ -40,7 +40,9 @@ const (
 
 var plain = lab.Settings{NoPreVote: true, NoCheckQuorum: true, NoBackoff: true}
 
-// untilTheMiddleLeads reports whether clients waited, and elections went on until the middle server won one.
+// untilTheMiddleLeads reports whether clients stalled and elections continued until the middle
+// server, which can reach both of the others, became leader. If the middle server never won,
+// elections must have continued until the link was restored.
 func untilTheMiddleLeads(e elections, middle node.ID) bool {
 	if i := slices.IndexFunc(e.leaders, func(l lab.Leadership) bool { return l.Leader == middle }); i >= 0 {
 		return e.gap > stallThreshold && (i == len(e.leaders)-1 || e.leaders[i+1].At > chainUntil)
@@ -48,13 +50,15 @@ func untilTheMiddleLeads(e elections, middle node.ID) bool {
 	return e.gap > stallThreshold && untilTheEnd(e, middle)
 }
 
-// untilTheEnd reports whether elections went on as long as the link was broken.
+// untilTheEnd reports whether leaders were still being elected in the last second before the link
+// was restored.
 func untilTheEnd(e elections, _ node.ID) bool {
 	return len(e.leaders) > 0 && e.leaders[len(e.leaders)-1].At > chainUntil-time.Second
 }
 
-// playChain cuts the link between the leader and one follower. Disturbed checks the promise of an act with
-// the wrong rule, and is nil for the others.
+// playChain returns an act that breaks the link between the leader and one follower in a
+// three-server cluster. If the act demonstrates the bug, disturbed reports whether the expected
+// disruption occurred. If disturbed is nil, the act expects no disruption.
 func playChain(p lab.Protocol, settings lab.Settings, disturbed func(e elections, middle node.ID) bool) func(seed uint64) (Outcome, error) {
 	return func(seed uint64) (Outcome, error) {
 		var middle node.ID

@@ -1,16 +1,16 @@
-// Package story shows students the classic bugs of consensus and their fixes: Figure 8,
-// the membership bug of 2015, the stale lease, the server that returns from a partition,
-// the Cloudflare outage of November 2020, the failed fsync, dueling proposers, and Kafka's
-// late commit.
+// Package story presents case studies of classic consensus bugs and their fixes: Figure 8 of the
+// Raft paper, the 2015 membership change bug, stale lease reads, a server that disrupts the cluster
+// when it rejoins, the Cloudflare outage of November 2020, fsync failures, dueling proposers, and
+// Kafka's late commit.
 //
-// A [Story] has a text and some acts. The text says what to watch, what happens, why, and
-// where to read on. It ends with a question and leaves the answer to the reader. An [Act]
-// runs one of Quorumlab's protocols with the right rule or, if that is a setting,
-// with the wrong one. Each act promises something visible and reports whether it was seen.
-// A test checks every act.
+// A [Story] is a case study, consisting of explanatory text and a list of demonstrations, called
+// acts. The text explains what to look for, what happens and why, and ends with further reading and
+// a question for the student. Each [Act] runs one of Quorumlab's protocols, either correctly
+// configured or with a setting that exposes the bug, and reports whether the expected behaviour
+// occurred. The package's tests run every act.
 //
-// If the wrong rule is not a setting, because no user should be able to choose it, there is
-// a planted bug instead, and the story names the command that shows it.
+// Some bugs are too dangerous to offer as a setting. These exist as planted bugs instead, and the
+// case study prints the command that runs them.
 //
-// If an experiment already shows the point, the act runs that (package experiment).
+// Where package experiment already demonstrates the behaviour, the act reuses that experiment.
 package story

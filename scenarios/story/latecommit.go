@@ -34,12 +34,14 @@ Jepsen reported this in November 2024, and had reproduced it in Bufstream and in
 	},
 }
 
-// playLateCommit runs a scenario of the player. Its scenes are the requests that the leader has answered.
+// playLateCommit returns an act that runs the named built-in scenario and records a scene for each
+// transactional request that the leader responds to. The act expects the checker to report the
+// given anomaly, or no violation if anomaly is empty.
 func playLateCommit(scenario, anomaly string) func(seed uint64) (Outcome, error) {
 	return func(seed uint64) (o Outcome, _ error) {
 		var (
 			requests []sim.Event
-			commits  []topics.Code // the answers
+			commits  []topics.Code // result code of each commit request
 		)
 		_, err := lab.Measure(builtinScenario(scenario), lab.Raft, seed, func(w *sim.World) {
 			w.Observe(sim.ObserverFunc(func(e *sim.Event) {
@@ -71,7 +73,7 @@ func playLateCommit(scenario, anomaly string) func(seed uint64) (Outcome, error)
 		if err != nil {
 			return o, err
 		}
-		r := lab.Run(builtinScenario(scenario), lab.Raft, seed) // the same run, with the checkers
+		r := lab.Run(builtinScenario(scenario), lab.Raft, seed) // repeat the run with checkers enabled
 		for _, op := range r.Operations {
 			o.Account += fmt.Sprintf("%v %s\n", op.Called.Round(time.Millisecond), op.Text())
 		}

@@ -34,18 +34,20 @@ var staleLease = Story{
 	Bugs: []string{"lease-ignores-drift"},
 }
 
-// leaseSeeds is the number of seeds in which to look for a stale read.
+// leaseSeeds is the number of seeds to search for a stale read.
 const leaseSeeds = 5
 
-// playLease looks for a stale read in several runs. The clock of the old leader may be slow.
+// playLease returns an act that partitions the leader and searches multiple seeds for a stale read.
+// If slow is set, the old leader's clock runs slowly. The stale argument specifies whether a stale
+// read is expected.
 func playLease(p lab.Protocol, reads lab.Reads, slow, stale bool) func(seed uint64) (Outcome, error) {
 	return func(seed uint64) (o Outcome, err error) {
 		s := cluster(3, lab.Settings{Reads: reads})
 		p := p
 		if stale {
-			p.Invariants = nil // which see a second leader before a client can tell
+			p.Invariants = nil // they would report the second leader before any client saw a stale read
 		}
-		shown := builtinScenario("stale-lease") // its clock is beyond the bound
+		shown := builtinScenario("stale-lease") // this scenario's clock drift exceeds the bound
 		s.Clients = shown.Clients
 		s.Duration = shown.Duration
 		s.Settle = shown.Settle
@@ -77,7 +79,7 @@ func playLease(p lab.Protocol, reads lab.Reads, slow, stale bool) func(seed uint
 	}
 }
 
-// leaders lists the changes of leader.
+// leaders returns a scene for each leader elected during the run.
 func leaders(r *lab.Result) (scenes []Scene) {
 	for _, l := range r.Leaders {
 		scenes = append(scenes, Scene{l.At, fmt.Sprintf("%s becomes leader", sim.Name(l.Leader))})

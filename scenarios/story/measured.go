@@ -9,8 +9,8 @@ import (
 	"quorumlab/scenarios/experiment"
 )
 
-// measured plays an act with an experiment. The rows are the facts. The act succeeds if all of them
-// are within their tolerance.
+// measured returns an act that runs the given cases of the named experiment and reports each result
+// row as a fact. The act succeeds if every row is within its tolerance.
 func measured(name string, trials int, cases ...string) func(seed uint64) (Outcome, error) {
 	return func(seed uint64) (Outcome, error) {
 		e, err := experiment.ByName(name)

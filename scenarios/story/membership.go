@@ -33,7 +33,8 @@ There are two endings. In the first, S2's first entry stays on S2 and S3. S2 nev
 	Bugs: []string{"one-server-change"},
 }
 
-// playMembership plays the story with the rule.
+// playMembership runs the 2015 membership change scenario against the fixed protocol. If reachesS4
+// is set, the first entry of S2's term reaches S4 and is committed.
 func playMembership(seed uint64, reachesS4 bool) (Outcome, error) {
 	s := newStage(seed)
 	config := raft.DefaultConfig([]node.ID{1, 2, 3, 4})
@@ -48,7 +49,7 @@ func playMembership(seed uint64, reachesS4 bool) (Outcome, error) {
 	}
 	s.checkInvariants()
 	const silent, back = 30 * time.Millisecond, 80 * time.Millisecond
-	var voters []string // for S1, after its return
+	var voters []string // servers that vote for S1 after it rejoins
 	s.Observe(sim.ObserverFunc(func(e *sim.Event) {
 		if vote, ok := e.Message.(raft.RequestVoteReply); ok && vote.Granted && e.Peer == 1 && e.At > back {
 			voters = append(voters, sim.Name(e.Machine))
@@ -58,7 +59,7 @@ func playMembership(seed uint64, reachesS4 bool) (Outcome, error) {
 		startElection(0, 1, 0),
 		change(10*time.Millisecond, 1, 1, 1, 2, 3, 4, 5),
 		startElection(silent+time.Millisecond, 2, 1),
-		change(silent+4*time.Millisecond, 2, 2, 2, 3, 4), // it has just been elected
+		change(silent+4*time.Millisecond, 2, 2, 2, 3, 4), // immediately after S2 is elected
 		change(silent+30*time.Millisecond, 2, 2, 2, 3, 4),
 		startElection(back+5*time.Millisecond, 1, 1),
 		startElection(back+15*time.Millisecond, 1, 2),
@@ -72,7 +73,7 @@ func playMembership(seed uint64, reachesS4 bool) (Outcome, error) {
 	}
 	committed, term := committedBy(s.World, 5)
 	if err := s.finish(back + 60*time.Millisecond); err != nil {
-		return s.outcome, err // a broken invariant
+		return s.outcome, err // an invariant was violated
 	}
 	refused, granted := false, false
 	for _, a := range s.scriptedClient.replies {
@@ -97,7 +98,8 @@ func playMembership(seed uint64, reachesS4 bool) (Outcome, error) {
 	return s.outcome, nil
 }
 
-// membershipFaults let S1's change reach only S5. Then all messages of S1 are lost until it returns.
+// membershipFaults returns a fault schedule in which S1's membership change reaches only S5, and S1
+// is then isolated until the time back.
 func membershipFaults(silent, back time.Duration, reachesS4 bool) sim.Schedule {
 	faults := sim.Schedule{
 		sim.Filter{Span: sim.Between(8*time.Millisecond, silent), Types: "AppendEntries", From: "S1", To: "S2+S3+S4", Drop: 1},
@@ -111,7 +113,8 @@ func membershipFaults(silent, back time.Duration, reachesS4 bool) sim.Schedule {
 		sim.Partition{Span: sim.Between(back, time.Second), Side: "S2+S3", Other: "S1+S4+S5"})
 }
 
-// committedBy returns the highest commit index of any server, and the term of that entry.
+// committedBy returns the highest commit index among the servers, and the term of the entry at that
+// index.
 func committedBy(w *sim.World, servers int) (index raft.Index, term raft.Term) {
 	for id := node.ID(1); int(id) <= servers; id++ {
 		if s, ok := w.Handler(id).(*raft.Server); ok && s.CommitIndex() > index {

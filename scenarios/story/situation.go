@@ -14,7 +14,8 @@ import (
 	"quorumlab/sim"
 )
 
-// cluster is the cluster of the stories in the player, without their faults.
+// cluster returns a fault-free scenario with the same network and clients as the built-in
+// prevote-rejoin scenario.
 func cluster(servers int, settings lab.Settings) lab.Scenario {
 	s := builtinScenario("prevote-rejoin")
 	s.Name = "story"
@@ -26,33 +27,35 @@ func cluster(servers int, settings lab.Settings) lab.Scenario {
 	return s
 }
 
-// builtinScenario returns the scenario of a story that the player shows.
+// builtinScenario returns the built-in scenario with the given name. It panics if the name is
+// unknown.
 func builtinScenario(name string) lab.Scenario {
 	s, err := lab.ByName(name)
 	if err != nil {
-		panic(err) // it is one of lab.Stories
+		panic(err) // callers pass only names from lab.Stories
 	}
 	return s
 }
 
-// elections describes how the leadership changed during and after a fault.
+// elections summarises the leadership changes during and after a fault.
 type elections struct {
-	leaders []lab.Leadership // elected from a moment on
-	gap     time.Duration    // the longest time without an answer, from that moment on
-	terms   uint64           // by which the highest term has risen since the fault began
-	diagram string           // the messages of the elections
+	leaders []lab.Leadership // leaders elected in the measurement period
+	gap     time.Duration    // longest response gap in the measurement period
+	terms   uint64           // increase in the highest term since the fault began
+	diagram string           // space-time diagram of the election messages
 }
 
-// stallThreshold is a time without an answer that only an election explains. Clients ask every 5 ms, and the
-// shortest election timeout is 150 ms.
+// stallThreshold is the response gap above which we assume that clients were waiting for an
+// election. Clients send a request every 5 ms, and the minimum election timeout is 150 ms.
 const stallThreshold = 100 * time.Millisecond
 
-// undisturbed reports whether neither the term nor the leader has changed, and no client has waited.
+// undisturbed reports whether the term and the leader stayed the same and clients never stalled.
 func (e elections) undisturbed() bool {
 	return len(e.leaders) == 0 && e.terms == 0 && e.gap < stallThreshold
 }
 
-// facts returns the numbers of an act. When names the moment from which elections were counted.
+// facts returns the election statistics that an act reports. The when argument describes the
+// measurement period, such as "after the link broke".
 func (e elections) facts(p lab.Protocol, when string) []Fact {
 	term := "term"
 	if p.Name == lab.Paxos.Name {
@@ -64,17 +67,19 @@ func (e elections) facts(p lab.Protocol, when string) []Fact {
 	}
 }
 
-// isElectionMessage reports whether a message asks for a vote or answers such a request.
+// isElectionMessage reports whether m is a vote request or a response to one.
 func isElectionMessage(m node.Message) bool {
 	r, ok := m.(node.ContentReporter)
 	return ok && (r.Content().Candidacy || r.Content().Vote)
 }
 
-// maxScenes is the number of scenes after which only those of the fault are told.
+// maxScenes limits the length of a timeline. Beyond this limit, server events are omitted, but the
+// start and end of the fault are still recorded.
 const maxScenes = 40
 
-// runWithFault runs a cluster with a fault between two moments, and measures elections and waits from a third
-// moment on. The fault is made when it begins, because it may depend on the leader.
+// runWithFault runs s with a fault that is active between from and until, and measures elections
+// and response gaps starting at measureFrom. The fault function is called when the fault begins, so
+// that it can target the current leader.
 func runWithFault(p lab.Protocol, s lab.Scenario, seed uint64, from, until, measureFrom time.Duration, fault func(leader node.ID) sim.Fault) (elections, []Scene, error) {
 	var (
 		scenes []Scene
@@ -120,7 +125,7 @@ func runWithFault(p lab.Protocol, s lab.Scenario, seed uint64, from, until, meas
 			e.leaders = append(e.leaders, l)
 		}
 	}
-	responseTimes := []time.Duration{measureFrom, until + time.Second} // clients ask for at least that long
+	responseTimes := []time.Duration{measureFrom, until + time.Second} // clients send requests throughout this interval
 	for _, op := range r.Operations {
 		if op.Outcome == linearizability.OutcomeOK && op.Ended > responseTimes[0] && op.Ended < responseTimes[1] {
 			responseTimes = append(responseTimes, op.Ended)
@@ -133,7 +138,8 @@ func runWithFault(p lab.Protocol, s lab.Scenario, seed uint64, from, until, meas
 	return e, scenes, nil
 }
 
-// highestTerm returns the highest term of any server, or the highest round of a promised ballot.
+// highestTerm returns the highest term among the servers. For Paxos, it returns the highest round
+// number of any promised ballot.
 func highestTerm(w *sim.World, servers int) (highest uint64) {
 	for id := node.ID(1); int(id) <= servers; id++ {
 		if l, ok := w.Handler(id).(node.Leader); ok {
@@ -147,5 +153,5 @@ func highestTerm(w *sim.World, servers int) (highest uint64) {
 	return highest
 }
 
-// follower is a server that does not lead.
+// follower returns the server with the next ID after leader, wrapping around.
 func follower(leader node.ID, servers int) node.ID { return 1 + leader%node.ID(servers) }

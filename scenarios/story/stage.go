@@ -14,18 +14,18 @@ import (
 	"quorumlab/sim"
 )
 
-// stage is a scripted world that records its events as scenes.
+// stage is a scripted simulation that records its events as scenes.
 type stage struct {
 	*sim.World
 	outcome        Outcome
 	scriptedClient *scriptedClient
-	events         []sim.Event // all messages, for the account
+	events         []sim.Event // trace for the space-time diagram in Outcome.Account
 }
 
-// never is longer than any story.
+// never is a timeout too long to expire in any case study.
 const never = 1000 * time.Hour
 
-// newStage makes a world in which every message takes a millisecond.
+// newStage returns a simulation with a constant network latency of 1 ms.
 func newStage(seed uint64) *stage {
 	s := &stage{World: sim.New(sim.Config{Seed: seed, Network: sim.Network{Latency: sim.Constant(time.Millisecond)}})}
 	s.Observe(sim.ObserverFunc(s.note), sim.Noted, sim.Crashed, sim.FaultBegan, sim.FaultEnded)
@@ -33,7 +33,7 @@ func newStage(seed uint64) *stage {
 	return s
 }
 
-// note records an event of the world.
+// note adds a scene for a server note, a crash, or the start or end of a fault.
 func (s *stage) note(e *sim.Event) {
 	switch e.Kind {
 	case sim.Noted:
@@ -49,7 +49,8 @@ func (s *stage) note(e *sim.Event) {
 	}
 }
 
-// describeNote returns the scene for a server's note. Marks are for the swarm, and give none.
+// describeNote returns the timeline text for a server's note. It returns false for coverage points,
+// which are not shown.
 func describeNote(e *sim.Event) (what string, ok bool) {
 	name := sim.Name(e.Machine)
 	switch n := e.Note.(type) {
@@ -67,31 +68,32 @@ func describeNote(e *sim.Event) (what string, ok bool) {
 	return fmt.Sprintf("%s %v", name, e.Note), true
 }
 
-// addScene writes a scene down.
+// addScene appends a scene at the current virtual time.
 func (s *stage) addScene(format string, arguments ...any) {
 	s.outcome.Scenes = append(s.outcome.Scenes, Scene{s.Now(), fmt.Sprintf(format, arguments...)})
 }
 
-// addScript sends messages at the given moments.
+// addScript adds a client that sends each of the messages at its scheduled time.
 func (s *stage) addScript(script ...scriptedMessage) {
 	s.scriptedClient = &scriptedClient{stage: s, script: script}
 	s.AddClient(func(env node.Env) node.Handler { s.scriptedClient.env = env; return s.scriptedClient })
 }
 
-// scriptedMessage is a message that is sent to a server at a moment.
+// scriptedMessage is a message to send to a server at a fixed time.
 type scriptedMessage struct {
 	at          time.Duration
 	to          node.ID
 	message     node.Message
-	description string // what it means
+	description string // text to show in the timeline
 }
 
-// startElection makes a server run for election at once, as after a timeout.
+// startElection returns a message that makes a server start an election immediately, as if its
+// election timeout had expired.
 func startElection(at time.Duration, to node.ID, term raft.Term) scriptedMessage {
 	return scriptedMessage{at, to, raft.TimeoutNow{Term: term}, sim.Name(to) + "'s election timeout ends"}
 }
 
-// change asks a server to change the membership.
+// change returns a membership change request for the given server.
 func change(at time.Duration, to node.ID, id uint64, members ...node.ID) scriptedMessage {
 	var names []string
 	for _, m := range members {
@@ -100,7 +102,7 @@ func change(at time.Duration, to node.ID, id uint64, members ...node.ID) scripte
 	return scriptedMessage{at, to, rsm.ChangeMembership{ID: id, Servers: members}, fmt.Sprintf("%s is asked to make %s the members", sim.Name(to), strings.Join(names, " "))}
 }
 
-// scriptedClient is a client that sends messages at given moments, in their order.
+// scriptedClient sends a fixed sequence of messages, each at its scheduled time.
 type scriptedClient struct {
 	stage   *stage
 	env     node.Env
@@ -111,7 +113,7 @@ type scriptedClient struct {
 // Start implements node.Handler.
 func (c *scriptedClient) Start() { c.env.SetTimer(0, c.script[0].at) }
 
-// Timeout implements node.Handler: it is time for the next cue.
+// Timeout implements node.Handler by sending the next message in the script.
 func (c *scriptedClient) Timeout(node.Timer) {
 	next := c.script[0]
 	c.stage.addScene("%s", next.description)
@@ -137,7 +139,7 @@ func (c *scriptedClient) Receive(from node.ID, m node.Message) {
 // Synced implements node.Handler.
 func (*scriptedClient) Synced(node.Sync, error) {}
 
-// checkInvariants checks the invariants of Raft's paper after every event.
+// checkInvariants arranges for the Raft safety invariants to be checked after every event.
 func (s *stage) checkInvariants() {
 	invariants := raft.NewInvariants()
 	s.Watch(func(id node.ID, h node.Handler) error {
@@ -148,7 +150,8 @@ func (s *stage) checkInvariants() {
 	})
 }
 
-// finish runs until a moment and returns the outcome, with all messages.
+// finish runs the simulation until the given time and stores a space-time diagram of all messages
+// in the outcome.
 func (s *stage) finish(until time.Duration) error {
 	err := s.Run(until)
 	s.outcome.Account = lab.SpaceTime(s.events)

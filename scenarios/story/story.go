@@ -10,58 +10,60 @@ import (
 	"quorumlab/internal/text/shell"
 )
 
-// Story is a classic bug, and its fix.
+// Story is a case study of a classic bug and its fix.
 type Story struct {
 	Name  string
-	Title string // what one sees, in a line
+	Title string // one-line summary of the symptom
 
-	Watch    string // what to look at
-	Happens  string // what happens, in order
+	Watch    string // what the student should look for in the output
+	Happens  string // chronological description of the events
 	Why      string
-	Read     []string // where to read on
-	Question string   // to think about
+	Read     []string // further reading
+	Question string   // discussion question for the student
 
 	Acts []Act
-	// Bugs are the planted bugs that show the wrong rule, if no setting does.
+	// Bugs names the planted bugs that reproduce the problem, for cases where no setting can.
 	Bugs []string
-	// Steps are examples of the player that show the story message by message.
+	// Steps names the player's step-by-step examples that illustrate the case study.
 	Steps []string
-	// Runs are links to runs in the player, with the wrong rule and then with the right one.
+	// Runs contains links to runs in the player. The run that exhibits the bug, if any, comes
+	// before the run with the fix.
 	Runs []string
 }
 
-// Act is a run that shows a rule at work.
+// Act is one demonstration in a case study. It runs a protocol either with or without the bug.
 type Act struct {
-	Name string // the rule
-	// Wrong means that the act uses the wrong rule, and shows the bug.
+	Name string // describes the configuration being demonstrated
+	// Wrong reports whether the act demonstrates the bug rather than the correct behaviour.
 	Wrong   bool
-	Promise string // what it shows
+	Promise string // describes the expected result
 	play    func(seed uint64) (Outcome, error)
 }
 
-// Outcome is the result of an act. It depends only on the act and the seed.
+// Outcome is the result of running an [Act]. It is deterministic for a given act and seed.
 type Outcome struct {
 	Scenes []Scene
 	Facts  []Fact
-	// Account has more details: messages, or what clients saw. It may be empty.
+	// Account contains additional detail, such as a space-time diagram or the client history. It
+	// may be empty.
 	Account string
-	// Shown reports whether the act showed what it promises.
+	// Shown reports whether the act produced the result described by Act.Promise.
 	Shown bool
 }
 
-// Scene is a moment worth pointing at.
+// Scene is a notable event in an act's timeline.
 type Scene struct {
 	At   time.Duration
 	What string
 }
 
-// Fact is a result: a number or a word.
+// Fact is a named result of an act, such as the number of leaders elected.
 type Fact struct {
 	Name  string `json:"name"`
 	Value string `json:"value"`
 }
 
-// fact makes a Fact of any value.
+// fact formats value as a Fact, rounding floating-point values to two decimal places.
 func fact(name string, value any) Fact {
 	if v, ok := value.(float64); ok {
 		return Fact{name, strings.TrimSuffix(strings.TrimRight(fmt.Sprintf("%.2f", v), "0"), ".")}
@@ -69,7 +71,7 @@ func fact(name string, value any) Fact {
 	return Fact{name, fmt.Sprint(value)}
 }
 
-// Play runs the act.
+// Play runs the act with the given seed.
 func (a Act) Play(seed uint64) (Outcome, error) {
 	o, err := a.play(seed)
 	if err != nil {
@@ -78,12 +80,12 @@ func (a Act) Play(seed uint64) (Outcome, error) {
 	return o, nil
 }
 
-// All lists the stories.
+// All returns all the case studies.
 func All() []Story {
 	return []Story{figure8, membership2015, staleLease, rejoin, cloudflare2020, fsyncFailure, duel, lateCommit}
 }
 
-// ByName finds a story.
+// ByName returns the case study with the given name, or an error if there is none.
 func ByName(name string) (Story, error) {
 	all := All()
 	if i := slices.IndexFunc(all, func(s Story) bool { return s.Name == name }); i >= 0 {
@@ -96,7 +98,7 @@ func ByName(name string) (Story, error) {
 	return Story{}, fmt.Errorf("story: %q is unknown; %s", name, names.Suggest(name, known))
 }
 
-// Commands returns the commands that show the wrong rule, if it is a planted bug.
+// Commands returns the shell commands that run the case study's planted bugs, if any.
 func (s Story) Commands() (all []string) {
 	for _, bug := range s.Bugs {
 		all = append(all, shell.Quorumlab("bugs", bug, "--out", "out"))
@@ -104,7 +106,7 @@ func (s Story) Commands() (all []string) {
 	return all
 }
 
-// Players are the commands that open the story in the player.
+// Players returns the shell commands that open the case study's examples in the player.
 func (s Story) Players() (all []string) {
 	for _, name := range s.Steps {
 		all = append(all, shell.Quorumlab("play", "step/"+name))

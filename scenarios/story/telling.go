@@ -10,14 +10,14 @@ import (
 	"quorumlab/internal/text/wrap"
 )
 
-// Telling is a story whose acts have been played.
+// Telling is a case study together with the results of running its acts.
 type Telling struct {
 	Story    Story
 	Seed     uint64
-	Outcomes []Outcome // of each act
+	Outcomes []Outcome // one per act, in the order of Story.Acts
 }
 
-// Tell plays all acts of a story.
+// Tell runs all the acts of a case study with the given seed. It stops at the first error.
 func Tell(s Story, seed uint64) (*Telling, error) {
 	t := &Telling{Story: s, Seed: seed}
 	for _, a := range s.Acts {
@@ -30,7 +30,7 @@ func Tell(s Story, seed uint64) (*Telling, error) {
 	return t, nil
 }
 
-// Shown reports whether every act has shown what it promises.
+// Shown reports whether every act produced its expected result.
 func (t *Telling) Shown() bool {
 	for _, o := range t.Outcomes {
 		if !o.Shown {
@@ -40,10 +40,11 @@ func (t *Telling) Shown() bool {
 	return true
 }
 
-// lineWidth is the maximum length of a line, in bytes.
+// lineWidth is the column at which paragraphs are wrapped.
 const lineWidth = 80
 
-// WriteText writes the story for a terminal. Accounts can be long, so they are optional.
+// WriteText writes the case study and its results to w as plain text. If accounts is true, it
+// includes each outcome's Account, which can be long.
 func (t *Telling) WriteText(w io.Writer, accounts bool) error {
 	var b strings.Builder
 	section := func(heading, text string) { fmt.Fprintf(&b, "\n%s\n%s", heading, indented(text)) }
@@ -73,7 +74,7 @@ func (t *Telling) WriteText(w io.Writer, accounts bool) error {
 	return err
 }
 
-// writeAct writes the result of an act.
+// writeAct writes an act's timeline and results to b.
 func (t *Telling) writeAct(b *strings.Builder, a Act, o Outcome, account bool) {
 	kind := "the right rule"
 	if a.Wrong {
@@ -100,7 +101,7 @@ func (t *Telling) writeAct(b *strings.Builder, a Act, o Outcome, account bool) {
 	}
 }
 
-// indented wraps and indents each line of text.
+// indented word-wraps each line of text and indents the result by two spaces.
 func indented(text string) string {
 	var b strings.Builder
 	for paragraph := range strings.SplitSeq(text, "\n") {
@@ -111,7 +112,8 @@ func indented(text string) string {
 	return b.String()
 }
 
-// MarshalJSON implements json.Marshaler. Fields are added over time and never renamed.
+// MarshalJSON implements json.Marshaler. Future releases may add fields, but will not rename
+// existing ones.
 func (t *Telling) MarshalJSON() ([]byte, error) {
 	type scene struct {
 		Ms   float64 `json:"ms"`
