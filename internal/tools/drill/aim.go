@@ -43,8 +43,8 @@ func (d *drill) aim(ctx context.Context, s step) error {
 // a millisecond, which no signal hits reliably. So the disks stop first, like very slow ones. A safe broker
 // then confirms nothing that depends on them, and an unsafe one confirms messages that it will lose.
 func (d *drill) stallDisks(ctx context.Context, s step) error {
-	hit, _ := d.cluster.split(s)
-	if _, err := order(hit, machine.Stall); err != nil {
+	targets, _ := d.cluster.split(s)
+	if _, err := order(targets, machine.Stall); err != nil {
 		return err
 	}
 	confirmed := d.work.awaitConfirmation(ctx, isBacklog)

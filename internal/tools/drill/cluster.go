@@ -91,30 +91,30 @@ func (c *cluster) notReady() string {
 }
 
 // split returns the servers that a step affects, and the others.
-func (c *cluster) split(s step) (hit, others []*machine.Machine) {
+func (c *cluster) split(s step) (targets, others []*machine.Machine) {
 	for i, m := range c.servers {
 		if slices.Contains(s.servers, node.ID(i+1)) {
-			hit = append(hit, m)
+			targets = append(targets, m)
 		} else {
 			others = append(others, m)
 		}
 	}
-	return hit, others
+	return targets, others
 }
 
 // begin begins a fault, and returns what it has undone. A doubt says why the fault
 // doesn't test what it should.
 func (c *cluster) begin(s step) (forgotten machine.Forgotten, doubt string, err error) {
-	hit, others := c.split(s)
+	targets, others := c.split(s)
 	if s.kind == partition {
-		near, err1 := cut(hit, others)
-		far, err2 := cut(others, hit)
+		near, err1 := cut(targets, others)
+		far, err2 := cut(others, targets)
 		if near+far == 0 {
 			doubt = fmt.Sprintf("the partition may have cut nothing, because no message had passed between %s and the others; send them through the ports of the description, not compressed or encrypted", s.target())
 		}
 		return forgotten, doubt, cmp.Or(err1, err2)
 	}
-	statuses, err := order(hit, s.begin)
+	statuses, err := order(targets, s.begin)
 	rest, failed := order(others, machine.Report)
 	writes := 0
 	for _, status := range append(statuses, rest...) {
@@ -144,9 +144,9 @@ func cut(from, to []*machine.Machine) (messages int, err error) {
 }
 
 func (c *cluster) end(s step) error {
-	hit, _ := c.split(s)
+	targets, _ := c.split(s)
 	if s.kind.end == machine.Start {
-		return c.boot(hit)
+		return c.boot(targets)
 	}
 	_, err := order(c.servers, s.kind.end)
 	return err

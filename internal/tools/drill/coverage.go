@@ -11,14 +11,14 @@ import (
 	"quorumlab/internal/text/names"
 )
 
-// enoughMessages show a loss of one message in a thousand in 95 % of drills.
-const enoughMessages = 3000
+// minMessages show a loss of one message in a thousand in 95 % of drills.
+const minMessages = 3000
 
 // topUp lets the publishers go on for at most some time, if a slow broker or machine has confirmed too few messages.
 func (d *drill) topUp(ctx context.Context, limit time.Duration) {
 	ctx, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()
-	for ctx.Err() == nil && d.work.confirmed() < enoughMessages {
+	for ctx.Err() == nil && d.work.confirmed() < minMessages {
 		_ = sleep(ctx, burstInterval)
 	}
 }
@@ -60,13 +60,13 @@ func (d *drill) count(k *kind) (n int) {
 
 // notTested names the flaws that this drill could not have found.
 func (d *drill) notTested() (flaws []string) {
-	hasHitAll := func(k *kind) bool {
-		return slices.ContainsFunc(d.result.Faults, func(f Fault) bool { return f.Kind == k.name && f.hitsAll })
+	affectedAll := func(k *kind) bool {
+		return slices.ContainsFunc(d.result.Faults, func(f Fault) bool { return f.Kind == k.name && f.affectsAll })
 	}
-	if !hasHitAll(power) {
+	if !affectedAll(power) {
 		flaws = append(flaws, "a late or missing sync of a file or folder, which needs a power failure of all servers")
 	}
-	if !hasHitAll(power) && !hasHitAll(kill) {
+	if !affectedAll(power) && !affectedAll(kill) {
 		flaws = append(flaws, "messages that are only in memory, which needs a kill of all servers")
 	}
 	if d.count(pause) == 0 {

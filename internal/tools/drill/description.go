@@ -34,7 +34,7 @@ type Description struct {
 		QueueRules                     bool `toml:"queue_rules"`
 	}
 
-	name, folder string // of the file
+	name, dir string // of the file
 }
 
 // defaultPatience is twice the 30 seconds after which NATS and others deliver a message again.
@@ -79,7 +79,7 @@ func Load(broker string, settings map[string]string) (*Description, error) {
 		return nil, fmt.Errorf("%s: %w", broker, err)
 	}
 	d.name = strings.TrimSuffix(filepath.Base(broker), ".toml")
-	if d.folder, err = filepath.Abs(filepath.Dir(broker)); err != nil {
+	if d.dir, err = filepath.Abs(filepath.Dir(broker)); err != nil {
 		return nil, err
 	}
 	for name, value := range settings {

@@ -6,9 +6,9 @@ import (
 	"time"
 )
 
-// returnPatience is the least patience for a message that the drill itself has returned. A description's
+// minRedeliveryPatience is the least patience for a message that the drill itself has returned. A description's
 // own patience may allow only for its faults. Tests shorten it.
-var returnPatience = defaultPatience
+var minRedeliveryPatience = defaultPatience
 
 // drain ends the history, and waits for its confirmed messages.
 func (d *drill) drain(ctx context.Context) error {
@@ -50,7 +50,7 @@ func (d *drill) returnMessages(ctx context.Context) error {
 // patience returns how long newer messages have to overtake those that are missing now.
 func (d *drill) patience() time.Duration {
 	if _, returned := d.work.missing(); returned > 0 {
-		return max(d.Broker.Patience, returnPatience)
+		return max(d.Broker.Patience, minRedeliveryPatience)
 	}
 	return d.Broker.Patience
 }
@@ -59,8 +59,8 @@ func (d *drill) patience() time.Duration {
 // which a slow broker or machine doesn't cause.
 func (d *drill) awaitMissing(ctx context.Context) error {
 	const (
-		rest         = 250 * time.Millisecond
-		longestRound = time.Second // The rest of a round doesn't count, because the broker or the drill stood still.
+		pollInterval = 250 * time.Millisecond
+		maxRound     = time.Second // The rest of a round doesn't count, because the broker or the drill stood still.
 	)
 	began := time.Now()
 	var overtaken time.Duration
@@ -78,10 +78,10 @@ func (d *drill) awaitMissing(ctx context.Context) error {
 			d.result.Waited = time.Since(began).Seconds()
 			return nil
 		}
-		if err := sleep(ctx, rest); err != nil {
+		if err := sleep(ctx, pollInterval); err != nil {
 			return err
 		}
-		overtaken += min(time.Since(round), longestRound)
+		overtaken += min(time.Since(round), maxRound)
 		if missing != before {
 			overtaken = 0
 			before = missing

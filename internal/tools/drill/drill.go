@@ -67,7 +67,7 @@ type drill struct {
 func Run(ctx context.Context, c Config) (*Result, error) {
 	d := &drill{Config: c, result: Result{Broker: c.Broker.name, Seed: c.Seed, Faults: []Fault{}, Files: []string{}}}
 	can := probe()
-	refused, err := d.plan(map[*kind]error{pause: can.Pause, partition: can.Partition, power: can.Power})
+	unsupported, err := d.plan(map[*kind]error{pause: can.Pause, partition: can.Partition, power: can.Power})
 	if err != nil {
 		return nil, err
 	}
@@ -90,8 +90,8 @@ func Run(ctx context.Context, c Config) (*Result, error) {
 	}
 	d.work = &workload{layout: l, ledger: newLedger(len(queues) * l.Servers), protocol: client.Protocols[l.protocolName]}
 	d.result.Protocol = l.protocolName
-	if refused != nil {
-		return &d.result, d.judge(refused)
+	if unsupported != nil {
+		return &d.result, d.computeVerdict(unsupported)
 	}
 	if err := cli.MakeFolder(c.Out); err != nil {
 		return nil, err
@@ -104,14 +104,14 @@ func Run(ctx context.Context, c Config) (*Result, error) {
 	if ctx.Err() != nil {
 		failure = errors.New("the drill was interrupted")
 	}
-	if err := d.judge(failure); err != nil {
+	if err := d.computeVerdict(failure); err != nil {
 		return nil, err
 	}
 	return &d.result, d.write()
 }
 
 // plan chooses the steps. It refuses faults that were asked for and that the system doesn't allow.
-func (d *drill) plan(missing map[*kind]error) (refused, err error) {
+func (d *drill) plan(missing map[*kind]error) (unsupported, err error) {
 	random, schedule := rand.New(rand.NewPCG(d.Seed, 0)), d.Schedule
 	if schedule == nil {
 		chosen, err := kindsNamed(d.Faults, d.Broker.Servers)
@@ -125,7 +125,7 @@ func (d *drill) plan(missing map[*kind]error) (refused, err error) {
 			}
 			return skip
 		})
-		schedule = draw(chosen, d.Broker.Servers, d.Length, random)
+		schedule = generateSchedule(chosen, d.Broker.Servers, d.Length, random)
 	}
 	if d.steps, err = stepsOf(schedule, d.Broker.Servers, random); err != nil {
 		return nil, fmt.Errorf("--schedule: %w", err)
@@ -197,7 +197,7 @@ func (d *drill) inject(ctx context.Context, s step, delay time.Duration) error {
 	if err := d.aim(ctx, s); err != nil {
 		return err
 	}
-	f := Fault{Kind: s.name, Servers: string(s.target()), Start: w.now().Seconds(), noun: s.noun, hitsAll: len(s.servers) == d.Broker.Servers, checked: never, overtaken: w.progress()}
+	f := Fault{Kind: s.name, Servers: string(s.target()), Start: w.now().Seconds(), noun: s.noun, affectsAll: len(s.servers) == d.Broker.Servers, checked: never, overtaken: w.progress()}
 	forgotten, doubt, err := d.cluster.begin(s)
 	if err != nil {
 		return err
@@ -208,7 +208,7 @@ func (d *drill) inject(ctx context.Context, s step, delay time.Duration) error {
 	fmt.Fprintf(d.Progress, "%6.1fs  %s %s for %.1f s\n", f.Start, s.verb, f.Servers, (s.end - s.start).Seconds())
 	began := w.now()
 	if err = sleep(ctx, s.end-s.start); err == nil {
-		if d.hasMissed(s, began) {
+		if d.hadNoEffect(s, began) {
 			d.result.Reason = fmt.Sprintf("%v had no effect, because messages were still confirmed there; command must start the broker itself", f)
 		}
 		err = d.cluster.end(s)
@@ -237,8 +237,8 @@ func (d *drill) inject(ctx context.Context, s step, delay time.Duration) error {
 	return nil
 }
 
-// hasMissed reports whether a server that should be stopped has confirmed a new message.
-func (d *drill) hasMissed(s step, began time.Duration) bool {
+// hadNoEffect reports whether a server that should be stopped has confirmed a new message.
+func (d *drill) hadNoEffect(s step, began time.Duration) bool {
 	if s.kind == pause {
 		began += 5 * time.Second // Nothing waits until SIGSTOP has stopped all threads.
 	}

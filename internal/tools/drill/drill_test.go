@@ -125,8 +125,8 @@ func TestReturnedMessages(t *testing.T) {
 	assert.Regexp(t, "(?s)^violation.*After a consumer closed its connection without acknowledging.*overtaken it for 3 s", strings.Join(r.Sentences, "\n"))
 	assert.GreaterOrEqual(t, r.Waited, 3.0)
 
-	defer func(usual time.Duration) { returnPatience = usual }(returnPatience)
-	returnPatience = defaultPatience
+	defer func(usual time.Duration) { minRedeliveryPatience = usual }(minRedeliveryPatience)
+	minRedeliveryPatience = defaultPatience
 	r = run("redelivers-late")
 	assert.Equal(t, "ok", r.Verdict, r.Sentences)
 }

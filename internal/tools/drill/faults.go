@@ -69,9 +69,9 @@ func kindsNamed(chosen []string, servers int) ([]*kind, error) {
 	}), nil
 }
 
-// draw returns a schedule of rounds, each of which has every kind once. The first power failure hits all
+// generateSchedule returns a schedule of rounds, each of which has every kind once. The first power failure hits all
 // servers, because replicas hide what one of them loses. Without power failures, the first kill does.
-func draw(chosen []*kind, servers int, length time.Duration, random *rand.Rand) (schedule sim.Schedule) {
+func generateSchedule(chosen []*kind, servers int, length time.Duration, random *rand.Rand) (schedule sim.Schedule) {
 	var round, at time.Duration
 	for _, k := range chosen {
 		round += k.slot

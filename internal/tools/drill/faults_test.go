@@ -19,8 +19,8 @@ func TestDrawnSchedules(t *testing.T) {
 	for seed := range uint64(200) {
 		random := func() *rand.Rand { return rand.New(rand.NewPCG(seed, 0)) }
 		chosen, length := kinds[seed%4:], Shortest+time.Duration(seed)*time.Second
-		schedule := draw(chosen, 3, length, random())
-		require.Equal(t, schedule, draw(chosen, 3, length, random()))
+		schedule := generateSchedule(chosen, 3, length, random())
+		require.Equal(t, schedule, generateSchedule(chosen, 3, length, random()))
 		steps, err := stepsOf(schedule, 3, random())
 		require.NoError(t, err)
 		assert.LessOrEqual(t, steps[len(steps)-1].end, length)

@@ -67,24 +67,24 @@ func runFileCommand(words []string) {
 }
 
 // scriptMachine returns a machine that has the files of unchanged, and the real folder with them.
-func scriptMachine(t *testing.T, isolation machine.Isolation, script string) (m *machine.Machine, folder string) {
+func scriptMachine(t *testing.T, isolation machine.Isolation, script string) (m *machine.Machine, dir string) {
 	command := []string{must(os.Executable()), "script", script}
 	m, err := machine.New(machine.Config{Root: t.TempDir(), Name: "S1", KeepFiles: true, Isolation: isolation, Forgetful: true, Command: command})
 	require.NoError(t, err)
 	t.Cleanup(m.Close)
-	folder = m.Data() + "-disk"
-	require.NoError(t, os.Mkdir(folder+"/d", 0o700))
-	require.NoError(t, os.Mkdir(folder+"/e", 0o700))
-	require.NoError(t, os.WriteFile(folder+"/d/b", []byte("B"), 0o600))
-	require.NoError(t, os.WriteFile(folder+"/f", []byte("old"), 0o600))
-	return m, folder
+	dir = m.Data() + "-disk"
+	require.NoError(t, os.Mkdir(dir+"/d", 0o700))
+	require.NoError(t, os.Mkdir(dir+"/e", 0o700))
+	require.NoError(t, os.WriteFile(dir+"/d/b", []byte("B"), 0o600))
+	require.NoError(t, os.WriteFile(dir+"/f", []byte("old"), 0o600))
+	return m, dir
 }
 
-func listFiles(folder string) string {
+func listFiles(dir string) string {
 	var files []string
-	must(0, fs.WalkDir(os.DirFS(folder), ".", func(path string, e fs.DirEntry, err error) error {
+	must(0, fs.WalkDir(os.DirFS(dir), ".", func(path string, e fs.DirEntry, err error) error {
 		if !e.IsDir() {
-			files = append(files, path+"="+string(must(os.ReadFile(filepath.Join(folder, path)))))
+			files = append(files, path+"="+string(must(os.ReadFile(filepath.Join(dir, path)))))
 		} else if path != "." {
 			files = append(files, path+"/")
 		}
@@ -101,14 +101,14 @@ func TestPowerFailureDropsNamesThatWereNotSynced(t *testing.T) {
 	}
 	for script, want := range nameChanges {
 		for {
-			m, folder := scriptMachine(t, can.Isolation, script)
+			m, dir := scriptMachine(t, can.Isolation, script)
 			began := time.Now()
 			must(m.Do(machine.Start))
 			require.Eventually(t, func() bool { return must(m.Do(machine.Report)).Ended != "" }, patience, 10*time.Millisecond)
 			require.Empty(t, string(output(m)), script)
 			must(m.Do(machine.CutPower))
 			if time.Since(began) < 5*time.Second { // Otherwise the journal has committed by itself.
-				assert.Equal(t, want, listFiles(folder), script)
+				assert.Equal(t, want, listFiles(dir), script)
 				break
 			}
 		}
@@ -121,13 +121,13 @@ func TestStalledDiskSyncsNothing(t *testing.T) {
 	if can.Power != nil {
 		t.Skipf("this system doesn't allow it: %v", can.Power)
 	}
-	m, folder := scriptMachine(t, can.Isolation, "write g; sync g")
+	m, dir := scriptMachine(t, can.Isolation, "write g; sync g")
 	must(m.Do(machine.Stall))
 	must(m.Do(machine.Start))
-	require.Eventually(t, func() bool { return listFiles(folder) == unchanged+" g=new" }, patience, 10*time.Millisecond)
+	require.Eventually(t, func() bool { return listFiles(dir) == unchanged+" g=new" }, patience, 10*time.Millisecond)
 	time.Sleep(100 * time.Millisecond) // The sync would return in this time.
 	status := must(m.Do(machine.CutPower))
 	assert.Empty(t, status.Ended)
 	assert.Equal(t, machine.Forgotten{Writes: 1, Names: 1}, status.Forgotten)
-	assert.Equal(t, unchanged, listFiles(folder))
+	assert.Equal(t, unchanged, listFiles(dir))
 }

@@ -131,12 +131,12 @@ func (l *layout) add(server int, field string, command []string) {
 
 // find returns the path of a program. Servers are often in folders that only root has in its PATH.
 func (l *layout) find(program string) string {
-	places := []string{program, "/usr/sbin/" + program, "/usr/local/sbin/" + program, "/opt/homebrew/sbin/" + program}
+	candidates := []string{program, "/usr/sbin/" + program, "/usr/local/sbin/" + program, "/opt/homebrew/sbin/" + program}
 	if filepath.Base(program) != program && !filepath.IsAbs(program) {
-		places = []string{filepath.Join(l.folder, program)}
+		candidates = []string{filepath.Join(l.dir, program)}
 	}
-	for _, place := range places {
-		if path, err := exec.LookPath(place); err == nil {
+	for _, candidate := range candidates {
+		if path, err := exec.LookPath(candidate); err == nil {
 			return path
 		}
 	}
@@ -149,7 +149,7 @@ func (l *layout) fill(field, text string, server int) string {
 	m := machine.Config{Root: l.base.Root, Name: machineName(server)}
 	t, err := template.New(field).Option("missingkey=error").Funcs(template.FuncMap{
 		"id": func() int { return server }, "dir": m.Dir, "data": m.Data, "quorumlab": os.Executable,
-		"here": func() string { return l.folder }, "secret": func() string { return l.secret },
+		"here": func() string { return l.dir }, "secret": func() string { return l.secret },
 		"servers": func() []int { return []int{1, 2, 3, 4, 5, 6, 7, 8, 9}[:l.Servers] },
 		"setting": func(name string) (string, error) {
 			if l.Settings[name] == nil {

@@ -33,15 +33,15 @@ type ledger struct {
 // message is a message that was sent, or one that only arrived.
 type message struct {
 	linearizability.Message
-	publisher      int // or noPublisher
-	number         int // among those of its publisher, from 1
-	sent, answered time.Duration
-	confirmed      bool
-	offset         int64 // that the confirmation named
-	deliveries     []delivery
-	earlier        []delivery    // of a log, before it was read for the last time
-	lastSeen       time.Duration // when it was last delivered
-	returned       bool          // A consumer has received it, and has closed its connection instead of acknowledging it.
+	publisher       int // or noPublisher
+	number          int // among those of its publisher, from 1
+	sent, completed time.Duration
+	confirmed       bool
+	offset          int64 // that the confirmation named
+	deliveries      []delivery
+	earlier         []delivery    // of a log, before it was read for the last time
+	lastSeen        time.Duration // when it was last delivered
+	returned        bool          // A consumer has received it, and has closed its connection instead of acknowledging it.
 }
 
 // server returns the server that the message was sent to.
@@ -83,13 +83,13 @@ func (l *ledger) send(queue string, publisher int) *message {
 	defer l.mu.Unlock()
 	name := linearizability.Message{Key: queue, Value: fmt.Sprint(machine.Marker, len(l.ordered)+1)}
 	l.sentCount[publisher]++
-	return l.add(&message{Message: name, publisher: publisher, number: l.sentCount[publisher], sent: l.now(), answered: never})
+	return l.add(&message{Message: name, publisher: publisher, number: l.sentCount[publisher], sent: l.now(), completed: never})
 }
 
-func (l *ledger) answer(m *message, offset int64, confirmed bool) {
+func (l *ledger) recordResponse(m *message, offset int64, confirmed bool) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	m.answered = l.now()
+	m.completed = l.now()
 	m.offset = offset
 	m.confirmed = confirmed
 	if confirmed {
@@ -123,7 +123,7 @@ func (l *ledger) markReturned(queue, body string) bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	m := l.messages[linearizability.Message{Key: queue, Value: body}]
-	if m == nil || !l.counts(m) || len(m.deliveries) > 0 {
+	if m == nil || !l.inHistory(m) || len(m.deliveries) > 0 {
 		return false
 	}
 	m.returned = true
@@ -144,8 +144,8 @@ func (l *ledger) isOpen() bool {
 	return l.opened != never && l.closed == never
 }
 
-// counts reports whether a message is part of the history.
-func (l *ledger) counts(m *message) bool {
+// inHistory reports whether a message is part of the history.
+func (l *ledger) inHistory(m *message) bool {
 	return m.publisher == noPublisher || l.opened <= m.sent && m.sent < l.closed
 }
 
@@ -180,7 +180,7 @@ func (l *ledger) history() (all []message) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	for _, m := range l.ordered {
-		if l.counts(m) {
+		if l.inHistory(m) {
 			all = append(all, *m)
 		}
 	}
@@ -192,7 +192,7 @@ func (l *ledger) confirmed() (n int) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	for _, m := range l.ordered {
-		if l.counts(m) && m.confirmed {
+		if l.inHistory(m) && m.confirmed {
 			n++
 		}
 	}
@@ -204,7 +204,7 @@ func (l *ledger) missing() (all, returned int) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	for _, m := range l.ordered {
-		if l.counts(m) && m.confirmed && len(m.deliveries) == 0 {
+		if l.inHistory(m) && m.confirmed && len(m.deliveries) == 0 {
 			all++
 			if m.returned {
 				returned++

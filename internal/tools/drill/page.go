@@ -72,7 +72,7 @@ func (d *drill) publications() plots.Run {
 		} else if m.confirmed {
 			outcome = plots.OK
 		}
-		run.Operations = append(run.Operations, plots.Operation{Call: m.sent, Latency: m.answered - m.sent, Outcome: outcome})
+		run.Operations = append(run.Operations, plots.Operation{Call: m.sent, Latency: m.completed - m.sent, Outcome: outcome})
 	}
 	for _, f := range d.result.Faults {
 		run.Length = time.Duration(f.End * float64(time.Second))

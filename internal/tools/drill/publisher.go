@@ -15,11 +15,11 @@ import (
 const (
 	// burstInterval is the time between two bursts to a queue, so a drill sends at most 400 messages a second.
 	burstInterval = 100 * time.Millisecond
-	// usualWaiting is how many messages may wait in a queue before its bursts shrink to one message.
+	// defaultMaxPending is how many messages may wait in a queue before its bursts shrink to one message.
 	// A slow consumer can then catch up, and the drill stays below limits such as Mosquitto's 1,000 messages.
-	usualWaiting = 400
-	// mostWaiting replaces usualWaiting just before a crash, which has to hit whole bursts.
-	mostWaiting = 800
+	defaultMaxPending = 400
+	// preCrashMaxPending replaces defaultMaxPending just before a crash, which has to hit whole bursts.
+	preCrashMaxPending = 800
 )
 
 // focus changes what the publishers send before and after a fault.
@@ -27,7 +27,7 @@ type focus int
 
 const (
 	noFocus     focus = iota
-	bothQueues        // They may fill the queues up to mostWaiting.
+	bothQueues        // They may fill the queues up to preCrashMaxPending.
 	onlyBacklog       // The same, but those of the live queue send nothing.
 	catchingUp        // Those of the backlog send single messages, so that its consumer soon reaches its end.
 )
@@ -60,17 +60,17 @@ func (w *workload) sendBursts(s session, publisher int) error {
 		next := time.Now().Add(interval)
 		s.progress()
 		errs := make([]error, w.burstSize(s.Queue, publisher))
-		var answers sync.WaitGroup
+		var responses sync.WaitGroup
 		for i := range errs {
 			m := w.send(s.Queue, publisher)
 			wait := publish(m.Value)
-			answers.Go(func() {
+			responses.Go(func() {
 				offset, err := wait()
-				w.answer(m, offset, err == nil)
+				w.recordResponse(m, offset, err == nil)
 				errs[i] = err
 			})
 		}
-		answers.Wait()
+		responses.Wait()
 		if err := cmp.Or(errs...); err != nil {
 			return err
 		}
@@ -83,9 +83,9 @@ func (w *workload) sendBursts(s session, publisher int) error {
 // burstSize returns how many messages a publisher sends next.
 func (w *workload) burstSize(queue string, publisher int) int {
 	current, _ := w.focus.Load().(focus)
-	limit := usualWaiting
+	limit := defaultMaxPending
 	if current == bothQueues || current == onlyBacklog {
-		limit = mostWaiting
+		limit = preCrashMaxPending
 	}
 	switch {
 	case current == onlyBacklog && queue == liveQueue:

@@ -51,10 +51,10 @@ type Fault struct {
 	Lost           int     `json:"lost"`
 	Repeated       int     `json:"repeated"`
 
-	noun      string
-	hitsAll   bool
-	checked   time.Duration   // A message that was sent before this time has arrived, or was missing after the fault.
-	overtaken []time.Duration // the same for the start of the fault, by publisher
+	noun       string
+	affectsAll bool
+	checked    time.Duration   // A message that was sent before this time has arrived, or was missing after the fault.
+	overtaken  []time.Duration // the same for the start of the fault, by publisher
 }
 
 func (f Fault) String() string {
@@ -77,7 +77,7 @@ func (d *drill) operations() (h linearizability.History) {
 			sender := m.publisher*client.MaxInFlight + m.number%client.MaxInFlight
 			op := linearizability.Operation{Client: sender, Key: m.Key, Input: linearizability.Enqueue{Value: m.Value}, Call: int64(m.sent), Outcome: linearizability.OutcomeUnknown}
 			if m.confirmed {
-				op.Return, op.Outcome = int64(m.answered), linearizability.OutcomeOK
+				op.Return, op.Outcome = int64(m.completed), linearizability.OutcomeOK
 			}
 			h = append(h, op)
 		}
@@ -97,7 +97,7 @@ func (d *drill) checkOffsets() (sentences []string) {
 	for _, m := range d.work.history() {
 		if m.confirmed {
 			h = append(h, promise.LogOperation{Sends: []promise.Record{{Key: m.Key, Offset: m.offset, Value: m.Value}},
-				Operation: promise.Operation{Client: fmt.Sprint(m.publisher), Call: int64(m.sent), Return: int64(m.answered), Outcome: linearizability.OutcomeOK}})
+				Operation: promise.Operation{Client: fmt.Sprint(m.publisher), Call: int64(m.sent), Return: int64(m.completed), Outcome: linearizability.OutcomeOK}})
 		}
 		for _, at := range slices.Concat(m.earlier, m.deliveries) {
 			h = append(h, promise.LogOperation{Polls: []promise.Record{{Key: m.Key, Offset: at.offset, Value: m.Value}}, From: map[string]int64{m.Key: at.offset},
@@ -113,8 +113,8 @@ func (d *drill) checkOffsets() (sentences []string) {
 	return sentences
 }
 
-// judge completes the result, once the clients have stopped. A failure is why the drill is incomplete.
-func (d *drill) judge(failure error) error {
+// computeVerdict completes the result, once the clients have stopped. A failure is why the drill is incomplete.
+func (d *drill) computeVerdict(failure error) error {
 	total, err := linearizability.CheckTotalQueue(d.operations())
 	if err != nil {
 		return err
@@ -238,16 +238,16 @@ func (d *drill) explainLosses(lost []linearizability.Message) (sentences []strin
 
 // explainLoss describes messages that were lost together, and notes them for the page.
 func (d *drill) explainLoss(when string, group []*message) string {
-	slices.SortFunc(group, func(a, b *message) int { return cmp.Compare(a.answered, b.answered) })
+	slices.SortFunc(group, func(a, b *message) int { return cmp.Compare(a.completed, b.completed) })
 	for _, m := range group {
-		d.losses = append(d.losses, loss{m.Message, m.server(), m.answered.Seconds(), when})
+		d.losses = append(d.losses, loss{m.Message, m.server(), m.completed.Seconds(), when})
 	}
 	first, last := group[0], group[len(group)-1]
 	if first == last {
-		return fmt.Sprintf("%s, the broker had lost 1 message that it had confirmed at %.2f s. It is %q in %s.", when, first.answered.Seconds(), first.Value, first.Key)
+		return fmt.Sprintf("%s, the broker had lost 1 message that it had confirmed at %.2f s. It is %q in %s.", when, first.completed.Seconds(), first.Value, first.Key)
 	}
 	return fmt.Sprintf("%s, the broker had lost %s that it had confirmed between %.2f and %.2f s. The first is %q in %s.",
-		when, names.Count(len(group), "message"), first.answered.Seconds(), last.answered.Seconds(), first.Value, first.Key)
+		when, names.Count(len(group), "message"), first.completed.Seconds(), last.completed.Seconds(), first.Value, first.Key)
 }
 
 // explainRepetitions says after which fault messages arrived again.
@@ -258,7 +258,7 @@ func (d *drill) explainRepetitions(repeated []linearizability.Message) (sentence
 		for _, again := range m.deliveries[1:] {
 			at := again.at
 			if d.work.protocol.IsLog { // It was stored twice while it was sent.
-				at = m.answered
+				at = m.completed
 			}
 			counts[d.faultsBefore(at)]++
 		}

@@ -31,7 +31,7 @@ func (s script) tick() { s.work.began = s.work.began.Add(-time.Second) }
 func (s script) publish(offset int64) string {
 	s.tick()
 	m := s.work.send(liveQueue, 0)
-	s.work.answer(m, offset, true)
+	s.work.recordResponse(m, offset, true)
 	return m.Value
 }
 
@@ -58,7 +58,7 @@ func (s script) end(t *testing.T, records ...string) string {
 	for offset, body := range records {
 		s.read(body, int64(offset))
 	}
-	require.NoError(t, s.judge(nil))
+	require.NoError(t, s.computeVerdict(nil))
 	return strings.Join(s.result.Sentences, "\n")
 }
 
@@ -118,7 +118,7 @@ func TestOKSaysWhatCouldHaveHidden(t *testing.T) {
 	assert.Contains(t, text, "The drill had 2 pauses, 1 power failure.")
 	assert.Regexp(t, "Not tested: a late or missing sync.*; messages that are only in memory.*; partitions; torn", text)
 
-	s.result.Faults[0].hitsAll = true
+	s.result.Faults[0].affectsAll = true
 	assert.Equal(t, "partitions", s.notTested()[0])
 }
 
@@ -150,9 +150,9 @@ func TestBurstsShrinkWhileManyMessagesWait(t *testing.T) {
 		}
 		return w.waiting(0)
 	}
-	assert.InDelta(t, usualWaiting, fill(), client.MaxInFlight)
+	assert.InDelta(t, defaultMaxPending, fill(), client.MaxInFlight)
 	w.focus.Store(onlyBacklog)
-	assert.InDelta(t, mostWaiting, fill(), client.MaxInFlight)
+	assert.InDelta(t, preCrashMaxPending, fill(), client.MaxInFlight)
 	assert.Zero(t, w.burstSize(liveQueue, 0))
 	w.deliver(backlogQueue, newest.Value, client.NoOffset) // Lost messages must not slow a publisher for ever.
 	assert.Equal(t, client.MaxInFlight, w.burstSize(backlogQueue, 0))
@@ -162,6 +162,6 @@ func TestIncompleteDrillSaysWhatIsMissing(t *testing.T) {
 	s := newScript("mqtt")
 	s.publish(client.NoOffset)
 	s.drained = false
-	require.NoError(t, s.judge(errors.New("it broke")))
+	require.NoError(t, s.computeVerdict(errors.New("it broke")))
 	assert.Regexp(t, "^unknown: it broke 1 confirmed message had not arrived .* not checked.$", strings.Join(s.result.Sentences, " "))
 }

@@ -36,7 +36,7 @@ func TestMain(m *testing.M) {
 		roles[os.Args[1]](os.Args[2:])
 		return
 	}
-	returnPatience = 3 * time.Second
+	minRedeliveryPatience = 3 * time.Second
 	os.Exit(m.Run())
 }
 

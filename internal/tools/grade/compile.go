@@ -11,19 +11,19 @@ var compilerLine = regexp.MustCompile(`^(?:.*[/\\])?([^/\\:]+\.go):([\d:]+): (.*
 
 // compileErrors returns what the go command says about a student's files, in a form that makes
 // sense without the grader's.
-func (w solution) compileErrors(output string) string {
+func (s solution) compileErrors(output string) string {
 	var about, missing []string
 	for line := range strings.Lines(output) {
 		m := compilerLine.FindStringSubmatch(strings.TrimSpace(line))
 		if m == nil {
 			continue
 		}
-		file, place, text := m[1], m[2], m[3]
+		file, position, text := m[1], m[2], m[3]
 		if name, _, other := strings.Cut(text, "; to add it:"); other {
 			text = strings.Replace(name, "no required module provides package", "use only the standard library and quorumlab, not", 1)
 		}
-		if _, own := w.files[file]; own {
-			about = append(about, fmt.Sprintf("%s:%s: %s", file, place, text))
+		if _, own := s.files[file]; own {
+			about = append(about, fmt.Sprintf("%s:%s: %s", file, position, text))
 		} else {
 			missing = append(missing, "your code doesn't fit the grader: "+text+"; keep the names and types of the exercise")
 		}
@@ -34,17 +34,17 @@ func (w solution) compileErrors(output string) string {
 	if len(about) == 0 {
 		return output
 	}
-	if len(w.others) > 0 {
-		about = append(about, fmt.Sprintf("These files were left out, because they don't begin with package %s: %s", w.exercise, strings.Join(w.others, ", ")))
+	if len(s.others) > 0 {
+		about = append(about, fmt.Sprintf("These files were left out, because they don't begin with package %s: %s", s.exercise, strings.Join(s.others, ", ")))
 	}
-	return w.renameFile(strings.Join(about, "\n"))
+	return s.renameFile(strings.Join(about, "\n"))
 }
 
 // renameFile returns a text about a student's files with the name that the student gave to a single
 // file.
-func (w solution) renameFile(text string) string {
-	if w.name == "" {
+func (s solution) renameFile(text string) string {
+	if s.name == "" {
 		return text
 	}
-	return strings.ReplaceAll(text, w.exercise+".go:", w.name+":")
+	return strings.ReplaceAll(text, s.exercise+".go:", s.name+":")
 }

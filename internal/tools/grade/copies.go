@@ -37,20 +37,20 @@ func newestFirst(names []string) []string {
 
 // dropOlderFiles removes the files that a later copy replaces. Files with similar names may also
 // be parts of one solution, so a copy must declare something that the other declares too.
-func (w *solution) dropOlderFiles() {
+func (s *solution) dropOlderFiles() {
 	var kept []string
-	for _, name := range newestFirst(slices.Sorted(maps.Keys(w.files))) {
+	for _, name := range newestFirst(slices.Sorted(maps.Keys(s.files))) {
 		plain, _ := original(name)
 		i := slices.IndexFunc(kept, func(newer string) bool {
 			other, _ := original(newer)
-			return other == plain && overlap(w.files[name], w.files[newer])
+			return other == plain && overlap(s.files[name], s.files[newer])
 		})
 		if i < 0 {
 			kept = append(kept, name)
 			continue
 		}
-		delete(w.files, name)
-		w.notes = append(w.notes, fmt.Sprintf("graded %s instead of %s", kept[i], name))
+		delete(s.files, name)
+		s.notes = append(s.notes, fmt.Sprintf("graded %s instead of %s", kept[i], name))
 	}
 }
 
@@ -70,8 +70,8 @@ func functions(text []byte) (names []string) {
 	return names
 }
 
-// chooseFolder returns the folder with a student's solution, of those that have the package.
-func chooseFolder(exercise string, found []string, folders map[string]map[string][]byte) (folder, note string, err error) {
+// chooseDir returns the folder with a student's solution, of those that have the package.
+func chooseDir(exercise string, found []string, dirs map[string]map[string][]byte) (dir, note string, err error) {
 	// Some students hand in the whole project, which has other packages of the same name.
 	if own := slices.DeleteFunc(slices.Clone(found), func(f string) bool { return !strings.HasSuffix("/"+f, "/docs/exercises/"+exercise) }); len(own) > 0 {
 		found = own
@@ -80,7 +80,7 @@ func chooseFolder(exercise string, found []string, folders map[string]map[string
 	plain, _ := original(found[0])
 	for _, other := range found[1:] {
 		switch name, _ := original(other); {
-		case maps.EqualFunc(folders[other], folders[found[0]], slices.Equal):
+		case maps.EqualFunc(dirs[other], dirs[found[0]], slices.Equal):
 		case name == plain:
 			note = fmt.Sprintf("graded %s instead of %s", found[0], other)
 		default:

@@ -30,7 +30,7 @@ const (
 // goFiles has the Go files of a submission, without tests, by folder and name. Files in an archive
 // are in a folder with its name.
 type goFiles struct {
-	folders        map[string]map[string][]byte
+	dirs           map[string]map[string][]byte
 	bytes, count   int
 	archiveBytes   int
 	unreadArchives []string // why each wasn't read
@@ -85,11 +85,11 @@ func (g *goFiles) addFile(files fs.FS, name, as string) error {
 	if g.bytes > maxSubmittedBytes || g.count > maxSubmittedFiles {
 		return fmt.Errorf("there are more than %d Go files, or %d MiB", maxSubmittedFiles, maxSubmittedBytes>>20)
 	}
-	folder := path.Dir(as)
-	if g.folders[folder] == nil {
-		g.folders[folder] = make(map[string][]byte)
+	dir := path.Dir(as)
+	if g.dirs[dir] == nil {
+		g.dirs[dir] = make(map[string][]byte)
 	}
-	g.folders[folder][path.Base(as)] = bytes.TrimPrefix(text, []byte("\ufeff"))
+	g.dirs[dir][path.Base(as)] = bytes.TrimPrefix(text, []byte("\ufeff"))
 	return nil
 }
 
@@ -137,8 +137,8 @@ func openZip(r io.ReaderAt, size int64) (fs.FS, error) {
 	return archive, nil
 }
 
-// openFolder opens a folder, or a zip file as learning platforms export it.
-func openFolder(name string) (files fs.FS, closer io.Closer, err error) {
+// openDir opens a folder, or a zip file as learning platforms export it.
+func openDir(name string) (files fs.FS, closer io.Closer, err error) {
 	file, err := os.Open(name)
 	if err != nil {
 		return nil, nil, err

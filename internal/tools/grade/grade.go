@@ -127,7 +127,7 @@ type grader struct {
 
 func (g *grader) root() string { return filepath.Join(g.dir, "source") }
 
-func (g *grader) folder(exercise string) string {
+func (g *grader) exerciseDir(exercise string) string {
 	return filepath.Join(g.root(), "docs", "exercises", exercise)
 }
 
@@ -141,7 +141,7 @@ func (g *grader) prepare(ctx context.Context) error {
 		if g.Exercise != "" && exercise != g.Exercise {
 			continue
 		}
-		if err := removeAnswers(g.folder(exercise)); err != nil {
+		if err := removeSolutionTests(g.exerciseDir(exercise)); err != nil {
 			return err
 		}
 		if output, err := g.build(ctx, exercise); err != nil {
@@ -246,7 +246,7 @@ func (g *grader) gradeSolution(ctx context.Context, student string, work solutio
 		arguments = append(arguments, fmt.Sprintf("-quorumlab.seeds=%d", g.Seeds))
 	}
 	run := planted.Command(ctx, g.program(), arguments...)
-	run.Dir = g.folder(work.exercise)
+	run.Dir = g.exerciseDir(work.exercise)
 	run.Env = g.environment()
 	var out limitedText
 	run.Stdout, run.Stderr = &out, &out
@@ -275,7 +275,7 @@ func (g *grader) gradeSolution(ctx context.Context, student string, work solutio
 
 // install replaces the files of an exercise with those of a student.
 func (g *grader) install(work solution) error {
-	dir := g.folder(work.exercise)
+	dir := g.exerciseDir(work.exercise)
 	if err := os.RemoveAll(dir); err != nil {
 		return err
 	}
@@ -286,7 +286,7 @@ func (g *grader) install(work solution) error {
 	if err := os.CopyFS(dir, original); err != nil {
 		return err
 	}
-	if err := removeAnswers(dir); err != nil {
+	if err := removeSolutionTests(dir); err != nil {
 		return err
 	}
 	if err := os.Remove(filepath.Join(dir, work.exercise+".go")); err != nil {
@@ -300,9 +300,9 @@ func (g *grader) install(work solution) error {
 	return nil
 }
 
-// removeAnswers removes the tests of an exercise that are not for students. Without them, no
+// removeSolutionTests removes the tests of an exercise that are not for students. Without them, no
 // other modules are needed.
-func removeAnswers(dir string) error {
+func removeSolutionTests(dir string) error {
 	names, err := filepath.Glob(filepath.Join(dir, "*answers_test.go"))
 	for _, name := range names {
 		err = errors.Join(err, os.Remove(name))

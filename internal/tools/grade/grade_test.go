@@ -73,7 +73,7 @@ func TestOtherPackages(t *testing.T) {
 func TestCompileErrors(t *testing.T) {
 	const path = "docs/exercises/commit/"
 	alone := solution{exercise: "commit", files: map[string][]byte{"commit.go": nil}, name: "anna.go"}
-	folder := solution{exercise: "commit", files: map[string][]byte{"commit.go": nil, "more.go": nil}, others: []string{"main.go (package main)"}}
+	dir := solution{exercise: "commit", files: map[string][]byte{"commit.go": nil, "more.go": nil}, others: []string{"main.go (package main)"}}
 	for _, c := range []struct {
 		work         solution
 		output, want string
@@ -81,8 +81,8 @@ func TestCompileErrors(t *testing.T) {
 		{alone, "# quorumlab/docs/exercises/commit\n" + path + "commit.go:7:2: undefined: retrun\n", "anna.go:7:2: undefined: retrun"},
 		{alone, path + "grade_test.go:12:3: undefined: Index\n", "your code doesn't fit the grader: undefined: Index; keep the names and types of the exercise"},
 		{alone, path + "commit.go:5:8: no required module provides package a.org/b; to add it:\n\tgo get a.org/b\n", "anna.go:5:8: use only the standard library and quorumlab, not a.org/b"},
-		{folder, path + "more.go:1:2: x\n" + path + "grade_test.go:1:2: y\n", "more.go:1:2: x\nThese files were left out, because they don't begin with package commit: main.go (package main)"},
-		{folder, `docs\exercises\commit\commit.go:1:2: x`, "commit.go:1:2: x\nThese files were left out, because they don't begin with package commit: main.go (package main)"},
+		{dir, path + "more.go:1:2: x\n" + path + "grade_test.go:1:2: y\n", "more.go:1:2: x\nThese files were left out, because they don't begin with package commit: main.go (package main)"},
+		{dir, `docs\exercises\commit\commit.go:1:2: x`, "commit.go:1:2: x\nThese files were left out, because they don't begin with package commit: main.go (package main)"},
 		{alone, "go: something else", "go: something else"},
 	} {
 		assert.Equal(t, c.want, c.work.compileErrors(c.output))

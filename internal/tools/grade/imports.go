@@ -24,19 +24,19 @@ var importable = map[string][]string{
 }
 
 // checkImports refuses a solution that uses ours.
-func (w solution) checkImports() error {
-	for _, name := range slices.Sorted(maps.Keys(w.files)) {
-		file, _ := parser.ParseFile(token.NewFileSet(), name, w.files[name], 0) // the compiler reports errors
+func (s solution) checkImports() error {
+	for _, name := range slices.Sorted(maps.Keys(s.files)) {
+		file, _ := parser.ParseFile(token.NewFileSet(), name, s.files[name], 0) // the compiler reports errors
 		for _, spec := range file.Imports {
 			path, _ := strconv.Unquote(spec.Path.Value)
 			ours, _ := strings.CutPrefix(path, "quorumlab/")
-			switch allowed := importable[w.exercise]; {
+			switch allowed := importable[s.exercise]; {
 			case path == "quorumlab" || ours != path && !slices.Contains(allowed, ours):
-				return fmt.Errorf("%s imports %s; of Quorumlab, a solution may import only %s", cmp.Or(w.name, name), path, strings.Join(allowed, ", "))
+				return fmt.Errorf("%s imports %s; of Quorumlab, a solution may import only %s", cmp.Or(s.name, name), path, strings.Join(allowed, ", "))
 			case ours == "paxos/synod" && uses(file, spec, isAcceptor):
-				return fmt.Errorf("%s uses the acceptor of %s, which is the solution", cmp.Or(w.name, name), path)
+				return fmt.Errorf("%s uses the acceptor of %s, which is the solution", cmp.Or(s.name, name), path)
 			case path == "quorumlab/mq" && uses(file, spec, isMoreThanError):
-				return fmt.Errorf("%s may use only the errors of %s, because its queue is the solution", cmp.Or(w.name, name), path)
+				return fmt.Errorf("%s may use only the errors of %s, because its queue is the solution", cmp.Or(s.name, name), path)
 			}
 		}
 	}

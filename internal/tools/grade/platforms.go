@@ -18,15 +18,15 @@ var (
 
 // owner returns the student to whom an entry of the folder of submissions belongs, and the path
 // within the submission. The student's number stays in the name, because names can be equal.
-func owner(name string, folder bool) (student, within string) {
+func owner(name string, isDir bool) (student, within string) {
 	if m := moodleName.FindStringSubmatch(name); m != nil {
 		return m[1], path.Clean(m[2])
 	}
-	if m := canvasName.FindStringSubmatch(name); m != nil && !folder {
+	if m := canvasName.FindStringSubmatch(name); m != nil && !isDir {
 		return m[1] + m[2], m[4]
 	}
 	switch {
-	case folder:
+	case isDir:
 		return name, "."
 	case isGo(name) || isZip(name):
 		return strings.TrimSuffix(name, path.Ext(name)), name
@@ -35,14 +35,14 @@ func owner(name string, folder bool) (student, within string) {
 }
 
 // wrapper returns the only folder among some entries, if it has the submissions of all students.
-func wrapper(files fs.FS, entries []fs.DirEntry) (folder string, ok bool) {
+func wrapper(files fs.FS, entries []fs.DirEntry) (dir string, ok bool) {
 	if len(entries) != 1 || !entries[0].IsDir() {
 		return "", false
 	}
-	folder = entries[0].Name()
-	inside, _ := fs.ReadDir(files, folder) // otherwise it is read again as a submission
+	dir = entries[0].Name()
+	inside, _ := fs.ReadDir(files, dir) // otherwise it is read again as a submission
 	for _, e := range inside {
 		ok = ok || moodleName.MatchString(e.Name()) || canvasName.MatchString(e.Name())
 	}
-	return folder, ok || strings.HasSuffix(strings.ToLower(folder), "submissions")
+	return dir, ok || strings.HasSuffix(strings.ToLower(dir), "submissions")
 }

@@ -63,22 +63,22 @@ type solution struct {
 // readSubmissions reads a folder or zip file with the folders and files of all students. It leaves
 // out what the command itself writes.
 func readSubmissions(dir string, written ...string) ([]submission, error) {
-	files, closer, err := openFolder(dir)
+	files, closer, err := openDir(dir)
 	if err != nil {
 		return nil, fmt.Errorf("FOLDER: %w", err)
 	}
 	defer closer.Close()
-	list := func(folder string) ([]fs.DirEntry, error) {
-		entries, err := fs.ReadDir(files, folder)
+	list := func(subdir string) ([]fs.DirEntry, error) {
+		entries, err := fs.ReadDir(files, subdir)
 		return slices.DeleteFunc(entries, func(e fs.DirEntry) bool {
-			ours := func(w string) bool { return sameFile(w, filepath.Join(dir, folder, outfile.OriginalName(e.Name()))) }
+			ours := func(w string) bool { return sameFile(w, filepath.Join(dir, subdir, outfile.OriginalName(e.Name()))) }
 			return e.Name()[0] == '.' || slices.Contains(systemFiles, e.Name()) || slices.ContainsFunc(written, ours)
 		}), err
 	}
 	top := "."
 	entries, err := list(top)
-	if folder, ok := wrapper(files, entries); ok {
-		top = folder
+	if subdir, ok := wrapper(files, entries); ok {
+		top = subdir
 		entries, err = list(top)
 	}
 	if err != nil {
@@ -108,7 +108,7 @@ func readSubmissions(dir string, written ...string) ([]submission, error) {
 
 // readSubmission reads a folder or zip file with the work of a single student.
 func readSubmission(dir string) (submission, error) {
-	files, closer, err := openFolder(dir)
+	files, closer, err := openDir(dir)
 	if err != nil {
 		return submission{}, fmt.Errorf("FOLDER: %w", err)
 	}
@@ -132,7 +132,7 @@ func sameFile(a, b string) bool {
 
 // readSolutions returns the solutions of one student, at least one.
 func readSolutions(files fs.FS, uploads []upload) (all []solution, err error) {
-	g := goFiles{folders: make(map[string]map[string][]byte)}
+	g := goFiles{dirs: make(map[string]map[string][]byte)}
 	for _, u := range uploads {
 		if err := g.add(files, u.from, u.to, 0); err != nil {
 			return nil, err
@@ -140,23 +140,23 @@ func readSolutions(files fs.FS, uploads []upload) (all []solution, err error) {
 	}
 	for _, exercise := range exercises {
 		var found []string
-		for _, folder := range slices.Sorted(maps.Keys(g.folders)) {
-			if slices.Contains(packages(g.folders[folder]), exercise) {
-				found = append(found, folder)
+		for _, dir := range slices.Sorted(maps.Keys(g.dirs)) {
+			if slices.Contains(packages(g.dirs[dir]), exercise) {
+				found = append(found, dir)
 			}
 		}
 		if len(found) == 0 {
 			continue
 		}
-		folder, note, err := chooseFolder(exercise, found, g.folders)
+		dir, note, err := chooseDir(exercise, found, g.dirs)
 		if err != nil {
 			return nil, err
 		}
-		w := newSolution(exercise, g.folders[folder])
+		w := newSolution(exercise, g.dirs[dir])
 		if note != "" {
 			w.notes = append(w.notes, note)
 		}
-		if names := slices.Collect(maps.Keys(w.files)); len(names) == 1 && folder == "." {
+		if names := slices.Collect(maps.Keys(w.files)); len(names) == 1 && dir == "." {
 			// Go ignores files with some names, such as those that end in _windows.go.
 			w.name, w.files = names[0], map[string][]byte{exercise + ".go": w.files[names[0]]}
 		}
@@ -166,7 +166,7 @@ func readSolutions(files fs.FS, uploads []upload) (all []solution, err error) {
 	case len(all) == 0 && len(g.unreadArchives) > 0:
 		return nil, errors.New(g.unreadArchives[0])
 	case len(all) == 0:
-		return nil, errors.New(unknownPackages(g.folders))
+		return nil, errors.New(unknownPackages(g.dirs))
 	case len(all) > 1:
 		if all = slices.DeleteFunc(all, solution.untouched); len(all) == 0 {
 			return nil, errors.New("has several exercises, but none is changed")
@@ -179,9 +179,9 @@ func readSolutions(files fs.FS, uploads []upload) (all []solution, err error) {
 }
 
 // untouched reports whether a solution is the exercise as we hand it out.
-func (w solution) untouched() bool {
-	for name, text := range w.files {
-		ours, err := quorumlab.Exercises.ReadFile(path.Join("docs/exercises", w.exercise, name))
+func (s solution) untouched() bool {
+	for name, text := range s.files {
+		ours, err := quorumlab.Exercises.ReadFile(path.Join("docs/exercises", s.exercise, name))
 		if err != nil || !slices.EqualFunc(bytes.Fields(ours), bytes.Fields(text), bytes.Equal) {
 			return false
 		}
@@ -222,14 +222,14 @@ func packages(files map[string][]byte) (all []string) {
 }
 
 // unknownPackages says why Go files are no solution of any exercise.
-func unknownPackages(folders map[string]map[string][]byte) string {
+func unknownPackages(dirs map[string]map[string][]byte) string {
 	want := "want a Go file that begins with package " + exerciseNames()
-	for _, folder := range slices.Sorted(maps.Keys(folders)) {
-		names := slices.Sorted(maps.Keys(folders[folder]))
+	for _, dir := range slices.Sorted(maps.Keys(dirs)) {
+		names := slices.Sorted(maps.Keys(dirs[dir]))
 		if len(names) == 0 {
 			continue
 		}
-		if p := packageOf(names[0], folders[folder][names[0]]); p != "" {
+		if p := packageOf(names[0], dirs[dir][names[0]]); p != "" {
 			return fmt.Sprintf("%s begins with package %s; %s", names[0], p, want)
 		}
 		return fmt.Sprintf("%s has no package; %s", names[0], want)

@@ -53,12 +53,12 @@ func (r *tableRow) explain(dir string) (err error) {
 }
 
 // result is the result of a whole exercise.
-func (w gradedSolution) result() string {
+func (g gradedSolution) result() string {
 	points, of := 0, 0
-	for _, r := range w.rows {
+	for _, r := range g.rows {
 		points, of = points+r.points, of+r.of
 	}
-	last := w.rows[len(w.rows)-1]
+	last := g.rows[len(g.rows)-1]
 	switch {
 	case last.stage == "":
 		return last.result

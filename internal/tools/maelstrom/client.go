@@ -43,11 +43,11 @@ type request struct {
 	// then continues the client.
 	then func(reply)
 
-	gaveUp    time.Duration // zero unless it has timed out
-	stray     *message      // the first that came meanwhile, and answered no request
-	lateReply *message
-	malformed *finding
-	answer    string // see reply.text
+	timedOutAt time.Duration // zero unless it has timed out
+	stray      *message      // the first that came meanwhile, and answered no request
+	lateReply  *message
+	malformed  *finding
+	answer     string // see reply.text
 }
 
 // reply is the result of a request.
@@ -78,8 +78,8 @@ func (c *client) after(d time.Duration, do func()) {
 
 // next waits for the time of the next operation, and performs it.
 func (c *client) next() {
-	const mostLate = 100 * time.Millisecond
-	for c.skips && len(c.plan) > 0 && c.plan[0].at < c.Now()-mostLate {
+	const maxLateness = 100 * time.Millisecond
+	for c.skips && len(c.plan) > 0 && c.plan[0].at < c.Now()-maxLateness {
 		c.plan = c.plan[1:]
 	}
 	switch {
@@ -142,7 +142,7 @@ func (c *client) send(kind string, arguments object, record, then func(reply)) {
 	m := newMessage(clientName(c.number), c.nodes[c.server], body)
 	c.waiting = &request{message: m, id: c.requests, sent: c.Now(), record: record, then: then}
 	c.env.Send(c.Servers[c.server], m)
-	c.after(c.timeout(), c.giveUp)
+	c.after(c.timeout(), c.onTimeout)
 }
 
 // timeout returns how long a client waits for a reply, as in Maelstrom.
@@ -153,11 +153,11 @@ func (o *Options) timeout() time.Duration {
 	return 5 * time.Second
 }
 
-func (c *client) giveUp() {
+func (c *client) onTimeout() {
 	q := c.waiting
-	q.gaveUp = c.Now()
+	q.timedOutAt = c.Now()
 	c.abandoned[q.id] = q
-	c.unanswered = cmp.Or(c.unanswered, q)
+	c.firstTimeout = cmp.Or(c.firstTimeout, q)
 	c.finish(reply{request: q, outcome: linearizability.OutcomeUnknown, text: fmt.Sprintf("no reply within %v", c.timeout())})
 }
 

@@ -30,11 +30,11 @@ type cluster struct {
 	failure   *node.Violation // of a node; it ends the run
 	progress  *progress
 
-	records bool
-	tape    []recordedStep
-	printed hash.Hash64 // everything on standard output, with its node and time
-	bytes   int         // that programs have printed
-	traffic traffic
+	records   bool
+	recording []recordedStep
+	printed   hash.Hash64 // everything on standard output, with its node and time
+	bytes     int         // that programs have printed
+	traffic   traffic
 }
 
 // directory says which machine has which name.
@@ -149,14 +149,14 @@ func (c *cluster) step(index int, input []byte) process.Step {
 	}
 	s.Err = cmp.Or(c.ctx.Err(), s.Err)
 	if c.records {
-		c.tape = append(c.tape, recordedStep{index, now, s})
+		c.recording = append(c.recording, recordedStep{index, now, s})
 	}
 	return s
 }
 
 // stderrOf returns what a node has written to its standard error before a time.
 func (c *cluster) stderrOf(name string, before time.Duration) (log []byte) {
-	for _, s := range c.tape {
+	for _, s := range c.recording {
 		if c.names[s.node] == name && s.at < before {
 			log = append(log, s.Stderr...)
 		}
@@ -166,21 +166,21 @@ func (c *cluster) stderrOf(name string, before time.Duration) (log []byte) {
 
 // playback is a runner whose programs do what those of an earlier run did. The simulator is
 // deterministic, so it asks for the same steps in the same order.
-type playback struct{ tape []recordedStep }
+type playback struct{ recording []recordedStep }
 
 func (p *playback) Start(uint64) process.Process { return p }
 func (p *playback) Close()                       {}
 
 func (p *playback) Step(time.Duration, []byte) process.Step {
-	s := p.tape[0].Step
-	p.tape = p.tape[1:]
+	s := p.recording[0].Step
+	p.recording = p.recording[1:]
 	return s
 }
 
 // difference describes the first output in which two runs of a seed differ, or returns nothing.
 func (c *cluster) difference(other *cluster) string {
-	printed := func(tape []recordedStep) []recordedStep {
-		return slices.DeleteFunc(slices.Clone(tape), func(s recordedStep) bool { return len(s.Stdout) == 0 })
+	printed := func(recording []recordedStep) []recordedStep {
+		return slices.DeleteFunc(slices.Clone(recording), func(s recordedStep) bool { return len(s.Stdout) == 0 })
 	}
 	describe := func(steps []recordedStep) string {
 		if len(steps) == 0 {
@@ -188,7 +188,7 @@ func (c *cluster) difference(other *cluster) string {
 		}
 		return fmt.Sprintf("at %v, %s printed %s", steps[0].at, c.names[steps[0].node], excerpt(steps[0].Stdout[:len(steps[0].Stdout)-1], 300))
 	}
-	a, b := printed(c.tape), printed(other.tape)
+	a, b := printed(c.recording), printed(other.recording)
 	for len(a) > 0 && len(b) > 0 && a[0].node == b[0].node && a[0].at == b[0].at && slices.Equal(a[0].Stdout, b[0].Stdout) {
 		a, b = a[1:], b[1:]
 	}

@@ -22,14 +22,14 @@ type driver struct {
 	recorder *workload.Recorder
 	cluster  *cluster // nil without clients
 
-	lastTime   int64
-	calls      []*call
-	tallies    map[string]*tally // by type of request
-	malformed  []*finding        // the first of each type of request
-	wrong      *finding          // the first, see anotherTransaction
-	unanswered *request          // the first
-	logs       logs              // of kafka
-	writes     map[int][]*call   // of lin-kv, by key: those whose outcome may still be unknown
+	lastTime     int64
+	calls        []*call
+	tallies      map[string]*tally // by type of request
+	malformed    []*finding        // the first of each type of request
+	wrong        *finding          // the first, see anotherTransaction
+	firstTimeout *request          // the first
+	logs         logs              // of kafka
+	writes       map[int][]*call   // of lin-kv, by key: those whose outcome may still be unknown
 
 	// Check sets these.
 	checked   *check.Result
@@ -47,14 +47,14 @@ func newDriver(o *Options, ctx workload.Context) *driver {
 	// The plan depends only on the options and the seed, so an operation stays the same when shrinking
 	// removes others.
 	r := ctx.Rand("operations")
-	draw, clients := d.spec.generator(o, r), o.clients()
+	generate, clients := d.spec.generator(o, r), o.clients()
 	for at := firstCall.Seconds(); o.Rate > 0; {
 		at += 2 * r.Float64() / o.Rate
 		if at >= o.TimeLimit {
 			break
 		}
 		client := 1 + r.IntN(clients)
-		op := draw(client)
+		op := generate(client)
 		op.at = o.delay + seconds(at)
 		op.client = client
 		op.number = len(d.plan) + 1

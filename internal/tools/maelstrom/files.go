@@ -18,13 +18,13 @@ import (
 	_ "quorumlab/report" // draws the page
 )
 
-func shrunkFolder(folder string) string { return filepath.Join(folder, "shrunk") }
-func reportFile(folder string) string   { return filepath.Join(folder, "report.html") }
-func replayFile(folder string) string   { return filepath.Join(shrunkFolder(folder), "replay.json") }
+func shrunkDir(dir string) string  { return filepath.Join(dir, "shrunk") }
+func reportFile(dir string) string { return filepath.Join(dir, "report.html") }
+func replayFile(dir string) string { return filepath.Join(shrunkDir(dir), "replay.json") }
 
 // writeFiles writes a new folder WORKLOAD/NUMBER, and points the link "latest" to it, as Maelstrom does.
 func (t *test) writeFiles(report *Report, shown, shrunk *run) (err error) {
-	if report.Folder, err = newFolder(filepath.Join(t.Out, t.Workload)); err != nil {
+	if report.Folder, err = newRunDir(filepath.Join(t.Out, t.Workload)); err != nil {
 		return err
 	}
 	report.hasPage = report.Invariant != "" && t.ctx.Err() == nil
@@ -34,34 +34,34 @@ func (t *test) writeFiles(report *Report, shown, shrunk *run) (err error) {
 		maybe.WriteFile(filepath.Join(report.Folder, "results.txt"), []byte(report.Text(func(v string) string { return v })), 0o644),
 		t.writeRun(report.Folder, shown, report.again()))
 	if shrunk != nil && err == nil {
-		err = errors.Join(t.writeRun(shrunkFolder(report.Folder), shrunk, report.againShrunk()), shrunk.Freeze().WriteFile(replayFile(report.Folder)))
+		err = errors.Join(t.writeRun(shrunkDir(report.Folder), shrunk, report.againShrunk()), shrunk.Freeze().WriteFile(replayFile(report.Folder)))
 	}
 	latest := filepath.Join(t.Out, "latest")
 	_ = outfile.Link(filepath.Join(t.Workload, filepath.Base(report.Folder)), latest) // not all systems have links
 	return err
 }
 
-// newFolder makes the folder with the next number.
-func newFolder(parent string) (string, error) {
+// newRunDir makes the folder with the next number.
+func newRunDir(parent string) (string, error) {
 	if err := os.MkdirAll(parent, 0o755); err != nil {
 		return "", err
 	}
 	earlier, _ := os.ReadDir(parent)
 	for n := len(earlier) + 1; ; n++ {
-		folder := filepath.Join(parent, fmt.Sprint(n))
-		if err := os.Mkdir(folder, 0o755); !errors.Is(err, fs.ErrExist) {
-			return folder, err
+		dir := filepath.Join(parent, fmt.Sprint(n))
+		if err := os.Mkdir(dir, 0o755); !errors.Is(err, fs.ErrExist) {
+			return dir, err
 		}
 	}
 }
 
 // writeRun writes the logs, the history and the page of a run.
-func (t *test) writeRun(folder string, r *run, command string) error {
-	err := os.MkdirAll(filepath.Join(folder, "node-logs"), 0o755)
+func (t *test) writeRun(dir string, r *run, command string) error {
+	err := os.MkdirAll(filepath.Join(dir, "node-logs"), 0o755)
 	for _, name := range r.cluster.names {
-		err = errors.Join(err, os.WriteFile(filepath.Join(folder, "node-logs", name+".log"), r.cluster.stderrOf(name, process.Never), 0o644))
+		err = errors.Join(err, os.WriteFile(filepath.Join(dir, "node-logs", name+".log"), r.cluster.stderrOf(name, process.Never), 0o644))
 	}
-	err = errors.Join(err, maybe.WriteFile(filepath.Join(folder, "history.jsonl"), r.driver.history(asObserved), 0o644))
+	err = errors.Join(err, maybe.WriteFile(filepath.Join(dir, "history.jsonl"), r.driver.history(asObserved), 0o644))
 	if err != nil || r.Failure.Invariant == noVerdict || t.ctx.Err() != nil {
 		return err
 	}
@@ -72,12 +72,12 @@ func (t *test) writeRun(folder string, r *run, command string) error {
 	recorded.Scenario.Workload.Driver = func(ctx workload.Context) workload.Driver {
 		return labelledDriver{newDriver(t.Options, ctx), service, figures}
 	}
-	recorded.Protocol = t.protocol(t.Options, func() process.Runner { return &playback{r.cluster.tape} }, nil)
+	recorded.Protocol = t.protocol(t.Options, func() process.Runner { return &playback{r.cluster.recording} }, nil)
 	recorded.Protocol.Recorded = true
 	var window lab.Window
 	if f := r.driver.violation(); f != nil {
 		window.At = f.focus
 		recorded.Violation = strings.Replace(r.Violation, f.listing, "", 1) // the page has the history
 	}
-	return recorded.WriteReport(reportFile(folder), window)
+	return recorded.WriteReport(reportFile(dir), window)
 }

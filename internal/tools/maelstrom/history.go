@@ -182,7 +182,7 @@ type Counts struct {
 	Unknown int `json:"unknown"`
 }
 
-func (n Counts) all() int { return n.OK + n.Failed + n.Unknown }
+func (c Counts) all() int { return c.OK + c.Failed + c.Unknown }
 
 func (d *driver) counts() (n Counts) {
 	for _, c := range d.calls {

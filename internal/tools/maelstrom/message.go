@@ -165,11 +165,11 @@ func canonical(value json.RawMessage) string {
 }
 
 // excerpt shortens a text for an error message.
-func excerpt[T ~string | ~[]byte](s T, most int) string {
-	if len(s) <= most {
+func excerpt[T ~string | ~[]byte](s T, maxLen int) string {
+	if len(s) <= maxLen {
 		return string(s)
 	}
-	return strings.ToValidUTF8(string(s[:most]), "") + "…"
+	return strings.ToValidUTF8(string(s[:maxLen]), "") + "…"
 }
 
 // clientNumber returns 7 for c7.

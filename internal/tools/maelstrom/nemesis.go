@@ -19,21 +19,21 @@ import (
 // nemeses has the values of --nemesis. Each draws a fault for a cluster of n nodes.
 var nemeses = map[string]func(r *rand.Rand, during sim.Span, n int) sim.Fault{
 	"partition": func(r *rand.Rand, during sim.Span, n int) sim.Fault {
-		return sim.Partition{Span: during, Side: some(r, n, 1, n/3, n/2)}
+		return sim.Partition{Span: during, Side: randomNodes(r, n, 1, n/3, n/2)}
 	},
 	"kill": func(r *rand.Rand, during sim.Span, n int) sim.Fault {
-		return sim.Crash{Span: during, Target: some(r, n, 1, (n-1)/2, n/2+1, n)}
+		return sim.Crash{Span: during, Target: randomNodes(r, n, 1, (n-1)/2, n/2+1, n)}
 	},
 	"pause": func(r *rand.Rand, during sim.Span, n int) sim.Fault {
-		return sim.Pause{Span: during, Target: some(r, n, 1, (n-1)/2, n/2+1, n)}
+		return sim.Pause{Span: during, Target: randomNodes(r, n, 1, (n-1)/2, n/2+1, n)}
 	},
 	// Maelstrom has none of the following.
 	"one-way": func(r *rand.Rand, during sim.Span, n int) sim.Fault {
-		return sim.Partition{Span: during, Side: some(r, n, 1, n/2, n-1), Direction: sim.Outward}
+		return sim.Partition{Span: during, Side: randomNodes(r, n, 1, n/2, n-1), Direction: sim.Outward}
 	},
 	"bridge": func(_ *rand.Rand, during sim.Span, _ int) sim.Fault { return sim.Shape{Span: during, Name: sim.Bridge} },
 	"flapping": func(r *rand.Rand, during sim.Span, n int) sim.Fault {
-		return sim.Flapping{Partition: sim.Partition{Span: during, Side: some(r, n, 1, n/2)}, Period: sim.Duration(200 * time.Millisecond)}
+		return sim.Flapping{Partition: sim.Partition{Span: during, Side: randomNodes(r, n, 1, n/2)}, Period: sim.Duration(200 * time.Millisecond)}
 	},
 	"loss": func(_ *rand.Rand, during sim.Span, _ int) sim.Fault { return sim.Disturbance{Span: during, Loss: 0.2} },
 	"duplicate": func(_ *rand.Rand, during sim.Span, _ int) sim.Fault {
@@ -43,12 +43,12 @@ var nemeses = map[string]func(r *rand.Rand, during sim.Span, n int) sim.Fault{
 		return sim.SlowNetwork{Span: during, Latency: sim.Exponential(200 * time.Millisecond)}
 	},
 	"clog": func(r *rand.Rand, during sim.Span, n int) sim.Fault {
-		return sim.Clog{Span: during, From: some(r, n, 1, n/2), To: sim.All}
+		return sim.Clog{Span: during, From: randomNodes(r, n, 1, n/2), To: sim.All}
 	},
 }
 
-// drawFault draws one fault of a nemesis. As in Jepsen, one partition in four is a ring.
-func drawFault(nemesis string, r *rand.Rand, during sim.Span, n int) sim.Schedule {
+// randomFault draws one fault of a nemesis. As in Jepsen, one partition in four is a ring.
+func randomFault(nemesis string, r *rand.Rand, during sim.Span, n int) sim.Schedule {
 	if nemesis == "partition" && n >= 3 && r.IntN(4) == 0 {
 		return majoritiesRing(r, during, n)
 	}
@@ -69,8 +69,8 @@ func majoritiesRing(r *rand.Rand, during sim.Span, n int) (cuts sim.Schedule) {
 	return cuts
 }
 
-// some chooses one of the sizes, and so many of n nodes.
-func some(r *rand.Rand, n int, sizes ...int) sim.Target {
+// randomNodes chooses one of the sizes, and so many of n nodes.
+func randomNodes(r *rand.Rand, n int, sizes ...int) sim.Target {
 	var chosen []node.ID
 	for _, i := range r.Perm(n)[:max(sizes[r.IntN(len(sizes))], 1)] {
 		chosen = append(chosen, node.ID(i+1))
@@ -83,13 +83,13 @@ func some(r *rand.Rand, n int, sizes ...int) sim.Target {
 // random intervals. Unlike there, even a short run gets one.
 func (o *Options) faults(r *rand.Rand, nodes int) (all sim.Schedule) {
 	interval, limit := seconds(o.NemesisInterval), seconds(o.TimeLimit)
-	upTo := func(most time.Duration) time.Duration {
-		return time.Duration(r.Int64N(int64(most))).Truncate(time.Millisecond) + time.Millisecond
+	upTo := func(limit time.Duration) time.Duration {
+		return time.Duration(r.Int64N(int64(limit))).Truncate(time.Millisecond) + time.Millisecond
 	}
 	for _, name := range o.Nemesis {
 		for start := firstCall + upTo(min(2*interval, limit/2)); start < limit; {
 			end := min(start+upTo(2*interval), limit)
-			all = append(all, drawFault(name, r, sim.Between(o.delay+start, o.delay+end), nodes)...)
+			all = append(all, randomFault(name, r, sim.Between(o.delay+start, o.delay+end), nodes)...)
 			start = end + upTo(2*interval)
 		}
 	}
@@ -108,8 +108,8 @@ func (o *Options) readSchedule() (sim.Schedule, error) {
 		return nil, err
 	}
 	defer file.Close()
-	const mostBytes = 16 << 20 // as in the simulator
-	content, err := userfile.ReadAll(file, mostBytes)
+	const maxBytes = 16 << 20 // as in the simulator
+	content, err := userfile.ReadAll(file, maxBytes)
 	if err != nil {
 		return nil, fmt.Errorf("%s: %w", o.Schedule, err)
 	}

@@ -23,7 +23,7 @@ type nodeHandler struct {
 	name  string
 
 	setup   []object // the requests that are not answered yet
-	asked   int      // the msg_id of the first of them
+	setupID int      // the msg_id of the first of them
 	waited  int      // seconds, for its answer
 	held    []*message
 	last    *message // that the program got
@@ -78,7 +78,7 @@ func (n *nodeHandler) Timeout(t node.Timer) {
 	case bootTimer:
 		n.boots++
 		n.processes[n.index] = n.runner.Start(n.env.Rand().Uint64() + n.boots)
-		n.run(n.ask())
+		n.run(n.nextSetupRequest())
 	case wakeTimer:
 		n.run(nil)
 	case setupTimer: // It counts seconds, so that a pause is only one of them.
@@ -88,7 +88,7 @@ func (n *nodeHandler) Timeout(t node.Timer) {
 			return
 		}
 		n.env.SetTimer(setupTimer, time.Second)
-		if n.asked == 1 { // nodes may need each other before they answer init
+		if n.setupID == 1 { // nodes may need each other before they answer init
 			n.run(n.release(func(m *message) bool { return slices.Contains(n.names, m.src) }))
 		}
 	}
@@ -97,7 +97,7 @@ func (n *nodeHandler) Timeout(t node.Timer) {
 func (n *nodeHandler) Receive(_ node.ID, received node.Message) {
 	switch m, is := received.(*message); {
 	case !is:
-	case len(n.setup) > 0 && (!m.isReply || n.asked == 0):
+	case len(n.setup) > 0 && (!m.isReply || n.setupID == 0):
 		n.held = append(n.held, m)
 	default:
 		n.run(n.input(m))
@@ -110,8 +110,8 @@ func (n *nodeHandler) input(m *message) []byte {
 	return m.line(n.delivered)
 }
 
-// ask returns the next request of the setup or, after the last one, all that were held back.
-func (n *nodeHandler) ask() []byte {
+// nextSetupRequest returns the next request of the setup or, after the last one, all that were held back.
+func (n *nodeHandler) nextSetupRequest() []byte {
 	if len(n.setup) == 0 {
 		n.env.StopTimer(setupTimer)
 		n.started = n.world.Now()
@@ -120,8 +120,8 @@ func (n *nodeHandler) ask() []byte {
 		}
 		return n.release(func(*message) bool { return true })
 	}
-	n.asked++
-	n.setup[0]["msg_id"], n.waited = n.asked, 0
+	n.setupID++
+	n.setup[0]["msg_id"], n.waited = n.setupID, 0
 	n.env.SetTimer(setupTimer, time.Second)
 	m := newMessage(setupClient, n.name, n.setup[0])
 	n.env.Note(m)
@@ -166,7 +166,7 @@ func (n *nodeHandler) run(input []byte) {
 
 func (n *nodeHandler) keepStderr(text []byte) {
 	n.stderr = append(n.stderr, text...)
-	n.stderr = n.stderr[max(len(n.stderr)-shownLog, 0):]
+	n.stderr = n.stderr[max(len(n.stderr)-maxShownLog, 0):]
 	if n.LogStderr {
 		for line := range strings.Lines(string(text)) {
 			n.log(n.world.Now(), n.name+": "+strings.TrimRight(line, "\r\n"))
@@ -185,7 +185,7 @@ func (n *nodeHandler) send(line []byte) (input []byte) {
 	case n.machine(m.src) == 0: // any name will do, because nodes may forward a message unchanged
 		err = fmt.Errorf(`has the "src" %q. Set it to the node_id of the init message`, excerpt(m.src, 40))
 	case m.dest == setupClient:
-		return n.answered(m)
+		return n.handleSetupReply(m)
 	case n.machine(m.dest) == 0:
 		err = fmt.Errorf("is for %q, which doesn't exist. The nodes are %s, and the services %s", excerpt(m.dest, 40), excerpt(strings.Join(n.names, ", "), 60), strings.Join(serviceNames, ", "))
 	default:
@@ -200,24 +200,24 @@ func (n *nodeHandler) send(line []byte) (input []byte) {
 	return nil
 }
 
-// answered handles a message for the client of the setup.
-func (n *nodeHandler) answered(m *message) (input []byte) {
-	if len(n.setup) == 0 || m.isReply && integer(m.fields()["in_reply_to"]) < int64(n.asked) {
+// handleSetupReply handles a message for the client of the setup.
+func (n *nodeHandler) handleSetupReply(m *message) (input []byte) {
+	if len(n.setup) == 0 || m.isReply && integer(m.fields()["in_reply_to"]) < int64(n.setupID) {
 		return nil // a second answer
 	}
 	n.env.Note(m)
-	if want := fmt.Sprint(n.setup[0]["type"], "_ok"); m.kind != want || integer(m.fields()["in_reply_to"]) != int64(n.asked) {
-		n.fail(answersSetup, "answered %s with\n  %s\nThe body must be\n  {\"type\":%q,\"in_reply_to\":%d}", n.setup[0]["type"], excerpt(m.body, 300), want, n.asked)
+	if want := fmt.Sprint(n.setup[0]["type"], "_ok"); m.kind != want || integer(m.fields()["in_reply_to"]) != int64(n.setupID) {
+		n.fail(answersSetup, "answered %s with\n  %s\nThe body must be\n  {\"type\":%q,\"in_reply_to\":%d}", n.setup[0]["type"], excerpt(m.body, 300), want, n.setupID)
 		return nil
 	}
 	if n.setup[0]["type"] == "topology" { // Maelstrom has no schema for init_ok
 		if problem := problemOf(m.fields(), &message{kind: "topology"}, field{}); problem != "" {
-			n.fail(answersSetup, "answered topology with\n  %s\nIt has %s. A reply has this form:\n  %s", excerpt(m.body, 300), problem, formOf("topology", int64(n.asked), field{}))
+			n.fail(answersSetup, "answered topology with\n  %s\nIt has %s. A reply has this form:\n  %s", excerpt(m.body, 300), problem, formOf("topology", int64(n.setupID), field{}))
 			return nil
 		}
 	}
 	n.setup = n.setup[1:]
-	return n.ask()
+	return n.nextSetupRequest()
 }
 
 func (n *nodeHandler) failSetup() {
@@ -257,12 +257,12 @@ func (n *nodeHandler) fail(invariant, format string, arguments ...any) {
 	n.failure = &node.Violation{Invariant: invariant, Detail: detail + endOfLog(n.name, n.stderr)}
 }
 
-// shownLog is the most bytes of a node's standard error that a message shows.
-const shownLog = 2000
+// maxShownLog is the most bytes of a node's standard error that a message shows.
+const maxShownLog = 2000
 
 // endOfLog returns the last lines of a node's standard error, to follow a message.
 func endOfLog(name string, log []byte) string {
-	text := strings.TrimSpace(string(log[max(len(log)-shownLog, 0):]))
+	text := strings.TrimSpace(string(log[max(len(log)-maxShownLog, 0):]))
 	if text == "" {
 		return ""
 	}

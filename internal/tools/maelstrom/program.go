@@ -126,18 +126,18 @@ func (p *program) nativeRunner() process.Runner {
 	c.Dir = filepath.Join(os.TempDir(), "maelstrom-"+rand.Text()) // of the same length in every run
 	_ = os.Mkdir(c.Dir, 0o700)                                    // otherwise the start of a node fails, and says so
 	if p.realTime != "" {
-		return inFolder{process.NewRealTime(c), c.Dir}
+		return tempDirRunner{process.NewRealTime(c), c.Dir}
 	}
-	return inFolder{process.NewTraced(c), c.Dir}
+	return tempDirRunner{process.NewTraced(c), c.Dir}
 }
 
-// inFolder is a runner that removes its folder at the end.
-type inFolder struct {
+// tempDirRunner is a runner that removes its folder at the end.
+type tempDirRunner struct {
 	process.Runner
 	dir string
 }
 
-func (r inFolder) Close() {
+func (r tempDirRunner) Close() {
 	r.Runner.Close()
 	_ = os.RemoveAll(r.dir)
 }

@@ -263,7 +263,7 @@ func (r *Report) writeShrunk(b *textBuilder) {
 	b.faults(s.Faults)
 	fmt.Fprintf(b, "\n%s: %s\n", s.Invariant, strings.Replace(s.Problem, " of history.jsonl ", " of shrunk/history.jsonl ", 1))
 	b.stricter(r.Stricter) // of the whole run, which is what Maelstrom would see
-	if t := s.traffic; len(t.first) > 0 && len(t.first) <= shownEvents {
+	if t := s.traffic; len(t.first) > 0 && len(t.first) <= maxShownEvents {
 		fmt.Fprintf(b, "The messages of this run:\n%s\n", printable(strings.Join(t.first, "\n")))
 	} else if len(t.lost) > 0 {
 		fmt.Fprintf(b, "The first lost messages of this run:\n%s\n", printable(strings.Join(t.lost, "\n")))
@@ -275,11 +275,11 @@ func (r *Report) writeCommands(b *textBuilder) {
 		return
 	}
 	b.WriteString("\n")
-	if folder := r.Folder; folder != "" && r.hasPage {
+	if dir := r.Folder; dir != "" && r.hasPage {
 		if r.Shrunk != nil {
-			folder = shrunkFolder(folder)
+			dir = shrunkDir(dir)
 		}
-		fmt.Fprintf(b, "To watch it, open %s\n", reportFile(folder))
+		fmt.Fprintf(b, "To watch it, open %s\n", reportFile(dir))
 	}
 	if r.again() != "" && r.RealTime == "" && r.Differs == "" {
 		fmt.Fprintf(b, "To run it again: %s\n", r.again())
@@ -313,12 +313,12 @@ func (b *textBuilder) stricter(reason string) {
 }
 
 func (b *textBuilder) faults(all []string) {
-	const most = 6
-	for _, f := range all[:min(len(all), most)] {
+	const maxShown = 6
+	for _, f := range all[:min(len(all), maxShown)] {
 		b.field("fault", "%s", strings.ReplaceAll(f, "the other servers", "the other nodes")) // Maelstrom's word
 	}
-	if len(all) > most {
-		b.field("", "and %d more; --json prints all", len(all)-most)
+	if len(all) > maxShown {
+		b.field("", "and %d more; --json prints all", len(all)-maxShown)
 	}
 }
 

@@ -13,7 +13,7 @@ import (
 // field describes the one field of a reply that says something. The zero value means that there is none.
 type field struct {
 	name, example string
-	fits          func(value json.RawMessage) bool
+	valid         func(value json.RawMessage) bool
 }
 
 func anything(json.RawMessage) bool { return true }
@@ -45,23 +45,23 @@ func isList(value json.RawMessage) bool { return kindOf(value) == "list" || kind
 func isOffset(value json.RawMessage) bool { return isInteger(value) && integer(value) >= 0 }
 
 // listOf returns a test for a list whose elements all pass another test.
-func listOf(fits func(json.RawMessage) bool) func(json.RawMessage) bool {
+func listOf(valid func(json.RawMessage) bool) func(json.RawMessage) bool {
 	return func(value json.RawMessage) bool {
 		var elements []json.RawMessage
-		return json.Unmarshal(value, &elements) == nil && allFit(elements, fits)
+		return json.Unmarshal(value, &elements) == nil && allValid(elements, valid)
 	}
 }
 
 // objectOf is [listOf] for the values of an object.
-func objectOf(fits func(json.RawMessage) bool) func(json.RawMessage) bool {
+func objectOf(valid func(json.RawMessage) bool) func(json.RawMessage) bool {
 	return func(value json.RawMessage) bool {
 		var members fields
-		return json.Unmarshal(value, &members) == nil && members != nil && allFit(slices.Collect(maps.Values(members)), fits)
+		return json.Unmarshal(value, &members) == nil && members != nil && allValid(slices.Collect(maps.Values(members)), valid)
 	}
 }
 
-func allFit(values []json.RawMessage, fits func(json.RawMessage) bool) bool {
-	return !slices.ContainsFunc(values, func(value json.RawMessage) bool { return !fits(value) })
+func allValid(values []json.RawMessage, valid func(json.RawMessage) bool) bool {
+	return !slices.ContainsFunc(values, func(value json.RawMessage) bool { return !valid(value) })
 }
 
 // isRecord accepts the pair of an offset and a message.
@@ -93,7 +93,7 @@ func problemOf(body fields, request *message, want field) string {
 		return "the wrong type"
 	case want.name != "" && !has:
 		return fmt.Sprintf("no field %q", want.name)
-	case want.name != "" && !want.fits(value):
+	case want.name != "" && !want.valid(value):
 		return fmt.Sprintf("a wrong kind of value in %q", want.name)
 	case hasID && !isWholeNumber(id):
 		return `a "msg_id" that is not an integer. Leave it out`

@@ -27,8 +27,8 @@ type services struct {
 	lww       map[string]*[lwwReplicas]version
 	timestamp int
 
-	used    []string // the names of those that got a request
-	answers []answer // of seq-kv and lww-kv
+	used      []string // the names of those that got a request
+	responses []answer // of seq-kv and lww-kv
 }
 
 // answer is an answer of a service that may be stale.
@@ -74,7 +74,7 @@ func (s *services) Receive(from node.ID, received node.Message) {
 		if !reflect.DeepEqual(reply, fresh) {
 			a.got, a.want = encode(reply), encode(fresh)
 		}
-		s.answers = append(s.answers, a)
+		s.responses = append(s.responses, a)
 	}
 	reply["in_reply_to"] = request["msg_id"]
 	if m.kind != "error" { // two sides could answer errors for ever
@@ -93,12 +93,12 @@ func (s *services) newest(service, key string) (value string, isWeak bool) {
 	return "", false
 }
 
-// staleAnswerDuring describes a stale answer on which one of some operations may rest, to follow a
+// staleResponseDuring describes a stale answer on which one of some operations may rest, to follow a
 // sentence. An answer doesn't count if the node asked about the key again before the operation ended.
-func (s *services) staleAnswerDuring(calls []*call) string {
+func (s *services) staleResponseDuring(calls []*call) string {
 	for _, c := range slices.Backward(calls) {
 		askedAgain := make(map[[2]string]bool)
-		for _, a := range slices.Backward(s.answers) {
+		for _, a := range slices.Backward(s.responses) {
 			if a.at < c.recorded.Called || a.at > c.recorded.Ended || a.to != s.machine(c.node) {
 				continue
 			}

@@ -142,7 +142,7 @@ const secondMix = ", mix 2"
 // scenarioName has the options that decide which operations a replay file means.
 func (o *Options) scenarioName() string {
 	name := fmt.Sprintf("%s, %d nodes, %d clients, rate %g, %g s", o.Workload, len(o.Nodes), o.clients(), o.Rate, o.TimeLimit)
-	if usual := Defaults(); o.KeyCount != usual.KeyCount || o.MaxTxnLength != usual.MaxTxnLength || o.MaxWritesPerKey != usual.MaxWritesPerKey {
+	if defaults := Defaults(); o.KeyCount != defaults.KeyCount || o.MaxTxnLength != defaults.MaxTxnLength || o.MaxWritesPerKey != defaults.MaxWritesPerKey {
 		name += fmt.Sprintf(", %d keys, %d steps, %d writes", o.KeyCount, o.MaxTxnLength, o.MaxWritesPerKey)
 	}
 	if !o.releasedMix && slices.Contains([]string{"lin-kv", "g-counter", "kafka"}, o.Workload) {

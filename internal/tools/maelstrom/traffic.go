@@ -39,8 +39,8 @@ func (t *traffic) firstLossOf(number string, from time.Duration) time.Duration {
 
 var messageIDs = regexp.MustCompile(`"(msg_id|in_reply_to)":\d+`)
 
-// shownEvents is the most messages that the explanation of a failure lists.
-const shownEvents = 24
+// maxShownEvents is the most messages that the explanation of a failure lists.
+const maxShownEvents = 24
 
 func (c *cluster) observe(e *sim.Event) {
 	m, is := e.Message.(*message)
@@ -70,15 +70,15 @@ func (c *cluster) observe(e *sim.Event) {
 		if c.LogNetRecv {
 			c.log(e.At, "recv "+m.String())
 		}
-		if t.clients > 0 && len(t.first) <= shownEvents {
+		if t.clients > 0 && len(t.first) <= maxShownEvents {
 			t.first = append(t.first, line(""))
 		}
 	case sim.Dropped:
 		t.drops = append(t.drops, drop{e.At, m})
-		if t.clients > 0 && len(t.first) <= shownEvents {
+		if t.clients > 0 && len(t.first) <= maxShownEvents {
 			t.first = append(t.first, line(" is lost"))
 		}
-		if t.clients > 0 && len(t.lost) < shownEvents/4 {
+		if t.clients > 0 && len(t.lost) < maxShownEvents/4 {
 			t.lost = append(t.lost, line(" is lost"))
 		}
 	}
@@ -92,9 +92,9 @@ func (c *cluster) log(at time.Duration, text string) {
 // would never end.
 func (c *cluster) storm() error {
 	n := float64(len(c.names))
-	if most := 50_000 + int(4*c.Rate*n*n); c.traffic.inSecond > most {
+	if limit := 50_000 + int(4*c.Rate*n*n); c.traffic.inSecond > limit {
 		return fmt.Errorf("and the other nodes sent more than %d messages within a second. Messages seem to cause ever more messages. "+
-			"Pass on only what is new to a node, and don't reply to replies", most)
+			"Pass on only what is new to a node, and don't reply to replies", limit)
 	}
 	return nil
 }

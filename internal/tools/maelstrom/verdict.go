@@ -42,7 +42,7 @@ func (d *driver) Check(end workload.End) workload.Findings {
 	d.checkHistory()
 	d.add(d.wrong)
 	d.add(d.checkCommittedOffsets())
-	d.add(d.logs.refusedCommit)
+	d.add(d.logs.rejectedCommit)
 	// The few requests of a shrunk run may all fail, and that must not displace what it was shrunk for.
 	if !d.isShrunk() || len(d.findings) == 0 {
 		d.add(cmp.Or(d.checkRequests(end.Faults), d.checkAvailability(end.Faults)))
@@ -80,7 +80,7 @@ func (f *finding) show(witnesses ...*call) *finding {
 	}
 	for i, c := range witnesses {
 		f.At = max(f.At, c.recorded.Ended)
-		if i < shownEvents {
+		if i < maxShownEvents {
 			f.listing += "\n  " + c.String()
 		}
 	}

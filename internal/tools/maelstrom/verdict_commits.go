@@ -17,8 +17,8 @@ type logs struct {
 	// committed is the first offset that no client has asked to commit.
 	committed map[string]int64
 
-	jumps         []jump
-	refusedCommit *finding
+	jumps          []jump
+	rejectedCommit *finding
 }
 
 type sentRecord struct {
@@ -77,25 +77,25 @@ func (c *client) noteCommit(poll *call, keys []string, r reply) {
 	}
 	if r.outcome == linearizability.OutcomeUnknown { // Maelstrom replaces the client
 		for _, p := range c.consumer {
-			p.committed, p.refused = false, nil
+			p.committed, p.rejected = false, nil
 		}
 		return
 	}
 	for _, key := range keys {
 		switch p := c.consumer[key]; {
 		case r.outcome == linearizability.OutcomeFailed && p.committed:
-			p.refused = cmp.Or(p.refused, poll)
+			p.rejected = cmp.Or(p.rejected, poll)
 		case r.outcome == linearizability.OutcomeFailed:
-		case p.refused != nil:
-			c.logs.refusedCommit = cmp.Or(c.logs.refusedCommit, c.describeRefusal(p.refused.request))
-			p.refused = nil
+		case p.rejected != nil:
+			c.logs.rejectedCommit = cmp.Or(c.logs.rejectedCommit, c.describeRejection(p.rejected.request))
+			p.rejected = nil
 		default:
 			p.committed = true
 		}
 	}
 }
 
-func (c *client) describeRefusal(commit *request) *finding {
+func (c *client) describeRejection(commit *request) *finding {
 	detail := fmt.Sprintf("At %s, %s refused a commit:\n  %s\ngot\n  %s\nMaelstrom then drops the poll before it from its history, and reports that the next poll skips records. Retry the commit inside the node.",
 		clock(commit.sent), commit.dest, excerpt(commit.String(), 300), excerpt(commit.answer, 300))
 	return &finding{Violation: workload.Violation{Invariant: commitsSucceed, At: c.Now(), Detail: detail}, focus: commit.sent}

@@ -112,7 +112,7 @@ func (d *driver) explain(r *check.Result, v view, level string) {
 		if !slices.ContainsFunc(d.findings, func(f *finding) bool { return (f.stricter == "") == (stricter == "") }) {
 			f := d.describe(r, a.Text, d.callsInLines(a.Lines))
 			f.stricter = stricter
-			f.focus = d.momentOfLoss(a, f.witnesses)
+			f.focus = d.timeOfLoss(a, f.witnesses)
 			d.add(f)
 		}
 	}
@@ -141,7 +141,7 @@ func (d *driver) describe(r *check.Result, text string, witnesses []*call) *find
 	if text != "" {
 		f.Detail += "\n" + d.inRunTerms(strings.TrimSpace(text))
 	}
-	f.Detail += d.services.staleAnswerDuring(witnesses)
+	f.Detail += d.services.staleResponseDuring(witnesses)
 	return f.show(witnesses...)
 }
 
@@ -199,9 +199,9 @@ func (d *driver) checkWithoutIgnored(f *finding, v view, level string) {
 	}
 }
 
-// momentOfLoss returns when a value that a set has lost should have spread, or zero for other
+// timeOfLoss returns when a value that a set has lost should have spread, or zero for other
 // anomalies. The read that misses the value comes long after that.
-func (d *driver) momentOfLoss(a check.Anomaly, witnesses []*call) time.Duration {
+func (d *driver) timeOfLoss(a check.Anomaly, witnesses []*call) time.Duration {
 	if a.Name != "lost" || len(witnesses) == 0 {
 		return 0
 	}

@@ -16,10 +16,10 @@ import (
 
 // tally counts the requests of one type.
 type tally struct {
-	asked, answered int
-	declined        int      // by lin-kv, because of the value of the key
-	example         *request // the first that was not answered
-	malformed       *finding // the first
+	requested, succeeded int
+	declined             int      // by lin-kv, because of the value of the key
+	example              *request // the first that was not answered
+	malformed            *finding // the first
 }
 
 func (d *driver) tallyOf(kind string) *tally {
@@ -32,12 +32,12 @@ func (d *driver) tallyOf(kind string) *tally {
 // count notes how a request has ended.
 func (d *driver) count(r reply) {
 	t := d.tallyOf(r.kind)
-	t.asked++
+	t.requested++
 	if d.Workload == "lin-kv" && r.kind != "write" && (r.code == keyDoesNotExist || r.code == preconditionFailed) {
 		t.declined++
 	}
 	if r.outcome == linearizability.OutcomeOK {
-		t.answered++
+		t.succeeded++
 	} else {
 		t.example = cmp.Or(t.example, r.request)
 	}
@@ -72,7 +72,7 @@ func (d *driver) checkRequests(faults sim.Schedule) *finding {
 	for _, kind := range slices.Sorted(maps.Keys(d.tallies)) {
 		t := d.tallies[kind]
 		mayBeUnlucky := t.declined > 0 && t.declined < badLuck
-		if t.answered > 0 || mayBeUnlucky && d.isShrunk() || t.example.malformed != nil && t.example.malformed == d.wrong {
+		if t.succeeded > 0 || mayBeUnlucky && d.isShrunk() || t.example.malformed != nil && t.example.malformed == d.wrong {
 			continue
 		}
 		if t.malformed != nil { // As in Maelstrom, it only leaves an outcome unknown. But here it is the likely cause.
@@ -80,7 +80,7 @@ func (d *driver) checkRequests(faults sim.Schedule) *finding {
 		}
 		q := t.example
 		detail := fmt.Sprintf("No request of the type %s succeeded, out of %d. For example,\n  %s\ngot\n  %s%s",
-			kind, t.asked, excerpt(q.String(), 300), excerpt(q.answer, 300), d.whyUnanswered(q))
+			kind, t.requested, excerpt(q.String(), 300), excerpt(q.answer, 300), d.explainTimeout(q))
 		switch {
 		case mayBeUnlucky:
 			d.undecide(detail + "\nMaelstrom fails such a run. With so few requests it may be bad luck, so raise --rate or --time-limit.")
@@ -115,7 +115,7 @@ func (d *driver) checkAvailability(faults sim.Schedule) *finding {
 		return first.request.malformed
 	}
 	detail := fmt.Sprintf("Only %d of %d operations succeeded in time, but %.6g %% must. The first that did not:\n  %v%s",
-		succeeded, all, 100*wanted, first, d.whyUnanswered(first.request))
+		succeeded, all, 100*wanted, first, d.explainTimeout(first.request))
 	if first.succeeded() && first.request.kind == "commit_offsets" {
 		detail += "\nMaelstrom counts a poll only if its commit succeeds too, but the commit got\n  " + excerpt(first.request.answer, 300)
 	}
@@ -125,11 +125,11 @@ func (d *driver) checkAvailability(faults sim.Schedule) *finding {
 	}
 }
 
-// whyUnanswered shows the likely cause of a timeout: a slow node, a wrong in_reply_to, or an exception
+// explainTimeout shows the likely cause of a timeout: a slow node, a wrong in_reply_to, or an exception
 // that has ended only one thread.
-func (d *driver) whyUnanswered(q *request) string {
+func (d *driver) explainTimeout(q *request) string {
 	switch {
-	case q.gaveUp == 0:
+	case q.timedOutAt == 0:
 		return ""
 	case q.lateReply != nil:
 		return fmt.Sprintf("\nThe reply came after the client's timeout of %v:\n  %s", d.timeout(), excerpt(q.lateReply.body, 300))
@@ -137,7 +137,7 @@ func (d *driver) whyUnanswered(q *request) string {
 		return fmt.Sprintf("\nA reply needs the msg_id of its request in in_reply_to, here the integer %d. While the client waited, it got this instead:\n  %s",
 			q.id, excerpt(q.stray.String(), 300))
 	}
-	return endOfLog(q.dest, d.cluster.stderrOf(q.dest, q.gaveUp))
+	return endOfLog(q.dest, d.cluster.stderrOf(q.dest, q.timedOutAt))
 }
 
 // warn describes the mistakes that break no promise, and that no finding mentions.
@@ -148,8 +148,8 @@ func (d *driver) warn(faults sim.Schedule) {
 		}
 	}
 	isAboutReplies := func(f *finding) bool { return f.Invariant == answersRequests || f.Invariant == available }
-	if q := d.unanswered; q != nil && len(faults) == 0 && !slices.ContainsFunc(d.findings, isAboutReplies) {
-		d.warnings = append(d.warnings, "This request got no reply in time, although there was no fault:\n  "+excerpt(q.String(), 300)+d.whyUnanswered(q))
+	if q := d.firstTimeout; q != nil && len(faults) == 0 && !slices.ContainsFunc(d.findings, isAboutReplies) {
+		d.warnings = append(d.warnings, "This request got no reply in time, although there was no fault:\n  "+excerpt(q.String(), 300)+d.explainTimeout(q))
 	}
 	isMaelstroms := func(f *finding) bool { return f.stricter == "" }
 	if d.undecided != "" && len(d.findings) > 0 && !slices.ContainsFunc(d.findings, isMaelstroms) {

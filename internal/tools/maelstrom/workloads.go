@@ -26,7 +26,7 @@ type workloadSpec struct {
 	unchecked map[string]string
 }
 
-const madeUpValues = "Maelstrom doesn't check that a client has written each value that is read."
+const unwrittenValues = "Maelstrom doesn't check that a client has written each value that is read."
 
 // operation is what a client is to do.
 type operation struct {
@@ -73,7 +73,7 @@ func setWorkload(add, element, elements string) *workloadSpec {
 		model: "eventual-set", promise: "Every Node Gets Every Value", final: finalRead,
 		replies:       map[string]field{"read": {elements, "[1,8,72]", isList}},
 		ignoresErrors: add == "add",
-		unchecked:     map[string]string{"unexpected": madeUpValues, "future-read": madeUpValues},
+		unchecked:     map[string]string{"unexpected": unwrittenValues, "future-read": unwrittenValues},
 		generator: func(_ *Options, r *rand.Rand) func(int) operation {
 			next := -1
 			return func(int) operation {
@@ -112,13 +112,13 @@ func counterWorkload(lowest int) *workloadSpec {
 // keyPool has the keys that are in use, as in Elle: each is chosen twice as often as the one before
 // it, and is replaced after some writes.
 type keyPool struct {
-	r            *rand.Rand
-	keys, writes []int
-	most, unused int
+	r                 *rand.Rand
+	keys, writes      []int
+	maxWrites, unused int
 }
 
 func newKeyPool(o *Options, r *rand.Rand) *keyPool {
-	p := &keyPool{r: r, writes: make([]int, o.KeyCount), most: o.MaxWritesPerKey}
+	p := &keyPool{r: r, writes: make([]int, o.KeyCount), maxWrites: o.MaxWritesPerKey}
 	for ; p.unused < o.KeyCount; p.unused++ {
 		p.keys = append(p.keys, p.unused)
 	}
@@ -136,7 +136,7 @@ func (p *keyPool) choose() int {
 // write returns a key, and a value that it has not had.
 func (p *keyPool) write() (key, value int) {
 	i := p.choose()
-	if p.writes[i] == p.most {
+	if p.writes[i] == p.maxWrites {
 		p.keys[i], p.writes[i] = p.unused, 0
 		p.unused++
 	}
@@ -147,7 +147,7 @@ func (p *keyPool) write() (key, value int) {
 func transactionWorkload(model, write string, isValue func(json.RawMessage) bool, example string) *workloadSpec {
 	return &workloadSpec{
 		model: model, promise: "Isolation", replies: map[string]field{"txn": {"txn", example, listOf(stepOf(write, isValue))}},
-		unchecked: map[string]string{"garbage-read": madeUpValues},
+		unchecked: map[string]string{"garbage-read": unwrittenValues},
 		generator: func(o *Options, r *rand.Rand) func(int) operation {
 			pool := newKeyPool(o, r)
 			return func(int) operation {

@@ -20,7 +20,7 @@ var kafkaWorkload = &workloadSpec{
 		"poll":                   {"msgs", `{"k1":[[1000,9],[1001,5]]}`, objectOf(listOf(isRecord))},
 		"list_committed_offsets": {"offsets", `{"k1":1000}`, objectOf(isInteger)},
 	},
-	unchecked: map[string]string{"unexpected": madeUpValues, "future-read": madeUpValues},
+	unchecked: map[string]string{"unexpected": unwrittenValues, "future-read": unwrittenValues},
 }
 
 // records are pairs of an offset and a value, by key.
@@ -32,7 +32,7 @@ type consumer map[string]*position
 type position struct {
 	next      int64 // where the next poll begins
 	committed bool  // a poll and its commit have succeeded
-	refused   *call // a later poll, whose commit has failed
+	rejected  *call // a later poll, whose commit has failed
 }
 
 func (c consumer) offsets() map[string]int64 {
@@ -150,34 +150,34 @@ func (c *client) readLogs() {
 		c.next()
 		return
 	}
-	c.readKeys(slices.Sorted(maps.Keys(c.logs.highest)), finalPatience)
+	c.readKeys(slices.Sorted(maps.Keys(c.logs.highest)), finalReadTimeout)
 }
 
-// finalPatience is how long a client tries to reach the last records of some keys, as in Maelstrom.
-const finalPatience = 10 * time.Second
+// finalReadTimeout is how long a client tries to reach the last records of some keys, as in Maelstrom.
+const finalReadTimeout = 10 * time.Second
 
 // readKeys reads a few keys at a time, so that no poll takes long. Polls may be stale, so it tries for a
 // while to reach the last acknowledged records. If it can't, it doesn't wait for those of the other keys.
-func (c *client) readKeys(keys []string, patience time.Duration) {
+func (c *client) readKeys(keys []string, timeout time.Duration) {
 	const keysAtOnce = 8
 	if len(keys) == 0 {
 		c.next()
 		return
 	}
-	some, rest := keys[:min(keysAtOnce, len(keys))], keys[min(keysAtOnce, len(keys)):]
-	deadline := c.Now() + patience
+	batch, rest := keys[:min(keysAtOnce, len(keys))], keys[min(keysAtOnce, len(keys)):]
+	deadline := c.Now() + timeout
 	c.process, c.consumer = c.newProcess(), consumer{}
-	for _, key := range some {
+	for _, key := range batch {
 		c.consumer[key] = &position{}
 	}
-	rewind := c.begin(operation{f: "assign", value: some, marks: object{"seek-to-beginning?": true}})
-	c.end(rewind, reply{outcome: linearizability.OutcomeOK}, some)
+	rewind := c.begin(operation{f: "assign", value: batch, marks: object{"seek-to-beginning?": true}})
+	c.end(rewind, reply{outcome: linearizability.OutcomeOK}, batch)
 	var again func()
 	pause, furthest := 5*time.Millisecond, make(map[string]int64)
 	again = func() {
 		c.poll(operation{f: "poll", value: [][]any{{"poll"}}}, func(poll *call) {
 			advanced, behind := false, false
-			for _, key := range some {
+			for _, key := range batch {
 				next := c.consumer[key].next
 				advanced = advanced || next > furthest[key] && furthest[key] <= c.logs.highest[key]
 				behind = behind || next <= c.logs.highest[key]
@@ -185,7 +185,7 @@ func (c *client) readKeys(keys []string, patience time.Duration) {
 			}
 			switch {
 			case !behind:
-				c.readKeys(rest, patience)
+				c.readKeys(rest, timeout)
 			case advanced:
 				again()
 			case c.Now() > deadline && poll.succeeded():

@@ -80,9 +80,9 @@ func casOf(key, from, to int) operation {
 // performOnRegister uses another key if the planned one has too many writes without a result, as
 // Maelstrom does. Each of them may double the search of the checker.
 func (c *client) performOnRegister(op operation) {
-	const mostUnknown, nextKey = 10, 10_000
+	const maxUnknown, nextKey = 10, 10_000
 	key := op.key.(int)
-	for !c.releasedMix && c.unknownWrites(key) >= mostUnknown {
+	for !c.releasedMix && c.unknownWrites(key) >= maxUnknown {
 		key += nextKey
 	}
 	op.key = key

@@ -45,10 +45,10 @@ func connectKafka(ctx context.Context, e Endpoint) (Publish, error) {
 	c, err := openKafka(ctx, e, kgo.DefaultProduceTopic(e.Queue), kgo.RequiredAcks(kgo.AllISRAcks()), kgo.ProducerLinger(0))
 	publish := func(body string) func() (int64, error) {
 		record := kgo.StringRecord(body)
-		answer := make(chan error, 1)
-		c.Produce(ctx, record, func(_ *kgo.Record, err error) { answer <- err })
+		result := make(chan error, 1)
+		c.Produce(ctx, record, func(_ *kgo.Record, err error) { result <- err })
 		return func() (int64, error) {
-			err := <-answer // Closing the client answers every record.
+			err := <-result // Closing the client answers every record.
 			return record.Offset, err
 		}
 	}

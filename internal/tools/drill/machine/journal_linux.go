@@ -177,14 +177,14 @@ func (n *diskNode) Rmdir(ctx context.Context, name string) syscall.Errno {
 	return n.removeName(name, func() syscall.Errno { return n.LoopbackNode.Rmdir(ctx, name) })
 }
 
-func (n *diskNode) Rename(ctx context.Context, name string, folder fs.InodeEmbedder, newName string, flags uint32) syscall.Errno {
+func (n *diskNode) Rename(ctx context.Context, name string, dir fs.InodeEmbedder, newName string, flags uint32) syscall.Errno {
 	return n.disk.changeName(func(c *nameChange) syscall.Errno {
 		from := n.realPath(name)
-		to := folder.(*diskNode).realPath(newName)
+		to := dir.(*diskNode).realPath(newName)
 		c.inodes = []uint64{inodeAt(from), inodeAt(to)}
 		if flags&unix.RENAME_EXCHANGE != 0 {
 			c.undo = func() error { return unix.Renameat2(unix.AT_FDCWD, from, unix.AT_FDCWD, to, unix.RENAME_EXCHANGE) }
-			return n.LoopbackNode.Rename(ctx, name, folder, newName, flags)
+			return n.LoopbackNode.Rename(ctx, name, dir, newName, flags)
 		}
 		restore, err := n.disk.keep(to, c)
 		if err != nil {
@@ -194,7 +194,7 @@ func (n *diskNode) Rename(ctx context.Context, name string, folder fs.InodeEmbed
 			c.replacement = inodeAt(from)
 		}
 		c.undo = func() error { return errors.Join(os.Rename(to, from), restore()) }
-		return n.LoopbackNode.Rename(ctx, name, folder, newName, flags)
+		return n.LoopbackNode.Rename(ctx, name, dir, newName, flags)
 	})
 }
 
@@ -207,9 +207,9 @@ type listing interface {
 
 // OpendirHandle hides the real folder's Fsyncdir, so that package fs calls [diskNode.Fsync].
 func (n *diskNode) OpendirHandle(ctx context.Context, flags uint32) (fs.FileHandle, uint32, syscall.Errno) {
-	folder, fuseFlags, errno := n.LoopbackNode.OpendirHandle(ctx, flags)
+	dir, fuseFlags, errno := n.LoopbackNode.OpendirHandle(ctx, flags)
 	if errno != 0 {
 		return nil, 0, errno
 	}
-	return &struct{ listing }{folder.(listing)}, fuseFlags, 0
+	return &struct{ listing }{dir.(listing)}, fuseFlags, 0
 }

@@ -17,8 +17,8 @@ type keeper struct {
 }
 
 // Keep carries out the orders of a [Machine] until they end. It is all that its process may do.
-func Keep(orders io.Reader, answers io.Writer) error {
-	in, out := json.NewDecoder(orders), json.NewEncoder(answers)
+func Keep(orders io.Reader, responses io.Writer) error {
+	in, out := json.NewDecoder(orders), json.NewEncoder(responses)
 	k := keeper{links: newLinks()}
 	if err := in.Decode(&k.Config); err != nil {
 		return err

@@ -93,10 +93,10 @@ type Forgotten struct {
 // Machine is a running keeper. It takes one order at a time.
 type Machine struct {
 	Config
-	keeper  *exec.Cmd
-	orders  io.WriteCloser
-	answers *json.Decoder
-	stderr  bytes.Buffer
+	keeper    *exec.Cmd
+	orders    io.WriteCloser
+	responses *json.Decoder
+	stderr    bytes.Buffer
 }
 
 // New starts a keeper, but not yet its server.
@@ -110,15 +110,15 @@ func New(c Config) (*Machine, error) {
 	if m.orders, err = m.keeper.StdinPipe(); err != nil {
 		return nil, err
 	}
-	answers, err := m.keeper.StdoutPipe()
+	responses, err := m.keeper.StdoutPipe()
 	if err != nil {
 		return nil, err
 	}
 	if err := m.keeper.Start(); err != nil {
 		return nil, err
 	}
-	m.answers = json.NewDecoder(answers)
-	if _, err := m.ask(c); err != nil {
+	m.responses = json.NewDecoder(responses)
+	if _, err := m.roundTrip(c); err != nil {
 		m.Close()
 		return nil, err
 	}
@@ -126,12 +126,12 @@ func New(c Config) (*Machine, error) {
 }
 
 // Do returns when an order has been carried out.
-func (m *Machine) Do(o Order, peers ...string) (Status, error) { return m.ask(request{o, peers}) }
+func (m *Machine) Do(o Order, peers ...string) (Status, error) { return m.roundTrip(request{o, peers}) }
 
-func (m *Machine) ask(question any) (s Status, err error) {
+func (m *Machine) roundTrip(payload any) (s Status, err error) {
 	// No order takes this long, unless the system's FUSE or a disk hangs.
 	defer time.AfterFunc(2*time.Minute, func() { _ = m.keeper.Process.Kill() }).Stop()
-	if json.NewEncoder(m.orders).Encode(question) != nil || m.answers.Decode(&s) != nil {
+	if json.NewEncoder(m.orders).Encode(payload) != nil || m.responses.Decode(&s) != nil {
 		m.Close()
 		return s, fmt.Errorf("the process that keeps %s has ended: %v %s", m.Name, m.keeper.ProcessState, &m.stderr)
 	}

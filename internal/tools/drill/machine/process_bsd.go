@@ -7,5 +7,5 @@ import "syscall"
 func keeperAttributes(Isolation) *syscall.SysProcAttr { return &syscall.SysProcAttr{Setpgid: true} }
 func serverAttributes() *syscall.SysProcAttr          { return &syscall.SysProcAttr{Setpgid: true} }
 
-// family returns the process group of a server, as an argument for kill.
-func family(server int) []int { return []int{-server} }
+// processTree returns the process group of a server, as an argument for kill.
+func processTree(server int) []int { return []int{-server} }

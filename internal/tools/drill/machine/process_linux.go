@@ -58,8 +58,8 @@ func enter(i Isolation) error {
 	return unix.IoctlIfreq(socket, unix.SIOCSIFFLAGS, lo)
 }
 
-// family returns all descendants of the keeper, as arguments for kill.
-func family(server int) []int {
+// processTree returns all descendants of the keeper, as arguments for kill.
+func processTree(server int) []int {
 	if os.Getpid() == 1 {
 		return []int{-1} // all other processes of this namespace
 	}

@@ -19,7 +19,7 @@ func surviveSignals() {
 // signalAll kills, pauses or resumes a server and what it has started.
 func signalAll(server *os.Process, o Order) {
 	signals := map[Order]syscall.Signal{Kill: syscall.SIGKILL, Pause: syscall.SIGSTOP, Resume: syscall.SIGCONT}
-	for _, pid := range family(server.Pid) {
+	for _, pid := range processTree(server.Pid) {
 		_ = syscall.Kill(pid, signals[o]) // It may have ended.
 	}
 }

@@ -37,7 +37,7 @@ func (c Config) Dial(ctx context.Context, port int) (net.Conn, error) {
 type links struct {
 	mu      sync.Mutex
 	changed *sync.Cond
-	cutOff  []string
+	blocked []string
 	relayed map[string]int
 }
 
@@ -103,7 +103,7 @@ func (l *links) copy(to, from net.Conn, peer string) {
 func (l *links) pass(peer string, data []byte) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	for slices.Contains(l.cutOff, peer) {
+	for slices.Contains(l.blocked, peer) {
 		l.changed.Wait()
 	}
 	l.relayed[peer] += bytes.Count(data, []byte(Marker))
@@ -112,7 +112,7 @@ func (l *links) pass(peer string, data []byte) {
 func (l *links) cut(peers []string) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	l.cutOff = peers
+	l.blocked = peers
 	l.changed.Broadcast()
 }
 

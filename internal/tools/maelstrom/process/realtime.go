@@ -42,8 +42,8 @@ type child struct {
 }
 
 const (
-	shortestPause = 250 * time.Microsecond
-	longestPause  = 4 * time.Millisecond
+	minPause = 250 * time.Microsecond
+	maxPause = 4 * time.Millisecond
 	// startLimit is how long the run stands still for the first output of a program.
 	startLimit = 10 * time.Second
 )
@@ -64,13 +64,13 @@ func (c *child) Step(now time.Duration, input []byte) (s Step) {
 		}
 	}
 	for began := time.Now(); first && c.stdout.size() == 0 && c.err() == nil && time.Since(began) < startLimit; {
-		time.Sleep(longestPause)
+		time.Sleep(maxPause)
 	}
 	s.Err = c.err()
 	s.Stdout, s.Stderr = c.stdout.take(), c.stderr.take()
-	c.pause = min(2*c.pause, longestPause)
+	c.pause = min(2*c.pause, maxPause)
 	if len(input)+len(s.Stdout) > 0 {
-		c.pause = shortestPause
+		c.pause = minPause
 	}
 	s.Next = now + c.pause
 	return s

@@ -42,7 +42,7 @@ type traced struct {
 // image is a process.
 type image struct {
 	pid, pidfd   int
-	shownPID     int    // the same in every run
+	virtualPID   int    // the same in every run
 	clock        uint64 // the address at which it keeps the time
 	stored       time.Duration
 	timerIsAlarm bool   // the last timer that it has created sends SIGALRM
@@ -57,7 +57,7 @@ type thread struct {
 	*image
 	tid     int
 	regs    unix.PtraceRegs // at its last system call
-	gone    bool
+	exited  bool
 	scratch [8]byte // for a word of its memory
 	// reaping means that its wait for a child was made non-blocking, and needs a look at the result.
 	reaping bool
@@ -68,14 +68,14 @@ type thread struct {
 
 // wait is what a thread waits for. The zero value means that it can run.
 type wait struct {
-	waiting  bool
-	deadline time.Duration
-	expire   func()        // prepares the result for when the deadline has passed
-	files    []unix.PollFd // our copies; the real call follows when one is ready
-	futex    uint64        // an address
-	place    uint64        // in the queue of the futex
-	child    bool          // the end of a process
-	held     bool          // no signal ends the wait
+	waiting       bool
+	deadline      time.Duration
+	expire        func()        // prepares the result for when the deadline has passed
+	files         []unix.PollFd // our copies; the real call follows when one is ready
+	futex         uint64        // an address
+	queuePosition uint64        // in the queue of the futex
+	child         bool          // the end of a process
+	held          bool          // no signal ends the wait
 }
 
 func (p *traced) Step(now time.Duration, input []byte) Step {
@@ -185,7 +185,7 @@ func (p *traced) withReadyFiles(can []*thread) []*thread {
 // run runs a thread until it waits or ends.
 func (p *traced) run(t *thread) {
 	p.watchdog.thread.Store(int64(t.tid))
-	for signal := unix.Signal(0); !t.waiting && !t.gone && p.err == nil; {
+	for signal := unix.Signal(0); !t.waiting && !t.exited && p.err == nil; {
 		request := unix.PTRACE_CONT
 		if t.reaping {
 			request = unix.PTRACE_SYSCALL
@@ -195,7 +195,7 @@ func (p *traced) run(t *thread) {
 		status := p.await(t)
 		signal = 0
 		switch cause := status.TrapCause(); {
-		case t.gone:
+		case t.exited:
 		case cause == unix.PTRACE_EVENT_SECCOMP:
 			p.call(t)
 		case cause == unix.PTRACE_EVENT_EXEC:
@@ -213,12 +213,12 @@ func (p *traced) run(t *thread) {
 // await waits until a thread stops, or has ended. It listens to the whole group, because the kernel
 // reports some events only when the tracer has noted the end of other threads.
 func (p *traced) await(t *thread) (status unix.WaitStatus) {
-	for whole := false; !t.gone || whole && p.threadOf(t.pid) != nil; {
+	for whole := false; !t.exited || whole && p.threadOf(t.pid) != nil; {
 		tid, err := p.nextEvent(t, &status)
 		switch {
 		case errors.Is(err, unix.EINTR):
 		case err != nil:
-			t.gone, p.err = true, fmt.Errorf("tracing: %w", err)
+			t.exited, p.err = true, fmt.Errorf("tracing: %w", err)
 			return status
 		case !status.Stopped():
 			// Unless a thread ends only itself, all threads of its process follow.
@@ -243,7 +243,7 @@ func (p *traced) await(t *thread) (status unix.WaitStatus) {
 // stopped again by now.
 func (p *traced) nextEvent(t *thread, status *unix.WaitStatus) (tid int, err error) {
 	const ours = unix.WALL | unix.WNOTHREAD // other threads trace the nodes of other runs
-	if !t.gone {
+	if !t.exited {
 		tid, _ = unix.Wait4(t.tid, status, ours|unix.WNOHANG, nil)
 	}
 	if tid > 0 {
@@ -254,7 +254,7 @@ func (p *traced) nextEvent(t *thread, status *unix.WaitStatus) (tid int, err err
 
 // threadOf returns the oldest thread of a process, or nil.
 func (p *traced) threadOf(pid int) *thread {
-	if i := slices.IndexFunc(p.threads, func(t *thread) bool { return t.pid == pid || t.shownPID == pid }); i >= 0 {
+	if i := slices.IndexFunc(p.threads, func(t *thread) bool { return t.pid == pid || t.virtualPID == pid }); i >= 0 {
 		return p.threads[i]
 	}
 	return nil
@@ -281,7 +281,7 @@ func (p *traced) adopt(parent *thread, cause int) {
 
 func (p *traced) newImage(pid int) *image {
 	const unused = 1 << 22 // no real process has an ID from here on
-	i := &image{pid: pid, shownPID: unused + p.choice.IntN(unused), stored: -1}
+	i := &image{pid: pid, virtualPID: unused + p.choice.IntN(unused), stored: -1}
 	var err error
 	if i.pidfd, err = unix.PidfdOpen(pid, 0); err != nil {
 		p.err = fmt.Errorf("tracing: pidfd_open: %w", err)
@@ -304,7 +304,7 @@ func (p *traced) drop(tid int) *thread {
 		return nil
 	}
 	t := p.threads[i]
-	p.threads, t.gone = slices.Delete(p.threads, i, i+1), true
+	p.threads, t.exited = slices.Delete(p.threads, i, i+1), true
 	t.wake()
 	return t
 }
@@ -341,7 +341,7 @@ func (p *traced) afterEnd(ended *thread) {
 	for _, t := range p.threads { // the kernel has cleared the futex for which a join waits
 		if t.image == ended.image && t.futex != 0 && t.word32(t.futex) != uint32(t.regs.Rdx) {
 			t.wake()
-			t.answer(0)
+			t.setResult(0)
 		}
 	}
 }
@@ -375,13 +375,13 @@ func (t *thread) wake() {
 	t.wait = wait{}
 }
 
-// answer skips the system call at which the thread has stopped.
-func (t *thread) answer(result int64) {
+// setResult skips the system call at which the thread has stopped.
+func (t *thread) setResult(result int64) {
 	t.regs.Orig_rax, t.regs.Rax = ^uint64(0), uint64(result)
 	t.setRegisters()
 }
 
-func (t *thread) fail(errno unix.Errno) { t.answer(-int64(errno)) }
+func (t *thread) fail(errno unix.Errno) { t.setResult(-int64(errno)) }
 
 // These calls never block, so they bypass Go's scheduler. They fail only if the thread was killed,
 // which the next wait reports.

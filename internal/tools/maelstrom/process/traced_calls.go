@@ -61,7 +61,7 @@ func (p *traced) call(t *thread) {
 	case unix.SYS_TIME:
 		seconds := int64(p.readClock(unix.CLOCK_REALTIME) / time.Second)
 		t.put(a, seconds)
-		t.answer(seconds)
+		t.setResult(seconds)
 	case unix.SYS_NANOSLEEP:
 		deadline := p.deadline(t, a, time.Nanosecond, false)
 		// Go's monitor thread would cause half of all stops. It is needed only if a goroutine blocks its thread.
@@ -83,11 +83,11 @@ func (p *traced) call(t *thread) {
 			set[0] = 0b11
 		}
 		t.put(c, set)
-		t.answer(8)
+		t.setResult(8)
 	case unix.SYS_SCHED_SETAFFINITY:
 		t.succeed()
 	case unix.SYS_GETRANDOM:
-		t.answer(p.putRandom(t, a, b))
+		t.setResult(p.putRandom(t, a, b))
 	default:
 		p.callOnProcesses(t, a, b, c, d)
 	}
@@ -97,7 +97,7 @@ func (p *traced) call(t *thread) {
 	}
 }
 
-func (t *thread) succeed() { t.answer(0) }
+func (t *thread) succeed() { t.setResult(0) }
 
 // readClock returns the time. All clocks show the same.
 func (p *traced) readClock(clock uint64) time.Duration {
@@ -157,7 +157,7 @@ func (p *traced) futex(t *thread, at, operation uint64, value uint32, timeout, o
 			return
 		}
 		p.waits++
-		t.futex, t.place = at, p.waits
+		t.futex, t.queuePosition = at, p.waits
 		p.block(t, p.deadline(t, timeout, time.Nanosecond, operation == waitBits), func() { t.fail(unix.ETIMEDOUT) })
 	case wake, wakeBits, requeue, compareRequeue:
 		if operation == compareRequeue && t.word32(at) != uint32(t.regs.R9) {
@@ -165,7 +165,7 @@ func (p *traced) futex(t *thread, at, operation uint64, value uint32, timeout, o
 			return
 		}
 		waiters := slices.DeleteFunc(slices.Clone(p.threads), func(x *thread) bool { return x.futex != at || x.image != t.image })
-		slices.SortFunc(waiters, func(x, y *thread) int { return cmp.Compare(x.place, y.place) })
+		slices.SortFunc(waiters, func(x, y *thread) int { return cmp.Compare(x.queuePosition, y.queuePosition) })
 		count := 0
 		for i, x := range waiters {
 			if i < int(value) {
@@ -177,7 +177,7 @@ func (p *traced) futex(t *thread, at, operation uint64, value uint32, timeout, o
 				count++
 			}
 		}
-		t.answer(int64(count))
+		t.setResult(int64(count))
 	default:
 		p.err = fmt.Errorf("uses the futex operation %d, which virtual time doesn't support; add --real-time", operation)
 	}
@@ -196,7 +196,7 @@ func (p *traced) read(t *thread, flags uint64) {
 		unix.Close(ours)
 		t.spins = 0
 		if t.regs.Orig_rax == unix.SYS_READ && (s.Rdev == unix.Mkdev(1, 8) || s.Rdev == unix.Mkdev(1, 9)) {
-			t.answer(p.putRandom(t, t.regs.Rsi, t.regs.Rdx)) // /dev/random and /dev/urandom
+			t.setResult(p.putRandom(t, t.regs.Rsi, t.regs.Rdx)) // /dev/random and /dev/urandom
 		}
 		return
 	}

@@ -20,12 +20,12 @@ import (
 func (p *traced) callOnProcesses(t *thread, a, b, c, d uint64) {
 	switch t.regs.Orig_rax {
 	case unix.SYS_GETPID:
-		t.answer(int64(t.shownPID))
+		t.setResult(int64(t.virtualPID))
 	case unix.SYS_KILL, unix.SYS_TGKILL, unix.SYS_TKILL:
 		p.signal(t, int(int32(a)))
 	case unix.SYS_SETSID: // All processes really stay in one group, which is killed as a whole.
 		t.leader = t.image
-		t.answer(int64(t.shownPID))
+		t.setResult(int64(t.virtualPID))
 	case unix.SYS_SETPGID:
 		member := cmp.Or(p.threadOf(int(int32(a))), t)
 		member.leader = cmp.Or(p.threadOf(int(int32(b))), member).image
@@ -122,7 +122,7 @@ func (p *traced) signal(t *thread, pid int) {
 		defer p.interrupt(to.pid)
 	case r.Orig_rax == unix.SYS_KILL:
 		receivers := slices.DeleteFunc(slices.Clone(p.threads), func(x *thread) bool {
-			inGroup := pid == 0 && x.leader == t.leader || x.leader != nil && (x.leader.pid == -pid || x.leader.shownPID == -pid)
+			inGroup := pid == 0 && x.leader == t.leader || x.leader != nil && (x.leader.pid == -pid || x.leader.virtualPID == -pid)
 			return x.tid != x.pid || x != to && !inGroup
 		})
 		if len(receivers) == 0 {

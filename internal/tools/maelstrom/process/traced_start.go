@@ -153,14 +153,14 @@ func (p *traced) start() error {
 	}
 	// Addresses decide the order of hash tables. The child inherits this setting from our thread.
 	const query, sameAddresses = 0xffffffff, 0x40000
-	usual, _, _ := unix.RawSyscall(unix.SYS_PERSONALITY, query, 0, 0)
-	unix.RawSyscall(unix.SYS_PERSONALITY, usual|sameAddresses, 0, 0)
+	original, _, _ := unix.RawSyscall(unix.SYS_PERSONALITY, query, 0, 0)
+	unix.RawSyscall(unix.SYS_PERSONALITY, original|sameAddresses, 0, 0)
 	pid, err := syscall.ForkExec(p.Path, append([]string{p.Path}, p.Args...), &syscall.ProcAttr{
 		Dir: p.Dir, Env: p.Env,
 		Files: []uintptr{uintptr(pipes[0][0]), uintptr(pipes[1][1]), uintptr(pipes[2][1])},
 		Sys:   &syscall.SysProcAttr{Ptrace: true, Setpgid: true, Pdeathsig: unix.SIGKILL},
 	})
-	unix.RawSyscall(unix.SYS_PERSONALITY, usual, 0, 0)
+	unix.RawSyscall(unix.SYS_PERSONALITY, original, 0, 0)
 	if err != nil {
 		return fmt.Errorf("can't start %s: %w", p.Path, err)
 	}

@@ -75,17 +75,17 @@ type watchdog struct {
 
 	mu      sync.Mutex
 	program *traced // in a step, or nil
-	looks   int     // at this step
+	checks  int     // at this step
 	asleep  int     // looks in a row that found the thread blocked in the kernel
 	err     error
 }
 
-const lookInterval = 10 * time.Millisecond
+const checkInterval = 10 * time.Millisecond
 
 func newWatchdog(c Command) *watchdog {
 	w := &watchdog{Command: c, done: make(chan struct{})}
 	go func() {
-		for ticks := time.Tick(lookInterval); ; {
+		for ticks := time.Tick(checkInterval); ; {
 			select {
 			case <-ticks:
 				w.check()
@@ -103,7 +103,7 @@ func (w *watchdog) begin(p *traced) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	w.program = p
-	w.looks = 0
+	w.checks = 0
 	w.asleep = 0
 	w.err = nil
 }
@@ -126,7 +126,7 @@ func (w *watchdog) end() error {
 func (w *watchdog) check() {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	w.looks++
+	w.checks++
 	if w.program == nil || w.program.group == 0 || w.err != nil {
 		return
 	}
@@ -135,7 +135,7 @@ func (w *watchdog) check() {
 	used := &w.program.usage
 	if last, seen := used.threads[tid]; seen && cpu > last {
 		// What it used in earlier steps, between two looks, may have been covered by their credit.
-		used.excess += min(cpu-last, 5*lookInterval)
+		used.excess += min(cpu-last, 5*checkInterval)
 		w.asleep = 0
 	}
 	used.threads[tid] = cpu
@@ -146,11 +146,11 @@ func (w *watchdog) check() {
 	switch {
 	case w.Context.Err() != nil:
 		w.err = w.Context.Err()
-	case (state == "S" || w.looks%100 == 0) && w.program.output.drain() > maxOutput:
+	case (state == "S" || w.checks%100 == 0) && w.program.output.drain() > maxOutput:
 		w.err = errFlood
-	case used.excess > w.StepLimit || time.Duration(w.looks)*lookInterval > w.StepLimit+5*time.Minute: // short processes escape the count
+	case used.excess > w.StepLimit || time.Duration(w.checks)*checkInterval > w.StepLimit+5*time.Minute: // short processes escape the count
 		w.err = loops(w.StepLimit)
-	case time.Duration(w.asleep)*lookInterval > w.StepLimit:
+	case time.Duration(w.asleep)*checkInterval > w.StepLimit:
 		w.err = errors.New("waits for something outside the simulator, such as a lock on a file or a full pipe; add --real-time")
 	default:
 		return

@@ -115,27 +115,27 @@ func (m *Module) Start(seed uint64) Process {
 	return w
 }
 
-func (w *instance) Step(now time.Duration, input []byte) Step {
-	w.now = max(w.now, now)
-	w.began = now
-	w.input = append(w.input, input...)
-	limit := 3 * w.command.StepLimit // of real time, because a goroutine has no CPU clock
-	watchdog := time.AfterFunc(limit, func() { w.cancel(loops(limit)) })
+func (i *instance) Step(now time.Duration, input []byte) Step {
+	i.now = max(i.now, now)
+	i.began = now
+	i.input = append(i.input, input...)
+	limit := 3 * i.command.StepLimit // of real time, because a goroutine has no CPU clock
+	watchdog := time.AfterFunc(limit, func() { i.cancel(loops(limit)) })
 	defer watchdog.Stop()
-	next, _ := w.resume()
-	return Step{Stdout: w.stdout.take(), Stderr: w.stderr.take(), Next: next, Err: w.err}
+	next, _ := i.resume()
+	return Step{Stdout: i.stdout.take(), Stderr: i.stderr.take(), Next: next, Err: i.err}
 }
 
-func (w *instance) Close() {
-	w.stop()
-	w.cancel(nil)
+func (i *instance) Close() {
+	i.stop()
+	i.cancel(nil)
 }
 
 // wait returns in the next step, or at once if the deadline is near.
-func (w *instance) wait(m api.Module, deadline time.Duration) {
-	if deadline <= w.began+horizon {
-		w.now = max(w.now, deadline)
-	} else if !w.yield(deadline) {
+func (i *instance) wait(m api.Module, deadline time.Duration) {
+	if deadline <= i.began+horizon {
+		i.now = max(i.now, deadline)
+	} else if !i.yield(deadline) {
 		_ = m.Close(context.Background())
 		panic(sys.NewExitError(0))
 	}
