@@ -11,11 +11,11 @@ import (
 	"quorumlab/transactions"
 )
 
-// adviceTimeout limits a check that only serves advice.
+// adviceTimeout is the time limit for an additional check whose only purpose is to produce a hint.
 const adviceTimeout = 5 * time.Second
 
-// suggestFlag adds a hint if the history is correct with an initial state, or with additions
-// that return the new value. Both are common reasons for a violation that is none.
+// suggestFlag adds a hint to r if the history would be valid with an initial state, or if additions
+// returned the new value. Both are common causes of false violations.
 func (j *job) suggestFlag(r *Result, read *histories.File) {
 	for _, s := range read.Suggestions(j.model.name) {
 		if j.verdict(s.History) != linearizability.VerdictOK {
@@ -28,7 +28,8 @@ func (j *job) suggestFlag(r *Result, read *histories.File) {
 	}
 }
 
-// suggestExpiries adds a note if the history of a leased queue has a redelivery, but no lease that may have run out.
+// suggestExpiries adds a note to r if a leased-queue history contains a redelivery, but no expire
+// operation with an unknown outcome that could account for it.
 func suggestExpiries(r *Result, h linearizability.History) {
 	received := make(map[[2]any]bool)
 	redelivered := false
@@ -47,8 +48,8 @@ func suggestExpiries(r *Result, h linearizability.History) {
 	}
 }
 
-// failuresExplain reports whether a violation is correct if failed operations may have taken
-// effect. That is a common bug, which a flag must not hide.
+// failuresExplain reports whether an invalid history becomes valid if failed operations are allowed
+// to have taken effect. That is a common bug, so we must not suggest a flag that would hide it.
 func (j *job) failuresExplain(h linearizability.History) bool {
 	client := 0
 	for _, op := range h {
@@ -66,10 +67,12 @@ func (j *job) failuresExplain(h linearizability.History) bool {
 	return hasFailures && trial.verdict(h) == linearizability.VerdictOK
 }
 
-// commonLevels are the levels below strict-serializable that tests choose most, from the weakest on.
+// commonLevels lists the most commonly tested isolation levels below strict-serializable, from
+// weakest to strongest.
 var commonLevels = []string{"read-uncommitted", "read-committed", "snapshot-isolation", "serializable"}
 
-// compareLevels says which weaker level holds, because a file doesn't show which one was promised.
+// compareLevels records in r the strongest common isolation level that the history satisfies. This
+// is useful because a history file does not state which level the database guarantees.
 func (j *job) compareLevels(r *Result, read histories.File, states []histories.Initial) {
 	for _, name := range commonLevels {
 		level, _ := transactions.ParseLevel(name)
@@ -82,7 +85,8 @@ func (j *job) compareLevels(r *Result, read histories.File, states []histories.I
 	}
 }
 
-// qualify adds to a promise that holds what the history leaves open.
+// qualify appends a caveat to the name of a satisfied guarantee if the history left part of that
+// guarantee untested.
 func qualify(promise, unexamined string) string {
 	if unexamined == "" {
 		return promise
@@ -90,7 +94,7 @@ func qualify(promise, unexamined string) string {
 	return promise + ", " + unexaminedPrefix + unexamined
 }
 
-// suggestInitial adds a hint if transactions are correct with an initial state.
+// suggestInitial adds a hint to r if the transactions would be valid with an initial state.
 func (j *job) suggestInitial(r *Result, read histories.File, level transactions.Level) {
 	states, text := read.UnwrittenValues()
 	if len(states) == 0 {

@@ -1,5 +1,6 @@
-// Package check does the work of the command check: it reads a file with a history, chooses the
-// checker for its model, and explains a violation. Errors name the flags of the command.
+// Package check implements the "quorumlab check" command. It reads a history file, selects the
+// checker for the history's model, and explains any violation. Error messages refer to the
+// command's flags.
 package check
 
 import (
@@ -14,40 +15,42 @@ import (
 	"quorumlab/linearizability"
 )
 
-// Options are the flags of the command, and the ways to reach its user.
+// Options holds the command's flags and the callbacks for reporting progress to the user.
 type Options struct {
-	Model       string // empty: the one that fits the operations
+	Model       string // if empty, the model is inferred from the operations
 	Consistency string
 	Checker     linearizability.Checker
 	Timeout     time.Duration
-	Annotations string // path of a file, or empty
-	Out         string // folder for the pictures of a violation, or empty
+	Annotations string // path of the annotations file, or empty
+	Out         string // directory for violation reports and diagrams, or empty
 	Operations  map[string]string
 	Initial     string
 	HasInitial  bool
-	// HasConsistency says that the user has typed the flag, so that a workload doesn't replace it.
+	// HasConsistency reports whether the user set Consistency explicitly. If so, the level is not
+	// overridden by the weaker model of a detected workload.
 	HasConsistency bool
-	// LongFile is the size in bytes from which a file is first read in forms that need less
-	// memory and time. If that fails, it has to be read again.
+	// LongFile is the minimum file size, in bytes, for which the streaming and compact readers are
+	// tried first. They need less time and memory, but the file must be read again if they cannot
+	// produce a result.
 	LongFile int64
 
-	Stdin   io.Reader // is read if the path is "-"
+	Stdin   io.Reader // source of the history if the path is "-"
 	Note    func(text string)
 	Working func(what string) (done func())
 }
 
-// job is the check of one file.
+// job holds the state for checking one history file.
 type job struct {
 	Options
 	path        string
-	model       *model            // nil while it is unknown
-	file        *historyfile.File // nil for etcd, and for a long file that was read in pieces
+	model       *model            // nil until the model is known
+	file        *historyfile.File // nil for etcd reports, and for large files read by checkLong
 	annotations []linearizability.Annotation
 
-	fileHasInitial bool // see addInitialToFile
+	fileHasInitial bool // addInitialToFile has already run
 }
 
-// File checks the history in a file.
+// File checks the history in the file at path, or in o.Stdin if path is "-".
 func File(path string, o Options) (r *Result, err error) {
 	j := &job{Options: o, path: path, model: modelNamed(o.Model)}
 	if j.model == nil && o.Model != "" {
@@ -65,7 +68,7 @@ func File(path string, o Options) (r *Result, err error) {
 		return r, nil
 	}
 	if m := j.readLongTransactions(); m != nil {
-		defer debug.SetGCPercent(debug.SetGCPercent(30)) // Memory matters more than the collector's time.
+		defer debug.SetGCPercent(debug.SetGCPercent(30)) // Trade garbage collection time for lower memory use.
 		return j.checkWith(m, j.checkTransactions)
 	}
 	in, err := j.open()
@@ -104,7 +107,8 @@ func File(path string, o Options) (r *Result, err error) {
 	})
 }
 
-// checkWith runs the check of a model, and completes its result.
+// checkWith runs check for the model m and finalises the result. If the result is a violation and
+// Out is set, it also writes the report files.
 func (j *job) checkWith(m *model, check func() (*Result, error)) (*Result, error) {
 	if j.model == nil {
 		j.useModel(m)
@@ -132,7 +136,8 @@ func (j *job) checkWith(m *model, check func() (*Result, error)) (*Result, error
 	return r, j.writeCore(r)
 }
 
-// useModel sets the model that fits the operations, unless the user has chosen one.
+// useModel selects the inferred model m and notifies the user. It does nothing if a model is
+// already selected.
 func (j *job) useModel(m *model) {
 	if j.model == nil {
 		j.model = m
@@ -140,7 +145,8 @@ func (j *job) useModel(m *model) {
 	}
 }
 
-// prepare reports bad options before the check begins.
+// prepare validates the options against the model, reads the annotations and creates the output
+// directory, so that errors are reported before the check begins.
 func (j *job) prepare() (err error) {
 	switch {
 	case j.Consistency != linearizable && j.model.hasOneLevel:
@@ -160,7 +166,8 @@ func (j *job) prepare() (err error) {
 	return cli.MakeFolder(j.Out)
 }
 
-// needsPorcupine reports whether the user wants Porcupine's verdict, even if a monitor can decide.
+// needsPorcupine reports whether the user requested Porcupine's verdict, even where the fast
+// checker could decide alone.
 func (j *job) needsPorcupine() bool {
 	return j.Checker == linearizability.CheckerPorcupine || j.Checker == linearizability.CheckerBoth
 }

@@ -13,7 +13,7 @@ import (
 	"quorumlab/linearizability/histories"
 )
 
-// checkEtcd checks a robustness report, with the revision numbers of etcd.
+// checkEtcd checks an etcd robustness report, using the revision numbers that etcd returned.
 func (j *job) checkEtcd(in *input) (*Result, error) {
 	if j.HasInitial {
 		j.Note("--initial: does not apply to etcd, and is ignored")
@@ -36,7 +36,7 @@ func (j *job) checkEtcd(in *input) (*Result, error) {
 	return r, nil
 }
 
-// readEtcd reads the folder of a robustness report, or a single file.
+// readEtcd adds the operations from a robustness report directory, or from a single file, to h.
 func (j *job) readEtcd(h *etcd.History, in *input) error {
 	if !in.isDir {
 		return j.fileError(h.Add(in, j.path))

@@ -13,8 +13,8 @@ import (
 	"quorumlab/linearizability/histories"
 )
 
-// checkLong checks a long history without creating a History. It returns nil if the history
-// needs one.
+// checkLong checks a large file without building a full History in memory. It returns nil if the
+// caller must fall back to the general reader.
 func (j *job) checkLong() *Result {
 	supported := (j.model == nil || j.model.spec != nil) && j.Consistency == linearizable && j.Timeout > 0 &&
 		j.Out == "" && j.Annotations == "" && len(j.Operations) == 0 && !j.HasInitial && !j.needsPorcupine()
@@ -37,17 +37,18 @@ func (j *job) checkLong() *Result {
 	return j.checkCompact(in)
 }
 
-// openLong opens the file if it is long and can be read again. Otherwise it returns nil.
+// openLong opens the history file if it is a regular file of at least LongFile bytes. Otherwise it
+// returns nil. Only a regular file can be read a second time.
 func (j *job) openLong() *os.File {
 	if info, err := os.Stat(j.path); err != nil || !info.Mode().IsRegular() || info.Size() < j.LongFile {
 		return nil
 	}
-	in, _ := os.Open(j.path) // The usual way reports the error.
+	in, _ := os.Open(j.path) // On failure, the general reader reports the error.
 	return in
 }
 
-// readLongTransactions reads a long history of transactions without keeping its text, and returns
-// its model. It returns nil if the history needs the usual way.
+// readLongTransactions reads a large transaction history without retaining its source text, and
+// returns the history's model. It returns nil if the caller must fall back to the general reader.
 func (j *job) readLongTransactions() *model {
 	if j.model != nil && j.model.family != transactionFamily || len(j.Operations) > 0 {
 		return nil
@@ -67,8 +68,8 @@ func (j *job) readLongTransactions() *model {
 
 var completedLine = regexp.MustCompile(`"outcome"\s*:\s*"ok"`)
 
-// checkStreaming checks a history of registers while reading it. It can only prove that the
-// history is linearizable, and returns nil otherwise.
+// checkStreaming checks a register history while reading it. It can only prove that the history is
+// linearizable, and returns nil in every other case.
 func (j *job) checkStreaming(in io.Reader) *Result {
 	start := time.Now()
 	text, err := historyfile.Unpack(in)
@@ -76,7 +77,8 @@ func (j *job) checkStreaming(in io.Reader) *Result {
 		return nil
 	}
 	if beginning, _ := text.Peek(text.Size()); !completedLine.Match(beginning) {
-		return nil // Nothing may have been answered, which QuickCheck doesn't tell.
+		// The history may contain no completed operations, which QuickCheck would not report.
+		return nil
 	}
 	quick := linearizability.QuickCheck(text)
 	switch {
@@ -91,10 +93,11 @@ func (j *job) checkStreaming(in io.Reader) *Result {
 	return j.newResult(quick.Operations, quick.Unknown).finish(ok, start)
 }
 
-// checkCompact checks a history of any model in its compact form.
+// checkCompact checks a history using the compact in-memory representation. It returns nil if the
+// caller must fall back to the general reader.
 func (j *job) checkCompact(in io.Reader) *Result {
 	var err error
-	// Garbage is cheap to collect here, because the history has no pointers.
+	// Frequent garbage collection is cheap here, because a compact history contains no pointers.
 	defer debug.SetGCPercent(debug.SetGCPercent(10))
 	h := histories.ReadCompact(in)
 	if h == nil || !hasResponse(h) || isOldQueueRun(h.All()) {
@@ -115,7 +118,8 @@ func (j *job) checkCompact(in io.Reader) *Result {
 	return j.newResult(h.Len(), h.Unknown()).finish(report, start)
 }
 
-// hasResponse reports whether an operation was answered, other than an addition without a value.
+// hasResponse reports whether h contains a completed operation, not counting additions that
+// returned no value.
 func hasResponse(h *linearizability.Compact) bool {
 	for op := range h.All() {
 		if _, adds := op.Input.(linearizability.Add); isCompleted(op) && (!adds || op.Output != nil) {
@@ -125,7 +129,7 @@ func hasResponse(h *linearizability.Compact) bool {
 	return false
 }
 
-// finish returns the result with a report, or nil if the report can't be shown.
+// finish fills in r from report and returns r. It returns nil if the report cannot be encoded.
 func (r *Result) finish(report linearizability.Report, start time.Time) *Result {
 	if r.setReport(report, report.Explain()) != nil {
 		return nil
@@ -135,14 +139,15 @@ func (r *Result) finish(report linearizability.Report, start time.Time) *Result 
 	return r
 }
 
-// needsMore reports whether there may be more to say about a violation than the report does:
-// whether a weaker promise holds, or a hint as in suggestFlag.
+// needsMore reports whether the general reader could add information about a violation, such as a
+// weaker guarantee that holds or a hint from suggestFlag.
 func needsMore(m *model, report linearizability.Report) bool {
 	if m == logModel || m == counterModel {
 		return true
 	}
-	// If the history is correct with an initial state, so is the core. It then contains a read of
-	// that state, or a swap that failed because of it.
+	// If an initial state would make the history valid, it would also make the core valid. In that
+	// case the core contains either a read of the initial state or a compare-and-swap that failed
+	// because of that state.
 	swaps := func(op linearizability.Operation) bool {
 		_, is := op.Input.(linearizability.CompareAndSwap)
 		return is

@@ -15,23 +15,24 @@ import (
 	"quorumlab/linearizability"
 )
 
-// family says how the histories of a model are read and checked.
+// family identifies how a model's histories are read and checked.
 type family int
 
 const (
 	objectFamily family = iota
 	etcdFamily
 	transactionFamily
-	promiseFamily // of package promise
+	promiseFamily // checked by package promise
 )
 
-// model is a value of --model.
+// model describes one value of the --model flag.
 type model struct {
 	name        string
 	family      family
-	spec        func() linearizability.Model // nil if it has a checker of its own
-	hasOneLevel bool                         // --consistency does not apply
-	// promise says what is checked, unless that is the level of --consistency.
+	spec        func() linearizability.Model // nil if the model has a dedicated checker
+	hasOneLevel bool                         // the --consistency flag does not apply
+	// promise describes the guarantee that the model checks. If empty, the guarantee is the
+	// --consistency level.
 	promise string
 }
 
@@ -68,10 +69,10 @@ var (
 		eventualSetModel, eventualCounterModel, uniqueIDsModel, echoModel, kafkaModel,
 	}
 
-	// stronger has the linearizable models with the same operations as weaker ones.
+	// stronger maps each weak model to the linearizable model that has the same operations.
 	stronger = map[*model]*model{eventualSetModel: setModel, eventualCounterModel: counterModel, kafkaModel: logModel}
 
-	// workloads has the models of Maelstrom's workloads that have other names.
+	// workloads maps Maelstrom workload names to models, where the two names differ.
 	workloads = map[string]*model{
 		"broadcast": eventualSetModel, "g-set": eventualSetModel, "g-counter": eventualCounterModel, "pn-counter": eventualCounterModel,
 		"lin-kv": kvModel, "txn-list-append": listAppendModel, "txn-rw-register": rwRegisterModel,
@@ -80,7 +81,7 @@ var (
 
 func (m *model) hasRegisters() bool { return m == registerModel || m == kvModel }
 
-// Models returns the values of --model.
+// Models returns the valid values of the --model flag.
 func Models() (all []string) {
 	for _, m := range models {
 		all = append(all, m.name)
@@ -88,7 +89,8 @@ func Models() (all []string) {
 	return all
 }
 
-// modelNamed returns nil for an unknown name.
+// modelNamed looks up a model by its own name or by a Maelstrom workload name. It returns nil if
+// the name is unknown.
 func modelNamed(name string) *model {
 	if i := slices.Index(Models(), name); i >= 0 {
 		return models[i]
@@ -98,17 +100,19 @@ func modelNamed(name string) *model {
 
 const linearizable = "linearizable"
 
-// consistencies are the values of --consistency.
+// consistencies maps each non-transactional --consistency value to its checker.
 var consistencies = map[string]func(linearizability.Model, linearizability.History, time.Duration) (linearizability.Report, error){
 	linearizable: linearizability.Check,
 	"sequential": linearizability.CheckSequential,
 }
 
-// Consistencies returns the values of --consistency, without the levels of transactions.
+// Consistencies returns the valid values of the --consistency flag, excluding transaction isolation
+// levels.
 func Consistencies() []string { return slices.Sorted(maps.Keys(consistencies)) }
 
-// findModel returns the model that fits the operations of the file, if there is only one. It chooses
-// a promise that is weaker than linearizability only if the file shows its workload.
+// findModel infers the model from the operations in the file, and returns an error if the choice is
+// ambiguous. It selects a model weaker than linearizability only if the file identifies such a
+// workload.
 func (j *job) findModel() (*model, error) {
 	stored := j.storedWorkload()
 	switch j.file.Workload() {
@@ -130,7 +134,8 @@ func (j *job) findModel() (*model, error) {
 		}
 		return setModel, nil
 	}
-	// Transactions of one step are operations on registers, which Objects finds out. They have no levels.
+	// Objects treats single-step transactions as register operations, to which isolation levels do
+	// not apply.
 	transactions := modelNamed(j.file.TransactionModel())
 	if transactions != nil && (transactions != rwRegisterModel || consistencies[j.Consistency] == nil) {
 		return transactions, nil
@@ -152,7 +157,8 @@ func (j *job) findModel() (*model, error) {
 	return m, err
 }
 
-// queueVerdicts says which promises of a queue hold.
+// queueVerdicts checks the history against both queue models, and formats the verdicts for use in
+// an error message.
 func (j *job) queueVerdicts() string {
 	var verdicts []string
 	for _, m := range []*model{queueModel, totalQueueModel} {
@@ -174,12 +180,13 @@ func (j *job) queueVerdicts() string {
 
 var errWhichQueue = errors.New("--model: missing; add --model queue if messages must keep their order, or --model total-queue if any order is allowed")
 
-// storedWorkload returns the model of the workload if the file is where Maelstrom has stored it:
-// store/WORKLOAD/TIME/history.txt. Not all histories show it themselves.
+// storedWorkload infers the model from a path of the form store/WORKLOAD/TIME/history.txt, which is
+// where Maelstrom saves histories. Some histories do not identify their workload in any other way.
+// It returns nil for other paths.
 func (j *job) storedWorkload() *model {
 	path, err := filepath.Abs(j.path)
 	if err == nil {
-		path, err = filepath.EvalSymlinks(path) // such as store/latest
+		path, err = filepath.EvalSymlinks(path) // resolves links such as store/latest
 	}
 	dir := filepath.Dir(filepath.Dir(path))
 	if err != nil || filepath.Base(filepath.Dir(dir)) != "store" {
@@ -188,7 +195,7 @@ func (j *job) storedWorkload() *model {
 	return workloads[filepath.Base(dir)]
 }
 
-// isCommand reports whether an operation is the command of a state machine, such as a transaction.
+// isCommand reports whether op is a generic state machine command, such as a transaction.
 func isCommand(op linearizability.Operation) bool {
 	_, is := op.Input.(linearizability.Command)
 	return is
@@ -196,7 +203,7 @@ func isCommand(op linearizability.Operation) bool {
 
 func isCompleted(op linearizability.Operation) bool { return op.Outcome == linearizability.OutcomeOK }
 
-// hasAppend reports whether an operation appends to a text, which only that model has.
+// hasAppend reports whether h contains an append operation, which only the text model supports.
 func hasAppend(h iter.Seq[linearizability.Operation]) bool {
 	for op := range h {
 		if _, is := op.Input.(linearizability.Append); is {
@@ -206,14 +213,15 @@ func hasAppend(h iter.Seq[linearizability.Operation]) bool {
 	return false
 }
 
-// modelOf returns the only model with the operations of a history.
+// modelOf returns the model that supports the operations in h, or an error if the choice is
+// ambiguous.
 func modelOf(h iter.Seq[linearizability.Operation]) (*model, error) {
 	var first linearizability.Input
 	completed := false
 	for op := range h {
 		first, completed = cmp.Or(first, op.Input), completed || isCompleted(op)
 		switch op.Input.(type) {
-		case linearizability.Read, linearizability.Enqueue, linearizability.Dequeue: // of several models
+		case linearizability.Read, linearizability.Enqueue, linearizability.Dequeue: // shared by multiple models
 		case linearizability.Add:
 			return counterModel, nil
 		case linearizability.Receive, linearizability.Acknowledge, linearizability.Expire:
@@ -238,7 +246,7 @@ func modelOf(h iter.Seq[linearizability.Operation]) (*model, error) {
 		return nil, errors.New("--model: missing, and the file has no operations")
 	}
 	_, reads := first.(linearizability.Read)
-	switch { // Without an answer, all models have the same verdict.
+	switch { // If no operation completed, every model produces the same verdict.
 	case !completed && reads:
 		return registerModel, nil
 	case !completed:

@@ -14,7 +14,7 @@ import (
 	"quorumlab/linearizability/histories"
 )
 
-// checkObjects checks a history of operations on objects.
+// checkObjects checks a history of operations on objects such as registers, counters and queues.
 func (j *job) checkObjects() (*Result, error) {
 	objects, err := j.file.Objects()
 	if err != nil {
@@ -38,7 +38,7 @@ func (j *job) checkObjects() (*Result, error) {
 		}
 	}
 	if objects.Split {
-		r.Operations, r.Unknown, _ = j.file.Count() // The file has been read.
+		r.Operations, r.Unknown, _ = j.file.Count() // Count cannot fail, because the file has already been parsed.
 	}
 	j.addAnnotations(read.History)
 	defer j.Working(fmt.Sprintf("checking %d operations", r.Operations))()
@@ -53,7 +53,7 @@ func (j *job) checkObjects() (*Result, error) {
 	}
 	r.Seconds = time.Since(start).Seconds()
 	switch {
-	case errors.Is(err, linearizability.ErrCertificate): // not a fault of the file
+	case errors.Is(err, linearizability.ErrCertificate): // an internal checker error, not a problem with the file
 		return nil, err
 	case err != nil:
 		return nil, j.fileError(read.AtLine(err))
@@ -71,13 +71,14 @@ func (j *job) checkObjects() (*Result, error) {
 	return r, nil
 }
 
-// hasOnlyIncompleteReads reports whether clients tried to read, but no operation returned a value.
+// hasOnlyIncompleteReads reports whether h contains reads, but no operation that returned a value.
 func hasOnlyIncompleteReads(h linearizability.History) bool {
 	return slices.ContainsFunc(h, func(op linearizability.Operation) bool { return op.Input == linearizability.Read{} }) &&
 		!slices.ContainsFunc(h, func(op linearizability.Operation) bool { return isCompleted(op) && op.Output != nil })
 }
 
-// addAnnotations adds those of the file to those of the flag.
+// addAnnotations appends the annotations from the history file to those from the --annotations
+// flag. It warns if none of the flag's annotations overlaps the history.
 func (j *job) addAnnotations(h linearizability.History) {
 	if len(j.annotations) > 0 && !slices.ContainsFunc(j.annotations, overlaps(h)) {
 		j.Note("--annotations: none is in the time range of the history; do both use the same unit?")
@@ -85,7 +86,7 @@ func (j *job) addAnnotations(h linearizability.History) {
 	j.annotations = append(j.annotations, j.file.Annotations...)
 }
 
-// check checks whether a history is linearizable, or sequentially consistent.
+// check checks h for linearizability or sequential consistency, as selected by the options.
 func (j *job) check(h linearizability.History) (linearizability.Report, error) {
 	check := consistencies[j.Consistency]
 	if j.Consistency == linearizable {
@@ -101,13 +102,14 @@ func (j *job) check(h linearizability.History) (linearizability.Report, error) {
 	return check(promise.VersionedKV(missingKey), h, j.Timeout)
 }
 
-// verdict returns the verdict on a variant of the history.
+// verdict checks a modified copy of the history and returns only the verdict.
 func (j *job) verdict(h linearizability.History) linearizability.Verdict {
-	report, _ := j.check(h) // With an error, it is unknown.
+	report, _ := j.check(h) // On error, the verdict is unknown.
 	return report.Verdict
 }
 
-// checkOrder checks a history, and explains a violation in the terms of the file.
+// checkOrder checks the history and stores the result in r. It explains a violation using the
+// file's own client names and time format.
 func (j *job) checkOrder(r *Result, read *histories.File, objects *historyfile.Objects) error {
 	report, err := j.check(read.History)
 	if err != nil || report.Verdict != linearizability.VerdictViolation {
@@ -140,8 +142,9 @@ func (j *job) checkOrder(r *Result, read *histories.File, objects *historyfile.O
 	return nil
 }
 
-// showOriginals replaces a core with renumbered answers by the same operations of the file, except
-// in JSON, where it must be a violation by itself.
+// showOriginals replaces a violation core whose responses were renumbered with the original
+// operations from the file. The JSON output keeps the renumbered core, because that core must be a
+// violation on its own.
 func (r *Result) showOriginals() {
 	inCore := make(map[[2]int64]bool)
 	for _, op := range r.report.Core {
@@ -158,12 +161,13 @@ func (r *Result) showOriginals() {
 	if r.report.Key != "" {
 		r.summary = fmt.Sprintf("key %q: %s", r.report.Key, r.summary)
 	}
-	if r.because.OfCore { // It has renumbered answers too.
+	if r.because.OfCore { // The explanation refers to the renumbered responses, so drop it.
 		r.because, r.Explanation = linearizability.Explanation{}, nil
 	}
 }
 
-// checkRest checks what the file says beyond its history, which is correct.
+// checkRest runs additional checks on a valid history, covering information in the file that the
+// model does not represent.
 func (j *job) checkRest(r *Result, read *histories.File, objects *historyfile.Objects) {
 	switch {
 	case objects.Split && j.Consistency != linearizable:
@@ -177,7 +181,8 @@ func (j *job) checkRest(r *Result, read *histories.File, objects *historyfile.Ob
 	}
 }
 
-// checkAlternatives looks for what else the author of a violation may have meant.
+// checkAlternatives looks for other interpretations of the file under which an invalid history
+// would be valid, and adds hints about them to r.
 func (j *job) checkAlternatives(r *Result, read *histories.File, objects *historyfile.Objects) {
 	if len(objects.Doubtful) > 0 {
 		h := slices.Clone(read.History)

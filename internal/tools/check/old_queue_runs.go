@@ -11,15 +11,16 @@ import (
 	"quorumlab/linearizability/histories"
 )
 
-// Before release 0.5, run --out wrote only a part of a queue's history. It left out the ends of leases,
-// receives without an answer, and the arrivals of dead letters, and it gave copies of a message one name.
-// So the model may reject the file of a correct run.
+// Before release 0.5, "run --out" wrote incomplete queue histories. They omit lease expiries,
+// receives without a response and dead-letter arrivals, and they use the same name for all copies
+// of a message. The model may therefore reject the history of a correct run.
 
-// simulatedMessage matches the messages of simulated publishers.
+// simulatedMessage matches the names of messages sent by simulated publishers.
 var simulatedMessage = regexp.MustCompile(`^C\d+-\d+$`)
 
-// isOldQueueRun reports whether a history has the form of those files, which have no version. Each of
-// their operations has a queue and a simulated message. Their first client is 1; in later releases it is 0.
+// isOldQueueRun reports whether h looks like a queue history written before release 0.5. Those
+// files have no version number, so we recognise them by their shape: every operation names a queue
+// and a simulated message, and clients are numbered from 1 rather than from 0.
 func isOldQueueRun(h iter.Seq[linearizability.Operation]) bool {
 	found := false
 	for op := range h {
@@ -31,7 +32,7 @@ func isOldQueueRun(h iter.Seq[linearizability.Operation]) bool {
 	return found
 }
 
-// messageOf returns the message of an operation on a queue, or "".
+// messageOf returns the message that a queue operation refers to, or "" if there is none.
 func messageOf(op linearizability.Operation) string {
 	switch in := op.Input.(type) {
 	case linearizability.Enqueue:
@@ -47,7 +48,8 @@ func messageOf(op linearizability.Operation) string {
 	return ""
 }
 
-// checkOldQueueRun reports a violation only if the missing operations can't explain it.
+// checkOldQueueRun checks a queue history written before release 0.5. It reports a violation only
+// if the omitted operations cannot explain it.
 func (j *job) checkOldQueueRun(r *Result, read *histories.File, objects *historyfile.Objects) error {
 	report, err := j.check(withExpiries(read.History))
 	if err != nil {
@@ -70,8 +72,9 @@ func (j *job) checkOldQueueRun(r *Result, read *histories.File, objects *history
 	return nil
 }
 
-// withExpiries lets each lease end at any time, if its message is delivered again. It ignores refused
-// settlements, because the model doesn't know which client holds a lease.
+// withExpiries returns a copy of h in which the lease on each redelivered message may expire at any
+// time. It treats rejected settlements as failed, because the model does not track which client
+// holds a lease.
 func withExpiries(h linearizability.History) linearizability.History {
 	h = slices.Clone(h)
 	client := 0
@@ -79,7 +82,7 @@ func withExpiries(h linearizability.History) linearizability.History {
 		client = max(client, op.Client)
 	}
 	var expiries linearizability.History
-	received := make(map[linearizability.Message]int64) // the call of the last receive
+	received := make(map[linearizability.Message]int64) // call time of each message's most recent receive
 	for i, op := range h {
 		if op.Output == false {
 			h[i].Outcome, h[i].Output = linearizability.OutcomeFailed, nil
@@ -100,8 +103,9 @@ func withExpiries(h linearizability.History) linearizability.History {
 	return append(h, expiries...)
 }
 
-// completeParts returns parts of a history that are linearizable in every correct run. With leases,
-// each has one message, because a receive without an answer can change the order of deliveries.
+// completeParts returns subhistories of h that must be linearizable in any correct run. For a
+// leased queue, each subhistory covers a single message, because an omitted receive can change the
+// delivery order.
 func (j *job) completeParts(h linearizability.History) (parts []linearizability.History) {
 	byMessage := make(map[string]linearizability.History)
 	for _, op := range h {
@@ -118,8 +122,8 @@ func (j *job) completeParts(h linearizability.History) (parts []linearizability.
 	return parts
 }
 
-// withoutCopies returns the operations on a message in the queue to which it was published. It returns
-// nothing if the message may have been stored twice.
+// withoutCopies filters the operations on one message, keeping only those on the queue to which it
+// was published. It returns nil if the message may have been enqueued more than once.
 func withoutCopies(h linearizability.History) linearizability.History {
 	var queues []string
 	for _, op := range h {

@@ -14,7 +14,7 @@ import (
 	"quorumlab/linearizability"
 )
 
-// checkPromise checks the workload of a model of promiseFamily.
+// checkPromise checks the history against a model in promiseFamily.
 func (j *job) checkPromise() (*Result, error) {
 	if j.hasInitial() && j.model != eventualSetModel && j.model != eventualCounterModel {
 		return nil, fmt.Errorf("--initial: %s has no initial state; leave it out", j.model.name)
@@ -22,7 +22,8 @@ func (j *job) checkPromise() (*Result, error) {
 	return j.runPromise(func() (promise.Report, error) { return j.reportOn(j.model) })
 }
 
-// runPromise adds the initial state to the file, and returns the result of a checker.
+// runPromise applies the initial state to the file, runs check, and converts its report to a
+// Result.
 func (j *job) runPromise(check func() (promise.Report, error)) (*Result, error) {
 	operations, unknown, err := j.file.Count()
 	if err != nil {
@@ -46,7 +47,8 @@ func (j *job) runPromise(check func() (promise.Report, error)) (*Result, error) 
 	return r, nil
 }
 
-// addInitialToFile adds the initial state for the checkers of promiseFamily, once.
+// addInitialToFile applies the initial state to the file for the checkers in package promise. Calls
+// after the first have no effect.
 func (j *job) addInitialToFile() error {
 	if j.fileHasInitial {
 		return nil
@@ -66,7 +68,7 @@ func (j *job) addInitialToFile() error {
 	return nil
 }
 
-// reportOn runs the checker of a model of promiseFamily.
+// reportOn runs the checker for m, which must be in promiseFamily.
 func (j *job) reportOn(m *model) (promise.Report, error) {
 	switch m {
 	case eventualSetModel:
@@ -92,7 +94,7 @@ func (j *job) reportOn(m *model) (promise.Report, error) {
 	return report, err
 }
 
-// setPromise sets the verdict with its reasons.
+// setPromise copies the verdict, anomalies and statistics from report to r.
 func (j *job) setPromise(r *Result, report promise.Report) {
 	r.setVerdict(report.Verdict, report.Unexamined, "")
 	r.setUnexamined(report.Unexamined)
@@ -128,7 +130,8 @@ func (j *job) setPromise(r *Result, report promise.Report) {
 	}
 }
 
-// setLatencies sets the quantiles that Jepsen reports, from sorted latencies.
+// setLatencies computes the stable latency quantiles that Jepsen reports. The latencies must be
+// sorted.
 func (r *Result) setLatencies(latencies []int64, unit historyfile.Unit) {
 	r.StableLatencies, r.LatencyUnit = make(map[string]float64), unit.Name
 	var texts []string
@@ -140,7 +143,8 @@ func (r *Result) setLatencies(latencies []int64, unit historyfile.Unit) {
 	r.details += fmt.Sprintf("stable latencies in %s: %s\n", cmp.Or(unit.Name, "the unit of the file"), strings.Join(texts, ", "))
 }
 
-// compareWeaker adds the verdict on a weaker promise that has the same operations, if there is one.
+// compareWeaker checks the history against the weaker model that has the same operations, if there
+// is such a model, and adds the verdict to r.
 func (j *job) compareWeaker(r *Result) {
 	var weaker *model
 	for m, linearizable := range stronger {
@@ -152,7 +156,7 @@ func (j *job) compareWeaker(r *Result) {
 		return
 	}
 	dropped := j.file.Dropped
-	defer func() { j.file.Dropped = dropped }() // The weaker model may use less of the file.
+	defer func() { j.file.Dropped = dropped }() // The weaker model may ignore more of the file.
 	if j.model != logModel && j.addInitialToFile() != nil {
 		return
 	}
@@ -176,7 +180,7 @@ func (j *job) compareWeaker(r *Result) {
 	}
 }
 
-// checkSet checks that a set whose clients read all its elements is linearizable.
+// checkSet checks the linearizability of a set history in which each read returns the whole set.
 func (j *job) checkSet() (*Result, error) {
 	var anomalies []promise.Anomaly
 	r, err := j.runPromise(func() (promise.Report, error) {
@@ -192,7 +196,7 @@ func (j *job) checkSet() (*Result, error) {
 	if j.Out == "" {
 		return r, nil
 	}
-	// Pictures show operations on one element.
+	// The diagram shows only the operations on the element involved in the first anomaly.
 	if objects, err := j.file.ObjectsOfElement(anomalies[0].Element); err == nil {
 		if report, err := j.check(objects.History); err == nil {
 			report.Names, report.Times = objects.Names, j.file.Times()
@@ -205,8 +209,9 @@ func (j *job) checkSet() (*Result, error) {
 	return r, nil
 }
 
-// checkConsumers checks what a history of the model log doesn't contain: the order within a poll or
-// a transaction, and the positions of consumers if the file has them.
+// checkConsumers checks properties that the log model does not represent: the order of records
+// within a poll or transaction, and consumer positions if the file records them. An anomaly changes
+// the verdict to unknown.
 func (j *job) checkConsumers(r *Result, objects *historyfile.Objects) {
 	consumes := func(op linearizability.Operation) bool { return op.Input == linearizability.Consume{} }
 	if !objects.Split && !slices.ContainsFunc(objects.History, consumes) {

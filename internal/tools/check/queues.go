@@ -8,7 +8,8 @@ import (
 	"quorumlab/linearizability/histories"
 )
 
-// checkTotalQueue checks that no message is lost or made up.
+// checkTotalQueue checks that every acknowledged message is delivered, and that every delivered
+// message was enqueued.
 func (j *job) checkTotalQueue(r *Result, read *histories.File) error {
 	h := read.History
 	total, err := linearizability.CheckTotalQueue(h)
@@ -24,7 +25,8 @@ func (j *job) checkTotalQueue(r *Result, read *histories.File) error {
 	return nil
 }
 
-// totalQueueCore returns the enqueues of lost messages and the dequeues of unexpected ones.
+// totalQueueCore returns the operations that demonstrate a violation: the enqueues of lost messages
+// and the dequeues of unexpected messages.
 func totalQueueCore(h linearizability.History, total linearizability.TotalQueue) linearizability.History {
 	lost, unexpected := make(map[linearizability.Message]bool), make(map[linearizability.Message]bool)
 	for _, m := range total.Lost {
@@ -48,7 +50,7 @@ func totalQueueCore(h linearizability.History, total linearizability.TotalQueue)
 	return core
 }
 
-// explainMessage says why an operation shows that a queue lost or invented a message.
+// explainMessage returns a sentence that explains how op demonstrates a lost or unexpected message.
 func explainMessage(names linearizability.Report, h linearizability.History, op linearizability.Operation) string {
 	client, at := names.Client(op.Client), names.Time(op.Return)
 	enqueue, enqueues := op.Input.(linearizability.Enqueue)
@@ -69,14 +71,16 @@ func explainMessage(names linearizability.Report, h linearizability.History, op 
 	return fmt.Sprintf("The %v of client %s was acknowledged at %s, but no dequeue returned the message.", op.Input, client, at)
 }
 
-// checkDrains checks that drains return their messages in order, in a history that is correct
-// if they may take them in any.
+// checkDrains checks that each drain returns its messages in FIFO order. The history must already
+// be valid under the assumption that a drain may remove its messages in any order.
 //
-// A drain can't return a before b if the enqueue of b had returned before that of a was called. Nothing
-// else can go wrong. Otherwise the intervals of its enqueues can be narrowed until calls and returns
-// both ascend, and then two messages in the wrong order can swap places in any linearization. Narrowing
-// adds no violation: a queue's violations consist of pairs of messages and of empty answers (Henzinger,
-// Sezgin and Vafeiadis 2013), and a message gets only bounds from another with the same dequeue interval.
+// A drain must not return a before b if the enqueue of b returned before the enqueue of a was
+// called. This condition is also sufficient. If it holds, the enqueue intervals of the drained
+// messages can be narrowed until both their calls and their returns are in ascending order, and any
+// two misordered messages can then be swapped in any linearization. Narrowing cannot introduce a
+// violation, because queue violations involve only pairs of messages and empty dequeues (Henzinger,
+// Sezgin and Vafeiadis 2013), and each message takes its new bounds from another message with the
+// same dequeue interval.
 func checkDrains(r *Result, read *histories.File, drains [][]int) {
 	if len(drains) == 0 {
 		return
@@ -90,7 +94,9 @@ func checkDrains(r *Result, read *histories.File, drains [][]int) {
 		}
 	}
 	for _, drain := range drains {
-		latest, taken := -1, -1 // the enqueue so far that was called last, and its dequeue
+		// latest is the index of the enqueue with the latest call time so far, and taken is the
+		// index of the matching dequeue.
+		latest, taken := -1, -1
 		for _, i := range drain {
 			value, _ := h[i].Output.(string)
 			switch sources := enqueues[linearizability.Message{Key: h[i].Key, Value: value}]; {
@@ -101,7 +107,8 @@ func checkDrains(r *Result, read *histories.File, drains [][]int) {
 				r.setVerdict(linearizability.VerdictViolation, "a drain returned messages in the wrong order", "")
 				r.setExplanation(fmt.Sprintf("The drain in line %d returned %s before %s, but the enqueue of %[3]s had returned before that of %[2]s was called.",
 					read.Lines[i], h[taken].Answer(), h[i].Answer()), Explanation{})
-				_ = r.setCore(linearizability.History{h[sources[0]], h[latest], h[taken], h[i]}) // They are valid.
+				// Encoding cannot fail, because the operations are valid.
+				_ = r.setCore(linearizability.History{h[sources[0]], h[latest], h[taken], h[i]})
 				return
 			case latest < 0 || h[sources[0]].Call > h[latest].Call:
 				latest, taken = sources[0], i

@@ -16,14 +16,14 @@ import (
 	"quorumlab/linearizability/histories"
 )
 
-// input is an open file.
+// input is an open history file or directory.
 type input struct {
-	*bufio.Reader // unpacked; nil for a folder
+	*bufio.Reader // decompressed contents; nil for a directory
 	io.Closer
 	isDir bool
 }
 
-// open opens the file of the job.
+// open opens the job's input, decompressing it if necessary.
 func (j *job) open() (*input, error) {
 	if j.path == "-" {
 		text, err := historyfile.Unpack(j.Stdin)
@@ -45,7 +45,8 @@ func (j *job) open() (*input, error) {
 	return &input{Reader: text, Closer: file}, nil
 }
 
-// fileError adds the path to an error, and advice if there is any.
+// fileError prefixes err with the file's path, and suggests --operations if the error is about an
+// unknown operation. It returns nil if err is nil.
 func (j *job) fileError(err error) error {
 	if op, ok := errors.AsType[names.UnknownOperation](err); ok && len(j.Operations) == 0 && simpleName.MatchString(op.Name) {
 		err = fmt.Errorf("%w; if it is one of them, type --operations %s=NAME", err, op.Name)
@@ -56,10 +57,10 @@ func (j *job) fileError(err error) error {
 	return err
 }
 
-// simpleName matches the names that need no quotes in --operations.
+// simpleName matches operation names that can be passed to --operations without quoting.
 var simpleName = regexp.MustCompile(`^[\w-]+$`)
 
-// addInitial puts the initial state of the flag or of the file into the history.
+// addInitial applies the initial state, from either the --initial flag or the file, to the history.
 func (j *job) addInitial(read *histories.File) error {
 	states, source, err := j.initialStates()
 	if err != nil || len(states) == 0 {
@@ -71,7 +72,8 @@ func (j *job) addInitial(read *histories.File) error {
 	return nil
 }
 
-// addZeroValue lets the keys of a page of Porcupine begin as in the model that made the page.
+// addZeroValue initialises every key in a history read from a Porcupine visualisation, to match the
+// initial value in the model that generated the page.
 func (j *job) addZeroValue(r *Result, read *histories.File) {
 	zero := j.file.ZeroValue
 	if zero == nil || j.hasInitial() || !j.model.hasRegisters() || j.model == textModel {
@@ -85,8 +87,8 @@ func (j *job) addZeroValue(r *Result, read *histories.File) {
 	}
 }
 
-// initialStates returns the initial states of the flag or of the file, and where they
-// are from.
+// initialStates returns the initial states from the --initial flag or from the file, and a
+// description of their source for error messages. It is an error to specify both.
 func (j *job) initialStates() (states []histories.Initial, source string, err error) {
 	for _, state := range j.file.Initial {
 		states = append(states, histories.Initial(state))
@@ -103,10 +105,10 @@ func (j *job) initialStates() (states []histories.Initial, source string, err er
 	return states, "--initial", nil
 }
 
-// hasInitial reports whether the user has given an initial state.
+// hasInitial reports whether the flag or the file specifies an initial state.
 func (j *job) hasInitial() bool { return j.HasInitial || len(j.file.Initial) > 0 }
 
-// overlaps reports whether an annotation is in the time range of a history.
+// overlaps returns a predicate that reports whether an annotation overlaps the time range of h.
 func overlaps(h linearizability.History) func(linearizability.Annotation) bool {
 	first, last := h[0].Call, h[0].Call
 	for _, op := range h {
@@ -115,7 +117,7 @@ func overlaps(h linearizability.History) func(linearizability.Annotation) bool {
 	return func(a linearizability.Annotation) bool { return a.Start <= last && max(a.Start, a.End) >= first }
 }
 
-// readAnnotations reads a file of annotations, if there is one.
+// readAnnotations reads the annotations file at path. It returns nil if path is empty.
 func readAnnotations(path string) ([]linearizability.Annotation, error) {
 	if path == "" {
 		return nil, nil

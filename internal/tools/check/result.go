@@ -11,84 +11,92 @@ import (
 	"quorumlab/transactions"
 )
 
-// Result is the result of check, as --json prints it. Fields are added over time and never
-// renamed.
+// Result is the outcome of a check, as printed by "check --json". For compatibility, fields may be
+// added but never renamed.
 type Result struct {
 	Verdict string `json:"verdict"` // "ok", "violation" or "unknown"
 	Model   string `json:"model"`
-	// Promise is what was checked, such as "linearizable".
-	Promise    string  `json:"promise"`
-	Judge      string  `json:"judge"` // "monitor" or "porcupine"; "search" if it is for sequential consistency
+	// Promise is the guarantee that was checked, such as "linearizable".
+	Promise string `json:"promise"`
+	// Judge names the checker that produced the verdict: "monitor" (the fast checker), "porcupine",
+	// or "search" for sequential consistency.
+	Judge      string  `json:"judge"`
 	Operations int     `json:"operations"`
-	Unknown    int     `json:"unknown"` // operations of unknown outcome
+	Unknown    int     `json:"unknown"` // number of operations with an unknown outcome
 	Seconds    float64 `json:"seconds"`
-	// Agreed means that the fast checker and Porcupine both gave the verdict. OverBudget means that
-	// Porcupine was asked too, and ran out of steps.
+	// Agreed reports whether the fast checker and Porcupine both reached the verdict. OverBudget
+	// reports whether Porcupine also ran, but reached its step limit.
 	Agreed     bool `json:"agreed,omitempty"`
 	OverBudget bool `json:"over_budget,omitempty"`
-	// Core are the operations that prove the violation, as in the file. For a counter or a log,
-	// answers may be lower than in the file, as if the omitted operations had not happened.
+	// Core contains the operations that prove the violation. For a counter or log, their responses
+	// may be lower than in the file, because they are adjusted as if the omitted operations had
+	// never happened.
 	Core []json.RawMessage `json:"core"`
-	// Explanation says which answer is wrong. It may be missing.
+	// Explanation identifies the incorrect response. It is nil if no explanation is available.
 	Explanation *Explanation `json:"explanation,omitempty"`
-	// Consistency is the level that transactions were checked against. Anomalies are those
-	// of transactions, or of a workload of Jepsen.
+	// Consistency is the isolation level against which transactions were checked. Anomalies lists
+	// the anomalies found in a transaction history or a Jepsen workload.
 	Consistency string    `json:"consistency,omitempty"`
 	Anomalies   []Anomaly `json:"anomalies,omitempty"`
-	// Hint is a flag with which the history would be correct.
+	// Hint suggests a flag that would make the history valid.
 	Hint string `json:"hint,omitempty"`
-	// Reason says why the verdict is unknown.
+	// Reason explains why the verdict is unknown.
 	Reason string `json:"reason,omitempty"`
-	// Unexamined says what the history doesn't show, although the verdict is ok.
+	// Unexamined describes any part of the guarantee that the history did not test, when the
+	// verdict is ok.
 	Unexamined string `json:"unexamined,omitempty"`
-	// Weaker is the verdict on another promise that the file may be meant for.
+	// Weaker is the verdict for a weaker guarantee that the user may have intended to check.
 	Weaker *Weaker `json:"weaker,omitempty"`
-	// Counts describe the history of a workload, and Notes the file.
+	// Counts contains workload statistics, and Notes contains remarks on how the file was
+	// interpreted.
 	Counts map[string]int `json:"counts,omitempty"`
 	Notes  []string       `json:"notes,omitempty"`
-	// StableLatencies says how long the elements of an eventual set took to be in every read, by
-	// quantile as in Jepsen. LatencyUnit is "ms", or missing for the unit of the file.
+	// StableLatencies contains quantiles of the time until an element of an eventually consistent
+	// set appeared in every read, as reported by Jepsen. LatencyUnit is "ms", or empty if the
+	// latencies are in the file's own unit.
 	StableLatencies map[string]float64 `json:"stable_latencies,omitempty"`
 	LatencyUnit     string             `json:"latency_unit,omitempty"`
 
-	Outcome linearizability.Verdict `json:"-"` // Verdict as a value
-	Text    string                  `json:"-"` // the verdict and its reasons, for people
-	Unit    string                  `json:"-"` // what Operations counts, in the singular
-	Written []string                `json:"-"` // paths in the folder Out; the first is the best to read
+	Outcome linearizability.Verdict `json:"-"` // typed form of Verdict
+	Text    string                  `json:"-"` // human-readable verdict and explanation
+	Unit    string                  `json:"-"` // singular noun for what Operations counts, such as "transaction"
+	Written []string                `json:"-"` // files written to Options.Out, with the main report first
 
-	// Text is made of the summary, which ends its first line, the explanation, the details, and
-	// the advice.
+	// The complete method assembles Text from these fields. The summary ends the first line, and is
+	// followed by the explanation, the details and the advice.
 	summary, details, advice string
 
-	report       linearizability.Report      // of a model with a specification
-	history      linearizability.History     // of the report
-	because      linearizability.Explanation // of a violation, if there is one
+	report       linearizability.Report      // set for models that have a sequential specification
+	history      linearizability.History     // the history that report describes
+	because      linearizability.Explanation // explanation of the violation, if any
 	transactions *transactions.Report
 }
 
-// Weaker is the verdict on a weaker promise, after a violation of the one that was checked.
+// Weaker is the verdict for a weaker guarantee, reported when the requested guarantee could not be
+// confirmed.
 type Weaker struct {
-	Flag    string `json:"flag"` // that checks it
+	Flag    string `json:"flag"` // command-line flag that selects the weaker guarantee
 	Verdict string `json:"verdict"`
 }
 
-// Explanation explains a violation. Its operations are written as in Core.
+// Explanation explains a violation. Its operations use the same JSON format as [Result.Core].
 type Explanation struct {
 	Text    string            `json:"text"`
 	Wrong   json.RawMessage   `json:"wrong"`
 	Instead []json.RawMessage `json:"instead"`
 	Because []json.RawMessage `json:"because"`
-	// Failed is an operation that accounts for the wrong answer, although it was reported as failed.
+	// Failed is an operation that was reported as failed, but would explain the incorrect response
+	// if it had taken effect.
 	Failed json.RawMessage `json:"failed,omitempty"`
 }
 
-// Anomaly is a transactions.Anomaly or a promise.Anomaly in the output of --json.
+// Anomaly is the JSON form of a transactions.Anomaly or a promise.Anomaly.
 type Anomaly struct {
 	Name  string `json:"name"`
 	Also  string `json:"also,omitempty"`
 	Count int    `json:"count,omitempty"`
-	// Lines are those of the transactions, or 0 for the initial state. In a cycle, each
-	// comes before the next one.
+	// Lines contains the line number of each transaction involved, or 0 for the initial state. For
+	// a cycle, each transaction precedes the next.
 	Lines   []int    `json:"lines"`
 	Edges   []string `json:"edges"`
 	Reasons []string `json:"reasons"`
@@ -102,26 +110,29 @@ func (j *job) newResult(operations, unknown int) *Result {
 	}
 }
 
-// adjectives are the promises of --consistency.
+// adjectives maps each --consistency value to the adjective that describes a valid history.
 var adjectives = map[string]string{linearizable: "linearizable", "sequential": "sequentially consistent"}
 
-// setVerdict sets the verdict with its reason in one line, and the lines below.
+// setVerdict sets the verdict, its one-line summary, and the details that are printed below the
+// summary.
 func (r *Result) setVerdict(v linearizability.Verdict, summary, details string) {
 	r.Outcome, r.Verdict = v, v.String()
 	r.summary, r.details = summary, details
 }
 
-// unexaminedPrefix comes before what an ok leaves open.
+// unexaminedPrefix introduces the caveat on an ok verdict when part of the guarantee was not
+// tested.
 const unexaminedPrefix = "as far as clients looked; "
 
-// setUnexamined says what an ok leaves open, if anything.
+// setUnexamined adds text as a caveat to an ok verdict. It does nothing if text is empty or the
+// verdict is not ok.
 func (r *Result) setUnexamined(text string) {
 	if r.Outcome == linearizability.VerdictOK && text != "" {
 		r.summary, r.Unexamined = unexaminedPrefix+text, text
 	}
 }
 
-// withhold makes the verdict unknown, because something in the file was not examined.
+// withhold changes the verdict to unknown because part of the file could not be checked.
 func (r *Result) withhold(reason string) {
 	rest := "Apart from that, no violation was found.\n"
 	if r.Outcome == linearizability.VerdictViolation {
@@ -139,13 +150,13 @@ func (r *Result) withhold(reason string) {
 	}
 }
 
-// noResponse is the result if there is nothing to check.
+// noResponse sets the verdict to unknown because no operation completed, and returns r.
 func (r *Result) noResponse() *Result {
 	r.setVerdict(linearizability.VerdictUnknown, "no operation was answered", "")
 	return r
 }
 
-// complete puts the text together. Its first line always says which promise was checked.
+// complete assembles r.Text. The first line always states which guarantee was checked.
 func (r *Result) complete() {
 	var text strings.Builder
 	qualifier := map[linearizability.Verdict]string{linearizability.VerdictViolation: "not ", linearizability.VerdictUnknown: "can't tell whether "}[r.Outcome]
@@ -171,7 +182,8 @@ func (r *Result) complete() {
 	}
 }
 
-// printable replaces characters that would control a terminal.
+// printable replaces control characters other than newline, so that text is safe to print on a
+// terminal.
 func printable(text string) string {
 	return strings.Map(func(r rune) rune {
 		if unicode.IsControl(r) && r != '\n' {
@@ -187,7 +199,7 @@ func (r *Result) setCore(core linearizability.History) error {
 	return err
 }
 
-// setReport sets the verdict with its reasons.
+// setReport copies the verdict and violation core from report to r, along with the explanation e.
 func (r *Result) setReport(report linearizability.Report, e linearizability.Explanation) error {
 	r.report = report
 	r.because = e
@@ -220,12 +232,13 @@ func (r *Result) setReport(report linearizability.Report, e linearizability.Expl
 	return nil
 }
 
-// setExplanation adds an explanation, whose text comes below the verdict.
+// setExplanation sets the explanation, whose text is printed below the verdict.
 func (r *Result) setExplanation(text string, e Explanation) {
 	r.Explanation = e.withText(text)
 }
 
-// withText completes an explanation. Its lists are never null in JSON.
+// withText returns a copy of e with the given text. Its slices are non-nil, so that they encode as
+// JSON arrays rather than null.
 func (e Explanation) withText(text string) *Explanation {
 	e.Text = text
 	e.Instead = append([]json.RawMessage{}, e.Instead...)

@@ -79,7 +79,8 @@ func (j *job) checkTransactions() (*Result, error) {
 	return r, nil
 }
 
-// useFileTerms rewrites the reasons that have times or clients, which the file may write differently.
+// useFileTerms rewrites the descriptions of process and real-time edges to use the file's own
+// client names and time format.
 func (j *job) useFileTerms(report *transactions.Report, read *historyfile.Transactions) {
 	if len(report.Anomalies) == 0 {
 		return
@@ -89,7 +90,7 @@ func (j *job) useFileTerms(report *transactions.Report, read *historyfile.Transa
 		for i, kind := range a.Edges {
 			next := (i + 1) % len(a.Edges)
 			if max(a.Transactions[i], a.Transactions[next]) >= len(read.History) {
-				continue // the initial state
+				continue // the edge involves the initial state
 			}
 			from, to := &read.History[a.Transactions[i]], &read.History[a.Transactions[next]]
 			if name := read.Names[from.Client]; kind == "process" && name != "" {
@@ -101,7 +102,8 @@ func (j *job) useFileTerms(report *transactions.Report, read *historyfile.Transa
 	}
 }
 
-// checkLevel checks a history with an initial state, which may be empty.
+// checkLevel checks a transaction history against an isolation level, starting from the given
+// initial states, if any.
 func (j *job) checkLevel(read histories.File, states []histories.Initial, level transactions.Level, timeout time.Duration) (transactions.Report, error) {
 	if j.model == bankModel {
 		total, err := histories.Total(states)

@@ -12,8 +12,9 @@ import (
 	"quorumlab/report"
 )
 
-// writeCore writes a violation to the folder Out. The next check replaces the files whose names begin
-// with core, but not the copies, whose names say what was checked.
+// writeCore writes the report files for a violation to the output directory. The core.* files are
+// overwritten by the next check, so the page and text are also saved under names that identify the
+// history and model.
 func (j *job) writeCore(r *Result) error {
 	if len(r.report.Core) > 0 {
 		page, err := report.HistoryPage(r.report, r.because, r.Text, j.annotations)
@@ -39,7 +40,8 @@ func (j *job) writeCore(r *Result) error {
 	return nil
 }
 
-// writeCycles writes the anomalies to the folder Out, as text and as pictures.
+// writeCycles writes the transaction anomalies to the output directory, as a text file and one
+// diagram per cycle.
 func (j *job) writeCycles(r *Result) error {
 	report := r.transactions
 	texts := map[string]string{"anomalies.txt": r.Text}
@@ -56,7 +58,7 @@ func (j *job) writeCycles(r *Result) error {
 	return nil
 }
 
-// write writes the same content to files in the folder Out.
+// write saves content under each of the given names in the output directory.
 func (j *job) write(r *Result, content []byte, names ...string) error {
 	for _, name := range names {
 		path := filepath.Join(j.Out, name)
@@ -68,7 +70,8 @@ func (j *job) write(r *Result, content []byte, names ...string) error {
 	return nil
 }
 
-// filePrefix is what the names of files begin with that only the same check replaces.
+// filePrefix returns a file name prefix derived from the history, model and consistency level, so
+// that a different check does not overwrite the files.
 func (j *job) filePrefix() string {
 	history, _, _ := strings.Cut(filepath.Base(j.path), ".")
 	if j.path == "-" {
@@ -80,7 +83,7 @@ func (j *job) filePrefix() string {
 	return strings.Join([]string{"check", history, j.model.name, j.Consistency}, "-")
 }
 
-// command is the command line of this check, for the caption of the picture.
+// command returns the command line for this check, for use as the diagram's caption.
 func (j *job) command() string {
 	line := []string{"check", shell.File(j.path), "--model", j.model.name}
 	if j.Consistency != linearizable {

@@ -1,4 +1,5 @@
-// Package cli has what the command shares with the packages that do its work.
+// Package cli contains helpers shared by the quorumlab command and the packages that implement its
+// subcommands.
 package cli
 
 import (
@@ -9,11 +10,11 @@ import (
 	"strings"
 )
 
-// ErrInterrupted is the error of a command that was interrupted before it had a result.
+// ErrInterrupted is returned by a command that was interrupted before it finished.
 var ErrInterrupted = errors.New("interrupted")
 
-// MakeFolder creates the folder of --out and checks that files can be written to it. Commands call it
-// before a run, so that no results are lost.
+// MakeFolder creates the --out directory and verifies that it is writable. Commands call it before
+// they start work, so that results are not lost to a write error at the end.
 func MakeFolder(dir string) error {
 	if err := os.MkdirAll(dir, 0o755); err != nil {
 		return fmt.Errorf("--out: cannot create the folder %s: %w", dir, err)
@@ -26,7 +27,8 @@ func MakeFolder(dir string) error {
 	return os.Remove(probe.Name())
 }
 
-// HowEnded says how a program ended unexpectedly.
+// HowEnded describes the unexpected exit of a child process, given its error and its standard error
+// output.
 func HowEnded(err error, stderr string) string {
 	how := "it exited without a message"
 	if err != nil {

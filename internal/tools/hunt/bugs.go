@@ -1,9 +1,10 @@
-// Package hunt does the work of the command bugs. [Bugs] builds the program hunter with each planted
-// bug, and that program runs a [Search]. It asks the program without the bug whether a failing run
-// passes there: see [ServeControl].
+// Package hunt implements the "quorumlab bugs" command. For each planted bug, [Bugs] builds the
+// hunter program with that bug, and the hunter runs a [Search] for a failing seed. The hunter uses
+// the original, bug-free program as a control to verify that a failing run passes without the bug;
+// see [ServeControl].
 //
-// The hunter imports this package, so each import here makes each build slower. Package planted is
-// left out for that reason: it contains the whole source.
+// The hunter imports this package, so every import here slows down each of those builds. In
+// particular, this package avoids package planted, which embeds the entire source tree.
 package hunt
 
 import (
@@ -23,18 +24,19 @@ import (
 	"quorumlab/lab"
 )
 
-// Bug is what a hunt needs of a planted.Bug.
+// Bug contains the fields of a planted.Bug that this package needs.
 type Bug struct {
 	Name, Breaks, SeenIn string
-	CaughtBy             []lab.Class // the checkers that must each catch it; empty: any checker
-	Scenarios            []string    // to run until one catches it
+	CaughtBy             []lab.Class // checkers that must all catch the bug; if empty, any checker will do
+	Scenarios            []string    // scenarios to try until one exposes the bug
 	Protocols            []string
-	Set                  []string // field=value for the random configuration
-	// Apply returns the files that the bug changes in the source in root.
+	Set                  []string // field=value overrides for the swarm configuration
+	// Apply applies the bug's patch to the source tree at root, and returns the new contents of the
+	// changed files.
 	Apply func(root string) (map[string][]byte, error)
 }
 
-// build compiles the hunter with the bug into dir.
+// build compiles the hunter with the bug planted, and writes the executable to dir.
 func (b Bug) build(ctx context.Context, root, dir string) (program string, err error) {
 	changed, err := b.Apply(root)
 	if err != nil {
@@ -51,30 +53,33 @@ func (b Bug) build(ctx context.Context, root, dir string) (program string, err e
 	return program, nil
 }
 
-// ExitError is the exit code of the hunter after an error. After a crash, Go exits with 2.
+// ExitError is the hunter's exit code when it reports an error. It is distinct from 2, which the Go
+// runtime uses for a crash.
 const ExitError = 4
 
-// Options are the flags of the command bugs, and the way to reach its user.
+// Options holds the flags of the bugs command and a callback for reporting progress.
 type Options struct {
-	Seed    uint64     // the first one
-	Budget  lab.Budget // for each checker that must Catch a bug
-	Set     []string   // field=value for the random configuration
-	Outside bool       // find each bug only by what clients see
+	Seed    uint64     // first seed to try
+	Budget  lab.Budget // search budget for each checker that must catch a bug
+	Set     []string   // field=value overrides for the swarm configuration
+	Outside bool       // disable invariant checks, and rely on what clients observe
 	Shrink  bool       // shrink the failing runs
-	Out     string     // folder for the shrunk runs, or empty
+	Out     string     // directory for the shrunk replay files, or empty
 
-	// Working is called before each bug, with the number of those that were tried, and once more
-	// before the runs without bugs. Doing says at any time how far the search for the bug has come.
+	// Working is called before each bug with the number of bugs tried so far, and once more before
+	// the bug-free runs. The doing argument can be formatted at any time to describe the progress
+	// of the search.
 	Working func(tried int, doing fmt.Stringer) (done func())
 
 	output *output
 }
 
-// Bugs plants one bug after the other in the source in root, and then runs the clean code. If it is
-// interrupted, it returns the results so far.
+// Bugs plants each chosen bug in turn in the source tree at root and searches for a failing run. It
+// then runs the same seeds without any bug. If ctx is cancelled, Bugs returns the results so far
+// along with an error.
 func Bugs(ctx context.Context, root string, chosen []Bug, f Options) (*Report, error) {
 	report := &Report{Bugs: []BugRow{}, Clean: []CleanRow{}}
-	clean := make(map[string]CleanRow) // runs that the clean code must pass, by protocol and settings
+	clean := make(map[string]CleanRow) // runs that the bug-free code must pass, by scenario, protocol and settings
 	for i, bug := range chosen {
 		f.output = &output{}
 		done := f.Working(i, f.output)
@@ -105,7 +110,7 @@ func Bugs(ctx context.Context, root string, chosen []Bug, f Options) (*Report, e
 	return report, nil
 }
 
-// huntOne builds the program with a bug and runs it once for each checker that must catch the
+// huntOne builds the hunter with one bug, and runs a search for each checker that must catch the
 // bug.
 func (o Options) huntOne(ctx context.Context, root string, bug Bug) (BugRow, error) {
 	row := BugRow{Name: bug.Name, Breaks: bug.Breaks, SeenIn: bug.SeenIn, All: []Catch{}}
@@ -142,10 +147,12 @@ func (o Options) huntOne(ctx context.Context, root string, bug Bug) (BugRow, err
 	return row, nil
 }
 
-// initialSeeds is the number of seeds that each of several scenarios gets before one gets the whole budget.
+// initialSeeds is the number of seeds to try in each of a bug's scenarios before spending the full
+// budget on any one of them.
 const initialSeeds = 100
 
-// search runs the scenarios of a bug until one catches it. The CPU time is that of all of them.
+// search tries each of the bug's scenarios until one exposes the bug. The reported CPU time is the
+// total for all scenarios tried.
 func (o Options) search(ctx context.Context, program string, bug Bug, class lab.Class, work string) (found Catch, err error) {
 	budgets := []int{o.Budget.Runs}
 	if len(bug.Scenarios) > 1 && o.Budget.Runs > 2*initialSeeds {
@@ -171,7 +178,7 @@ func (o Options) search(ctx context.Context, program string, bug Bug, class lab.
 	return found, nil
 }
 
-// runHunter runs a search in the program with the bug.
+// runHunter runs a search in a hunter process that contains the bug.
 func (o Options) runHunter(ctx context.Context, program string, search Search) (found Catch, err error) {
 	argument, err := json.Marshal(search)
 	if err != nil {
@@ -182,7 +189,8 @@ func (o Options) runHunter(ctx context.Context, program string, search Search) (
 	o.output.rest = nil
 	o.output.last.Store(nil)
 	hunt.Stdout, hunt.Stderr = o.output, &stderr
-	// The program ends when this pipe closes, even if this process is killed.
+	// The hunter exits when this pipe closes, so it cannot outlive this process even if this
+	// process is killed.
 	stdin, err := hunt.StdinPipe()
 	if err != nil {
 		return found, err
@@ -203,10 +211,10 @@ func (o Options) runHunter(ctx context.Context, program string, search Search) (
 	if err != nil || !done {
 		found.Unshrunk = "the program ended during shrinking: " + cli.HowEnded(err, stderr.String())
 	} else {
-		_, _ = stderr.WriteTo(os.Stderr) // it says which of the user's files were renamed
+		_, _ = stderr.WriteTo(os.Stderr) // forward any notices about renamed user files
 	}
 	if found.Replay == "" {
-		return found, nil // the run did not end
+		return found, nil // the run hung, so there is no replay file
 	}
 	replay, err := lab.ReadReplayFile(found.Replay)
 	if err != nil {
@@ -214,12 +222,12 @@ func (o Options) runHunter(ctx context.Context, program string, search Search) (
 	}
 	found.CleanOK, err = passesReplay(replay)
 	if o.Out == "" {
-		found.Replay = "" // the temporary folder is deleted
+		found.Replay = "" // the file is in a temporary directory that will be deleted
 	}
 	return found, err
 }
 
-// runClean runs the code without bugs.
+// runClean runs the seeds described by row without any planted bug, and fills in the results.
 func (o Options) runClean(ctx context.Context, row CleanRow) (CleanRow, error) {
 	s, err := lookup.Scenario(row.Scenario, append(slices.Clone(o.Set), row.Set...))
 	if err != nil {

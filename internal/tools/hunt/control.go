@@ -18,23 +18,24 @@ import (
 	"quorumlab/lab"
 )
 
-// controlVariable is the environment variable with the path of the program without the planted
-// bug. A program with a planted bug uses it to check that its failing runs pass without the bug.
+// controlVariable is the environment variable that contains the path of the bug-free program. A
+// build with a planted bug runs that program to verify that its failing runs pass without the bug.
 const controlVariable = "QUORUMLAB_CONTROL"
 
-// controlResponse is what the control says about a run.
+// controlResponse is the control program's result for one replay.
 type controlResponse struct {
 	Passes bool
-	CPU    time.Duration // that it took, which counts for the budget of shrinking
+	CPU    time.Duration // CPU time of the run, which is charged to the shrinking budget
 }
 
-// ServeControl reads replays, and writes for each whether this program passes the run.
+// ServeControl reads replays from in until EOF, runs each replay, and writes to out whether it
+// passed.
 func ServeControl(in io.Reader, out io.Writer) error {
 	replays, responses := json.NewDecoder(in), json.NewEncoder(out)
 	for {
 		var text json.RawMessage
 		if err := replays.Decode(&text); errors.Is(err, io.EOF) {
-			return nil // the program that asked has ended
+			return nil // the requesting process has exited
 		} else if err != nil {
 			return err
 		}
@@ -53,14 +54,14 @@ func ServeControl(in io.Reader, out io.Writer) error {
 	}
 }
 
-// passesReplay reports whether this program passes a run.
+// passesReplay reports whether the replay f passes in this build.
 func passesReplay(f lab.Replay) (bool, error) {
 	s, p, err := lookup.Replay(f)
 	return err == nil && f.Passes(s, p), err
 }
 
-// WithControl adds the program without the bug as a control to the scenario, if this program has a
-// planted bug.
+// WithControl returns s with the bug-free program installed as its control. It returns s unchanged
+// if this build has no planted bug, or if the path of the bug-free program is unknown.
 func WithControl(s lab.Scenario, plantedBug string) lab.Scenario {
 	path := os.Getenv(controlVariable)
 	if plantedBug == "" || path == "" {
@@ -69,8 +70,8 @@ func WithControl(s lab.Scenario, plantedBug string) lab.Scenario {
 	return s.WithControl((&cleanProgram{path: path}).passes)
 }
 
-// cleanProgram is the program without the bug. It starts on the first call and ends with this
-// program.
+// cleanProgram is a client for the bug-free control process. The process starts on first use and
+// exits when this process exits.
 type cleanProgram struct {
 	path      string
 	mu        sync.Mutex // guards the fields below
@@ -110,10 +111,11 @@ func (c *cleanProgram) start() error {
 	return program.Start()
 }
 
-// Command returns the command that runs a program with a planted bug. This program is its control.
+// Command returns a command that runs a build with a planted bug, with the current executable as
+// its control.
 func Command(ctx context.Context, program string, arguments ...string) *exec.Cmd {
 	c := patched.Command(ctx, program, arguments...)
-	if self, err := os.Executable(); err == nil { // otherwise that program reports that it has no control
+	if self, err := os.Executable(); err == nil { // on error, the child reports that it has no control
 		c.Env = append(os.Environ(), controlVariable+"="+self)
 	}
 	return c

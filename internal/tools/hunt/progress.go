@@ -14,11 +14,11 @@ import (
 	"quorumlab/node"
 )
 
-// outputLine is a line that the hunter prints: its progress, or at the end the result.
+// outputLine is one JSON line of the hunter's output: either a progress update or the final result.
 type outputLine struct {
 	Catch
 	Done bool `json:"done"`
-	// Doing says how far shrinking has come.
+	// Doing describes the progress of shrinking.
 	Doing string `json:"doing,omitempty"`
 }
 
@@ -26,44 +26,46 @@ func (c Catch) print(w io.Writer, done bool) error {
 	return json.NewEncoder(w).Encode(outputLine{Catch: c, Done: done})
 }
 
-// printEvery is the time between lines of progress.
+// printEvery is the minimum interval between progress updates.
 const printEvery = time.Second
 
-// progress prints the progress of a hunt, so that bugs knows it even if a planted bug ends this
-// program.
+// progress writes the hunter's progress updates. They tell the parent process how far the search
+// got, even if the planted bug crashes the hunter.
 type progress struct {
 	w       io.Writer
-	latest  atomic.Pointer[lab.Hunted] // nil before the first seeds
+	latest  atomic.Pointer[lab.Hunted] // nil until the first seeds have run
 	printed time.Time
 }
 
-// tried is called by the hunt after each few seeds.
+// tried records the progress of the search. It is called after every few seeds.
 func (p *progress) tried(h lab.Hunted) {
 	p.latest.Store(&h)
 	if time.Since(p.printed) >= printEvery {
 		p.printed = time.Now()
-		_ = Catch{Seeds: h.Seeds, CPUSeconds: h.CPUSeconds, Sentences: []string{}}.print(p.w, false) // an error returns with the last line
+		// A write error is reported when the final result is written.
+		_ = Catch{Seeds: h.Seeds, CPUSeconds: h.CPUSeconds, Sentences: []string{}}.print(p.w, false)
 	}
 }
 
-// caught prints a catch before it is shrunk.
+// caught reports a failing run before shrinking starts.
 func (p *progress) caught(found Catch) error { return found.print(p.w, false) }
 
-// shrinking returns the function that prints the progress of shrinking a catch.
+// shrinking returns a callback that reports the progress of shrinking a failing run.
 func (p *progress) shrinking(found Catch) func(lab.Shrinking) {
 	return func(s lab.Shrinking) {
 		if time.Since(p.printed) >= printEvery {
 			p.printed = time.Now()
 			doing := fmt.Sprintf("shrinking, %d of %d faults left", s.Faults, found.FaultsAll)
-			_ = json.NewEncoder(p.w).Encode(outputLine{Catch: found, Doing: doing}) // as in tried
+			// a write error is reported with the final result
+			_ = json.NewEncoder(p.w).Encode(outputLine{Catch: found, Doing: doing})
 		}
 	}
 }
 
-// end prints the result.
+// end writes the final result.
 func (p *progress) end(found Catch) error { return found.print(p.w, true) }
 
-// catchOf is the catch of a run in which a handler did not return or filled the memory.
+// catchOf returns the Catch for a run in which a handler hung or exhausted memory.
 func (p *progress) catchOf(stopped *node.Violation, wants func(lab.Class) bool) Catch {
 	found := Catch{Seeds: 1, Sentences: []string{}}
 	if h := p.latest.Load(); h != nil {
@@ -78,9 +80,10 @@ func (p *progress) catchOf(stopped *node.Violation, wants func(lab.Class) bool) 
 	return found
 }
 
-// output is the standard output of the hunter. It keeps the last line, and may be read while the hunter runs.
+// output is an io.Writer that receives the hunter's standard output and keeps the most recent line.
+// The line may be read concurrently with writes.
 type output struct {
-	rest []byte // of an incomplete line
+	rest []byte // incomplete final line
 	last atomic.Pointer[outputLine]
 }
 
@@ -98,14 +101,15 @@ func (o *output) Write(text []byte) (int, error) {
 
 func (o *output) line() outputLine { return *cmp.Or(o.last.Load(), &outputLine{}) }
 
-// String says what the hunter is doing.
+// String describes the hunter's current progress.
 func (o *output) String() string {
 	line := o.line()
 	return cmp.Or(line.Doing, fmt.Sprintf("%d seeds", line.Seeds))
 }
 
-// afterCrash handles a program that ended in the middle of a run, for example because of a stack
-// overflow or a panic in another goroutine. It counts as a catch of the inside checker.
+// afterCrash handles a hunter that crashed during a run, for example because of a stack overflow or
+// a panic in another goroutine. The crash is treated as a failed invariant check, unless the search
+// required a specific invariant or a different kind of check.
 func (c Catch) afterCrash(search Search, err error, stderr string) (Catch, error) {
 	how := cli.HowEnded(err, stderr)
 	if search.Invariant != "" || search.Judge == lab.Outside || search.Judge == lab.Live {

@@ -9,27 +9,27 @@ import (
 	"quorumlab/linearizability"
 )
 
-// Report is what bugs prints with --json. Fields are added over time and never
-// renamed.
+// Report is the output of "bugs --json". For compatibility, fields may be added but never renamed.
 type Report struct {
 	Bugs  []BugRow   `json:"bugs"`
-	Clean []CleanRow `json:"clean"` // the code without bugs, on the same seeds
+	Clean []CleanRow `json:"clean"` // results of the same seeds without any planted bug
 }
 
-// BugRow is one bug. Its Catch is that of the first checker that must catch the bug.
+// BugRow is the result for one planted bug. The embedded Catch is the result of the first required
+// checker.
 type BugRow struct {
 	Name   string `json:"name"`
 	Breaks string `json:"breaks"`
 	SeenIn string `json:"seenIn"`
-	Wanted string `json:"wanted"` // the checkers that must catch it; empty: any
+	Wanted string `json:"wanted"` // checkers that must catch the bug; empty if any checker will do
 	Catch
-	All   []Catch `json:"all"`             // one for each of these checkers
-	Error string  `json:"error,omitempty"` // why it could not be planted
+	All   []Catch `json:"all"`             // one result per required checker
+	Error string  `json:"error,omitempty"` // why the bug could not be planted or tested
 
-	wanted []lab.Class // for each of All
+	wanted []lab.Class // the required checker for each element of All
 }
 
-// WantedAt names the checker that must make one of the catches in All. It is empty if any may.
+// WantedAt returns the name of the checker required for All[i], or "" if any checker will do.
 func (r BugRow) WantedAt(i int) string {
 	if i >= len(r.wanted) {
 		return ""
@@ -37,7 +37,7 @@ func (r BugRow) WantedAt(i int) string {
 	return Wanted(r.wanted[i : i+1])
 }
 
-// CleanRow is a protocol without bugs.
+// CleanRow is the result of running one scenario and protocol without any planted bug.
 type CleanRow struct {
 	Scenario   string   `json:"scenario"`
 	Protocol   string   `json:"protocol"`
@@ -47,8 +47,8 @@ type CleanRow struct {
 	FailedSeed []uint64 `json:"failedSeeds"`
 }
 
-// Verdict is ok if all bugs were caught, without false alarms. The error names the bugs that could
-// not be planted.
+// Verdict returns ok if every bug was caught and there were no false alarms. The error lists the
+// bugs that could not be planted.
 func (r *Report) Verdict() (linearizability.Verdict, error) {
 	verdict := linearizability.VerdictOK
 	var failed []error
@@ -67,7 +67,7 @@ func (r *Report) Verdict() (linearizability.Verdict, error) {
 	return verdict, errors.Join(failed...)
 }
 
-// Wanted lists the checkers that must catch a bug.
+// Wanted formats the list of checkers that must catch a bug.
 func Wanted(caughtBy []lab.Class) string {
 	var words []string
 	for _, class := range caughtBy {

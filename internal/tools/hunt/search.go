@@ -15,24 +15,25 @@ import (
 	"quorumlab/sim"
 )
 
-// Search looks for a seed that fails. It runs in the program with the bug.
+// Search describes a search for a failing seed. It runs in a build that contains the planted bug.
 type Search struct {
-	Bug       string // that this program has
+	Bug       string // name of the bug planted in this build
 	Scenario  string
-	Protocols []string // that take turns
-	Set       []string // field=value for the random configuration
-	Seed      uint64   // the first one
+	Protocols []string // protocols to run, in rotation
+	Set       []string // field=value overrides for the swarm configuration
+	Seed      uint64   // first seed to try
 	Budget    lab.Budget
-	Judge     lab.Judge // that must find the failure; empty: any
-	Invariant string    // that must be broken; empty: any
-	Out       string    // folder for the shrunk run, or empty
-	Unshrunk  bool      // keep the failing run as it is
+	Judge     lab.Judge // kind of check that must fail; empty means any kind
+	Invariant string    // invariant that must be violated; empty means any invariant
+	Out       string    // directory for the shrunk replay file, or empty
+	Unshrunk  bool      // do not shrink the failing run
 }
 
-// anyOutside stands for all checkers that need no invariants of the protocol.
+// anyOutside matches any check that does not depend on the protocol's invariants, that is, history
+// and liveness checks.
 const anyOutside lab.Judge = "outside or live"
 
-// Catch is a failing run, as the hunter and bugs print it.
+// Catch is the result of a search for a failing run, as printed by the hunter and by "bugs --json".
 type Catch struct {
 	Caught     bool      `json:"caught"`
 	Judge      lab.Judge `json:"judge"`
@@ -40,24 +41,26 @@ type Catch struct {
 	Scenario   string    `json:"scenario,omitempty"`
 	Protocol   string    `json:"protocol"`
 	Seed       uint64    `json:"seed"`
-	Seeds      int       `json:"seeds"`      // until it was caught
-	CPUSeconds float64   `json:"cpuSeconds"` // until it was caught
-	Faults     int       `json:"faults"`     // after shrinking
-	FaultsAll  int       `json:"faultsAll"`  // before shrinking
-	Sentences  []string  `json:"sentences"`  // the remaining faults
+	Seeds      int       `json:"seeds"`      // seeds run before the search stopped
+	CPUSeconds float64   `json:"cpuSeconds"` // CPU time used before the search stopped
+	Faults     int       `json:"faults"`     // number of faults after shrinking
+	FaultsAll  int       `json:"faultsAll"`  // number of faults before shrinking
+	Sentences  []string  `json:"sentences"`  // descriptions of the remaining faults
 
 	ShrinkRuns       int     `json:"shrinkRuns"`
 	ShrinkCPUSeconds float64 `json:"shrinkCpuSeconds"`
 	Violation        string  `json:"violation"`
-	Replay           string  `json:"replay"` // path of the shrunk run
-	// CleanOK says whether the program without the bug passes the shrunk run.
+	Replay           string  `json:"replay"` // path of the shrunk replay file
+	// CleanOK reports whether the shrunk run passes without the bug.
 	CleanOK bool `json:"cleanOk"`
-	// Unshrunk says why the run was not shrunk: it was turned off, the program ended, or the run did not fail again.
+	// Unshrunk explains why the run was not shrunk: shrinking was disabled, the hunter crashed, or
+	// the failure did not reproduce.
 	Unshrunk string `json:"unshrunk,omitempty"`
 }
 
-// Run runs the protocols in turn until a run fails that passes without the bug, and shrinks that run.
-// It writes its progress and its result to w, as JSON Lines.
+// Run alternates between the protocols until it finds a run that fails with the bug but passes
+// without it, and then shrinks that run. It writes progress updates and the result to w as JSON
+// Lines.
 func (s Search) Run(ctx context.Context, w io.Writer) error {
 	scenario, err := lookup.Scenario(s.Scenario, s.Set)
 	if err != nil {
@@ -91,13 +94,14 @@ func (s Search) Run(ctx context.Context, w io.Writer) error {
 	return p.end(found)
 }
 
-// wants reports whether a failure of this class ends the hunt.
+// wants reports whether a failure of class c satisfies the search.
 func (s Search) wants(c lab.Class) bool {
 	return (s.Judge == "" || s.Judge == anyOutside || s.Judge == c.Judge) &&
 		(s.Invariant == "" || strings.EqualFold(s.Invariant, c.Invariant))
 }
 
-// shrink finds the smallest run that shows the catch. If that fails, it keeps the original run.
+// shrink minimises the failing run r and records the result in found. If shrinking fails, it keeps
+// the original run.
 func (s Search) shrink(ctx context.Context, found *Catch, scenario lab.Scenario, r *lab.Result, p *progress) error {
 	replay := r.Freeze()
 	replay.Bug = s.Bug
@@ -107,7 +111,7 @@ func (s Search) shrink(ctx context.Context, found *Catch, scenario lab.Scenario,
 	name := ""
 	if s.Out != "" {
 		name = filepath.Join(s.Out, fmt.Sprintf("%s-%s", s.Bug, found.Judge))
-		if err := cli.MakeFolder(filepath.Dir(name)); err != nil { // the bug's name may have folders
+		if err := cli.MakeFolder(filepath.Dir(name)); err != nil { // the bug's name may contain slashes
 			return err
 		}
 		if err := outfile.Save(name+"-found.json", replay.WriteFile); err != nil {
@@ -141,7 +145,7 @@ func (s Search) shrink(ctx context.Context, found *Catch, scenario lab.Scenario,
 	return outfile.Save(found.Replay, smallest.WriteFile)
 }
 
-// setRun describes a run, which is in a file.
+// setRun records the violation and faults of the replay f, and the path at which f is saved.
 func (c *Catch) setRun(f lab.Replay, path string) {
 	c.Violation = f.Violation
 	c.Faults = len(f.Schedule)
@@ -149,7 +153,7 @@ func (c *Catch) setRun(f lab.Replay, path string) {
 	c.Sentences = Sentences(f.Schedule)
 }
 
-// Sentences describes each fault of a schedule in words.
+// Sentences returns a human-readable description of each fault in s.
 func Sentences(s sim.Schedule) []string {
 	all := make([]string, len(s))
 	for i, fault := range s {

@@ -1,5 +1,6 @@
-// Command hunter searches for a seed that fails, and shrinks the run. quorumlab bugs builds it once
-// for each planted bug, so it imports as little as possible. Its argument is a [hunt.Search] in JSON.
+// Command hunter searches for a failing seed and shrinks the run. Its only argument is a
+// JSON-encoded [hunt.Search]. "quorumlab bugs" rebuilds it for every planted bug, so it imports as
+// few packages as possible.
 package main
 
 import (
@@ -36,8 +37,8 @@ func run(arguments []string) error {
 	return search.Run(ctx, os.Stdout)
 }
 
-// exitWithParent ends the program when standard input closes. That happens when the parent ends,
-// even if it is killed.
+// exitWithParent exits the process when standard input is closed, which happens when the parent
+// exits or is killed.
 func exitWithParent() {
 	_, _ = io.Copy(io.Discard, os.Stdin)
 	os.Exit(3)

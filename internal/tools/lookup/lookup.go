@@ -1,4 +1,4 @@
-// Package lookup finds the scenarios and protocols that flags and replay files name.
+// Package lookup resolves the scenario and protocol names that appear in flags and replay files.
 package lookup
 
 import (
@@ -7,7 +7,8 @@ import (
 	"quorumlab/lab"
 )
 
-// Scenario finds a scenario and changes its settings, as --set does.
+// Scenario looks up a scenario by name and applies the NAME=VALUE settings in set, as the --set
+// flag does.
 func Scenario(name string, set []string) (lab.Scenario, error) {
 	s, err := lab.ByName(name)
 	if err != nil {
@@ -19,8 +20,8 @@ func Scenario(name string, set []string) (lab.Scenario, error) {
 	return s, nil
 }
 
-// Protocol finds a protocol by name. Without a name it returns the first one that can run
-// the scenario.
+// Protocol looks up a protocol by name and checks that it can run s. If name is empty, it returns
+// the first protocol that can run s.
 func Protocol(s lab.Scenario, name string) (p lab.Protocol, err error) {
 	if name == "" {
 		for _, p := range append(lab.Services(), lab.Protocols()...) {
@@ -35,7 +36,7 @@ func Protocol(s lab.Scenario, name string) (p lab.Protocol, err error) {
 	return p, s.Suits(p)
 }
 
-// Replay finds the scenario and the protocol of a replay.
+// Replay looks up the scenario and protocol named in a replay file.
 func Replay(f lab.Replay) (s lab.Scenario, p lab.Protocol, err error) {
 	if _, unknown := lab.ProtocolByName(f.Protocol); f.Protocol != "" && unknown != nil {
 		return s, p, fmt.Errorf("only your test can run the protocol %q: type go test -schedule FILE, which also says when the run went wrong", f.Protocol)
@@ -52,8 +53,8 @@ func Replay(f lab.Replay) (s lab.Scenario, p lab.Protocol, err error) {
 	return s, p, nil
 }
 
-// checkConfig refuses a file whose configuration belongs to another scenario. The run would
-// ignore or misread it.
+// checkConfig returns an error if the swarm configuration in f belongs to a different scenario,
+// because the run would ignore or misinterpret that configuration.
 func checkConfig(f lab.Replay) error {
 	field, of := "", f.Scenario
 	switch f.Config.(type) {

@@ -1,5 +1,5 @@
-// Package patched builds and starts programs of this module in which some files are changed. It
-// uses go build -overlay, so the source stays as it is.
+// Package patched builds and runs programs from this module with some source files replaced. It
+// uses "go build -overlay", so the source tree is never modified.
 package patched
 
 import (
@@ -16,10 +16,10 @@ import (
 	"strings"
 )
 
-// Files has the new content of files, by their path in the module. A deleted file has nil.
+// Files maps paths within the module to their new contents. A nil value deletes the file.
 type Files map[string][]byte
 
-// RequireSource returns an error if no program would contain any of the files.
+// RequireSource returns an error unless f changes at least one non-test Go file.
 func (f Files) RequireSource() error {
 	if !slices.ContainsFunc(slices.Collect(maps.Keys(f)), IsSource) {
 		return errors.New("changes no Go source but tests, so there is no bug to run")
@@ -27,13 +27,13 @@ func (f Files) RequireSource() error {
 	return nil
 }
 
-// IsSource reports whether a file is Go source, but no test.
+// IsSource reports whether name is a non-test Go source file.
 func IsSource(name string) bool {
 	return strings.HasSuffix(name, ".go") && !strings.HasSuffix(name, "_test.go")
 }
 
-// Build compiles the main package in a folder of the module in root. It writes the program and
-// temporary files to dir, and returns the program's path.
+// Build compiles the main package in pkgDir, relative to the module at root, with f applied. It
+// writes the executable and temporary files to dir, and returns the executable's path.
 func (f Files) Build(ctx context.Context, root, pkgDir, dir string) (program string, err error) {
 	overlay, err := f.WriteOverlay(root, dir)
 	if err != nil {
@@ -41,15 +41,15 @@ func (f Files) Build(ctx context.Context, root, pkgDir, dir string) (program str
 	}
 	program = filepath.Join(dir, path.Base(pkgDir))
 	if runtime.GOOS == "windows" {
-		program += ".exe" // Windows only starts programs with this ending
+		program += ".exe" // Windows requires this extension for executables
 	}
 	build := withChildren(Command(ctx, "go", "build", "-overlay", overlay, "-buildvcs=false", "-ldflags", "-s -w", "-o", program, "./"+pkgDir))
 	build.Dir = root
 	build.Env = append(os.Environ(),
-		"GOTMPDIR="+dir, // an interrupted go build leaves files there
+		"GOTMPDIR="+dir, // an interrupted go build leaves temporary files behind
 		"GOOS="+runtime.GOOS, "GOARCH="+runtime.GOARCH, "GOWORK=off")
 	if os.Getenv("GOGC") == "" {
-		build.Env = append(build.Env, "GOGC=400") // the compiler then needs less time
+		build.Env = append(build.Env, "GOGC=400") // less frequent garbage collection speeds up the compiler
 	}
 	out, err := build.CombinedOutput()
 	switch {
@@ -61,7 +61,8 @@ func (f Files) Build(ctx context.Context, root, pkgDir, dir string) (program str
 	return program, nil
 }
 
-// WriteOverlay writes the files to dir. It returns the file for go build -overlay that lists them.
+// WriteOverlay writes the replacement files to dir, and returns the path of the JSON file to pass
+// to "go build -overlay".
 func (f Files) WriteOverlay(root, dir string) (overlay string, err error) {
 	root, err = filepath.Abs(root)
 	if err != nil {

@@ -4,5 +4,5 @@ package patched
 
 import "os/exec"
 
-// withChildren does nothing on systems without process groups.
+// withChildren returns c unchanged on systems without process groups.
 func withChildren(c *exec.Cmd) *exec.Cmd { return c }

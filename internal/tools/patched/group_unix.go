@@ -7,8 +7,8 @@ import (
 	"syscall"
 )
 
-// withChildren also interrupts the processes that a program has started, such as the
-// compilers of go build. A terminal does the same.
+// withChildren runs c in its own process group and interrupts the whole group on cancellation, as a
+// terminal does. This also stops child processes, such as the compilers that go build starts.
 func withChildren(c *exec.Cmd) *exec.Cmd {
 	c.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
 	c.Cancel = func() error { return syscall.Kill(-c.Process.Pid, syscall.SIGINT) }
