@@ -12,45 +12,54 @@ import (
 	"quorumlab/internal/grading/supervisor"
 )
 
-// The flags of a test binary that grades. quorumlab grade uses the last two.
+// These variables hold the grading flags of a test binary. The "quorumlab grade" command sets pages
+// and results.
 var (
 	gradeEnabled bool
 	pages        string
 	results      string
 )
 
-// journal is nil unless this process is the worker of a supervisor.
+// journal records the outcome of each grading attempt. It is nil unless this process is a worker
+// started by package supervisor.
 var journal *supervisor.Journal
 
 var gradeFlag = regexp.MustCompile(`^--?grade(=(?i:1|t|true))?$`)
 
 func init() {
 	if !testing.Testing() {
-		return // a command has its own flags
+		return // register the flags only in test binaries
 	}
 	flag.BoolVar(&gradeEnabled, "grade", false, "grade what you have written")
 	flag.StringVar(&pages, "grade.pages", "", "write pages with counterexamples to `DIR` (default: out, in the folder of the project)")
 	flag.StringVar(&results, "grade.results", "", "write the result of each part to `FILE`, as lines of JSON")
-	// The student's package is initialized before the flags are parsed, and may end the program then.
+	// The student's package is initialized before the flags are parsed, and could exit during
+	// initialization, so we look for -grade in os.Args and start the supervisor now.
 	if slices.ContainsFunc(os.Args[1:], gradeFlag.MatchString) {
-		debug.SetMaxStack(64 << 20) // endless recursion would take seconds to fill the usual gigabyte
+		// Lower the stack limit, because infinite recursion would take seconds to reach the default
+		// of 1 GB.
+		debug.SetMaxStack(64 << 20)
 		journal = supervisor.Start()
 	}
 }
 
-// NotNow skips a test of the exercise itself while a student's solution is graded.
+// NotNow skips t if go test was run with the -grade flag. Call it in tests of the exercise itself,
+// so that they do not run while a student's solution is being graded.
 func NotNow(t *testing.T) {
 	if gradeEnabled {
 		t.Skip("-grade runs only TestGrade")
 	}
 }
 
-// Page returns the path of a new page about a counterexample.
+// Page returns the absolute path for a counterexample page with the given file name, and creates
+// the page's directory if necessary. The -grade.pages flag specifies the directory, which defaults
+// to "out" in the module root.
 func Page(name string) (string, error) {
 	dir := pages
 	if dir == "" {
 		dir = "out"
-		for up := "."; len(up) < 40; up = filepath.Join("..", up) { // go test runs in the folder of the package
+		// go test runs in the package directory, so search upwards for the module root.
+		for up := "."; len(up) < 40; up = filepath.Join("..", up) {
 			if _, err := os.Stat(filepath.Join(up, "go.mod")); err == nil {
 				dir = filepath.Join(up, "out")
 				break

@@ -1,10 +1,11 @@
-// Package grading grades an exercise in parts and prints a table with points.
+// Package grading scores the parts of an exercise and prints the results as a table.
 //
-// An exercise is a package with gaps, and a test that calls [Test] with a list of [Part].
-// The folders beside this file have the parts of each exercise. A part earns all its
-// points or none, or half of them if it has simple cases and passes those. The report says what is
-// wrong. A part is tried only after the parts that it needs, because code that does nothing breaks
-// no rule.
+// An exercise is a package with code for the student to complete, plus a test that passes a list of
+// [Part] values to [Test]. The subpackages raft, paxos and orders define the parts of those
+// exercises. A part earns either all its points or none, except that it earns half if it defines
+// simple cases and passes only those. The report explains each failure. A part runs only after its
+// prerequisites have passed, because code that does nothing would otherwise pass every safety
+// check.
 package grading
 
 import (
@@ -21,48 +22,53 @@ import (
 	"quorumlab/internal/text/table"
 )
 
-// Part is one part of an exercise.
+// Part is one separately scored task in an exercise.
 type Part struct {
 	Name   string
 	Points int
-	Asks   string   // what is asked, in one sentence
-	Needs  []string // parts that must be done first
-	// Try returns what is wrong, or nil. The text may have several lines. With a
-	// [Counterexample], the report also names its page.
+	Asks   string   // one-sentence description of the task
+	Needs  []string // names of the parts that must pass first
+	// Try tests the student's code and returns nil if it passes. The error message may span
+	// multiple lines. If the error is a [Counterexample], the report also gives the path of its
+	// page.
 	Try func() error
-	// Unlimited parts stop code that doesn't end by themselves, or run it in another program.
+	// Unlimited disables the time and memory limits. Set it for a part that enforces its own limits
+	// or runs the student's code in another process.
 	Unlimited bool
-	// Simple, unless it is nil, tries only simple cases. They earn half of the points if Try fails,
-	// or if a part that this one needs has earned only half of its own.
+	// Simple, if non-nil, tests only the simple cases. It runs if Try fails or if a prerequisite
+	// has earned only half its points, and earns half of this part's points if it passes.
 	Simple func() error
-	// Warn, unless it is nil, is called after Try. It describes something that costs no points but
-	// may be a mistake, or returns an empty text.
+	// Warn, if non-nil, is called after Try. It returns a warning about a possible mistake that
+	// costs no points, or "" if there is nothing to report.
 	Warn func() string
 }
 
-// Counterexample is an error with a page that shows it.
+// Counterexample is an error that describes a failing case, optionally with an HTML page that
+// illustrates it.
 type Counterexample struct {
 	Text string
-	Page string // path of the page; empty if there is none
-	// Summary stands for the text in the table of a class. If it is empty, the first sentence does.
+	Page string // path of the HTML page, or "" if there is no page
+	// Summary replaces Text in the table that "quorumlab grade" writes. If empty, it defaults to
+	// the first sentence of Text.
 	Summary string
 }
 
 func (c *Counterexample) Error() string { return c.Text }
 
-// Mark is the result of one part.
+// Mark is the result of grading one [Part].
 type Mark struct {
 	Part    Part
-	Wrong   string // empty if the part is done
-	Page    string // that shows what is wrong, or empty
-	Half    bool   // the part is not done, but its simple cases work
-	Warning string // see Part.Warn
+	Wrong   string // explanation of the failure, or "" if the part passed
+	Page    string // path of the page that illustrates the failure, if any
+	Half    bool   // the part failed, but its simple cases passed
+	Warning string // result of Part.Warn
 
-	summary  string // see Counterexample.Summary
+	summary  string // copied from Counterexample.Summary
 	notTried bool
 }
 
-// Points returns the points earned: all, half or none.
+// Points returns the score for the part: full points if it passed, half if only its simple cases
+// passed, and zero otherwise.
 func (m Mark) Points() int {
 	switch {
 	case m.Wrong == "":
@@ -73,13 +79,15 @@ func (m Mark) Points() int {
 	return 0
 }
 
-// Report is the result of an exercise.
+// Report is the result of grading an exercise. It contains one [Mark] for each part.
 type Report []Mark
 
-// Grade tries all parts in order. A part that panics earns no points.
+// Grade runs the parts in order in the current process, and returns their results. A part that
+// panics earns no points.
 func Grade(parts []Part) Report { return grade(parts, nil, func(Mark) {}) }
 
-// grade also calls a function with each result.
+// grade is like Grade, but records each attempt in journal and calls graded with each result as
+// soon as it is available.
 func grade(parts []Part, journal *supervisor.Journal, graded func(Mark)) (r Report) {
 	g := grader{journal: journal, marks: make(map[string]Mark)}
 	for _, p := range parts {
@@ -91,11 +99,11 @@ func grade(parts []Part, journal *supervisor.Journal, graded func(Mark)) (r Repo
 	return r
 }
 
-// grader tries the parts of one exercise.
+// grader holds the state needed to grade the parts of one exercise in order.
 type grader struct {
-	journal *supervisor.Journal // or nil
-	marks   map[string]Mark     // so far, by the name of the part
-	stopped bool                // a part was abandoned, and may still be running
+	journal *supervisor.Journal // nil if there is no supervisor
+	marks   map[string]Mark     // results so far, keyed by part name
+	stopped bool                // a part exceeded its limits and may still be running
 }
 
 func (g *grader) mark(p Part) Mark {
@@ -134,7 +142,7 @@ func (g *grader) mark(p Part) Mark {
 	return m
 }
 
-// try calls one of the functions of a part.
+// try runs f, one of the test functions of p, under the part's time and memory limits.
 func (g *grader) try(p Part, f func() error) supervisor.Outcome {
 	p.Try = f
 	o := g.journal.Attempt(func() supervisor.Outcome { return outcomeOf(tryWithLimits(p)) })
@@ -154,7 +162,7 @@ func outcomeOf(err error, abandoned bool) supervisor.Outcome {
 	return o
 }
 
-// recordFailure records what is wrong, if anything is.
+// recordFailure copies the failure details from o to m. It does nothing if the attempt succeeded.
 func (m *Mark) recordFailure(o supervisor.Outcome) {
 	if o.Text == "" {
 		return
@@ -164,7 +172,7 @@ func (m *Mark) recordFailure(o supervisor.Outcome) {
 	m.summary = o.Summary
 }
 
-// Points returns the points earned, and the maximum.
+// Points returns the total score and the maximum possible score.
 func (r Report) Points() (earned, total int) {
 	for _, m := range r {
 		earned += m.Points()
@@ -178,7 +186,7 @@ func (r Report) Done() bool {
 	return earned == total
 }
 
-// String returns the table, followed by what is wrong with each part.
+// String formats the scores as a table, followed by the failures and warnings.
 func (r Report) String() string {
 	var b strings.Builder
 	earned, total := r.Points()
@@ -209,7 +217,7 @@ func (r Report) warnings() string {
 	return b.String()
 }
 
-// indented indents all lines but the first.
+// indented returns text with every line except the first indented by two spaces.
 func indented(text string) string {
 	lines := strings.Split(strings.TrimSpace(text), "\n")
 	for i := 1; i < len(lines); i++ {
@@ -218,7 +226,8 @@ func indented(text string) string {
 	return strings.Join(lines, "\n")
 }
 
-// Result is a line of the file that quorumlab grade reads. The last line has only Done.
+// Result is one JSON line in the results file that "quorumlab grade" reads. The file contains one
+// line for each part, followed by a line in which only Done is set.
 type Result struct {
 	Done    bool   `json:"done,omitempty"`
 	Part    string `json:"part,omitempty"`
@@ -228,12 +237,13 @@ type Result struct {
 	Page    string `json:"page,omitempty"`
 	Warning string `json:"warning,omitempty"`
 
-	Summary  string `json:"summary,omitempty"` // see Counterexample.Summary
+	Summary  string `json:"summary,omitempty"` // copied from Counterexample.Summary
 	NotTried bool   `json:"notTried,omitempty"`
 }
 
-// Test grades an exercise if go test was called with -grade. It logs the result, and
-// fails unless all points were earned. Code that ends the program fails only the part in which it does so.
+// Test grades the parts, logs the report, and fails t unless every part earns all its points. It
+// skips t if go test was run without the -grade flag. If the student's code terminates the process,
+// only the current part fails.
 func Test(t *testing.T, parts []Part) {
 	t.Helper()
 	if !gradeEnabled {
@@ -274,8 +284,8 @@ func Test(t *testing.T, parts []Part) {
 	}
 }
 
-// showOnTerminal writes to the student's terminal, if there is one. Without -v, go test hides all that
-// a passing test prints.
+// showOnTerminal writes text directly to the student's terminal, if there is one. This is necessary
+// because go test hides the output of a passing test unless -v is set.
 func showOnTerminal(text string) {
 	if text == "" {
 		return

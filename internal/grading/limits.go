@@ -6,15 +6,15 @@ import (
 	"quorumlab/internal/grading/limits"
 )
 
-// CallLimit is how much real time one call of a student's code may take. Calls normally take
-// microseconds.
+// CallLimit is the maximum wall-clock time that one call to the student's code may take. Calls
+// normally take microseconds.
 const CallLimit = 10 * time.Second
 
-// Calling is called before each call of a student's code. A part is stopped if it makes no further
-// call within [CallLimit] and doesn't end.
+// Calling restarts the grader's timeout, and must precede each call to the student's code. The
+// grader stops a part that neither returns nor calls Calling again within [CallLimit].
 func Calling() { limits.Calling() }
 
-// tryWithLimits tries a part, see limits.Try.
+// tryWithLimits runs p.Try under the time and memory limits. See [limits.Try].
 func tryWithLimits(p Part) (err error, abandoned bool) {
 	return limits.Try(limits.Part{Try: p.Try, Call: CallLimit, Unlimited: p.Unlimited})
 }

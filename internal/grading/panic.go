@@ -6,5 +6,6 @@ import (
 	"quorumlab/internal/grading/stack"
 )
 
-// Panicked describes a panic that was just recovered.
+// Panicked converts the value returned by recover to an error that includes the file and line of
+// the panic in the student's code. Call it from the deferred function that recovered the panic.
 func Panicked(reason any) error { return stack.Panicked(reason, debug.Stack()) }

@@ -6,11 +6,13 @@ import (
 	"quorumlab/sim"
 )
 
-// seedsPerBareRun is the number of a stage's seeds for each further run with bare quorums.
+// seedsPerBareRun controls the number of extra runs with bare quorums: a stage performs one for
+// every seedsPerBareRun regular seeds.
 const seedsPerBareRun = 20
 
-// withBareQuorums returns the stage with other faults: no spare copy hides a mistake, old messages arrive beside
-// new ones, and servers restart right after an answer.
+// withBareQuorums returns a copy of the stage with a different fault schedule. Broadcasts reach
+// only a minimal quorum, so that no redundant copy can mask a bug. In addition, stale messages
+// arrive alongside new ones, and servers may restart immediately after sending a message.
 func (s *Stage) withBareQuorums() *Stage {
 	bare := *s
 	bare.only = func(r *rand.Rand) sim.Schedule {

@@ -12,13 +12,14 @@ import (
 	"quorumlab/node"
 )
 
-// A steered run has no times and no schedule of faults, so the player can't show it. Its page has a
-// space-time diagram instead, with a row for each step.
+// The player cannot display a steered run, because such a run has no realistic timing and no fault
+// schedule. Its page shows a space-time diagram instead, with one row per step.
 
 //go:embed diagram.html
 var diagramPage string
 
-// diagram is what diagram.html shows. Positions are percentages of its width and height.
+// diagram is the template data for diagram.html. Coordinates are percentages of the diagram's width
+// and height.
 type diagram struct {
 	steer.Story
 	Title   string
@@ -34,7 +35,7 @@ type column struct {
 type row struct {
 	Text         string
 	X, Y         float64
-	FromX, FromY float64 // where its message was sent
+	FromX, FromY float64 // point at which the delivered message was sent
 	HasMessage   bool
 	Refusal      bool
 	Forbidden    bool

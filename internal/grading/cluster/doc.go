@@ -1,8 +1,10 @@
-// Package cluster grades exercises in which students build the servers of a cluster, in
-// stages. Each stage runs small clusters in two ways, and checks the guarantees of the protocol after
-// every event. Runs in the simulator have random delays and faults, and also check progress. Steered
-// runs (package steer) reach the rare situations in which safety fails.
+// Package cluster grades staged exercises in which students implement the servers of a cluster.
 //
-// A failing run is made as small as possible, and told step by step. Each step is compared with the
-// paper, so that the student learns of the first wrong one.
+// Each stage runs small clusters in two ways, and checks the protocol's guarantees after every
+// event. Simulated runs have random delays and faults, and also check liveness. In steered runs
+// (see package steer), the grader chooses each message delivery and timeout in order to reach rare
+// safety violations.
+//
+// The grader shrinks a failing run and prints it as a timeline. It compares each step with the
+// paper, so that the report can identify the first incorrect step.
 package cluster

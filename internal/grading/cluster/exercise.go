@@ -10,35 +10,38 @@ import (
 	"quorumlab/internal/grading/steps"
 	"quorumlab/lab"
 	"quorumlab/node"
-	_ "quorumlab/report" // draws the pages
+	_ "quorumlab/report" // registers the HTML report writer
 	"quorumlab/rsm"
 )
 
-// Maker makes a student's server. With snapshotEvery, the server takes a snapshot after
-// that many entries; zero is never.
+// Maker creates a student's server. The server should take a snapshot every snapshotEvery log
+// entries, or never if snapshotEvery is zero.
 type Maker func(env node.Env, servers []node.ID, machine rsm.StateMachine, snapshotEvery int) node.Handler
 
-// Exercise is an exercise in stages.
+// Exercise describes a staged exercise: its stages, the rules that they check, and the wording of
+// its failure reports.
 type Exercise struct {
-	Name     string // of the package
-	Protocol string // "Raft"
+	Name     string // name of the exercise's package
+	Protocol string // display name of the protocol, such as "Raft"
 	Stages   []*Stage
-	Rules    map[string]Rule // by the names that violations have
-	// Wrote says that a server writes an entry, given its index, command and term. Committed
-	// says up to which index it knows entries to be committed.
+	Rules    map[string]Rule // keyed by the invariant name in a violation
+	// Wrote and Committed are format strings for the timeline. Wrote describes a server writing a
+	// log entry, and takes the entry's index, command and term. Committed describes a server
+	// advancing its commit index, and takes the new index.
 	Wrote, Committed string
-	// Promises returns a function that says what a message promises, or nothing. It may
-	// remember what it has said, because a run is told from the start.
+	// Promises returns a function that describes a sent message for the timeline, such as a vote or
+	// an acknowledgement, or returns "" to omit it. The function may keep state, because it sees
+	// the messages of a run in order from the beginning.
 	Promises func() func(from, to string, m node.Message) string
 }
 
-// Rule is a rule of the protocol.
+// Rule explains a protocol rule in a failure report.
 type Rule struct {
-	Text string // quoted from the paper, or in our words
-	Hint string // which part of the code most often breaks it
+	Text string // statement of the rule, quoted or paraphrased from the paper
+	Hint string // advice on which code most often violates the rule
 }
 
-// Parts returns the stages as parts to grade. Each needs the one before.
+// Parts returns one gradable part for each stage. Each part requires the previous part to pass.
 func (e *Exercise) Parts(newServer Maker) (all []grading.Part) {
 	reported := map[string]bool{}
 	probes := steer.Probes{}
@@ -60,7 +63,8 @@ func (e *Exercise) searcher(scenario lab.Scenario, s *Stage, newServer Maker, w 
 	return searcher{scenario, func() lab.Protocol { return e.protocol(s, newServer, w) }, s}
 }
 
-// explain tells a run up to its first wrong step. The effect is the run that cost the points, or nil.
+// explain returns the failure report for f, a run that ends at its first incorrect step. The effect
+// argument is the run whose violation cost the points, or nil if the report is only a warning.
 func (e *Exercise) explain(f, effect *failedRun) string {
 	description, details, _ := strings.Cut(f.description, "\n")
 	r := report{summary: description, rule: e.rule(f.rule)}
@@ -75,7 +79,8 @@ func (e *Exercise) explain(f, effect *failedRun) string {
 		r.details += fmt.Sprintf("It is raised in %s\n", calls[0])
 	}
 	isSymptom := effect != nil && effect.rule == f.rule
-	switch lastStep := details[:strings.LastIndex(details, "\n")+1]; { // the simulator adds the time
+	// drop the last line, to which the simulator appends the time
+	switch lastStep := details[:strings.LastIndex(details, "\n")+1]; {
 	case details != "" && f.run.Failure.Judge == lab.Live:
 		r.details += fmt.Sprintf("The servers at the end:\n  %s\n", strings.ReplaceAll(details, "\n", "\n  "))
 		r.logs = nil
@@ -92,8 +97,9 @@ func (e *Exercise) explain(f, effect *failedRun) string {
 
 func (e *Exercise) rule(name string) Rule { return cmp.Or(e.Rules[name], commonRules[name]) }
 
-// First returns the first seed of a stage that breaks a rule, or zero if none of this number of
-// seeds does. Zero seeds means as many as the stage has. It makes no steered runs.
+// First runs the named stage with seeds 1 to seeds, and returns the first failing seed and the rule
+// that it violates. It returns zero if every seed passes. If seeds is zero, it defaults to the
+// stage's Seeds. First performs no steered runs.
 func (e *Exercise) First(stage string, newServer Maker, seeds int) (seed uint64, rule string) {
 	return e.first(stage, newServer, seeds, noSteps)
 }
@@ -116,9 +122,10 @@ func (e *Exercise) first(stage string, newServer Maker, seeds int, w watching) (
 	panic("there is no stage " + stage)
 }
 
-// FirstLoss returns the first stage in which a server loses points, the guarantee that it breaks, and
-// how many percent of the stage's runs that took. It tries each stage with the given percentage of
-// its runs, and explains nothing. The stage is empty if no points are lost.
+// FirstLoss returns the first stage in which a server is found to lose points, the violated
+// guarantee, and the percentage of the stage's runs needed to find the violation. It performs only
+// the given percentage of each stage's runs, and produces no report. The stage result is "" if no
+// points are lost.
 func (e *Exercise) FirstLoss(newServer Maker, percent int) (stage, rule string, after float64) {
 	probes := steer.Probes{}
 	var adapted []*Stage

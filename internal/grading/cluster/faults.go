@@ -8,18 +8,19 @@ import (
 	"quorumlab/sim"
 )
 
-// FaultsEnd is when the last fault of a run ends.
+// FaultsEnd is the simulated time by which the faults in a run have ended.
 const FaultsEnd = 1500 * time.Millisecond
 
 func ms(n int) time.Duration { return time.Duration(n) * time.Millisecond }
 
-// SlowNetwork makes messages take so long that servers often run for election at the same
-// time.
+// SlowNetwork is a [Fault] that delays messages so much that servers often start competing
+// elections.
 func SlowNetwork(r *rand.Rand, s sim.Span) sim.Fault {
 	return sim.SlowNetwork{Span: s, Latency: sim.Uniform(ms(5), ms(20+r.IntN(60)))}
 }
 
-// NetFaults disturb the network and stop servers for a while. Servers lose nothing.
+// NetFaults lists faults that disrupt the network or pause servers. None of them loses server
+// state.
 var NetFaults = []Fault{
 	func(r *rand.Rand, s sim.Span) sim.Fault { return sim.Partition{Span: s, Side: sim.Leader} },
 	func(r *rand.Rand, s sim.Span) sim.Fault { return sim.Partition{Span: s, Side: sim.AnyOne} },
@@ -40,23 +41,25 @@ var NetFaults = []Fault{
 	},
 }
 
-// LeaderCutOff is a simple plot: the leader is cut off for a while.
+// LeaderCutOff is a simple [Plot] that temporarily isolates the leader.
 func LeaderCutOff(*rand.Rand) sim.Schedule {
 	return sim.Schedule{sim.Partition{Span: sim.Between(ms(600), ms(1200)), Side: sim.Leader}}
 }
 
-// AllRestart is a simple plot: the leader is cut off for a while, and later all servers restart.
+// AllRestart is a simple [Plot] that temporarily isolates the leader and later restarts every
+// server.
 func AllRestart(r *rand.Rand) sim.Schedule {
 	return append(LeaderCutOff(r), sim.Crash{Span: sim.Between(ms(1450), FaultsEnd), Target: sim.All})
 }
 
-// Messages names the types of messages after which servers crash.
+// Messages names the message types after which a fault may crash the sender.
 type Messages struct {
-	AskVote, Vote string // a server wants to lead, and another supports it
-	Stored        string // a server confirms that it has stored entries
+	AskVote, Vote string // a candidate's vote request, and the response
+	Stored        string // an acknowledgement of stored entries
 }
 
-// restarts crash servers that have just sent a message of some types.
+// restarts is a Fault that restarts servers just after they send a message of a randomly chosen
+// type.
 func (m Messages) restarts(r *rand.Rand, s sim.Span) sim.Fault { return m.randomRestart(r, s) }
 
 func (m Messages) randomRestart(r *rand.Rand, s sim.Span) sim.Restart {
@@ -66,7 +69,7 @@ func (m Messages) randomRestart(r *rand.Rand, s sim.Span) sim.Restart {
 	}
 }
 
-// Crashes are for servers with a disk.
+// Crashes returns crash and restart faults, for stages in which servers persist their state.
 func (m Messages) Crashes() []Fault {
 	return []Fault{
 		func(r *rand.Rand, s sim.Span) sim.Fault { return sim.Crash{Span: s, Target: sim.AnyOne} },
@@ -79,8 +82,8 @@ func (m Messages) Crashes() []Fault {
 	}
 }
 
-// VotesForgotten is a plot with many elections at the same time, and servers that crash right
-// after they have voted.
+// VotesForgotten is a [Plot] that causes many competing elections and crashes servers immediately
+// after they vote.
 func (m Messages) VotesForgotten(r *rand.Rand) sim.Schedule {
 	span := sim.Between(ms(1+r.IntN(200)), FaultsEnd)
 	crash := m.randomRestart(r, span)
@@ -88,7 +91,8 @@ func (m Messages) VotesForgotten(r *rand.Rand) sim.Schedule {
 	return sim.Schedule{SlowNetwork(r, span), crash, sim.Downfall{Span: span, By: sim.ByPause, After: sim.Uniform(0, ms(50)), Length: sim.Uniform(ms(100), ms(300))}}
 }
 
-// SnapshotsForgotten is a plot with a server that falls behind, and crashes when it catches up.
+// SnapshotsForgotten is a [Plot] in which a server falls behind and then crashes while it is
+// catching up.
 func (m Messages) SnapshotsForgotten(r *rand.Rand) sim.Schedule {
 	back := ms(700 + r.IntN(300))
 	server := sim.Machine(node.ID(1 + r.IntN(3)))
@@ -98,8 +102,8 @@ func (m Messages) SnapshotsForgotten(r *rand.Rand) sim.Schedule {
 	}
 }
 
-// LateMessages is a plot in which messages overtake each other, and many arrive only when the
-// sender has begun something new.
+// LateMessages is a [Plot] that reorders messages, and delays many of them until the sender has
+// moved on to a new request.
 func LateMessages(r *rand.Rand) sim.Schedule {
 	span := sim.Between(ms(1), FaultsEnd)
 	return sim.Schedule{
@@ -108,15 +112,15 @@ func LateMessages(r *rand.Rand) sim.Schedule {
 	}
 }
 
-// Figure8 is a plot that deposes one leader after the other, while clients still reach them.
-// Their logs then differ as in Figure 8 of the Raft paper.
+// Figure8 is a [Plot] that deposes successive leaders while clients can still reach them, so that
+// their logs diverge as in Figure 8 of the Raft paper.
 func Figure8(r *rand.Rand) sim.Schedule {
 	return sim.Schedule{sim.Downfall{
 		Span: sim.Between(ms(1), FaultsEnd), By: sim.ByIsolation, After: sim.Uniform(ms(r.IntN(20)), ms(20+r.IntN(60))), Length: sim.Uniform(ms(100), ms(400)),
 	}}
 }
 
-// LeadersDeposed is a plot that cuts leaders off from the other servers, but not from clients.
+// LeadersDeposed is a [Plot] that isolates leaders from the other servers, but not from clients.
 func LeadersDeposed(r *rand.Rand) sim.Schedule {
 	return sim.Schedule{sim.Downfall{
 		Span: sim.Between(ms(1), FaultsEnd), By: sim.ByIsolation, After: sim.Uniform(0, ms(200)), Length: sim.Uniform(ms(200), ms(700)),

@@ -10,24 +10,24 @@ import (
 	"quorumlab/lab"
 )
 
-// failedRun is a run that breaks a rule.
+// failedRun is a run together with the violation found in it.
 type failedRun struct {
 	*failure
 	run *lab.Result
 }
 
-// searcher looks for runs of a stage that break a rule.
+// searcher searches the seeds of a stage for a run that violates a rule.
 type searcher struct {
 	scenario lab.Scenario
-	student  func() lab.Protocol // made again for each run
+	student  func() lab.Protocol // creates a fresh protocol for each run
 	stage    *Stage
 }
 
-// search runs the seeds from 1 on, on all cores, until one fails. It returns the failing run
-// with the lowest seed, or nil.
+// search runs seeds 1 to seeds in parallel, stopping after a failure. It returns the failing run
+// with the lowest seed, or nil if every seed passes.
 func (s searcher) search(seeds int) *failedRun { return s.searchAfter(0, seeds) }
 
-// searchAfter is like hunt, but skips the first seeds, which have passed already.
+// searchAfter is like search, but skips seeds 1 to passed, which are known to pass.
 func (s searcher) searchAfter(passed, seeds int) *failedRun {
 	first, _ := parallel.First(0, seeds-passed, func(i int) (*failedRun, bool) {
 		var r *lab.Result
@@ -38,21 +38,22 @@ func (s searcher) searchAfter(passed, seeds int) *failedRun {
 	return first
 }
 
-// rerun repeats a failing run of another hunter. It may now end earlier, with another rule.
+// rerun repeats a failing run that was found by a different searcher. Because s may check
+// additional rules, the run may now fail earlier and with a different violation.
 func (s searcher) rerun(f *failedRun) *failedRun {
 	r := lab.Run(s.scenario, s.student(), f.run.Seed)
 	if broken := s.stage.verdict(r); broken != nil {
 		return &failedRun{broken, r}
 	}
-	return f // the student's code isn't deterministic
+	return f // the student's code is not deterministic
 }
 
-// extraSeeds is the number of further seeds that are tried after a failure, because another
-// seed may show the same mistake in a shorter run.
+// extraSeeds is the number of additional seeds to try after a failure, in case one of them exposes
+// the same bug in a shorter run.
 const extraSeeds = 400
 
-// shortest returns the run that ends first, of those that break the same rule: the given
-// one, and those of the next seeds.
+// shortest tries the seeds that follow f, and returns the run that violates the same rule earliest.
+// The result may be f itself.
 func (s searcher) shortest(f *failedRun) *failedRun {
 	until := cputime.Total() + shrinkTime/2
 	first := f.run.Seed
@@ -65,15 +66,15 @@ func (s searcher) shortest(f *failedRun) *failedRun {
 	return f
 }
 
-// shrinkRuns is the number of runs that a search for a smaller failure may take.
+// shrinkRuns is the maximum number of runs spent on shrinking a failure.
 const shrinkRuns = 600
 
-// shrinkTime is the CPU time that it may take.
+// shrinkTime is the maximum CPU time spent on shrinking a failure.
 const shrinkTime = 3 * time.Second
 
-// shrink removes faults, clients and operations from a failing run, as long as it still
-// breaks the same rule. Correct code passes every run of a stage, so a smaller run can't
-// fail for a new reason.
+// shrink removes faults and client operations from a failing run for as long as it still violates
+// the same rule. A correct server passes every run of a stage, so shrinking cannot introduce a
+// spurious failure.
 func (s searcher) shrink(f *failedRun) *failedRun {
 	runs, until := 0, cputime.Total()+shrinkTime
 	try := func(change func(r *lab.Replay) bool) bool {
@@ -90,7 +91,7 @@ func (s searcher) shrink(f *failedRun) *failedRun {
 		f = &failedRun{broken, r}
 		return true
 	}
-	try(func(r *lab.Replay) bool { // every operation has to be listed before one can be removed
+	try(func(r *lab.Replay) bool { // First list every operation explicitly, so that operations can be removed individually.
 		for i := range r.Clients {
 			r.Clients[i] = lab.Load{Calls: []lab.Call{}}
 		}
@@ -129,7 +130,7 @@ func (s searcher) shrink(f *failedRun) *failedRun {
 	return f
 }
 
-// size is the number of faults and operations.
+// size returns the total number of faults and client operations in the run.
 func (f *failedRun) size() int {
 	size := len(f.run.Faults)
 	for _, c := range f.run.Scenario.Clients {

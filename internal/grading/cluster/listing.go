@@ -11,26 +11,28 @@ import (
 )
 
 const (
-	maxListingLines = 25 // lines; a longer run is listed without its repetitions
-	maxPeriod       = 30 // steps after which a repetition begins again
+	maxListingLines = 25 // longer listings have their repetitions folded
+	maxPeriod       = 30 // maximum distance between a line and its repetition
 	minFolded       = 4
 )
 
-// line is a step of a short story, with the other servers on which the next steps have the same effect.
+// line is one line of a condensed timeline. It describes a step, and lists any other servers on
+// which the following steps had the same effect.
 type line struct {
 	number int
 	steer.Step
 	others []string
 }
 
-// listSteps returns a numbered line for each step that matters, or one line for many that repeat those before them.
-// The page has all steps, with the same numbers.
+// listSteps formats a condensed timeline, with a numbered line for each significant step. A long
+// sequence of repetitive steps is folded into a single line. The step numbers match those on the
+// HTML page, which shows every step.
 func listSteps(s steer.Story) string {
 	var b strings.Builder
 	lines := shorten(s)
 	repeats := repetitions(lines, s.Step)
 	for i := 0; i < len(lines); i++ {
-		// The last repetition stays, because it shows how far they have come.
+		// Keep the last repetition, because it shows the state that the sequence reached.
 		if folded := slices.Index(repeats[i:], false) - 1; folded >= minFolded {
 			fmt.Fprintf(&b, "     (%d more steps like these)\n", folded)
 			i += folded
@@ -44,8 +46,8 @@ func listSteps(s steer.Story) string {
 	return b.String()
 }
 
-// shorten leaves out the minor steps, and joins those with the same effect. The wrong step and the last one stay
-// as they are.
+// shorten omits minor steps and merges consecutive steps that have the same effect. The incorrect
+// step and the final step are always kept in full.
 func shorten(s steer.Story) (lines []line) {
 	for i, step := range s.Steps {
 		last := len(lines) - 1
@@ -77,11 +79,12 @@ func (l line) text() string {
 	return text
 }
 
-// details matches lists, and numbers other than those of servers.
+// details matches the text to ignore when comparing lines: bracketed lists, and all numbers except
+// those in server names.
 var details = regexp.MustCompile(`\[.*\]|\bC?\d+`)
 
-// repetitions reports for each line whether it differs only in details from a recent one. The wrong step and the
-// last one never count as repetitions.
+// repetitions reports, for each line, whether it matches a recent line apart from lists and
+// numbers. The incorrect step and the final step are never treated as repetitions.
 func repetitions(lines []line, wrongStep int) []bool {
 	repeats := make([]bool, len(lines))
 	if len(lines) <= maxListingLines {

@@ -12,10 +12,11 @@ import (
 	"quorumlab/sim"
 )
 
-// Other runs ask for progress only after their faults. A server that needs all others would pass them,
-// so in some runs one server stops for a long time.
+// Regular runs require progress only after their faults have ended, so they would not catch an
+// implementation that needs every server to be up. Some runs therefore stop one server for a long
+// time.
 const (
-	outageEvery = 25 // seeds
+	outageEvery = 25 // one seed in this many has a long outage
 	outageStart = 600 * time.Millisecond
 	outageEnd   = runEnd - 100*time.Millisecond
 )
@@ -24,8 +25,10 @@ func longOutage(*rand.Rand, int) sim.Schedule {
 	return sim.Schedule{sim.Pause{Span: sim.Between(outageStart, outageEnd), Target: sim.Leader}}
 }
 
-// SnapshotIsNeeded is a long outage that begins when another server has fallen behind. That server crashes
-// whenever it confirms something, until it has had time to get a snapshot. The cluster then needs it.
+// SnapshotIsNeeded is a [Plot] that pauses one server for a long time, just as a second server
+// recovers from a crash and needs a snapshot. The second server initially restarts after every
+// acknowledgement that it sends. The cluster cannot form a majority until this server has caught
+// up.
 func (m Messages) SnapshotIsNeeded(r *rand.Rand) sim.Schedule {
 	servers := r.Perm(3)
 	behind := sim.Machine(node.ID(1 + servers[0]))
@@ -38,7 +41,8 @@ func (m Messages) SnapshotIsNeeded(r *rand.Rand) sim.Schedule {
 	}
 }
 
-// outageOf returns from when on the only fault is that a server has stopped.
+// outageOf returns the time from which the long outage is the only active fault. The ok result is
+// false if faults does not include a long outage.
 func outageOf(faults []sim.Fault) (alone time.Duration, ok bool) {
 	for _, f := range faults {
 		start, end := f.Window()
@@ -51,7 +55,7 @@ func outageOf(faults []sim.Fault) (alone time.Duration, ok bool) {
 	return alone, ok
 }
 
-// majoritySuffices checks that the other servers make some progress during a long outage.
+// majoritySuffices checks that the remaining servers make progress during a long outage.
 func (s *Stage) majoritySuffices(r *lab.Result) *failure {
 	start, ok := outageOf(r.Faults)
 	if !ok || r.Length < outageEnd || r.Failure.Judge == lab.Outside {
@@ -59,7 +63,8 @@ func (s *Stage) majoritySuffices(r *lab.Result) *failure {
 	}
 	during := func(at time.Duration) bool { return at > start && at < outageEnd }
 	elected := func(l lab.Leadership) bool { return during(l.At) }
-	// starved reports whether clients ask early for reads or for writes, and none of them is answered.
+	// starved reports whether clients issued reads (or writes, if reads is false) early in the
+	// outage, and no such operation completed during the outage.
 	starved := func(reads bool) (asked bool) {
 		for _, o := range r.Operations {
 			if _, read := o.Input.(linearizability.Read); read != reads || !during(o.Called) {

@@ -8,15 +8,16 @@ import (
 	"quorumlab/internal/grading/steps"
 )
 
-// report is what a student reads about a failed run: one sentence on what is wrong, a short story, the logs, and
-// the rule. Package grading adds the page.
+// report is the failure report shown to a student. It consists of a one-sentence summary, a
+// condensed timeline, the final logs and the violated rule. Package grading appends the path of the
+// HTML page.
 type report struct {
 	summary     string
-	timeline    string // a line for each step
+	timeline    string // one line per step
 	logs        []steps.Log
-	details     string // such as the wrong step in full
+	details     string // for example, a full description of the incorrect step
 	rule        Rule
-	consequence string // the guarantee that is broken later
+	consequence string // the guarantee that is later violated as a result
 }
 
 func (r report) String() string {

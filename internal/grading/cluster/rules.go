@@ -14,7 +14,8 @@ import (
 	"quorumlab/sim"
 )
 
-// The rules that all exercises check. An exercise may explain them in the words of its paper.
+// These constants name the rules that every exercise checks. An exercise can explain them in the
+// terms of its own paper by adding them to Exercise.Rules.
 const (
 	StateMachineSafety = "State Machine Safety"
 	AppliedOnce        = "Commands Are Applied Once"
@@ -38,42 +39,44 @@ var commonRules = map[string]Rule{
 	messagesWithoutEnd: {Hint: "Which message is answered with another one that is answered in turn?"},
 }
 
-// Judge checks the rules of a protocol in one run.
+// Judge checks a protocol's invariants during one run.
 type Judge interface {
-	// Check is called after each call of a server's handler.
+	// Check is called after each call to a server's handler.
 	Check(s *Server) error
-	// CheckEnd is called at the end, long after the last fault.
+	// CheckEnd is called at the end of the run, long after the last fault.
 	CheckEnd(all []*Server) error
 }
 
-// Server is what a server shows.
+// Server is the state of one server as a [Judge] sees it.
 type Server struct {
 	ID      node.ID
 	Name    string
 	Handler node.Handler
 	Now     node.Status
-	Before  node.Status // after the call before; zero if the server has just started
-	Elected bool        // it has just become leader, or leader of another term
+	Before  node.Status // status after the previous call; zero if the server has just started
+	Elected bool        // whether the server became leader of a new term in this call
 }
 
-// Broken returns the violation of a rule.
+// Broken returns an error that reports a violation of the named rule. It formats the details as
+// fmt.Sprintf does.
 func Broken(rule, format string, details ...any) error {
 	return &node.Violation{Invariant: rule, Detail: fmt.Sprintf(format, details...)}
 }
 
-// maxCalls is far above what a run needs, which is about 2,000.
+// maxCalls is the number of handler calls after which a run is assumed to be in a message loop. A
+// typical run needs about 2,000.
 const maxCalls = 50_000
 
 // checker implements lab.Invariants.
 type checker struct {
 	stage    *Stage
 	judge    Judge
-	steps    steps.Watcher // or nil
-	long     bool          // a steered run with backlogs
+	steps    steps.Watcher // nil if individual steps are not checked
+	long     bool          // whether this is a long steered run, with large backlogs
 	calls    int
 	servers  []*Server
-	applied  []string // commands, in the order of the first server that applied them
-	misapply error    // the first wrong one
+	applied  []string // commands in the order in which they were first applied
+	misapply error    // first violation found while applying a command
 }
 
 func newChecker(s *Stage, w watching) *checker {
@@ -84,7 +87,8 @@ func newChecker(s *Stage, w watching) *checker {
 	return c
 }
 
-// factory makes a student's servers, such that the checker sees what they do.
+// factory returns a node.Factory that creates the student's servers, instrumented so that the
+// checker can observe them.
 func (c *checker) factory(newServer Maker, servers []node.ID, machine func() rsm.StateMachine, snapshotEvery int) node.Factory {
 	build := func(env node.Env) node.Handler {
 		return newServer(env, servers, c.follow(env.ID(), machine().(*store)), snapshotEvery)
@@ -121,12 +125,12 @@ func (c *checker) checkGuarantees(id node.ID, h node.Handler) error {
 	}
 	s := c.server(id)
 	if s.Handler != h {
-		s.Handler, s.Now = h, node.Status{} // it has restarted
+		s.Handler, s.Now = h, node.Status{} // the server has restarted
 	}
 	s.Before, s.Now = s.Now, reporter.Status()
 	s.Elected = s.Now.Role == node.LeaderRole && (s.Before.Role != node.LeaderRole || s.Before.Term != s.Now.Term)
 	if err := c.judge.Check(s); err != nil {
-		return err // it says more than that another command was applied
+		return err // more informative than c.misapply, so report it first
 	}
 	return cmp.Or(c.misapply, c.checkCompaction(s))
 }
@@ -142,13 +146,13 @@ func (c *checker) server(id node.ID) *Server {
 	return s
 }
 
-// apply is called before a server applies a command, after those that it applied before.
-// Each write is a different command.
+// apply checks a command that the named server is about to apply, given the commands that it has
+// already applied. Every write is unique, so a repeated write means that it was applied twice.
 func (c *checker) apply(name string, before []string, command string) {
 	n := len(before)
 	switch {
 	case c.misapply != nil:
-	case n < len(c.applied) && c.applied[n] == command: // it was checked on the first server
+	case n < len(c.applied) && c.applied[n] == command: // already checked when the first server applied it
 	case strings.Contains(command, "=") && slices.Contains(before, command):
 		c.misapply = Broken(AppliedOnce, "%s applies %s a second time", name, command)
 	case n == len(c.applied):

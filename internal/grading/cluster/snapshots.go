@@ -2,24 +2,27 @@ package cluster
 
 import "quorumlab/internal/grading/steer"
 
-// adapt returns a stage for a server that may take its snapshots later than the stage suggests.
+// adapt probes how often the student's server takes snapshots. If the server takes them less often
+// than the stage suggests, the returned stage records the actual threshold.
 func (e *Exercise) adapt(s *Stage, newServer Maker) *Stage {
 	if s.Snapshots == 0 {
 		return s
 	}
 	adapted := *s
-	// One more is the difference between > and >=.
+	// Allow one extra entry, since the student may compare with > instead of >=.
 	if own := e.system(s, newServer, nil).ProbeSnapshots(); own.Entries > s.Snapshots+1 || own.Padding > 0 {
 		adapted.ownSnapshots = own
 	}
 	return &adapted
 }
 
-// checkCompaction checks that a server takes snapshots.
+// checkCompaction checks that the server compacts its log by taking snapshots.
 func (c *checker) checkCompaction(s *Server) error {
 	every := max(c.stage.Snapshots, c.stage.ownSnapshots.Entries)
 	if c.stage.ownSnapshots.Padding > 0 {
-		every = steer.LargestLimit // that many short commands are too small for a snapshot
+		// The threshold is in bytes, so a snapshot requires many more short commands than the probe
+		// used.
+		every = steer.LargestLimit
 	}
 	if c.long || every == 0 || s.Now.Applied+1 <= s.Now.First+2*uint64(every) {
 		return nil

@@ -17,57 +17,61 @@ import (
 	"quorumlab/sim"
 )
 
-// Stage says what a stage of an exercise runs and checks.
+// Stage specifies one scored stage of an [Exercise]: the runs to perform and the rules to check.
 type Stage struct {
 	Name    string
 	Points  int
-	Asks    string // what is asked, in one sentence
-	Seeds   int    // of runs with random delays
-	Steered int    // steps of steered runs, for each seed
+	Asks    string // one-sentence description of the task
+	Seeds   int    // number of simulated runs with random delays
+	Steered int    // number of steered steps per seed
 
 	Clients   Clients
-	Leader    bool // there must be a leader, and it must stay
-	MayLag    bool // servers need not learn what they have missed
-	Restarts  bool // in steered runs
-	Snapshots int  // entries between snapshots; zero is none
+	Leader    bool // whether the cluster must elect and keep a stable leader
+	MayLag    bool // whether lagging servers are allowed not to catch up
+	Restarts  bool // whether steered runs restart servers
+	Snapshots int  // log entries between snapshots; zero disables snapshots
 	Faults    []Fault
 	Plots     []Plot
-	Outage    Plot         // unless it is nil, some runs have this long outage; see outage.go
-	Simple    Plot         // unless it is nil, runs with only these faults earn half of the points
-	Judge     func() Judge // makes a checker for each run
-	// Steps, unless it is nil, makes a watcher that finds the first wrong step of a failing run.
+	Outage    Plot         // optional long outage used in some runs; see outage.go
+	Simple    Plot         // optional schedule for the simple cases, worth half the points
+	Judge     func() Judge // creates a checker for each run
+	// Steps, if non-nil, creates a Watcher that finds the first incorrect step in a failing run.
 	Steps func(progress bool) Watcher
 
-	only         Plot               // replaces Faults and Plots, unless it is nil
-	ownSnapshots steer.SnapshotSize // of the server that is graded, if more than Snapshots
+	only Plot // if non-nil, overrides Faults and Plots
+	// ownSnapshots is the measured snapshot threshold of the student's server. It is zero unless
+	// that threshold exceeds Snapshots.
+	ownSnapshots steer.SnapshotSize
 }
 
-// Watcher checks each step of the servers of one run.
+// Watcher compares each step of each server in a run with the rules of the paper.
 type Watcher interface{ steps.Watcher }
 
-// Clients says what clients do in a stage.
+// Clients specifies the client workload of a [Stage].
 type Clients int
 
 const (
 	NoClients  Clients = iota
-	Unanswered         // they send commands, but need no answer
-	Answered           // they need the right answers
-	Roaming            // the same, and they often ask another server
+	Unanswered         // clients send commands but do not require responses
+	Answered           // clients require correct responses
+	Roaming            // like Answered, but clients often switch servers
 )
 
-// Plot draws faults that belong together. They reveal mistakes that single faults rarely
-// do.
+// Plot generates a random schedule of related faults. Such schedules expose bugs that independent
+// faults rarely trigger.
 type Plot func(r *rand.Rand) sim.Schedule
 
-// Fault draws a fault that begins at some time.
+// Fault generates one random fault for the given time span.
 type Fault func(r *rand.Rand, span sim.Span) sim.Fault
 
-// Settle is the time for an election after the last fault, with a few split votes.
+// Settle is the time allowed for electing a leader after the last fault, including a few split
+// votes.
 const Settle = time.Second
 
 const runEnd = 3 * time.Second
 
-// scenario is what a stage runs. The cluster's size depends on the seed.
+// scenario returns the scenario for a stage. Each seed determines the cluster size, the clients and
+// the faults.
 func (e *Exercise) scenario(s *Stage) lab.Scenario {
 	return lab.Scenario{Name: e.Name + "-" + s.Name, Title: "Build " + e.Protocol + ": " + s.Name, Vary: func(seed uint64) lab.Scenario {
 		r := rand.New(rand.NewPCG(seed, 1))
@@ -101,7 +105,8 @@ func (e *Exercise) scenario(s *Stage) lab.Scenario {
 	}}
 }
 
-// randomSchedule draws one to four faults.
+// randomSchedule generates the faults for one run, using either one of the stage's plots or one to
+// four independent faults.
 func (s *Stage) randomSchedule(r *rand.Rand) (schedule sim.Schedule) {
 	if s.only != nil {
 		return s.only(r)
@@ -117,7 +122,7 @@ func (s *Stage) randomSchedule(r *rand.Rand) (schedule sim.Schedule) {
 	return schedule
 }
 
-// watching says which rules for single steps a run checks.
+// watching specifies which per-step rules a run checks.
 type watching int
 
 const (
@@ -126,7 +131,8 @@ const (
 	allSteps
 )
 
-// blamable returns the rules for steps that can explain why a guarantee is broken.
+// blamable returns the per-step rules that could explain a violation of the given guarantee.
+// Liveness rules are included only if the guarantee concerns liveness.
 func blamable(guarantee string) watching {
 	if slices.Contains([]string{LeaderLasts, LeaderIsElected, ServiceResumes, LeftBehind, majoritySuffices, steps.ValueIsChosen, messagesWithoutEnd}, guarantee) {
 		return allSteps
@@ -134,7 +140,7 @@ func blamable(guarantee string) watching {
 	return safeSteps
 }
 
-// protocol describes a student's server.
+// protocol returns a lab.Protocol that runs the student's server with the stage's checks.
 func (e *Exercise) protocol(s *Stage, newServer Maker, w watching) lab.Protocol {
 	checkers := new(sync.Map)
 	return lab.Protocol{
@@ -153,15 +159,17 @@ func (e *Exercise) protocol(s *Stage, newServer Maker, w watching) lab.Protocol 
 	}
 }
 
-// runChecker finds the checker that was made with the servers of its run. A report repeats a run
-// many times at once, all with one protocol.
+// runChecker forwards to the checker that was created along with the run's servers. It looks the
+// checker up by handler, because writing a report repeats a run many times concurrently with the
+// same lab.Protocol.
 type runChecker struct {
 	byServer *sync.Map
 	*checker
 }
 
-// JudgesRecovery keeps package lab from repeating each run for longer, which would double the time of grading.
-// A stage's runs go on after Settle, and its steered runs check that every server catches up.
+// JudgesRecovery prevents package lab from repeating each run with a longer duration, which would
+// double the grading time. The extra run is unnecessary because a stage's runs continue past
+// Settle, and its steered runs check that every server catches up.
 func (*runChecker) JudgesRecovery() {}
 
 // Check implements lab.Invariants.
@@ -181,16 +189,17 @@ func (r *runChecker) CheckAll() error {
 	return r.checker.CheckAll()
 }
 
-// failure is the rule that a run breaks, and how.
+// failure contains the name of a violated rule and a description of the violation.
 type failure struct{ rule, description string }
 
-// verdict returns what a run breaks, or nil.
+// verdict returns the violation found in a run, or nil if the run passed.
 func (s *Stage) verdict(r *lab.Result) *failure {
 	if f := s.majoritySuffices(r); f != nil {
 		return f
 	}
 	switch {
-	case r.Failure.Invariant == "Nobody Asks": // the clients of this seed have thought for too long
+	// With this seed, the clients were idle for too long, which is not the server's fault.
+	case r.Failure.Invariant == "Nobody Asks":
 		return nil
 	case r.Failure.Invariant == LeftBehind && s.MayLag:
 		return nil
@@ -204,7 +213,8 @@ func (s *Stage) verdict(r *lab.Result) *failure {
 	return nil
 }
 
-// leaderStays checks that there is a leader after the faults, and that it stays.
+// leaderStays checks that a leader was elected, and that leadership does not change once the
+// cluster has had time to settle after the last fault.
 func leaderStays(r *lab.Result) *failure {
 	var last time.Duration
 	for _, f := range r.Faults {

@@ -14,7 +14,7 @@ import (
 	"quorumlab/node"
 )
 
-// system describes a stage for steered runs.
+// system returns the configuration for a stage's steered runs.
 func (e *Exercise) system(s *Stage, newServer Maker, probes steer.Probes) *steer.System {
 	return &steer.System{
 		New: func(servers []node.ID, snapshotEvery int, watched, long bool) steer.Cluster {
@@ -57,10 +57,12 @@ func (s steered) Forbidden() *node.Violation {
 	return v
 }
 
-// maxMemory is twice what the longest steered runs need together.
+// maxMemory is the heap limit for steered runs. It is twice the combined memory use of the largest
+// concurrent runs.
 const maxMemory = 2 << 30
 
-// watched calls a function, and abandons it if its steered runs make no progress or fill the memory.
+// watched calls run under a watchdog. It abandons the call and returns an error if the steered runs
+// stop making progress or exceed maxMemory.
 func watched(run func()) error {
 	ending, err := watchdog.Run(run, 20*time.Millisecond, steer.Progress, func(_ uint64, idle time.Duration) error {
 		switch {
@@ -72,7 +74,8 @@ func watched(run func()) error {
 		return nil
 	})
 	if ending.Panic != nil {
-		panic(fmt.Sprintf("%v\n%s", ending.Panic, ending.Stack)) // the world catches those of the servers
+		// This is a bug in the grader, because package steer recovers from panics in the servers.
+		panic(fmt.Sprintf("%v\n%s", ending.Panic, ending.Stack))
 	}
 	return err
 }

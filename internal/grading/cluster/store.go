@@ -14,18 +14,18 @@ import (
 	"quorumlab/sim"
 )
 
-// store is the replicated state machine: variables with values. Its commands are text,
-// so that a log can be read: "x=3" writes, and "x" reads.
+// store is the replicated state machine, a simple key-value store. Its commands are plain text so
+// that logs are readable: "x=3" is a write and "x" is a read.
 type store struct {
-	applied []string // all commands so far
+	applied []string // every command applied so far
 	values  map[string]string
-	judge   *checker // or nil
-	owner   string   // the server that has this copy
+	judge   *checker // nil if applied commands are not checked
+	owner   string   // name of the server that owns this replica
 }
 
 func newStore() rsm.StateMachine { return &store{values: make(map[string]string)} }
 
-// follow reports each command that a server applies to the checker.
+// follow configures s to report each command that it applies to the checker, and returns s.
 func (c *checker) follow(id node.ID, s *store) *store {
 	s.judge, s.owner = c, sim.Name(id)
 	return s
@@ -58,8 +58,8 @@ func (s *store) String() string {
 	return strings.Join(all, " ")
 }
 
-// Snapshot implements rsm.StateMachine. It has all commands, so that the checker notices
-// if one is applied again.
+// Snapshot implements rsm.StateMachine. The snapshot contains every applied command, so that the
+// checker can detect a command that is applied again after a restore.
 func (s *store) Snapshot() []byte { return []byte("store " + strings.Join(s.applied, " ")) }
 
 // Restore implements rsm.StateMachine.
@@ -76,7 +76,8 @@ func (s *store) Restore(snapshot []byte) error {
 	return nil
 }
 
-// workload reads and writes two variables, or only writes them. Each value is written once.
+// workload returns a client workload that reads and writes two keys, or only writes them if
+// writesOnly is true. Every written value is unique.
 func workload(writesOnly bool) lab.Workload {
 	return lab.Workload{
 		Name: "variables", Machine: newStore, Model: linearizability.KeyValue(),

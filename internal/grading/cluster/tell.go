@@ -16,18 +16,18 @@ import (
 	"quorumlab/sim"
 )
 
-// step is one step of a told run.
+// step is one line in the timeline of a simulated run.
 type step struct {
 	at   time.Duration
 	text string
 }
 
-// maxSteps is the number of steps that are told: the last ones, or those after a call that got
-// no answer.
+// maxSteps is the maximum number of steps in a timeline. The timeline shows the last steps of the
+// run or, if an operation received no response, the steps that follow its invocation.
 const maxSteps = 24
 
-// narrate describes a run step by step: faults, what clients do, and every event that
-// changes the state of a server. It also returns the logs at the end.
+// narrate returns a timeline of the run and the servers' final logs. The timeline includes faults,
+// client operations and every event that changes a server's state.
 func (e *Exercise) narrate(r *lab.Result) (string, []steps.Log) {
 	up := r.CloseUp(1, math.MaxUint64)
 	t := &narrator{up: up, servers: slices.Clone(up.Base), exercise: e, losing: make(map[[2]node.ID]bool), promises: e.Promises()}
@@ -71,7 +71,7 @@ func (e *Exercise) narrate(r *lab.Result) (string, []steps.Log) {
 	return b.String(), t.logs(up.Entries[:entry])
 }
 
-// logs returns the logs after some changes.
+// logs reconstructs each server's log by applying the given entry changes.
 func (n *narrator) logs(changes []lab.EntryChange) []steps.Log {
 	logs := make([]steps.Log, len(n.servers))
 	for i, s := range n.servers {
@@ -89,7 +89,8 @@ func (n *narrator) logs(changes []lab.EntryChange) []steps.Log {
 	return logs
 }
 
-// unanswered returns the operation that a violation of liveness names.
+// unanswered returns the operation whose missing response caused a liveness violation, if there is
+// one.
 func unanswered(r *lab.Result) (lab.Operation, bool) {
 	if o := r.Unanswered; o != nil && o.Outcome == linearizability.OutcomeUnknown {
 		return *o, true
@@ -97,7 +98,7 @@ func unanswered(r *lab.Result) (lab.Operation, bool) {
 	return lab.Operation{}, false
 }
 
-// describeCall says what a client asks for.
+// describeCall describes a client's request, such as "C1 writes x=3".
 func describeCall(o lab.Operation) string {
 	if w, write := o.Input.(linearizability.Write); write {
 		return fmt.Sprintf("C%d writes %s=%v", o.Machine, o.Key, w.Value)
@@ -105,8 +106,9 @@ func describeCall(o lab.Operation) string {
 	return fmt.Sprintf("C%d reads %s", o.Machine, o.Key)
 }
 
-// firstOfLastCalls returns the index of the event from which on all calls of servers are told,
-// even if they change nothing: the call that broke a rule, or some that repeat without end.
+// firstOfLastCalls returns the index of the event from which the timeline includes every handler
+// call, even calls that change nothing. This ensures that it shows the call that violated the rule,
+// or several iterations of a message loop.
 func firstOfLastCalls(events []sim.Event, end time.Duration, rule string) int {
 	calls := 1
 	if rule == messagesWithoutEnd {
@@ -124,9 +126,9 @@ func firstOfLastCalls(events []sim.Event, end time.Duration, rule string) int {
 }
 
 type narrator struct {
-	tail       int                 // see firstOfLastCalls
-	losing     map[[2]node.ID]bool // links on which the last message was lost
-	unreported sim.Event           // the newest call, if it has changed nothing
+	tail       int                 // result of firstOfLastCalls
+	losing     map[[2]node.ID]bool // links on which the latest message was dropped
+	unreported sim.Event           // latest handler call, if the timeline omitted it
 	up         *lab.CloseUp
 	servers    []lab.ServerState
 	exercise   *Exercise
@@ -158,7 +160,8 @@ func (n *narrator) event(i int, e *sim.Event, states []lab.ServerState, entries 
 		}
 		return
 	case sim.Dropped:
-		// Faults that strike again and again don't say when, so their effect is told.
+		// Recurring faults do not report when they take effect, so report the first message dropped
+		// on each link instead.
 		if link := linkOf(e); !n.losing[link] && int(max(e.Machine, e.Peer)) <= len(n.servers) && e.Reason == sim.Cut {
 			n.losing[link] = true
 			n.addStep(e, "The link between %s and %s is cut: %s is lost", sim.Name(link[0]), sim.Name(link[1]), lab.MessageName(e.Message))
@@ -198,12 +201,12 @@ func (n *narrator) event(i int, e *sim.Event, states []lab.ServerState, entries 
 	}
 }
 
-// linkOf returns the two ends of a message, the lower ID first.
+// linkOf returns the two endpoints of a message event, with the lower ID first.
 func linkOf(e *sim.Event) [2]node.ID {
 	return [2]node.ID{min(e.Machine, e.Peer), max(e.Machine, e.Peer)}
 }
 
-// describeDelivery tells that a message is delivered.
+// describeDelivery returns the timeline text for a message delivery.
 func describeDelivery(e *sim.Event) string {
 	again := ""
 	if e.Duplicate {
@@ -212,7 +215,7 @@ func describeDelivery(e *sim.Event) string {
 	return fmt.Sprintf("%s gets %s from %s%s", sim.Name(e.Machine), steps.Message(e.Message), sim.Name(e.Peer), again)
 }
 
-// faultLabel returns the label of a fault, with the servers or links that it has hit.
+// faultLabel returns the label of a fault, followed by the servers or links that it affected.
 func (n *narrator) faultLabel(f sim.Fault) string {
 	var affected []string
 	for _, a := range n.up.Affected {
@@ -240,7 +243,7 @@ func (n *narrator) faultLabel(f sim.Fault) string {
 	return fmt.Sprintf("%s (%s)", f.Label(), strings.Join(affected, ", "))
 }
 
-// changes says what a call of a server's handler has changed.
+// changes describes how a handler call changed a server's role, term, log and commit index.
 func (n *narrator) changes(now lab.ServerState, entries []lab.EntryChange) (all []string) {
 	before, v := n.servers[now.Server].View, now.View
 	if !v.Up {
@@ -275,7 +278,7 @@ func (n *narrator) changes(now lab.ServerState, entries []lab.EntryChange) (all 
 	return all
 }
 
-// TextOf returns the command of an entry.
+// TextOf returns the command in a log entry, or "no command" if the entry is empty.
 func TextOf(e node.LogEntry) string {
 	if e.Text == "" {
 		return "no command"
@@ -283,7 +286,7 @@ func TextOf(e node.LogEntry) string {
 	return e.Text
 }
 
-// operations tells what clients do.
+// operations returns the timeline steps for the clients' requests and responses.
 func operations(r *lab.Result) (steps []step) {
 	for _, o := range r.Operations {
 		client := fmt.Sprintf("C%d", o.Machine)

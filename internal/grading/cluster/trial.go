@@ -14,24 +14,26 @@ import (
 	"quorumlab/lab"
 )
 
-// trial grades one stage of a student's server.
+// trial grades a student's server on one stage.
 type trial struct {
 	*Exercise
 	stage     *Stage
 	newServer Maker
 
-	reported  map[string]bool // the rules of which the student has heard, in all stages
-	probes    steer.Probes    // of all stages
-	forbidden *steer.Finding  // the first forbidden step of the steered runs, or nil
+	reported  map[string]bool // rules already reported to the student; shared by all stages
+	probes    steer.Probes    // probe results; shared by all stages
+	forbidden *steer.Finding  // first steered run that deviated from the paper, or nil
 }
 
 const (
-	firstSeeds   = 100 // run before the steered runs, because the player can show a failure in the simulator
+	// firstSeeds is the number of simulated runs performed before the steered runs. They come first
+	// because a failure in the simulator can be shown in the player.
+	firstSeeds   = 100
 	simpleSeeds  = 20
-	watchedSeeds = 50 // in which a warning is sought
+	watchedSeeds = 50 // number of seeds searched for a warning
 )
 
-// try runs the stage and returns what is wrong, told step by step.
+// try runs the stage. If a run fails, the error contains its failure report.
 func (t *trial) try() error {
 	if err := t.adaptStage(); err != nil {
 		return err
@@ -49,8 +51,8 @@ func (t *trial) try() error {
 	return t.simulate(t.stage.withBareQuorums(), 0, seeds/seedsPerBareRun)
 }
 
-// trySimple runs the stage with its simple plot. Nothing is shrunk, because a student should first
-// fix what try has found.
+// trySimple runs the stage with its Simple plot. It does not shrink a failing run, because the
+// student should first fix the failure that try reported.
 func (t *trial) trySimple() error {
 	if err := t.adaptStage(); err != nil {
 		return err
@@ -83,7 +85,8 @@ func (t *trial) guarded(s *Stage, run func(scenario lab.Scenario)) error {
 	})
 }
 
-// simulate runs the stage in the simulator, without the first seeds that have passed already.
+// simulate runs the stage in the simulator with seeds passed+1 to seeds, and reports the first
+// failure.
 func (t *trial) simulate(s *Stage, passed, seeds int) error {
 	var f, effect *failedRun
 	err := t.guarded(s, func(scenario lab.Scenario) {
@@ -100,7 +103,8 @@ func (t *trial) simulate(s *Stage, passed, seeds int) error {
 	return t.counterexample(t.explain(f, effect), func(page string) error { return f.run.WriteReport(page, lab.Window{}) })
 }
 
-// counterexample returns a text about a failed run, and writes the stage's page.
+// counterexample calls write to create the stage's HTML page, and returns a Counterexample with the
+// given text and the page's path.
 func (t *trial) counterexample(text string, write func(page string) error) *grading.Counterexample {
 	shown := &grading.Counterexample{Text: text}
 	page, err := grading.Page(t.Name + "-" + t.stage.Name + ".html")
@@ -115,7 +119,7 @@ func (t *trial) counterexample(text string, write func(page string) error) *grad
 	return shown
 }
 
-// steer makes steered runs.
+// steer performs steered runs with the given step budget, and reports the first violated guarantee.
 func (t *trial) steer(steps int) error {
 	var found steer.Result
 	var story steer.Story
@@ -136,7 +140,8 @@ func (t *trial) steer(steps int) error {
 	return t.counterexample(t.explainSteered(story), func(page string) error { return writeDiagram(page, title, story) })
 }
 
-// warn tells the first step that the paper forbids, unless the student has heard of its rule.
+// warn returns a warning about the first step that deviates from the paper, unless the same rule
+// has already been reported to the student.
 func (t *trial) warn() (text string) {
 	if f := t.forbidden; f != nil && !t.reported[f.Invariant] {
 		var story steer.Story
@@ -144,10 +149,11 @@ func (t *trial) warn() (text string) {
 			return t.explainSteered(story) + warningFooter
 		}
 	}
-	if len(t.reported) > 0 { // the same step would be found again
+	if len(t.reported) > 0 { // the search would only find the same step again
 		return ""
 	}
-	// The rules for timers hold only if timers are punctual, so steered runs don't check them.
+	// The timer rules hold only if timers fire on time, so steered runs skip them. Check them in
+	// the simulator instead.
 	var f *failedRun
 	err := t.guarded(t.stage, func(scenario lab.Scenario) {
 		h := t.searcher(scenario, t.stage, t.newServer, allSteps)
@@ -165,7 +171,8 @@ func (t *trial) warn() (text string) {
 
 const warningFooter = "This step cost no points, because no run broke a guarantee after it. Make sure that you know why it is correct.\n"
 
-// explainSteered tells a steered run, and blames its first forbidden step.
+// explainSteered returns the failure report for a steered run. It attributes the failure to the
+// first step that deviates from the paper, if there is one.
 func (t *trial) explainSteered(s steer.Story) string {
 	first := cmp.Or(s.Forbidden, s.Broken)
 	t.reported[first.Invariant] = true

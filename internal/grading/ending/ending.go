@@ -1,7 +1,8 @@
-// Package ending finds out how and where a student's code has ended the program.
+// Package ending determines how and where a student's code terminated the process.
 //
-// After a panic or a fatal error, the runtime writes a trace to standard error: the cause, and then the stack.
-// This package makes log.Fatal, runtime.Goexit and os.Exit write such a trace too, and reads all of them.
+// After a panic or a fatal error, the Go runtime writes the cause and a stack trace to standard
+// error. This package arranges for log.Fatal, runtime.Goexit and os.Exit to write a similar trace,
+// and parses both kinds.
 package ending
 
 import (
@@ -18,14 +19,16 @@ import (
 	"quorumlab/internal/grading/stack"
 )
 
-// callPrefix begins the traces of this package.
+// callPrefix marks the first line of a trace written by this package rather than by the runtime.
 const callPrefix = "ending call: "
 
-// writeTrace uses print, because os.Stderr may have been replaced.
+// writeTrace writes the name of the call and the current stack to standard error. It uses the print
+// built-in because os.Stderr may have been redirected.
 func writeTrace(call string) { print("\n" + callPrefix + call + "\n" + string(debug.Stack())) }
 
-// Guard calls a function. If that ends its goroutine, Guard ends the program with a trace. Otherwise
-// a worker would vanish, and its runs would seem to have passed.
+// Guard calls f. If f calls runtime.Goexit, Guard writes a stack trace and exits the process.
+// Otherwise the worker goroutine would disappear silently, and its runs would appear to have
+// passed.
 func Guard(f func()) {
 	returned := false
 	defer func() {
@@ -38,12 +41,13 @@ func Guard(f func()) {
 	returned = true
 }
 
-// InGoexit reports whether a deferred function is called by runtime.Goexit.
+// InGoexit reports whether the calling deferred function is running because of runtime.Goexit.
 func InGoexit() bool {
 	return findCaller(func(function string) bool { return function == "runtime.Goexit" }) != ""
 }
 
-// findCaller returns a matching function among the nearest callers, or an empty text.
+// findCaller returns the name of the first function in the eight innermost stack frames for which
+// matches returns true, or "" if there is no such function.
 func findCaller(matches func(function string) bool) string {
 	var calls [8]uintptr
 	frames := runtime.CallersFrames(calls[:runtime.Callers(2, calls[:])])
@@ -58,7 +62,8 @@ func findCaller(matches func(function string) bool) string {
 	}
 }
 
-// LogWriter is an output for package log. It writes a trace when log.Fatal calls it.
+// LogWriter is an output destination for package log. If a write comes from log.Fatal or one of its
+// variants, LogWriter first writes a stack trace to standard error.
 type LogWriter struct{ io.Writer }
 
 // Write implements io.Writer.
@@ -74,13 +79,14 @@ var (
 	traceStart = regexp.MustCompile(`^(` + callPrefix + `|panic: |fatal error: |SIG[A-Z]+: )`)
 )
 
-// Trace is the cause of an ending, followed by stacks.
+// Trace is the text that a process prints when it terminates abnormally: the cause on the first
+// line, followed by goroutine stacks.
 type Trace string
 
-const maxTraceBytes = 1 << 20 // bytes
+const maxTraceBytes = 1 << 20
 
-// ReadTrace returns the last trace in the output of a program, if there is any. It copies what comes before
-// the first one to a writer.
+// ReadTrace reads a program's output and returns the last trace in it, or "" if there is no trace.
+// Any output that precedes the first trace is copied to before.
 func ReadTrace(output io.Reader, before io.Writer) Trace {
 	var trace []byte
 	for lines := bufio.NewReader(output); ; {
@@ -89,7 +95,7 @@ func ReadTrace(output io.Reader, before io.Writer) Trace {
 		case traceStart.Match(line):
 			trace = slices.Clone(line)
 		case trace == nil:
-			before.Write(line) // the program has to go on even if this fails
+			before.Write(line) // ignore errors: we must keep draining the program's output
 		case len(trace) < maxTraceBytes:
 			trace = append(trace, line...)
 		}
@@ -99,7 +105,8 @@ func ReadTrace(output io.Reader, before io.Writer) Trace {
 	}
 }
 
-// lines returns the student's lines in the first goroutine that has any.
+// lines returns the source positions in the student's code, taken from the first goroutine whose
+// stack includes that code.
 func (t Trace) lines() []string {
 	for goroutine := range strings.SplitSeq(string(t), "\ngoroutine ") {
 		if lines := stack.Lines(goroutine); len(lines) > 0 {
@@ -109,12 +116,12 @@ func (t Trace) lines() []string {
 	return nil
 }
 
-// HasLine reports whether the trace goes through the student's code.
+// HasLine reports whether the trace includes a stack frame in the student's code.
 func (t Trace) HasLine() bool { return len(t.lines()) > 0 }
 
 const maxCallers = 4
 
-// Explain describes the ending to the student.
+// Explain returns a message that tells the student why and where the process terminated.
 func (t Trace) Explain() string {
 	cause, _, _ := strings.Cut(string(t), "\n")
 	cause, called := strings.CutPrefix(cause, callPrefix)

@@ -13,11 +13,12 @@ import (
 	"strings"
 )
 
-// Nothing in a program can notice a call of os.Exit. So the student's files are compiled again, with a wrapper
-// around each function that may end the program. All lines keep their numbers.
+// A Go program cannot intercept os.Exit. To locate such a call, we recompile the student's files
+// with a tracing wrapper around every function that can terminate the process. The rewrite
+// preserves line numbers.
 
-// wrapper is a further file of the student's package. Its line directive keeps it from counting as the
-// student's code.
+// wrapper is the source of an extra file that is added to the student's package. Its line directive
+// prevents its stack frames from being attributed to the student.
 const wrapper = `//line /quorumlab/traced.go:1
 package %s
 
@@ -43,19 +44,21 @@ func quorumlabTraced[F any](name string, function F) F {
 `
 
 var (
-	// endingFunctions are those of the standard library, by package.
+	// endingFunctions lists the standard library functions that can terminate the process or a
+	// goroutine, keyed by import path.
 	endingFunctions = map[string][]string{
 		"log":     {"Fatal", "Fatalf", "Fatalln"},
 		"os":      {"Exit"},
 		"runtime": {"Goexit"},
 		"syscall": {"Exit", "Kill"},
 	}
-	// endingMethods are those of log.Logger and os.Process.
+	// endingMethods lists the methods of log.Logger and os.Process that can terminate the process.
 	endingMethods = []string{"Fatal", "Fatalf", "Fatalln", "Kill", "Signal"}
 )
 
-// TracedFiles returns new texts for the package in the current folder, by the names of its files. With them,
-// each call that may end the program writes a trace. Without such calls, the map is empty.
+// TracedFiles returns instrumented source code for the package in the current directory, keyed by
+// file name. In the instrumented code, every call that may terminate the process first writes a
+// stack trace. The map is empty if the package contains no such calls.
 func TracedFiles() (map[string]string, error) {
 	names, err := filepath.Glob("*.go")
 	if err != nil {
@@ -72,7 +75,7 @@ func TracedFiles() (map[string]string, error) {
 		}
 		file, err := parser.ParseFile(token.NewFileSet(), name, text, parser.SkipObjectResolution)
 		if err != nil || file.Name.Name == "main" {
-			continue // the package has compiled, so this file is no part of it
+			continue // the package compiled, so this file cannot belong to it
 		}
 		if traced := wrapEndings(file, string(text)); traced != string(text) {
 			files[name] = traced
@@ -82,7 +85,8 @@ func TracedFiles() (map[string]string, error) {
 	return files, nil
 }
 
-// wrapEndings returns the text of a file with the wrapper around each function that may end the program.
+// wrapEndings returns the source text of file, with the tracing wrapper inserted around every
+// function that may terminate the process.
 func wrapEndings(file *ast.File, text string) string {
 	var b strings.Builder
 	written := file.FileStart
@@ -99,7 +103,8 @@ func wrapEndings(file *ast.File, text string) string {
 	return b.String() + between(written, file.FileEnd)
 }
 
-// endingFunction returns the function that a node names or calls, if that may end the program, or nil.
+// endingFunction returns the function that n refers to or calls, if that function may terminate the
+// process. Otherwise it returns nil.
 func endingFunction(file *ast.File, n ast.Node) ast.Expr {
 	switch n := n.(type) {
 	case *ast.SelectorExpr:
@@ -117,7 +122,8 @@ func endingFunction(file *ast.File, n ast.Node) ast.Expr {
 	return nil
 }
 
-// importsEnding reports whether a function of the package that a file imports under a name ends the program.
+// importsEnding reports whether file imports a package under the given name, and the given function
+// of that package is listed in endingFunctions.
 func importsEnding(file *ast.File, name, function string) bool {
 	return slices.ContainsFunc(file.Imports, func(spec *ast.ImportSpec) bool {
 		imported := strings.Trim(spec.Path.Value, "\"`")
@@ -129,8 +135,8 @@ func importsEnding(file *ast.File, name, function string) bool {
 	})
 }
 
-// WriteOverlay writes a file for the go command's flag -overlay into a folder, and returns its path. The
-// command then sees other files, given their texts by path.
+// WriteOverlay creates a file in dir for the go command's -overlay flag, and returns its path. The
+// files map specifies the replacement contents of each source path.
 func WriteOverlay(dir string, files map[string]string) (string, error) {
 	replace := make(map[string]string)
 	for name, text := range files {

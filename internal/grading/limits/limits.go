@@ -1,4 +1,4 @@
-// Package limits stops a student's code that hangs, fills the memory or takes too long.
+// Package limits detects when a student's code hangs or uses too much memory or CPU time.
 package limits
 
 import (
@@ -12,7 +12,8 @@ import (
 	"quorumlab/internal/system/watchdog"
 )
 
-// What a part may use. Parts take seconds and some hundred megabytes.
+// These are the resource limits for one part of an exercise. A typical part needs a few seconds and
+// a few hundred megabytes.
 const (
 	maxCPU     = 2 * time.Minute
 	MostMemory = 3 << 30
@@ -20,18 +21,21 @@ const (
 
 var called atomic.Uint64
 
-// Calling notes a call of a student's code.
+// Calling records that the student's code is about to be called, which restarts the per-call
+// timeout.
 func Calling() { called.Add(1) }
 
-// Part is a part of an exercise, and the real time that one call of the student's code may take in it.
+// Part specifies a test function and its limits. Call is the maximum wall-clock time for one call
+// to the student's code, and Unlimited disables all limits.
 type Part struct {
 	Try       func() error
 	Call      time.Duration
 	Unlimited bool
 }
 
-// Try tries a part. If it exceeds the limits, it is abandoned, and nothing else may be
-// tried, because it can't be stopped.
+// Try runs p.Try and returns its error. If the function exceeds a limit, Try returns immediately
+// with abandoned set to true. The caller must then run no more parts, because the abandoned
+// goroutine cannot be stopped.
 func Try(p Part) (err error, abandoned bool) {
 	var wrong error
 	var lastStack []byte

@@ -7,35 +7,37 @@ import (
 	"strings"
 )
 
-// edit replaces a part of a function. The new code still mentions all that the old code did, so that
-// no variable becomes unused.
+// edit replaces a range of source code in a function. The replacement still refers to every
+// variable that the original used, so that the mutant has no unused variables and compiles.
 type edit struct {
 	from, to token.Pos
 	code     string
-	name     string // for people
+	name     string // human-readable description
 }
 
-// editor finds the edits of one function.
+// editor collects the possible mutations of one function.
 type editor struct {
 	*source
 	edits []edit
 }
 
-// similarOperators has, for each comparison, the ones with which it is easily confused.
+// similarOperators maps each comparison operator to the operators that are easily confused with it.
 var similarOperators = map[token.Token][]string{
 	token.LSS: {"<="}, token.LEQ: {"<"}, token.GTR: {">="}, token.GEQ: {">"},
 	token.EQL: {"<=", ">="}, token.NEQ: {"<", ">"},
 }
 
-// numericSuffixes are the endings of names that hold numbers. The editor doesn't know types, and only numbers
-// are ordered.
+// numericSuffixes lists the name suffixes that identify numeric operands. The editor has no type
+// information, so it uses these suffixes to decide whether == or != can be replaced by an ordering
+// comparison.
 var numericSuffixes = []string{"Term", "Ballot", "Instance", "Index", "TermOf(n)", "term", "number", "attempts"}
 
 func (e *editor) replace(n ast.Node, code, name string) {
 	e.edits = append(e.edits, edit{n.Pos(), n.End(), code, name})
 }
 
-// change replaces an expression. People see the shown text instead of the code.
+// change adds an edit that replaces the expression n with code. The mutant's name uses shown in
+// place of the actual code.
 func (e *editor) change(n ast.Node, code, shown string) {
 	e.replace(n, code, e.brief(n)+" => "+shown)
 }
@@ -83,7 +85,7 @@ func (e *editor) statements(list []ast.Stmt) {
 	}
 }
 
-// removable reports whether a function still compiles without a statement.
+// removable reports whether the enclosing function would still compile without s.
 func removable(s ast.Stmt) bool {
 	switch s := s.(type) {
 	case *ast.ExprStmt, *ast.IncDecStmt, *ast.BranchStmt:
@@ -116,7 +118,7 @@ func isMap(x ast.Expr) bool {
 	return ok
 }
 
-// saves reports whether a statement writes to the disk.
+// saves reports whether s is a call that persists state to disk.
 func (e *editor) saves(s ast.Stmt) bool {
 	_, call := s.(*ast.ExprStmt)
 	return call && (strings.HasPrefix(e.text(s), "s.Persist(") || strings.HasPrefix(e.text(s), "a.writeDown("))
@@ -151,7 +153,7 @@ func (e *editor) operator(x *ast.BinaryExpr) {
 	case token.ADD, token.SUB:
 		e.change(x, "mutantKeep("+left+", "+right+")", e.brief(x.X))
 	case token.QUO:
-		if right == "2" { // a majority
+		if right == "2" { // probably a majority computation
 			e.change(x, "("+left+" - 1) / 2", "(n-1)/2")
 			e.change(x, "("+left+" + 1) / 2", "(n+1)/2")
 		}
@@ -165,7 +167,8 @@ func (e *editor) operator(x *ast.BinaryExpr) {
 	}
 }
 
-// extremum replaces min(a, b) and max(a, b) by each of their arguments.
+// extremum adds two mutants for a call to min(a, b) or max(a, b): one that always uses a, and one
+// that always uses b.
 func (e *editor) extremum(call *ast.CallExpr) {
 	if name := e.text(call.Fun); name != "min" && name != "max" || len(call.Args) != 2 {
 		return
@@ -175,7 +178,8 @@ func (e *editor) extremum(call *ast.CallExpr) {
 	}
 }
 
-// field leaves a field of a message or an entry empty.
+// field adds a mutant that sets a field in a struct literal, such as a message or log entry, to its
+// zero value.
 func (e *editor) field(kv *ast.KeyValueExpr) {
 	if _, named := kv.Key.(*ast.Ident); named {
 		e.replace(kv.Value, "mutantZero("+e.text(kv.Value)+")", "omits "+e.brief(kv))

@@ -1,9 +1,10 @@
-// Package mutation tests the graders with mutants: copies of a solution with one small edit each, such as
-// a missing statement or <= instead of <.
+// Package mutation generates mutants for testing the graders. A mutant is a copy of a solution with
+// one small change, such as a deleted statement or <= instead of <.
 //
-// All mutants of a solution are in one program, because linking takes longer than grading most of them
-// (mutant schemata: Untch, Offutt and Harrold, 1993). Each mutant is a copy of one function, and the
-// original function calls that copy if a variable has the mutant's number.
+// All the mutants of a solution are compiled into one program, because linking takes longer than
+// grading most of them (mutant schemata: Untch, Offutt and Harrold, 1993). Each mutant is a
+// modified copy of one function, and the original function dispatches to that copy when a global
+// variable is set to the mutant's number.
 package mutation
 
 import (
@@ -16,7 +17,7 @@ import (
 	"strings"
 )
 
-// source is a parsed file.
+// source is the text of a parsed file, together with the position of its first byte.
 type source struct {
 	code string
 	base token.Pos
@@ -26,10 +27,10 @@ func (s *source) between(from, to token.Pos) string { return s.code[from-s.base 
 
 func (s *source) text(n ast.Node) string { return s.between(n.Pos(), n.End()) }
 
-// maxQuotedBytes is the number of bytes of code that the name of a mutant quotes.
+// maxQuotedBytes is the maximum length of a code excerpt in a mutant's name.
 const maxQuotedBytes = 70
 
-// brief returns code on one short line.
+// brief returns the source code of n on a single line, truncated to maxQuotedBytes.
 func (s *source) brief(n ast.Node) string {
 	line := strings.Join(strings.Fields(s.text(n)), " ")
 	if len(line) > maxQuotedBytes {
@@ -38,7 +39,8 @@ func (s *source) brief(n ast.Node) string {
 	return line
 }
 
-// helpers is what the edits call. The mutant with the number 0 is the solution itself.
+// helpers is the source code of the support functions that mutants call. Setting the mutant
+// variable to 0 selects the unmodified solution.
 const helpers = `
 var mutant int
 
@@ -55,8 +57,9 @@ func mutantTurn(turns *int) {
 }
 `
 
-// Program returns a file with all mutants of a solution, and their names. The first one has the
-// number 1. Only the functions with the given names are edited. Without any, these are all methods.
+// Program returns the source of a file that contains all the mutants of solution, along with their
+// names. Mutants are numbered from 1. Program mutates only the named functions, or all methods if
+// no functions are named.
 func Program(solution string, functions ...string) (program string, names []string, err error) {
 	file, err := parser.ParseFile(token.NewFileSet(), "solution.go", solution, parser.SkipObjectResolution)
 	if err != nil {
@@ -88,7 +91,8 @@ func Program(solution string, functions ...string) (program string, names []stri
 	return b.String() + s.between(written, file.FileEnd) + helpers, names, nil
 }
 
-// unique numbers a name if a function has the same code twice.
+// unique appends a number to name if it is already in names, which happens when a function contains
+// the same code twice.
 func unique(names []string, name string) string {
 	numbered := name
 	for n := 2; slices.Contains(names, numbered); n++ {
@@ -97,12 +101,13 @@ func unique(names []string, name string) string {
 	return numbered
 }
 
-// after inserts code at the beginning of a block.
+// after returns an edit that inserts code immediately after the opening brace of block.
 func after(block *ast.BlockStmt, code string) edit {
 	return edit{from: block.Lbrace + 1, to: block.Lbrace + 1, code: "\n" + code}
 }
 
-// forward returns statements that call a copy of a function, and return.
+// forward returns source code that calls the copy of f with the given name suffix, and then
+// returns.
 func forward(f *ast.FuncDecl, suffix string) string {
 	var arguments []string
 	for _, field := range f.Type.Params.List {
@@ -120,7 +125,8 @@ func forward(f *ast.FuncDecl, suffix string) string {
 	return "return " + call
 }
 
-// function returns the code of a function with some edits, and with a limit for its loops.
+// function returns the source code of f with the edits applied. It also adds an iteration limit to
+// each for loop, except range loops.
 func (s *source) function(f *ast.FuncDecl, edits ...edit) string {
 	edits = append(edits, after(f.Body, "mutantTurns := 0\n_ = mutantTurns\n"))
 	for n := range ast.Preorder(f.Body) {
@@ -132,7 +138,7 @@ func (s *source) function(f *ast.FuncDecl, edits ...edit) string {
 	var b strings.Builder
 	written := f.Pos()
 	for _, e := range edits {
-		if e.from >= written { // otherwise it is a loop within an edit
+		if e.from >= written { // skip the limit for a loop inside code that was already replaced
 			b.WriteString(s.between(written, e.from) + e.code)
 			written = e.to
 		}

@@ -11,17 +11,20 @@ import (
 	"quorumlab/sim"
 )
 
-// slowCharge is how long each Charge of a slow order takes: nearly the limit that package shop states.
+// slowCharge is the duration of each Charge call for a slow order. It is just below the 10-second
+// limit that package shop documents.
 const slowCharge = 9500 * time.Millisecond
 
-// bank is the server that takes the money.
+// bank is the simulated server that processes charges.
 type bank struct {
 	workload.Idle
 	run  *run
 	env  node.Env
-	keys map[string]*order // of the charges that took money
+	keys map[string]*order // idempotency keys of successful charges
 
-	working [8]request // on slow orders, by the number of the client; that is also its timer
+	// working holds the slow charges in progress. It is indexed by client number, which also serves
+	// as the timer ID.
+	working [8]request
 	late    []request
 }
 
@@ -56,7 +59,8 @@ func (b *bank) Receive(from node.ID, message node.Message) {
 // Timeout implements node.Handler.
 func (b *bank) Timeout(t node.Timer) { b.answer(b.working[t]) }
 
-// answer carries out a Charge, and then the late ones for its order.
+// answer performs a Charge request and sends the response. It then performs any delayed Charge
+// requests for the same order.
 func (b *bank) answer(c request) {
 	b.env.Send(c.from, answer{err: b.charge(c)})
 	var others []request
@@ -65,7 +69,7 @@ func (b *bank) answer(c request) {
 			others = append(others, late)
 			continue
 		}
-		_ = b.charge(late) // its caller has stopped waiting
+		_ = b.charge(late) // the caller has already timed out
 	}
 	b.late = others
 }

@@ -6,7 +6,7 @@ import (
 	"quorumlab/docs/exercises/orders/shop"
 )
 
-// operation is a method of package shop, or a way in which a student's function stops.
+// operation identifies a method in package shop, or a way in which the student's function can stop.
 type operation string
 
 const (
@@ -20,11 +20,12 @@ const (
 	charge  operation = "Charge"
 	charged operation = "Charged"
 
-	exit   operation = "exit"   // the function returns or panics
-	misuse operation = "misuse" // it does something that can't be simulated
+	exit   operation = "exit"   // the function returned or panicked
+	misuse operation = "misuse" // the function did something that cannot be simulated
 )
 
-// call is what a student's function does next. It is also the request to the queue or the bank.
+// call is the next operation that the student's function performs. It also serves as the request
+// message to the queue or the bank.
 type call struct {
 	operation operation
 	order     shop.Order
@@ -33,14 +34,14 @@ type call struct {
 	key       string        // for charge
 	reason    string        // for exit and misuse
 
-	slept time.Duration // since the answer to the call before
-	late  bool          // see lateRequest
+	slept time.Duration // time spent sleeping since the previous call returned
+	late  bool          // whether the request is delayed by a lateRequest fault
 }
 
 // TypeName implements node.TypeNamer.
 func (c call) TypeName() string { return string(c.operation) }
 
-// answer is the result of a call.
+// answer is the response to a call.
 type answer struct {
 	order    shop.Order    // for next
 	delivery shop.Delivery // for receive
@@ -51,16 +52,17 @@ type answer struct {
 // TypeName implements node.TypeNamer.
 func (answer) TypeName() string { return "Answer" }
 
-// program is what runs on a machine between two crashes.
+// program is the code that runs on a machine from one boot until the next crash.
 type program interface {
-	// resume passes the answer to the last call, and returns the next call. The first answer is empty.
+	// resume passes the response to the previous call to the program, and returns the program's
+	// next call. The first response is the zero value.
 	resume(a answer, now time.Duration) call
-	// kill ends the program in its current call.
+	// kill terminates the program while it is blocked in a call.
 	kill()
 }
 
-// recording is a program that repeats the calls of a machine in an earlier run. A restarted machine
-// continues in the same recording.
+// recording is a program that replays the calls that a machine performed in an earlier run. After a
+// restart, the machine continues from the same position in the recording.
 type recording struct{ calls []call }
 
 func (r *recording) resume(answer, time.Duration) call {
@@ -71,7 +73,7 @@ func (r *recording) resume(answer, time.Duration) call {
 
 func (*recording) kill() {}
 
-// client implements the interfaces of package shop for a process.
+// client implements the interfaces in package shop by forwarding each call to the simulator.
 type client struct{ *process }
 
 func (c client) Next() shop.Order { return c.do(call{operation: next}).order }

@@ -5,40 +5,42 @@ import (
 	"time"
 )
 
-// faultKind is what can go wrong with a call.
+// faultKind is a way in which a call can fail.
 type faultKind int
 
 const (
 	none        faultKind = iota
-	lostRequest           // the call has no effect, and times out
-	lostAnswer            // the call has its effect, and times out; a Receive goes on waiting
-	crash                 // the call has its effect, and the process crashes before it sees the answer
-	pause                 // the process stops before the call, until its lease is over
-	lateRequest           // a Charge times out, and has its effect after the next Charge of that order
+	lostRequest           // the call has no effect and times out
+	lostAnswer            // the call takes effect but times out; Receive keeps waiting instead
+	crash                 // the call takes effect, but the caller crashes before it returns
+	pause                 // the caller pauses before the call until its lease has expired
+	lateRequest           // a Charge times out, but takes effect after the order's next Charge
 )
 
-// faultSpec is a mishap with the operations that it can happen to.
+// faultSpec specifies a kind of fault and the operations that it can affect.
 type faultSpec struct {
 	faultKind  faultKind
 	operations []operation
 }
 
-// site identifies a call of a run, whichever machine makes it and whenever: for example, the second
-// Charge of the first order.
+// site identifies a call within a run, independently of its time and of the calling machine. An
+// example is the second Charge for the first order.
 type site struct {
 	operation operation
-	order     int // counts from zero in each run
-	nth       int // counts from zero
+	order     int // zero-based index of the order within the run
+	nth       int // number of earlier calls with the same operation and order
 }
 
-// fault is a mishap at a site, and at the calls of that operation and order that follow it.
+// fault injects a failure at a call site. If times is greater than one, it also affects subsequent
+// calls with the same operation and order.
 type fault struct {
 	site
 	faultKind faultKind
 	times     int
 }
 
-// An outage is a fault that strikes so often, or for so long, that code which ever gives up does so.
+// An outage is a fault that repeats so often, or for so long, that any code with a retry limit or
+// deadline gives up.
 const (
 	outageCalls = 1200
 	outageEnd   = 24 * time.Hour
@@ -51,7 +53,7 @@ func (f fault) matches(s site, now time.Duration) bool {
 	return s.nth == f.nth || s.nth > f.nth && s.nth < f.nth+f.times && now < outageEnd
 }
 
-// faultsAt returns each single fault that can happen at one of some sites.
+// faultsAt returns every single fault that faultSpecs allows at the given sites.
 func faultsAt(sites []site, faultSpecs []faultSpec) []fault {
 	var all []fault
 	for _, s := range sites {
@@ -64,7 +66,8 @@ func faultsAt(sites []site, faultSpecs []faultSpec) []fault {
 	return all
 }
 
-// injectFault notes that a run has reached a call, and returns what happens to it.
+// injectFault records that the run has reached a call, and returns the kind of fault to inject into
+// that call, or none.
 func (r *run) injectFault(op operation, orderID int) faultKind {
 	first := site{operation: op, order: r.indexOf(orderID)}
 	s := first
@@ -81,8 +84,8 @@ func (r *run) injectFault(op operation, orderID int) faultKind {
 	return none
 }
 
-// timeout returns how long a call waits for an answer that doesn't come. It is longer in an outage,
-// so that the outage also outlasts code that retries until a deadline.
+// timeout returns how long a call waits before it fails with ErrTimeout. The timeout is longer
+// during an outage, so that the outage also outlasts code that retries until a deadline.
 func (r *run) timeout() time.Duration {
 	if r.faultCount > 100 {
 		return time.Minute

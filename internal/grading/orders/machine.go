@@ -11,8 +11,8 @@ import (
 	"quorumlab/node"
 )
 
-// machine is the producer or a consumer, until it crashes. It carries out the calls of its program,
-// and lets the faults of the run happen to them.
+// machine is one incarnation of the producer or a consumer. It executes its program's calls and
+// injects the run's faults into them.
 type machine struct {
 	workload.Idle
 	run    *run
@@ -20,14 +20,14 @@ type machine struct {
 	number int
 	name   string
 
-	program   program   // nil once it is killed
-	call      call      // that is under way
-	faultKind faultKind // of that call
+	program   program   // nil after the program has been killed
+	call      call      // call in progress
+	faultKind faultKind // fault injected into the current call
 	paused    bool
 
-	taken    int             // how many orders Next has passed
-	held     []shop.Delivery // that it has received and not tried to settle
-	maxLease time.Duration   // that it has asked for
+	taken    int             // index of the next outbox order for Next to examine
+	held     []shop.Delivery // deliveries received but not yet acknowledged or rejected
+	maxLease time.Duration   // longest lease that the program has requested
 }
 
 const (
@@ -47,7 +47,7 @@ func (m *machine) Start() {
 	m.resume(answer{})
 }
 
-// resume lets the program run until its next call.
+// resume passes a response to the program and runs it until its next call.
 func (m *machine) resume(a answer) {
 	r := m.run
 	if r.budget == 0 {
@@ -66,7 +66,7 @@ func (m *machine) resume(a answer) {
 	m.begin()
 }
 
-// begin starts the call.
+// begin starts the current call and determines which fault, if any, affects it.
 func (m *machine) begin() {
 	m.faultKind = none
 	switch m.call.operation {
@@ -77,7 +77,7 @@ func (m *machine) begin() {
 		m.crash("%s %s.", m.name, m.call.reason)
 		return
 	case next, receive:
-		// Their order is known only when they are answered.
+		// These calls do not know their order until they return, so any fault is injected then.
 	default:
 		m.faultKind = m.run.injectFault(m.call.operation, m.call.order.ID)
 	}
@@ -85,13 +85,13 @@ func (m *machine) begin() {
 		m.send()
 		return
 	}
-	length := m.maxLease + 4*lease // time for the other consumer to finish the order
+	length := m.maxLease + 4*lease // long enough for the other consumer to process the order
 	m.paused = true
 	m.env.SetTimer(pauseTimer, length)
 	m.run.addStep(picture.Via("", "", m.name), "%s is paused for %v, right before it calls %s.", m.name, length, m.call.operation)
 }
 
-// send sends the request of the call.
+// send sends the request for the current call, unless a fault drops it.
 func (m *machine) send() {
 	c := m.call
 	server, box := serverOf(c.operation)
@@ -117,7 +117,7 @@ func (m *machine) send() {
 	m.env.Send(server, c)
 }
 
-// serverOf returns the server that answers an operation, and its box in the picture.
+// serverOf returns the server that handles op, and the ID of that server's box in the diagram.
 func serverOf(op operation) (node.ID, string) {
 	if op == charge || op == charged {
 		return bankServer, bankBox
@@ -174,7 +174,8 @@ func (m *machine) Timeout(t node.Timer) {
 	}
 }
 
-// useOutbox carries out Remove or Next. If there is no further order, Next never returns.
+// useOutbox executes a Remove or Next call. If the outbox contains no more orders, Next blocks
+// forever.
 func (m *machine) useOutbox() {
 	r := m.run
 	if m.call.operation == remove {
@@ -197,7 +198,8 @@ func (m *machine) useOutbox() {
 	}
 }
 
-// finish ends a call that has had its effect.
+// finish completes a call that has taken effect, either by resuming the program or by injecting a
+// crash.
 func (m *machine) finish(a answer) {
 	if m.faultKind == crash {
 		m.crash("%s crashes before %s returns.", m.name, m.call.operation)
@@ -206,7 +208,8 @@ func (m *machine) finish(a answer) {
 	m.resume(a)
 }
 
-// crash ends the process, and tells why. The simulator restarts it.
+// crash terminates the process and records the reason in the timeline. The simulator then restarts
+// the machine.
 func (m *machine) crash(format string, arguments ...any) {
 	m.kill()
 	m.held = nil

@@ -10,7 +10,7 @@ import (
 	"quorumlab/sim"
 )
 
-// The boxes of the picture, besides those of the producer and the consumers.
+// These are the IDs of the diagram's boxes, other than those of the producer and the consumers.
 const (
 	queueBox = "queue " + ordersQueue
 	deadBox  = "queue " + deadQueue
@@ -26,13 +26,14 @@ const (
 
 func label(o shop.Order) string { return strconv.Itoa(o.ID) }
 
-// timeline collects the steps of a run, for the text of a report and for its picture.
+// timeline collects the steps of a run for the failure report and its diagram.
 type timeline struct {
 	steps []picture.Step
-	board *picture.Board // nil unless the picture is drawn
+	board *picture.Board // nil unless the diagram is being rendered
 }
 
-// addStep adds a step to the story, if the run has one.
+// addStep appends a step to the run's timeline. It does nothing if the run has no timeline or has
+// already failed.
 func (r *run) addStep(step picture.Step, format string, arguments ...any) {
 	if r.timeline == nil || r.failure != nil {
 		return
@@ -72,13 +73,14 @@ func (r *run) Narrate(b *picture.Board) picture.Narrator {
 	return silent{}
 }
 
-// silent is a narrator with nothing to add: the handlers tell their own steps.
+// silent is a no-op picture.Narrator. The handlers record their own steps, so there is nothing for
+// it to observe.
 type silent struct{}
 
 func (silent) Observe(*sim.Event)         {}
 func (silent) Look(node.ID, node.Handler) {}
 
-// contents returns what is in the boxes now.
+// contents returns the items that are currently in each box of the diagram.
 func (r *run) contents() []picture.Part {
 	var parts []picture.Part
 	for _, o := range r.orders {

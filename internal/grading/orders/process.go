@@ -13,12 +13,12 @@ import (
 	"quorumlab/internal/grading/stack"
 )
 
-// process is a program that runs a student's function. The function and the simulator take turns, so
-// only one of them runs at a time.
+// process is a program that runs one of the student's functions as a coroutine: the function and
+// the simulator alternate, and never run concurrently.
 //
-// The function runs in a bubble of package synctest, so time.Sleep takes no real time and time.Now
-// shows the time of the run. The channels are made outside the bubble. That keeps its clock still
-// while the function waits for the simulator.
+// The function runs in a synctest bubble, so time.Sleep takes no real time and time.Now returns the
+// simulated time. The channels are created outside the bubble, which prevents the bubble's clock
+// from advancing while the function waits for the simulator.
 type process struct {
 	t       *testing.T
 	main    func(client)
@@ -29,10 +29,10 @@ type process struct {
 	killed  chan struct{}
 	ended   chan struct{}
 
-	// Only the bubble uses these.
-	entry   uintptr   // of the goroutine in which main runs
-	zero    time.Time // when the run began
-	resumed time.Time // when main got its last answer
+	// These fields are accessed only from inside the bubble.
+	entry   uintptr   // entry point of the goroutine that runs main
+	zero    time.Time // bubble time that corresponds to the start of the run
+	resumed time.Time // time at which main received its latest response
 }
 
 type timedAnswer struct {
@@ -80,12 +80,13 @@ func (p *process) isKilled() bool {
 func (p *process) runBubble() {
 	defer close(p.ended)
 	defer func() {
-		if recover() != nil { // synctest has found that all goroutines are blocked
+		if recover() != nil { // synctest panics if all goroutines are deadlocked
 			p.post(call{operation: misuse, reason: "waits for something that can never happen"})
 		}
 	}()
 	synctest.Test(p.t, func(*testing.T) {
-		// A crash ends the goroutine of main, which package testing doesn't allow for this one.
+		// Run main in a separate goroutine. A crash calls runtime.Goexit, which package testing
+		// does not allow in the test's own goroutine.
 		done := make(chan struct{})
 		go func() {
 			defer close(done)
@@ -95,7 +96,8 @@ func (p *process) runBubble() {
 	})
 }
 
-// Each run begins just before newYear, so a key with the hour or the date soon changes.
+// newYear is the time just after the start of each run. Crossing midnight exposes idempotency keys
+// that include the hour or the date.
 var newYear = time.Date(2001, time.January, 1, 0, 0, 0, 0, time.Local)
 
 func (p *process) runMain() {
@@ -114,7 +116,7 @@ func (p *process) runMain() {
 	p.main(client{p})
 }
 
-// do makes a call, and waits for its answer.
+// do sends a call to the simulator and blocks until the response arrives.
 func (p *process) do(c call) answer {
 	if entry := goroutineEntry(); entry != p.entry && entry != 0 {
 		p.post(call{operation: misuse, reason: fmt.Sprintf("calls %s in a goroutine of its own%s", c.operation, stack.InCode(debug.Stack()))})
@@ -125,7 +127,7 @@ func (p *process) do(c call) answer {
 	return p.await()
 }
 
-// post hands a call to the simulator, unless the process is killed.
+// post sends a call to the simulator, unless the process has been killed.
 func (p *process) post(c call) {
 	select {
 	case p.calls <- c:
@@ -133,8 +135,9 @@ func (p *process) post(c call) {
 	}
 }
 
-// await waits for an answer, and moves the clock to its time. If the process is killed, it ends the
-// goroutine, because the student's code could recover from a panic.
+// await waits for a response and advances the bubble's clock to the time of that response. If the
+// process is killed, await calls runtime.Goexit instead of panicking, because the student's code
+// could recover from a panic.
 func (p *process) await() answer {
 	select {
 	case a := <-p.answers:
@@ -147,14 +150,14 @@ func (p *process) await() answer {
 	}
 }
 
-// goroutineEntry returns the outermost call of the calling goroutine, or zero if its stack is too
-// deep to look. That tells main from the goroutines that it starts, and is much faster than
-// runtime.Stack.
+// goroutineEntry returns the program counter in the calling goroutine's outermost function, or zero
+// if the stack is too deep. This distinguishes main from any goroutines that it starts, and is much
+// faster than runtime.Stack.
 func goroutineEntry() uintptr {
 	var calls [32]uintptr
 	depth := runtime.Callers(1, calls[:])
 	if depth == len(calls) {
 		return 0
 	}
-	return calls[depth-2] // the last one is runtime.goexit
+	return calls[depth-2] // the last frame is runtime.goexit
 }

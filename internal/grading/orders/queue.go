@@ -22,19 +22,19 @@ const (
 	maxLease = mq.MaxLease
 )
 
-// queue is the server of the queue: the state machine of package mq, on a machine that doesn't fail.
-// It keeps a Receive waiting until there is a message, so an idle run has no events.
+// queue is the queue server. It runs the state machine from package mq on a machine that never
+// fails. A Receive call blocks until a message is available, so an idle run generates no events.
 type queue struct {
 	workload.Idle
 	run     *run
 	env     node.Env
 	state   *mq.Machine
-	bodies  []shop.Order // the body of a message is an index in this list
-	waiting []node.ID    // consumers, in the order of their calls
+	bodies  []shop.Order // published orders; each message body is an index into this slice
+	waiting []node.ID    // consumers blocked in Receive, in arrival order
 }
 
-// declareOrders can be repeated without effect. There is no limit on deliveries, because it would
-// make dead letters of good orders in an outage.
+// declareOrders is an idempotent command that creates the orders queue. It sets no delivery limit,
+// because a limit would dead-letter valid orders during an outage.
 var declareOrders = mq.DeclareQueue{
 	Queue:   ordersQueue,
 	Options: mq.QueueOptions{Lease: lease, DeliveryLimit: mq.NoDeliveryLimit, DeadLetters: deadQueue},
@@ -54,18 +54,18 @@ func (q *queue) applyAt(now time.Duration, c mq.Command) []byte {
 
 func (q *queue) apply(c mq.Command) []byte { return q.applyAt(q.run.now(), c) }
 
-// messages returns what one of the two queues contains.
+// messages returns the contents of the named queue.
 func (q *queue) messages(name string) []mqview.Message {
 	queues := q.state.View().Queues
 	return queues[slices.IndexFunc(queues, func(v mqview.Queue) bool { return v.Name == name })].Messages
 }
 
 func (q *queue) orderIn(body []byte) shop.Order {
-	i, _ := strconv.Atoi(string(body)) // publish has written it
+	i, _ := strconv.Atoi(string(body)) // publish always writes a valid number
 	return q.bodies[i]
 }
 
-// has reports whether one of the two queues has a copy of an order.
+// has reports whether the named queue contains a copy of o.
 func (q *queue) has(name string, o *order) bool {
 	return slices.ContainsFunc(q.messages(name), func(m mqview.Message) bool { return q.orderIn(m.Body.Bytes()).ID == o.ID })
 }
@@ -87,11 +87,12 @@ func (q *queue) Receive(from node.ID, message node.Message) {
 // Timeout implements node.Handler.
 func (q *queue) Timeout(node.Timer) {
 	q.recordExpiries()
-	q.apply(declareOrders) // ends the lease, even if no consumer waits
+	q.apply(declareOrders) // a no-op command that expires the lease even if no consumer is waiting
 	q.deliver()
 }
 
-// recordExpiries tells of the leases that are over. The state machine ends them before any command.
+// recordExpiries adds a timeline step for each lease that has expired. The state machine expires
+// leases before it applies any command.
 func (q *queue) recordExpiries() {
 	if q.run.timeline == nil {
 		return
@@ -120,7 +121,7 @@ func (q *queue) publish(from node.ID, o shop.Order) error {
 	return err
 }
 
-// settle carries out Ack, Reject or Extend.
+// settle executes an Ack, Reject or Extend call.
 func (q *queue) settle(from node.ID, c call) (err error) {
 	consumer, name, id := mq.ConsumerID(from), sim.Name(from), c.order.ID
 	leases := []mq.Lease{{Message: uint64(c.delivery.Message), Attempt: uint32(c.delivery.Attempt)}}
@@ -147,11 +148,12 @@ func (q *queue) settle(from node.ID, c call) (err error) {
 	return err
 }
 
-// deliver answers waiting consumers, and sets the timer for the next lease that ends.
+// deliver sends available messages to waiting consumers, and sets a timer for the next lease
+// expiry.
 func (q *queue) deliver() {
 	for len(q.waiting) > 0 {
 		command := mq.Receive{Queue: ordersQueue, Consumer: mq.ConsumerID(q.waiting[0]), Max: 1}
-		received, _ := command.Result(q.apply(command)) // the queue exists
+		received, _ := command.Result(q.apply(command)) // cannot fail, because the queue exists
 		if len(received.Deliveries) == 0 {
 			break
 		}

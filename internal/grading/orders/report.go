@@ -12,18 +12,20 @@ import (
 	"quorumlab/internal/worlds/picture"
 	"quorumlab/lab"
 	"quorumlab/lab/workload"
-	_ "quorumlab/report" // draws the pages
+	_ "quorumlab/report" // registers the HTML report writer
 	"quorumlab/sim"
 )
 
 const (
-	// endlessCalls is how many calls of an endless run its page shows.
+	// endlessCalls is the number of calls that the page shows for a run that never terminates.
 	endlessCalls = 60
-	// A long story is printed without its middle, and an endless one without its end.
+	// The report prints only the first and last steps of a long timeline. If the run never
+	// terminates, it prints only the first steps.
 	firstSteps, lastSteps = 18, 12
 )
 
-// report tells a failed run step by step, and writes its page.
+// report returns an error that contains the timeline of a failed run, and writes the run's HTML
+// page.
 func (s stage) report(failed *run) error {
 	replayed := replayOf(failed)
 	replayed.simulate()
@@ -50,7 +52,8 @@ func (s stage) report(failed *run) error {
 	return &grading.Counterexample{Text: b.String(), Page: page}
 }
 
-// replayOf returns a run that will repeat what a report shows of a failed one.
+// replayOf returns a run that replays failed for a report. If the failed run never terminated, the
+// replay stops after endlessCalls calls.
 func replayOf(failed *run) *run {
 	r := failed.replay()
 	if failed.failure.endless {
@@ -73,7 +76,7 @@ func formatSteps(steps []picture.Step) string {
 	return b.String()
 }
 
-// runInLab repeats a failed run in package lab, which can make a page of it.
+// runInLab replays a failed run in package lab, so that the result can be written as an HTML page.
 func (s stage) runInLab(failed *run, steps []picture.Step) *lab.Result {
 	end := latency
 	if len(steps) > 0 {
@@ -108,8 +111,8 @@ func (s stage) runInLab(failed *run, steps []picture.Step) *lab.Result {
 	return lab.Run(scenario.RepeatedBy(shell.GoTest("TestGrade", "-grade")), protocol, 1)
 }
 
-// driver is a repeated run as a workload.Service. Its verdict is that of the original run, of which
-// it may repeat only the beginning.
+// driver adapts a replayed run to package workload. It reports the verdict of the original run,
+// because the replay may cover only the beginning of that run.
 type driver struct {
 	*run
 	verdict workload.Violation

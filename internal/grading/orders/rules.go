@@ -7,7 +7,7 @@ import (
 	"quorumlab/node"
 )
 
-// The rules of the exercise.
+// These constants name the rules that the exercise checks.
 const (
 	atMostOnce   = "Charged at Most Once"
 	atLeastOnce  = "Charged at Least Once"
@@ -18,7 +18,7 @@ const (
 	ownMemory    = "Each Machine Has Its Own Memory"
 )
 
-// promises are the rules as the player lists them.
+// promises lists the exercise's guarantees for display in the player.
 var promises = []node.Invariant{
 	{Name: atMostOnce, Text: "The bank never takes the money for an order twice."},
 	{Name: atLeastOnce, Text: "The bank takes the money for every order that it doesn't decline."},
@@ -27,22 +27,23 @@ var promises = []node.Invariant{
 	{Name: workEnds, Text: "In the end the outbox and the queue are empty, and all machines wait for work."},
 }
 
-// failure is a broken rule.
+// failure describes the violation of a rule.
 type failure struct {
 	rule    string
 	summary string
 	hint    string
-	endless bool // the run was stopped
+	endless bool // whether the run was stopped for exceeding its call budget
 }
 
-// fail ends the run, unless it has failed before.
+// fail records a violation, which ends the run. Only the first violation is kept.
 func (r *run) fail(rule, hint, format string, arguments ...any) {
 	if r.failure == nil {
 		r.failure = &failure{rule: rule, summary: fmt.Sprintf(format, arguments...), hint: hint}
 	}
 }
 
-// checkChargedOnce is called when the bank has taken the money for an order.
+// checkChargedOnce checks that o has not been charged twice. The bank calls it after each
+// successful charge.
 func (r *run) checkChargedOnce(o *order) {
 	if len(o.keys) < 2 {
 		return
@@ -55,8 +56,9 @@ func (r *run) checkChargedOnce(o *order) {
 	r.fail(atMostOnce, hint, "order %d is charged twice, first with %s and then with %s", o.ID, describeKey(o.keys[0]), describeKey(o.keys[1]))
 }
 
-// checkNothingLost checks that each order is in a place that survives a crash. It is called at each
-// crash, because a package-level variable would carry an order through it.
+// checkNothingLost checks that each order has been charged or is stored somewhere that survives a
+// crash. It runs at every crash, not just at the end, because a package-level variable could
+// otherwise hide the loss of an order.
 func (r *run) checkNothingLost() {
 	for _, o := range r.orders {
 		if !o.removed || len(o.keys) > 0 || r.queue.has(ordersQueue, o) || r.queue.has(deadQueue, o) {
@@ -79,7 +81,7 @@ func (r *run) checkNothingLost() {
 	}
 }
 
-// checkEnd checks a run in which nothing more happens.
+// checkEnd checks the final state of a run, after all activity has stopped.
 func (r *run) checkEnd() {
 	r.checkNothingLost()
 	for _, o := range r.orders {
@@ -100,7 +102,8 @@ func (r *run) checkEnd() {
 	}
 }
 
-// failEndless ends a run that has used up its calls. The machine is the one that wants another.
+// failEndless fails a run that has exhausted its call budget. The argument is the machine that
+// tried to perform another call.
 func (r *run) failEndless(m *machine) {
 	r.checkNothingLost()
 	if r.failure != nil {
@@ -141,7 +144,7 @@ func (r *run) explainEndless(m *machine) (summary, hint string) {
 	return fmt.Sprintf("%s never stops making calls", m.name), "When all orders are done, the machines have to wait in Next and Receive."
 }
 
-// repeats reports whether a machine has lately made only calls of one operation.
+// repeats reports whether the last ten calls were all calls to op.
 func repeats(calls []call, op operation) bool {
 	const recent = 10
 	for _, c := range calls[max(len(calls)-recent, 0):] {

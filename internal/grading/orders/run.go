@@ -11,24 +11,26 @@ import (
 	"quorumlab/sim"
 )
 
-// orderKind says how the bank treats an order. An order can be both slow and poisoned.
+// orderKind is a set of flags that specifies how the bank treats an order. An order can be both
+// slow and poisoned.
 type orderKind int
 
 const (
 	ordinary orderKind = 0
-	slow     orderKind = 1 // each Charge takes longer than a lease
-	poisoned orderKind = 2 // each Charge is declined
+	slow     orderKind = 1 // every Charge takes longer than the default lease
+	poisoned orderKind = 2 // every Charge is declined
 )
 
 func (k orderKind) is(other orderKind) bool { return k&other != 0 }
 
-// plan describes a run.
+// plan specifies the consumers, orders and faults of a run.
 type plan struct {
 	consumers int
-	kinds     []orderKind // of its orders
+	kinds     []orderKind // one element per order
 	faults    []fault
-	idOffset  int // is added to the IDs of its orders
-	// collisions, unless it is nil, returns the first two orders, given a new ID.
+	idOffset  int // added to every order ID
+	// collisions, if non-nil, generates the run's two orders from an unused ID. The orders are
+	// designed to collide under a poorly chosen idempotency key.
 	collisions func(id int) [2]shop.Order
 }
 
@@ -37,8 +39,8 @@ func (p plan) with(f fault) plan {
 	return p
 }
 
-// maxCalls is the number of calls after which a run counts as endless. It is over ten times what a
-// solution needs.
+// maxCalls returns the number of calls after which a run is assumed not to terminate. It is more
+// than ten times the number that a correct solution needs.
 func (p plan) maxCalls() int {
 	limit := 1000 + 100*len(p.kinds)
 	for _, f := range p.faults {
@@ -47,7 +49,7 @@ func (p plan) maxCalls() int {
 	return limit
 }
 
-// The machines of a run. The consumers follow the producer.
+// These constants identify the machines in a run. The consumers are numbered after the producer.
 const (
 	queueServer    node.ID = 1
 	bankServer     node.ID = 2
@@ -56,27 +58,29 @@ const (
 
 const (
 	latency = 20 * time.Millisecond
-	// horizon ends a run whose code sleeps for ever.
+	// horizon is the maximum simulated duration of a run, in case the student's code sleeps
+	// forever.
 	horizon = 365 * 24 * time.Hour
 )
 
-// world has no randomness, so a run is the same in package sim alone and in package lab.
+// world is the simulator configuration. It uses no randomness, so a run behaves identically in
+// package sim and in package lab.
 var world = sim.Config{
 	Network:      sim.Network{Latency: sim.Constant(latency)},
 	RestartAfter: 500 * time.Millisecond,
 }
 
-// order is an order with what has become of it.
+// order tracks what has happened to a shop.Order during a run.
 type order struct {
 	shop.Order
 	kind         orderKind
-	removed      bool     // from the outbox
-	stored       bool     // by the queue, at some time
-	keys         []string // of the charges that took money
-	collidedWith *order   // whose key one of its charges had
+	removed      bool     // whether it has been removed from the outbox
+	stored       bool     // whether the queue has ever stored it
+	keys         []string // idempotency key of each successful charge
+	collidedWith *order   // another order whose idempotency key this order reused, or nil
 }
 
-// run is the state of a run that survives the crashes of its machines.
+// run holds the state of one run, all of which survives machine crashes.
 type run struct {
 	plan
 	firstID int
@@ -85,15 +89,15 @@ type run struct {
 	boot    func(machine int) program
 
 	queue    *queue
-	machines []*machine // the latest of each, by number
-	calls    [][]call   // by machine
-	budget   int        // of calls
+	machines []*machine // latest incarnation of each machine, by number
+	calls    [][]call   // calls performed by each machine
+	budget   int        // number of calls remaining
 
-	reached    map[site]int // the number of calls so far, by their first site
-	sitesLeft  []site       // that were reached after the last fault
+	reached    map[site]int // call counts, keyed by site with nth set to zero
+	sitesLeft  []site       // sites reached since the latest fault
 	faultCount int
 
-	timeline *timeline // nil while searching
+	timeline *timeline // nil except when replaying for a report
 	failure  *failure
 }
 
@@ -110,7 +114,8 @@ func newRun(p plan, firstID int) *run {
 	}
 	r.queue = newQueue(r)
 	for i, kind := range p.kinds {
-		// Neighbours often differ only in their IDs, which exposes a key that is made of anything else.
+		// Adjacent orders often differ only in their IDs, which exposes idempotency keys that are
+		// derived from other fields.
 		o := shop.Order{ID: firstID + i, Customer: customers[i%len(customers)], Cents: 500 + 250*(i/2%3)}
 		if p.collisions != nil {
 			o = p.collisions(firstID)[i]
@@ -120,7 +125,7 @@ func newRun(p plan, firstID int) *run {
 	return r
 }
 
-// try runs the student's code.
+// try runs the student's code according to p, and returns the finished run.
 func (s *student) try(p plan) *run {
 	r := newRun(p, s.lastID+1+p.idOffset)
 	s.lastID += len(p.kinds)
@@ -134,7 +139,7 @@ func (s *student) try(p plan) *run {
 	return r
 }
 
-// replay returns a run that will repeat the calls of this one, and tell its story.
+// replay returns a new run that will repeat the calls of r and record a timeline.
 func (r *run) replay() *run {
 	repeated := newRun(r.plan, r.firstID)
 	repeated.timeline = new(timeline)
@@ -146,7 +151,7 @@ func (r *run) replay() *run {
 	return repeated
 }
 
-// simulate goes on until a rule is broken or all machines wait for work.
+// simulate executes the run until a rule is violated or all machines are idle.
 func (r *run) simulate() {
 	w := sim.New(world)
 	r.now = w.Now
@@ -168,7 +173,7 @@ func (r *run) simulate() {
 	r.checkEnd()
 }
 
-// Server makes the queue or the bank.
+// Server creates the handler for the queue or the bank.
 func (r *run) Server(env node.Env) node.Handler {
 	if env.ID() == queueServer {
 		r.queue.env = env
@@ -177,7 +182,7 @@ func (r *run) Server(env node.Env) node.Handler {
 	return &bank{run: r, env: env, keys: make(map[string]*order)}
 }
 
-// Client makes the producer or a consumer.
+// Client returns a factory for the producer or consumer with the given number.
 func (r *run) Client(number int, _ workload.Load) node.Factory {
 	return func(env node.Env) node.Handler {
 		r.machines[number] = &machine{run: r, env: env, number: number, name: sim.Name(env.ID()), maxLease: lease}
@@ -185,7 +190,7 @@ func (r *run) Client(number int, _ workload.Load) node.Factory {
 	}
 }
 
-// orderWith returns the order with an ID, or nil.
+// orderWith returns the order with the given ID, or nil if the run has no such order.
 func (r *run) orderWith(id int) *order {
 	if i := r.indexOf(id); i >= 0 && i < len(r.orders) {
 		return r.orders[i]
@@ -193,7 +198,8 @@ func (r *run) orderWith(id int) *order {
 	return nil
 }
 
-// indexOf returns the number of an order in its run, from 0. It is outside the run's orders for an unknown ID.
+// indexOf returns the index in r.orders of the order with the given ID. For an unknown ID, the
+// result is out of range.
 func (r *run) indexOf(id int) int {
 	if r.collisions == nil {
 		return id - r.firstID

@@ -9,11 +9,12 @@ import (
 )
 
 const (
-	// maxCombinations limits the runs with the same orders. Only code that makes many calls for each
-	// order reaches it.
+	// maxCombinations limits the number of fault combinations tried for one set of orders. Only
+	// code that performs many calls per order reaches this limit.
 	maxCombinations = 4000
 
-	// largeID is beyond what fits into a rune or a float32, so it exposes keys that shorten the ID.
+	// largeID is too large for a valid rune or an exact float32, so it exposes idempotency keys
+	// that lose part of the ID.
 	largeID = 100_000_000
 
 	randomRuns   = 50
@@ -21,8 +22,8 @@ const (
 	randomFaults = 15
 )
 
-// search returns a run of the stage that fails, or nil. It tries small runs first, because they are
-// the easiest to understand.
+// search returns a failing run for the stage, or nil if every run passes. It tries small runs
+// first, because they are the easiest to understand.
 func (s stage) search(code *student) *run {
 	newest := s.newestKind()
 	// The first two orders of a run have the same customer and amount.
@@ -49,14 +50,16 @@ func (s stage) newestKind() orderKind {
 	return ordinary
 }
 
-// searchSimple is like search, but has one order and at most one fault, of a kind that is new in this stage.
+// searchSimple is like search, but uses a single order and at most one fault. It tries only the
+// faults that this stage adds to the previous stage.
 func (s stage) searchSimple(code *student, before stage) *run {
 	s.faultSpecs = s.faultSpecs[len(before.faultSpecs):]
 	return s.combineFaults(code, []orderKind{s.newestKind()}, 1)
 }
 
-// combineFaults tries no fault, then each fault at each call, then each second fault at each call
-// that follows the first one, and so on.
+// combineFaults performs a breadth-first search over combinations of up to maxFaults faults. It
+// starts with a fault-free run, then tries each fault at each call, then each second fault at each
+// later call, and so on.
 func (s stage) combineFaults(code *student, kinds []orderKind, maxFaults int) *run {
 	plans := []plan{{consumers: s.consumers, kinds: kinds}}
 	for i := 0; i < min(len(plans), maxCombinations); i++ {
@@ -74,7 +77,8 @@ func (s stage) combineFaults(code *student, kinds []orderKind, maxFaults int) *r
 	return nil
 }
 
-// tryUnusualOrders tries each special kind of order, large IDs and twins, without a fault.
+// tryUnusualOrders performs fault-free runs with large IDs, with each special kind of order, and
+// with pairs of orders whose keys are likely to collide.
 func (s stage) tryUnusualOrders(code *student) *run {
 	plans := []plan{{consumers: s.consumers, kinds: []orderKind{ordinary, ordinary}, idOffset: largeID}}
 	for _, kind := range s.specials {
@@ -91,8 +95,8 @@ func (s stage) tryUnusualOrders(code *student) *run {
 	return nil
 }
 
-// tryOutages repeats each fault for a long time. It also does so for the calls that the code makes
-// only after a fault.
+// tryOutages turns each kind of fault into a long outage by repeating it. It also covers calls that
+// the student's code performs only after an earlier fault.
 func (s stage) tryOutages(code *student, kinds []orderKind) *run {
 	faultFree := code.try(plan{consumers: s.consumers, kinds: kinds})
 	starts := []*run{faultFree}
@@ -120,7 +124,7 @@ func (s stage) tryOutages(code *student, kinds []orderKind) *run {
 	return nil
 }
 
-// tryRandomRuns tries runs with many orders and many faults.
+// tryRandomRuns performs the given number of random runs, each with many orders and faults.
 func (s stage) tryRandomRuns(code *student, runs int) *run {
 	kinds := append([]orderKind{ordinary, ordinary}, s.specials...)
 	for seed := range uint64(runs) {
@@ -143,7 +147,8 @@ func (s stage) tryRandomRuns(code *student, runs int) *run {
 
 func pick[T any](random *rand.Rand, from []T) T { return from[random.IntN(len(from))] }
 
-// shrink removes faults, repetitions and orders from a run, as long as it breaks the same rule.
+// shrink removes faults, fault repetitions and orders from a failing run for as long as it still
+// violates the same rule.
 func shrink(code *student, failed *run) *run {
 	stillFails := func(p plan) bool {
 		r := code.try(p)
@@ -158,7 +163,8 @@ func shrink(code *student, failed *run) *run {
 	return failed
 }
 
-// smaller returns the plans that are one step simpler.
+// smaller returns the plans obtained from p by removing one fault, halving a fault's repetitions,
+// or removing the last order.
 func (p plan) smaller() []plan {
 	var all []plan
 	for i, f := range p.faults {

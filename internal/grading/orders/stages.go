@@ -10,18 +10,18 @@ import (
 	"quorumlab/internal/grading"
 )
 
-// stage says which runs a stage of the exercise tries.
+// stage specifies one scored stage of the exercise and the runs that it performs.
 type stage struct {
 	name        string
 	points      int
 	description string
 
 	consumers  int
-	specials   []orderKind // the kinds of orders besides the ordinary ones
+	specials   []orderKind // kinds of orders to test in addition to ordinary orders
 	faultSpecs []faultSpec
 }
 
-// The hazards of each stage include those of the stages before it.
+// Each stage's faults include all the faults of the preceding stages.
 var (
 	lostPublishes = []faultSpec{{lostRequest, []operation{publish}}}
 
@@ -67,20 +67,20 @@ var stages = []stage{
 	},
 }
 
-// student is the code that is graded.
+// student holds the code that is being graded.
 type student struct {
 	t       *testing.T
 	source  fs.FS
 	produce func(shop.Outbox, shop.Queue)
 	consume func(shop.Queue, shop.Bank)
 
-	// lastID is that of the newest order. No two runs share an ID, so that what the code keeps in a
-	// package-level variable doesn't mislead it in the next run.
+	// lastID is the most recently allocated order ID. IDs are never reused, so that state left in a
+	// package-level variable cannot affect the next run.
 	lastID int
 }
 
-// Parts returns the stages as parts to grade. Each needs the one before. The source has the Go files of
-// the two functions.
+// Parts returns one gradable part for each stage. Each part requires the previous part to pass. The
+// produce and consume arguments are the student's functions, and source contains their Go files.
 func Parts(t *testing.T, source fs.FS, produce func(shop.Outbox, shop.Queue), consume func(shop.Queue, shop.Bank)) []grading.Part {
 	code := &student{t: t, source: source, produce: produce, consume: consume, lastID: 100}
 	var parts []grading.Part
@@ -122,7 +122,8 @@ func (s stage) trySimple(code *student, before stage) error {
 	return fmt.Errorf("a simple case fails, but fix the earlier stage first: %s: %s", failed.failure.rule, failed.failure.summary)
 }
 
-// checkSource refuses package-level variables in the stages with crashes and several consumers.
+// checkSource rejects mutable package-level variables in the stages that have crashes and multiple
+// consumers.
 func (s stage) checkSource(code *student) error {
 	if s.consumers == 1 {
 		return nil

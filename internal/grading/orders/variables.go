@@ -13,11 +13,12 @@ import (
 	"quorumlab/internal/grading"
 )
 
-// All machines of a run are in one Go program, and a crash can't reset its package-level variables. No run
-// can show that a solution depends on them, so the grader reads the source.
+// All the machines in a run share one Go process, so a simulated crash cannot reset package-level
+// variables. Running a solution cannot reveal whether it depends on them, so the grader inspects
+// the source code instead.
 
-// checkVariables returns an error if a package-level variable could carry something through a crash, or
-// from one machine to another.
+// checkVariables returns an error if a package-level variable could preserve state across a crash
+// or share state between machines.
 func checkVariables(source fs.FS) error {
 	names, err := fs.Glob(source, "*.go")
 	if err != nil {
@@ -50,15 +51,16 @@ func checkVariables(source fs.FS) error {
 	return &grading.Counterexample{Text: text}
 }
 
-// firstSharedVariable returns the first package-level variable that may change, or nil.
+// firstSharedVariable returns the first package-level variable that may be mutated, or nil.
 func firstSharedVariable(positions *token.FileSet, files []*ast.File) *ast.Ident {
-	// Without the imports there are errors, but each name is still resolved to its declaration.
+	// Type checking reports errors because imports are unavailable, but it still resolves each
+	// identifier to its declaration.
 	info := &types.Info{Defs: make(map[*ast.Ident]types.Object), Uses: make(map[*ast.Ident]types.Object)}
 	config := types.Config{Error: func(error) {}}
 	_, _ = config.Check("orders", positions, files, info)
 
 	changed := make(map[types.Object]bool)
-	exposed := make(map[types.Object]bool) // used in a way that could change what it refers to
+	exposed := make(map[types.Object]bool) // variables used in a way that could modify their contents
 	var declared []*ast.ValueSpec
 	for _, file := range files {
 		ast.PreorderStack(file, nil, func(n ast.Node, parents []ast.Node) bool {
@@ -98,7 +100,7 @@ func variablesOf(file *ast.File) (specs []*ast.ValueSpec) {
 	return specs
 }
 
-// changedBy returns what a statement assigns to, or what an expression takes the address of.
+// changedBy returns the expressions that n assigns to or takes the address of.
 func changedBy(n ast.Node) []ast.Expr {
 	switch n := n.(type) {
 	case *ast.AssignStmt:
@@ -115,7 +117,7 @@ func changedBy(n ast.Node) []ast.Expr {
 	return nil
 }
 
-// rootOf returns x for an expression such as x[i].field, or else the expression itself.
+// rootOf strips index and selector expressions from e. For example, it returns x for x[i].field.
 func rootOf(e ast.Expr) ast.Expr {
 	switch e := e.(type) {
 	case *ast.ParenExpr:
@@ -128,8 +130,9 @@ func rootOf(e ast.Expr) ast.Expr {
 	return e
 }
 
-// onlyReadsElements reports whether a use of a name takes its length, ranges over it, or names one of its
-// elements or fields. Whether that one is assigned to is a matter for changedBy.
+// onlyReadsElements reports whether this use of name only takes its length, ranges over it, or
+// selects one of its elements or fields. Assignments to an element or field are detected
+// separately, by changedBy.
 func onlyReadsElements(name *ast.Ident, parents []ast.Node) bool {
 	var use ast.Expr = name
 	for _, parent := range slices.Backward(parents) {
@@ -145,7 +148,7 @@ func onlyReadsElements(name *ast.Ident, parents []ast.Node) bool {
 			return p.X != use
 		case *ast.CallExpr:
 			if p.Fun == use || types.ExprString(p.Fun) == "len" {
-				return p.Fun != use // a method could change it
+				return p.Fun != use // a method call could modify the variable
 			}
 		}
 		break
@@ -153,19 +156,21 @@ func onlyReadsElements(name *ast.Ident, parents []ast.Node) bool {
 	return use != ast.Expr(name)
 }
 
-// isTable reports whether a value is a slice, array, map or struct of values that refer to no memory.
+// isTable reports whether value is a slice, array, map or struct literal whose elements contain no
+// references to mutable memory.
 func isTable(value ast.Expr) bool {
 	literal, ok := ast.Unparen(value).(*ast.CompositeLit)
 	return ok && !slices.ContainsFunc(literal.Elts, mayReferToMemory)
 }
 
-// harmlessCalls return something in which a solution can't keep what it has done.
+// harmlessCalls lists functions whose results a solution cannot use to store its progress.
 var harmlessCalls = []string{
 	"errors.New", "fmt.Errorf", "time.Duration", "rand.New",
 	"log.New", "log.Default", "slog.New", "slog.Default", "slog.With",
 }
 
-// mayReferToMemory is false for values such as 3, 15*time.Second and errors.New("late").
+// mayReferToMemory reports whether value may contain a reference to mutable memory. It returns
+// false for expressions such as 3, 15*time.Second and errors.New("late").
 func mayReferToMemory(value ast.Expr) bool {
 	switch value := ast.Unparen(value).(type) {
 	case *ast.BasicLit, *ast.Ident, *ast.SelectorExpr, *ast.BinaryExpr:
@@ -180,7 +185,8 @@ func mayReferToMemory(value ast.Expr) bool {
 	return true
 }
 
-// hasMethods reports whether a variable has a type of the student with methods, which could change it.
+// hasMethods reports whether variable has a student-defined type with methods, which could modify
+// the variable.
 func hasMethods(variable types.Object) bool {
 	if variable == nil {
 		return false

@@ -7,19 +7,20 @@ import (
 	"quorumlab/node"
 )
 
-// proposal is an instance and a ballot, which have one value.
+// proposal identifies a proposal by its instance and ballot. Each such pair may have only one
+// value.
 type proposal struct{ instance, ballot uint64 }
 
-// checker checks the rules of a run.
+// checker checks the Paxos invariants during one run.
 type checker struct {
-	leaders    map[uint64]string     // by ballot
-	values     map[proposal]string   // that any server has accepted
-	proposals  map[uint64][]proposal // the keys of values, by instance
+	leaders    map[uint64]string     // leader of each ballot
+	values     map[proposal]string   // value of each proposal that any server has accepted
+	proposals  map[uint64][]proposal // keys of the values map, grouped by instance
 	acceptors  map[proposal]map[string]bool
-	chosen     map[uint64]node.LogEntry // by instance, as the first server showed it that knew
+	chosen     map[uint64]node.LogEntry // chosen entry for each instance, from the first server to learn it
 	majorities majorities
-	compacted  uint64                      // the last instance in any snapshot
-	logs       map[node.ID][]node.LogEntry // from instance 1 on, as the server last showed them
+	compacted  uint64                      // highest instance included in any snapshot
+	logs       map[node.ID][]node.LogEntry // last observed log of each server, starting at instance 1
 }
 
 func newChecker() cluster.Judge {
@@ -46,8 +47,8 @@ func (c *checker) Check(s *cluster.Server) error {
 	return c.checkLog(s)
 }
 
-// checkLog looks at the instances that have changed since the last call, except those that the server
-// has already applied.
+// checkLog checks the instances that have changed since the previous call, except those that the
+// server had already applied.
 func (c *checker) checkLog(s *cluster.Server) error {
 	log, h := c.logs[s.ID], s.Handler.(node.LogReporter)
 	if s.Before.Role == node.NoRole {
@@ -80,11 +81,13 @@ func (c *checker) checkLog(s *cluster.Server) error {
 	return nil
 }
 
-// longBacklog is the number of unapplied instances from which storedLog saves time.
+// longBacklog is the minimum number of unapplied instances for which storedLog is faster than
+// calling LogEntry.
 const longBacklog = 16
 
-// storedLog returns the entries after the snapshot of a server with a long backlog, or nil. They are compared
-// after each call, and LogEntry would copy each command for that.
+// storedLog returns direct access to the entries after the snapshot if the server has a long
+// backlog, or nil otherwise. The entries are compared after every call, and using LogEntry would
+// copy each command every time.
 func storedLog(s *cluster.Server) []paper.Entry {
 	if s.Now.Last < s.Before.Applied+longBacklog {
 		return nil
@@ -100,7 +103,8 @@ func holds(stored *paper.Entry, e node.LogEntry) bool {
 	return stored.Ballot == e.Term && string(stored.Value.Command) == e.Text
 }
 
-// accepted checks a proposal that a server has accepted, or learned to be chosen.
+// accepted checks a proposal that the named server has accepted or, if learned is true, has just
+// learned to be chosen.
 func (c *checker) accepted(name string, instance uint64, e node.LogEntry, learned bool) error {
 	chosen, known := c.chosen[instance]
 	text := cluster.TextOf(e)
@@ -108,8 +112,8 @@ func (c *checker) accepted(name string, instance uint64, e node.LogEntry, learne
 		return cluster.Broken(oneValue, "%s learns that %s is chosen in instance %d, but another server has learned %s", name, text, instance, cluster.TextOf(chosen))
 	}
 	if !known && instance <= c.compacted {
-		// A server may accept, learn and discard a value in one call, so acceptors can't be counted.
-		// The order in which servers apply commands is still checked.
+		// A server may accept, learn and compact a value within one call, so we cannot count the
+		// acceptors for this instance. The order in which servers apply commands is still checked.
 		return nil
 	}
 	at := proposal{instance, e.Term}
@@ -121,7 +125,8 @@ func (c *checker) accepted(name string, instance uint64, e node.LogEntry, learne
 			c.values[at], c.acceptors[at] = e.Text, make(map[string]bool)
 			c.proposals[instance] = append(c.proposals[instance], at)
 		}
-		// A learner may put the chosen value beside the ballot of an old proposal.
+		// A learner may store the chosen value without updating the ballot of the proposal that it
+		// had accepted, so a mismatch is allowed if a majority has accepted the value.
 		if other := c.values[at]; other == e.Text {
 			c.acceptors[at][name] = true
 		} else if count, _ := c.maxAcceptors(instance, e.Text); count <= len(c.logs)/2 {
@@ -146,8 +151,9 @@ func (c *checker) accepted(name string, instance uint64, e node.LogEntry, learne
 	return nil
 }
 
-// maxAcceptors returns how many servers have accepted a value with the same ballot, and the highest
-// ballot with which a majority has. The server that learns a value need not know this ballot.
+// maxAcceptors returns the largest number of servers that have accepted value under a single
+// ballot, and the highest ballot under which a majority has accepted it. A server that learns the
+// value does not necessarily know this ballot.
 func (c *checker) maxAcceptors(instance uint64, value string) (count int, ballot uint64) {
 	for _, at := range c.proposals[instance] {
 		if servers := c.acceptors[at]; c.values[at] == value {

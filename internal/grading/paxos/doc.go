@@ -1,3 +1,3 @@
-// Package paxos grades the exercise docs/exercises/paxos: its stages, and the rules of Paxos.
-// The folder docs/exercises/grading/paxos/solution has a solution.
+// Package paxos defines the stages and rules for grading the Paxos exercise in
+// docs/exercises/paxos. A reference solution is in docs/exercises/grading/paxos/solution.
 package paxos

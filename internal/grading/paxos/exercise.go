@@ -11,7 +11,8 @@ import (
 	"quorumlab/sim"
 )
 
-// Exercise is the exercise docs/exercises/paxos. Each stage takes a few seconds of CPU time.
+// Exercise defines the Paxos exercise in docs/exercises/paxos. Grading each stage takes a few
+// seconds of CPU time.
 var Exercise = &cluster.Exercise{
 	Name: "paxos", Protocol: "Paxos", Wrote: "accepts %[2]s in instance %[1]d (ballot %[3]d)", Committed: "knows the chosen values up to instance %d",
 	Rules: rules, Promises: promises,
@@ -49,22 +50,23 @@ var Exercise = &cluster.Exercise{
 	},
 }
 
-const snapshotEvery = 8 // instances
+const snapshotEvery = 8 // instances between snapshots
 
 var (
 	messages  = cluster.Messages{AskVote: "Prepare", Vote: "Promise", Stored: "Accepted"}
 	allFaults = append(messages.Crashes(), cluster.NetFaults...)
 )
 
-// latePromises is a plot with two servers that can't hear each other. They often begin another attempt
-// before they have the promises of the last one.
+// latePromises is a cluster.Plot that partitions competing proposers from each other and delays
+// promises. The proposers then often start a new ballot before the promises for the previous ballot
+// arrive.
 func latePromises(r *rand.Rand) sim.Schedule {
 	span := sim.Between(time.Millisecond, cluster.FaultsEnd)
 	return sim.Schedule{sim.Shape{Span: span, Name: sim.Bridge}, sim.Filter{Span: span, Types: messages.Vote, Delay: sim.Uniform(0, time.Duration(50+r.IntN(300))*time.Millisecond)}}
 }
 
-// promisesForgotten is a plot with two servers that can't hear each other. The server between them
-// crashes right after a promise.
+// promisesForgotten is a cluster.Plot that partitions competing proposers from each other, with one
+// server that can reach both. Servers crash immediately after sending a promise.
 func promisesForgotten(r *rand.Rand) sim.Schedule {
 	span := sim.Between(time.Millisecond, cluster.FaultsEnd)
 	return sim.Schedule{sim.Shape{Span: span, Name: sim.Bridge}, cluster.SlowNetwork(r, span), sim.Restart{
@@ -72,7 +74,8 @@ func promisesForgotten(r *rand.Rand) sim.Schedule {
 	}}
 }
 
-// promises tells the promises of phase 1, and refusals. Acceptances are told when the log changes.
+// promises returns a function that describes Promise and Nack messages for the timeline. Accepted
+// messages are omitted, because the timeline already shows the log change.
 func promises() func(from, to string, m node.Message) string {
 	return func(from, to string, m node.Message) string {
 		if nack, ok := m.(paper.Nack); ok {

@@ -8,25 +8,26 @@ import (
 	"quorumlab/node"
 )
 
-// majorities checks each instance from the moment at which a majority has accepted a proposal. The value
-// is chosen then, even if no server ever learns that (Paxos Made Simple, §2.2).
+// majorities checks each instance from the time at which a majority has accepted a proposal. The
+// value is chosen at that point, even if no server ever learns it (Paxos Made Simple, §2.2).
 type majorities map[uint64]*tally
 
-// tally has the proposals that servers have accepted in one instance.
+// tally records the proposals that servers have accepted in one instance.
 type tally struct {
 	votes  []*vote
-	chosen *vote // the first with a majority, or nil
-	// unsure means that a server has lost a proposal in a crash. That is correct if it hadn't answered
-	// yet, so the proposal may not have had a majority.
+	chosen *vote // first proposal accepted by a majority, or nil
+	// unsure is set if a server has lost an accepted proposal in a crash. This is legal if the
+	// server had not yet replied, so we can no longer be sure that the proposal had a majority.
 	unsure bool
 }
 
 type vote struct {
 	node.LogEntry
-	acceptors uint // bit i stands for the server with the ID i
+	acceptors uint // bit mask in which bit i corresponds to server ID i
 }
 
-// restarted compares the log of a server that has just started with its last one.
+// restarted compares the log of a server that has just booted with its log before the crash, and
+// marks the instances that changed as unsure.
 func (m majorities) restarted(s *cluster.Server, before []node.LogEntry) {
 	log := s.Handler.(node.LogReporter)
 	for instance := s.Now.First; instance <= uint64(len(before)); instance++ {

@@ -13,7 +13,7 @@ const (
 	oneLeader         = "A Ballot Has One Leader"
 	valueIsChosen     = steps.ValueIsChosen
 
-	// The rules for single steps.
+	// The remaining constants name the rules that are checked for each step.
 	ownBallots      = "A Ballot Is Used Once"
 	promising       = "What a Promise Says"
 	choosingValues  = "What a Proposer May Propose"
@@ -24,8 +24,8 @@ const (
 	timers          = "Timers"
 )
 
-// rules are the rules that are checked after every event. Quotations are from Lamport, Paxos
-// Made Simple (2001).
+// rules explains the guarantees and the per-step rules. Quotations are from Lamport, Paxos Made
+// Simple (2001).
 var rules = map[string]cluster.Rule{
 	ownBallots: {
 		Text: "each proposer has its own ballots, gives a ballot one value, and begins phase 1 with a higher ballot than any that it has used (§2.5)",

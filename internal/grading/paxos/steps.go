@@ -13,32 +13,40 @@ import (
 
 type step = steps.Step[paper.State]
 
-// stepChecks says what a stage asks of single steps, beside the two phases.
+// stepChecks specifies which per-step rules a stage checks in addition to those for the two phases.
 type stepChecks struct{ leader, disk bool }
 
-// phases checks each step against the two phases of Paxos Made Simple, §2.2. Students may count in
-// fields of their own, so it remembers for itself what the servers have sent and received.
+// phases checks each step against the two phases in §2.2 of Paxos Made Simple. Students may count
+// replies in custom fields, so phases tracks them independently by observing the messages that the
+// servers send and receive.
 type phases struct {
 	stepChecks
-	promised         map[scope]uint64   // the highest ballot that an acceptor has answered
-	owners           map[uint64]node.ID // by ballot
-	promises         map[uint64]map[node.ID]paper.Promise
-	proposed         map[proposal]paper.Proposal
-	acceptors        map[proposal]map[node.ID]bool
-	chosen           map[choice]bool           // accepted by a majority; a crash before the sync may undo that
-	heard            map[node.ID]time.Duration // when a server last heard its leader
-	learnedElsewhere map[uint64][]*step        // by ballot: its leader has learned a value from another server, and has stayed leader
-	miscounted       map[uint64]*step          // by ballot: a promise for another ballot has made its owner leader
-	leaders          bool                      // there has been one, so phase 1 is for all instances
+	promised  map[scope]uint64   // highest ballot that each acceptor has promised
+	owners    map[uint64]node.ID // proposer that owns each ballot
+	promises  map[uint64]map[node.ID]paper.Promise
+	proposed  map[proposal]paper.Proposal
+	acceptors map[proposal]map[node.ID]bool
+	chosen    map[choice]bool           // values accepted by a majority, possibly not yet durably
+	heard     map[node.ID]time.Duration // when each server last received a heartbeat from its leader
+	// learnedElsewhere lists, for each ballot, the steps in which its leader may have learned a
+	// chosen value from another server without stepping down.
+	learnedElsewhere map[uint64][]*step
+	// miscounted contains, for each ballot, the step in which its proposer became leader by
+	// counting a promise for a different ballot.
+	miscounted map[uint64]*step
+	// leaders is set once any server has become leader, which implies that phase 1 covers all
+	// instances.
+	leaders bool
 }
 
-// scope is an acceptor, and the instance for which its promise holds. Zero means all instances.
+// scope identifies an acceptor and the instance to which its promise applies. Instance zero means
+// all instances.
 type scope struct {
 	acceptor node.ID
 	instance uint64
 }
 
-// choice is a value in an instance.
+// choice identifies a value in a particular instance.
 type choice struct {
 	instance uint64
 	command  string
@@ -134,7 +142,8 @@ func (p *phases) Check(s *step) {
 	p.checkTimers(s)
 }
 
-// entryOf returns the entry of an instance, which is empty unless the log has it.
+// entryOf returns the log entry for an instance, or the zero Entry if the instance is not in the
+// log.
 func entryOf(s paper.State, instance uint64) paper.Entry {
 	if first := s.Log[0].Instance; instance > first && instance-first < uint64(len(s.Log)) {
 		return s.Log[instance-first]
@@ -142,12 +151,12 @@ func entryOf(s paper.State, instance uint64) paper.Entry {
 	return paper.Entry{}
 }
 
-// settled reports whether a server knows the chosen value of an instance.
+// settled reports whether the server knows the chosen value of an instance.
 func settled(s paper.State, instance uint64) bool {
 	return instance <= max(s.Applied, s.Log[0].Instance) || entryOf(s, instance).Chosen
 }
 
-// checkRestart compares the state after a boot with what the disk has.
+// checkRestart checks that a server's state after a boot includes the state that it had persisted.
 func (p *phases) checkRestart(s *step) {
 	delete(p.heard, s.Server)
 	loaded := func(saved paper.State) bool {

@@ -10,7 +10,7 @@ import (
 	"quorumlab/node"
 )
 
-// checkBallot checks phase 1a.
+// checkBallot checks phase 1a: a proposer must not reuse a ballot or use another proposer's ballot.
 func (p *phases) checkBallot(s *step, m paper.Prepare, saved paper.State) {
 	owner := p.owners[m.Ballot]
 	if owner == 0 {
@@ -24,7 +24,8 @@ func (p *phases) checkBallot(s *step, m paper.Prepare, saved paper.State) {
 	}
 }
 
-// checkPrepare checks phase 1b.
+// checkPrepare checks phase 1b: an acceptor must record its promise and report the proposals that
+// it has accepted.
 func (p *phases) checkPrepare(s *step, m paper.Prepare) {
 	promise, saved, sent := steps.Reply[paper.Promise](s)
 	if !sent {
@@ -32,7 +33,7 @@ func (p *phases) checkPrepare(s *step, m paper.Prepare) {
 	}
 	_, _, sendsSnapshot := steps.Reply[paper.Snapshot](s)
 	holds := scope{acceptor: s.Server}
-	if s.After.Promised == 0 { // it may keep a promise for each instance, in a field of its own
+	if s.After.Promised == 0 { // The server may store a separate promise for each instance in a custom field.
 		holds.instance = m.Instance
 	}
 	switch {
@@ -54,7 +55,8 @@ func (p *phases) checkPrepare(s *step, m paper.Prepare) {
 	}
 }
 
-// reportOf returns the proposal that a promise reports for an instance. Without one, its ballot is zero.
+// reportOf returns the accepted proposal that promise reports for an instance, or the zero Proposal
+// if it reports none.
 func reportOf(promise paper.Promise, instance uint64) paper.Proposal {
 	if i := slices.IndexFunc(promise.Accepted, func(a paper.Proposal) bool { return a.Instance == instance }); i >= 0 {
 		return promise.Accepted[i]
@@ -62,7 +64,8 @@ func reportOf(promise paper.Promise, instance uint64) paper.Proposal {
 	return paper.Proposal{}
 }
 
-// checkProposal checks phase 2a.
+// checkProposal checks phase 2a: a proposer needs promises from a majority, and must adopt the
+// value of the highest-numbered proposal that they report.
 func (p *phases) checkProposal(s *step, m paper.Proposal) {
 	at, value := proposal{m.Instance, m.Ballot}, steps.Command(m.Value)
 	if old, repeated := p.proposed[at]; repeated {
@@ -79,7 +82,7 @@ func (p *phases) checkProposal(s *step, m paper.Proposal) {
 	for _, id := range s.After.Servers {
 		if promise, ok := p.promises[m.Ballot][id]; ok {
 			reports = append(reports, reportOf(promise, m.Instance))
-		} else if id == s.Server && s.Before.Promised >= m.Ballot { // a server need not send itself a promise
+		} else if id == s.Server && s.Before.Promised >= m.Ballot { // a server need not send a promise to itself
 			reports = append(reports, entryOf(s.Before, m.Instance).Proposal)
 		}
 	}
@@ -91,7 +94,8 @@ func (p *phases) checkProposal(s *step, m paper.Proposal) {
 		s.Unsafe(choosingValues, "proposes with ballot %d, for which it has the promises of %d of %d servers", m.Ballot, len(reports), len(s.After.Servers))
 		return
 	}
-	// Any majority will do, so each report from this one on is the highest of some majority.
+	// The proposer may use any majority of the promises. After sorting by ballot, every report from
+	// index majority-1 onwards is the highest in some majority.
 	slices.SortStableFunc(reports, func(a, b paper.Proposal) int { return cmp.Compare(a.Ballot, b.Ballot) })
 	allows := func(r paper.Proposal) bool { return r.Ballot == 0 || bytes.Equal(r.Value.Command, m.Value.Command) }
 	if highest := reports[len(reports)-1]; !slices.ContainsFunc(reports[majority-1:], allows) {
@@ -99,7 +103,8 @@ func (p *phases) checkProposal(s *step, m paper.Proposal) {
 	}
 }
 
-// checkAccept checks phase 2b.
+// checkAccept checks phase 2b: an acceptor must honour its promises, and must record a proposal
+// before acknowledging it.
 func (p *phases) checkAccept(s *step, m paper.Accept) {
 	reply, saved, replied := steps.Reply[paper.Accepted](s)
 	before, after := entryOf(s.Before, m.Instance), entryOf(s.After, m.Instance)
@@ -122,7 +127,8 @@ func (p *phases) checkAccept(s *step, m paper.Accept) {
 	p.noteAccepted(s, m.Proposal)
 }
 
-// checkLearner checks the instances that a server newly takes for chosen, or applies (§2.3, §3).
+// checkLearner checks that every instance that the server has just marked as chosen or applied was
+// accepted by a majority (§2.3, §3).
 func (p *phases) checkLearner(s *step) {
 	for _, e := range s.Before.Log[1:] {
 		if e.Instance <= s.After.Log[0].Instance && !e.Chosen && !p.chosen[choiceOf(e.Proposal)] && !hasValues(s.Message) {
@@ -150,8 +156,9 @@ func hasValues(m node.Message) bool {
 	return false
 }
 
-// noteLearnedElsewhere remembers that a leader takes chosen values from another server. That is wrong only if a follower
-// relies on its heartbeats later.
+// noteLearnedElsewhere records a step in which a leader may have learned chosen values from another
+// server. Such a step is incorrect only if a follower later infers chosen values from that leader's
+// heartbeats.
 func (p *phases) noteLearnedElsewhere(s *step) {
 	_, counts := s.Message.(paper.Accepted)
 	leads := s.Before.Role == node.LeaderRole && s.After.Role == node.LeaderRole
@@ -160,8 +167,9 @@ func (p *phases) noteLearnedElsewhere(s *step) {
 	}
 }
 
-// blameLeader looks for the reason why a follower takes its leader's proposal for chosen. The follower's own step
-// is allowed (lesson 7), and it may have discarded the entry for a snapshot in that step.
+// blameLeader is called when a follower wrongly treats its leader's proposal e as chosen, and looks
+// for the leader's earlier step that caused this. The follower's own step is legal (see lesson 7),
+// and may already have compacted the entry into a snapshot.
 func (p *phases) blameLeader(s *step, e paper.Entry) {
 	for _, earlier := range p.learnedElsewhere[e.Ballot] {
 		if s.From == earlier.Server && !settled(earlier.Before, e.Instance) && settled(earlier.After, e.Instance) {

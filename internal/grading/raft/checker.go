@@ -8,11 +8,12 @@ import (
 	"quorumlab/node"
 )
 
-// checks says what a stage checks beside elections.
+// checks specifies which features a stage checks in addition to leader election.
 type checks struct{ log, disk, reads bool }
 
-// rules returns the rules that cost points: those that the paper guarantees. The others, such as that a server saves
-// a term before it sends it, can be broken without harm. The checks of single steps warn of that.
+// rules returns the rules whose violation costs points, which are the properties that the paper
+// guarantees. Other rules, such as persisting a term before sending it, can sometimes be violated
+// safely, so the per-step checks only warn about them.
 func (c checks) rules() raftrules.Rules {
 	if !c.log {
 		return raftrules.ElectionSafety | raftrules.TermsNeverGoBack
@@ -20,7 +21,7 @@ func (c checks) rules() raftrules.Rules {
 	return raftrules.Figure3 | raftrules.TermsNeverGoBack | raftrules.CommittedNeverChange
 }
 
-// checker checks the rules of a run.
+// checker checks Raft's invariants during one run.
 type checker struct {
 	checks
 	paper   *raftrules.Checker
@@ -55,7 +56,8 @@ func (c *checker) Check(s *cluster.Server) error {
 	return c.checkReads(s)
 }
 
-// toError leaves out what the paper demands, because the grader quotes that itself.
+// toError converts v to a grading error. It omits the statement of the rule, because the failure
+// report quotes the rule separately.
 func toError(v raftrules.Violation) error {
 	if v.Rule == raftrules.CommittedNeverChange {
 		return cluster.Broken(cluster.StateMachineSafety, "%s", v.Fact)
@@ -63,7 +65,7 @@ func toError(v raftrules.Violation) error {
 	return cluster.Broken(v.Name(), "%s", v.Fact)
 }
 
-// checkReads checks that the entries that a server has appended are no reads.
+// checkReads checks that none of the entries that the server has just appended is a read.
 func (c *checker) checkReads(s *cluster.Server) error {
 	if !c.reads {
 		return nil
@@ -77,7 +79,8 @@ func (c *checker) checkReads(s *cluster.Server) error {
 	return nil
 }
 
-// checkSnapshot checks the term that a server keeps with a new snapshot, against the entry after it (Figure 13, rules 6 and 7).
+// checkSnapshot checks that the last included term of a new snapshot is consistent with the log
+// entry that follows the snapshot (Figure 13, rules 6 and 7).
 func (c *checker) checkSnapshot(s *cluster.Server) error {
 	first := s.Now.First
 	if first <= s.Before.First || first > s.Now.Last {

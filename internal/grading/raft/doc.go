@@ -1,3 +1,3 @@
-// Package raft grades the exercise docs/exercises/raft: its stages, and the rules of the Raft
-// paper. The folder docs/exercises/grading/raft/solution has a solution.
+// Package raft defines the stages and rules for grading the Raft exercise in docs/exercises/raft. A
+// reference solution is in docs/exercises/grading/raft/solution.
 package raft

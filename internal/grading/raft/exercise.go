@@ -8,7 +8,8 @@ import (
 	"quorumlab/node"
 )
 
-// Exercise is the exercise docs/exercises/raft. Each stage takes a few seconds of CPU time.
+// Exercise defines the Raft exercise in docs/exercises/raft. Grading each stage takes a few seconds
+// of CPU time.
 var Exercise = &cluster.Exercise{
 	Name: "raft", Protocol: "Raft", Wrote: "writes entry %d (%s, term %d)", Committed: "sets commitIndex to %d",
 	Rules: allRules(), Promises: promises,
@@ -47,16 +48,17 @@ var Exercise = &cluster.Exercise{
 	},
 }
 
-const snapshotEvery = 8 // entries
+const snapshotEvery = 8 // log entries between snapshots
 
 var (
 	messages  = cluster.Messages{AskVote: "RequestVote", Vote: "RequestVoteReply", Stored: "AppendEntriesReply"}
 	allFaults = append(messages.Crashes(), cluster.NetFaults...)
 )
 
-// promises tells votes, refusals, and confirmations of further entries.
+// promises returns a function that describes votes, rejections and acknowledgements of new entries
+// for the timeline.
 func promises() func(from, to string, m node.Message) string {
-	acknowledged := make(map[string]uint64) // matchIndex, by follower and leader
+	acknowledged := make(map[string]uint64) // highest acknowledged index, keyed by follower and leader
 	return func(from, to string, m node.Message) string {
 		switch m := m.(type) {
 		case paper.RequestVoteReply:

@@ -2,8 +2,8 @@ package raft
 
 import "quorumlab/internal/grading/cluster"
 
-// rules are the rules that are checked after every event. The first five are quoted from
-// Figure 3 of the Raft paper.
+// rules explains the guarantees whose violation costs points. The first five are quoted from Figure
+// 3 of the Raft paper.
 var rules = map[string]cluster.Rule{
 	electionSafety: {
 		Text: `"at most one leader can be elected in a given term" (§5.2)`,

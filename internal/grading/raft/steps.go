@@ -14,21 +14,25 @@ import (
 
 type step = steps.Step[paper.State]
 
-// figure2 checks each step against Figure 2 of the paper. Students may keep votes and indexes in
-// fields of their own, so it remembers for itself what the servers have sent and received.
+// figure2 checks each step against Figure 2 of the Raft paper. Students may store votes and indexes
+// in custom fields, so figure2 tracks them independently by observing the messages that the servers
+// send and receive.
 type figure2 struct {
 	checks
 	voted        map[inTerm]node.ID
-	votes        map[inTerm]map[node.ID]bool   // that a candidate has received
-	acknowledged map[inTerm]map[node.ID]uint64 // the highest MatchIndex that a leader has received
-	rejections   map[[2]node.ID]int            // in a row, by leader and follower, that left nextIndex as it was
-	heard        map[node.ID]time.Duration     // when a server last heard its leader, or granted a vote
-	committed    map[node.ID]uint64            // in all lives of a server
-	// customMatch means that replies don't say in MatchIndex what they confirm.
+	votes        map[inTerm]map[node.ID]bool   // votes that each candidate has received
+	acknowledged map[inTerm]map[node.ID]uint64 // highest MatchIndex that each leader has received from each follower
+	// rejections counts the consecutive rejections that left nextIndex unchanged, for each leader
+	// and follower.
+	rejections map[[2]node.ID]int
+	heard      map[node.ID]time.Duration // when each server last heard from its leader or granted a vote
+	committed  map[node.ID]uint64        // highest commitIndex of each server, across restarts
+	// customMatch is set if the student's replies do not use MatchIndex to report the entries that
+	// they acknowledge.
 	customMatch bool
 }
 
-// inTerm is a server in a term.
+// inTerm is a map key that identifies a server in a particular term.
 type inTerm struct {
 	server node.ID
 	term   uint64
@@ -110,7 +114,8 @@ func (f *figure2) Check(s *step) {
 	f.committed[s.Server] = max(f.committed[s.Server], s.After.CommitIndex)
 }
 
-// termOf returns the term of a message of the paper.
+// termOf returns the term in m. The ok result is false if m is not one of the message types in
+// package paper.
 func termOf(m node.Message) (term uint64, ok bool) {
 	switch m := m.(type) {
 	case paper.RequestVote:
@@ -127,7 +132,8 @@ func termOf(m node.Message) (term uint64, ok bool) {
 	return 0, false
 }
 
-// entryAt returns the entry at an index, if the log has one, or the snapshot ends there.
+// entryAt returns the log entry at index. The ok result is false unless index is in the log or is
+// the last index included in the snapshot.
 func entryAt(s paper.State, index uint64) (e paper.Entry, ok bool) {
 	if index < s.Log[0].Index || index-s.Log[0].Index >= uint64(len(s.Log)) {
 		return e, false
@@ -135,7 +141,8 @@ func entryAt(s paper.State, index uint64) (e paper.Entry, ok bool) {
 	return s.Entry(index), true
 }
 
-// contains reports whether the log has an entry, or the snapshot includes its index.
+// contains reports whether the log contains an entry with the given index and term, or the index
+// has been compacted into the snapshot.
 func contains(s paper.State, index, term uint64) bool {
 	e, ok := entryAt(s, index)
 	return index < s.Log[0].Index || ok && e.Term == term
@@ -148,7 +155,8 @@ func (f *figure2) checkTerm(s *step) {
 	}
 	_, asksVote := s.Message.(paper.RequestVote)
 	switch {
-	case s.After.CurrentTerm < term && asksVote && s.Before.Leader != 0: // §6 allows this while there is a leader
+	// §6 allows a server with a current leader to ignore RequestVote
+	case s.After.CurrentTerm < term && asksVote && s.Before.Leader != 0:
 	case s.After.CurrentTerm < term && s.After.LastEntry().Term > s.After.CurrentTerm:
 		s.Unsafe(higherTerm, "takes entries of term %d, and stays in term %d", s.After.LastEntry().Term, s.After.CurrentTerm)
 	case s.After.CurrentTerm < term:
@@ -158,7 +166,7 @@ func (f *figure2) checkTerm(s *step) {
 	}
 }
 
-// checkRestart compares the state after a boot with what the disk has.
+// checkRestart checks that a server's state after a boot matches the state that it had persisted.
 func (f *figure2) checkRestart(s *step) {
 	delete(f.heard, s.Server)
 	now := s.After

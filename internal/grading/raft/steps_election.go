@@ -107,7 +107,7 @@ func (f *figure2) checkTimers(s *step) {
 	}
 }
 
-// hasOwnTimer reports whether a timer runs that the exercise doesn't have.
+// hasOwnTimer reports whether a student-defined timer is pending after the step.
 func hasOwnTimer(s *step) bool {
 	for t := range s.Timers {
 		if t > paper.HeartbeatTimer {

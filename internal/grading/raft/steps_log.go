@@ -8,8 +8,8 @@ import (
 	"quorumlab/node"
 )
 
-// checkSender checks what follows from the term of a leader's message, and reports whether that
-// leader is the current one.
+// checkSender checks how the server handled the term in a message from a leader, and reports
+// whether the sender is the current leader.
 func (f *figure2) checkSender(s *step, term uint64) (current bool) {
 	before, after := s.Before, s.After
 	if term >= before.CurrentTerm {
@@ -47,7 +47,8 @@ func (f *figure2) checkAppendEntries(s *step, m paper.AppendEntries) {
 	for _, e := range m.Entries {
 		switch {
 		case !replied:
-		case m.PrevLogIndex < before.Log[0].Index && e.Index > reply.MatchIndex: // it confirms only its snapshot
+		// the reply acknowledges only the follower's snapshot
+		case m.PrevLogIndex < before.Log[0].Index && e.Index > reply.MatchIndex:
 		case !contains(after, e.Index, e.Term):
 			s.Unsafe(conflictingEntries, "confirms entry %d of term %d, but its log doesn't have it", e.Index, e.Term)
 		case f.disk && !contains(saved, e.Index, e.Term):
@@ -67,8 +68,9 @@ func (f *figure2) checkAppendEntries(s *step, m paper.AppendEntries) {
 	}
 }
 
-// checkInstallSnapshot checks that a follower can't forget what it confirms. The entries would not be
-// lost, because they are committed, but the leader may never send them again.
+// checkInstallSnapshot checks that a follower persists a snapshot before acknowledging it. This is
+// a liveness rule: the entries are committed and cannot be lost, but the leader may never resend
+// them.
 func (f *figure2) checkInstallSnapshot(s *step, m paper.InstallSnapshot) {
 	if !f.checkSender(s, m.Term) || !f.disk {
 		return
@@ -79,16 +81,16 @@ func (f *figure2) checkInstallSnapshot(s *step, m paper.InstallSnapshot) {
 	}
 }
 
-// follows reports whether a log is that of the leader of a term up to an index, because a later
-// entry is from that leader.
+// follows reports whether the log is known to match that of the given term's leader up to index.
+// This is the case if the log extends at least to index and its last entry is from that term.
 func (*figure2) follows(s paper.State, index, term uint64) bool {
 	return index <= s.LastEntry().Index && s.LastEntry().Term == term
 }
 
-// checkRemoved checks that only a conflict or a snapshot removes entries.
+// checkRemoved checks that the server removes log entries only because of a conflict or a snapshot.
 func (f *figure2) checkRemoved(s *step) {
 	before, after := s.Before, s.After
-	removable := before.LastEntry().Index + 1 // and all that follow
+	removable := before.LastEntry().Index + 1 // first index that the server is allowed to remove
 	switch m := s.Message.(type) {
 	case paper.AppendEntries:
 		if m.Term >= before.CurrentTerm {
@@ -116,11 +118,12 @@ func (f *figure2) checkRemoved(s *step) {
 	}
 }
 
-// firstConflict returns the lowest index at which a message shows that a log differs from the leader's. Without
-// a conflict, that is an index after the log.
+// firstConflict returns the lowest index at which m proves that the follower's log differs from the
+// leader's. If there is no conflict, the result is beyond the end of the follower's log.
 func firstConflict(s paper.State, m paper.AppendEntries) uint64 {
 	if !contains(s, m.PrevLogIndex, m.PrevLogTerm) {
-		// Terms never fall within a log, so the leader has no entry of a later term before PrevLogIndex.
+		// Terms never decrease within a log, so the leader has no entry before PrevLogIndex with a
+		// term higher than PrevLogTerm.
 		if i := slices.IndexFunc(s.Log, func(e paper.Entry) bool { return e.Term > m.PrevLogTerm }); i >= 0 {
 			return min(s.Log[i].Index, m.PrevLogIndex)
 		}
@@ -134,7 +137,8 @@ func firstConflict(s paper.State, m paper.AppendEntries) uint64 {
 	return s.LastEntry().Index + 1
 }
 
-// maxRejections is the number of refusals in a row that may all answer old messages.
+// maxRejections is the number of consecutive rejections after which a leader must have changed
+// nextIndex. Fewer rejections could all be replies to stale messages.
 const maxRejections = 20
 
 func (f *figure2) countReply(s *step, m paper.AppendEntriesReply) {
@@ -183,7 +187,8 @@ func (f *figure2) checkLeader(s *step) {
 	}
 	e, known := entryAt(after, after.CommitIndex)
 	switch {
-	case after.CommitIndex <= before.CommitIndex || !known || holders == len(after.Servers): // §5.4.2: no leader can lack it
+	// An entry that is stored on every server is safe to commit, regardless of its term (§5.4.2).
+	case after.CommitIndex <= before.CommitIndex || !known || holders == len(after.Servers):
 	case holders <= len(after.Servers)/2:
 		s.Unsafe(leaderCommits, "commits entry %d, but knows only of %d of %d servers that they have it", e.Index, holders, len(after.Servers))
 	case e.Term != after.CurrentTerm:
@@ -194,7 +199,8 @@ func (f *figure2) checkLeader(s *step) {
 	}
 }
 
-// checkSentEntries checks that AppendEntries describes the log of its sender.
+// checkSentEntries checks that an outgoing AppendEntries message is consistent with the sender's
+// log and commitIndex.
 func checkSentEntries(s *step, m paper.AppendEntries) {
 	if !contains(s.After, m.PrevLogIndex, m.PrevLogTerm) {
 		s.Unsafe(sendingEntries, "sends PrevLogIndex %d and PrevLogTerm %d, but its log has no such entry", m.PrevLogIndex, m.PrevLogTerm)

@@ -6,7 +6,7 @@ import (
 	"quorumlab/internal/grading/cluster"
 )
 
-// The rules for single steps.
+// These constants name the rules that are checked for each step.
 const (
 	higherTerm          = "A Higher Term Wins"
 	lowerTerm           = "A Lower Term Is Refused"
@@ -28,7 +28,7 @@ const (
 	installingSnapshots = "Snapshots Keep What Follows"
 )
 
-// allRules returns the guarantees, and the rules for single steps.
+// allRules returns the explanations of both the guarantees and the per-step rules.
 func allRules() map[string]cluster.Rule {
 	all := map[string]cluster.Rule{
 		higherTerm: {Text: "a request or reply with a higher term makes a server take that term and become a follower (Figure 2, All Servers)"},

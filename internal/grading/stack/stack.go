@@ -1,4 +1,4 @@
-// Package stack finds a student's code in a stack trace.
+// Package stack locates the student's code in a stack trace.
 package stack
 
 import (
@@ -10,17 +10,21 @@ import (
 )
 
 var (
-	// framePosition matches the folder and the line of a call.
+	// framePosition matches the location of a stack frame, and captures its directory and its
+	// file:line.
 	framePosition = regexp.MustCompile(`(?m)^\s*(.*)/([^/\n]*\.go:\d+)`)
-	// exerciseDir matches the folder of an exercise, or of a solution. Folders below an exercise are ours.
+	// exerciseDir matches the directory of an exercise or a solution. It does not match the
+	// subdirectories of an exercise, which contain support code.
 	exerciseDir = regexp.MustCompile(`docs/exercises/(\w+|grading/\w+/(solution|answer\d+))$`)
 	graderDir   = regexp.MustCompile(`(docs/exercises/(grading|disk)|internal/grading)$`)
 )
 
-// testedDir is the folder of the package under test, which may be a copy of an exercise in another module.
+// testedDir is the directory of the package under test, which may be a copy of an exercise in
+// another module.
 var testedDir, _ = os.Getwd()
 
-// Lines returns the lines of the student's code in a stack trace, such as "raft.go:25", innermost first.
+// Lines returns the positions in a stack trace that belong to the student's code, such as
+// "raft.go:25", innermost first.
 func Lines(stack string) (lines []string) {
 	for _, m := range framePosition.FindAllStringSubmatch(strings.ReplaceAll(stack, `\`, "/"), -1) {
 		dir, line := m[1], m[2]
@@ -32,8 +36,8 @@ func Lines(stack string) (lines []string) {
 	return lines
 }
 
-// InCode says where the student's code is, given a stack trace: " (in raft.go:25)". If it isn't
-// there, the text is empty.
+// InCode returns the innermost position of the student's code in a stack trace, formatted as " (in
+// raft.go:25)". It returns "" if the trace does not include the student's code.
 func InCode(stack []byte) string {
 	lines := Lines(string(stack))
 	if len(lines) == 0 {
@@ -42,7 +46,8 @@ func InCode(stack []byte) string {
 	return " (in " + lines[0] + ")"
 }
 
-// Panicked describes a panic, and says where in the student's code it happened.
+// Panicked returns an error that contains the panic value and the position of the panic in the
+// student's code.
 func Panicked(reason any, stack []byte) error {
 	return fmt.Errorf("panic: %v%s", reason, InCode(stack))
 }

@@ -9,11 +9,13 @@ import (
 	"quorumlab/node"
 )
 
-// OldAnswer is the rule that a server breaks if it takes an answer from before its restart for a new one.
+// OldAnswer names the rule that a server violates if it mistakes a reply to a request sent before a
+// restart for the reply to a new request.
 const OldAnswer = "An Answer Belongs to One Question"
 
-// noteStaleReply remembers a delivery that may break that rule. Its receiver has asked the sender something before a
-// restart, and has asked again since, but the sender didn't know the new question. Only a story needs this.
+// noteStaleReply records the delivery of got to m if it may violate the OldAnswer rule. This is the
+// case if m sent the same type of request before and after a restart, and the peer sent got without
+// having received the new request. The check runs only when a timeline is being produced.
 func (w *world) noteStaleReply(m *machine, got *message) {
 	if w.narrator == nil || w.isBroadcast(got) || slices.ContainsFunc(w.sent, func(sent *message) bool { return sent.isReply }) {
 		return
@@ -33,15 +35,17 @@ func (w *world) noteStaleReply(m *machine, got *message) {
 	}
 }
 
-// isBroadcast reports whether another server was sent the same type of message in the same step.
+// isBroadcast reports whether the sender of m also sent the same type of message to another server
+// in the same step.
 func (w *world) isBroadcast(m *message) bool {
 	return slices.ContainsFunc(w.machines, func(other *machine) bool {
 		return other.id != m.to && slices.ContainsFunc(other.inbox, func(twin *message) bool { return twin.origin == m.origin })
 	})
 }
 
-// wrongStep returns the step to blame for the end of a shrunk run, or nil. Such a run needs each of its steps, so
-// an old answer in it has done harm.
+// wrongStep returns the step to blame for the violation in a shrunk run, or nil. Every step of a
+// shrunk run is needed to reproduce the violation, so a stale reply in such a run must have
+// contributed to it.
 func (w *world) wrongStep() *forbiddenStep {
 	if len(w.forbidden) > 0 {
 		return &w.forbidden[0]

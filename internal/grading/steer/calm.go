@@ -9,30 +9,37 @@ import (
 	"quorumlab/node"
 )
 
-// A calm ends a run. Nothing fails in it, so the servers owe progress: each has to apply what any server
-// has committed before. It is a single action, because it would be no calm if shrinking removed a part.
+// Some runs end with a fault-free recovery phase, during which every server must apply all the
+// entries that were committed before the phase began. The whole phase is a single action, because
+// it would no longer be fault-free if shrinking removed some of its steps.
 
-// LeftBehind is the guarantee that is checked in a calm.
+// LeftBehind names the guarantee that every server catches up during the recovery phase.
 const LeftBehind = "Left Behind"
 
-// Correct servers need a fraction of a second and some dozen messages.
+// These limits are generous: correct servers recover in a fraction of a second, using a few dozen
+// messages.
 const (
 	recoveryLength   = 5 * time.Second
 	recoveryMessages = 5000
 	recoveryLatency  = time.Millisecond
-	// A new leader may need a command before it knows what is committed.
+	// recoveryWriteEvery is the interval between client writes during recovery. A new leader may
+	// need a new command before it can determine which entries are committed.
 	recoveryWriteEvery = 2 * time.Second
-	// After a long run, a leader may go back by one entry with each heartbeat, and then send one with each.
+	// recoveryPerEntry is the extra recovery time allowed per client operation in a long run. A
+	// leader may backtrack by only one entry per heartbeat, and then also send only one entry per
+	// heartbeat.
 	recoveryPerEntry = 250 * time.Millisecond
 )
 
-// runRecovery delivers each new message and lets each timer expire on time, until all servers have caught up.
+// runRecovery delivers every new message and fires every timer on time, until all servers have
+// caught up. It records a LeftBehind violation if they take too long.
 func (w *world) runRecovery() {
 	var committed uint64
 	var inFlight []*message
 	for _, m := range w.machines {
 		committed = max(committed, m.status.Committed)
-		// The simulator loses no message that a server sends to itself, so progress may depend on them.
+		// The simulator never drops a message that a server sends to itself, so a server may rely
+		// on such messages for progress.
 		for _, own := range m.inbox {
 			if own.from == m.id && !own.arrived {
 				inFlight = append(inFlight, own)
@@ -66,8 +73,8 @@ func (w *world) runRecovery() {
 	}
 }
 
-// runWave delivers some messages, lets the due timers expire, and may give each leader a command. It
-// returns the messages that the servers send.
+// runWave delivers the in-flight messages and fires the timers that are due. If writes is true, it
+// also submits a write to each leader. It returns the messages that the servers send as a result.
 func (w *world) runWave(inFlight []*message, writes bool) (sent []*message) {
 	w.now += recoveryLatency
 	step := func(take func()) {

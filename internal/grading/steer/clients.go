@@ -11,17 +11,18 @@ import (
 	"quorumlab/rsm"
 )
 
-// clients read and write the variable x. Each has one operation, apart from the reader of
-// schedule.oneReader. Each write has another value.
+// clients tracks the clients of a run, which read and write a single variable, x. Each client
+// performs one operation, except for the shared reader that schedule.oneReader enables. Every
+// written value is unique.
 type clients struct {
 	operations []*operation
-	reads      []*operation // of that reader
-	replies    []*operation // that have arrived, and are not checked yet
-	// newest is the last write, in the order of the log, whose effect a client has seen.
+	reads      []*operation // operations of the shared reader
+	replies    []*operation // completed operations that have not been checked yet
+	// newest is the latest write, in log order, whose effect any client has observed.
 	newest write
 }
 
-// write is a command, and its number among the applied ones.
+// write is a write command and its 1-based position in the sequence of applied commands.
 type write struct {
 	command  string
 	position int
@@ -31,12 +32,13 @@ type operation struct {
 	label     int32
 	address   node.ID
 	request   rsm.Request
-	known     write // clients.newest at the call
+	known     write // value of clients.newest when the operation was invoked
 	completed bool
 	result    string
 }
 
-// call returns the operation with a label. It is a repetition if there is one already.
+// call returns the operation with the given label, creating it if necessary. Reusing a label models
+// a client retry.
 func (c *clients) call(label int32, reads, oneReader bool, padding int) *operation {
 	for _, o := range c.operations {
 		if o.label == label {
@@ -79,7 +81,8 @@ func (c *clients) receive(m node.Message) {
 	}
 }
 
-// checkReplies checks that no read returns an older value than a client had seen before its call.
+// checkReplies checks for stale reads: a read must not return a value older than one that any
+// client had observed before the read was invoked.
 func (w *world) checkReplies() {
 	c := &w.clients
 	w.narrator.replies(c.replies)
@@ -102,7 +105,7 @@ func (w *world) checkReplies() {
 	c.replies = c.replies[:0]
 }
 
-// outcome describes the answer to an operation.
+// outcome describes the response to an operation, for use in a timeline.
 func (o *operation) outcome() string {
 	switch {
 	case !o.request.ReadOnly:

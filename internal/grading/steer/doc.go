@@ -1,32 +1,38 @@
-// Package steer runs a student's servers without a network that draws delays. It decides for each
-// step which timer expires and which message arrives. So a run of a hundred steps has several
-// leaders, leaders that are elected again, answers that are a whole term late, and restarts right
-// after a vote. Runs with random delays take thousands of steps, and rarely have any of these.
+// Package steer runs a student's servers under a controlled scheduler instead of a network with
+// random delays. At each step, the scheduler chooses which timer fires or which message is
+// delivered. A run of only a hundred steps can therefore include multiple leaders, re-elections,
+// replies that arrive a whole term late, and restarts immediately after a vote. Runs with random
+// delays take thousands of steps and rarely include any of these.
 //
-// # What may happen
+// # Fault model
 //
-// A correct server must never fail here, so every run could also happen in reality:
+// A correct server must never fail, so the scheduler produces only runs that could also occur in a
+// real system:
 //
-//   - A message that was sent may arrive at any later time, any number of times, or never.
-//   - All servers have the same clock. A timer may expire late, but never early. A leader handles
-//     the timers that are due before a client's request, so leases work.
-//   - A server may restart between two calls. It may also crash after it has sent a message and
-//     before its disk holds what it has written.
+//   - A message may be delivered at any time after it is sent, any number of times, or never.
+//   - All servers share one clock. A timer may fire late, but never early. A leader handles its
+//     overdue timers before it handles a client request, so that leases are safe.
+//   - A server may restart between two handler calls. It may also crash after sending a message but
+//     before its writes are durable.
 //
-// Such a network owes the servers no progress. So progress is checked only in runs that end with a calm, in
-// which nothing fails (calm.go).
+// No protocol can guarantee progress under this model. Liveness is therefore checked only in runs
+// that end with a fault-free recovery phase (calm.go).
 //
 // # The search
 //
-// A run consists of random moves, such as an election by a bare majority (moves.go). Half of the runs
-// first repeat an earlier run up to a rare situation, or up to a step that the paper forbids
-// (search.go). So a mistake that needs three rare events costs the sum of their odds, not the product.
+// A run consists of random moves, such as an election by a bare majority (moves.go). Half of the
+// runs begin by replaying an earlier run up to a rare kind of step, or up to a step that deviates
+// from the paper (search.go). The cost of finding a bug that requires three rare events is
+// therefore the sum of their individual costs rather than the product.
 //
-// Some mistakes do harm only after a long chain of steps that are neither rare nor forbidden. So the search
-// begins with runs that follow a script (scripts.go and scripts_held.go). Further runs leave a server
-// behind, and give it earlier requests and messages again (moves_past.go). In others, an old leader learns
-// something of a later term and then proposes, or a server gets answers from before its restart (scripts_stale.go).
+// Some bugs cause a violation only after a long sequence of steps, none of which is rare or
+// deviates from the paper. The search therefore begins with scripted runs (scripts.go and
+// scripts_held.go). Other runs let a server fall behind and then redeliver earlier requests and
+// messages to it (moves_past.go). In yet others, an old leader receives information from a later
+// term and then proposes a command, or a server receives replies to requests that it sent before a
+// restart (scripts_stale.go).
 //
-// Other mistakes show only beyond a limit of the solution, such as 32 entries in a message. Probes measure
-// these limits (limits.go), and long runs have backlogs of about that size (scripts_long.go).
+// Other bugs appear only when one of the solution's own limits is exceeded, such as a maximum of 32
+// entries per message. Probe runs measure these limits (limits.go), and long runs then build up
+// backlogs of about that size (scripts_long.go).
 package steer

@@ -2,24 +2,25 @@ package steer
 
 import "quorumlab/node"
 
-// effort estimates what a long run costs. Its steps take more time the longer the logs are, and a grade must
-// not depend on a clock.
+// effort estimates the cost of a long run, whose steps become slower as the logs grow. We use an
+// estimate instead of a measurement so that grades do not depend on the wall clock.
 type effort struct {
 	nanoseconds int
-	memory      int // in bytes, of the messages
+	memory      int // bytes used by messages
 }
 
-// These times are rough, and only their ratios matter. A byte that is saved or sent counts as a nanosecond.
+// These costs are rough estimates, and only their ratios matter. Each byte that is saved or sent is
+// counted as one nanosecond.
 const (
-	stepNanoseconds    = 4000 // in a short run
+	stepNanoseconds    = 4000 // cost of one step in a short run
 	callNanoseconds    = 1500
-	pendingNanoseconds = 10 // for each entry that a server has not applied, in each call
+	pendingNanoseconds = 10 // cost per unapplied log entry, in each handler call
 
 	messageBytes = 200
 	entryBytes   = 64
 )
 
-// exhausted reports whether a run has to end.
+// exhausted reports whether the run has used up its time or memory budget and must end.
 func (e *effort) exhausted() bool { return e.nanoseconds > 1e9 || e.memory > 256<<20 }
 
 func (e *effort) addCall(s node.Status, padding int) {
@@ -30,7 +31,7 @@ func (e *effort) addCall(s node.Status, padding int) {
 func (e *effort) addMessage(body node.Message) {
 	p := payloadOf(body)
 	size := messageBytes + p.entries*entryBytes
-	e.memory += size + p.bytes/8 // most messages share their snapshot
+	e.memory += size + p.bytes/8 // discounted because most messages share their snapshot data
 	e.nanoseconds += size
 }
 

@@ -10,37 +10,43 @@ import (
 	"quorumlab/rsm"
 )
 
-// A solution may limit what it sends at once, or choose for itself when it takes a snapshot. Short runs
-// never reach such a limit, and so miss the mistakes behind it. A probe is a run that measures the limits.
+// A solution may limit how much it sends at a time, or use a custom snapshot threshold. Short runs
+// never reach such limits, and so miss any bugs in the code that handles them. A probe is a run
+// that measures these limits.
 
-// limit is a number of entries at which a solution begins to behave differently.
+// limit is a number of log entries at which a solution's behaviour changes, such as a maximum batch
+// size.
 type limit struct {
-	entries  int
-	padding  int  // of each command, which turns a limit in bytes into one in entries
-	snapshot bool // it takes a snapshot there
+	entries int
+	// padding is the number of bytes added to each command, so that a limit in bytes can be
+	// expressed as a number of entries.
+	padding  int
+	snapshot bool // whether the limit is a snapshot threshold
 }
 
 const (
-	// LargestLimit is the highest number of entries that probes recognize as a limit.
+	// LargestLimit is the largest limit, in log entries, that a probe can detect.
 	LargestLimit = 1024
-	// Short runs exceed limits up to this one all the time.
+	// smallLimit is the largest limit that needs no probe, because short runs routinely exceed it.
 	smallLimit = 2
-	// A probe has this many entries more than the highest limit that it looks for.
+	// probeMargin is the number of entries by which a probe's backlog exceeds the largest limit
+	// that it looks for.
 	probeMargin = 8
-	// commandBytes is the usual length of a command without padding.
+	// commandBytes is the typical length of a command without padding.
 	commandBytes = 6
 )
 
-// Probes remembers the limits of one solution, so that its stages need not repeat the probes.
+// Probes caches the limits measured for one solution, so that each stage does not have to repeat
+// the probes.
 type Probes map[probing][]limit
 
-// probing is what the result of the probes depends on.
+// probing is the cache key for Probes. It contains the parameters that affect the probes' results.
 type probing struct {
 	largest   int
 	snapshots bool
 }
 
-// limits is like findLimits, but uses what earlier stages have found.
+// limits is like findLimits, but reuses the results cached by earlier stages.
 func (s *System) limits(largest int) ([]limit, *Finding) {
 	key := probing{largest, s.SnapshotEvery > 0}
 	if found, known := s.Probes[key]; known {
@@ -53,8 +59,9 @@ func (s *System) limits(largest int) ([]limit, *Finding) {
 	return found, broken
 }
 
-// probeBounds returns the highest limit that each probe looks for. Each reaches the size of at least four commands
-// of the next one. With LargestLimit, the last one reaches 1 MiB.
+// probeBounds returns the largest limit that each probe looks for. The probes use increasingly long
+// commands, and each probe's total size in bytes covers at least four commands of the next probe.
+// If largest is LargestLimit, the last probe covers 1 MiB.
 func probeBounds(largest int) []limit {
 	return []limit{
 		{entries: largest},
@@ -64,11 +71,11 @@ func probeBounds(largest int) []limit {
 	}
 }
 
-// findLimits looks for limits up to a number of entries. It also returns a guarantee that a probe has broken,
-// or nil.
+// findLimits probes the solution for limits of up to largest entries. If a probe violates a
+// guarantee, findLimits returns that finding instead.
 func (s *System) findLimits(largest int) (found []limit, broken *Finding) {
 	for _, bound := range probeBounds(largest) {
-		// A solution need not handle a command that exceeds its limit.
+		// A solution is not required to handle a single command that exceeds its size limit.
 		tooLong := func(l limit) bool { return l.entries*(l.padding+commandBytes) < bound.padding }
 		if bound.entries <= smallLimit || slices.ContainsFunc(found, tooLong) {
 			break
@@ -87,18 +94,19 @@ func (s *System) findLimits(largest int) (found []limit, broken *Finding) {
 			}
 		}
 	}
-	// Fewer entries make a shorter story.
+	// Try small limits first, because they produce shorter timelines.
 	slices.SortFunc(found, func(a, b limit) int { return a.entries - b.entries })
 	return found, nil
 }
 
-// panicsAt reports whether a single long command causes a panic. A solution may refuse it in this way.
+// panicsAt reports whether the solution panics on a single command with the given padding. A panic
+// is an acceptable way to reject an oversized command.
 func (s *System) panicsAt(padding int) bool {
 	w, _ := s.probeBacklog(1, padding)
 	return w.broken != nil && w.broken.Invariant == steps.Panic
 }
 
-// startProbe returns a run with three servers, of which the first one leads.
+// startProbe starts a run with three servers and elects the first server as leader.
 func (s *System) startProbe(snapshotEvery, padding int) *driver {
 	w := s.replay(schedule{servers: 3, snapshotEvery: snapshotEvery, long: true, padding: padding}, false, nil)
 	d := &driver{world: w, r: rand.New(rand.NewPCG(3, 1))}
@@ -107,9 +115,10 @@ func (s *System) startProbe(snapshotEvery, padding int) *driver {
 	return d
 }
 
-// probeBacklog lets a leader collect a backlog, which one server misses until there is another leader. It
-// returns the largest amounts that the servers have handled at once, in entries and in rising order. Without a
-// limit, such an amount is one entry or the whole backlog.
+// probeBacklog builds up a backlog of commands on a leader, and withholds it from one follower
+// until a new leader is elected. It returns the run and the largest batches that the servers
+// handled, as entry counts in ascending order. If the solution has no limits, each count is either
+// one entry or the whole backlog.
 func (s *System) probeBacklog(backlog, padding int) (*world, []int) {
 	snapshotEvery := 0
 	if s.SnapshotEvery > 0 {
@@ -126,7 +135,7 @@ func (s *System) probeBacklog(backlog, padding int) (*world, []int) {
 	d.actor.outbox = nil
 	d.flow(d.machines[:2], never)
 	d.retry(writes, d.machines[:2], never)
-	d.pass(d.holdCampaign(third), second) // in Paxos, the answer reports the backlog
+	d.pass(d.holdCampaign(third), second) // in Paxos, the promise reports the whole backlog
 	d.makeLeader(second, d.machines[:2])
 	firstBatch := d.catchUp(third)
 
@@ -135,8 +144,9 @@ func (s *System) probeBacklog(backlog, padding int) (*world, []int) {
 	return d.world, amounts
 }
 
-// catchUp lets the actor work with all servers, and returns the number of entries that one of them appends
-// first. A leader may send less than usual until it knows where the logs match.
+// catchUp lets the actor replicate its log to all servers, and returns the size of the first batch
+// of entries that the lagging server appends. This batch may reveal a separate limit, because a
+// leader may send fewer entries until it has found where the logs match.
 func (d *driver) catchUp(behind *machine) (firstBatch int) {
 	before := behind.status
 	d.flow(d.machines, func() bool {
@@ -148,8 +158,9 @@ func (d *driver) catchUp(behind *machine) (firstBatch int) {
 	return firstBatch
 }
 
-// largestPayloads returns, for each type of message, the most entries in one message. If each entry has a
-// message of its own, it is the most that one action has sent to one server.
+// largestPayloads returns the maximum number of entries in a single message, for each message type.
+// For a type that carries only one entry per message, it instead returns the maximum number that
+// one action sent to one server.
 func (w *world) largestPayloads() []int {
 	inMessage := make(map[reflect.Type]int)
 	inAction := make(map[reflect.Type]int)
@@ -172,13 +183,14 @@ func (w *world) largestPayloads() []int {
 	return slices.Collect(maps.Values(inMessage))
 }
 
-// SnapshotSize says how much a leader applies before it takes a snapshot.
+// SnapshotSize specifies how many entries a leader applies before it takes a snapshot.
 type SnapshotSize struct {
 	Entries int
-	Padding int // of each command; zero unless only long commands lead to a snapshot
+	Padding int // bytes added to each command; zero if short commands trigger a snapshot
 }
 
-// ProbeSnapshots returns the zero value if there is no snapshot within about LargestLimit entries or 1 MiB.
+// ProbeSnapshots measures the solution's snapshot threshold. It returns the zero value if the
+// solution takes no snapshot within about LargestLimit entries or 1 MiB.
 func (s *System) ProbeSnapshots() SnapshotSize {
 	for _, bound := range probeBounds(LargestLimit) {
 		if entries := s.entriesUntilSnapshot(bound); entries > 0 {
@@ -188,7 +200,8 @@ func (s *System) ProbeSnapshots() SnapshotSize {
 	return SnapshotSize{}
 }
 
-// entriesUntilSnapshot returns zero if no snapshot is within reach.
+// entriesUntilSnapshot returns the number of entries that a leader applies before its first
+// snapshot, or zero if it takes no snapshot within bound.
 func (s *System) entriesUntilSnapshot(bound limit) int {
 	d := s.startProbe(s.SnapshotEvery, bound.padding)
 	leader := d.actor
@@ -206,15 +219,16 @@ func (s *System) entriesUntilSnapshot(bound limit) int {
 	return 0
 }
 
-// payload is what a message carries. Students may have messages of their own, so it is found by reflection.
+// payload summarizes the data in a message. It is computed by reflection, because students may
+// define custom message types.
 type payload struct {
 	entries int
-	bytes   int // outside of entries, as in a snapshot
-	newest  int // the number of the client of the last entry
+	bytes   int // bytes outside log entries, such as snapshot data
+	newest  int // client ID of the last entry
 }
 
 func payloadOf(body any) (p payload) {
-	const maxDepth = 8 // pointers may form a cycle
+	const maxDepth = 8 // limit the recursion, since pointers may form a cycle
 	p.add(reflect.ValueOf(body), maxDepth)
 	return p
 }

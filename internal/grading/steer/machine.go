@@ -9,28 +9,29 @@ import (
 	"quorumlab/node"
 )
 
-// machine is a server and its environment. It implements node.Env.
+// machine holds a server's handler and its simulated environment. It implements node.Env.
 type machine struct {
 	world   *world
 	id      node.ID
 	handler node.Handler
-	status  node.Status // after the last call
+	status  node.Status // status after the latest handler call
 	random  *rand.Rand
 	timers  []timer
 	disk    disk
 	exited  bool
 
-	lastTerm      uint64 // of its last entry
+	lastTerm      uint64 // term of the last log entry
 	sendsToItself bool
-	bootedIn      int // the number of the action in which it last started
+	bootedIn      int // number of the action in which the server last booted
 
-	inbox  []*message // all that were ever sent to it
-	outbox []*message // those that it has sent lately, and that have not arrived
+	inbox  []*message // every message ever sent to this server
+	outbox []*message // recently sent messages that are awaiting delivery
 
-	// What it has been through, as far as that makes a situation rare.
+	// These fields record the aspects of the server's history that distinguish rare steps from
+	// common ones. See stepClass.
 	elections int
-	truncated bool // entries of its log were replaced
-	restarted bool // since its term last changed
+	truncated bool // whether the log has ever been truncated
+	restarted bool // whether the server has restarted since its term last changed
 }
 
 type timer struct {
@@ -60,7 +61,8 @@ func (m *machine) StopTimer(t node.Timer) {
 	m.timers = slices.DeleteFunc(m.timers, func(other timer) bool { return other.timer == t })
 }
 
-// nextTimer returns the timer that is due first.
+// nextTimer returns the pending timer with the earliest deadline. The ok result is false if no
+// timer is pending.
 func (m *machine) nextTimer() (first timer, ok bool) {
 	for _, t := range m.timers {
 		if !ok || t.due < first.due {
@@ -73,15 +75,16 @@ func (m *machine) nextTimer() (first timer, ok bool) {
 
 func (m *machine) leads() bool { return m.status.Role == node.LeaderRole }
 
-// disk implements node.Disk. A crash loses everything that was not synced.
+// disk is an in-memory implementation of node.Disk. A crash discards all writes that have not been
+// synced.
 type disk struct {
 	written, durable files
-	syncing          []files // what each sync under way makes durable, oldest first
+	syncing          []files // contents that each pending sync will make durable, oldest first
 	newest           node.Sync
-	newBytes         int // written since the world last looked
+	newBytes         int // bytes written since the last call to world.measure
 }
 
-// files are sorted by name. They never change: a write makes a new list.
+// files is an immutable list of files, sorted by name. Each write creates a new list.
 type files []file
 
 type file struct {
@@ -112,7 +115,7 @@ func (d *disk) List() (names []string, err error) {
 }
 
 func (d *disk) Append(name string, data []byte) error {
-	old, _ := d.Read(name) // a new file is empty
+	old, _ := d.Read(name) // a missing file is treated as empty
 	d.put(name, append(old, data...))
 	return nil
 }
@@ -156,7 +159,7 @@ func (d *disk) Sync() node.Sync {
 	return d.newest
 }
 
-// finishSync ends the oldest sync under way, and returns it.
+// finishSync completes the oldest pending sync and returns its ID.
 func (d *disk) finishSync() node.Sync {
 	d.durable = d.syncing[0]
 	d.syncing = slices.Delete(d.syncing, 0, 1)

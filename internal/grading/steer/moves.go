@@ -7,35 +7,37 @@ import (
 	"quorumlab/node"
 )
 
-// driver continues a run with random moves. It knows no protocol: it sees only who leads, and who
-// has sent a message of which type.
+// driver extends a run with random moves. It is independent of the protocol, and relies only on the
+// servers' status and on the senders and types of their messages.
 type driver struct {
 	*world
 	r *rand.Rand
 
-	// Each run has its own odds, so that some runs have much of one thing and little of the others.
-	moves       []func() // each as often as it is likely
-	restartRate float64  // of a server that has just answered
-	tornRate    float64  // see action.torn
-	lateRate    float64  // of late messages to a server that waits for answers
-	stallRate   float64  // before a leader's timer
-	reads       float64  // among requests
+	// These probabilities are chosen separately for each run, so that different runs emphasize
+	// different kinds of events.
+	moves       []func() // each move is repeated according to its weight
+	restartRate float64  // probability of restarting a server just after it replies
+	tornRate    float64  // probability of setting action.torn
+	lateRate    float64  // probability of delivering stale messages to a waiting server
+	stallRate   float64  // probability of a global stall before a leader's timer fires
+	reads       float64  // fraction of client requests that are reads
 
-	actor *machine // that moved last
-	group group    // that it reached
+	actor *machine // server that initiated the latest move
+	group group    // servers that the actor can currently reach
 
-	ignoresItself bool // an exchange leaves out the messages that a server sends to itself
-	untilSnapshot int  // the number of commands after which a script expects a snapshot
+	ignoresItself bool // whether exchange drops messages that a server sends to itself
+	untilSnapshot int  // number of commands after which a script expects a snapshot
 }
 
-// group is a set of servers. Bit i stands for the server with the ID i.
+// group is a set of servers, represented as a bit mask in which bit i corresponds to server ID i.
 type group uint
 
 func (g group) has(id node.ID) bool { return g&(1<<id) != 0 }
 
 func oneOf[T any](r *rand.Rand, choices ...T) T { return choices[r.IntN(len(choices))] }
 
-// drive adds about the given number of actions to a run.
+// drive extends a run with random moves until it has added approximately the given number of
+// actions.
 func drive(w *world, r *rand.Rand, actions int) {
 	d := &driver{world: w, r: r, lateRate: oneOf(r, 0, 0.1, 0.5), stallRate: oneOf(r, 0, 0.5)}
 	d.add(d.elect, 2, 4, 6)
@@ -64,7 +66,7 @@ func drive(w *world, r *rand.Rand, actions int) {
 	}
 }
 
-// add adds a move, with one of some weights.
+// add registers a move with a weight chosen at random from weights.
 func (d *driver) add(move func(), weights ...int) {
 	for range oneOf(d.r, weights...) {
 		d.moves = append(d.moves, move)
@@ -77,8 +79,9 @@ func (d *driver) majority() int { return d.servers/2 + 1 }
 
 func (d *driver) anyServer() *machine { return oneOf(d.r, d.machines...) }
 
-// proposer returns a server that may send commands to the others: mostly the newest leader, and
-// sometimes one that doesn't know yet that it is deposed. It returns nil if no server leads.
+// proposer chooses a server to propose commands. It usually returns the latest leader, but
+// sometimes a deposed leader that has not yet stepped down. If there is no leader, it returns nil
+// or, in stages that require no leader, possibly the actor.
 func (d *driver) proposer() *machine {
 	var leading []*machine
 	for _, m := range d.leaders {
@@ -97,7 +100,7 @@ func (d *driver) proposer() *machine {
 	return nil
 }
 
-// around returns a server and random others.
+// around returns a group of the given size that consists of m and randomly chosen other servers.
 func (d *driver) around(m *machine, size int) group {
 	g := group(1) << m.id
 	for size > 1 {
@@ -109,10 +112,10 @@ func (d *driver) around(m *machine, size int) group {
 	return g
 }
 
-// maxTicks is how often a server's timers may expire without a message.
+// maxTicks is the maximum number of timeouts to fire while waiting for a server to send a message.
 const maxTicks = 64
 
-// wake lets a server's timers expire until it sends something.
+// wake fires the timers of m until it sends a message.
 func (d *driver) wake(m *machine) {
 	for i := 0; i < maxTicks && len(m.timers) > 0; i++ {
 		d.do(action{kind: expiry, server: m.id, torn: d.chance(d.tornRate), late: i == 0 && m.leads() && d.chance(d.stallRate)})
@@ -122,7 +125,7 @@ func (d *driver) wake(m *machine) {
 	}
 }
 
-// submitRequests lets clients send some requests to one server.
+// submitRequests sends a few client requests to one server, usually a leader.
 func (d *driver) submitRequests() {
 	m := d.proposer()
 	if m == nil && d.chance(0.8) {
@@ -141,14 +144,15 @@ func (d *driver) submitRequests() {
 	}
 }
 
-// readElsewhere completes a write, and then asks a server that may not know of it: a leader that is
-// deposed, or one that was just elected.
+// readElsewhere tries to provoke a stale read. It completes a write, and then sends a read to a
+// server that may be unaware of the write, such as a deposed or newly elected leader.
 func (d *driver) readElsewhere() {
 	if len(d.leaders) == 0 {
 		d.elect()
 		return
 	}
-	if old := d.leaders[len(d.leaders)-1]; old.leads() && d.chance(0.5) { // it has just been confirmed
+	// Depose the old leader just after a round of heartbeats has confirmed its leadership.
+	if old := d.leaders[len(d.leaders)-1]; old.leads() && d.chance(0.5) {
 		d.wake(old)
 		d.spread(old)
 		d.electWithout(1 << old.id)
@@ -187,7 +191,7 @@ func (d *driver) request(m *machine, reads bool) {
 	d.do(a)
 }
 
-// replicate lets a leader reach some of the others.
+// replicate lets a leader exchange messages with a random subset of the servers.
 func (d *driver) replicate() {
 	m := d.proposer()
 	if m == nil {
@@ -202,7 +206,7 @@ func (d *driver) spread(m *machine) {
 		d.group = d.around(m, oneOf(d.r, 2, 2, 2, d.majority(), d.majority(), d.servers))
 	}
 	if m.sendsToItself && d.chance(0.25) {
-		d.group = 1 << oneOf(d.r, m, d.anyServer()).id // a single acceptor
+		d.group = 1 << oneOf(d.r, m, d.anyServer()).id // reach only a single acceptor
 	}
 	d.actor = m
 	waiting := func(sent *message) bool { return !sent.arrived && d.group.has(sent.to) }
@@ -214,7 +218,7 @@ func (d *driver) spread(m *machine) {
 	d.exchange(oneOf(d.r, 1, 1, 2, 3, maxWaves, maxWaves, maxWaves), func() bool { return stopAtCommit && m.status.Committed > committed })
 }
 
-// restart restarts the server that has moved last, another one, or all.
+// restart restarts the actor, a random server or all servers.
 func (d *driver) restart() {
 	servers := []*machine{d.anyServer()}
 	switch {

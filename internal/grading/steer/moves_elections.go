@@ -7,14 +7,15 @@ import (
 	"quorumlab/node"
 )
 
-// elect lets a server run for election, mostly among a bare majority. The others don't hear of the
-// result.
+// elect lets a server run for election, usually among a bare majority. The remaining servers are
+// not informed of the result.
 func (d *driver) elect() {
 	d.chooseCandidate()
 	d.holdElection()
 }
 
-// electWithout holds an election of which some servers don't hear. They must be a minority.
+// electWithout holds an election that excludes the absent servers, which must be a minority. It
+// reports whether the candidate won.
 func (d *driver) electWithout(absent group) bool {
 	present := slices.DeleteFunc(d.byLog(), func(m *machine) bool { return absent.has(m.id) })[:d.majority()]
 	d.actor = present[len(present)-1]
@@ -29,8 +30,9 @@ func groupOf(servers []*machine) (g group) {
 	return g
 }
 
-// reelectOldLeader begins like Figure 8 of the Raft paper. A leader's entries reach only a minority. Another
-// leader is elected without them, and may replace them. Then the first one runs for election again.
+// reelectOldLeader sets up the beginning of Figure 8 in the Raft paper. A leader replicates its
+// entries to only a minority. A second leader is elected without those entries and may overwrite
+// them. The first leader then runs for election again.
 func (d *driver) reelectOldLeader() {
 	first := d.proposer()
 	if first == nil {
@@ -62,18 +64,19 @@ func (d *driver) reelectOldLeader() {
 
 func never() bool { return false }
 
-// holdElection lets the actor ask its group for votes, and reports whether it has won.
+// holdElection lets the actor request votes from its group, and reports whether the actor won.
 func (d *driver) holdElection() bool {
 	m := d.actor
 	elections := m.elections
 	elected := func() bool { return m.elections > elections }
-	// The first attempts may only teach it the newest term.
+	// Allow multiple attempts, because the first ones may only bring the candidate's term up to
+	// date.
 	for attempt := 0; attempt < 3 && !elected(); attempt++ {
 		d.campaign(m)
 		d.maybeDeliverLate(m)
 		waves := oneOf(d.r, 1, 2, 4, 4, 4, 4, 4, 4, 4, 4)
 		if !d.Leaders && len(d.leaders) == 0 {
-			waves = oneOf(d.r, 1, 2, 2, 2, 2, 4) // it may go on with phase 2 without becoming leader
+			waves = oneOf(d.r, 1, 2, 2, 2, 2, 4) // a Paxos proposer may start phase 2 without becoming leader
 		}
 		d.exchange(waves, elected)
 		if waves == 1 || d.chance(0.1) {
@@ -89,7 +92,7 @@ func (d *driver) holdElection() bool {
 	return elected()
 }
 
-// chooseCandidate sets the actor, and the group of its voters.
+// chooseCandidate chooses a candidate and its voters, and stores them in d.actor and d.group.
 func (d *driver) chooseCandidate() {
 	ranked := d.byLog()
 	m := oneOf(d.r, ranked[d.majority()-1], ranked[d.majority()-1], d.anyServer())
@@ -101,14 +104,14 @@ func (d *driver) chooseCandidate() {
 	}
 	d.actor = m
 	d.group = d.around(m, oneOf(d.r, d.majority()-1, d.majority(), d.majority(), d.majority(), d.servers))
-	if d.chance(0.5) { // the voters that know least
+	if d.chance(0.5) { // use the voters with the least up-to-date logs
 		voters := slices.DeleteFunc(ranked, func(voter *machine) bool { return voter == m })
 		d.group = groupOf(voters[:d.majority()-1]) | 1<<m.id
 	}
 }
 
-// byLog returns the servers, those with the oldest logs first. The oldest one that can win an election
-// is the most likely to lack something.
+// byLog returns the servers ordered from the least to the most up-to-date log. The first server in
+// this order that can win an election is the leader most likely to be missing entries.
 func (d *driver) byLog() []*machine {
 	ranked := slices.Clone(d.machines)
 	d.r.Shuffle(len(ranked), func(i, j int) { ranked[i], ranked[j] = ranked[j], ranked[i] })
@@ -118,14 +121,15 @@ func (d *driver) byLog() []*machine {
 	return ranked
 }
 
-// noteLastTerm keeps the term of the server's last entry up to date.
+// noteLastTerm updates m.lastTerm from the last entry in the server's log.
 func (m *machine) noteLastTerm() {
 	if log, ok := m.handler.(node.LogReporter); ok && m.status.Last >= m.status.First {
 		m.lastTerm = log.LogEntry(m.status.Last).Term
 	}
 }
 
-// campaign makes a server ask the others for their support. Without leaders, it needs a command first.
+// campaign causes m to request votes or promises, normally by firing its timers. In stages without
+// a leader, a proposer may need a client command first.
 func (d *driver) campaign(m *machine) {
 	m.outbox = nil
 	if !d.Leaders && d.Writes && d.chance(0.7) {
@@ -136,7 +140,8 @@ func (d *driver) campaign(m *machine) {
 	}
 }
 
-// wakeVoters is for servers that refuse to vote until their own timer has expired.
+// wakeVoters fires the voters' timers, for implementations that refuse to vote until their own
+// election timer has expired.
 func (d *driver) wakeVoters() {
 	for _, m := range d.machines {
 		if m != d.actor && d.group.has(m.id) {
@@ -145,7 +150,8 @@ func (d *driver) wakeVoters() {
 	}
 }
 
-// compete lets two servers run for election at once, and delivers their messages in any order.
+// compete lets two servers run for election concurrently, and delivers their messages in random
+// order.
 func (d *driver) compete() {
 	var inFlight []*message
 	for range 2 {
@@ -160,7 +166,7 @@ func (d *driver) compete() {
 		inFlight = slices.Delete(inFlight, i, i+1)
 		to := d.machines[m.to-1]
 		caused := d.deliver(m)
-		if !to.leads() || d.chance(0.3) { // a winner would end the competition
+		if !to.leads() || d.chance(0.3) { // Usually drop the winner's messages, because they would end the competition.
 			inFlight = append(inFlight, caused...)
 		}
 	}

@@ -2,9 +2,11 @@ package steer
 
 import "slices"
 
-// The moves of long runs take as many steps as a backlog needs.
+// This file contains the moves for long runs. They take as many steps as are needed to process a
+// backlog.
 
-// burst gives the actor new commands, and delivers nothing. It returns their operations.
+// burst submits the given number of writes to the actor without delivering any messages, and
+// returns the new operations.
 func (d *driver) burst(commands int) []*operation {
 	known := len(d.clients.operations)
 	for range commands {
@@ -13,11 +15,12 @@ func (d *driver) burst(commands int) []*operation {
 	return slices.Clone(d.clients.operations[known:])
 }
 
-// retry repeats unanswered writes after a flow, as long as that helps. A busy leader may refuse commands, and
-// then no server would fall further behind than the leader's window.
+// retry resubmits writes that have received no response, for as long as retrying makes progress. A
+// busy leader may reject commands, so without retries no follower would fall further behind than
+// the leader's window.
 func (d *driver) retry(writes []*operation, servers []*machine, done func() bool) {
 	if len(servers) < d.majority() {
-		return // no answers are due
+		return // a minority cannot complete any writes
 	}
 	completed := func(o *operation) bool { return o.completed }
 	for round := 0; d.actor.leads() && !done(); round++ {
@@ -35,13 +38,14 @@ func (d *driver) retry(writes []*operation, servers []*machine, done func() bool
 	}
 }
 
-// loseOutbox loses what the actor has sent to other servers, so that it has to send its backlog at once.
+// loseOutbox drops the actor's pending messages to other servers, which forces it to resend its
+// whole backlog together.
 func (d *driver) loseOutbox() {
 	d.actor.outbox = slices.DeleteFunc(d.actor.outbox, func(m *message) bool { return m.to != m.from })
 }
 
-// makeLeader lets a server run for election until it wins, or has tried a few times. The voters don't hear of
-// the result.
+// makeLeader lets m run for election among the voters until it wins, giving up after five attempts.
+// The voters are not informed of the result.
 func (d *driver) makeLeader(m *machine, voters []*machine) {
 	d.actor = m
 	d.group = groupOf(voters) | 1<<m.id
@@ -57,8 +61,8 @@ func (d *driver) makeLeader(m *machine, voters []*machine) {
 	}
 }
 
-// flow lets the actor work with some servers until they have its log, nothing changes any more, or done
-// reports true.
+// flow lets the actor exchange messages with the given servers until they have caught up with its
+// log, the run stalls, or done returns true.
 func (d *driver) flow(servers []*machine, done func() bool) {
 	m := d.actor
 	d.group = groupOf(servers) | 1<<m.id
@@ -77,14 +81,16 @@ func (d *driver) flow(servers []*machine, done func() bool) {
 	}
 }
 
-// stalled reports whether the run has ended, or no log has changed for long. A leader may need a few steps
-// for each entry to find out where a follower's log differs.
+// stalled reports whether the run has ended or no log has changed for many steps. The threshold
+// grows with the number of operations, because a leader may need several steps per entry to find
+// where a follower's log diverges.
 func (d *driver) stalled() bool {
 	return d.ended() || len(d.actions)-d.changedAt > 3*d.servers*(len(d.clients.operations)+maxTicks)
 }
 
-// drain delivers what the actor has sent to its group, and all that this causes. Answers come first, so the
-// actor can act on a part of a backlog before the rest arrives.
+// drain delivers the actor's pending messages to its group, followed by all the messages that
+// result. Replies to the actor take priority, so that the actor can act on part of a backlog before
+// the rest has been delivered.
 func (d *driver) drain(done func() bool) {
 	var replies, others []*message
 	enqueue := func(sent []*message) {
@@ -111,26 +117,28 @@ func (d *driver) drain(done func() bool) {
 	d.actor.outbox = slices.DeleteFunc(d.actor.outbox, func(m *message) bool { return m.arrived || !d.group.has(m.to) })
 }
 
-// fill commits commands on all servers, until the actor's log ends at an index.
+// fill commits commands on all servers until the actor's log reaches the given index.
 func (d *driver) fill(index int) {
 	const atOnce = 16
 	d.flow(d.machines, never)
 	for last := -1; last < int(d.actor.status.Last); {
 		last = int(d.actor.status.Last)
 		d.burst(min(atOnce, index-last))
-		d.actor.outbox = nil // the next heartbeat needs fewer messages
+		d.actor.outbox = nil // the next heartbeat replicates the burst in fewer messages
 		d.flow(d.machines, never)
 	}
 }
 
-// untilCommit returns a function that reports whether the actor has committed more than now.
+// untilCommit returns a function that reports whether the actor's commit index has advanced beyond
+// its current value.
 func (d *driver) untilCommit() func() bool {
 	m := d.actor
 	committed := m.status.Committed
 	return func() bool { return m.status.Committed > committed }
 }
 
-// untilChanges returns a function that reports whether the logs have changed a number of times from now on.
+// untilChanges returns a function that reports whether the logs have changed at least count more
+// times.
 func (d *driver) untilChanges(count int) func() bool {
 	end := d.changes + count
 	return func() bool { return d.changes >= end }

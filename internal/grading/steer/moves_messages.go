@@ -2,14 +2,15 @@ package steer
 
 import "slices"
 
-// These limits end an exchange in which messages cause ever more messages.
+// These limits bound an exchange in which the servers keep replying to each other forever.
 const (
 	maxWaves      = 12
 	maxDeliveries = 40
 )
 
-// exchange delivers what the actor has sent to its group, then the answers, and so on: one wave of
-// messages after the other.
+// exchange delivers messages within the actor's group in waves. The first wave consists of the
+// actor's pending messages, and each later wave consists of the messages that the previous wave
+// caused.
 func (d *driver) exchange(waves int, done func() bool) {
 	wave := d.firstWave()
 	left := maxDeliveries
@@ -33,8 +34,9 @@ func (d *driver) exchange(waves int, done func() bool) {
 	}
 }
 
-// firstWave takes the messages to the group out of the actor's outbox. It returns all of them, a
-// random half, or the newest one for each server.
+// firstWave removes the messages addressed to the group from the actor's outbox. It randomly
+// chooses whether to return all of them, about half of them, or only the latest message for each
+// server.
 func (d *driver) firstWave() (wave []*message) {
 	const (
 		all = iota
@@ -62,7 +64,7 @@ func (d *driver) firstWave() (wave []*message) {
 	return wave
 }
 
-// deliver delivers a message, and returns those that it causes.
+// deliver delivers m and returns the messages that the receiver sends as a result.
 func (d *driver) deliver(m *message) []*message {
 	d.do(action{kind: delivery, server: m.to, message: m.origin, torn: d.chance(d.tornRate)})
 	caused := slices.Clone(d.sent)
@@ -72,7 +74,8 @@ func (d *driver) deliver(m *message) []*message {
 	return caused
 }
 
-// maybeDeliverLate may deliver late messages to a server that has just begun something new.
+// maybeDeliverLate delivers stale messages to m with probability d.lateRate. It is called just
+// after m has started an election, become leader or received a request.
 func (d *driver) maybeDeliverLate(m *machine) {
 	if !d.chance(d.lateRate) {
 		return
@@ -89,7 +92,8 @@ func (d *driver) maybeDeliverLate(m *machine) {
 	d.deliverSome(m, replies)
 }
 
-// deliverLate delivers old messages to a server, which may have got them before.
+// deliverLate delivers old messages to a server, including duplicates of messages that it has
+// already received.
 func (d *driver) deliverLate() {
 	m := d.proposer()
 	if m == nil || d.chance(0.6) {
@@ -98,14 +102,15 @@ func (d *driver) deliverLate() {
 	d.deliverSome(m, m.inbox)
 }
 
-// deliverSome chooses one of some old messages. It delivers this one, or also those of the same type and
-// term from the other servers, because it may take a majority of them to do harm.
+// deliverSome delivers a randomly chosen message from among to m. It often also delivers messages
+// of the same type and term from the other servers, because a bug may require stale messages from a
+// majority.
 func (d *driver) deliverSome(m *machine, among []*message) {
 	if len(among) == 0 {
 		return
 	}
 	chosen := oneOf(d.r, among...)
-	for range d.r.IntN(3) { // prefer one that is new to the server
+	for range d.r.IntN(3) { // prefer a message that has not been delivered yet
 		if chosen.arrived {
 			chosen = oneOf(d.r, among[len(among)/2:]...)
 		}

@@ -7,10 +7,11 @@ import (
 	"quorumlab/node"
 )
 
-// These moves repeat the past. A server that is out of date gets earlier requests and messages again, and must
-// not take them for news. Whatever it uses to match an answer with its question has to survive that.
+// The moves in this file redeliver earlier requests and messages to a server that is out of date.
+// The server must recognize them as stale, which tests how it matches replies to requests.
 
-// driveRedelivery gives a server a past, perhaps in several lives, lets the others go on without it, and repeats the past.
+// driveRedelivery builds up a message history for one server, possibly across restarts. It then
+// lets the other servers continue without that server, and redelivers the history to it.
 func driveRedelivery(w *world, r *rand.Rand) {
 	drive(w, r, oneOf(r, 0, 0, 0, 20))
 	d := &driver{world: w, r: r}
@@ -22,7 +23,8 @@ func driveRedelivery(w *world, r *rand.Rand) {
 	}
 	m := d.anyServer()
 	d.serve(oneOf(r, m, m, m, d.anyServer()))
-	for range oneOf(r, 0, 0, 4, 10) { // its counters get higher than in a later life
+	// Advance the server's counters beyond the values that they will reach after a restart.
+	for range oneOf(r, 0, 0, 4, 10) {
 		d.wake(m)
 	}
 	for range oneOf(r, 0, 0, 1, 1, 2) {
@@ -32,7 +34,7 @@ func driveRedelivery(w *world, r *rand.Rand) {
 			d.leaveBehind(m)
 		}
 		d.serve(m)
-		if d.chance(0.5) { // new answers to old messages
+		if d.chance(0.5) { // provoke new replies to old messages
 			for _, other := range d.machines {
 				d.repeat(d.historyOf(other))
 			}
@@ -44,18 +46,19 @@ func driveRedelivery(w *world, r *rand.Rand) {
 		d.provokeRequests(m)
 		d.repeat(past)
 	}
-	if d.chance(0.5) { // what it now believes may spread
+	if d.chance(0.5) { // let any incorrect state propagate to other servers
 		d.spread(m)
 		d.electAndWrite(oneOf(r, m, d.anyServer()))
 	}
 }
 
-// driveLateReplies leaves a leader behind with a minority, and repeats what it has ever sent to the others. Their
-// answers bring it news from a later term, which it must not pass on as its own.
+// driveLateReplies isolates a leader with a minority, and redelivers its old messages to the other
+// servers. Their replies carry information from a later term, which the old leader must not pass on
+// as if it belonged to its own term.
 func driveLateReplies(w *world, r *rand.Rand) {
 	d := &driver{world: w, r: r}
 	m := d.anyServer()
-	if d.chance(0.3) { // it has had to catch up
+	if d.chance(0.3) { // first make the server fall behind and catch up
 		d.leaveBehind(m)
 		d.group |= 1 << m.id
 		d.wake(d.actor)
@@ -85,8 +88,8 @@ func driveLateReplies(w *world, r *rand.Rand) {
 	}
 }
 
-// redeliverRequests delivers the first messages from one server to another again. It returns the answers, apart from
-// refusals, which would bring the sender up to date.
+// redeliverRequests redelivers the earliest messages that one server sent to another, and returns
+// the replies. It omits rejections, which would bring the original sender up to date.
 func (d *driver) redeliverRequests(from, to *machine) (replies []*message) {
 	sent := slices.DeleteFunc(slices.Clone(to.inbox), func(m *message) bool { return m.from != from.id })
 	for _, m := range sent[:min(len(sent), maxDeliveries)] {
@@ -98,7 +101,8 @@ func (d *driver) redeliverRequests(from, to *machine) (replies []*message) {
 	})
 }
 
-// serve elects a server, and gives it some requests. The answers to its messages may stay under way.
+// serve elects m and submits a few client requests to it. Some of the resulting messages may be
+// left undelivered.
 func (d *driver) serve(m *machine) {
 	d.electAmong(m, d.around(m, oneOf(d.r, d.majority(), d.servers)))
 	d.exchange(maxWaves, never)
@@ -111,13 +115,14 @@ func (d *driver) serve(m *machine) {
 	}
 }
 
-// leaveBehind lets the other servers elect a leader, and complete a write.
+// leaveBehind lets the servers other than m elect a leader and complete a write.
 func (d *driver) leaveBehind(m *machine) {
 	d.electWithout(1 << m.id)
 	d.write(d.actor, d.group)
 }
 
-// provokeRequests makes a server wait for answers, perhaps after a restart.
+// provokeRequests causes m to send requests to other servers and wait for their replies. It may
+// restart m first.
 func (d *driver) provokeRequests(m *machine) {
 	if d.Restarts && d.chance(0.2) {
 		d.do(action{kind: restart, server: m.id})
@@ -130,8 +135,8 @@ func (d *driver) provokeRequests(m *machine) {
 	}
 }
 
-// historyOf returns the requests and messages that were sent to a server, oldest first. It leaves out the messages of
-// later terms, which would bring the server up to date.
+// historyOf returns actions that redeliver the client requests and messages sent to m, oldest
+// first. It omits messages from later terms, which would bring m up to date.
 func (d *driver) historyOf(m *machine) (past []action) {
 	inbox := m.inbox
 	for i, a := range d.actions {
@@ -148,7 +153,8 @@ func (d *driver) historyOf(m *machine) (past []action) {
 	return past
 }
 
-// repeat takes some earlier actions again: all or a random half, in their order or in any.
+// repeat performs earlier actions again. It randomly chooses whether to skip about half of them,
+// and whether to shuffle them.
 func (d *driver) repeat(past []action) {
 	if d.chance(0.3) {
 		past = slices.DeleteFunc(past, func(action) bool { return d.chance(0.5) })

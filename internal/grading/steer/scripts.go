@@ -5,10 +5,12 @@ import (
 	"slices"
 )
 
-// A script is a long chain of moves, each of which builds on those before. Random moves would almost never
-// come in this order. A script goes on even if a move fails, so it can't make an impossible run.
+// A script is a long sequence of dependent moves that a random search would almost never produce.
+// If a move does not have the intended result, the script simply continues, so it can never produce
+// an impossible run.
 
-// driveScript adds a script to a run, with some random moves around it.
+// driveScript extends a run with a randomly chosen script, sometimes preceded or followed by random
+// moves.
 func driveScript(w *world, r *rand.Rand) {
 	drive(w, r, oneOf(r, 0, 0, 0, 20))
 	d := &driver{world: w, r: r}
@@ -23,8 +25,9 @@ func driveScript(w *world, r *rand.Rand) {
 	drive(w, r, oneOf(r, 0, 0, 20))
 }
 
-// competingLeaders lets two leaders give different commands to different servers. A third leader may then commit
-// the first command, as in Figure 8 of the Raft paper, before a fourth one looks at what is left.
+// competingLeaders lets two leaders replicate different commands to different servers. A third
+// leader may then commit the first command, as in Figure 8 of the Raft paper, before a final
+// election reveals whether the command survived.
 func (d *driver) competingLeaders() {
 	few, rest := d.split()
 	d.electAmong(few[0], d.around(few[0], d.majority()))
@@ -43,8 +46,8 @@ func (d *driver) competingLeaders() {
 	d.electAndWrite(oneOf(d.r, few[0], rest[0]))
 }
 
-// reelectAfterRestart lets a leader crash before it gets its own messages. It is then elected again, and may not
-// remember what it has sent.
+// reelectAfterRestart crashes a leader before it receives the messages that it sent to itself. The
+// server is then re-elected, and may have forgotten what it proposed before the crash.
 func (d *driver) reelectAfterRestart() {
 	few, rest := d.split()
 	m := rest[0]
@@ -61,8 +64,8 @@ func (d *driver) reelectAfterRestart() {
 	d.electAndWrite(few[0])
 }
 
-// readAtOldLeader lets a server lead twice. When it is deposed for the second time and doesn't know it, it
-// gets a read, and then all the answers that it has ever got.
+// readAtOldLeader elects the same server twice, and then deposes it without its knowledge. The
+// server then receives a read, followed by every reply that was ever sent to it.
 func (d *driver) readAtOldLeader() {
 	m := d.anyServer()
 	all := groupOf(d.machines)
@@ -81,7 +84,8 @@ func (d *driver) readAtOldLeader() {
 	d.electWithout(1 << m.id)
 	d.write(d.actor, d.group)
 	d.request(m, true)
-	// The newest answers come last, because they may tell it that it is deposed.
+	// Deliver the newest replies last, because they may reveal to the server that it has been
+	// deposed.
 	for _, old := range slices.Clone(m.inbox) {
 		if old.isReply {
 			d.do(action{kind: delivery, server: m.id, message: old.origin})
@@ -89,7 +93,7 @@ func (d *driver) readAtOldLeader() {
 	}
 }
 
-// split divides the servers at random into the largest minority and the smallest majority.
+// split randomly divides the servers into the largest possible minority and a bare majority.
 func (d *driver) split() (few, rest []*machine) {
 	all := slices.Clone(d.machines)
 	d.r.Shuffle(len(all), func(i, j int) { all[i], all[j] = all[j], all[i] })
@@ -104,7 +108,7 @@ func (d *driver) electAmong(m *machine, voters group) {
 	}
 }
 
-// write gives a server a command, and lets it reach only a group.
+// write submits a write to m, and delivers the resulting messages only within the given group.
 func (d *driver) write(m *machine, reached group) {
 	d.actor = m
 	d.group = reached
@@ -112,13 +116,14 @@ func (d *driver) write(m *machine, reached group) {
 	d.exchange(maxWaves, never)
 }
 
-// electAndWrite lets a server complete the log with a random majority.
+// electAndWrite elects m with a random majority, and replicates a write to the same majority.
 func (d *driver) electAndWrite(m *machine) {
 	d.electAmong(m, d.around(m, d.majority()))
 	d.write(m, d.group)
 }
 
-// deliverInAnyOrder gives a server a few of the messages that were ever sent to it.
+// deliverInAnyOrder delivers six messages to m, chosen at random from all the messages ever sent to
+// it.
 func (d *driver) deliverInAnyOrder(m *machine) {
 	for i := 0; i < 6 && len(m.inbox) > 0; i++ {
 		d.do(action{kind: delivery, server: m.id, message: oneOf(d.r, m.inbox...).origin})

@@ -5,9 +5,11 @@ import (
 	"slices"
 )
 
-// These scripts hold certain messages back, and deliver them at the moment when they can do most harm.
+// The scripts in this file withhold specific messages, and deliver them when they are most likely
+// to expose a bug.
 
-// driveHeldScript adds one of them to a run. Half of the runs then check that all servers catch up.
+// driveHeldScript extends a run with a randomly chosen script that withholds messages. In stages
+// with a leader, half of the runs then check that all servers catch up.
 func driveHeldScript(w *world, r *rand.Rand) {
 	drive(w, r, oneOf(r, 0, 0, 0, 20))
 	d := &driver{world: w, r: r, untilSnapshot: w.snapshotEvery}
@@ -27,8 +29,9 @@ func driveHeldScript(w *world, r *rand.Rand) {
 	}
 }
 
-// restartAfterVote lets two candidates ask the same voters, which restart in between. The voters may
-// first hear of the term from a refusal, so that their vote is all that they have to save.
+// restartAfterVote lets two candidates request votes from the same voters, which restart between
+// the two requests. The voters may first learn the new term from a rejection, so that the vote is
+// the only change that they need to persist.
 func (d *driver) restartAfterVote() {
 	all := slices.Concat(d.split())
 	first, second, voters := all[0], all[1], all[2:]
@@ -51,8 +54,9 @@ func (d *driver) restartAfterVote() {
 	d.write(first, groupOf(voters)|1<<first.id)
 }
 
-// missedElection lets some servers hear of a leader only through a command. They may restart, and then
-// get a command of the leader before.
+// missedElection arranges for some servers to miss an election and learn of the new leader only
+// when it replicates a command. These servers may then restart before they receive a delayed
+// command from the previous leader.
 func (d *driver) missedElection() {
 	few, rest := d.split()
 	needed := d.majority() - len(few)
@@ -70,13 +74,14 @@ func (d *driver) missedElection() {
 	d.write(d.actor, d.group)
 }
 
-// conflictingLog gives a leader entries that are never committed. Either it or the next leader may have a
-// snapshot when the two meet, and the next leader may get the same refusal several times.
+// conflictingLog leaves an old leader with entries that are never committed, and then lets the next
+// leader repair its log. Either server may have taken a snapshot by then, and the new leader may
+// receive the same rejection multiple times.
 func (d *driver) conflictingLog() {
 	few, rest := d.split()
 	old, next := few[0], rest[0]
 	d.electAmong(old, groupOf(d.machines))
-	if d.chance(0.5) { // only the leader learns that these are committed
+	if d.chance(0.5) { // only the leader learns that these entries are committed
 		d.pass(d.pass(d.holdRequests(old, d.untilSnapshot, false), d.machines...), old)
 	}
 	behind := oneOf(d.r, few, few[:1])
@@ -105,8 +110,9 @@ func (d *driver) conflictingLog() {
 	}
 }
 
-// lateSnapshot gives some followers a snapshot that ends before entries which they have already
-// confirmed. The leader has committed these entries with their help.
+// lateSnapshot delivers a delayed snapshot to followers that have already acknowledged entries
+// beyond its end. The leader has relied on those acknowledgements to commit the entries, so the
+// followers must not discard them.
 func (d *driver) lateSnapshot() {
 	few, rest := d.split()
 	m := rest[0]
@@ -125,8 +131,8 @@ func (d *driver) lateSnapshot() {
 	d.write(d.actor, d.group)
 }
 
-// overlappingReads gives a leader two reads. It is deposed between them, but gets the answers that confirm
-// the first one only after the second.
+// overlappingReads submits two reads to a leader and deposes it between them. The replies that
+// confirm its leadership for the first read are delivered only after the second read has arrived.
 func (d *driver) overlappingReads() {
 	m := d.anyServer()
 	d.electAmong(m, groupOf(d.machines))
@@ -138,8 +144,9 @@ func (d *driver) overlappingReads() {
 	d.pass(replies, m)
 }
 
-// readOfEarlierTerm gives a read to a deposed leader, which is then elected again. It has the newest write
-// by then, but doesn't know that it is committed. Its first messages may be lost.
+// readOfEarlierTerm submits a read to a deposed leader, which is then re-elected. By that time, its
+// log contains the latest write, but it does not know that the write is committed. Its first
+// messages in the new term may be dropped.
 func (d *driver) readOfEarlierTerm() {
 	m := d.anyServer()
 	all := groupOf(d.machines)
@@ -160,21 +167,23 @@ func (d *driver) readOfEarlierTerm() {
 	d.exchange(maxWaves, never)
 }
 
-// holdCampaign lets a server run for election, and returns its messages without delivering them.
+// holdCampaign lets m start an election, and returns the resulting messages without delivering
+// them.
 func (d *driver) holdCampaign(m *machine) []*message {
 	d.actor = m
 	d.campaign(m)
 	return slices.Clone(m.outbox)
 }
 
-// holdRequests gives a server some requests, and returns its messages without delivering them.
+// holdRequests submits count client requests to m, and returns the resulting messages without
+// delivering them.
 func (d *driver) holdRequests(m *machine, count int, reads bool) []*message {
 	d.actor = m
 	m.outbox = nil
 	for range count {
 		d.request(m, reads)
 	}
-	if len(m.outbox) == 0 { // it sends only with its heartbeats
+	if len(m.outbox) == 0 { // this implementation replicates only on heartbeats
 		d.wake(m)
 	}
 	held := m.outbox
@@ -182,10 +191,11 @@ func (d *driver) holdRequests(m *machine, count int, reads bool) []*message {
 	return held
 }
 
-// pass delivers those messages that are for some servers, and returns the messages that they cause.
+// pass delivers the messages that are addressed to one of the given servers, and returns the
+// messages that those servers send as a result.
 func (d *driver) pass(messages []*message, to ...*machine) (caused []*message) {
 	receivers := groupOf(to)
-	for _, m := range slices.Clone(messages) { // a delivery overwrites d.sent
+	for _, m := range slices.Clone(messages) { // messages may alias d.sent, which each delivery overwrites
 		if receivers.has(m.to) {
 			caused = append(caused, d.deliver(m)...)
 		}

@@ -5,16 +5,18 @@ import (
 	"slices"
 )
 
-// longDriver follows scripts whose backlogs are about as long as a limit of the solution.
+// longDriver runs scripts that build up backlogs close to one of the solution's limits.
 type longDriver struct {
 	*driver
-	limit int // entries
-	// plain means that backlogs just exceed the limit, and that nothing random interrupts or follows the script.
+	limit int // limit under test, in log entries
+	// plain selects the basic variant of a script, in which backlogs just exceed the limit and no
+	// random events interrupt or follow the script.
 	plain bool
 }
 
-// driveAround makes a run around a limit. There may be time for only a few, so the scripts take turns by the
-// number of the run, and their first turn is plain.
+// driveAround performs a run that exercises the limit l. There may be time for only a few runs, so
+// the run number selects the scripts in round-robin order, and each script first runs in its plain
+// variant.
 func driveAround(w *world, r *rand.Rand, l limit, number int) {
 	d := &longDriver{driver: &driver{world: w, r: r}, limit: l.entries}
 	scripts := []func(){d.staleTail, d.oldBacklog, d.takeOver, d.changingLeaders}
@@ -22,7 +24,8 @@ func driveAround(w *world, r *rand.Rand, l limit, number int) {
 		scripts = slices.Insert(scripts, 0, d.readBehindBacklog)
 	}
 	if l.snapshot {
-		// Just before the first snapshot, short scripts reach it.
+		// Fill the log to just below the snapshot threshold, so that even the short scripts trigger
+		// a snapshot.
 		d.limit = oneOf(r, 2, 3, 4)
 		d.untilSnapshot = d.limit
 		d.makeLeader(d.anyServer(), d.machines)
@@ -42,8 +45,9 @@ func driveAround(w *world, r *rand.Rand, l limit, number int) {
 	}
 }
 
-// staleTail leaves a minority with a long log whose last entries are never committed. A later leader may go
-// back so far that its message ends before these entries.
+// staleTail leaves a minority with a long log whose last entries are never committed. A later
+// leader may then backtrack so far that its first batch of entries ends before the stale entries
+// begin.
 func (d *longDriver) staleTail() {
 	few, rest := d.split()
 	d.makeLeader(few[0], d.machines)
@@ -60,14 +64,17 @@ func (d *longDriver) staleTail() {
 	d.replaceLeader()
 }
 
-// oldBacklog is Figure 8 of the Raft paper with a backlog. The first leader returns, and a majority confirms
-// old entries before it gets one of the new term.
+// oldBacklog reproduces Figure 8 of the Raft paper with a large backlog. The first leader is
+// re-elected, and a majority acknowledges its old entries before receiving any entry from the new
+// term.
 func (d *longDriver) oldBacklog() {
 	few, rest := d.split()
 	d.makeLeader(few[0], d.machines)
 	committed := oneOf(d.r, 0, 1)
 	if !d.plain && d.chance(0.5) {
-		committed = d.limit - 2 // a message from the start of the log then ends within even a short backlog
+		// A batch that starts at the beginning of the log will then end inside the backlog, even if
+		// the backlog is short.
+		committed = d.limit - 2
 	}
 	d.offer(committed, d.machines, never)
 	d.offer(d.nearLimit(), few, never)
@@ -80,7 +87,8 @@ func (d *longDriver) oldBacklog() {
 	d.offer(1, rest, never)
 }
 
-// takeOver lets a bare majority store a backlog, or a part of it. The others then need it from that majority.
+// takeOver replicates all or part of a backlog to a bare majority, and then replaces the leader.
+// The remaining servers must obtain the backlog from that majority.
 func (d *longDriver) takeOver() {
 	few, rest := d.split()
 	d.makeLeader(rest[0], d.machines)
@@ -95,7 +103,8 @@ func (d *longDriver) takeOver() {
 	d.offer(d.anyAmount(), voters, never)
 }
 
-// readBehindBacklog asks a new leader for a read. It has yet to apply a backlog that the old leader has answered.
+// readBehindBacklog submits a read to a new leader that has not yet applied a backlog of writes,
+// all of which the previous leader has acknowledged to clients.
 func (d *longDriver) readBehindBacklog() {
 	_, rest := d.split()
 	old := rest[0]
@@ -111,7 +120,8 @@ func (d *longDriver) readBehindBacklog() {
 	d.flow(d.machines, never)
 }
 
-// changingLeaders lets random leaders reach random servers, and interrupts them.
+// changingLeaders elects a series of random leaders. Each one replicates to a random set of servers
+// and is interrupted at a random point.
 func (d *longDriver) changingLeaders() {
 	for range oneOf(d.r, 2, 3, 4) {
 		_, voters := d.split()
@@ -126,7 +136,7 @@ func (d *longDriver) changingLeaders() {
 	d.replaceLeader()
 }
 
-// forgottenSnapshot lets a server crash when it has confirmed a snapshot.
+// forgottenSnapshot crashes a follower just after it acknowledges a snapshot.
 func (d *longDriver) forgottenSnapshot() {
 	behind := d.missSnapshot()
 	if d.Restarts {
@@ -138,7 +148,7 @@ func (d *longDriver) forgottenSnapshot() {
 	d.restartAll(behind)
 }
 
-// repeatedSnapshot gives a server a snapshot again when it has gone on.
+// repeatedSnapshot redelivers a snapshot to a follower whose log has since advanced beyond it.
 func (d *longDriver) repeatedSnapshot() {
 	behind := d.missSnapshot()
 	known := len(behind[0].inbox)
@@ -148,7 +158,8 @@ func (d *longDriver) repeatedSnapshot() {
 	d.pass(snapshots, behind...)
 }
 
-// missSnapshot lets a majority take a snapshot. It returns one other server, which may have conflicting entries.
+// missSnapshot lets a majority take a snapshot. It returns one server outside that majority, whose
+// log may contain conflicting entries.
 func (d *longDriver) missSnapshot() (behind []*machine) {
 	few, rest := d.split()
 	d.makeLeader(few[0], d.machines)
@@ -158,15 +169,16 @@ func (d *longDriver) missSnapshot() (behind []*machine) {
 	return few[:1]
 }
 
-// candidateBeforeSnapshot lets a server run for election that lacks only the last entries of the others'
-// snapshot, which ends at an index.
+// candidateBeforeSnapshot lets the majority take a snapshot at the given index, and then starts an
+// election on a server that is missing only the last one or two entries of that snapshot.
 func (d *longDriver) candidateBeforeSnapshot(index int) {
 	few, rest := d.split()
 	d.makeLeader(rest[0], d.machines)
 	missing := oneOf(d.r, 1, 1, 1, 2)
 	d.fill(index - missing)
 	d.offer(missing, rest, never)
-	// The answers overtake each other, so it may get a vote before the snapshot.
+	// Deliver the replies in reverse order, so that the candidate may receive a vote before it
+	// receives the snapshot.
 	for i := 0; i < 4 && !few[0].leads(); i++ {
 		replies := d.pass(d.holdCampaign(few[0]), d.machines...)
 		slices.Reverse(replies)
@@ -179,20 +191,22 @@ func (d *longDriver) candidateBeforeSnapshot(index int) {
 	d.offer(1, d.machines, never)
 }
 
-// replaceLeader lets the other servers go on without the actor.
+// replaceLeader elects a new leader among the servers other than the actor, and submits a write to
+// it.
 func (d *longDriver) replaceLeader() {
 	voters := slices.DeleteFunc(d.byLog(), func(m *machine) bool { return m == d.actor })[:d.majority()]
 	d.makeLeader(d.bestOf(voters), voters)
 	d.offer(1, voters, never)
 }
 
-// bestOf returns the server with the newest log.
+// bestOf returns the server with the most up-to-date log.
 func (d *longDriver) bestOf(servers []*machine) *machine {
 	ranked := slices.DeleteFunc(d.byLog(), func(m *machine) bool { return !slices.Contains(servers, m) })
 	return ranked[len(ranked)-1]
 }
 
-// offer gives the actor some commands, and lets it work with some servers. Mostly its first messages are lost.
+// offer submits the given number of writes to the actor, and lets it replicate them to the given
+// servers. The actor's first messages are usually dropped.
 func (d *longDriver) offer(commands int, servers []*machine, done func() bool) {
 	writes := d.burst(commands)
 	if d.chance(0.7) {
@@ -211,7 +225,7 @@ func (d *longDriver) nearLimit() int {
 
 func (d *longDriver) anyAmount() int { return oneOf(d.r, 1, 1, 2, 3, 5, d.nearLimit()) }
 
-// randomStop draws the moment at which a flow ends.
+// randomStop returns a randomly chosen stop condition for flow.
 func (d *longDriver) randomStop() func() bool {
 	if d.plain {
 		return never

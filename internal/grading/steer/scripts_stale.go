@@ -5,14 +5,16 @@ import (
 	"slices"
 )
 
-// In these scripts, a server is out of date in some way, gets a message, and then has to act on what it believes.
+// In the scripts in this file, a server with stale state receives a message and must then act on
+// the state that results.
 
-// driveOldLeader lets an old leader learn something of a later term, and only then gives it new requests.
+// driveOldLeader delivers information from a later term to a deposed leader, and then submits new
+// requests to that leader.
 func driveOldLeader(w *world, r *rand.Rand) {
 	d := &driver{world: w, r: r}
 	m := d.anyServer()
 	minority := d.around(m, d.servers-d.majority())
-	if d.chance(0.8) { // it has had to catch up, so it has asked one of the others for what it lacks
+	if d.chance(0.8) { // First make the server catch up, so that its history includes a request for missing entries.
 		d.electWithout(minority)
 		d.write(d.actor, d.group)
 		d.settle(d.actor, groupOf(d.machines))
@@ -40,12 +42,13 @@ func driveOldLeader(w *world, r *rand.Rand) {
 	if w.Reads && d.chance(0.5) {
 		d.request(m, true)
 	}
-	if d.chance(0.5) { // what it now believes may spread
+	if d.chance(0.5) { // let any incorrect state propagate to other servers
 		d.settle(m, groupOf(d.machines))
 	}
 }
 
-// settle lets a server send its heartbeat to a group, and delivers all that follows.
+// settle delivers the pending messages of m within the given group. If m is a leader, settle then
+// triggers a heartbeat and delivers the resulting messages too.
 func (d *driver) settle(m *machine, reached group) {
 	d.actor = m
 	d.group = reached
@@ -56,8 +59,9 @@ func (d *driver) settle(m *machine, reached group) {
 	}
 }
 
-// laterTermMessages returns messages of later terms that can reach a server in a minority. Mostly they are new answers to its
-// old messages, because the others would simply depose it.
+// laterTermMessages returns messages from later terms that can be delivered to m, a server in the
+// minority. It prefers new replies to old messages from m, because most other messages would simply
+// make m step down.
 func (d *driver) laterTermMessages(m *machine, minority group) (replies []*message) {
 	for _, other := range d.machines {
 		if !minority.has(other.id) {
@@ -70,8 +74,8 @@ func (d *driver) laterTermMessages(m *machine, minority group) (replies []*messa
 	return slices.DeleteFunc(slices.Clone(m.inbox), func(news *message) bool { return news.arrived || news.term <= m.status.Term })
 }
 
-// deliverOneKind chooses one of the types of some messages, and delivers those of that type in their order.
-// Another type could bring the receiver up to date.
+// deliverOneKind chooses one of the message types at random, and delivers the messages of that type
+// in order. It skips the other types because they could bring the receiver up to date.
 func (d *driver) deliverOneKind(messages []*message) {
 	var kinds []*message
 	for _, m := range messages {
@@ -89,14 +93,15 @@ func (d *driver) deliverOneKind(messages []*message) {
 	}
 }
 
-// driveAcrossRestart lets a server do the same before and after a restart, as leader, follower or candidate. The
-// second time, the others have gone on without it, and it gets the answers from the first time.
+// driveAcrossRestart lets a server send the same requests before and after a restart, as a leader,
+// follower or candidate. By the second time, the other servers have moved on, and the server
+// receives the replies to its first requests.
 func driveAcrossRestart(w *world, r *rand.Rand) {
 	d := &driver{world: w, r: r}
 	all := groupOf(d.machines)
 	m := d.anyServer()
 	leader := oneOf(r, m, d.anyServer())
-	runs := d.chance(0.3) // for election
+	runs := d.chance(0.3) // whether m runs for election instead of serving clients
 	reads := w.ReadsSkipLog && d.chance(0.8)
 	requests := oneOf(r, 1, 1, 2, 3)
 	ask := func() {
@@ -134,7 +139,7 @@ func driveAcrossRestart(w *world, r *rand.Rand) {
 	} else {
 		d.write(leader, all&^(1<<m.id))
 	}
-	for range oneOf(r, 1, 1, 2) { // a second attempt has a higher term
+	for range oneOf(r, 1, 1, 2) { // a second attempt uses a higher term
 		ask()
 	}
 	d.group = 1 << m.id

@@ -8,44 +8,48 @@ import (
 	"quorumlab/node"
 )
 
-// Finding is a run that breaks a guarantee or a rule of the paper.
+// Finding is a run that violates a guarantee or a rule of the paper.
 type Finding struct {
 	*node.Violation
 	system   *System
 	schedule schedule
 }
 
-// Result is what a search has found.
+// Result is the outcome of a search.
 type Result struct {
-	Broken    *Finding // a guarantee, or nil
-	Forbidden *Finding // the first step that the paper forbids, or nil
-	Steps     int      // that the search has taken
+	Broken    *Finding // run that violates a guarantee, or nil
+	Forbidden *Finding // first run with a step that deviates from the paper, or nil
+	Steps     int      // total number of steps taken
 }
 
 const (
-	// The runs of a generation begin at what earlier generations have reached. They run on all cores, in
-	// batches. The result doesn't depend on the number of cores.
+	// The search proceeds in generations, whose runs start from states that earlier generations
+	// reached. Each generation is divided into a fixed number of parallel batches, so the result
+	// does not depend on the number of cores.
 	batches      = 8
 	runsPerBatch = 8
 
-	maxRunActions = 200 // actions, after those that it repeats
+	maxRunActions = 200 // expected maximum number of actions after the replayed prefix
 )
 
-// plan is a run that is yet to be made.
+// plan specifies a run that has not been performed yet.
 type plan struct {
 	start   schedule
 	seed    uint64
 	actions int
 	watched bool
-	script  func(*world, *rand.Rand) // instead of that many random actions, or nil
+	script  func(*world, *rand.Rand) // if non-nil, drives the run instead of random moves
 }
 
-// Search makes runs until one breaks a guarantee. Its runs of random moves take the given number of
-// steps, its scripts about a quarter of that, and the runs that repeat the past up to about half. If the
-// solution has limits, long runs replace some of the random moves.
+// Search performs runs until one violates a guarantee or the budget is used up. The steps argument
+// is the budget for random moves. In addition, scripted runs use about a quarter as many steps, and
+// runs that redeliver old messages use up to about half as many. If the solution has limits such as
+// a maximum batch size, long runs replace some of the random moves.
 func (s *System) Search(steps int) (found Result) {
 	pastSteps := steps / 8
-	if s.ReadsSkipLog { // such reads rest on nothing but the age of answers
+	// Reads that bypass the log are safe only if the leader detects stale replies, so test
+	// redelivery more heavily.
+	if s.ReadsSkipLog {
 		pastSteps = steps / 2
 	}
 	restartSteps := 0
@@ -95,8 +99,8 @@ func (s *System) searchScripts(script func(*world, *rand.Rand), steps int) (foun
 	return found
 }
 
-// searchMoves makes runs of random moves. If the paper forbids any of their steps, it takes a third as
-// many steps again, all from there on.
+// searchMoves performs runs of random moves within the given step budget. If any step deviates from
+// the paper, it spends up to a third more steps on runs that continue from such a step.
 func (s *System) searchMoves(steps int) (found Result) {
 	r := rand.New(rand.NewPCG(1, 1))
 	var rare, forbidden starts
@@ -123,7 +127,8 @@ func (s *System) searchMoves(steps int) (found Result) {
 			}
 			for _, v := range w.visits {
 				switch {
-				case v.actions <= len(plans[i].start.actions) && (suspects || v.rule == ""): // known
+				// the step belongs to the replayed prefix and is already recorded
+				case v.actions <= len(plans[i].start.actions) && (suspects || v.rule == ""):
 				case v.rule == "":
 					rare.add(r, v, w.schedule)
 				default:
@@ -135,8 +140,9 @@ func (s *System) searchMoves(steps int) (found Result) {
 	return found
 }
 
-// plan draws a run from the beginning, or from a rare situation. Watched runs take three times as
-// long, so only some are.
+// plan generates a random plan that starts either from the initial state or from a rare step of an
+// earlier run. Only a quarter of the runs check each step against the paper, because those checks
+// make a run three times slower.
 func (s *System) plan(r *rand.Rand, rare *starts) plan {
 	p := plan{seed: r.Uint64(), watched: r.IntN(4) == 0}
 	if len(rare.all) > 0 && r.IntN(2) == 0 {
@@ -173,8 +179,8 @@ func (s *System) runAll(plans []plan) []*world {
 	})...)
 }
 
-// confirm returns the guarantee that a run has broken, or nil. Points must not depend on the rules for
-// steps, so a watched run has to fail again without them.
+// confirm returns a Finding if the run violated a guarantee, or nil otherwise. The score must not
+// depend on the per-step rules, so a watched run is replayed without them and must fail again.
 func (s *System) confirm(w *world, watched bool) *Finding {
 	if w.broken != nil && watched {
 		w = s.replay(w.schedule, false, nil)
@@ -185,10 +191,10 @@ func (s *System) confirm(w *world, watched bool) *Finding {
 	return &Finding{w.broken, s, w.schedule}
 }
 
-// shrinkSteps is the number of steps that the search for a shorter run may take.
+// shrinkSteps is the maximum number of steps spent on shrinking a run.
 const shrinkSteps = 500_000
 
-// shrink removes actions from a schedule, as long as its run still shows something.
+// shrink removes actions from a schedule for as long as the resulting run still satisfies shows.
 func (s *System) shrink(plan schedule, watched bool, shows func(*world) bool) schedule {
 	steps := 0
 	try := func(shorter schedule) bool {

@@ -7,16 +7,17 @@ import (
 )
 
 const (
-	longRunsAtOnce = 4 // each may need much memory
-	// A search with few steps has no time for a long probe.
+	longRunsAtOnce = 4 // limited because each run may use a lot of memory
+	// stepsPerProbedEntry scales the probe size to the step budget, so that a short search does not
+	// spend its time on a long probe.
 	stepsPerProbedEntry = 300
 )
 
-// defaultLimits stand in for limits that probes can't see.
+// defaultLimits are always tested, in case the solution has limits that the probes cannot detect.
 var defaultLimits = []limit{{entries: smallLimit}, {entries: 20}}
 
-// searchLimits makes long runs around the limits of the solution. Given the steps of the whole search, it also
-// returns how many of them are left for random moves.
+// searchLimits performs long runs that exercise the solution's limits. The steps argument is the
+// budget for the whole search, and left is the portion that remains for random moves.
 func (s *System) searchLimits(steps int) (found Result, left int) {
 	if !s.Writes {
 		return found, steps
@@ -48,7 +49,8 @@ func (s *System) searchLimits(steps int) (found Result, left int) {
 func (s *System) searchAround(l limit, steps int) (found Result) {
 	first, atOnce := 0, longRunsAtOnce
 	if l.entries > LargestLimit/2 && !l.snapshot {
-		// Two runs may use up the time of a stage, so the stages share the scripts.
+		// With a limit this large, two runs may exhaust a stage's budget, so different stages start
+		// with different scripts.
 		atOnce = 2
 		if s.Restarts && !s.ReadsSkipLog {
 			first = atOnce

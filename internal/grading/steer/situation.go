@@ -8,30 +8,33 @@ import (
 	"quorumlab/node"
 )
 
-// stepClass is a kind of step, such as: a leader that was elected before gets an answer of an earlier
-// term. It has so little detail that there are only some hundreds.
+// stepClass is a coarse classification of a step, such as "a re-elected leader receives a reply
+// from an earlier term". The search uses it to identify rare steps. Only a few hundred classes
+// occur in practice.
 type stepClass struct {
-	// A forbidden step has only its rule, and the number of other rules that the run has broken.
+	// For a step that deviates from the paper, only these two fields are set: the violated rule,
+	// and the number of rules that the run had already violated.
 	rule        string
 	rulesBefore int
 
 	kind                 actionKind
 	message              reflect.Type
-	age                  int8 // whether the sender's term was lower, the same or higher
+	age                  int8 // sign of the sender's term minus the receiver's term
 	roleBefore, role     node.Role
-	last, first, commits int8 // how the indexes change
-	uncommitted          bool // the log has such entries afterwards
+	last, first, commits int8 // sign of the change in each log index
+	uncommitted          bool // whether the log has uncommitted entries after the step
 
 	electedAgain, truncated, restarted bool
 }
 
-// visit is a situation after some number of actions.
+// visit records that a run took a step of some class, and the number of actions up to and including
+// that step.
 type visit struct {
 	stepClass
 	actions int
 }
 
-// visit notes the situation of the action that has just been taken.
+// visit classifies the action that has just been performed, and appends it to w.visits.
 func (w *world) visit(m *machine, kind actionKind, got *message, before node.Status) {
 	now := m.status
 	if kind != restart {
@@ -53,21 +56,22 @@ func (w *world) visit(m *machine, kind actionKind, got *message, before node.Sta
 	w.visits = append(w.visits, visit{s, len(w.actions)})
 }
 
-// starts are the situations from which runs can go on.
+// starts is the corpus of schedule prefixes from which new runs can continue, grouped by the class
+// of their last step.
 type starts struct {
 	byClass map[stepClass]*start
 	all     []*start
 }
 
-// start is a situation, and some schedules that end in it.
+// start holds a sample of the schedules that end with one class of step.
 type start struct {
-	uses      int // how often runs have reached it or begun there
+	uses      int // number of times that runs have reached or started from this class
 	schedules []schedule
 }
 
 const (
 	schedulesPerStart = 16
-	maxStartActions   = 250 // actions
+	maxStartActions   = 250 // longer schedules are not kept
 )
 
 func (s *starts) add(r *rand.Rand, v visit, run schedule) {
@@ -89,14 +93,14 @@ func (s *starts) add(r *rand.Rand, v visit, run schedule) {
 		at.schedules = append(at.schedules, run)
 		return
 	}
-	// Short schedules are cheaper to repeat, but long ones have to get a turn too.
+	// Prefer short schedules, which are cheaper to replay, but occasionally keep a longer one.
 	old := &at.schedules[r.IntN(schedulesPerStart)]
 	if len(run.actions) <= len(old.actions) || r.IntN(4) == 0 {
 		*old = run
 	}
 }
 
-// choose returns a schedule. It prefers rare situations.
+// choose returns a random schedule, with a bias towards rarely used step classes.
 func (s *starts) choose(r *rand.Rand) schedule {
 	at := oneOf(r, s.all...)
 	if other := oneOf(r, s.all...); other.uses < at.uses {

@@ -12,42 +12,47 @@ import (
 	"quorumlab/node"
 )
 
-// Story is a short run, told step by step.
+// Story is the timeline of a shrunk run.
 type Story struct {
 	Servers int
 	Steps   []Step
-	Logs    []steps.Log     // at the end
-	Broken  *node.Violation // the guarantee that the last step breaks, or nil
+	Logs    []steps.Log     // each server's log at the end of the run
+	Broken  *node.Violation // guarantee that the last step violates, or nil
 
-	Forbidden *node.Violation // the rule that the first forbidden step breaks, or nil
-	Step      int             // the number of that step
-	StepText  string          // that step in full
+	Forbidden *node.Violation // first violation of a rule of the paper, or nil
+	Step      int             // number of the step that caused Forbidden
+	StepText  string          // full description of that step
 }
 
-// Step is a step of a story. The first one has the number 1.
+// Step is one step in a [Story]. Steps are numbered from 1.
 type Step struct {
 	Server node.ID
 	Text   string
-	// Effect says only what the step changes, without its server. It is empty if Text has to be told in full.
+	// Effect describes only the state change, without the server's name or the triggering event. It
+	// is empty if a condensed timeline must show the full Text.
 	Effect string
-	// Minor means that a short story can do without the step, such as a vote.
+	// Minor reports whether a condensed timeline can omit the step. For example, granting a vote is
+	// a minor step.
 	Minor   bool
-	Sender  node.ID // of the message that arrives, or zero
-	SentIn  int     // the number of the step that sent it
-	Refusal bool    // that message is one
+	Sender  node.ID // sender of the delivered message, or zero
+	SentIn  int     // number of the step that sent the message
+	Refusal bool    // whether the message is a rejection
 }
 
-// TellBroken shortens a run that breaks a guarantee, and tells it.
+// TellBroken shrinks a run that violates a guarantee, and returns its timeline.
 func (f *Finding) TellBroken() Story {
 	same := func(w *world) bool { return w.broken != nil && w.broken.Invariant == f.Invariant }
 	story := f.system.narrate(f.system.shrink(f.schedule, false, same))
-	if story.Broken == nil { // the servers are not deterministic, or the watcher has caught their panic
+	// The violation did not recur, because the servers are not deterministic or the watcher
+	// recovered from their panic.
+	if story.Broken == nil {
 		story.Broken = f.Violation
 	}
 	return story
 }
 
-// TellForbidden does the same for a run up to its first forbidden step.
+// TellForbidden is like TellBroken, but the timeline ends at the first step that deviates from the
+// paper.
 func (f *Finding) TellForbidden() Story {
 	same := func(w *world) bool {
 		if len(w.forbidden) == 0 || w.forbidden[0].Invariant != f.Invariant {
@@ -83,7 +88,7 @@ func (s *System) narrate(plan schedule) Story {
 
 var padding = regexp.MustCompile(`_{8,}`)
 
-// hidePadding replaces the padding of commands by its length.
+// hidePadding replaces the padding in each command with a placeholder that states its length.
 func (s *Story) hidePadding(bytes int) {
 	hide := func(text *string) { *text = padding.ReplaceAllString(*text, fmt.Sprintf("<%d bytes>", bytes)) }
 	hide(&s.StepText)
@@ -98,14 +103,15 @@ func (s *Story) hidePadding(bytes int) {
 	}
 }
 
-// narrator writes a line for each action. A nil narrator does nothing.
+// narrator builds a timeline with one step per action. A nil *narrator is valid and records
+// nothing.
 type narrator struct {
 	system    *System
 	steps     []Step
-	times     []time.Duration // at which each began
+	times     []time.Duration // start time of each step
 	logs      map[node.ID]map[uint64]node.LogEntry
-	electedIn int  // the number of the step with the newest election
-	silent    bool // in a calm, which has too many steps to tell
+	electedIn int  // number of the step in which the latest leader was elected
+	silent    bool // set during the recovery phase, which has too many steps to list
 }
 
 func (n *narrator) begin(server node.ID, now time.Duration) {
@@ -115,13 +121,14 @@ func (n *narrator) begin(server node.ID, now time.Duration) {
 	}
 }
 
-// stepAt returns the number of the step that was under way at some time.
+// stepAt returns the number of the step that was in progress at time t.
 func (n *narrator) stepAt(t time.Duration) int {
 	begun, _ := slices.BinarySearch(n.times, t+1)
 	return begun
 }
 
-// current returns the step that is being told, or nil.
+// current returns the step that is being recorded, or nil if there is none or the narrator is
+// silent.
 func (n *narrator) current() *Step {
 	if len(n.steps) == 0 || n.silent {
 		return nil
@@ -129,7 +136,8 @@ func (n *narrator) current() *Step {
 	return &n.steps[len(n.steps)-1]
 }
 
-// addMajor tells something that a short story needs in full.
+// addMajor appends text to the current step, and marks the step to be shown in full in a condensed
+// timeline.
 func (n *narrator) addMajor(format string, details ...any) {
 	n.addMinor(format, details...)
 	if step := n.current(); step != nil {
@@ -138,7 +146,8 @@ func (n *narrator) addMajor(format string, details ...any) {
 	}
 }
 
-// addMinor tells something that a short story can leave out.
+// addMinor appends text to the current step, without preventing a condensed timeline from omitting
+// the step.
 func (n *narrator) addMinor(format string, details ...any) {
 	step := n.current()
 	if step == nil {
@@ -150,7 +159,8 @@ func (n *narrator) addMinor(format string, details ...any) {
 	step.Text += fmt.Sprintf(format, details...)
 }
 
-// addEffect tells a change of a server. If nothing else is special about the step, a short story has only that.
+// addEffect appends a description of a state change to the current step. If the step was otherwise
+// minor, a condensed timeline shows only this change.
 func (n *narrator) addEffect(effect string) {
 	step := n.current()
 	if step == nil {
@@ -163,7 +173,7 @@ func (n *narrator) addEffect(effect string) {
 	}
 }
 
-// logOf returns the role and the log of a server.
+// logOf returns the role and log of m for display in a report.
 func (n *narrator) logOf(m *machine) steps.Log {
 	log := steps.Log{Server: m.id, Role: steps.Role(m.status.Role) + " of " + m.status.TermName, First: m.status.First, Committed: m.status.Committed}
 	for index := log.First; index <= m.status.Last; index++ {
@@ -198,7 +208,7 @@ func (n *narrator) receives(m *message, bootedIn int) {
 	}
 	text := fmt.Sprintf("%s gets %s from %s%s (sent in step %d)", steps.Name(m.to), steps.Message(m.body), steps.Name(m.from), again, m.step)
 	if m.arrived || m.step < bootedIn || m.step < n.electedIn {
-		n.addMajor("%s", text) // it is late
+		n.addMajor("%s", text) // the message is a duplicate or was delayed
 	} else {
 		n.addMinor("%s", text)
 	}
@@ -214,7 +224,8 @@ func (n *narrator) requests(m *machine, o *operation) {
 	}
 }
 
-// maxListed is the number of entries or answers that a step lists.
+// maxListed is the maximum number of log entries or client responses that a step lists
+// individually.
 const maxListed = 4
 
 func (n *narrator) replies(all []*operation) {
@@ -250,7 +261,7 @@ func (n *narrator) crashesBeforeSync(m *machine) {
 	}
 }
 
-// changes tells what a call has changed on a server.
+// changes records how a handler call changed the role, term, log and commit index of m.
 func (n *narrator) changes(m *machine, now node.Status) {
 	if n == nil || n.silent {
 		return
@@ -258,7 +269,7 @@ func (n *narrator) changes(m *machine, now node.Status) {
 	var all []string
 	before := m.status
 	booted := before.Role == node.NoRole
-	onlyTerm := 0 // how many of them a short story can do without
+	onlyTerm := 0 // number of changes that a condensed timeline can omit
 	if now.Role == node.LeaderRole && before.Role != node.LeaderRole {
 		n.electedIn = len(n.steps)
 	}
@@ -291,7 +302,8 @@ func (n *narrator) changes(m *machine, now node.Status) {
 	}
 }
 
-// written describes the entries that are new in a server's log.
+// written describes the entries that have been added to or overwritten in the log of m since the
+// previous call.
 func (n *narrator) written(m *machine, now node.Status) (all []string) {
 	reporter, ok := m.handler.(node.LogReporter)
 	if !ok {

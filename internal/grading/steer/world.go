@@ -16,83 +16,88 @@ import (
 	"quorumlab/node"
 )
 
-// System is what is steered.
+// System specifies the servers under test and the features that steered runs should exercise.
 type System struct {
-	// New prepares a run. If it is watched, each step is also compared with the paper. A long run
-	// may have any number of steps, and logs of any length.
+	// New creates the cluster for one run. If watched is true, the cluster also checks each step
+	// against the paper. If long is true, it must allow any number of steps and logs of any length.
 	New func(servers []node.ID, snapshotEvery int, watched, long bool) Cluster
-	// Seed makes the long runs of one stage differ from those of the others.
+	// Seed is the random seed for long runs. Each stage uses a different seed so that its runs
+	// differ.
 	Seed   uint64
-	Probes Probes // of all stages; Search needs it
+	Probes Probes // cache shared by all stages; Search requires a non-nil map
 
-	Writes, Reads bool // what clients ask for
+	Writes, Reads bool // kinds of requests that clients send
 	ReadsSkipLog  bool
-	Leaders       bool // the servers must elect one; otherwise they may
+	Leaders       bool // whether the servers are required to elect a leader
 	Restarts      bool
 
-	SnapshotEvery int          // entries, as the stage suggests; zero is never
-	OwnSnapshots  SnapshotSize // the result of ProbeSnapshots if it is higher, or zero
+	SnapshotEvery int          // suggested number of entries between snapshots; zero disables them
+	OwnSnapshots  SnapshotSize // result of ProbeSnapshots if above SnapshotEvery, or else zero
 
-	// Wrote and Committed describe changes of a log, as in cluster.Exercise.
+	// Wrote and Committed are format strings that describe log changes. See cluster.Exercise.
 	Wrote, Committed string
 }
 
-// Cluster makes and checks the servers of one run.
+// Cluster creates the servers of one run and checks their behaviour.
 type Cluster interface {
 	Boot(env node.Env) node.Handler
-	// Check is called after each call of a server. It returns the server's status, and a
-	// *node.Violation if a guarantee is broken.
+	// Check is called after each call to a server's handler. It returns the server's status, and a
+	// *node.Violation if a guarantee has been violated.
 	Check(id node.ID, h node.Handler) (node.Status, error)
-	// Forbidden returns the rule of the paper that the newest call has broken, or nil.
+	// Forbidden returns the rule of the paper that the latest handler call violated, or nil.
 	Forbidden() *node.Violation
-	// LastStep describes the newest call in several lines, or the earlier one that is to blame for it.
+	// LastStep returns a multi-line description of the latest handler call, or of the earlier call
+	// that caused its violation.
 	LastStep() string
-	// LastStepAt returns the time of that call.
+	// LastStepAt returns the time of the call that LastStep describes.
 	LastStepAt() time.Duration
-	// Applied returns the commands that servers have applied, in order.
+	// Applied returns the commands that the servers have applied, in log order.
 	Applied() []string
 }
 
-// schedule is all that is needed to repeat a run.
+// schedule contains everything that is needed to replay a run.
 type schedule struct {
 	servers, snapshotEvery int
 	actions                []action
 
-	long    bool // it has backlogs, and its effort is limited
-	padding int  // bytes that are added to each command
-	// oneReader means that all reads come from one client. It gives up on each when it sends the next.
+	long    bool // whether this is a long run, with backlogs and an effort budget
+	padding int  // number of bytes appended to each write command
+	// oneReader specifies that a single client issues all reads. The client abandons each read when
+	// it sends the next one.
 	oneReader bool
 }
 
-// action is one step of a schedule. It stays valid if earlier ones are removed.
+// action is one step in a schedule. It remains valid if shrinking removes earlier actions.
 type action struct {
 	kind   actionKind
 	server node.ID
-	label  int32 // identifies the action, and the messages that it causes
-	// torn means that the server crashes if it sends a message before its disk holds all that it has
-	// written.
+	label  int32 // identifies the action and the messages that it causes
+	// torn specifies that the server crashes if it sends a message while it still has unsynced
+	// writes.
 	torn bool
-	late bool // of an expiry: all servers have stood still for a while
+	late bool // for an expiry, whether all servers stall before the timer fires
 
-	message   origin // of a delivery
-	operation int32  // of a request: the label of the action that made it first
-	reads     bool   // of a request
+	message   origin // for a delivery, the message to deliver
+	operation int32  // for a request, the label of the action that first submitted it
+	reads     bool   // for a request, whether it is a read
 }
 
 type actionKind uint8
 
 const (
-	expiry actionKind = iota // of the timer that is due first
+	expiry actionKind = iota // fire the server's earliest timer
 	delivery
 	request
 	restart
-	recovery // of all servers; see calm.go
+	recovery // run the fault-free recovery phase; see calm.go
 )
 
-// origin identifies a message among those to one server.
+// origin identifies a message among all the messages sent to one server.
 type origin struct {
-	from       node.ID
-	cause, nth int32 // the label of an action, and how many messages it had sent to this server before
+	from node.ID
+	// cause is the label of the action that sent the message, and nth is the number of messages
+	// that the same action had already sent to this server.
+	cause, nth int32
 	kind       reflect.Type
 }
 
@@ -100,40 +105,40 @@ type message struct {
 	origin
 	to      node.ID
 	body    node.Message
-	term    uint64 // of the sender
-	step    int    // the number of the action that sent it
+	term    uint64 // sender's term
+	step    int    // number of the action that sent the message
 	arrived bool
-	isReply bool // a message of its receiver
+	isReply bool // whether it was sent while handling a message from its receiver
 }
 
 // world is the state of one run.
 type world struct {
 	*System
-	schedule // so far
+	schedule // includes the actions performed so far
 	cluster  Cluster
 	machines []*machine
 	now      time.Duration
 	clients  clients
-	label    int32      // of the current action
-	labels   int32      // the highest so far
-	sent     []*message // by the current action
-	leaders  []*machine // in the order of their elections
+	label    int32      // label of the current action
+	labels   int32      // highest label used so far
+	sent     []*message // messages sent by the current action
+	leaders  []*machine // election winners, in order
 
-	broken        *node.Violation // the guarantee that ends the run
-	forbidden     []forbiddenStep // the first one for each rule
-	staleReply    *forbiddenStep  // the last one, in a story
-	narrator      *narrator       // or nil
+	broken        *node.Violation // violated guarantee that ended the run, or nil
+	forbidden     []forbiddenStep // first violation of each rule of the paper
+	staleReply    *forbiddenStep  // latest stale reply; set only if there is a narrator
+	narrator      *narrator       // nil unless a timeline is being produced
 	visits        []visit
 	recoverySteps int
 
-	effort                  effort // of a long run
-	changes                 int    // the number of calls that have changed a log, or how much of it is committed
-	changedAt               int    // the number of actions at the last change
-	maxAppended, maxApplied int    // entries, in one call
+	effort                  effort // estimated cost of a long run
+	changes                 int    // number of calls that changed a log, commit index or applied index
+	changedAt               int    // number of actions at the time of the latest change
+	maxAppended, maxApplied int    // most entries appended and applied in a single call
 }
 
-// cost returns the number of steps that the run has taken, with its start. Those of a long run count
-// by their effort.
+// cost returns the number of steps that the run has taken, counting the boot as one. For a long
+// run, it converts the estimated effort to an equivalent number of steps.
 func (w *world) cost() int {
 	return 1 + max(len(w.actions)+w.recoverySteps, w.effort.nanoseconds/stepNanoseconds)
 }
@@ -143,21 +148,24 @@ func (w *world) ended() bool { return w.broken != nil || w.effort.exhausted() }
 type forbiddenStep struct {
 	*node.Violation
 	step int
-	text string // only with a narrator
+	text string // full description of the step; set only if there is a narrator
 }
 
 const (
-	stepTime = 100 * time.Microsecond // that an action takes
-	// After a standstill, all timers are due. So an election can follow a heartbeat at once.
+	stepTime = 100 * time.Microsecond // simulated time that each action takes
+	// stallLength is long enough for every timer to become due, so that an election can start
+	// immediately after a heartbeat.
 	stallLength = 400 * time.Millisecond
 )
 
 var progress atomic.Uint64
 
-// Progress returns a number that rises with each short run, and with each call in a long run.
+// Progress returns a counter that increases with each run, and with each handler call in a long
+// run. A watchdog can use it to detect hangs.
 func Progress() uint64 { return progress.Load() }
 
-// replay returns the world after a schedule, or after its first broken guarantee.
+// replay executes a schedule from the initial state and returns the resulting world. It stops early
+// if a guarantee is violated.
 func (s *System) replay(plan schedule, watched bool, n *narrator) *world {
 	progress.Add(1)
 	w := &world{System: s, schedule: plan, narrator: n}
@@ -177,13 +185,14 @@ func (s *System) replay(plan schedule, watched bool, n *narrator) *world {
 	return w
 }
 
-// do takes a new action.
+// do assigns a new label to the action and performs it.
 func (w *world) do(a action) {
 	a.label = w.labels + 1
 	w.take(a)
 }
 
-// take takes an action, if it is possible.
+// take performs an action and appends it to the schedule. It ignores an action that is not possible
+// in the current state.
 func (w *world) take(a action) {
 	m := w.machines[a.server-1]
 	w.sent = w.sent[:0]
@@ -247,8 +256,9 @@ func (w *world) begin(a action) {
 	w.narrator.begin(a.server, w.now)
 }
 
-// find returns a message to a machine. If its cause was removed from the schedule, the newest one
-// of the same type and sender replaces it.
+// find returns the message to m that has the given origin. If shrinking has removed the action that
+// sent it, find returns the latest message with the same type and sender instead, or nil if there
+// is none.
 func (m *machine) find(o origin) (similar *message) {
 	for _, candidate := range slices.Backward(m.inbox) {
 		if candidate.origin == o {
@@ -267,7 +277,8 @@ func (w *world) expire(m *machine, t timer, torn bool) {
 	w.call(m, torn, func() { m.handler.Timeout(t.timer) })
 }
 
-// maxDueTimers ends the wait for a server whose timers are always due.
+// maxDueTimers limits the number of overdue timers fired before a client request, in case a server
+// always has a timer due.
 const maxDueTimers = 10
 
 func (w *world) request(m *machine, a action) {
@@ -293,10 +304,12 @@ func (w *world) boot(m *machine) {
 	})
 }
 
-// maxSyncs ends the wait for a server that begins a sync whenever one ends.
+// maxSyncs limits the number of additional syncs completed after a call, in case a server starts a
+// new sync whenever one completes.
 const maxSyncs = 100
 
-// call calls a server, and lets its disk finish the writes.
+// call invokes a server's handler and then completes its pending disk syncs. If torn is true and
+// the server has sent a message while a sync is pending, the server crashes instead.
 func (w *world) call(m *machine, torn bool, handle func()) {
 	w.callOnce(m, handle)
 	syncs := len(m.disk.syncing) + maxSyncs
@@ -324,7 +337,7 @@ func (w *world) callOnce(m *machine, handle func()) {
 	ending.Guard(handle)
 	w.noteForbidden()
 	if m.exited {
-		return // its state may be half changed
+		return // the server's state may be only partly updated
 	}
 	status, err := w.cluster.Check(m.id, m.handler)
 	if v, ok := errors.AsType[*node.Violation](err); ok {
@@ -344,7 +357,8 @@ func (w *world) callOnce(m *machine, handle func()) {
 	w.checkReplies()
 }
 
-// measure notes what a call has cost and changed, given the server's status and last term before it.
+// measure records the cost and effects of a handler call in a long run. The before and lastTerm
+// arguments describe the server before the call.
 func (w *world) measure(m *machine, before node.Status, lastTerm uint64) {
 	progress.Add(1)
 	now := m.status
@@ -352,7 +366,7 @@ func (w *world) measure(m *machine, before node.Status, lastTerm uint64) {
 	w.effort.addWrite(m.disk.newBytes)
 	m.disk.newBytes = 0
 	w.maxAppended = max(w.maxAppended, int(now.Last)-int(before.Last))
-	if now.First == before.First { // a snapshot would hide a limit
+	if now.First == before.First { // ignore calls involving a snapshot, which could mask a limit
 		w.maxApplied = max(w.maxApplied, int(now.Applied)-int(before.Applied))
 	}
 	if now.Last != before.Last || now.Committed != before.Committed || now.Applied != before.Applied || m.lastTerm != lastTerm {
@@ -382,8 +396,8 @@ func (w *world) noteForbidden() {
 	w.forbidden = append(w.forbidden, f)
 }
 
-// maxMessages is far above what a call in a short run needs to send, even with one message for each entry
-// and server.
+// maxMessages limits the number of messages that one call may send in a short run. It is far more
+// than a correct server needs, even if it sends each entry to each server separately.
 const maxMessages = 20_000
 
 func (w *world) send(from *machine, to node.ID, body node.Message) {
@@ -395,7 +409,7 @@ func (w *world) send(from *machine, to node.ID, body node.Message) {
 	if w.long {
 		w.effort.addMessage(body)
 		if w.effort.exhausted() {
-			return // it is lost
+			return // drop the message
 		}
 	} else if len(w.sent) == maxMessages {
 		panic(fmt.Sprintf("one call sends more than %d messages", maxMessages))

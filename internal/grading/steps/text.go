@@ -13,10 +13,11 @@ import (
 	"quorumlab/sim"
 )
 
-// maxItems is the number of entries or messages that are written out.
+// maxItems is the maximum number of log entries or messages that a description lists.
 const maxItems = 8
 
-// LastAt returns the time of the step that the method Last describes. It is zero for a user's own Watcher.
+// LastAt returns the time of the step that w.Last describes. It returns zero for a user-defined
+// Watcher.
 func LastAt(w Watcher) time.Duration {
 	if timed, ok := w.(interface{ lastAt() time.Duration }); ok {
 		return timed.lastAt()
@@ -64,14 +65,15 @@ func (w *watcher[S]) Last() string {
 	return b.String()
 }
 
-// TimerName allows for timers of the student's own, which the exercise can't name.
+// TimerName returns the server's name for timer t. It falls back to "timer N" if the server cannot
+// name the timer, for example because the student defined it.
 func TimerName(server node.Handler, t node.Timer) string {
 	name := fmt.Sprint("timer ", t)
 	recovered(func() { name = server.(node.TimerNamer).TimerName(t) })
 	return name
 }
 
-// Name returns the name of a server, or "none".
+// Name returns the display name of a server, or "none" if id is zero.
 func Name(id node.ID) string {
 	if id == 0 {
 		return "none"
@@ -79,12 +81,12 @@ func Name(id node.ID) string {
 	return sim.Name(id)
 }
 
-// Role returns the name of a role.
+// Role returns the display name of a role, such as "follower".
 func Role(r node.Role) string {
 	return map[node.Role]string{node.FollowerRole: "follower", node.CandidateRole: "candidate", node.LeaderRole: "leader"}[r]
 }
 
-// Command returns the command of a request.
+// Command returns the request's command truncated to 40 characters, or "no command" if it is empty.
 func Command(r rsm.Request) string {
 	if len(r.Command) == 0 {
 		return "no command"
@@ -92,7 +94,7 @@ func Command(r rsm.Request) string {
 	return fmt.Sprintf("%.40s", r.Command)
 }
 
-// Message returns the type of a message and its fields.
+// Message formats a message as its type name followed by its fields.
 func Message(m node.Message) string {
 	v := reflect.Indirect(reflect.ValueOf(m))
 	if !v.IsValid() {
@@ -127,14 +129,15 @@ func fields(v reflect.Value) (all []string) {
 		switch f := v.Type().Field(i); {
 		case f.Anonymous && f.Type.Kind() == reflect.Struct:
 			all = append(all, fields(v.Field(i))...)
-		case f.Name != "Round" || !v.Field(i).IsZero(): // the paper has no such field
+		case f.Name != "Round" || !v.Field(i).IsZero(): // omit a zero Round, which is not a field in the paper
 			all = append(all, f.Name+": "+value(v.Field(i)))
 		}
 	}
 	return all
 }
 
-// List returns the last items of a list, in brackets.
+// List formats items as a bracketed list. If there are more than maxItems, it shows only the last
+// ones, preceded by a count of the rest.
 func List(items []string) string {
 	if left := len(items) - maxItems; left > 0 {
 		items = append([]string{fmt.Sprintf("%d more", left)}, items[left:]...)
@@ -142,15 +145,16 @@ func List(items []string) string {
 	return "[" + strings.Join(items, ", ") + "]"
 }
 
-// Log is what a report shows of a server.
+// Log is a server's role and log, as shown in a failure report.
 type Log struct {
 	Server           node.ID
-	Role             string // with its term
+	Role             string // role and term, such as "leader of term 2"
 	First, Committed uint64
-	Entries          []node.LogEntry // from First on
+	Entries          []node.LogEntry // entries starting at index First
 }
 
-// String returns the last entries with their indexes and terms, and marks those that are committed.
+// String formats the last few entries with their indexes and terms, and marks committed entries
+// with an asterisk.
 func (l Log) String() string {
 	const maxEntries = 5
 	var items []string

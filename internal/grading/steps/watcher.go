@@ -11,24 +11,26 @@ import (
 	"quorumlab/node"
 )
 
-// Names of rules that several packages know.
+// These rule names are shared by multiple packages.
 const (
 	Panic         = "panic"
 	ValueIsChosen = "A Value Is Chosen"
 )
 
-// Watcher watches the servers of one run.
+// Watcher checks every step that the servers take during one run.
 type Watcher interface {
-	// Watch makes a server that boots, and returns what the simulator has to call instead.
+	// Watch uses build to create a server at boot. It returns a wrapper that records each step,
+	// which the simulator must call instead of the server.
 	Watch(env node.Env, build node.Factory) node.Handler
-	// Wrong returns what is wrong with the newest step, or nil.
+	// Wrong returns the violation found in the most recent step, or nil.
 	Wrong() error
-	// Last describes the newest step in several lines, or the earlier one that is to blame for it.
+	// Last returns a multi-line description of the most recent step, or of the earlier step that
+	// caused its violation.
 	Last() string
 }
 
-// NewWatcher returns a watcher. Unless progress is true, it ignores rules on which only progress
-// depends.
+// NewWatcher returns a Watcher that checks the given rules. Liveness rules are ignored unless
+// progress is true.
 func NewWatcher[S any](rules Rules[S], progress bool) Watcher {
 	return &watcher[S]{rules: rules, progress: progress, saves: make(map[node.ID][]S)}
 }
@@ -36,9 +38,11 @@ func NewWatcher[S any](rules Rules[S], progress bool) Watcher {
 type watcher[S any] struct {
 	rules    Rules[S]
 	progress bool
-	saves    map[node.ID][]S // by server: the newest state that is on its disk, and those on the way
-	last     *Step[S]
-	server   node.Handler // any of them
+	// saves contains, for each server, the latest durable state followed by the states that have
+	// been written but not yet synced.
+	saves  map[node.ID][]S
+	last   *Step[S]
+	server node.Handler // any server, used to look up timer names
 }
 
 func (w *watcher[S]) Wrong() error {
@@ -48,7 +52,7 @@ func (w *watcher[S]) Wrong() error {
 	return w.last.wrong
 }
 
-// paperServer is a server that embeds the state of its exercise.
+// paperServer is the set of methods available on a server that embeds its exercise's paper.State.
 type paperServer interface {
 	node.Handler
 	node.Leader
@@ -72,7 +76,8 @@ func (w *watcher[S]) Watch(env node.Env, build node.Factory) node.Handler {
 	return &watchedServer[S]{inner, e}
 }
 
-// StateOf returns the state that a server embeds, or nil.
+// StateOf returns a pointer to the State field of the server h, or nil if h has no such field of
+// type S.
 func StateOf[S any](h node.Handler) *S {
 	server := reflect.Indirect(reflect.ValueOf(h))
 	if server.Kind() != reflect.Struct {
@@ -86,16 +91,16 @@ func StateOf[S any](h node.Handler) *S {
 	return state
 }
 
-// watchedEnv notes what a server does during a step.
+// watchedEnv wraps a node.Env to record the messages, timers and disk writes of each step.
 type watchedEnv[S any] struct {
 	node.Env
 	*watcher[S]
 	state   *S
-	current S        // a copy of it, from the end of the last call
-	step    *Step[S] // nil between calls
+	current S        // copy of state taken at the end of the previous call
+	step    *Step[S] // step in progress, or nil between calls
 	saved   S
-	written int   // the number of its saves
-	syncs   []int // for each sync that has begun and not ended: the number of saves before it
+	written int   // number of saves since boot
+	syncs   []int // for each pending sync, the number of saves that it covers
 	timers  map[node.Timer]time.Duration
 }
 
@@ -111,14 +116,15 @@ func (e *watchedEnv[S]) StopTimer(t node.Timer) {
 	e.Env.StopTimer(t)
 }
 
-// Sending is called by package disk, which may hold the message back until a later step.
+// Sending records an outgoing message. Package disk calls it when the server calls Send, even if
+// the message is then held until a later sync completes.
 func (e *watchedEnv[S]) Sending(to node.ID, m node.Message) {
 	if e.step != nil {
 		e.step.Sent = append(e.step.Sent, Sent[S]{to, m, e.saved})
 	}
 }
 
-// Saving is called by package disk.
+// Saving records the state that the server is persisting. It is called by package disk.
 func (e *watchedEnv[S]) Saving() {
 	if e.step == nil {
 		return
@@ -131,7 +137,8 @@ func (e *watchedEnv[S]) Saving() {
 	e.written++
 }
 
-// Disk returns a disk that tells which saves each sync covers. That may be several, or none.
+// Disk returns a disk that records which saves each sync covers. A sync may cover any number of
+// saves, including zero.
 func (e *watchedEnv[S]) Disk() node.Disk { return watchedDisk[S]{e.Env.Disk(), e} }
 
 type watchedDisk[S any] struct {
@@ -179,14 +186,14 @@ func (s *watchedServer[S]) Synced(sync node.Sync, err error) {
 	s.call(&Step[S]{}, func() { s.paperServer.Synced(sync, err) })
 }
 
-// call makes a step, and checks it.
+// call runs handle, records its effects in step, and checks the step against the rules.
 func (s *watchedServer[S]) call(step *Step[S], handle func()) {
 	e := s.env
 	step.Server = e.ID()
 	step.At = e.Now()
 	step.progress = e.progress
 	step.Before = e.current
-	if e.progress { // only these rules look at timers
+	if e.progress { // only the liveness rules examine timers
 		step.TimersBefore = maps.Clone(e.timers)
 	}
 	e.step, e.last = step, step
@@ -207,7 +214,7 @@ func (s *watchedServer[S]) call(step *Step[S], handle func()) {
 	}
 }
 
-// recovered calls a function, and describes its panic, if there is one.
+// recovered calls f and returns a description of its panic, or "" if f returns normally.
 func recovered(f func()) (panicked string) {
 	defer func() {
 		if reason := recover(); reason != nil {

@@ -9,15 +9,16 @@ import (
 	"os"
 )
 
-// Outcome is the result of an attempt, which is one call of a function of a part.
+// Outcome is the result of an attempt, that is, of one call to a part's Try, Simple or Warn
+// function.
 type Outcome struct {
-	Text          string // what is wrong, or empty
+	Text          string // explanation of the failure, or "" on success
 	Page, Summary string
-	Abandoned     bool // it may still be running
-	Ended         bool // it has ended the program
+	Abandoned     bool // the attempt exceeded its limits and may still be running
+	Ended         bool // the attempt terminated the process
 }
 
-// phase says how far the workers have come.
+// phase indicates how far grading has progressed.
 type phase int
 
 const (
@@ -26,21 +27,22 @@ const (
 	finished
 )
 
-// record is a line of the journal. It has one of its fields.
+// record is one line of the journal file. Exactly one of its fields is set.
 type record struct {
 	Phase   phase    `json:",omitempty"`
 	Outcome *Outcome `json:",omitempty"`
 }
 
-// Journal is the file with the outcomes so far. A nil journal remembers nothing.
+// Journal stores the outcome of each attempt in a file, so that a new worker can resume grading. A
+// nil *Journal is valid and stores nothing.
 type Journal struct {
 	path     string
-	known    []Outcome // of earlier workers
+	known    []Outcome // outcomes recorded by earlier workers
 	attempts int
-	err      error // the first one
+	err      error // first error encountered while accessing the file
 }
 
-// Begin is called before the first attempt.
+// Begin loads the outcomes recorded by earlier workers. It must be called before the first attempt.
 func (j *Journal) Begin() {
 	if j == nil {
 		return
@@ -49,7 +51,8 @@ func (j *Journal) Begin() {
 	j.err = cmp.Or(j.err, j.add(record{Phase: grading}))
 }
 
-// Attempt makes the next attempt, unless an earlier worker has.
+// Attempt runs attempt and records its outcome. If an earlier worker has already performed this
+// attempt, Attempt returns the recorded outcome instead.
 func (j *Journal) Attempt(attempt func() Outcome) Outcome {
 	if j == nil {
 		return attempt()
@@ -63,7 +66,8 @@ func (j *Journal) Attempt(attempt func() Outcome) Outcome {
 	return o
 }
 
-// Finish is called after the last attempt. It returns the first error of the file.
+// Finish marks grading as complete, and must be called after the last attempt. It returns the first
+// error encountered while reading or writing the journal.
 func (j *Journal) Finish() error {
 	if j == nil {
 		return nil

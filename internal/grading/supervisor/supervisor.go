@@ -1,8 +1,9 @@
-// Package supervisor lets grading go on after a student's code has ended the program.
+// Package supervisor allows grading to continue after a student's code terminates the process.
 //
-// The test program starts itself again as a worker, which does all the grading and notes the outcome of each
-// attempt in a journal. If the worker ends early, the supervisor adds the cause as the next outcome, and starts
-// another worker. That one takes the known outcomes from the journal, and goes on after them.
+// The test binary re-executes itself as a worker process, which does all the grading and records
+// the outcome of each attempt in a journal. If the worker exits early, the supervisor records the
+// cause as the next outcome and starts a new worker. The new worker reads the existing outcomes
+// from the journal and resumes with the following attempt.
 package supervisor
 
 import (
@@ -24,11 +25,12 @@ import (
 	"quorumlab/internal/grading/ending"
 )
 
-// journalVariable tells a worker the path of its journal.
+// journalVariable is the environment variable that passes the journal's path to a worker.
 const journalVariable = "QUORUMLAB_GRADING_JOURNAL"
 
-// Start returns the journal in a worker. In the first process, it supervises the workers and never returns.
-// Under a debugger, whose breakpoints would miss a worker, it returns nil.
+// Start returns the journal if the current process is a worker. In the original process, it
+// supervises the workers and never returns. In a binary built for a debugger, it returns nil
+// without starting a worker, because breakpoints would not apply to a child process.
 func Start() *Journal {
 	if path := os.Getenv(journalVariable); path != "" {
 		becomeWorker()
@@ -53,17 +55,19 @@ func builtForDebugger() bool {
 	})
 }
 
-// standardError keeps the garbage collector from closing the file to which traces are written.
+// standardError keeps a reference to the original os.Stderr, so that the garbage collector does not
+// close the file to which traces are written.
 var standardError = os.Stderr
 
 func becomeWorker() {
 	os.Unsetenv(journalVariable)
-	os.Stderr = os.Stdout // so nothing that the student logs is taken for a trace
+	os.Stderr = os.Stdout // so that the student's log output is not mistaken for a trace
 	log.SetOutput(ending.LogWriter{Writer: os.Stdout})
 
-	// The input ends when the supervisor does, even if that is killed.
+	// Standard input reaches EOF when the supervisor exits, even if it is killed. The worker then
+	// exits too.
 	input := os.Stdin
-	os.Stdin, _ = os.Open(os.DevNull) // reading from nil fails too
+	os.Stdin, _ = os.Open(os.DevNull) // on error, os.Stdin is nil and reads simply fail
 	go func() {
 		io.Copy(io.Discard, input)
 		fmt.Fprintln(standardError, "the supervisor has ended")
@@ -72,16 +76,18 @@ func becomeWorker() {
 }
 
 type supervisor struct {
-	dir     string // temporary
+	dir     string // temporary directory
 	journal Journal
 	program string
-	rebuilt bool // or has tried to
+	rebuilt bool // whether a rebuild has been attempted
 }
 
-// maxWorkers is far above the number of attempts in an exercise.
+// maxWorkers limits the number of workers started. It is far above the number of attempts in any
+// exercise.
 const maxWorkers = 100
 
-// supervise runs workers until one has finished, and returns its exit code.
+// supervise starts workers, one after another, until one of them finishes grading, and returns that
+// worker's exit code.
 func supervise() (code int, err error) {
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	defer stop()
@@ -111,9 +117,9 @@ func supervise() (code int, err error) {
 		case phase == starting && trace.HasLine():
 			return 0, fmt.Errorf("0 points: before the first part, %s", trace.Explain())
 		case !trace.HasLine():
-			fmt.Fprint(os.Stderr, trace) // the mistake may be ours
+			fmt.Fprint(os.Stderr, trace) // print the trace, since this may be a bug in the grader
 		}
-		if phase == starting { // a flag is wrong, or the package has no exercise
+		if phase == starting { // a flag is invalid, or the package contains no exercise
 			return ended.ExitCode(), nil
 		}
 		cause := cmp.Or(trace, ending.Trace(ended.String()))
@@ -125,7 +131,8 @@ func supervise() (code int, err error) {
 }
 
 func (s *supervisor) runWorker(ctx context.Context) (*os.ProcessState, ending.Trace, error) {
-	// With this flag of go test, os.Exit(0) would be a panic, from which the student's code could recover.
+	// Remove -test.paniconexit0, which turns os.Exit(0) into a panic that the student's code could
+	// recover from.
 	arguments := slices.DeleteFunc(slices.Clone(os.Args[1:]), func(a string) bool { return a == "-test.paniconexit0" })
 	worker := exec.CommandContext(ctx, s.program, arguments...)
 	worker.Env = append(os.Environ(), journalVariable+"="+s.journal.path, "GOTRACEBACK=single")
@@ -147,7 +154,8 @@ func (s *supervisor) runWorker(ctx context.Context) (*os.ProcessState, ending.Tr
 	return worker.ProcessState, trace, context.Cause(ctx)
 }
 
-// rebuild reports whether it has replaced the program by one in which os.Exit leaves a trace.
+// rebuild recompiles the test binary so that calls to os.Exit write a stack trace, and reports
+// whether it succeeded. It tries only once.
 func (s *supervisor) rebuild(ctx context.Context) bool {
 	if s.rebuilt {
 		return false
