@@ -74,7 +74,7 @@ func (r Report) String() string {
 // grade runs a part and appends its result to the report. Once a run has hung, the remaining parts
 // are skipped, because the hung run still occupies a core and other runs would probably hang too.
 func (r *Report) grade(part Part, p lab.Protocol) Mark {
-	m := Mark{Part: part, Wrong: "not tried, because a run of another part did not end"}
+	m := Mark{Part: part, Wrong: "skipped, because a run in an earlier part did not terminate"}
 	if !r.hangs {
 		m = part.Grade(p)
 		r.hangs = m.hangs
@@ -119,7 +119,7 @@ func Test(t *testing.T, p lab.Protocol) {
 			case m.Wrong != "" && m.Seed == 0:
 				t.Error(m.Wrong)
 			case m.Wrong != "":
-				t.Errorf("%s\n%d of %d runs were ok. Seed %d: %s\n%s", part.Asks, m.Passed, part.Seeds, m.Seed, m.Wrong, m.command(t.Name()))
+				t.Errorf("%s\n%d of %d runs passed. Seed %d: %s\n%s", part.Asks, m.Passed, part.Seeds, m.Seed, m.Wrong, m.command(t.Name()))
 			}
 		})
 	}
@@ -192,7 +192,7 @@ func (part Part) run(s lab.Scenario, p lab.Protocol, seed uint64) error {
 	case r.Violation != "":
 		return fmt.Errorf("%s", r.Violation)
 	}
-	return fmt.Errorf("the checker ran out of time")
+	return fmt.Errorf("the checker timed out")
 }
 
 // missingEvidence returns an error if too few operations completed for the run to be meaningful.

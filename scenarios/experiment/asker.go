@@ -32,7 +32,7 @@ type clusterConfig struct {
 	eagerCommit bool
 }
 
-var errNoResponse = errors.New("a request is not answered")
+var errNoResponse = errors.New("a request received no response")
 
 // never is a timeout too long to expire in any experiment.
 const never = 1000 * time.Hour

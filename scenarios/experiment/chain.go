@@ -13,7 +13,7 @@ import (
 func parseChain(text string) (c Case, err error) {
 	k, err := strconv.Atoi(text)
 	if err != nil || k < 1 || k > 20 {
-		return c, fmt.Errorf("%q is not a number of legs from 1 to 20", text)
+		return c, fmt.Errorf("the number of hops must be between 1 and 20, not %q", text)
 	}
 	return Case{
 		batch:   500,

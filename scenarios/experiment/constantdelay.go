@@ -11,25 +11,26 @@ import (
 	"quorumlab/sim"
 )
 
-const constantDelayStory = `Every message takes a constant time d. No message is lost, and processors and disks take no time. You can then count the
-steps of a commit, and the measurement has to be exact.
+const constantDelayStory = `Every message has a constant delay d, no messages are lost, and CPUs and disks are instantaneous. The cost of a commit
+can therefore be calculated by counting its steps, and the measurements must match exactly.
 
-- steady: from client to leader, majority, leader and back to the client takes 4d, whatever the cluster size.
-- phase-1: if there is no leader, a command first waits for phase 1 of Paxos. This takes 6d.
-- messages: a command needs n-1 requests and n-1 answers. Followers learn the commit index from the next request, or from
-  n-1 further messages (eager).
-- disk: a write takes W. A leader that sends its requests while its own disk is writing answers after 4d + W. One that
-  writes first answers after 4d + 2W (Ongaro's thesis, §10.2.1). To measure that, requests are held back until the sync
-  is done.
-- wan: five regions with measured distances. The client is next to the leader, which waits for the second nearest of the
-  other servers. With a phase-2 quorum of two (Flexible Paxos), it waits only for the nearest.
+- steady: a command travels from the client to the leader, to a majority of the servers, and back. This takes 4d,
+  regardless of the cluster size.
+- phase-1: if there is no leader yet, a command must first wait for Paxos phase 1, for a total of 6d.
+- messages: each command needs n-1 requests and n-1 responses. Followers learn the commit index from the next request,
+  or from n-1 additional messages (eager).
+- disk: a disk write takes W. A leader that writes to disk in parallel with replication responds after 4d + W, whereas a
+  leader that writes first responds after 4d + 2W (Ongaro's dissertation, §10.2.1). To measure the second case, the
+  leader's requests are held back until its sync completes.
+- wan: the servers are in five regions, with real-world round-trip times. The client is next to the leader, which waits
+  for its second-nearest follower. With a phase 2 quorum of two (Flexible Paxos), it waits only for the nearest.
 
-Think about it: where would you put the leader, and where the second member of its quorum?`
+Exercise: in which region would you put the leader, and where would you put the second member of its quorum?`
 
 var constantDelay = Experiment{
 	Name:   "constant-delay",
-	Title:  "cost of a command with constant message delays: delays d, messages, syncs W",
-	Source: "counting; Ongaro, Stanford 2014, §10.2.1; Howard, Malkhi & Spiegelman, Flexible Paxos, OPODIS 2016",
+	Title:  "latency and message count of a command, with constant message delay d and sync time W",
+	Source: "analytical counts; Ongaro, Stanford 2014, §10.2.1; Howard, Malkhi & Spiegelman, Flexible Paxos, OPODIS 2016",
 	Story:  constantDelayStory,
 	Trials: 1,
 	Cases: []string{
@@ -42,7 +43,7 @@ var constantDelay = Experiment{
 		"wan/paxos/VA", "wan/paxos/CA", "wan/paxos/OR", "wan/paxos/IR", "wan/paxos/JP",
 		"wan-quorum-2/paxos/VA", "wan-quorum-2/paxos/CA", "wan-quorum-2/paxos/OR", "wan-quorum-2/paxos/IR", "wan-quorum-2/paxos/JP",
 	},
-	Family: "steady, messages, eager or disk, then /raft or /paxos, then /n=N; phase-1/paxos/n=N; wan/PROTOCOL/REGION[/MATRIX] or wan-quorum-K/paxos/REGION[/MATRIX], with the round trip in ms between any two regions: A-B=86+A-C=65+B-C=28",
+	Family: "KIND/PROTOCOL/n=N, where KIND is steady, messages, eager or disk, and PROTOCOL is raft or paxos; phase-1/paxos/n=N; wan/PROTOCOL/REGION[/MATRIX] or wan-quorum-K/paxos/REGION[/MATRIX], where MATRIX lists the round-trip time in ms for each pair of regions, such as A-B=86+A-C=65+B-C=28",
 	parse:  parseConstantDelay,
 	draw:   drawConstantDelay,
 }
@@ -58,7 +59,7 @@ func parseConstantDelay(name string) (c Case, err error) {
 	which, where, _ := strings.Cut(rest, "/")
 	p, known := protocolNamed(which)
 	if !known {
-		return c, errors.New("it is not of the form kind/protocol/size")
+		return c, errors.New("the name is not of the form KIND/PROTOCOL/SIZE")
 	}
 	c.limit = 1
 	if strings.HasPrefix(kind, "wan") {
@@ -66,7 +67,7 @@ func parseConstantDelay(name string) (c Case, err error) {
 	}
 	n, err := strconv.Atoi(strings.TrimPrefix(where, "n="))
 	if err != nil || !strings.HasPrefix(where, "n=") || n < 2 || n > 99 {
-		return c, fmt.Errorf("%q is not a size from n=2 to n=99", where)
+		return c, fmt.Errorf("the cluster size must be between n=2 and n=99, not %q", where)
 	}
 	e := constantCluster{protocol: p, cluster: clusterConfig{servers: firstServers(n)}}
 	switch {
@@ -84,7 +85,7 @@ func parseConstantDelay(name string) (c Case, err error) {
 		c.measure = e.disk
 		c.rows = diskRows
 	default:
-		return c, fmt.Errorf("%q of %s is not known", kind, which)
+		return c, fmt.Errorf("unknown kind %q for %s", kind, which)
 	}
 	return c, nil
 }

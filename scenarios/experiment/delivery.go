@@ -15,42 +15,43 @@ import (
 	"quorumlab/sim"
 )
 
-const deliveryStory = `A queue promises what happens to a message if a crash or a lost answer leaves its state unclear. Each case is a service, a
-contract and a fault. The services:
+const deliveryStory = `A queue's delivery guarantee (its contract) specifies what happens to a message when a crash or a lost response leaves
+its status unknown. Each case combines a service, a contract and a fault. The services are:
 
-- raft: a confirmed message is on a majority of the servers.
-- backup: a primary confirms first and informs its backup later, like Kafka with acks=1.
-- alone: one server, in memory.
+- raft: a message is confirmed once a majority of the servers store it.
+- backup: the primary confirms a message before replicating it to its backup, like Kafka with acks=1.
+- alone: a single server keeps the messages in memory.
 
-The faults:
+The faults are:
 
-- consumer-crash: consumers crash while they hold messages or wait for them.
-- lost-ack: a consumer is cut off for longer than its leases, so that its acknowledgements are lost.
-- leader-crash: the leader crashes and loses what it had only in memory.
-- lagging-crash: the same, but the other servers received nothing from it in the 60 ms before.
-- producer-retry: a fifth of the messages from and to producers are lost, and producers try again.
+- consumer-crash: consumers crash while they are processing messages or waiting for them.
+- lost-ack: a consumer is partitioned for longer than its leases last, so its acknowledgements are lost.
+- leader-crash: the leader crashes and loses any data that was only in memory.
+- lagging-crash: like leader-crash, but the leader's messages to the other servers are lost for 60 ms before the crash.
+- producer-retry: 20% of the messages to and from producers are lost, so producers retry.
 
-After each trial, the queue is drained. The table counts messages that were lost (confirmed but never delivered), duplicated
-(delivered more than once), or unexpected (delivered but never sent). "recovered" counts messages that were delivered although
-the producer never got an answer, which is correct.
+The queue is drained after each trial. The table counts the messages that were lost (confirmed but never delivered),
+duplicated (delivered more than once), or unexpected (delivered but never sent). "recovered" counts messages that were
+delivered although the producer never received a confirmation, which is legal.
 
-With at-least-once, producers don't number their messages and repeat them in a new session. With the other contracts they
-number them. Effectively once needs help from the consumer: after a crash, it receives some messages again. At most once can
-lose a message together with an answer. There is no published number for that.
+With at-least-once, producers do not use sequence numbers, and resend messages in a new session. With the other
+contracts, they use sequence numbers. Effectively-once also requires the consumer to deduplicate, because after a crash
+it receives some messages again. At-most-once can lose a message when the response that carries it is lost; there is no
+published figure for how often.
 
-See queue-rules for the promises about a single message, mqtt-qos for the cost of MQTT's levels, and kafka-log for a log with
-in-sync replicas.
+See queue-rules for the guarantees that apply to a single message, mqtt-qos for the cost of MQTT's QoS levels, and
+kafka-log for a log with in-sync replicas.
 
-Think about it: in which row does effectively once differ from at least once, and who pays for it?`
+Exercise: in which row does effectively-once differ from at-least-once, and who bears the cost?`
 
 var queueDelivery = Experiment{
 	Name:   "queue-delivery",
-	Title:  "lost and duplicated messages of queues, by contract and fault (sum over all trials)",
+	Title:  "lost and duplicated queue messages, by delivery guarantee and fault (summed over all trials)",
 	Source: "Jepsen, total-queue checker; Kafka documentation, Message Delivery Semantics and acks",
 	Story:  deliveryStory,
 	Trials: 5,
 	Cases:  deliveryCases(),
-	Family: "SERVICE/CONTRACT/FAULT with paxos as a further service, and each contract with each fault",
+	Family: "SERVICE/CONTRACT/FAULT, with any combination of contract and fault; SERVICE may also be paxos",
 	parse:  parseDelivery,
 	draw:   drawDelivery,
 }
@@ -89,7 +90,7 @@ type delivery struct {
 func parseDelivery(name string) (c Case, err error) {
 	fields := strings.Split(name, "/")
 	if len(fields) != 3 {
-		return c, errors.New("it is not of the form SERVICE/CONTRACT/FAULT")
+		return c, errors.New("the name is not of the form SERVICE/CONTRACT/FAULT")
 	}
 	d := delivery{fault: fields[2]}
 	if d.service, err = lab.ProtocolByName(fields[0]); err != nil {

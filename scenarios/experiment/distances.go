@@ -37,11 +37,11 @@ func parseDistances(text string) (d distances, err error) {
 		a, b, two := strings.Cut(pair, "-")
 		ms, err := strconv.ParseFloat(value, 64)
 		if !valued || !two || a == "" || b == "" || a == b || err != nil || !(ms > 0 && ms <= 10_000) {
-			return d, fmt.Errorf("%q is not of the form A-B=86, a round trip of up to 10000 ms between two regions", field)
+			return d, fmt.Errorf("%q is not of the form A-B=86 (two regions and a round-trip time of up to 10000 ms)", field)
 		}
 		for _, t := range d.trips {
 			if t.A == a && t.B == b || t.A == b && t.B == a {
-				return d, fmt.Errorf("the distance of %s and %s is there twice", a, b)
+				return d, fmt.Errorf("the round-trip time between %s and %s is specified twice", a, b)
 			}
 		}
 		d.trips = append(d.trips, sim.RoundTrip{A: a, B: b, Time: time.Duration(ms * float64(time.Millisecond))})
@@ -52,7 +52,7 @@ func parseDistances(text string) (d distances, err error) {
 		}
 	}
 	if n := len(d.regions); n > 25 || len(d.trips) != n*(n-1)/2 {
-		return d, fmt.Errorf("%d regions have %d distances, not %d; and there may be 25", n, n*(n-1)/2, len(d.trips))
+		return d, fmt.Errorf("%d regions need %d round-trip times, not %d, and at most 25 regions are allowed", n, n*(n-1)/2, len(d.trips))
 	}
 	return d, nil
 }
@@ -85,11 +85,11 @@ func parseWANCommit(c Case, kind string, p protocol, where string) (Case, error)
 	if size, flexible := strings.CutPrefix(kind, "wan-quorum-"); flexible {
 		k, err := strconv.Atoi(size)
 		if err != nil || k < 1 || k > n || p.name != paxosProtocol.name {
-			return c, fmt.Errorf("a quorum of phase 2 is of Paxos, and from 1 to %d", n)
+			return c, fmt.Errorf("a phase 2 quorum size requires paxos, and must be between 1 and %d", n)
 		}
 		quorum = k
 	} else if kind != "wan" {
-		return c, fmt.Errorf("%q is not known", kind)
+		return c, fmt.Errorf("unknown kind %q", kind)
 	}
 	if leader < 0 {
 		return c, fmt.Errorf("%q is not one of the regions %s", region, strings.Join(d.regions, ", "))

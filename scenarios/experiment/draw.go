@@ -59,8 +59,8 @@ func drawPartial(r *Result) []Picture {
 		}
 		matrices = append(matrices, m)
 	}
-	f := plots.Matrices("Partial network failures: down-time in election timeouts, by election rule", matrices...)
-	f.Caption = "The failure lasts for 60 s. \"all\": no command was committed. \"*\": leaders still changed in the second half. \"×\": number of leader changes without client requests."
+	f := plots.Matrices("Downtime under partial partitions, by election rule (in election timeouts)", matrices...)
+	f.Caption = "The failure lasts 60 s. \"all\": no command was committed. \"*\": the leader was still changing in the second half. \"×\": number of leader changes in an idle cluster."
 	return []Picture{{"partial-connectivity", f}}
 }
 
@@ -97,8 +97,8 @@ func drawDelivery(r *Result) []Picture {
 	}
 	var matrices []plots.Matrix
 	what := map[string]string{
-		"raft": ": confirmed messages are on a majority", "paxos": ": confirmed messages are on a majority",
-		"backup": ": a primary that confirms first and informs its backup later", "alone": ": one server, in memory",
+		"raft": ": confirms once a majority stores the message", "paxos": ": confirms once a majority stores the message",
+		"backup": ": the primary confirms before it replicates to its backup", "alone": ": a single in-memory server",
 	}
 	for _, service := range services {
 		m := plots.Matrix{Heading: service + what[service], Columns: deliveryFaults}
@@ -116,8 +116,8 @@ func drawDelivery(r *Result) []Picture {
 	if len(matrices) == 0 {
 		return nil
 	}
-	f := plots.Matrices("Queues: messages lost / duplicated / unexpected, by contract and fault", matrices...)
-	f.Caption = fmt.Sprintf("Sums over %d trials. \"-\": not measured.", r.Trials)
+	f := plots.Matrices("Messages lost / duplicated / unexpected, by delivery guarantee and fault", matrices...)
+	f.Caption = fmt.Sprintf("Totals over %d trials. \"-\": not measured.", r.Trials)
 	return []Picture{{"queue-delivery", f}}
 }
 

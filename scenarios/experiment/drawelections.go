@@ -60,8 +60,8 @@ func drawFigure16(r *Result) (pictures []Picture) {
 		curves      []plots.Curve
 		x           plots.Axis
 	}{
-		{"raft-figure-16-randomness", "Time without a leader, by randomness of election timeouts", random, plots.Axis{Log: true, Min: 50, Max: 1e6}},
-		{"raft-figure-16-timeouts", "Time without a leader, by length of election timeouts", short, plots.Axis{Log: true, Min: 5, Max: 1000}},
+		{"raft-figure-16-randomness", "Time without a leader, by election timeout randomisation", random, plots.Axis{Log: true, Min: 50, Max: 1e6}},
+		{"raft-figure-16-timeouts", "Time without a leader, by election timeout length", short, plots.Axis{Log: true, Min: 5, Max: 1000}},
 	} {
 		if len(graph.curves) == 0 {
 			continue
@@ -69,9 +69,9 @@ func drawFigure16(r *Result) (pictures []Picture) {
 		graph.x = r.axis(graph.x)
 		graph.x.Label = "time without a leader (ms)"
 		f := plots.Charts(graph.title, plots.Chart{X: graph.x, Y: fraction, Curves: graph.curves})
-		f.Caption = "Rings: median, p95 and p99 of the released samples, as far as known."
+		f.Caption = "Rings: median, p95 and p99 of the published samples, where available."
 		if _, equal := r.sampleOf("150-150"); equal && graph.name == "raft-figure-16-randomness" {
-			f.Caption += " With 150-150, only the inaccuracy of timers separates the servers. Its size was not published."
+			f.Caption += " At 150-150, only timer jitter can break ties, and the paper does not report its magnitude."
 		}
 		pictures = append(pictures, Picture{graph.name, f})
 	}
@@ -122,7 +122,7 @@ func drawWAN(r *Result) []Picture {
 // closed-form prediction.
 func drawSplit(r *Result) []Picture {
 	chart := plots.Chart{
-		X: plots.Axis{Label: "latency, as a fraction of the range of election timeouts", Min: 0, Max: 0.5},
+		X: plots.Axis{Label: "latency (fraction of the election timeout range)", Min: 0, Max: 0.5},
 		Y: plots.Axis{Label: "probability of a split vote", Min: 0, Max: 1},
 	}
 	series := make(map[string]int)
@@ -141,7 +141,7 @@ func drawSplit(r *Result) []Picture {
 		}
 		chart.Curves = append(chart.Curves, plots.Curve{Points: []plots.Point{{X: l, Y: p}}, Style: plots.Dots, Series: series[cluster]})
 	}
-	f := plots.Charts("Split votes, by latency: s of n servers are alive", chart)
+	f := plots.Charts("Split vote probability by latency, with s of n servers available", chart)
 	f.Caption = "Lines: P[Bin(s, l) ≥ s - k], where k is n/2, rounded down. Dots: measured."
 	return []Picture{{"split-votes", f}}
 }
@@ -172,12 +172,12 @@ func drawRefloated(r *Result) []Picture {
 		if !own {
 			candidate = "23-46"
 		}
-		for column, name := range []string{"", ", candidates after " + candidate + " ms"} {
+		for column, name := range []string{"", ", candidate timeout " + candidate + " ms"} {
 			chart.Curves = append(chart.Curves, plots.Curve{
 				Name:   fmt.Sprintf("%s ms%s", times, name),
 				Points: plots.Distribution(r.samples[i].Sorted(column)), Style: plots.Step, Series: 2*i + column,
 			})
 		}
 	}
-	return []Picture{{"raft-refloated", plots.Charts("Shorter timeout for candidates", chart)}}
+	return []Picture{{"raft-refloated", plots.Charts("Effect of a shorter timeout for candidates", chart)}}
 }

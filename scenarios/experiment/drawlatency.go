@@ -12,11 +12,11 @@ import (
 func drawQuorumLatency(r *Result) []Picture {
 	chart := plots.Chart{
 		X: plots.Axis{Label: "servers", Min: 1.5, Max: 9.5},
-		Y: plots.Axis{Label: "mean time to commit"},
+		Y: plots.Axis{Label: "mean commit latency"},
 	}
 	shapes := []struct{ name, key string }{
-		{"round trip exponential", "rtt=exp"}, {"round trip uniform", "rtt=uniform"},
-		{"two legs, exponential", "legs=exp"}, {"two legs, uniform", "legs=uniform"},
+		{"exponential round trip", "rtt=exp"}, {"uniform round trip", "rtt=uniform"},
+		{"exponential one-way delays", "legs=exp"}, {"uniform one-way delays", "legs=uniform"},
 	}
 	for i, shape := range shapes {
 		which, distribution, _ := strings.Cut(shape.key, "=")
@@ -33,16 +33,16 @@ func drawQuorumLatency(r *Result) []Picture {
 		}
 		chart.Curves = append(chart.Curves, curve, dots)
 	}
-	f := plots.Charts("Time to commit, by cluster size", chart)
-	f.Caption = "Lines: order statistics. Dots: measured. The unit of time is the mean of an exponential leg or round trip, and the longest of a uniform one."
+	f := plots.Charts("Commit latency by cluster size", chart)
+	f.Caption = "Lines: predicted from order statistics. Dots: measured. Exponential delays have a mean of 1, and uniform delays range from 0 to 1."
 	return []Picture{{"quorum-latency", f}}
 }
 
 // drawQueueing plots the mean waiting time against utilisation.
 func drawQueueing(r *Result) []Picture {
 	chart := plots.Chart{
-		X: plots.Axis{Label: "load ρ", Min: 0, Max: 0.95},
-		Y: plots.Axis{Label: "mean wait (service times)", Min: 0, Max: 16},
+		X: plots.Axis{Label: "utilisation ρ", Min: 0, Max: 0.95},
+		Y: plots.Axis{Label: "mean waiting time (service times)", Min: 0, Max: 16},
 	}
 	for i, kind := range []string{"M/M/1", "M/D/1"} {
 		curve, dots := plots.Curve{Name: kind, Series: i}, plots.Curve{Style: plots.Dots, Series: i}
@@ -60,8 +60,8 @@ func drawQueueing(r *Result) []Picture {
 		}
 		chart.Curves = append(chart.Curves, curve, dots)
 	}
-	f := plots.Charts("Waiting time of requests, by load", chart)
-	f.Caption = "Lines: the formulas. Dots: measured at a machine, a link and a disk."
+	f := plots.Charts("Request waiting time by utilisation", chart)
+	f.Caption = "Lines: predicted by queueing theory. Dots: measured for a CPU, a link and a disk."
 	return []Picture{{"queueing", f}}
 }
 
@@ -69,11 +69,11 @@ func drawQueueing(r *Result) []Picture {
 // with a smaller phase 2 quorum.
 func drawConstantDelay(r *Result) []Picture {
 	chart := plots.Chart{
-		X: plots.Axis{Label: "region of the leader", Names: regions},
-		Y: plots.Axis{Label: "time to commit (ms)"},
+		X: plots.Axis{Label: "leader's region", Names: regions},
+		Y: plots.Axis{Label: "commit latency (ms)"},
 	}
 	for i, kind := range []struct{ name, prefix string }{
-		{"majority of 5: Raft", "wan/raft/"}, {"majority of 5: Multi-Paxos", "wan/paxos/"}, {"phase 2 with 2 of 5, phase 1 with 4", "wan-quorum-2/paxos/"},
+		{"majority of 5: Raft", "wan/raft/"}, {"majority of 5: Multi-Paxos", "wan/paxos/"}, {"2 of 5 in phase 2, 4 of 5 in phase 1", "wan-quorum-2/paxos/"},
 	} {
 		dots := plots.Curve{Name: kind.name, Style: plots.Dots, Series: i}
 		if i == 1 {
@@ -91,5 +91,5 @@ func drawConstantDelay(r *Result) []Picture {
 	if len(chart.Curves) == 0 {
 		return nil
 	}
-	return []Picture{{"flexible-quorums", plots.Charts("Time to commit between continents, by quorum size", chart)}}
+	return []Picture{{"flexible-quorums", plots.Charts("Intercontinental commit latency by quorum size", chart)}}
 }

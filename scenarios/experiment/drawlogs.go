@@ -29,17 +29,17 @@ func drawLogs(r *Result) []Picture {
 		before = append(before, strings.Fields(log))
 	}
 	paxosAfter, raftAfter := logsAfter(r.Seed)
-	f := plots.Matrices("The same logs under Paxos and under Raft: term or ballot, and value",
-		logs("before; s3 is gone", before...),
-		logs("Paxos: s1 takes ballot 4 with s2's promise", paxosAfter...),
-		logs("Raft: s1 cannot win; s2 leads, and old entries keep their terms", raftAfter...))
+	f := plots.Matrices("The same logs after an election in Paxos and in Raft (term or ballot: value)",
+		logs("before the election; s3 is down", before...),
+		logs("Paxos: s1 wins ballot 4 with s2's promise", paxosAfter...),
+		logs("Raft: s1 cannot win; s2 wins, and old entries keep their terms", raftAfter...))
 	f.Caption = "A dot is the no-op entry at the start of a Raft term."
 	return []Picture{{"paxos-raft-logs", f}}
 }
 
 // drawKafkaLog draws a matrix of anomaly counts, with one row per case.
 func drawKafkaLog(r *Result) []Picture {
-	m := plots.Matrix{Columns: []string{"gone", "lost", "twice", "conflict", "poll back", "send back", "skipped", "refused"}}
+	m := plots.Matrix{Columns: []string{"missing", "lost", "twice", "conflict", "poll back", "send back", "skipped", "rejected"}}
 	metrics := []string{missingAtEndMetric, "lost-write", "duplicate", "inconsistent", "nonmonotonic-poll", "nonmonotonic-send", "poll-skip", "refused"}
 	for _, c := range r.cases {
 		row := plots.MatrixRow{Name: c.Name}
@@ -57,7 +57,7 @@ func drawKafkaLog(r *Result) []Picture {
 		}
 		m.Rows = append(m.Rows, row)
 	}
-	f := plots.Matrices("Errors of a log with in-sync replicas", m)
-	f.Caption = fmt.Sprintf("Errors in %d runs. Gone: acknowledged, but not in the log at the end. Lost: gone, and never read. Conflict: an offset returned two values. Back: a poll returned an earlier offset. Refused: too few replicas were in sync.", r.Trials)
+	f := plots.Matrices("Anomalies in a log with in-sync replicas", m)
+	f.Caption = fmt.Sprintf("Totals over %d runs. Missing: acknowledged, but not in the final log. Lost: missing and never read. Conflict: one offset had two values. Back: an offset went backwards. Rejected: too few replicas were in sync.", r.Trials)
 	return []Picture{{"kafka-log", f}}
 }

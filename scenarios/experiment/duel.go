@@ -13,26 +13,27 @@ import (
 	"quorumlab/sim"
 )
 
-const duelStory = `There are two Paxos proposers and three acceptors. Messages take d, but an Accept, the message of phase 2, takes ten times as
-long. In the meantime, the other proposer can prepare a higher number. The acceptors then refuse the Accept, and its sender at
-once prepares an even higher number. Now the other proposer's Accept is refused, and so on. Every phase 1 succeeds, but no value
-is ever chosen. Paxos Made Simple describes this in §2.4. It doesn't violate safety, and no asynchronous protocol can rule out
-such runs (Fischer, Lynch & Paterson, 1985).
+const duelStory = `There are two Paxos proposers and three acceptors. Messages have a delay of d, except for the phase 2 Accept messages,
+which take ten times as long. While one proposer's Accept is in flight, the other proposer prepares a higher proposal
+number. The acceptors then reject the Accept, and its sender immediately prepares an even higher number, which causes
+the other proposer's Accept to be rejected in turn. Phase 1 always succeeds, but no value is ever chosen. Paxos Made
+Simple describes this livelock in §2.4. It does not violate safety, and no deterministic asynchronous protocol can rule
+it out (Fischer, Lynch & Paterson, 1985).
 
-- scripted/K: K attempts without a pause.
-- back-off: a refused proposer pauses for a random time of up to 40 d. This gives one of them time to finish.
+- scripted/K: the proposers make K attempts without backoff.
+- back-off: a rejected proposer waits for a random time of up to 40d, which gives the other proposer time to finish.
 - distinguished: there is only one proposer, as with a stable leader.
 
-Think about it: how long must a pause of a fixed length be to help, and what if the network gets slower?`
+Exercise: how long would a fixed backoff have to be to help, and what happens if the network slows down?`
 
 var duelingProposers = Experiment{
 	Name:   "dueling-proposers",
-	Title:  "two proposers that prevent each other from getting a value chosen, and what ends it (attempts)",
+	Title:  "livelock between two Paxos proposers, and how to resolve it (attempts)",
 	Source: "Lamport, Paxos Made Simple, 2001, §2.4",
 	Story:  duelStory,
 	Trials: 2000,
 	Cases:  []string{"scripted/1000", "back-off", "distinguished"},
-	Family: "scripted/K with K from 2 to 100000 attempts",
+	Family: "scripted/K, where K is a number of attempts from 2 to 100000",
 	parse:  parseDuel,
 	draw:   drawDuel,
 }
@@ -46,11 +47,11 @@ func parseDuel(name string) (c Case, err error) {
 		d.proposers = 1
 	case kind == "scripted":
 		if d.attempts, err = strconv.Atoi(count); err != nil || d.attempts < 2 || d.attempts > 100_000 {
-			return c, fmt.Errorf("%q is not a number of attempts from 2 to 100000", count)
+			return c, fmt.Errorf("the number of attempts must be between 2 and 100000, not %q", count)
 		}
 		c.limit = 1
 	default:
-		return c, errors.New("it is unknown")
+		return c, errors.New("unknown name")
 	}
 	c.width = 2
 	c.measure = func(seed uint64, values []float64) error {
@@ -165,8 +166,8 @@ func drawDuel(r *Result) []Picture {
 	without, with := duel{2, 0, 12}, duel{2, 40 * duelDelay, 12}
 	seed := with.exampleSeed(r.Seed)
 	return []Picture{{"dueling-proposers", plots.Charts("Dueling proposers",
-		without.chart("no pauses: nothing is chosen", r.Seed),
-		with.chart(fmt.Sprintf("random pauses (seed %d): a value is chosen", seed), seed))}}
+		without.chart("no backoff: no value is chosen", r.Seed),
+		with.chart(fmt.Sprintf("random backoff (seed %d): a value is chosen", seed), seed))}}
 }
 
 // duelShown is the length of the figure's time axis, in message delays.
@@ -190,7 +191,7 @@ func (d duel) exampleSeed(seed uint64) uint64 {
 func (d duel) chart(heading string, seed uint64) plots.Chart {
 	chart := plots.Chart{
 		Heading: heading,
-		X:       plots.Axis{Label: "time (delays d of a message)", Min: 0, Max: duelShown},
+		X:       plots.Axis{Label: "time (message delays)", Min: 0, Max: duelShown},
 		Y:       plots.Axis{Label: "attempt", Min: 0, Max: 13},
 	}
 	began := make(map[int]float64)
@@ -207,10 +208,10 @@ func (d duel) chart(heading string, seed uint64) plots.Chart {
 	for i := 1; i <= 2; i++ {
 		chart.Curves = append(chart.Curves,
 			plots.Curve{Name: fmt.Sprintf("proposer %d prepares", i), Points: points[i][duelPrepares], Style: plots.Dots, Series: i - 1},
-			plots.Curve{Name: fmt.Sprintf("proposer %d hears that it is refused", i), Points: points[i][duelRefused], Style: plots.Rings, Series: i - 1})
+			plots.Curve{Name: fmt.Sprintf("proposer %d is rejected", i), Points: points[i][duelRefused], Style: plots.Rings, Series: i - 1})
 		if chosen := points[i][duelChosen]; len(chosen) > 0 {
 			const chosenSeries = 2 // use a different colour from both proposers
-			chart.Curves = append(chart.Curves, plots.Curve{Name: fmt.Sprintf("the value of proposer %d is chosen", i), Points: chosen, Style: plots.Dots, Series: chosenSeries})
+			chart.Curves = append(chart.Curves, plots.Curve{Name: fmt.Sprintf("proposer %d's value is chosen", i), Points: chosen, Style: plots.Dots, Series: chosenSeries})
 		}
 	}
 	return chart

@@ -90,7 +90,7 @@ func fixedCases(cases ...Case) func(name string) (Case, error) {
 	return func(name string) (Case, error) {
 		i := slices.IndexFunc(cases, func(c Case) bool { return c.Name == name })
 		if i < 0 {
-			return Case{}, fmt.Errorf("it is unknown")
+			return Case{}, fmt.Errorf("unknown name")
 		}
 		return cases[i], nil
 	}

@@ -12,27 +12,30 @@ import (
 	"quorumlab/sim"
 )
 
-const figure16Story = `In a cluster of five, the leader crashes at a random time in its heartbeat interval, right after it sent a heartbeat to all
-others. The heartbeat interval is half the shortest election timeout. The logs of the four other servers have different lengths,
-so two of them can't win. The result is the time in milliseconds from the crash until all others have received the first heartbeat of
-a new leader.
+const figure16Story = `In a five-server cluster, the leader sends a heartbeat to all followers and then crashes at a random time within its
+heartbeat interval, which is half the minimum election timeout. The four followers have logs of different lengths, so
+two of them cannot win an election. The experiment measures the time in milliseconds from the crash until the new
+leader's first heartbeat has reached all the remaining followers.
 
-Messages take 2.1 to 3.9 ms one way, and disks take no time. This latency is fitted to the released samples. The paper only says
-that broadcasting took about 15 ms, for a round trip and a write to disk. 7.5 ms one way doesn't reproduce the samples
-(150-155,latency=7-8).
+One-way message latency is 2.1 to 3.9 ms, and disk writes are instantaneous. This latency was fitted to the authors'
+published samples. The paper states only that a broadcast took about 15 ms, including a round trip and a disk write, but
+a one-way latency of 7.5 ms doesn't reproduce the samples (150-155,latency=7-8).
 
-Election timeouts are random and rounded to whole milliseconds, as in LogCabin, which the paper measured.
+Election timeouts are chosen at random and rounded to whole milliseconds, as in LogCabin, the implementation that the
+paper measured.
 
-A small difference from the paper remains: at 150-155, the mean is about 7 % longer than in the released samples, and p95 about 19 %.
-Its cause is not known.
+One small discrepancy remains unexplained: at 150-155, the mean is about 7 % longer than in the published samples, and
+the p95 is about 19 % longer.
 
-At 150-150, only the latency of the last heartbeat is random. Its spread of 1.8 ms is less than the shortest latency, so all servers
-become candidates before any gets a vote. Without jitter, the cluster never elects a leader (150-150/no-jitter). The paper's servers did,
-after at least 10 s. For this case alone, the simulation adds two properties of real machines: clocks with errors of up to 25 parts
-per million, and timers that expire up to 50 µs late, as in Linux. Only the order of magnitude can match, so there is no tolerance for
-the median. A trial needs thousands of times as many elections as in other cases, so there are at most 100 trials, and 20 without jitter.
+At 150-150, the only source of randomness is the latency of the last heartbeat. Its spread of 1.8 ms is less than the
+minimum latency, so every server becomes a candidate before it receives a vote request. Without jitter, the cluster
+never elects a leader (150-150/no-jitter), whereas the paper's servers did so after at least 10 s. For this case only,
+the simulation therefore models two imperfections of real machines: clock drift of up to 25 parts per million, and
+timers that fire up to 50 µs late, as on Linux. Only the order of magnitude can be expected to match, so the median is
+not checked. Each trial needs thousands of times as many elections as in the other cases, so this case is limited to 100
+trials, or 20 without jitter.
 
-Think about it: why doesn't the time keep falling as timeouts get shorter?`
+Exercise: why doesn't the time without a leader keep decreasing as the timeouts get shorter?`
 
 var raftFigure16 = Experiment{
 	Name:   "raft-figure-16",
@@ -80,11 +83,11 @@ func parseFigure16(name string) (c Case, err error) {
 	case err != nil:
 		return c, err
 	case minTimeout < maxLatency+time.Millisecond || low < 2:
-		return c, fmt.Errorf("a timeout of less than %v ms is over before the last heartbeat arrives", max(2, math.Ceil(milliseconds(maxLatency+time.Millisecond))))
+		return c, fmt.Errorf("a timeout of less than %v ms would expire before the last heartbeat arrives", max(2, math.Ceil(milliseconds(maxLatency+time.Millisecond))))
 	case high > 60_000:
-		return c, errors.New("a timeout of more than a minute is too long")
+		return c, errors.New("the timeout must not exceed one minute")
 	case noJitter && low != high:
-		return c, errors.New("only equal timeouts can do without jitter")
+		return c, errors.New("no-jitter requires equal minimum and maximum timeouts")
 	}
 	if settings["n"] == "5" && settings["latency"] == "2.1-3.9" {
 		name = fmt.Sprintf("%d-%d", low, high)

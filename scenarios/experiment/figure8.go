@@ -10,26 +10,27 @@ import (
 	"quorumlab/sim"
 )
 
-const figure8Story = `There are five servers. The run starts after (a) and (b) of the figure: S1 and S2 have an entry of term 2 at index 2, S5 has one of
-term 3, and S3 and S4 have none.
+const figure8Story = `The cluster has five servers, and the run starts after steps (a) and (b) of the figure. At index 2, S1 and S2 have an
+entry from term 2, S5 has an entry from term 3, and S3 and S4 have no entry.
 
-- (c): S1 is the leader of term 4 and copies the old entry to S3. The entry is now on a majority, but it isn't committed, because it
-  is from an earlier term.
-- d1, (d) in the paper: S1 crashes. S5 becomes a candidate. Its last term is 3, so S2, S3 and S4 vote for it, and it overwrites the
-  entry that a majority had.
-- d2, (e) in the paper: instead, S1 first copies an entry of its own term to S2 and S3. This commits both entries, and S5 can't win
-  any more.
+- (c): S1 is the leader of term 4 and replicates the old entry to S3. The entry is now on a majority, but it is not
+  committed, because it is from an earlier term.
+- d1, which is (d) in the paper: S1 crashes and S5 becomes a candidate. Its last entry is from term 3, so S2, S3 and S4
+  vote for it, and it overwrites the entry that was on a majority.
+- d2, which is (e) in the paper: before crashing, S1 replicates an entry from its current term to S2 and S3. This
+  commits both entries, and S5 can no longer win.
 
-A leader that counted the copies of the old entry would tell a client in (c) that it is committed, and d1 would undo it. The planted
-bug commit-previous-term does this. The invariants of the paper's Figure 3 are checked after every event.
+A leader that committed old entries by counting replicas would report the entry as committed in (c), only to have it
+overwritten in d1. The planted bug commit-previous-term makes this mistake. The invariants from Figure 3 of the paper
+are checked after every event.
 
-The names d1 and d2 are those of the same figure in Ongaro's dissertation.
+The names d1 and d2 come from the same figure in Ongaro's dissertation.
 
-Think about it: S1 has no client command in term 4. What does it append, and why at once?`
+Exercise: S1 receives no client command in term 4. What does it append, and why does it do so immediately?`
 
 var figure8 = Experiment{
 	Name:   "figure-8",
-	Title:  "an entry of an earlier term that is on a majority but not committed",
+	Title:  "an entry from an earlier term that is stored on a majority but not committed",
 	Source: "Ongaro & Ousterhout, USENIX ATC 2014, §5.4.2, Figure 8",
 	Story:  figure8Story,
 	Trials: 1,
@@ -141,7 +142,7 @@ func firstTerm(w *sim.World, values []float64) error {
 	}
 	leader, ok := w.Handler(1).(*raft.Server)
 	if !ok || leader.Role() != raft.Leader {
-		return errors.New("S1 does not lead")
+		return errors.New("S1 is not the leader")
 	}
 	values[0], values[1] = withEntry(w, 2), float64(leader.CommitIndex())
 	w.Crash(1)

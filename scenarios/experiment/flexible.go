@@ -15,20 +15,21 @@ import (
 	"quorumlab/sim"
 )
 
-const flexibleStory = `Paxos only needs every phase-1 quorum to overlap every phase-2 quorum. With four servers, it is enough if three promise and two
-accept. A leader can then commit even if two of the four are down, while majorities (three and three) can't. The price is that only
-one server may be missing when a new leader is needed.
+const flexibleStory = `Paxos requires only that every phase 1 quorum overlaps every phase 2 quorum. With four servers, it is enough for three
+to promise and two to accept. A leader can then commit even if two of the four servers are down, which is impossible
+with majority quorums of three. The trade-off is that electing a new leader still requires three of the four servers.
 
-Quorums of two and two don't overlap. Two leaders could have different values chosen, so this configuration is refused. The planted bug
-quorums-do-not-meet shows what would happen.
+If both quorums have size two, they need not overlap, and two leaders could get different values chosen. Quorumlab
+rejects this configuration. The planted bug quorums-do-not-meet shows what would happen otherwise.
 
-Each trial of "lost or contradictory" is a run in which leaders crash. Its invariants and its client history are checked.
+The row for lost or contradictory values counts runs in which leaders crash repeatedly and an invariant check or history
+check fails.
 
-Think about it: phase 1 is rare, but every command needs phase 2. Which sizes would you choose for nine servers?`
+Exercise: phase 1 is rare, but every command needs phase 2. Which quorum sizes would you choose for nine servers?`
 
 var flexiblePaxos = Experiment{
 	Name:   "flexible-paxos",
-	Title:  "quorums that are not majorities: which are safe, and how many failures they survive",
+	Title:  "safety and fault tolerance of non-majority quorums",
 	Source: "Howard, Malkhi & Spiegelman, Flexible Paxos: Quorum Intersection Revisited, OPODIS 2016",
 	Story:  flexibleStory,
 	Trials: 10,
@@ -45,12 +46,12 @@ func parseFlexible(name string) (c Case, err error) {
 	var sizes [3]int
 	for i, field := range []string{"n", "q1", "q2"} {
 		if sizes[i], err = strconv.Atoi(fields[field]); err != nil || sizes[i] < 1 || sizes[i] > 9 {
-			return c, fmt.Errorf("%s is %q: it has to be from 1 to 9", field, fields[field])
+			return c, fmt.Errorf("%s: invalid value %q; want an integer from 1 to 9", field, fields[field])
 		}
 	}
 	n, q1, q2 := sizes[0], sizes[1], sizes[2]
 	if n < 2 || q1 > n || q2 > n {
-		return c, fmt.Errorf("a quorum is larger than the cluster, or that is too small")
+		return c, fmt.Errorf("n must be at least 2, and a quorum must not be larger than the cluster")
 	}
 	meet := q1+q2 > n
 	f := flexible{n, q1, q2}

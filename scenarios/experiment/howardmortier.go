@@ -13,27 +13,29 @@ import (
 	"quorumlab/sim"
 )
 
-const howardMortierStory = `Three servers have these logs. Each entry is shown with its term or ballot:
+const howardMortierStory = `Three servers start with the following logs, in which each entry is shown with its term or ballot:
 
     s1  1:A 2:B
     s2  1:A 2:B 2:C
     s3  1:A 3:B 3:D 3:E
 
-s3 is down, and s1 becomes a candidate. With Paxos it can win: it chooses its next ballot, 4, and the promise of s2 contains the
-missing entries. It proposes B and C again in its own ballot, and then has 1:A 4:B 4:C. With Raft, s1 can never win, because the log of
-s2 is longer. s2 can win, and leaves the terms of the entries unchanged.
+s3 is down, and s1 becomes a candidate. In Paxos, s1 can win: it uses its next ballot, 4, and learns the missing entries
+from s2's promise. It proposes B and C again in its own ballot, so its log becomes 1:A 4:B 4:C. In Raft, s1 can never
+win, because s2's log is longer. s2 can win, and it leaves the terms of the existing entries unchanged.
 
-The other rows are elections with constant latencies of a tenth of the range of timeouts, with fresh timers and without PreVote. In Paxos, each ballot
-belongs to one server, so votes are never split. In Raft, two candidates sometimes share a term, and neither wins. Paxos has a different
-problem: a higher ballot can interrupt one that was about to succeed.
+The remaining rows measure elections without PreVote, in which all timers start together and the latency is a constant
+tenth of the timeout range. In Paxos, each ballot belongs to one server, so votes are never split. In Raft, two
+candidates sometimes share a term, and neither wins. Paxos has a different problem: a higher ballot can interrupt a
+candidate that was about to succeed.
 
-Think about it: both protocols lose the entries of s3. How do you know, without asking s3, that none of them was committed?`
+Exercise: both protocols discard the entries that only s3 has. Without contacting s3, how can you tell that none of them
+was committed?`
 
 var pastLogs = []string{"1:A 2:B", "1:A 2:B 2:C", "1:A 3:B 3:D 3:E"}
 
 var paxosRaftLogs = Experiment{
 	Name:   "paxos-raft-logs",
-	Title:  "which server can become leader, and what happens to old entries: Paxos and Raft with the same logs",
+	Title:  "leader eligibility and the handling of old entries in Paxos and Raft, starting from the same logs",
 	Source: "Howard & Mortier, Paxos vs Raft: Have We Reached Consensus on Distributed Consensus?, PaPoC 2020",
 	Story:  howardMortierStory,
 	Trials: 10_000,

@@ -14,44 +14,54 @@ import (
 	"quorumlab/sim"
 )
 
-const kafkaLogStory = `One partition of a log works as in Kafka (package insync): a leader, followers that fetch from it, and a set of in-sync
-replicas. Two producers send numbered records, one at a time, and two consumers read them from the beginning. A checker of logs compares what they
-saw. Each row is one of its errors, added up over all trials. If a record was read before it was lost, the checker doesn't call it a lost write;
-"gone in the end" counts every acknowledged record that a third consumer doesn't find when it reads the whole log at the end.
+const kafkaLogStory = `This experiment simulates one partition of a Kafka-style log (package insync), with a leader, followers that fetch from
+it, and a set of in-sync replicas. Two producers send records with sequence numbers, one at a time, and two consumers
+read the log from the beginning. A log checker compares what the clients observed, and each row counts one kind of
+anomaly, summed over all trials. The checker does not count a record as a lost write if it was read before it was lost,
+so a third consumer reads the entire log at the end. Any acknowledged record that it does not find is counted as
+"missing from the final log".
 
-- acks=0: the producer doesn't wait. acks=1: the leader has the record. acks=all: all in-sync replicas have it.
-- min=M: with fewer than M replicas in sync, records with acks=all are refused, and nothing is committed or shown to consumers.
-- unclean: if no in-sync replica is left, another replica becomes leader.
-- flush: records count only when they are on disk. Kafka doesn't wait for the disk, because there are other copies.
-- retry: producers don't number their records, so a retry can be stored twice. retain=R: all but the last R records may be deleted. latest: a
-  consumer whose next record is deleted continues at the end instead of the beginning.
+- acks=0: the producer does not wait for an acknowledgement. acks=1: it waits until the leader has the record. acks=all:
+  it waits until all in-sync replicas have the record.
+- min=M: if fewer than M replicas are in sync, records sent with acks=all are rejected, and no new records are committed
+  or shown to consumers.
+- unclean: if no in-sync replica is available, an out-of-sync replica may become leader.
+- flush: a replica counts a record as stored only once it is on disk. By default, Kafka relies on replication instead of
+  waiting for the disk.
+- retry: producers do not use sequence numbers, so a retried record can be stored twice. retain=R: all but the last R
+  records may be deleted. latest: if a consumer's next record has been deleted, it resumes at the end of the log instead
+  of the beginning.
 
-The faults:
+The faults are:
 
-- leader-crash: the leader crashes and returns after half a second.
-- lagging-crash: the same, but no follower could fetch from it in the 60 ms before.
-- isolated-leader: for a second, the leader reaches clients but neither followers nor controller.
-- followers-down: all followers are down for a second.
-- out-of-sync: one replica is cut off until it is no longer in sync. Then the others crash, one of them last, and the first one returns.
-- producer-retry: a fifth of the messages from and to producers are lost.
-- slow-consumer: one consumer is cut off for 0.8 s.
-- mixed: eight random faults: crashes, partitions, loss.
+- leader-crash: the leader crashes and restarts after half a second.
+- lagging-crash: like leader-crash, but followers cannot fetch from the leader for 60 ms before the crash.
+- isolated-leader: for one second, the leader can reach clients, but not the followers or the controller.
+- followers-down: all followers are down for one second.
+- out-of-sync: one replica is isolated until it drops out of the in-sync set. The other replicas then crash, one of them
+  after the rest, and the isolated replica rejoins.
+- producer-retry: 20% of the messages to and from producers are lost.
+- slow-consumer: one consumer is partitioned from the brokers for 0.8 s.
+- mixed: eight random crashes, partitions and periods of message loss.
 
-With acks=1, a record is as safe as the leader. With acks=all and min=2, no acknowledged record is lost when a leader crashes, and producers are
-told when too few replicas are in sync. Unclean leaders lose records: that is the price of being available at once.
+With acks=1, a record can be lost if the leader fails. With acks=all and min=2, no acknowledged record is lost when a
+leader crashes, and producers receive an error when too few replicas are in sync. Unclean leader election restores
+availability immediately, at the cost of losing records.
 
-acks=all with min=1 looks safe but isn't. With all other replicas out of sync, "all" means the leader alone, and its last milliseconds are not on
-disk yet. With flush, the same fault loses nothing, at the cost of disk writes. KIP-966 describes a rarer loss with min=2: a replica crashes just after it
-fetched a record, forgets it, and is still the last one in sync. The default trials are too few to show that.
+Using acks=all with min=1 looks safe but isn't. If all other replicas are out of sync, "all" means only the leader,
+whose most recent writes are not yet on disk. With flush, the same fault loses nothing, at the cost of waiting for the
+disk. KIP-966 describes a rarer loss with min=2: a replica crashes just after fetching a record and loses it, but
+remains the last in-sync replica. The default number of trials is too small to reproduce that.
 
-The checker has no error for skipped sends, because other producers may have used the offsets in between.
+The checker does not report gaps between a producer's offsets, because other producers may have written to the offsets
+in between.
 
-Think about it: what do acks=all, min=2 and three replicas promise if a whole room loses power?`
+Exercise: with acks=all, min=2 and three replicas, what is guaranteed if the whole data centre loses power?`
 
 var kafkaLog = Experiment{
 	Name:   "kafka-log",
-	Title:  "lost and duplicated records of a log with in-sync replicas, by acks and fault (sum over all trials)",
-	Source: "Kafka documentation, acks, min.insync.replicas and unclean.leader.election.enable; names of errors: Jepsen's kafka workload (Redpanda 21.10.1, 2022)",
+	Title:  "lost and duplicated records in a log with in-sync replicas, by acks and fault (summed over all trials)",
+	Source: "Kafka documentation, acks, min.insync.replicas and unclean.leader.election.enable; anomaly names from Jepsen's kafka workload (Redpanda 21.10.1, 2022)",
 	Story:  kafkaLogStory,
 	Trials: 20,
 	Cases: []string{
@@ -62,7 +72,7 @@ var kafkaLog = Experiment{
 		"acks=all,min=1/out-of-sync", "acks=all,min=1,flush/out-of-sync", "acks=all,min=1,unclean/out-of-sync", "acks=all,min=2,unclean/out-of-sync",
 		"acks=all,min=2,retry/producer-retry", "acks=all,min=2,retain=20/slow-consumer",
 	},
-	Family: "acks=0|1|all,min=M[,n=N][,unclean][,flush][,retry][,retain=R][,latest]/FAULT with N replicas, 3 if it does not say",
+	Family: "acks=0|1|all,min=M[,n=N][,unclean][,flush][,retry][,retain=R][,latest]/FAULT, where N is the number of replicas (default 3)",
 	parse:  parseKafkaLog,
 	draw:   drawKafkaLog,
 }
@@ -89,7 +99,7 @@ type kafka struct {
 func parseKafkaLog(name string) (c Case, err error) {
 	settings, fault, found := strings.Cut(name, "/")
 	if !found {
-		return c, errors.New("it is not of the form SETTINGS/FAULT")
+		return c, errors.New("the name is not of the form SETTINGS/FAULT")
 	}
 	if !slices.Contains(kafkaFaults, fault) {
 		return c, fmt.Errorf("fault %q is not one of %s", fault, strings.Join(kafkaFaults, ", "))
@@ -101,7 +111,7 @@ func parseKafkaLog(name string) (c Case, err error) {
 	}
 	acks := slices.Index([]string{"0", "1", "all"}, values["acks"])
 	if acks < 0 {
-		return c, fmt.Errorf("acks is %q: it has to be 0, 1 or all", values["acks"])
+		return c, fmt.Errorf("acks: invalid value %q; want 0, 1 or all", values["acks"])
 	}
 	k := kafka{acks: insync.Acks(acks), retry: values["retry"] != "", latest: values["latest"] != "", fault: fault}
 	k.config.Unclean, k.config.Flush = values["unclean"] != "", values["flush"] != ""
@@ -199,7 +209,7 @@ func (lr *logRecorder) check(config insync.Config, values []float64) error {
 		return err
 	}
 	if len(check.Unexpected) > 0 { // never legal in any configuration, so fail the trial
-		return fmt.Errorf("a consumer got a record that was never sent: %v", check.Unexpected[0])
+		return fmt.Errorf("a consumer received a record that was never sent: %v", check.Unexpected[0])
 	}
 	for _, e := range check.Errors() {
 		values[slices.Index(logErrors, e.Name)] = float64(len(e.Operations))

@@ -9,18 +9,21 @@ import (
 	"quorumlab/sim"
 )
 
-const membershipStory = `The cluster has the servers S1 to S4. S1, the leader of term 1, has appended an entry that adds S5. Only S1 and S5 have it, and S1 is
-cut off. S2 is the leader of term 2 and receives a request to remove S1.
+const membershipStory = `The cluster consists of servers S1 to S4. S1, the leader of term 1, has appended an entry that adds S5. The entry has
+reached only S5, and both servers are partitioned from the rest. S2 becomes the leader of term 2 and receives a request
+to remove S1.
 
-If S2 did so at once, S2 and S3 would be a majority of its three remaining servers. S1, S4 and S5 would be a majority of the five servers
-that S1 knows. These majorities don't overlap, so S1 could become leader of term 3 and overwrite what S2 had committed. Each change affects
-only one server, which was thought to be safe.
+If S2 applied the change immediately, S2 and S3 would form a majority of its three-server configuration, while S1, S4
+and S5 would form a majority of S1's five-server configuration. These majorities do not overlap, so S1 could become the
+leader of term 3 and overwrite entries that S2 had committed. Each change adds or removes only one server, which was
+originally believed to be safe.
 
-The fix: a leader changes the membership only after it has committed an entry of its own term. It refuses the first request. When the
-second one comes, S4 has an entry of term 2 and doesn't vote for S1. Without this rule (the planted bug one-server-change), the checker
-finds two committed entries at one index.
+The fix is that a leader may change the membership only after it has committed an entry from its current term. S2
+therefore rejects the first request. By the time the second request arrives, S4 has an entry from term 2, so it will not
+vote for S1. Without this rule (the planted bug one-server-change), the checker finds two different entries committed at
+the same index.
 
-Think about it: joint consensus doesn't have this problem. Why not?`
+Exercise: why doesn't joint consensus have this problem?`
 
 var membership2015 = Experiment{
 	Name:   "membership-2015",

@@ -11,19 +11,20 @@ import (
 	"quorumlab/sim"
 )
 
-const mqttStory = `A publisher sends a hundred messages to a broker, which forwards them to a subscriber. Each hop has one of MQTT's quality-of-service
-levels. Every packet counts as a message.
+const mqttStory = `A publisher sends 100 messages to a broker, which forwards them to a subscriber. Each hop uses one of MQTT's
+quality-of-service (QoS) levels, and the experiment counts every packet sent.
 
-- qos=0: PUBLISH. One packet, and no guarantee.
-- qos=1: PUBLISH, PUBACK. Two packets, delivered at least once.
-- qos=2: PUBLISH, PUBREC, PUBREL, PUBCOMP. Four packets, delivered exactly once.
+- qos=0: PUBLISH. One packet, with no delivery guarantee.
+- qos=1: PUBLISH, PUBACK. Two packets, with at-least-once delivery.
+- qos=2: PUBLISH, PUBREC, PUBREL, PUBCOMP. Four packets, with exactly-once delivery.
 
-With loss=P, each packet is lost with this probability, and a packet without an answer is sent again after 100 ms. Level 0 then loses
-messages, and level 1 delivers some twice. Level 2 does neither. Levels 1 and 2 need more packets: 1/(1-P)² + 1/(1-P) for each exchange of a
-packet and its answer, and level 2 has two exchanges. At level 1, the broker can't recognise a repeated message and forwards both. With sub=Q,
-the subscriber has a different level than the publisher, and the lower one applies.
+With loss=P, each packet is lost with probability P, and unacknowledged packets are retransmitted after 100 ms. QoS 0
+then loses messages, QoS 1 delivers some twice, and QoS 2 does neither. Retransmission raises the cost of each packet
+and its acknowledgement to 1/(1-P)² + 1/(1-P) packets on average, and QoS 2 needs two such exchanges. At QoS 1, the
+broker cannot recognise a retransmitted message, so it forwards both copies. With sub=Q, the subscriber requests a
+different QoS level from the publisher, and the lower of the two applies.
 
-Think about it: what would at-least-once cost for whole batches of ten?`
+Exercise: what would at-least-once delivery cost if messages were acknowledged in batches of ten?`
 
 var mqttQoS = Experiment{
 	Name:   "mqtt-qos",
@@ -68,7 +69,7 @@ func parseMQTT(name string) (c Case, err error) {
 		return c, err
 	}
 	if e.loss, err = strconv.ParseFloat(values["loss"], 64); err != nil || !(e.loss >= 0 && e.loss <= 0.5) {
-		return c, fmt.Errorf("loss is %q: it has to be from 0 to 0.5", values["loss"])
+		return c, fmt.Errorf("loss: invalid value %q; want a number from 0 to 0.5", values["loss"])
 	}
 	return Case{limit: 10_000, width: mqttColumns, measure: e.measure, rows: e.rows}, nil
 }
@@ -134,7 +135,7 @@ func (e exchange) measure(seed uint64, values []float64) error {
 		return err
 	}
 	if n := source.hop.InFlight(); n > 0 {
-		return fmt.Errorf("%d messages are still under way", n)
+		return fmt.Errorf("%d messages are still in flight", n)
 	}
 	return nil
 }

@@ -20,7 +20,7 @@ func parseDuration(field, text string, minValue, maxValue time.Duration) (time.D
 	}
 	d, err := time.ParseDuration(text + unit)
 	if err != nil || d < minValue || d > maxValue {
-		return 0, fmt.Errorf("%s is %q: it has to be a time from %v to %v, such as 200ms", field, text, minValue, maxValue)
+		return 0, fmt.Errorf("%s: invalid value %q; want a duration from %v to %v, such as 200ms", field, text, minValue, maxValue)
 	}
 	return d, nil
 }
@@ -29,7 +29,7 @@ func parseDuration(field, text string, minValue, maxValue time.Duration) (time.D
 func parseCount(field, text string, minValue, maxValue int) (int, error) {
 	n, err := strconv.Atoi(text)
 	if err != nil || n < minValue || n > maxValue {
-		return 0, fmt.Errorf("%s is %q: it has to be a whole number from %d to %d", field, text, minValue, maxValue)
+		return 0, fmt.Errorf("%s: invalid value %q; want an integer from %d to %d", field, text, minValue, maxValue)
 	}
 	return n, nil
 }
@@ -41,9 +41,9 @@ func parseRange(text string) (low, high int, err error) {
 	high, errHigh := strconv.Atoi(second)
 	switch {
 	case !found || errLow != nil || errHigh != nil:
-		return 0, 0, fmt.Errorf("%q is not a range of whole numbers such as 12-24", text)
+		return 0, 0, fmt.Errorf("%q is not a range of integers, such as 12-24", text)
 	case low > high:
-		return 0, 0, fmt.Errorf("%d is more than %d", low, high)
+		return 0, 0, fmt.Errorf("the lower bound %d is greater than the upper bound %d", low, high)
 	}
 	return low, high, nil
 }
@@ -55,7 +55,7 @@ func parseTimes(field, text string, minValue, maxValue time.Duration) (low, high
 	h, errHigh := strconv.ParseFloat(second, 64)
 	low, high = time.Duration(l*float64(time.Millisecond)), time.Duration(h*float64(time.Millisecond))
 	if errLow != nil || errHigh != nil || !(l <= h) || low < minValue || high > maxValue {
-		return 0, 0, fmt.Errorf("%s is %q: it has to be a range of milliseconds from %g to %g, such as 30-40",
+		return 0, 0, fmt.Errorf("%s: invalid value %q; want a range between %g and %g ms, such as 30-40",
 			field, text, milliseconds(minValue), milliseconds(maxValue))
 	}
 	return low, high, nil
@@ -89,7 +89,7 @@ func parseSettings(text string, keys []string, defaults map[string]string) (map[
 			return nil, fmt.Errorf("setting %q is not one of %s", field, strings.Join(keys, ", "))
 		}
 		if seen[key] {
-			return nil, fmt.Errorf("%s is there twice", key)
+			return nil, fmt.Errorf("%s is specified twice", key)
 		}
 		seen[key] = true
 	}
@@ -114,17 +114,17 @@ func parseFields(text string, names ...string) (map[string]string, error) {
 	for field := range strings.SplitSeq(text, ",") {
 		name, value, found := strings.Cut(field, "=")
 		if _, twice := fields[name]; !found || twice {
-			return nil, fmt.Errorf("it is not of the form %s", form)
+			return nil, fmt.Errorf("the name is not of the form %s", form)
 		}
 		fields[name] = value
 	}
 	for _, name := range names {
 		if fields[name] == "" {
-			return nil, fmt.Errorf("%s is missing: it is not of the form %s", name, form)
+			return nil, fmt.Errorf("%s is missing; the name must be of the form %s", name, form)
 		}
 	}
 	if len(fields) > len(names) {
-		return nil, fmt.Errorf("it is not of the form %s", form)
+		return nil, fmt.Errorf("the name is not of the form %s", form)
 	}
 	return fields, nil
 }

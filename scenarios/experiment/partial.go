@@ -15,50 +15,62 @@ import (
 	"quorumlab/sim"
 )
 
-const partialStory = `A partial network failure can be harder for a cluster than a clean partition. In each of these shapes, some server can still reach a
-majority. Whether it becomes leader depends on the election rule. Published results use different names for the rules:
+const partialStory = `A partial network partition can be harder for a cluster to handle than a clean split. In each topology below, at least
+one server can still reach a majority, but whether it becomes leader depends on the election rule. The literature uses
+various names for these rules; here they are called:
 
-- raft: exactly Figure 2 of the paper, without the no-op entry at the start of a term (§8).
-- raft-no-op: with this entry, like most implementations.
-- raft-prevote: also, a server first asks whether it could win. Servers that hear from a leader say no.
-- raft-prevote-checkquorum: also, a leader steps down if it doesn't hear from a majority.
-- leader-alive: Multi-Paxos with a failure detector that only checks whether the leader is heard. Acceptors stay with a live leader.
-- multi-paxos: also, a leader steps down if it doesn't hear from a quorum.
+- raft: exactly as in Figure 2 of the paper, without the no-op entry at the start of a term (§8).
+- raft-no-op: adds the no-op entry, as most implementations do.
+- raft-prevote: also adds PreVote, so a server first checks whether it could win. Servers that still hear from a leader
+  reject the pre-vote.
+- raft-prevote-checkquorum: also adds CheckQuorum, so a leader steps down if it does not hear from a majority.
+- leader-alive: Multi-Paxos with a failure detector that checks only whether the leader is reachable. Acceptors stay
+  loyal to a leader that they can hear.
+- multi-paxos: like leader-alive, but a leader also steps down if it does not hear from a quorum.
 
-The shapes last for 60 s, with election timeouts from 50, 500 or 5000 ms to twice that:
+Each failure lasts 60 s. The minimum election timeout is 50, 500 or 5000 ms, and the maximum is twice that. The
+topologies are:
 
-- quorum-loss: each of five servers reaches only A. One of them is the old leader C, which has no majority.
-- constrained-election: A misses the last committed entry. Then C fails, and the others reach only A. Raft doesn't allow A to become leader.
-- chained: there are three servers, and the leader and one other can't reach each other.
-- chained-idle: the same, without client requests.
-- two-pendants: 1, 2 and 3 reach each other, 4 reaches only 2, and 5 reaches only 3, the leader.
-- lone-leader: 1, 2 and 3 reach each other, 4, the leader, reaches only 2, and 5 is down.
-- rejoin: one server is cut off from all others and returns. Here the down-time includes the time after its return.
+- quorum-loss: in a five-server cluster, the other servers can reach only A. They include the old leader C, which
+  therefore has no majority.
+- constrained-election: A misses the last committed entry. C then fails, and the others can reach only A, which Raft
+  does not allow to become leader.
+- chained: in a three-server cluster, the link between the leader and one follower is broken.
+- chained-idle: like chained, but without client requests.
+- two-pendants: servers 1, 2 and 3 are fully connected. Server 4 can reach only 2, and server 5 can reach only 3, which
+  is the leader.
+- lone-leader: servers 1, 2 and 3 are fully connected. Server 4, the leader, can reach only 2, and server 5 is down.
+- rejoin: one server is isolated and later rejoins. For this topology, the downtime includes the time after its return.
 
-The down-time is the longest time without a newly committed command, in election timeouts. "serves" means that commands are committed after
-the first timeout. "settles" means that the leader doesn't change in the second half. "committed" is the fraction of requested commands that
-were committed. All numbers are means over the trials.
+Downtime is the longest interval in which no new command is committed, measured in election timeouts. "serves" means
+that commands are still committed after the first timeout. "settles" means that the leader does not change in the second
+half of the failure. "committed" is the fraction of submitted commands that were committed. All values are means over
+the trials.
 
-It is often said that plain Raft keeps changing leaders in a chain: the two ends replace each other forever, with the vote of the server in the
-middle. This happens as long as the logs are equal (chained-idle/raft: about 70 changes a minute at 500 ms). But one committed entry ends it.
-The other end lacks this entry, so the middle refuses to vote for it, but adopts its higher term. If the middle then times out first, it becomes leader,
-reaches both ends, and stays. The no-op entry of §8 has the same effect, so chained/raft and chained-idle/raft-no-op settle after a few changes.
+It is often claimed that plain Raft changes leaders indefinitely in the chained topology, because the two end servers
+keep deposing each other with the middle server's vote. This is true as long as their logs are equal (chained-idle/raft:
+about 70 changes a minute at 500 ms), but a single committed entry breaks the cycle. One end server is then missing that
+entry, so the middle server rejects its vote request but adopts its higher term. If the middle server times out first,
+it becomes leader and remains leader, because it can reach both ends. The no-op entry from §8 has the same effect, so
+chained/raft and chained-idle/raft-no-op settle after a few changes.
 
-The published measurement used raft-rs, which has this entry, under load. In the released data, plain Raft commits 105, 96 and 84 % of what
-Raft with PreVote and CheckQuorum commits in a minute, at 50, 500 and 5000 ms. This is a loss of about two election timeouts. The row "committed" is compared
-with these numbers, within their confidence intervals. The results for two and four minutes agree except for one: at 5000 ms, the source lost nothing in
-four minutes (100 ± 3 %), while this simulation commits 96 % (chained/raft/5s/4m).
+The published measurements used raft-rs, which appends the no-op entry, under client load. In the published data, plain
+Raft commits 105%, 96% and 84% as many commands in one minute as Raft with PreVote and CheckQuorum, at timeouts of 50,
+500 and 5000 ms. This corresponds to losing about two election timeouts. The "committed" row is checked against these
+values, within their confidence intervals. The results for two and four minutes also agree, with one exception: at 5000
+ms, the paper shows no loss over four minutes (100 ± 3 %), whereas this simulation commits 96 % (chained/raft/5s/4m).
 
-Think about it: Cloudflare's outage of November 2020 was of this kind. Which of the rules would have shortened it?`
+Exercise: Cloudflare's outage in November 2020 was caused by a partial partition. Which of these rules would have
+shortened it?`
 
 var partialConnectivity = Experiment{
 	Name:   "partial-connectivity",
-	Title:  "availability in a partial network failure, by election rule (down-time in election timeouts)",
+	Title:  "availability under a partial network partition, by election rule (downtime in election timeouts)",
 	Source: "Ng, Haridi & Carbone, Omni-Paxos, EuroSys 2023; Howard & Abraham, Raft does not Guarantee Liveness in the face of Network Faults, 2020; Ongaro, Stanford 2014, §9.6",
 	Story:  partialStory,
 	Trials: 10,
 	Cases:  partialCases(),
-	Family: "SHAPE/RULE/TIMEOUT[/LENGTH] with any election timeout such as 200ms, up to 10s; SHAPE can also be n=N,leader=L,cut=A-B+C-D, where the servers are numbers from 1, such as n=4,leader=1,cut=1-2+3-4",
+	Family: "SHAPE/RULE/TIMEOUT[/LENGTH] with any election timeout up to 10s, such as 200ms; SHAPE can also be n=N,leader=L,cut=A-B+C-D, with servers numbered from 1, such as n=4,leader=1,cut=1-2+3-4",
 	parse:  parsePartial,
 	draw:   drawPartial,
 }
@@ -117,7 +129,7 @@ func paxosRule(checkQuorum bool) func(node.Env, []node.ID, time.Duration, rsm.St
 func parsePartial(name string) (c Case, err error) {
 	parts := strings.Split(name, "/")
 	if len(parts) < 3 || len(parts) > 4 {
-		return c, errors.New("it is not of the form SHAPE/RULE/TIMEOUT or SHAPE/RULE/TIMEOUT/LENGTH")
+		return c, errors.New("the name is not of the form SHAPE/RULE/TIMEOUT[/LENGTH]")
 	}
 	p := partial{length: time.Minute}
 	if p.shape, err = parseShape(parts[0]); err != nil {
@@ -268,7 +280,7 @@ func (p partial) measure(seed uint64, values []float64) error {
 		return err
 	}
 	if w.Leader() != p.shape.leader {
-		return fmt.Errorf("server %d leads, not %d", w.Leader(), p.shape.leader)
+		return fmt.Errorf("the leader is server %d, want server %d", w.Leader(), p.shape.leader)
 	}
 	service.start(begin)
 	before, asked, committed := terms, demand.requests, service.commands

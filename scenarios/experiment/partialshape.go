@@ -111,7 +111,7 @@ func parseShape(text string) (partialShape, error) {
 		a, errA := parseCount("cut", first, 1, n)
 		b, errB := parseCount("cut", second, 1, n)
 		if errA != nil || errB != nil || a == b {
-			return partialShape{}, fmt.Errorf("cut has %q: it has to be links of two servers from 1 to %d such as 4-1, joined by +", link, n)
+			return partialShape{}, fmt.Errorf("cut: invalid link %q; want two different servers from 1 to %d, such as 4-1, with links joined by +", link, n)
 		}
 		links = append(links, fmt.Sprintf("S%d-S%d", a, b))
 	}

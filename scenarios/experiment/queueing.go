@@ -11,28 +11,32 @@ import (
 	"quorumlab/sim"
 )
 
-const queueingStory = `Requests arrive at random (a Poisson process) and are served one after another. On average, ρ requests arrive in the time that it takes to serve one.
-The simulator has three such queues: the inbox of a machine with a slow processor, a link with limited bandwidth, and a disk that syncs. None of them uses
-the formulas below, but the results have to agree with them. The unit of time is the mean service time.
+const queueingStory = `Requests arrive according to a Poisson process and are served one at a time. The utilisation ρ is the mean number of
+requests that arrive during one service time. The simulator contains three such queues: the inbox of a machine with a
+slow CPU, a link with limited bandwidth, and a disk that performs syncs. None of them is implemented with the formulas
+below, but the measurements must agree with those formulas. Times are in units of the mean service time.
 
-- M/M/1, exponential service times: a request spends 1/(1-ρ) in the system, waiting and being served.
-- M/D/1, constant service times: a request waits ρ/(2(1-ρ)), half as long as with M/M/1.
-- Little's law: the mean number L of requests in the system is the arrival rate λ times the mean time W that they spend there, for any distribution.
+- M/M/1 (exponential service times): a request spends 1/(1-ρ) in the system, including both waiting and service.
+- M/D/1 (constant service times): a request waits ρ/(2(1-ρ)), half as long as in M/M/1.
+- Little's law: for any distribution, the mean number of requests in the system, L, equals the arrival rate λ times the
+  mean time in the system, W.
 
-At ρ = 0.8, the waits are 4.0 and 2.0. At ρ = 0.9, they are 9.0 and 4.5. Successive waits are similar, so a mean over a million requests can still be off
-by 1 %. This gets worse as ρ grows. Beyond 0.8, a trial is therefore the mean of several requests, to keep the error the same.
+At ρ = 0.8, the mean waiting times are 4.0 for M/M/1 and 2.0 for M/D/1. At ρ = 0.9, they are 9.0 and 4.5. Consecutive
+waiting times are correlated, so a mean over a million requests can still be off by 1%, and the error grows with ρ.
+Above 0.8, each trial therefore averages multiple requests to keep the error constant.
 
-Think about it: a leader is busy 80 % of the time and gets a processor that is twice as fast. How much shorter are the waits?`
+Exercise: a leader that is busy 80% of the time is upgraded to a CPU that is twice as fast. By how much does the waiting
+time decrease?`
 
 var queueing = Experiment{
 	Name:   "queueing",
-	Title:  "waiting times at a machine, a link and a disk, by load (in service times)",
+	Title:  "waiting time for a CPU, a link and a disk, by utilisation (in service times)",
 	Source: "Pollaczek & Khinchine's formula for M/M/1 and M/D/1; Little, Operations Research 1961",
 	Story:  queueingStory,
 	Trials: 1_000_000,
 	Cases: []string{"M/M/1,rho=0.5", "M/M/1,rho=0.8", "M/D/1,rho=0.5", "M/D/1,rho=0.8",
 		"link/M/M/1,rho=0.8", "link/M/D/1,rho=0.8", "disk/M/M/1,rho=0.8", "disk/M/D/1,rho=0.8"},
-	Family: "[machine/|link/|disk/]M/M/1,rho=R or M/D/1,rho=R with the load R from 0.01 to 0.98",
+	Family: "[machine/|link/|disk/]M/M/1,rho=R or M/D/1,rho=R, where the utilisation R is from 0.01 to 0.98",
 	parse:  parseQueueing,
 	draw:   drawQueueing,
 }
@@ -50,7 +54,7 @@ func parseQueueing(name string) (c Case, err error) {
 	}
 	q.constant = kind == "M/D/1"
 	if q.load, err = strconv.ParseFloat(load, 64); err != nil || !(q.load >= 0.01 && q.load <= 0.98) {
-		return c, fmt.Errorf("rho is %q: it has to be from 0.01 to 0.98; at 1 and beyond the queue grows without end", load)
+		return c, fmt.Errorf("rho: invalid value %q; want a number from 0.01 to 0.98 (at 1 or above, the queue grows without bound)", load)
 	}
 	return Case{batch: 20_000, width: 3, measure: q.measure, rows: q.rows}, nil
 }

@@ -11,30 +11,34 @@ import (
 	"quorumlab/mq"
 )
 
-const queueRulesStory = `What queues promise about a single message. Each rule is measured on a queue of its own.
+const queueRulesStory = `This experiment checks the documented guarantees that queues provide for a single message. Each rule is tested on a
+fresh queue.
 
-- delivery-limit: every delivery is returned, until the queue gives the message up. It becomes a dead letter or, with /drop,
-  is discarded. RabbitMQ's quorum queues count failed deliveries instead, and give a message up when they exceed the limit: one delivery
-  later than here. Since version 4.3, basic.nack doesn't count as a failure, but basic.reject and a lost connection do.
-- return-place=K/N: the first K of N messages are received. The first of them comes back, because it is returned or its lease ends. It is
-  then delivered next, marked as redelivered.
-- double-ack: a second acknowledgement is an error, and so is the acknowledgement of a message that was never delivered.
-- visibility-timeout: when a message that was received but not deleted can be received again. A changed timeout counts from the
-  change, and no message is held for more than twelve hours.
-- total-queue: the two histories with which Jepsen tests its checker, checked by ours. ok counts the values that were both attempted and dequeued.
+- delivery-limit: every delivery fails until the message reaches the delivery limit. The message is then dead-lettered
+  or, with /drop, discarded. RabbitMQ's quorum queues count failed deliveries instead, and act when the count exceeds
+  the limit, which is one delivery later than here. Since RabbitMQ 4.3, basic.nack does not count as a failure, but
+  basic.reject and a lost connection do.
+- return-place=K/N: a consumer receives the first K of N messages. When the first message is returned or its lease
+  expires, it is the next to be delivered, and is flagged as redelivered.
+- double-ack: it is an error to acknowledge a message twice, or to acknowledge a message that was never delivered.
+- visibility-timeout: the time until a message that was received but not deleted can be received again. A changed
+  timeout is measured from the time of the change, and no message stays invisible for more than twelve hours.
+- total-queue: Quorumlab's checker is run on the two histories that Jepsen uses to test its own checker. "ok" counts the
+  values that were both attempted and dequeued.
 
-Think about it: a consumer gets every message on its twentieth delivery. What has become of the other nineteen consumers?`
+Exercise: suppose that every message is processed only on its twentieth delivery. What happened to the other nineteen
+consumers?`
 
 var queueRules = Experiment{
 	Name:   "queue-rules",
-	Title:  "promises of queues about a single message: delivery limits, order, timeouts, and how losses are counted",
+	Title:  "per-message queue guarantees: delivery limits, redelivery order, timeouts and loss accounting",
 	Source: "RabbitMQ documentation, Quorum Queues; Amazon SQS Developer Guide, visibility timeout; Jepsen, checker_test.clj, total-queue-test",
 	Story:  queueRulesStory,
 	Trials: 1,
 	Cases: []string{"delivery-limit", "delivery-limit/drop", "delivery-limit=3", "return-place=3/5", "double-ack",
 		"visibility-timeout", "visibility-timeout=0s", "visibility-timeout=12h", "visibility-timeout=30s,change=5s,at=10s", "visibility-bounds",
 		"total-queue/sane", "total-queue/pathological"},
-	Family: "delivery-limit=N[/drop], return-place=K/N, visibility-timeout=T[,change=T,at=T] with T from 0s to 12h, whole seconds",
+	Family: "delivery-limit=N[/drop], return-place=K/N, or visibility-timeout=T[,change=T,at=T], where T is a whole number of seconds from 0s to 12h",
 	parse:  parseQueueRule,
 }
 
@@ -90,7 +94,7 @@ func parseQueueRule(name string) (c Case, err error) {
 	case name == "total-queue/pathological":
 		r = totalQueue(pathological, 3, 2, 1, 1, 1, 1, 0, 0)
 	default:
-		return c, errors.New("it is unknown")
+		return c, errors.New("unknown name")
 	}
 	return Case{limit: 1, width: len(r.facts), measure: func(_ uint64, values []float64) error { return r.measure(values) }, rows: r.rows}, nil
 }
@@ -130,7 +134,7 @@ func deliveryLimit(limit int, drop bool) rule {
 						b.now += mq.DefaultLease
 					}
 					if values[i] > 20_000 {
-						return errors.New("the queue never gives a message up")
+						return errors.New("the queue never enforced the delivery limit")
 					}
 				}
 				if i == 0 { // the loop ended by receiving the second message, so count that delivery
@@ -165,13 +169,13 @@ func returnPlace(k, n int) rule {
 			b := newBench(mq.QueueOptions{}, n)
 			held := b.receive(k, 0)
 			if len(held) != k {
-				return fmt.Errorf("%d messages were received, not %d", len(held), k)
+				return fmt.Errorf("received %d messages, want %d", len(held), k)
 			}
 			values[0] = number(held[0].Redelivered())
 			b.returnMessage(held[0])
 			again := b.receive(1, 0)
 			if len(again) == 0 {
-				return errors.New("nothing is delivered after the return")
+				return errors.New("the returned message was not redelivered")
 			}
 			values[1] = float64(again[0].Message)
 			values[2] = number(again[0].Redelivered())
@@ -179,7 +183,7 @@ func returnPlace(k, n int) rule {
 			b.now += mq.DefaultLease
 			all := b.receive(n, 0)
 			if len(all) == 0 {
-				return errors.New("nothing is delivered after the leases ran out")
+				return errors.New("no message was redelivered after the leases expired")
 			}
 			values[4], values[5] = float64(all[0].Message), number(all[0].Redelivered())
 			for i := range all {
@@ -200,7 +204,7 @@ var doubleAck = rule{
 		b := newBench(mq.QueueOptions{}, 2)
 		deliveries := b.receive(1, 0)
 		if len(deliveries) == 0 {
-			return errors.New("nothing is delivered")
+			return errors.New("no message was delivered")
 		}
 		acknowledge := func(l mq.Lease) error {
 			c := mq.Acknowledge{Queue: "work", Consumer: 1, Leases: []mq.Lease{l}}
@@ -224,7 +228,7 @@ func parseSeconds(field, text string, maxValue time.Duration) (time.Duration, er
 	}
 	d, err := parseDuration(field, text, 0, maxValue)
 	if err == nil && d%time.Second != 0 {
-		err = fmt.Errorf("%s is %q: it has to be of whole seconds", field, text)
+		err = fmt.Errorf("%s: invalid value %q; want a whole number of seconds", field, text)
 	}
 	return d, err
 }

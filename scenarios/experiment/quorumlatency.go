@@ -9,26 +9,29 @@ import (
 	"quorumlab/sim"
 )
 
-const quorumLatencyStory = `A leader with n-1 followers commits when k = ⌊n/2⌋ of them have answered. This takes the k-th shortest of n-1 round trips. If round trips (rtt) are
-exponential with mean 1, the mean is H(n-1) - H(n-1-k), where H(m) = 1 + 1/2 + ... + 1/m. If they are uniform from 0 to 1, it is k/n. If the two legs of a trip
-are random separately (legs), there is no simple formula, and the expected value is integrated numerically. Each trial is one commit by a real Raft or Multi-Paxos
-leader, measured from the arrival of the request. A unit of time is a millisecond, and the next request comes when all messages have arrived.
+const quorumLatencyStory = `A leader with n-1 followers commits once k = ⌊n/2⌋ of them have responded, so the commit latency is the k-th shortest of
+n-1 round trips. If round-trip times (rtt) are exponential with mean 1, the mean latency is H(n-1) - H(n-1-k), where
+H(m) = 1 + 1/2 + ... + 1/m. If they are uniform between 0 and 1, the mean is k/n. If each direction has an independent
+random delay (legs), there is no simple formula, so the expected value is computed by numerical integration. Each trial
+is one commit by a real Raft or Multi-Paxos leader, timed from the arrival of the request. Times are in milliseconds,
+and each request is sent only after all earlier messages have arrived.
 
-- quorum=K/N: a client asks N machines and waits for K answers. Round trips are exponential unless the case says otherwise. If K is a majority, this is phase 1 of a
-  Paxos proposer with N acceptors.
-- q=Q: Paxos with a phase-2 quorum of Q including the leader, which waits for Q-1 answers.
-- chain=K: a message is forwarded over K exponential legs, as in chain replication. Compare the 99th percentiles: a quorum doesn't wait for the slowest machine.
+- quorum=K/N: a client queries N machines and waits for K responses. Round-trip times are exponential by default. If K
+  is a majority, the case measures phase 1 of a Paxos proposer with N acceptors.
+- q=Q: Paxos with a phase 2 quorum of Q servers, including the leader, which therefore waits for Q-1 responses.
+- chain=K: a message is forwarded over K hops with exponential delays, as in chain replication. Compare the 99th
+  percentiles: unlike a chain, a quorum does not wait for the slowest machine.
 
-Think about it: which commits faster, three servers or five, and does it depend on the distribution?`
+Exercise: which commits faster, a cluster of three servers or five? Does the answer depend on the distribution?`
 
 var quorumLatency = Experiment{
 	Name:   "quorum-latency",
-	Title:  "latency of a quorum, by size and distribution of round trips",
-	Source: "order statistics in closed form; for p99 also Brooker's blog (chains take around 8)",
+	Title:  "quorum latency, by cluster size and round-trip time distribution",
+	Source: "closed-form order statistics; for the p99, also Brooker's blog (about 8 for a chain)",
 	Story:  quorumLatencyStory,
 	Trials: 100_000,
 	Cases:  quorumLatencyCases(),
-	Family: "[raft/|paxos/]n=N,rtt=D or n=N,legs=D, and with paxos q=Q for a quorum of phase 2, with D one of exp[:MEAN], uniform[:LOW-HIGH], const:MS, pareto:ALPHA, lognormal:SIGMA; chain=K; quorum=K/N[,rtt=D]",
+	Family: "[raft/|paxos/]n=N,rtt=D or n=N,legs=D, where D is exp[:MEAN], uniform[:LOW-HIGH], const:MS, pareto:ALPHA or lognormal:SIGMA, and paxos also accepts a phase 2 quorum size q=Q; chain=K; quorum=K/N[,rtt=D]",
 	parse:  parseQuorumLatency,
 	draw:   drawQuorumLatency,
 }
@@ -54,7 +57,7 @@ func parseQuorumLatency(name string) (c Case, err error) {
 		known := false
 		p, known = protocolNamed(before)
 		if !known {
-			return c, fmt.Errorf("%q is no protocol", before)
+			return c, fmt.Errorf("unknown protocol %q", before)
 		}
 		name = rest
 	}
@@ -72,11 +75,11 @@ func parseQuorumLatency(name string) (c Case, err error) {
 			return c, err
 		}
 		if p.name != paxosProtocol.name {
-			return c, errors.New("q is of Paxos: Raft's quorums are majorities")
+			return c, errors.New("q requires paxos, because Raft's quorums are majorities")
 		}
 	}
 	if (fields["rtt"] == "") == (fields["legs"] == "") {
-		return c, errors.New("it has to have a distribution, either of round trips (rtt) or of legs")
+		return c, errors.New("specify exactly one distribution, either for round trips (rtt) or for one-way delays (legs)")
 	}
 	legs := fields["legs"] != ""
 	if e.trip, err = parseTrip(fields["rtt"]+fields["legs"], legs); err != nil {

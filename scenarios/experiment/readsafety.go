@@ -14,25 +14,28 @@ import (
 	"quorumlab/sim"
 )
 
-const readSafetyStory = `A leader is cut off from the other servers, but a client still reaches it. The leader doesn't know yet that there is a new one. May it answer reads?
+const readSafetyStory = `A leader is partitioned from the other servers, but one client can still reach it. The leader does not yet know that it
+has been replaced. Can it safely serve reads?
 
-- index: it first asks a majority (ReadIndex). No majority answers, so it answers no read. Its clock doesn't matter.
-- lease: it answers for one election timeout after a majority has answered, divided by the allowed clock drift of 1.1. No other leader is elected in this time.
-- lease-beyond-bound: its clock runs at a tenth of the normal speed. The lease lasts ten times as long as it should. Meanwhile, other clients write, and reads
-  return old values.
+- index: the leader first confirms its leadership with a majority (ReadIndex). It cannot reach a majority, so it serves
+  no reads, regardless of its clock.
+- lease: after hearing from a majority, the leader serves reads for one election timeout divided by the clock drift
+  bound of 1.1. No other leader can be elected during this time.
+- lease-beyond-bound: the leader's clock runs at a tenth of the normal speed, so its lease lasts ten times as long as it
+  should. Meanwhile, other clients write through the new leader, and the old leader returns stale values.
 
-Each trial is a run of a few seconds whose client history is checked.
+Each trial is a run of a few seconds, whose client history is checked for linearizability.
 
-Think about it: which assumption about clocks does your own system make, and who checks it?`
+Exercise: what does your own system assume about clocks, and what verifies that assumption?`
 
 var readSafety = Experiment{
 	Name:   "read-safety",
-	Title:  "stale reads from a leader that is cut off (runs)",
+	Title:  "stale reads from a partitioned leader (runs)",
 	Source: "Ongaro, Consensus: Bridging Theory and Practice, Stanford 2014, §6.4",
 	Story:  readSafetyStory,
 	Trials: 20,
 	Cases:  []string{"raft/index", "raft/lease", "raft/lease-beyond-bound", "paxos/index", "paxos/lease", "paxos/lease-beyond-bound"},
-	Family: "PROTOCOL/lease,drift=R with the leader's clock too slow or too fast by a rate R from -0.95 to 1, such as -0.05",
+	Family: "PROTOCOL/lease,drift=R, where R is the leader's clock drift, from -0.95 (slow) to 1 (fast), such as -0.05",
 	parse:  parseReadSafety,
 }
 
@@ -57,7 +60,7 @@ func parseReadSafety(name string) (c Case, err error) {
 	}
 	r.drift, err = strconv.ParseFloat(settings["drift"], 64)
 	if err != nil || !(r.drift >= -0.95 && r.drift <= 1) || r.drift != 0 && how != "lease" {
-		return c, fmt.Errorf("drift is %q: it is of a lease, and has to be from -0.95 to 1", settings["drift"])
+		return c, fmt.Errorf("drift: invalid value %q; drift applies only to lease, and must be from -0.95 to 1", settings["drift"])
 	}
 	switch how {
 	case "index":
@@ -66,7 +69,7 @@ func parseReadSafety(name string) (c Case, err error) {
 	case "lease-beyond-bound":
 		r.drift, r.slow = -0.9, true
 	default:
-		return c, errors.New("it is unknown")
+		return c, errors.New("unknown name")
 	}
 	if r.exceedsDriftBound() {
 		r.protocol.Invariants = nil // they would report the second leader before any client saw a stale read
@@ -109,7 +112,7 @@ func (r readCase) measure(seed uint64, values []float64) error {
 	values[1] = float64(len(result.Leaders))
 	switch {
 	case result.Verdict == linearizability.VerdictUnknown:
-		return errors.New("the checker ran out of time")
+		return errors.New("the checker timed out")
 	case result.Verdict == linearizability.VerdictViolation && values[0] == 0:
 		return errors.New(result.Violation)
 	}

@@ -7,13 +7,16 @@ import (
 	"quorumlab/sim"
 )
 
-const refloatedStory = `The setup is that of raft-figure-16. After a split vote, Raft's candidates wait as long as followers wait for a leader. This isn't necessary: a follower has to be sure
-that the leader has failed, but a candidate only has to give its election time to succeed, which takes a round trip. Here, a candidate tries again after 23 to 46 ms, a few times the
-longest round trip of 7.8 ms. Every trial runs with and without this change.
+const refloatedStory = `The setup is the same as in raft-figure-16. After a split vote, a Raft candidate normally waits for a full election
+timeout before it retries. This is longer than necessary: a follower must be confident that the leader has failed, but a
+candidate only needs to allow one round trip for its election to succeed. In this experiment, a candidate retries after
+23 to 46 ms, which is a few times the maximum round-trip time of 7.8 ms. Each trial is run both with and without this
+change.
 
-If split votes are frequent (150-155), the 95th percentile shrinks to about a third. If they are rare (150-300), the median stays the same.
+When split votes are frequent (150-155), the 95th percentile of the election time drops to about a third. When they are
+rare (150-300), the median is unchanged.
 
-Think about it: why don't followers also wait for only 23 to 46 ms?`
+Exercise: why can't followers also use a timeout of 23 to 46 ms?`
 
 var raftRefloated = Experiment{
 	Name:   "raft-refloated",
@@ -37,7 +40,7 @@ func parseRefloated(name string) (c Case, err error) {
 	case err != nil:
 		return c, err
 	case low < 12 || high > 60_000 || low == high:
-		return c, errors.New("a range has to begin at 12 ms or later, to end before a minute, and not to be empty")
+		return c, errors.New("the timeout range must lie between 12 ms and one minute, and its bounds must differ")
 	}
 	minTimeout, maxTimeout, err := parseTimes("candidate", settings["candidate"], time.Millisecond, time.Minute)
 	if err != nil {

@@ -69,7 +69,7 @@ func (r *Result) Command() string {
 
 // cells formats the row for display, with one string per table column.
 func (r Row) cells() []string {
-	return []string{r.Case, r.Metric, digits(r.Measured), optional(r.Published), optional(r.Tolerance), r.Verdict()}
+	return []string{r.Case, metricLabel(r.Metric), digits(r.Measured), optional(r.Published), optional(r.Tolerance), r.Verdict()}
 }
 
 var columns = []string{"case", "metric", "measured", "published", "tolerance", "ok"}
@@ -136,11 +136,11 @@ func (r *Result) conclusion() string {
 		}
 	}
 	if compared == 0 {
-		return "the source has no number to compare with"
+		return "there are no published values to compare with"
 	}
-	text := fmt.Sprintf("%d of %d published numbers are reproduced within their tolerance", compared-len(r.Failed()), compared)
+	text := fmt.Sprintf("%d of %d published values reproduced within tolerance", compared-len(r.Failed()), compared)
 	if !r.OK() && r.Trials < r.Experiment.Trials {
-		text += fmt.Sprintf(" (the tolerances are for %d trials, not for %d)", r.Experiment.Trials, r.Trials)
+		text += fmt.Sprintf(" (the tolerances assume %d trials, not %d)", r.Experiment.Trials, r.Trials)
 	}
 	return text
 }
@@ -153,7 +153,7 @@ func (r *Result) markdown() []byte {
 	for _, name := range r.pictures() {
 		fmt.Fprintf(&b, "\n![%s](%s)\n", name, name)
 	}
-	fmt.Fprintf(&b, "\nRepeat this measurement: `%s`\n", r.Command())
+	fmt.Fprintf(&b, "\nTo reproduce this measurement, run `%s`\n", r.Command())
 	return b.Bytes()
 }
 
@@ -263,7 +263,7 @@ func WritePage(path string, results []*Result) error {
 		all = append(all, shown{r, paragraphs(r.Experiment.Story), r.table().Rows[1:], r.conclusion(), pictures})
 	}
 	return report.Page{
-		Title: "Quorumlab: published results, measured again", Template: pageBody,
+		Title: "Quorumlab: reproducing published results", Template: pageBody,
 		Data: map[string]any{"Results": all, "Columns": columns},
 	}.Save(path)
 }

@@ -12,17 +12,21 @@ import (
 	"quorumlab/sim"
 )
 
-const splitStory = `In a cluster of n servers, s are alive. All timers start at the same time and last for a random time from T to 2T, so the range is T. Every message takes a constant
-latency l, given as a fraction of this range. The first candidate wins unless too many others become candidates before its request arrives.
+const splitStory = `In a cluster of n servers, s are available. All election timers start at the same time, with random timeouts between T
+and 2T, so the timeout range is T. Every message has a constant latency l, expressed as a fraction of this range. The
+first candidate wins unless too many other servers become candidates before its vote request arrives.
 
-P(split) is the fraction of first terms without a winner. It has a closed form. The first candidate gets all votes except those of the k others that become candidates within
-l. It fails if k ≥ s - ⌊n/2⌋. This gives P(split) = P[Bin(s, l) ≥ s - ⌊n/2⌋].
+P(split) is the probability that the first term ends without a leader, and it has a closed form. The first candidate
+receives every vote except those of the k other servers that time out within l, so it loses if k ≥ s - ⌊n/2⌋. This gives
+P(split) = P[Bin(s, l) ≥ s - ⌊n/2⌋].
 
-"first timeout" is when the first server becomes a candidate, as a fraction of the range. Its mean is 1/(s+1). "election time" is the mean time from the crash of the leader to the election of
-the next one, in units of T. Heartbeats are sent every T/2, so on average the crash comes T/4 after the timers started. The thesis gives this time for l = 0.1. The
-rest of it is due to split votes, each of which costs another round.
+"first timeout" is the time at which the first server becomes a candidate, as a fraction of the range. Its mean is
+1/(s+1). "election time" is the mean time from the leader's crash until the next leader is elected, in units of T.
+Heartbeats are sent every T/2, so on average the crash occurs T/4 after the timers were reset. Each split vote adds
+another round to the election time. The dissertation gives values for l = 0.1.
 
-Think about it: with 3 of 5 servers alive and l = 0.2, half of all elections are split. How much wider must the range be to make that one in ten?`
+Exercise: with 3 of 5 servers available and l = 0.2, half of all elections end in a split vote. How much wider must the
+timeout range be to reduce that to one in ten?`
 
 var splitVotes = Experiment{
 	Name:   "split-votes",
@@ -31,7 +35,7 @@ var splitVotes = Experiment{
 	Story:  splitStory,
 	Trials: 30_000,
 	Cases:  splitCases(),
-	Family: "n=N,s=S,l=L with S of N servers alive and the latency L as a fraction of the range of timeouts, more than 0 and up to 0.5",
+	Family: "n=N,s=S,l=L, where S of the N servers are available, and the latency L is a fraction of the timeout range, above 0 and at most 0.5",
 	parse:  parseSplit,
 	draw:   drawSplit,
 }
@@ -66,13 +70,13 @@ func parseSplit(name string) (c Case, err error) {
 	l, errL := strconv.ParseFloat(fields["l"], 64)
 	switch {
 	case errN != nil || errS != nil || errL != nil:
-		return c, errors.New("n and s are whole numbers, and l is a fraction")
+		return c, errors.New("n and s must be integers, and l must be a number")
 	case n < 2 || n > 99:
-		return c, fmt.Errorf("n is %d: it has to be from 2 to 99", n)
+		return c, fmt.Errorf("n must be between 2 and 99, not %d", n)
 	case s <= n/2 || s > n:
-		return c, fmt.Errorf("s is %d: it has to be a majority of n", s)
+		return c, fmt.Errorf("s must be a majority of n, not %d", s)
 	case !(l > 0 && l <= 0.5):
-		return c, fmt.Errorf("l is %v: it has to be more than 0, and at most 0.5, or a vote takes longer than a timeout", l)
+		return c, fmt.Errorf("l must be greater than 0 and at most 0.5, so that a vote completes within a timeout, not %v", l)
 	}
 	e := splitElection{plainRaft(firstServers(n), splitRange, 2*splitRange), s, l}
 	return Case{width: 3, measure: e.measure, rows: func(sample Sample) []Row {

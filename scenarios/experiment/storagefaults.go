@@ -13,20 +13,26 @@ import (
 	"quorumlab/sim"
 )
 
-const storageStory = `Disks can do worse than lose data that was not synced. In each trial, all three servers crash and restart, so that they depend on their disks:
+const storageStory = `Losing unsynced data is not the only way in which a disk can fail. In each trial, all three servers crash and restart,
+so they must recover from their disks:
 
-- bit-rot: bits of durable data flip on one of them. It must not discard the intact entries after the damage, because other servers may count on them. The server takes no part in
-  elections until the others have restored what it lost.
-- failed-sync: disk syncs of one server fail, and the operating system forgets the data. A second sync would succeed without writing them, so the server exits instead.
-- torn-write: the crash may leave the last write incomplete. It was never acknowledged, so the server may drop it.
+- bit-rot: bits flip in one server's durable data. The server must not discard the intact entries that follow the
+  corruption, because they may be committed. It stays out of elections until the other servers have restored the lost
+  data.
+- failed-sync: one server's disk syncs fail, and the operating system discards the data. A retry would succeed without
+  writing the data, so the server exits instead.
+- torn-write: the crash may leave the last write incomplete. That write was never acknowledged, so the server may
+  discard it.
 
-No acknowledged write may be lost, and the service has to recover. Planted bugs show the effect of wrong rules: see quorumlab bugs.
+In every case, no acknowledged write may be lost, and the service must recover. To see what happens when these faults
+are handled incorrectly, run the planted bugs with quorumlab bugs.
 
-Think about it: a log has a bad record in the middle. From the disk alone, how do you distinguish a torn write from bit rot?`
+Exercise: a log contains an invalid record in the middle. Using only the disk's contents, how can you distinguish a torn
+write from bit rot?`
 
 var storageFaults = Experiment{
 	Name:   "storage-faults",
-	Title:  "acknowledged writes after disk damage (runs)",
+	Title:  "durability of acknowledged writes under disk faults (runs)",
 	Source: "Alagappan et al., Protocol-Aware Recovery for Consensus-Based Storage, FAST 2018; Rebello et al., Can Applications Recover from fsync Failures?, ATC 2020",
 	Story:  storageStory,
 	Trials: 20,
@@ -48,14 +54,14 @@ func parseStorage(name string) (c Case, err error) {
 		diskFaults = sim.Schedule{sim.FailedSync{Span: sim.Between(time.Second, 1200*time.Millisecond), Target: sim.AnyOne}}
 	case "torn-write":
 	default:
-		return c, errors.New("it is unknown")
+		return c, errors.New("unknown name")
 	}
 	s := crashOfAll(diskFaults)
 	c.limit, c.width = 1000, 2
 	c.measure = func(seed uint64, values []float64) error {
 		r := lab.Run(s.WithChecker(linearizability.CheckerFast), p, seed)
 		if r.Verdict == linearizability.VerdictUnknown {
-			return fmt.Errorf("the checker ran out of time")
+			return fmt.Errorf("the checker timed out")
 		}
 		values[0] = number(r.Verdict == linearizability.VerdictViolation)
 		switch how {

@@ -28,7 +28,7 @@ func parseTrip(text string, legs bool) (t trip, err error) {
 			return otherwise
 		}
 		if value, err = strconv.ParseFloat(parameter, 64); err == nil && (!(value >= 0.001) || value > 1000) {
-			err = fmt.Errorf("%v is not from 0.001 to 1000", value)
+			err = fmt.Errorf("%v is not between 0.001 and 1000", value)
 		}
 		return value
 	}

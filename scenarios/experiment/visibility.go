@@ -52,7 +52,7 @@ func visibilityTimeout(timeout, change, at time.Duration) rule {
 			b := newBench(mq.QueueOptions{}, 1)
 			deliveries := b.receive(1, timeout)
 			if len(deliveries) == 0 {
-				return errors.New("nothing is delivered")
+				return errors.New("no message was delivered")
 			}
 			if change >= 0 {
 				b.now += at

@@ -13,29 +13,32 @@ import (
 	"quorumlab/sim"
 )
 
-const wanStory = `Five servers are spread over a continent. Messages take 30 to 40 ms one way, and election timeouts are drawn from
-300 to 600 ms, both uniformly. F servers are isolated. All servers start at the same time with fresh timers, and neither disks nor
-processing take time. The result is the time in milliseconds until a leader is elected that stays for the next 16 heartbeats.
+const wanStory = `Five servers are spread across a continent. One-way latencies are uniform between 30 and 40 ms, and election timeouts
+are uniform between 300 and 600 ms. F of the servers are isolated. All servers start at the same time, and disks and
+CPUs are instantaneous. The experiment measures the time in milliseconds until a leader is elected that survives for the
+next 16 heartbeats.
 
-- same/F: all logs are equal, so any server can win.
-- differing/F: all logs have different lengths. Of the remaining servers, only three, two or one can win, and elections take longer.
+- same/F: all logs are identical, so any server can win.
+- differing/F: all logs have different lengths. Only three, two or one of the remaining servers can win, so elections
+  take longer.
 
-The published numbers are read off the curves in the dissertation (the figures of §9.4 and §9.5), which show 10,000 elections each. The text of
-§9.4 rounds those for equal logs: with one server isolated, a mean of about 475 ms, and 99.9 % of the elections within 1.5 s; with two, 650 ms
-and 3 s.
+The published values were read from the plots in §9.4 and §9.5 of the dissertation, each of which shows 10,000
+elections. The text of §9.4 gives rounded values for identical logs. With one server isolated, the mean is about 475 ms,
+and 99.9% of elections finish within 1.5 s. With two, the values are 650 ms and 3 s.
 
-A candidate that steps down because of a higher term keeps its running timer.
+A candidate that steps down because it sees a higher term does not reset its election timer.
 
-Think about it: with F = 2 every vote counts. Why does that make the 95th percentile more than twice as long, when the median hardly moves?`
+Exercise: with F = 2, a candidate needs every available vote. Why does that more than double the 95th percentile, when
+the median hardly changes?`
 
 var raftWAN = Experiment{
 	Name:   "raft-wan-election",
-	Title:  "length of elections over a wide-area network (ms)",
+	Title:  "election time over a wide-area network (ms)",
 	Source: "Ongaro, Consensus: Bridging Theory and Practice, Stanford 2014, §9.4 and §9.5",
 	Story:  wanStory,
 	Trials: 10_000,
 	Cases:  []string{"same/0", "same/1", "same/2", "differing/0", "differing/1", "differing/2"},
-	Family: "same/F or differing/F with F isolated servers[,n=N][,latency=LOW-HIGH][,timeout=LOW-HIGH] in milliseconds",
+	Family: "same/F or differing/F, where F is the number of isolated servers, followed by [,n=N][,latency=LOW-HIGH][,timeout=LOW-HIGH] in milliseconds",
 	parse:  parseWAN,
 	draw:   drawWAN,
 }
@@ -60,7 +63,7 @@ func parseWAN(name string) (c Case, err error) {
 	}
 	logs, count, found := strings.Cut(which, "/")
 	if !found {
-		return c, errors.New("it is not of the form logs/isolated")
+		return c, errors.New("the name is not of the form LOGS/ISOLATED")
 	}
 	n, err := parseCount("n", settings["n"], 2, 25)
 	if err != nil {
@@ -68,14 +71,14 @@ func parseWAN(name string) (c Case, err error) {
 	}
 	isolated, err := strconv.Atoi(count)
 	if err != nil || isolated < 0 || isolated > n-(n/2+1) {
-		return c, fmt.Errorf("with %q of %d servers isolated there is no leader: it has to be a number from 0 to %d", count, n, n-(n/2+1))
+		return c, fmt.Errorf("cannot isolate %q of %d servers: the number must be from 0 to %d, or no leader can be elected", count, n, n-(n/2+1))
 	}
 	minTimeout, maxTimeout, err := parseTimes("timeout", settings["timeout"], time.Millisecond, time.Minute)
 	if err != nil {
 		return c, err
 	}
 	if minTimeout == maxTimeout {
-		return c, fmt.Errorf("timeout is %q: with equal timeouts and fresh timers there is no leader", settings["timeout"])
+		return c, fmt.Errorf("timeout: invalid range %q; no leader can be elected if all timeouts are equal", settings["timeout"])
 	}
 	minLatency, maxLatency, err := parseTimes("latency", settings["latency"], 0, minTimeout/2-1)
 	if err != nil {
@@ -108,7 +111,7 @@ func (e wanElection) withLogs(logs string) (func(seed uint64, values []float64) 
 			return differing.measure(seed, values)
 		}, nil
 	}
-	return nil, fmt.Errorf("logs are the same, or differing, or both, not %q", logs)
+	return nil, fmt.Errorf("logs must be same, differing or both, not %q", logs)
 }
 
 // wanElection simulates the first election in a newly started cluster.

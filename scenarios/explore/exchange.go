@@ -291,21 +291,21 @@ func (w *world) describeExchange(s Step) string {
 			}
 		}
 	case duplicate:
-		text = fmt.Sprintf("an earlier message from %s reaches %s again: %s", name(s.from), name(s.machine), describe.Value(w.pastMessage(s).Message))
+		text = fmt.Sprintf("a duplicate of an earlier message from %s reaches %s: %s", name(s.from), name(s.machine), describe.Value(w.pastMessage(s).Message))
 	default:
 		text = fmt.Sprintf("%s's %s fires", name(s.machine), w.machine(s.machine).TimerName(s.timer))
 	}
 	switch {
 	case s.cut != 0 && s.rounds == 0:
-		text += fmt.Sprintf(" while %s is cut off from the other servers", name(s.cut))
+		text += fmt.Sprintf(" while %s is partitioned from the other servers", name(s.cut))
 	case s.cut == 0:
 	case s.rounds == 1:
-		text += fmt.Sprintf("; after one message delay, %s is cut off from the other servers", name(s.cut))
+		text += fmt.Sprintf("; after one message delay, %s is partitioned from the other servers", name(s.cut))
 	default:
-		text += fmt.Sprintf("; after %d message delays, %s is cut off from the other servers", s.rounds, name(s.cut))
+		text += fmt.Sprintf("; after %d message delays, %s is partitioned from the other servers", s.rounds, name(s.cut))
 	}
 	if s.crash != 0 {
-		text += fmt.Sprintf("; at the end, %s crashes, loses what it wrote in this step, and restarts", name(s.crash))
+		text += fmt.Sprintf("; finally, %s crashes, loses its writes from this step, and restarts", name(s.crash))
 	}
 	return text
 }

@@ -52,7 +52,7 @@ type Report struct {
 func (r Report) String() string {
 	scope := fmt.Sprintf("of up to %d steps", r.Depth)
 	if r.Exhausted {
-		scope = fmt.Sprintf("(after %d steps, no schedule reaches a new state)", r.Depth)
+		scope = fmt.Sprintf("(all reachable states were found within %d steps)", r.Depth)
 	}
 	if r.Failure == nil {
 		return fmt.Sprintf("%d states; no violation in any schedule %s", r.States, scope)
@@ -195,7 +195,7 @@ func (r *Report) describeSchedule(s *System, schedule []Step) {
 			}
 		}
 		for _, l := range w.arrived {
-			text += fmt.Sprintf("; %s gets %s from %s", name(l.To), describe.Value(l.Message), name(l.From))
+			text += fmt.Sprintf("; %s receives %s from %s", name(l.To), describe.Value(l.Message), name(l.From))
 		}
 		r.Schedule = append(r.Schedule, text)
 	}

@@ -40,19 +40,19 @@ func (w *world) describeStep(s Step) string {
 	switch s.kind {
 	case delivery, duplicate:
 		l, _ := w.find(s)
-		text := fmt.Sprintf("%s gets %s from %s", name(s.machine), describe.Value(l.Message), name(s.from))
+		text := fmt.Sprintf("%s receives %s from %s", name(s.machine), describe.Value(l.Message), name(s.from))
 		if s.kind == duplicate {
-			text += ", and another copy is still under way"
+			text += ", and a duplicate is still in flight"
 		}
 		return text
 	case expiry:
 		return fmt.Sprintf("%s's %s fires", name(s.machine), w.machine(s.machine).TimerName(s.timer))
 	case synced:
-		return fmt.Sprintf("%s's disk finishes a sync", name(s.machine))
+		return fmt.Sprintf("%s's disk completes a sync", name(s.machine))
 	case forgetCrash:
-		return fmt.Sprintf("%s crashes and loses what was not synced", name(s.machine))
+		return fmt.Sprintf("%s crashes and loses its unsynced writes", name(s.machine))
 	case keepCrash:
-		return fmt.Sprintf("%s crashes, but its disk keeps everything written", name(s.machine))
+		return fmt.Sprintf("%s crashes, but its unsynced writes survive", name(s.machine))
 	case restart:
 		return fmt.Sprintf("%s restarts", name(s.machine))
 	}

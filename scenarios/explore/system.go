@@ -72,9 +72,9 @@ type Judge interface {
 func (s *System) validate() {
 	switch {
 	case len(s.Machines) == 0:
-		panic("explore: System.Machines is empty: there must be at least one")
+		panic("explore: System.Machines is empty; add at least one machine")
 	case s.Judge == nil:
-		panic("explore: System.Judge is nil: set a checker that can report failures")
+		panic("explore: System.Judge is nil; set it to a function that returns a checker")
 	case s.Timeouts < 0 || s.Crashes < 0 || s.Duplicates < 0:
 		panic("explore: System: Timeouts, Crashes and Duplicates must not be negative")
 	}

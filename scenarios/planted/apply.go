@@ -94,7 +94,7 @@ func (t tree) applyFile(f *gitdiff.File, oldName string) error {
 func (t tree) locate(full string, isNew bool) (string, error) {
 	full = filepath.ToSlash(full)
 	if !filepath.IsLocal(strings.TrimLeft(full, "/")) {
-		return "", fmt.Errorf("%s is outside of the source", full)
+		return "", fmt.Errorf("%s is outside the source tree", full)
 	}
 	for path := stdpath.Clean(strings.TrimLeft(full, "/")); ; {
 		where := path
@@ -110,10 +110,10 @@ func (t tree) locate(full string, isNew bool) (string, error) {
 		}
 		_, rest, found := strings.Cut(path, "/")
 		if !found && isNew {
-			return "", fmt.Errorf("there is no folder for the new file %s", full)
+			return "", fmt.Errorf("cannot create %s: its directory does not exist", full)
 		}
 		if !found {
-			return "", fmt.Errorf("there is no file %s", full)
+			return "", fmt.Errorf("file %s does not exist", full)
 		}
 		path = rest
 	}
@@ -137,7 +137,7 @@ func apply(lines []string, fragments []*gitdiff.TextFragment, fuzz int) ([]strin
 			to, found = locateCode(lines, f.Lines, expected, fuzz)
 		}
 		if !found {
-			return nil, fmt.Errorf("part %d, for line %d, does not match the source", i+1, f.OldPosition)
+			return nil, fmt.Errorf("hunk %d (line %d) does not match the source", i+1, f.OldPosition)
 		}
 		shift += to.moved + len(to.replacement) - to.length
 		lines = slices.Replace(slices.Clone(lines), to.at, to.at+to.length, to.replacement...)

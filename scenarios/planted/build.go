@@ -31,7 +31,7 @@ func Source() (string, error) {
 // error if the go command is not installed.
 func Unpack(dir string) (root string, err error) {
 	if _, err := exec.LookPath("go"); err != nil {
-		return "", errors.New("planting a bug needs the go command, which is not in the PATH; install it from https://go.dev/dl")
+		return "", errors.New("planting a bug requires the go command, which was not found in PATH; install it from https://go.dev/dl")
 	}
 	return quorumlab.Unpack(dir)
 }

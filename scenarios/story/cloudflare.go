@@ -12,29 +12,29 @@ import (
 
 var cloudflare2020 = Story{
 	Name:  "cloudflare-2020",
-	Title: "A switch fails partially: two servers see the third, but not each other",
-	Watch: `How often leaders are elected while a single link is broken, and how long clients wait. All servers run, and each can reach a majority.`,
-	Happens: `On 2 November 2020, a switch at Cloudflare failed partially. In an etcd cluster of three servers, one could no longer reach the leader, but the third server reached both. The server without a leader started election after election. Each new term made the leader step down, and the cluster accepted no writes. This set off further failures, and the API and the dashboard worked badly for more than six hours.
-This story cuts one link in the same way, between the leader and one other server. In plain Raft, the server that lost its leader raises the term, the server in the middle adopts it, and the working leader steps down. With PreVote, the server in the middle still hears the leader and says no, so nothing happens. With three servers, plain Raft can recover by luck: the trouble ends when the server in the middle, which reaches both others, times out first. (If nothing is written to the log, not even a no-op, the two ends keep deposing each other: see chained-idle under Further reading.) Paxos without KeepLeader changes leaders as long as the link is broken.`,
-	Why: `Whether a server has failed depends on the link over which you ask. If the opinion of one server is enough to depose a leader, the worst link decides. PreVote asks a majority first. CheckQuorum is its counterpart: a leader that can't reach a majority must step down, or PreVote would protect a useless leader. etcd had PreVote, but it was off by default.`,
+	Title: "A partial switch failure: two servers can reach the third, but not each other",
+	Watch: `How often the leader changes while a single link is broken, and how long clients wait. All servers are running, and each can reach a majority.`,
+	Happens: `On 2 November 2020, a switch at Cloudflare partially failed. In a three-server etcd cluster, one server could no longer reach the leader, although the third server could reach both of them. The disconnected server started one election after another. Each new term forced the leader to step down, and the cluster stopped accepting writes. The failure cascaded, and Cloudflare's API and dashboard were degraded for more than six hours.
+This case study breaks the link between the leader and one follower in the same way. In plain Raft, that follower increments its term, the server in the middle adopts the new term, and the healthy leader steps down. With PreVote, the middle server still receives heartbeats from the leader, so it rejects the pre-vote and nothing happens. With three servers, plain Raft can recover by chance: the disruption ends when the middle server, which can reach both of the others, times out first. (If nothing is appended to the log, not even a no-op, the other two servers depose each other indefinitely; see chained-idle under Further reading.) Paxos without KeepLeader keeps changing leaders for as long as the link is broken.`,
+	Why: `In a partial partition, servers disagree about whether the leader has failed. If a single server can depose the leader, one bad link is enough to disrupt the cluster. PreVote requires a majority to agree first. CheckQuorum complements it: a leader that cannot reach a majority must step down, because PreVote would otherwise protect a leader that cannot make progress. etcd supported PreVote at the time, but it was disabled by default.`,
 	Read: []string{
 		"A Byzantine failure in the real world, Cloudflare's report on the outage of 2 November 2020",
 		"Howard & Abraham, Raft does not Guarantee Liveness in the face of Network Faults, 2020",
-		"quorumlab experiment partial-connectivity: chained, which settles, chained-idle, which doesn't, and five other shapes",
+		"quorumlab experiment partial-connectivity: chained (which stabilises), chained-idle (which does not), and five other topologies",
 	},
 	Question: `The report calls the failure Byzantine. Did any server lie?`,
 	Runs:     []string{"cloudflare-2020/raft/11?v=2&at=fault", "cloudflare-2020-fixed/raft/11?v=2&at=fault"},
 	Acts: []Act{
-		{Name: "plain Raft", Wrong: true, Promise: "the working leader is deposed, and clients wait, until the middle server leads", play: playChain(lab.Raft, plain, untilTheMiddleLeads)},
+		{Name: "plain Raft", Wrong: true, Promise: "the healthy leader is deposed, and clients stall until the middle server becomes leader", play: playChain(lab.Raft, plain, untilTheMiddleLeads)},
 		{Name: "Raft with PreVote and CheckQuorum", Promise: stays, play: playChain(lab.Raft, lab.Settings{}, nil)},
 		{Name: "Raft with PreVote alone", Promise: stays, play: playChain(lab.Raft, lab.Settings{NoCheckQuorum: true}, nil)},
-		{Name: "Paxos without KeepLeader", Wrong: true, Promise: "leaders change as long as the link is broken", play: playChain(lab.Paxos, plain, untilTheEnd)},
+		{Name: "Paxos without KeepLeader", Wrong: true, Promise: "the leader keeps changing while the link is broken", play: playChain(lab.Paxos, plain, untilTheEnd)},
 		{Name: "Paxos with PreVote, KeepLeader and CheckQuorum", Promise: stays, play: playChain(lab.Paxos, lab.Settings{}, nil)},
 	},
 }
 
 const (
-	stays                 = "the leader stays, and clients don't wait"
+	stays                 = "the leader is unchanged, and clients do not stall"
 	chainFrom, chainUntil = time.Second, 5 * time.Second
 )
 

@@ -16,21 +16,21 @@ import (
 
 var lateCommit = Story{
 	Name:    "late-commit",
-	Title:   "A late commit ends the wrong Kafka transaction (KAFKA-17754)",
-	Watch:   `The epoch in the producer's requests, and the commit that arrives last.`,
-	Happens: `A producer writes a record in a transaction, and commits it. The network delays the commit, so the producer sends it again on a new connection. That works. The producer writes a second record in the next transaction. Now the first copy of the commit arrives. Then the producer aborts, and a consumer with read_committed reads the topic.`,
-	Why: `In Kafka's original protocol, a commit names the producer and its epoch, but not the transaction. The broker can't tell a late copy from a new request, so it commits whatever is open. A late abort can lose committed records in the same way, and either can tear a transaction in two. Consensus doesn't help: all servers agree on the wrong order.
-Jepsen reported this in November 2024, and had reproduced it in Bufstream and in Kafka. With KIP-890, the broker raises the epoch at the end of every transaction, so a late request has an old one. Kafka has done that since version 4.0, but only for clients that know the new protocol. The same holds for Quorumlab.`,
+	Title:   "A delayed commit applies to the wrong Kafka transaction (KAFKA-17754)",
+	Watch:   `The epoch in the producer's requests, and the commit request that arrives last.`,
+	Happens: `A producer writes a record in a transaction and commits it. The network delays the commit request, so the producer retries on a new connection, and the retry succeeds. The producer then writes a second record in a new transaction, at which point the original commit request arrives. Finally, the producer aborts the second transaction, and a read_committed consumer reads the topic.`,
+	Why: `In Kafka's original protocol, a commit request identifies the producer and its epoch, but not the transaction. The broker cannot distinguish a delayed request from a new one, so it commits whichever transaction is open. A delayed abort can lose committed records in the same way, and either kind of request can split a transaction in two. Consensus does not help, because all servers agree on the wrong order.
+Jepsen reported this in November 2024, after reproducing it in both Bufstream and Kafka. With KIP-890, the broker increments the epoch at the end of every transaction, so a delayed request carries a stale epoch. Kafka has done this since version 4.0, but only for clients that support the new protocol. Quorumlab behaves the same way.`,
 	Read: []string{
 		"Kingsbury, Jepsen: Bufstream 0.1.0, 2024, jepsen.io/analyses/bufstream-0.1.0",
 		"Olshan, KIP-890: Transactions Server-Side Defense",
 		"internal/queue/topics/transaction.go: both protocols; examples/pipeline: transactions with franz-go",
 	},
-	Question: `Your client library only knows the old protocol. What could it do after a commit has timed out, so that a late copy does no harm?`,
+	Question: `Suppose that your client library supports only the old protocol. What could it do after a commit times out to make a delayed request harmless?`,
 	Runs:     []string{"late-commit/raft/1?v=2&at=fault", "late-commit-fixed/raft/1?v=2&at=fault"},
 	Acts: []Act{
-		{Name: "all transactions of a producer have one epoch", Wrong: true, Promise: "a consumer gets a record that its producer never committed", play: playLateCommit("late-commit", "aborted-read")},
-		{Name: "each transaction has its own epoch (KIP-890)", Promise: "the late commit is refused, and consumers get only the first record", play: playLateCommit("late-commit-fixed", "")},
+		{Name: "all transactions of a producer have one epoch", Wrong: true, Promise: "a consumer receives a record that the producer never committed", play: playLateCommit("late-commit", "aborted-read")},
+		{Name: "each transaction has its own epoch (KIP-890)", Promise: "the delayed commit is rejected, and consumers receive only the first record", play: playLateCommit("late-commit-fixed", "")},
 	},
 }
 
@@ -60,7 +60,7 @@ func playLateCommit(scenario, anomaly string) func(seed uint64) (Outcome, error)
 				switch c := topics.Decode(c.(mq.Topics).Command).(type) {
 				case topics.Produce:
 					p, _ := topics.Result(c, answer)
-					o.Scenes = append(o.Scenes, Scene{e.At, fmt.Sprintf("a record with epoch %d gets offset %d", c.Batch.Producer().Epoch, p.Offset)})
+					o.Scenes = append(o.Scenes, Scene{e.At, fmt.Sprintf("a record with epoch %d is stored at offset %d", c.Batch.Producer().Epoch, p.Offset)})
 				case topics.EndTransaction:
 					g, _ := topics.Result(c, answer)
 					o.Scenes = append(o.Scenes, Scene{e.At, describeEnd(c, g, requests[i].At)})

@@ -14,22 +14,22 @@ import (
 
 var staleLease = Story{
 	Name:    "stale-lease",
-	Title:   "A leader with a slow clock returns old values",
-	Watch:   `What the old leader answers to the client that is cut off with it, and what the other clients have written in the meantime.`,
-	Happens: `The leader and one client are cut off from the other servers, which elect a new leader and accept writes. The old leader answers reads until its lease ends. That is safe, because no other leader is elected during the lease. But if its clock runs at a tenth of the normal speed, the lease lasts ten times as long. The client then reads an old value after another client got a new one acknowledged. No order of the operations explains this, so the linearizability checker reports it.`,
-	Why:     `A lease promises that no other server leads before a certain time, but each server measures that time with its own clock. Here, clock speeds may differ by a factor of 1.1 (ClockDriftBound); only reads depend on this limit. ReadIndex doesn't depend on clocks: the leader asks a majority first, which costs a round trip.`,
+	Title:   "A leader with a slow clock serves stale reads",
+	Watch:   `The values that the old leader returns to the client on its side of the partition, compared with the values that other clients have written in the meantime.`,
+	Happens: `The leader and one client are partitioned from the other servers, which elect a new leader and accept writes. The old leader keeps serving reads until its lease expires. This is normally safe, because no other leader can be elected during the lease. However, if its clock runs at a tenth of the normal speed, the lease lasts ten times as long, and the client reads an old value after a newer write has been acknowledged. No ordering of the operations can explain this, so the linearizability checker reports a violation.`,
+	Why:     `A lease guarantees that no other server becomes leader before a certain time, but each server measures that time with its own clock. In Quorumlab, clock rates may differ by a factor of up to 1.1 (ClockDriftBound), and only lease reads rely on this bound. ReadIndex does not depend on clocks: the leader first confirms its leadership with a majority, at the cost of a round trip.`,
 	Read: []string{
 		"Ongaro, Consensus: Bridging Theory and Practice, Stanford 2014, §6.4",
-		"raft/reads.go and paxos/reads.go; quorumlab experiment read-safety: how often it happens",
+		"raft/reads.go and paxos/reads.go: the implementations; quorumlab experiment read-safety: how often stale reads occur",
 	},
-	Question: `A leader could give up its lease when it notices that its clock is wrong. How could it notice?`,
+	Question: `A leader could give up its lease if it detected that its clock was wrong. How could it detect that?`,
 	Runs:     []string{"stale-lease/raft/1?v=2&at=violation", "stale-lease-fixed/raft/1?v=2&at=end"},
 	Acts: []Act{
 		{Name: "Raft, lease, clock within the bound", Promise: "no stale read", play: playLease(lab.Raft, lab.ReadLease, false, false)},
-		{Name: "Raft, lease, clock beyond the bound", Wrong: true, Promise: "a stale read, which the checker finds", play: playLease(lab.Raft, lab.ReadLease, true, true)},
+		{Name: "Raft, lease, clock beyond the bound", Wrong: true, Promise: "the checker detects a stale read", play: playLease(lab.Raft, lab.ReadLease, true, true)},
 		{Name: "Raft, ReadIndex, the same clock", Promise: "no stale read", play: playLease(lab.Raft, lab.ReadQuorum, true, false)},
 		{Name: "Paxos, lease, clock within the bound", Promise: "no stale read", play: playLease(lab.Paxos, lab.ReadLease, false, false)},
-		{Name: "Paxos, lease, clock beyond the bound", Wrong: true, Promise: "a stale read, which the checker finds", play: playLease(lab.Paxos, lab.ReadLease, true, true)},
+		{Name: "Paxos, lease, clock beyond the bound", Wrong: true, Promise: "the checker detects a stale read", play: playLease(lab.Paxos, lab.ReadLease, true, true)},
 	},
 	Bugs: []string{"lease-ignores-drift"},
 }
@@ -70,7 +70,7 @@ func playLease(p lab.Protocol, reads lab.Reads, slow, stale bool) func(seed uint
 			case r.Verdict != linearizability.VerdictOK:
 				return o, fmt.Errorf("seed %d: %v: %s", r.Seed, r.Verdict, r.Violation)
 			case len(r.Leaders) < 2:
-				return o, fmt.Errorf("seed %d: the others elected no new leader, so no read could be stale", r.Seed)
+				return o, fmt.Errorf("seed %d: no new leader was elected, so no read could be stale", r.Seed)
 			}
 		}
 		o.Facts = []Fact{fact("runs", leaseSeeds), fact("runs with a stale read", found)}

@@ -14,21 +14,21 @@ import (
 
 var membership2015 = Story{
 	Name:  "membership-2015",
-	Title: "Two changes of one server each lead to majorities that do not meet",
-	Watch: `What S2 answers when it is asked for a change right after its election, and which servers vote for S1 in the end.`,
-	Happens: `The members are S1 to S4. S1 leads term 1 and is asked to add S5. The entry reaches only S5, and then S1 is cut off. S2 wins term 2 and is asked to remove S1. It refuses, because no entry of its own term is committed yet.
-There are two endings. In the first, S2's first entry stays on S2 and S3. S2 never agrees to the change, S1 returns and wins term 3 with S4 and S5, and no acknowledged entry is lost. In the second, the entry also reaches S4 and is committed. S2 then agrees when it is asked again, and S1 gets no vote except S5's.`,
-	Why: `Each change is safe by itself. With S1 to S4, any three servers are a majority; with S5, any three of five; without S1, any two of three. Every new majority meets every old one. But the two new memberships have majorities that don't meet: S1, S4, S5 and S2, S3. Both changes started from the same old members, and S2 didn't know that S1's change was still in a log. If S2 first commits an entry of its own term, a majority of the old members holds it, and the voters that S1 needs refuse it. Without this rule, S2 and S3 alone commit S2's change, and S1 overwrites it. The mistake is in the dissertation of 2014 and was found in July 2015.`,
+	Title: "Two single-server membership changes produce majorities that do not overlap",
+	Watch: `How S2 responds to a membership change request immediately after its election, and which servers vote for S1 at the end.`,
+	Happens: `The cluster consists of S1 to S4. S1, the leader of term 1, is asked to add S5. The configuration entry reaches only S5 before S1 is isolated. S2 wins term 2 and is asked to remove S1. It rejects the request, because it has not yet committed an entry from its own term.
+There are two possible endings. In the first, S2's first entry reaches only S3, so S2 never accepts the change. S1 rejoins and wins term 3 with votes from S4 and S5, and no acknowledged entry is lost. In the second, the entry also reaches S4 and is committed. S2 then accepts the change when the request is retried, and only S5 votes for S1.`,
+	Why: `Each change is safe on its own. A majority is three of the original four servers, three of five after adding S5, or two of three after removing S1, so every new majority overlaps every old majority. However, the two new configurations have majorities that do not overlap each other: {S1, S4, S5} and {S2, S3}. Both changes started from the same configuration, and S2 did not know that S1's change was still in a log. If S2 first commits an entry from its own term, a majority of the old configuration stores that entry, so S1 cannot get the votes that it needs. Without this rule, S2 and S3 commit S2's change on their own, and S1 later overwrites it. The bug appears in the 2014 dissertation and was discovered in July 2015.`,
 	Read: []string{
 		"Ongaro, bug in single-server membership changes, raft-dev, 10 July 2015",
 		"Ongaro, Consensus: Bridging Theory and Practice, Stanford 2014, §4",
-		"raft/membership.go: the rule; raft/testdata/traces/membership-2015: message by message what happens without it, membership-2015-fixed: with it",
+		"raft/membership.go: the rule; raft/testdata/traces/membership-2015 and membership-2015-fixed: message-by-message traces without and with the rule",
 	},
-	Question: `Joint consensus (raft/testdata/traces/joint-consensus) needs a majority of the old members and one of the new members. Which of the two makes this story impossible, and does the rule matter then?`,
+	Question: `Joint consensus (raft/testdata/traces/joint-consensus) requires a majority of both the old and the new configuration. Which of the two requirements prevents this bug, and is the rule still needed?`,
 	Steps:    []string{"membership-2015", "membership-2015-fixed"},
 	Acts: []Act{
-		{Name: "S2's first entry is not committed", Promise: "S2 refuses the change; S1 wins term 3 and nothing that was committed is overwritten", play: func(seed uint64) (Outcome, error) { return playMembership(seed, false) }},
-		{Name: "S2's first entry is committed", Promise: "S2 grants the change when asked again, and S1 cannot win", play: func(seed uint64) (Outcome, error) { return playMembership(seed, true) }},
+		{Name: "S2's first entry is not committed", Promise: "S2 rejects the change; S1 wins term 3, and no committed entry is overwritten", play: func(seed uint64) (Outcome, error) { return playMembership(seed, false) }},
+		{Name: "S2's first entry is committed", Promise: "S2 accepts the change when it is retried, and S1 cannot win", play: func(seed uint64) (Outcome, error) { return playMembership(seed, true) }},
 	},
 	Bugs: []string{"one-server-change"},
 }
@@ -69,7 +69,7 @@ func playMembership(seed uint64, reachesS4 bool) (Outcome, error) {
 		return s.outcome, err
 	}
 	if second, ok := s.Handler(2).(*raft.Server); !ok || second.Role() != raft.Leader {
-		return s.outcome, errors.New("S2 does not lead")
+		return s.outcome, errors.New("S2 is not the leader")
 	}
 	committed, term := committedBy(s.World, 5)
 	if err := s.finish(back + 60*time.Millisecond); err != nil {

@@ -11,21 +11,21 @@ import (
 
 var rejoin = Story{
 	Name:    "prevote-rejoin",
-	Title:   "A server returns from a partition and deposes a working leader",
-	Watch:   `The term and the leader when the partition ends, and how long clients wait after that.`,
-	Happens: `One follower of five is cut off for two seconds. It hears from no leader, becomes a candidate, gets no votes, and tries again, each time in a higher term. The others continue without it. When the network is repaired, its term is far higher than the leader's. In plain Raft, every server follows a higher term, so the leader steps down although it worked well, and clients wait for an election. With PreVote, the server first asks whether it could win. It gets no answer, so its term doesn't rise, and clients don't notice its return.`,
-	Why:     `Terms show servers that they are out of date, so they must follow a higher one. But a server that can't win shouldn't raise the term. PreVote asks before it acts. Our Paxos has PreVote too. While a server is cut off, it promises no new ballot, so it can follow the leader again when it returns.`,
+	Title:   "A server rejoins after a partition and deposes a healthy leader",
+	Watch:   `The term and the leader when the partition heals, and how long clients wait afterwards.`,
+	Happens: `One follower in a five-server cluster is isolated for two seconds. It stops hearing from the leader and repeatedly starts elections, incrementing its term each time, while the other servers continue without it. When the partition heals, its term is far higher than the leader's. In plain Raft, every server adopts a higher term, so the healthy leader steps down and clients must wait for an election. With PreVote, the follower first checks whether it could win. It receives no responses, so its term does not increase, and clients are unaffected when it rejoins.`,
+	Why:     `Servers use terms to detect that they are out of date, so they must adopt any higher term that they see. The fix is to stop a server that cannot win from incrementing its term, which is what PreVote does. Quorumlab's Paxos also implements PreVote. An isolated server does not promise a new ballot, so it can follow the current leader again when it rejoins.`,
 	Read: []string{
 		"Ongaro, Consensus: Bridging Theory and Practice, Stanford 2014, §9.6",
-		"raft/prevote.go; paxos/prevote.go; raft/testdata/traces/prevote-rejoin: message by message",
-		"quorumlab experiment partial-connectivity: the case rejoin, by election rule",
+		"raft/prevote.go and paxos/prevote.go: the implementations; raft/testdata/traces/prevote-rejoin: a message-by-message trace",
+		"quorumlab experiment partial-connectivity: the rejoin case, for each election rule",
 	},
-	Question: `With CheckQuorum, servers ignore candidates while they hear from a leader, even without PreVote. What happens then to the server that returns?`,
+	Question: `With CheckQuorum, servers ignore candidates as long as they hear from a leader, even without PreVote. What happens to the rejoining server in that case?`,
 	Runs:     []string{"prevote-rejoin/raft/1?v=2&at=end", "prevote-rejoin-fixed/raft/1?v=2&at=end"},
 	Acts: []Act{
-		{Name: "Raft without PreVote", Wrong: true, Promise: "the working leader is deposed, and clients wait for an election", play: playRejoin(lab.Raft, true)},
-		{Name: "Raft with PreVote", Promise: "the term and the leader stay, and clients don't wait", play: playRejoin(lab.Raft, false)},
-		{Name: "Paxos with PreVote", Promise: "no higher ballot is promised, and clients don't wait", play: playRejoin(lab.Paxos, false)},
+		{Name: "Raft without PreVote", Wrong: true, Promise: "the healthy leader is deposed, and clients wait for an election", play: playRejoin(lab.Raft, true)},
+		{Name: "Raft with PreVote", Promise: "the term and the leader are unchanged, and clients do not stall", play: playRejoin(lab.Raft, false)},
+		{Name: "Paxos with PreVote", Promise: "no higher ballot is promised, and clients do not stall", play: playRejoin(lab.Paxos, false)},
 	},
 }
 

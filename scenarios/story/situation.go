@@ -96,7 +96,7 @@ func runWithFault(p lab.Protocol, s lab.Scenario, seed uint64, from, until, meas
 			leader := w.Leader()
 			before = highestTerm(w, s.Servers)
 			f := fault(leader)
-			addScene("%s leads; %s begins", sim.Name(leader), f.Label())
+			addScene("%s is the leader; %s begins", sim.Name(leader), f.Label())
 			end := w.Begin(f)
 			w.At(until, func() { end(); addScene("%s ends", f.Label()) })
 		})
@@ -107,7 +107,7 @@ func runWithFault(p lab.Protocol, s lab.Scenario, seed uint64, from, until, meas
 			case len(scenes) < maxScenes:
 				addScene("%s", what)
 			case len(scenes) == maxScenes:
-				addScene("(further events of servers are left out)")
+				addScene("(further server events omitted)")
 			}
 		}), sim.Noted)
 		w.Observe(sim.ObserverFunc(func(e *sim.Event) {

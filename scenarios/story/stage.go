@@ -43,9 +43,9 @@ func (s *stage) note(e *sim.Event) {
 	case sim.Crashed:
 		s.addScene("%s crashes", sim.Name(e.Machine))
 	case sim.FaultBegan:
-		s.addScene("begins: %v", e.Note)
+		s.addScene("fault begins: %v", e.Note)
 	case sim.FaultEnded:
-		s.addScene("ends: %v", e.Note)
+		s.addScene("fault ends: %v", e.Note)
 	}
 }
 
@@ -58,11 +58,11 @@ func describeNote(e *sim.Event) (what string, ok bool) {
 		return "", false
 	case raft.SteppedDown:
 		if n.Term == n.For {
-			return fmt.Sprintf("%s was %v, and is a follower again in term %d", name, n.Role, n.Term), true
+			return fmt.Sprintf("%s stepped down from %v to follower in term %d", name, n.Role, n.Term), true
 		}
 	case paxos.Preempted:
 		if n.By < n.Ballot {
-			return fmt.Sprintf("%s gave up ballot %v, because the leader of ballot %v still works", name, n.Ballot, n.By), true
+			return fmt.Sprintf("%s abandoned ballot %v, because the leader of ballot %v is still active", name, n.Ballot, n.By), true
 		}
 	}
 	return fmt.Sprintf("%s %v", name, e.Note), true
@@ -90,7 +90,7 @@ type scriptedMessage struct {
 // startElection returns a message that makes a server start an election immediately, as if its
 // election timeout had expired.
 func startElection(at time.Duration, to node.ID, term raft.Term) scriptedMessage {
-	return scriptedMessage{at, to, raft.TimeoutNow{Term: term}, sim.Name(to) + "'s election timeout ends"}
+	return scriptedMessage{at, to, raft.TimeoutNow{Term: term}, sim.Name(to) + "'s election timeout expires"}
 }
 
 // change returns a membership change request for the given server.
@@ -99,7 +99,7 @@ func change(at time.Duration, to node.ID, id uint64, members ...node.ID) scripte
 	for _, m := range members {
 		names = append(names, sim.Name(m))
 	}
-	return scriptedMessage{at, to, rsm.ChangeMembership{ID: id, Servers: members}, fmt.Sprintf("%s is asked to make %s the members", sim.Name(to), strings.Join(names, " "))}
+	return scriptedMessage{at, to, rsm.ChangeMembership{ID: id, Servers: members}, fmt.Sprintf("%s is asked to change the membership to %s", sim.Name(to), strings.Join(names, " "))}
 }
 
 // scriptedClient sends a fixed sequence of messages, each at its scheduled time.
@@ -132,7 +132,7 @@ func (c *scriptedClient) Receive(from node.ID, m node.Message) {
 		if reply.Reason != "" {
 			what += ", because " + reply.Reason
 		}
-		c.stage.addScene("%s answers: %s", sim.Name(from), what)
+		c.stage.addScene("%s responds: %s", sim.Name(from), what)
 	}
 }
 

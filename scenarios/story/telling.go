@@ -49,18 +49,18 @@ func (t *Telling) WriteText(w io.Writer, accounts bool) error {
 	var b strings.Builder
 	section := func(heading, text string) { fmt.Fprintf(&b, "\n%s\n%s", heading, indented(text)) }
 	fmt.Fprintf(&b, "%s: %s\n", t.Story.Name, t.Story.Title)
-	section("What to watch", t.Story.Watch)
+	section("What to look for", t.Story.Watch)
 	section("What happens", t.Story.Happens)
 	for i, a := range t.Story.Acts {
 		t.writeAct(&b, a, t.Outcomes[i], accounts)
 	}
 	if len(t.Story.Bugs) > 0 {
-		fmt.Fprintf(&b, "\nThe wrong rule is a planted bug. To run it:\n")
+		fmt.Fprintf(&b, "\nThe incorrect behaviour is available as a planted bug. To run it:\n")
 		for _, command := range t.Story.Commands() {
 			fmt.Fprintf(&b, "  %s\n", command)
 		}
 	}
-	fmt.Fprintf(&b, "\nTo see it in the browser:\n")
+	fmt.Fprintf(&b, "\nTo view it in the browser:\n")
 	for _, command := range t.Story.Players() {
 		fmt.Fprintf(&b, "  %s\n", command)
 	}
@@ -69,27 +69,43 @@ func (t *Telling) WriteText(w io.Writer, accounts bool) error {
 	for _, source := range t.Story.Read {
 		b.WriteString(indented("- " + source))
 	}
-	section("A question", t.Story.Question)
+	section("Discussion question", t.Story.Question)
 	_, err := io.WriteString(w, b.String())
 	return err
 }
 
+// factLabels rewords fact names for display. The names themselves must not change, because scripts
+// look them up in the JSON output.
+var factLabels = strings.NewReplacer(
+	"longest time without an answer", "longest response gap",
+	"increase of the highest", "increase in the highest",
+	"after the return", "after the partition healed",
+	"something is chosen", "fraction of runs that chose a value",
+	"runs that lose something, or do not come back", "runs that lost data or did not recover",
+	"commits that arrive", "commit requests received",
+	"what the checker finds", "checker result",
+	"S2 refused the change at first", "S2 rejected the first request",
+	"S2 granted it later", "S2 accepted the retry",
+	"committed when S1 comes back, up to index", "commit index when S1 rejoins",
+	"what was committed is in the log of every leader", "every leader has all committed entries",
+)
+
 // writeAct writes an act's timeline and results to b.
 func (t *Telling) writeAct(b *strings.Builder, a Act, o Outcome, account bool) {
-	kind := "the right rule"
+	kind := "correct behaviour"
 	if a.Wrong {
-		kind = "the wrong rule"
+		kind = "with the bug"
 	}
-	fmt.Fprintf(b, "\nAct: %s (%s)\n", a.Name, kind)
+	fmt.Fprintf(b, "\nRun: %s (%s)\n", a.Name, kind)
 	for _, s := range o.Scenes {
 		fmt.Fprintf(b, "  %10v  %s\n", s.At.Round(10*time.Microsecond), s.What)
 	}
 	for _, f := range o.Facts {
-		fmt.Fprintf(b, "  %s: %s\n", f.Name, f.Value)
+		fmt.Fprintf(b, "  %s: %s\n", factLabels.Replace(f.Name), f.Value)
 	}
-	verdict := "shown"
+	verdict := "observed"
 	if !o.Shown {
-		verdict = "NOT SHOWN"
+		verdict = "NOT OBSERVED"
 	}
 	fmt.Fprintf(b, "  %s: %s\n", verdict, a.Promise)
 	switch {
@@ -97,7 +113,7 @@ func (t *Telling) writeAct(b *strings.Builder, a Act, o Outcome, account bool) {
 	case account:
 		fmt.Fprintf(b, "\n    %s\n", strings.ReplaceAll(strings.TrimRight(o.Account, "\n"), "\n", "\n    "))
 	default:
-		fmt.Fprintf(b, "  (more with --account)\n")
+		fmt.Fprintf(b, "  (use --account for details)\n")
 	}
 }
 
