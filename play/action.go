@@ -99,7 +99,7 @@ var actions = []Action{
 	{"drop", "Drop the message", "message", []Field{}, func(o operands) sim.Fault {
 		return sim.Drop{Instant: sim.At(o.at), From: o.side, To: o.peer, Nth: o.nth}
 	}},
-	{"split", "Split the network", "cluster", []Field{}, func(o operands) sim.Fault { return sim.Partition{Span: o.untilEnd(), Side: o.side} }},
+	{"split", "Partition the network", "cluster", []Field{}, func(o operands) sim.Fault { return sim.Partition{Span: o.untilEnd(), Side: o.side} }},
 	{"heal-all", "Heal the network", "cluster", []Field{}, func(o operands) sim.Fault {
 		return sim.Recovery{Instant: sim.At(o.at), Target: sim.All, Of: sim.PartLinks}
 	}},

@@ -244,7 +244,7 @@ func (w *World) actions(m *machine) []Action {
 	if m.Handler == nil {
 		return []Action{action("start", "Restart")}
 	}
-	cut := Action{int(m.ID()) - 1, "cut", "Cut off", cutCommand(append(slices.Clone(w.cut), m.ID()))}
+	cut := Action{int(m.ID()) - 1, "cut", "Isolate", cutCommand(append(slices.Clone(w.cut), m.ID()))}
 	if slices.Contains(w.cut, m.ID()) {
 		cut.Label, cut.Do = "Reconnect", cutCommand(slices.DeleteFunc(slices.Clone(w.cut), func(id node.ID) bool { return id == m.ID() }))
 	}
@@ -271,7 +271,7 @@ func (w *World) clusterActions() []Action {
 	add := func(name, label, do string) { all = append(all, Action{-1, name, label, do}) }
 	if len(w.messages) > 0 {
 		add("deliver", "Deliver all", "deliver")
-		add("drop", "Lose all", "drop")
+		add("drop", "Drop all", "drop")
 	}
 	if len(w.cut) > 0 {
 		add("heal", "Heal the network", "heal")

@@ -76,9 +76,9 @@
 
     add(svg, "rect", { class: "box", x: 0, y: top, width: side, height: boxHeight, rx: 6 });
     const made = now.blocked + now.queued + now.busy.length + now.done + now.dropped + now.refused;
-    add(svg, "text", { class: "middle", x: side / 2, y: top + boxHeight / 2 + 4 }, `${made} made`);
+    add(svg, "text", { class: "middle", x: side / 2, y: top + boxHeight / 2 + 4 }, `${made} total`);
     // A single message is usually only on its way to the queue.
-    const heldBack = now.refused ? `${now.refused} refused` : now.blocked > 1 ? `${now.blocked} blocked` : "";
+    const heldBack = now.refused ? `${now.refused} rejected` : now.blocked > 1 ? `${now.blocked} blocked` : "";
     label(side / 2, "Producer", heldBack, "blocked");
 
     drawArrow(svg, side, side + gap);
@@ -87,7 +87,7 @@
 
     drawArrow(svg, width - side - gap, width - side + 8);
     drawConsumers(svg, now, consumers, away, width - side / 2);
-    label(width - side / 2, consumers > 1 ? "Consumers" : "Consumer", away ? "away" : `${now.done} done`);
+    label(width - side / 2, consumers > 1 ? "Consumers" : "Consumer", away ? "paused" : `${now.done} done`);
   }
 
   /** Returns the lowest round number that is at least a value, and has a round half. @param {number} value */
@@ -125,7 +125,7 @@
   /** @type {(svg: SVGElement, run: Backlog) => BacklogScales} */
   function drawBacklog(svg, run) {
     const highest = Math.max(20, ...run.samples.map((s) => s.queued + s.blocked));
-    const scales = drawAxes(svg, "Backlog, in messages", run.duration, highest);
+    const scales = drawAxes(svg, "Backlog (messages)", run.duration, highest);
     /** @type {(style: string, count: (s: BacklogSample) => number) => void} */
     const area = (style, count) => {
       const points = run.samples.map((s, i) => `${scales.x(run.duration * i / (run.samples.length - 1))},${scales.y(count(s))}`);
@@ -142,7 +142,7 @@
   /** Draws a dot for each message, at the time when its work begins. @type {(svg: SVGElement, run: Backlog) => void} */
   function drawWaits(svg, run) {
     const highest = Math.max(2, ...run.waits.map((w) => w.waited));
-    const { x, y } = drawAxes(svg, "Waiting time, in seconds", run.duration, highest);
+    const { x, y } = drawAxes(svg, "Wait time (s)", run.duration, highest);
     add(svg, "path", { class: "waits", d: run.waits.map((w) => `M${x(w.began)},${y(w.waited)}h0`).join("") });
   }
 

@@ -19,16 +19,16 @@
 (() => {
   /** @type {Record<string, BacklogSlider>} */
   const sliders = {
-    "publish-rate": { label: "Producer:", range: [1, 30, 1], unit: " a second" },
+    "publish-rate": { label: "Producer:", range: [1, 30, 1], unit: " msg/s" },
     "work-time": {
-      label: "Each consumer:", range: [2, 30, 1], unit: " a second",
+      label: "Each consumer:", range: [2, 30, 1], unit: " msg/s",
       write: (rate) => `${Math.round(1e4 / rate) / 10}ms`,
       read: (time) => 1000 / parseFloat(time),
     },
     "consumers": { label: "Consumers:", range: [1, 4, 1] },
     "burst": { label: "Burst:", range: [0, 150, 10], unit: " messages" },
-    "away": { label: "Time away:", range: [0, 15, 1], unit: " s" },
-    "queue-limit": { label: "Limit:", range: [5, 100, 5], unit: " messages" },
+    "away": { label: "Consumer pause:", range: [0, 15, 1], unit: " s" },
+    "queue-limit": { label: "Queue limit:", range: [5, 100, 5], unit: " messages" },
     "overflow": { label: "When the queue is full:", choices: ["block", "drop", "refuse"] },
   };
   const awayFrom = 5; // seconds
@@ -64,9 +64,9 @@
   function summary(run) {
     const end = run.samples[run.samples.length - 1];
     const longest = Math.max(...run.samples.map((s) => s.queued + s.blocked));
-    const lost = end.dropped ? ` The queue dropped ${end.dropped}.` : end.refused ? ` The queue refused ${end.refused}.` : "";
-    return `After ${run.duration} s, ${end.done} messages are done. They waited ${run.meanWait.toFixed(2)} s on average, ` +
-      `and the longest backlog was ${longest}.${lost}`;
+    const lost = end.dropped ? ` Messages dropped: ${end.dropped}.` : end.refused ? ` Messages rejected: ${end.refused}.` : "";
+    return `After ${run.duration} s, ${end.done} messages have been processed. They waited ${run.meanWait.toFixed(2)} s on average, ` +
+      `and the backlog peaked at ${longest}.${lost}`;
   }
 
   class Figure {

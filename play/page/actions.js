@@ -39,7 +39,7 @@
     return [
       ...(now.clients && !state.runs[0].recording.picture ? [{ label: "Send a request", kind: "request", action: {} }] : []),
       ...(leads ? [{ label: `Crash the ${count > 1 ? "leader" : "server"}`, kind: "crash", action: leader === undefined ? null : { server: leader } }] : []),
-      ...(now.cut.size ? [{ label: "Heal the network", kind: "heal-all", action: {} }] : count > 1 ? [{ label: "Split the network", kind: "split", action: { server, with: others } }] : []),
+      ...(now.cut.size ? [{ label: "Heal the network", kind: "heal-all", action: {} }] : count > 1 ? [{ label: "Partition the network", kind: "split", action: { server, with: others } }] : []),
       ...(down >= 0 && state.time > 0 ? [{ label: `Restart ${now.servers[down].name}`, kind: "restart", action: { server: down } }] : []),
     ].filter(({ kind }) => play.offers(kind));
   }
@@ -98,7 +98,7 @@
   }
 
   /** Returns the button that names what is selected, and ends the selection. @type {(name: string, select: (what: Selected) => void) => HTMLElement} */
-  play.selectionButton = (name, select) => play.button(`${name} ✕`, () => select({ kind: "none" }), { class: "selection", title: "Select nothing (Esc)" });
+  play.selectionButton = (name, select) => play.button(`${name} ✕`, () => select({ kind: "none" }), { class: "selection", title: "Clear the selection (Esc)" });
 
   // crashSelected crashes the selected server, or restarts it if it is down.
   play.crashSelected = () => {
@@ -113,7 +113,7 @@
     const choices = !live ? [] : none ? invitations() : possible(), key = JSON.stringify([state.selected, live || command, narrow.matches, phone.matches, choices]);
     if (key === built) return;
     built = key;
-    const how = command ? ["This is a recording. To change the run, type ", play.make("code", {}, command)] : ["This is a recording. Its code can't run in the browser."];
+    const how = command ? ["This is a recording. To open it in the live player, run ", play.make("code", {}, command)] : ["This is a recording. It cannot be changed, because its code does not run in the browser."];
     // If the button with the focus goes, the one in its place gets the focus.
     const focus = [...box.children].indexOf(document.activeElement);
     play.fill(box, !live ? [play.make("p", { class: "note" }, ...how)] : none ? /** @type {Invitation[]} */ (choices).map(invite) : offer(/** @type {Action[]} */ (choices)));

@@ -35,7 +35,7 @@
     }
     const mark = marks.filter((m) => m.kind === kind)[number - 1];
     if (mark) return { event: mark.event };
-    play.complain(`This run has no ${at}, so it is shown from its start.`);
+    play.complain(`Position “${at}” was not found in this run. Showing the run from the start.`);
     return {};
   }
 
@@ -62,7 +62,7 @@
     const runs = await Promise.all(links.map(play.load));
     const path = name && await play.path.find(runs[0], name);
     if (mine !== opened) return true;
-    if (name && !path) play.complain(`This run has no path ${name}, so none is marked.`);
+    if (name && !path) play.complain(`Critical path “${name}” was not found in this run, so no path is highlighted.`);
     await play.show(runs, at, path);
     return true;
   });
@@ -106,7 +106,7 @@
     }));
     await play.replace(runs, `${(time || runs[0].recording.position.at) / 1e6}ms`);
     if (playing) play.start();
-    if (name === "act" && values.some((v) => !v)) play.complain("Only the first run has changed: this fault has no counterpart in the second.");
+    if (name === "act" && values.some((v) => !v)) play.complain("The fault was added to the first run only, because it has no equivalent in the second run.");
   });
 
   // sharesFaults reports whether the user's faults hit a run. A second run needs the machines of the first.

@@ -30,9 +30,9 @@
     const old = play.find("#cause");
     if (old) old.remove();
     if (!cause) return;
-    const canvas = play.make("canvas", { style: `position:static;display:block;width:${width}px;height:${height}px`, role: "img", "aria-label": `Failure rate: ${cause.rates}`, title: "Share of runs that fail in the same way if everything random after a moment is different" });
+    const canvas = play.make("canvas", { style: `position:static;display:block;width:${width}px;height:${height}px`, role: "img", "aria-label": `Failure rate: ${cause.rates}`, title: "Percentage of runs that fail in the same way when all random choices after a given time are changed" });
     const section = play.make("section", { id: "cause", "aria-labelledby": "cause-title" }, play.make("h2", { id: "cause-title" }, "When it went wrong"), canvas, play.make("p", { class: "note" }, cause.when));
-    if (cause.finding !== "anyway" && cause.at >= run.start && cause.at <= run.end) section.append(play.button("Go there", () => { play.pause(); play.seek(cause.at); }));
+    if (cause.finding !== "anyway" && cause.at >= run.start && cause.at <= run.end) section.append(play.button("Go to this time", () => { play.pause(); play.seek(cause.at); }));
     play.find("#faults-box").before(section);
     draw(canvas, cause);
   });

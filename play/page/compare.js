@@ -24,7 +24,7 @@
     const again = !/[?&]v=/.test(link) || shared.length < settings.length;
     const load = (/** @type {string} */ name) => play.load(play.newLink(scenario, name, seed, shared.join(";")));
     const open = async () => show([again ? await load(protocol) : run, await load(other.name)]);
-    return [again ? `${other.family}, both anew${hasTerms ? " on equal terms" : ""}` : other.family, () => play.busy(open)];
+    return [again ? `${other.family} (rerun both${hasTerms ? " with a matched configuration" : ""})` : other.family, () => play.busy(open)];
   }
 
   function choices() {

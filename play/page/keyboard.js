@@ -24,15 +24,15 @@
     [["-"], "Zoom out", () => play.zoom(2)],
     [["1", "2", "3", "4", "5", "6", "7", "8", "9"], "Select a server", (e) => server(Number(e.key) - 1)()],
     [["m"], "Select the next message; with Shift, the previous one", (e) => play.pickNextMessage(e.shiftKey ? -1 : 1)],
-    [["Delete", "Backspace"], "Lose the selected message", () => play.loseSelected()],
-    [["Esc", "Escape"], "Select nothing", () => play.select({ kind: "none" })],
-    [["k"], "Crash the selected server, or restart it", () => play.crashSelected()],
+    [["Delete", "Backspace"], "Drop the selected message", () => play.loseSelected()],
+    [["Esc", "Escape"], "Clear the selection", () => play.select({ kind: "none" })],
+    [["k"], "Crash or restart the selected server", () => play.crashSelected()],
     [["u"], "Undo the last change", () => play.find("#undo").click()],
-    [["r"], "Redo it", () => play.find("#redo").click()],
+    [["r"], "Redo", () => play.find("#redo").click()],
     [["a"], "All tools", () => play.toggleTools()],
     [["l"], "Lecture mode", () => play.lecture()],
-    [["d"], "Light or dark", () => play.switchTheme()],
-    [["?"], "Show the keys", () => play.find("#keys").showModal()],
+    [["d"], "Toggle dark mode", () => play.switchTheme()],
+    [["?"], "Show keyboard shortcuts", () => play.find("#keys").showModal()],
   ];
   const does = new Map(table.flatMap(([keys, , action]) => keys.map((k) => [k === "Space" ? " " : k, action])));
 

@@ -124,7 +124,7 @@
   /** Describes a log for screen readers. @param {SceneServer} s */
   function describe(s) {
     const terms = Array.from({ length: Math.min(s.last, 12) }, (_, i) => entryOf(s, s.last - i)).reverse().map((e) => e?.term || e?.text || "-");
-    const content = s.last ? `${s.last > 12 ? "ends with " : ""}${terms.join(" ")} (${s.last} in all, ${s.up ? `${s.committed} committed` : "on its disk"})` : s.up ? "empty" : "down";
+    const content = s.last ? `${s.last > 12 ? "ends with " : ""}${terms.join(" ")} (${s.last} in total, ${s.up ? `${s.committed} committed` : "on disk"})` : s.up ? "empty" : "down";
     return `${s.name}: ${content}`;
   }
 

@@ -5,7 +5,7 @@
 (() => {
   const state = play.state;
   /** @type {Record<string, string>} */
-  const reasons = { cut: ": the link is cut", "machine down": ": the receiver is down", corrupt: ": it is damaged", overflow: ": the link is full" };
+  const reasons = { cut: ": the link is cut", "machine down": ": the receiver is down", corrupt: ": the message is corrupt", overflow: ": the link's buffer is full" };
 
   /** Reports whether an event belongs to the step of the one before. @type {(run: any, number: number) => boolean} */
   function follows(run, number) {
@@ -29,17 +29,17 @@
       case "delivered": return step({ predicate: `receives ${content(e)} from ${run.name(e.p)}` }, e.h && !changes.length && sent.every((m) => m.h));
       case "dropped": {
         const reason = e.r || "";
-        return step({ sentence: `${run.name(e.p)} never gets ${content(e)} from ${name}${reasons[reason] || ""}` }, e.h && reason !== "filtered");
+        return step({ sentence: `${run.name(e.p)} never receives ${content(e)} from ${name}${reasons[reason] || ""}` }, e.h && reason !== "filtered");
       }
-      case "expired": return step(before && (e.n === words.timer || before.kind !== after.kind || !words.term) ? { sentence: `The ${e.n} of ${name} runs out` } : {}, !effects.length);
-      case "synced": return step({ predicate: e.x ? "fails to sync its disk" : "has synced its disk" }, !effects.length && !e.x);
-      case "started": return step({ predicate: e.t ? "restarts with what its disk holds" : "starts" }, !e.t);
-      case "crashed": return step({ predicate: "crashes and loses its memory" }, false);
+      case "expired": return step(before && (e.n === words.timer || before.kind !== after.kind || !words.term) ? { sentence: `The ${e.n} on ${name} expires` } : {}, !effects.length);
+      case "synced": return step({ predicate: e.x ? "fails to sync its disk" : "completes a disk sync" }, !effects.length && !e.x);
+      case "started": return step({ predicate: e.t ? "restarts from the state on its disk" : "starts" }, !e.t);
+      case "crashed": return step({ predicate: "crashes and loses its in-memory state" }, false);
       case "fault": {
         const next = run.event(number + 1), label = e.f, fault = run.recording.faults.find((/** @type {any} */ f) => f.label === label && f.start === e.t);
         const wall = fault?.links.length && !fault.repairs && play.describeWall(play.sceneOf(run, number, e.t));
-        const links = wall || (fault?.repairs === "links" && !play.sceneOf(run, number, e.t).cut.size && "All links work again.");
-        return { text: links || `${e.z ? "Over: " : ""}${label}.`, routine: !links && next?.t === e.t && next.k !== "fault", periodic }; // the next step is its effect
+        const links = wall || (fault?.repairs === "links" && !play.sceneOf(run, number, e.t).cut.size && "All links are restored.");
+        return { text: links || `${e.z ? "Fault ends: " : ""}${label}.`, routine: !links && next?.t === e.t && next.k !== "fault", periodic }; // the next step is its effect
       }
       default: return step({ sentence: run.describe(first) }, false);
     }

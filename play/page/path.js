@@ -114,7 +114,7 @@
   function partButton(path, part) {
     const own = stretchesOf(path).filter((stretch) => stretch.part === part.name);
     const longest = own.reduce((a, b) => (b.end - b.start > a.end - a.start ? b : a));
-    const button = play.button("", () => goTo(longest), { class: "part", title: "Zoom in on this part" });
+    const button = play.button("", () => goTo(longest), { class: "part", title: "Zoom in on this latency component" });
     button.append(play.swatch(part.fill), play.make("span", {}, part.name), play.make("b", {}, play.short(part.time)));
     return button;
   }

@@ -57,7 +57,7 @@
   async function file(as) {
     const saved = await play.call("save", { link: play.address.split(state.runs[0].recording.link).base, as });
     download(saved.name, new Blob([saved.text], { type: "application/json" }));
-    if (saved.command) play.say(`Saved ${saved.name}. To run it, type ${saved.command}`);
+    if (saved.command) play.say(`Saved ${saved.name}. Run it with: ${saved.command}`);
   }
 
   play.addSaves = () => {

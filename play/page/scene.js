@@ -58,7 +58,7 @@
  */
 (() => {
   /** @type {(legend: {words?: Partial<Words>}) => Words} */
-  play.wordsOf = (legend) => ({ vote: "vote", entry: "entry", committed: "committed", timer: "timer", match: "last confirmed entry", next: "", term: "", ...legend.words });
+  play.wordsOf = (legend) => ({ vote: "vote", entry: "entry", committed: "committed", timer: "timer", match: "last acknowledged entry", next: "", term: "", ...legend.words });
 
   /**
    * Returns the parts of a SceneServer that come from a node.Insight, in which servers are counted from 1.
@@ -84,7 +84,7 @@
     const earlier = run.recording.faults.filter((/** @type {any} */ f) => f.start <= time && (f.servers.includes(m) || !f.servers.length));
     const down = run.recording.roles[m].findLast((/** @type {any} */ turn) => turn.at <= time).at, damaged = earlier.some((f) => f.damages);
     if (earlier.some((f) => f.wipes && f.end > down)) return { ...server, summary: "wiped", first: Math.min(insight.disk.first, 1) };
-    return { ...server, ...insight.disk, ...(damaged && { stored: 0, summary: "may be damaged" }) };
+    return { ...server, ...insight.disk, ...(damaged && { stored: 0, summary: "may be corrupt" }) };
   }
 
   /**

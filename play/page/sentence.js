@@ -18,7 +18,7 @@
   /** @type {(scene: Scene) => string} */
   play.describeWall = (scene) => {
     const sides = play.sides(scene.servers.length, scene.cut);
-    return sides.length === 2 ? `A wall separates ${play.names(scene, sides[1])} from ${play.names(scene, sides[0])}.` : sides.length > 2 ? `Walls divide the servers into ${sides.length} groups.` : "";
+    return sides.length === 2 ? `A network partition separates ${play.names(scene, sides[1])} from ${play.names(scene, sides[0])}.` : sides.length > 2 ? `A network partition splits the servers into ${sides.length} groups.` : "";
   };
 
   /**
@@ -28,18 +28,18 @@
   play.describeSituation = (scene, timersRun = true) => {
     const { servers, words } = scene, up = servers.filter((s) => s.up), leaders = play.leaders(scene), leader = servers[leaders[0]], candidates = up.filter((s) => s.needed || s.votes.length);
     const sides = /** @type {number[][]} */ (play.sides(servers.length, scene.cut)), reach = (/** @type {SceneServer} */ s) => sides.find((side) => side.includes(servers.indexOf(s)))?.filter((m) => servers[m].up).length || 0;
-    if (!play.shows("roles") && servers.length === 1) return `${servers[0].name} ${up.length ? "waits for requests" : "is down"}.`;
+    if (!play.shows("roles") && servers.length === 1) return `${servers[0].name} ${up.length ? "is waiting for requests" : "is down"}.`;
     if (!up.length) return servers.some((s) => s.term) ? "All servers are down." : "";
-    if (leaders.length > 1) return `${and(leaders.map((/** @type {number} */ m) => servers[m].name + (servers[m].term && ` (${servers[m].term})`)))} ${leaders.length > 2 ? "all" : "both"} believe that they lead.`;
+    if (leaders.length > 1) return `${and(leaders.map((/** @type {number} */ m) => servers[m].name + (servers[m].term && ` (${servers[m].term})`)))} ${leaders.length > 2 ? "all" : "both"} believe that they are the leader.`;
     const [candidate] = candidates.filter((s) => !leader || reach(s) > reach(leader));
-    if (candidate && candidates.length > 1 && !leader) return `${and(candidates.map((s) => s.name))} compete for ${candidate.vote || words.vote}s.`;
-    if (candidate) return `${candidate.name} asks for ${candidate.vote || words.vote}s. It has ${candidate.votes.length}${candidate.needed ? ` and needs ${candidate.needed}` : ""}.`;
-    const waiting = timersRun ? ` Each server waits until its ${words.timer} runs out.` : "";
+    if (candidate && candidates.length > 1 && !leader) return `${and(candidates.map((s) => s.name))} are competing for ${candidate.vote || words.vote}s.`;
+    if (candidate) return `${candidate.name} is requesting ${candidate.vote || words.vote}s. It has ${candidate.votes.length}${candidate.needed ? ` and needs ${candidate.needed}` : ""}.`;
+    const waiting = timersRun ? ` Each server is waiting for its ${words.timer} to expire.` : "";
     if (!leader) return up.some((s) => s.kind && s.timer) ? `There is no leader.${waiting}` : "";
-    const leads = `${leader.name} leads${leader.term && ` in ${leader.term}`}`;
-    if (reach(leader) * 2 <= servers.length && leader.followers.length) return `${leads}, but ${reach(leader) > 1 ? `only ${reach(leader)} of the ${servers.length} servers are with it` : "it is alone"}.`;
-    if (leader.followers.length && leader.last > leader.committed) return `${leads}. It copies ${words.entry} ${leader.last} to the others, and waits for a majority.`;
-    return timersRun && scene.hasTimers ? `${leads}. Its heartbeats restart the ${words.timer}s of its followers.` : `${leads}.`;
+    const leads = `${leader.name} is the leader${leader.term && ` in ${leader.term}`}`;
+    if (reach(leader) * 2 <= servers.length && leader.followers.length) return `${leads}, but ${reach(leader) > 1 ? `only ${reach(leader)} of the ${servers.length} servers, including itself, are reachable` : "it cannot reach any other server"}.`;
+    if (leader.followers.length && leader.last > leader.committed) return `${leads}. It is replicating ${words.entry} ${leader.last} and waiting for a majority.`;
+    return timersRun && scene.hasTimers ? `${leads}. Its heartbeats reset the followers' ${words.timer}s.` : `${leads}.`;
   };
 
   /**
@@ -49,17 +49,17 @@
   play.describeChanges = (before, after, words) => {
     if (!before.up || !after.up) return [];
     const all = [], place = (/** @type {number} */ i) => `${words.entry} ${i}`, differs = (/** @type {number} */ i) => JSON.stringify(before.entry(i)) !== JSON.stringify(after.entry(i));
-    if (after.role !== before.role) all.push(/ing\b/.test(after.role) ? `begins ${after.role}` : `becomes ${after.role}${after.term && ` in ${after.term}`}`);
+    if (after.role !== before.role) all.push(/ing\b/.test(after.role) ? `starts ${after.role}` : `becomes ${after.role}${after.term && ` in ${after.term}`}`);
     else if (after.votes.length > before.votes.length) all.push(after.votes.length <= after.needed ? `has ${after.votes.length} of the ${after.needed} ${after.vote || words.vote}s that it needs` : `has ${after.votes.length} ${after.vote || words.vote}s`);
     else if (after.term !== before.term) all.push(`moves to ${after.term}`);
-    else if (!after.term && after.summary !== before.summary) all.push(`notes "${after.summary.split(", ").find((fact) => !before.summary.includes(fact)) || after.summary}"`);
+    else if (!after.term && after.summary !== before.summary) all.push(`updates its state to "${after.summary.split(", ").find((fact) => !before.summary.includes(fact)) || after.summary}"`);
     let kept = Math.min(before.last, after.last);
     while (kept > Math.max(before.committed, after.first - 1) && differs(kept)) kept--;
-    if (kept < before.last) all.push(kept + 1 < before.last ? `overwrites its log from ${place(kept + 1)} on` : `overwrites ${place(before.last)}`);
-    else if (after.last > before.last) all.push(after.last > before.last + 1 ? `extends its log to ${place(after.last)}` : `adds ${place(after.last)} to its log`);
+    if (kept < before.last) all.push(kept + 1 < before.last ? `overwrites its log from ${place(kept + 1)} onwards` : `overwrites ${place(before.last)}`);
+    else if (after.last > before.last) all.push(after.last > before.last + 1 ? `extends its log to ${place(after.last)}` : `appends ${place(after.last)} to its log`);
     if (after.committed > before.committed) all.push(`marks ${place(after.committed)} as ${words.committed}`);
     const moved = !all.length && play.shows("progress") && words.next && after.followers.find((f, i) => f.match !== before.followers[i]?.match || Number(f.next) < Number(before.followers[i]?.next));
-    if (moved) all.push(moved.match !== before.followers.find((f) => f.server === moved.server)?.match ? `raises the ${words.match} of S${moved.server + 1} to ${moved.match}` : `lowers the ${words.next} of S${moved.server + 1}`);
+    if (moved) all.push(moved.match !== before.followers.find((f) => f.server === moved.server)?.match ? `advances S${moved.server + 1}'s ${words.match} to ${moved.match}` : `decreases S${moved.server + 1}'s ${words.next}`);
     return all;
   };
 
@@ -72,7 +72,7 @@
     if (contents.length > 2) return [`sends ${sent.length} messages`];
     return contents.map((what) => {
       const to = [...new Set(sent.filter((m) => m.what === what).map((m) => m.to))];
-      return to.length === 1 ? `sends ${to[0]} ${what}` : `sends ${what} to ${to.length === others && others > 2 && to.every((name) => name[0] === "S") ? "all others" : and(to)}`;
+      return to.length === 1 ? `sends ${to[0]} ${what}` : `sends ${what} to ${to.length === others && others > 2 && to.every((name) => name[0] === "S") ? "all other servers" : and(to)}`;
     });
   };
 

@@ -69,7 +69,7 @@
     built = key;
     const focused = bar.contains(document.activeElement), same = offered.filter((a) => a.label === chosen.label);
     if (live) play.fill(bar, same.length ? [form(same)] : buttons(offered));
-    else bar.replaceChildren(play.make("p", { class: "note" }, "This is a recording.", ...(command ? [" To change the run, type ", play.make("code", {}, command)] : [])));
+    else bar.replaceChildren(play.make("p", { class: "note" }, "This is a recording.", ...(command ? [" To open it in the live player, run ", play.make("code", {}, command)] : [])));
     if (focused && !bar.contains(document.activeElement)) bar.querySelector("select, input, button")?.focus({ preventScroll: true });
   };
   /** Selects a machine, or nothing if it is selected. @param {string} machine */

@@ -69,7 +69,7 @@
     if (!bare) chip(sheet, x, y, item);
     if (item.until) {
       const rest = (item.until - sheet.time) / 1e9, short = rest < 0.995 ? `${Math.ceil(rest * 1000)} ms` : `${rest.toFixed(1)} s`, long = `${item.note} ${short}`;
-      const text = rest <= 0 ? `${item.note} over` : play.textWidth(`${item.note} 000 ms`, 9.5) < max ? long : short;
+      const text = rest <= 0 ? `${item.note} expired` : play.textWidth(`${item.note} 000 ms`, 9.5) < max ? long : short;
       sheet.pen.text(left, y + 11, text, { ...style, fill: colour(rest <= 0 ? "bad" : "muted") });
       gauge(sheet, left, y + 16, max - 4, item);
     } else if (words.length < 3 || play.textWidth(words.join(" "), note) <= max) sheet.pen.text(left, y + 15, words.join(" "), style);

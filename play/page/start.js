@@ -40,7 +40,7 @@
   function aboutOf(recording) {
     const changes = changesOf(recording);
     if (!recording.about || changes.some(isFaults)) return "";
-    return changes.length ? `With the usual settings: ${recording.about}` : recording.about;
+    return changes.length ? `With the default settings: ${recording.about}` : recording.about;
   }
 
   // titleOf returns the title of a run. That of its scenario, such as "Nothing goes wrong", needn't be true with other faults.

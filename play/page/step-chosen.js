@@ -17,7 +17,7 @@
     if (!chosen) return [];
     const known = chosen.filter((c) => c.knownTo.length);
     return [
-      box("Chosen", chosen.map((c) => `${c.value}, by ${lists.format(c.acceptedBy)}`), "nothing"),
+      box("Chosen", chosen.map((c) => `${c.value}, accepted by ${lists.format(c.acceptedBy)}`), "nothing"),
       box("Known to be chosen", known.map((c) => `${c.value}, known to ${lists.format(c.knownTo)}`), "nothing"),
     ];
   };

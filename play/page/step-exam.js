@@ -5,8 +5,8 @@
 (() => {
   /** @type {Record<string, string>} */
   const help = {
-    raft: "Each log line is one server: its term, its vote, and the terms of its entries. Leave out what your question doesn't say.",
-    paxos: "Each log line is one server: its promise, and the ballot and value of each slot. Leave out what your question doesn't say.",
+    raft: "Each log command describes one server: its term, its vote and the terms of its entries. Omit anything that your question does not specify.",
+    paxos: "Each log command describes one server: its promised ballot, and the ballot and value in each slot. Omit anything that your question does not specify.",
   };
 
   /** Returns the commands of a trace file, without results and comments. @param {string} text */
@@ -30,15 +30,15 @@
       problem.textContent = "";
       play.setText(about, help[protocol] ?? "");
     }
-    const menu = play.make("select", { "aria-label": "Example of a question", change() {
+    const menu = play.make("select", { "aria-label": "Example question", change() {
       const example = questions().find((e) => e.name === menu.value);
       if (example) show(example.protocol, commandsOf(example.text));
     } });
     const submit = () => answer(text.value, protocol).then(() => dialog.close()).catch((e) => { problem.textContent = e.message; });
-    const dialog = play.make("dialog", { "aria-label": "Type an exam question", class: "step-exam" },
-      play.make("h2", {}, "Type an exam question"), menu, text, about, problem,
+    const dialog = play.make("dialog", { "aria-label": "Enter an exam question", class: "step-exam" },
+      play.make("h2", {}, "Enter an exam question"), menu, text, about, problem,
       play.make("div", { class: "actions" }, play.button("Answer", submit, { class: "invitation" }), play.button("Cancel", () => dialog.close()),
-        play.make("a", { href: "docs/teaching/traces.html#questions", target: "_blank" }, "All questions")));
+        play.make("a", { href: "docs/teaching/traces.html#questions", target: "_blank" }, "Supported questions")));
 
     /** @type {(current: string, question: string) => void} */
     function open(current, question) {

@@ -24,8 +24,8 @@
     const timeouts = timers.filter((t) => t.do.startsWith("timeout ") && !servers[t.server].cut);
     timeouts.sort((a, b) => lastTerm(servers[b.server]) - lastTerm(servers[a.server]) || servers[b.server].entries.length - servers[a.server].entries.length);
     const [best] = timeouts, [any] = timers;
-    if (best) return [{ do: best.do, label: `Let ${servers[best.server].name} ${chosen ? "try again" : "run for election"}`, natural: true }];
-    return any ? [{ do: any.do, label: `Expire the ${any.label} of ${servers[any.server].name}` }] : [];
+    if (best) return [{ do: best.do, label: `Let ${servers[best.server].name} ${chosen ? "try again" : "start an election"}`, natural: true }];
+    return any ? [{ do: any.do, label: `Expire the ${any.label} on ${servers[any.server].name}` }] : [];
   }
 
   /**

@@ -39,7 +39,7 @@
   /** @type {(steps: any) => string} */
   play.describeMoment = ({ before, view, moments, at }) => {
     const moment = moments[at - 1], scene = play.stepScene(view), [command] = moment.do.split(" ");
-    const situation = play.describeSituation(scene, false) || (command === "state" ? "The servers stay as they are." : "The servers wait for the next step.");
+    const situation = play.describeSituation(scene, false) || (command === "state" ? "The servers' state is unchanged." : "The servers are waiting for the next step.");
     if (view.broken && !before?.broken) return view.broken;
     if (command.toLowerCase() === "find") return `${moment.results[0].toUpperCase()}${moment.results.split("\n")[0].slice(1)}.`;
     if (!before || ["cluster", "log", "state"].includes(command)) return situation;
@@ -48,17 +48,17 @@
     const message = play.deliveredBy(before, moment), lost = only(before, view), content = (/** @type {any} */ m) => m.plain || m.type;
     const late = command === "deliver" && /entries=/.test(moment.do) && /S(\d+) -> S(\d+)/.exec(moment.results);
     const m = message ? message.to : late ? Number(late[2]) - 1 : Number(/server=(\d+)/.exec(moment.do)?.[1]) - 1, name = `S${m + 1}`;
-    if (message?.blocked) return `${name} never gets ${content(message)} from S${message.from + 1}: ${message.blocked === "cut" ? "the link is cut" : "the receiver is down"}.`;
-    if (command === "drop") return lost.length === 1 ? `S${lost[0].to + 1} never gets ${content(lost[0])} from S${lost[0].from + 1}.` : lost.length ? `The ${lost.length} messages under way are lost.` : situation;
-    if (!scene.servers[m]) return { cut: play.describeWall(scene), heal: "All links work again.", wait: "Time passes, but no timer runs out." }[/** @type {"cut"} */ (command)] || situation;
+    if (message?.blocked) return `${name} never receives ${content(message)} from S${message.from + 1}: ${message.blocked === "cut" ? "the link is cut" : "the receiver is down"}.`;
+    if (command === "drop") return lost.length === 1 ? `S${lost[0].to + 1} never receives ${content(lost[0])} from S${lost[0].from + 1}.` : lost.length ? `The ${lost.length} in-flight messages are dropped.` : situation;
+    if (!scene.servers[m]) return { cut: play.describeWall(scene), heal: "All links are restored.", wait: "Time passes, but no timer expires." }[/** @type {"cut"} */ (command)] || situation;
     const timer = before.timers.find((/** @type {any} */ t) => t.do === moment.do);
     /** @type {Record<string, string>} */
-    const verbs = { stop: "crashes and loses its memory", start: "restarts with what its disk holds", crash: "crashes, and restarts with what its disk holds", read: "receives a read from a client" };
+    const verbs = { stop: "crashes and loses its in-memory state", start: "restarts from the state on its disk", crash: "crashes and restarts from the state on its disk", read: "receives a read request from a client" };
     const predicate = message ? `receives ${content(message)} from S${message.from + 1}` : late ? `receives a late message from S${late[1]}` : verbs[command] || "receives a request from a client";
-    const cause = timer ? { sentence: `The ${timer.label} of ${name} runs out` } : { predicate };
+    const cause = timer ? { sentence: `The ${timer.label} on ${name} expires` } : { predicate };
     const changes = command === "crash" ? [] : play.describeChanges(serverOf(before.servers[m]), scene.servers[m], scene.words);
     const sent = only(view, before).map((one) => ({ what: content(one), to: `S${one.to + 1}` }));
-    return play.describeStep(cause, name, [...changes, ...play.describeSends(sent, scene.servers.length - 1), ...(moment.answered ? ["answers the client"] : [])]);
+    return play.describeStep(cause, name, [...changes, ...play.describeSends(sent, scene.servers.length - 1), ...(moment.answered ? ["responds to the client"] : [])]);
   };
 
   /**

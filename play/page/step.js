@@ -48,7 +48,7 @@
     const best = tries.find((t) => !t.error && !t.differs) || tries.find((t) => !t.error);
     if (!best) throw new Error(await likelyError(tries, text));
     const question = best.moments.findIndex(play.isQuestion) + 1;
-    if (atAnswer && !question) throw new Error("There is no question; type a last line such as: find leader");
+    if (atAnswer && !question) throw new Error("The trace contains no question. Add a final line such as: find leader");
     name = "";
     return start(best.protocol, text, atAnswer ? question : 0);
   }
@@ -92,7 +92,7 @@
   // choices lists what can happen next to what is selected, or else to the whole cluster.
   function choices() {
     const { messages, timers, actions, servers } = now.view, m = messages.find((one) => one.id === selected.id), mine = (a) => a.server === (selected.server ?? -1) && play.offers(a.kind);
-    if (m) return { subject: `S${m.from + 1} → S${m.to + 1}`, usual: [delivery(m), marked({ do: m.drop, label: "Lose" }), marked({ do: m.duplicate, label: "Duplicate" })], others: [] };
+    if (m) return { subject: `S${m.from + 1} → S${m.to + 1}`, usual: [delivery(m), marked({ do: m.drop, label: "Drop" }), marked({ do: m.duplicate, label: "Duplicate" })], others: [] };
     const all = [...timers.filter(mine).map((t) => ({ ...t, label: `Expire its ${t.label}` })), ...actions.filter(mine)].map(marked), usual = (a, i) => (a.kind === "timer" ? i === 0 : !/read|crash|cut|wait/.test(a.kind));
     const offered = selected.kind === "none" ? suggested().map((step, i) => ({ ...step, invites: i === 0 })) : [];
     return { subject: servers[selected.server]?.name, usual: [...offered, ...all.filter(usual)], others: all.filter((a, i) => !usual(a, i)) };
@@ -140,11 +140,11 @@
   }
 
   function showInvariants({ invariants, broken, violation, impossible }) {
-    if (impossible) return [make("p", { class: "note" }, "They don't apply, because the typed state is impossible.")];
+    if (impossible) return [make("p", { class: "note" }, "The invariants do not apply, because the initial state is impossible.")];
     const all = invariants.map((v) => ({ ...v, holds: v.name !== violation?.Invariant })), bad = all.find((v) => !v.holds);
     if (bad) bad.failure = violation.Detail;
     else if (broken) all.unshift({ name: broken, text: broken, holds: false });
-    return all.length ? play.listChecks(all) : [make("p", { class: "note" }, "This protocol has none.")];
+    return all.length ? play.listChecks(all) : [make("p", { class: "note" }, "This protocol has no invariants.")];
   }
 
   // reveal scrolls a list to a button. Unlike scrollIntoView, it never moves the page.
@@ -177,21 +177,21 @@
     paint(moves);
     fill(find("choices"), choices(), showChoices);
     play.setText(find("facts"), message ? message.text : selected.kind === "server" ? describe(servers[selected.server])
-      : "Click a message to see its fields, and to deliver or lose it. Click a server to expire its timer. Drag a wall across the cluster.");
+      : "Click a message to inspect, deliver or drop it. Click a server to expire its timer. Drag across the cluster to partition it.");
     fill(find("invariants"), { invariants: now.view.invariants, broken: now.view.broken, violation: now.view.violation, impossible: now.view.impossible }, showInvariants);
     fill(find("history"), { here: moment.command, protocol: now.protocol, trace: now.trace }, showSteps);
     for (const button of find("history").querySelectorAll("[data-at]")) {
       const at = Number(button.dataset.at), is = at === now.at;
-      button.title = at > now.at ? "Go on to here" : "Back to here";
+      button.title = at > now.at ? "Go forward to this step" : "Go back to this step";
       button.classList.toggle("later", at > now.at);
       if (is !== button.hasAttribute("aria-current")) {
         if (is) { button.setAttribute("aria-current", "step"); reveal(button, find("history")); } else button.removeAttribute("aria-current");
       }
     }
     const comment = now.commands.slice(0, moment.command + 1).reverse().find((c) => c.comment);
-    play.setText(find("comment"), comment ? comment.comment : play.isQuestion(moment) ? `The question: ${moment.do}` : "Nothing happens by itself. You choose the next message, timer, request or fault.");
+    play.setText(find("comment"), comment ? comment.comment : play.isQuestion(moment) ? `Question: ${moment.do}` : "Nothing happens automatically. You choose the next message, timer, request or fault.");
     find("comment").classList.toggle("general", !comment && !play.isQuestion(moment));
-    tell(play.describeMoment(now) + (now.differs ? ` From line ${now.differs} on, the file has other results: another version has saved it.` : ""), moment.results.includes("VIOLATION"));
+    tell(play.describeMoment(now) + (now.differs ? ` The file's results differ from line ${now.differs} onwards; it may have been saved by another version.` : ""), moment.results.includes("VIOLATION"));
     find("told").title = moment.results;
     const after = coming();
     find("back").disabled = now.at === 1;
@@ -254,7 +254,7 @@
     const link = make("a", { href: URL.createObjectURL(new Blob([now.trace], { type: "text/plain" })), download: name || `${now.protocol}-trace` });
     link.click();
     setTimeout(() => URL.revokeObjectURL(link.href), 10_000);
-    tell(`Saved ${link.download}. docs/development/adding.md says how it becomes a test.`);
+    tell(`Saved ${link.download}. To turn it into a test, see docs/development/adding.md.`);
   }
 
   // read decodes a file as people save them: UTF-8, or UTF-16 with its mark.
@@ -271,7 +271,7 @@
     const problem = make("p", { class: "bad", role: "alert" });
     const dialog = make("dialog", { "aria-label": "Open a trace", class: "step-dialog" }, make("h2", {}, "Open a trace"), make("p", {}, "Choose a file, or paste its text."), file, text, problem,
       play.button("Open", () => openText(text.value).then(() => dialog.close()).catch((e) => { problem.textContent = e.message; })), play.button("Cancel", () => dialog.close()));
-    const command = make("input", { class: "step-command", "aria-label": "Command", placeholder: "Type a command", autocomplete: "off", spellcheck: "false" });
+    const command = make("input", { class: "step-command", "aria-label": "Command", placeholder: "Enter a command", autocomplete: "off", spellcheck: "false" });
     const servers = make("select", { class: "step-count", "aria-label": "Servers" }, ...[1, 2, 3, 4, 5, 6, 7, 8, 9].map((n) => make("option", { value: n, selected: n === 3 }, `${n} servers`)));
     const fresh = () => { name = ""; start(find("protocol").value, `cluster n=${servers.value}`); };
     const control = (kind, label, does) => play.button(label, does, { class: `step-${kind}` });
@@ -287,20 +287,20 @@
       make("div", { class: "step-bar" },
         make("select", { class: "step-protocol", "aria-label": "Protocol", change() { servers.value = protocols.find((p) => p.name === find("protocol").value).servers; fresh(); } }),
         make("select", { class: "step-example", "aria-label": "Example", change: (e) => openExample(e.target.value).catch(failed) }, make("option", { value: "" }, "Examples")),
-        control("ask", "Type an exam question", ask),
+        control("ask", "Enter an exam question", ask),
         make("p", { class: "step-comment" })),
       make("div", { class: "run" }, ...views.map((view) => view.root)),
       make("dl", { class: "step-chosen", "aria-live": "polite" }),
-      make("p", { class: "step-told sentence", role: "status", "aria-live": "polite" }, "Loading …"),
+      make("p", { class: "step-told sentence", role: "status", "aria-live": "polite" }, "Loading…"),
       make("div", { class: "step-answer", role: "region", "aria-label": "Answer and warnings" }),
-      make("div", { class: "step-choices actions", role: "group", "aria-label": "What can happen next" }), make("p", { class: "step-facts note" }),
+      make("div", { class: "step-choices actions", role: "group", "aria-label": "Possible next steps" }), make("p", { class: "step-facts note" }),
       make("div", { class: "step-controls transport", role: "group", "aria-label": "Steps" },
         icon("back", "Previous step (Backspace)", "back", () => stepBy(-1)), icon("play", "Play or pause", "play", () => setPlaying(!playing)), icon("next", "Next step (Enter)", "forward", () => stepBy(1)),
-        icon("end", "To the end", "next", () => goTo(() => now.moments.length)), make("span", { class: "step-where" }),
-        control("restore", "Bring back the rest", () => { const r = replaced; start(r.protocol, r.trace, r.at); }), control("leave leave", "Leave lecture mode", () => play.lecture())),
+        icon("end", "Go to the end", "next", () => goTo(() => now.moments.length)), make("span", { class: "step-where" }),
+        control("restore", "Restore the original steps", () => { const r = replaced; start(r.protocol, r.trace, r.at); }), control("leave leave", "Exit lecture mode", () => play.lecture())),
       make("aside", { class: "extra" },
         make("section", { class: "step-files" },
-          servers, play.button("New", fresh), play.button("Open …", () => { problem.textContent = ""; dialog.showModal(); }), play.button("Save", save),
+          servers, play.button("New", fresh), play.button("Open…", () => { problem.textContent = ""; dialog.showModal(); }), play.button("Save", save),
           make("form", { submit(e) { e.preventDefault(); if (command.value.trim()) doIt(command.value).then((done) => { if (done) command.value = ""; }); } }, command)),
         make("section", {}, make("h2", {}, "Invariants"), make("div", { class: "step-invariants" })),
         make("section", {}, make("h2", {}, "Steps"), make("div", { class: "step-history" }))),
@@ -316,7 +316,7 @@
 
   async function openExample(wanted, at) {
     const example = examples.find((e) => e.name === wanted);
-    if (!example) throw new Error(`There is no example ${wanted}.`);
+    if (!example) throw new Error(`Unknown example “${wanted}”.`);
     name = wanted;
     await start(example.protocol, example.text, at);
   }

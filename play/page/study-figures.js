@@ -86,7 +86,7 @@
     const parts = (point.parts ?? []).map((part) => partRow(curve, point, part)).reverse(); // as in the bar
     const limit = point.limit ? [play.make("p", {}, `Limited by ${point.limit}.`)] : [];
     const busy = (point.busy ?? []).map(({ resource, percent }) => play.make("p", { class: "note" }, `${resource}: busy ${Math.round(percent)} % of the time`));
-    return play.make("div", { class: "study-card", role: "group", "aria-label": "Parts of a point" }, whole, ...parts, ...limit, ...busy);
+    return play.make("div", { class: "study-card", role: "group", "aria-label": "Breakdown of the selected point" }, whole, ...parts, ...limit, ...busy);
   }
 
   /** Returns the width of the panels in a row. @param {number} count */

@@ -29,7 +29,7 @@
 (() => {
   // The page opens on the question of the README.
   const firstStudy = "scenario=leader-crash&vary=latency=1ms,10ms,20ms&set=servers=3&measure=gap";
-  const firstTitle = "Why is Raft's election sometimes twice as long?";
+  const firstTitle = "Why does a Raft election sometimes take twice as long?";
   const switches = /** @type {const} */ (["why", "distribution", "timeline"]);
 
   /** @type {(id: string) => HTMLInputElement} */
@@ -46,18 +46,18 @@
    */
   function readAddress(address) {
     const query = new URLSearchParams(address.replaceAll("+", "%2B")); // as in regions=CA+OR, where it is no space
-    if (query.has("group-by")) throw new Error("group-by: this page has no groups; use the command quorumlab compare.");
+    if (query.has("group-by")) throw new Error("group-by: this page does not support grouping; use the quorumlab compare command.");
     const list = (/** @type {string} */ name) => query.getAll(name).flatMap((text) => text.split(","));
     const number = (/** @type {string} */ name) => {
       const value = Number(query.get(name));
-      if (Number.isNaN(value)) throw new Error(`${name}: the address has no number for it.`);
+      if (Number.isNaN(value)) throw new Error(`${name}: the value in the URL must be a number.`);
       return value;
     };
     const isOn = (/** @type {string} */ name, /** @type {boolean} */ usually) => {
       const value = query.get(name) ?? (usually ? "on" : "off");
       if (["on", "true", "1", ""].includes(value)) return true;
       if (["off", "false", "0"].includes(value)) return false;
-      throw new Error(`${name}: the address has “${value}” for it; type on or off.`);
+      throw new Error(`${name}: invalid value “${value}” in the URL; use on or off.`);
     };
     return {
       scenario: query.get("scenario") ?? "steady",
@@ -201,8 +201,8 @@
   function showProgress(done, runs, controls) {
     part("progress").hidden = false;
     play.find("#study-progress progress").value = done / runs;
-    const underWay = controls ? `Looking for the cause: run ${controls} of the experiments` : `${done} of ${runs} runs`;
-    play.find("#study-progress span").textContent = done < runs ? underWay : `All ${runs} runs are checked.`;
+    const underWay = controls ? `Looking for the cause: control experiments, run ${controls}` : `${done} of ${runs} runs`;
+    play.find("#study-progress span").textContent = done < runs ? underWay : `All ${runs} runs have been checked.`;
   }
 
   /** @param {string} why */

@@ -43,7 +43,7 @@
     const kinds = types.filter((name) => has(name, false)).map((name) => ({ name, text: name }));
     if (!messages.some((m) => m.refusal)) return kinds;
     const own = types.filter((name) => has(name, true) && !has(name, false) && !isReply(legend, name));
-    return [{ refusal: true, text: own.length ? `refusal (${own.join(", ")})` : "refusal" }, ...kinds];
+    return [{ refusal: true, text: own.length ? `rejection (${own.join(", ")})` : "rejection" }, ...kinds];
   };
 
   play.drawMessage = (pen, run, { name, refusal }, x, y, r) => {

@@ -21,8 +21,8 @@
   }
 
   const signs = {
-    wrong: { stroke: "bad", width: 3, says: "the wrong answer" },
-    because: { stroke: "accent", width: 3, says: "proves that it is wrong" },
+    wrong: { stroke: "bad", width: 3, says: "the incorrect response" },
+    because: { stroke: "accent", width: 3, says: "contradicts the incorrect response" },
     fault: { stroke: "muted", width: 1, dash: [2, 3] },
     "": { stroke: "muted", width: 1.25 },
   };
@@ -55,7 +55,7 @@
 
   let chosen = Math.max(all.findIndex((i) => i.mark === "wrong"), 0);
   const buttons = () => play.find("#operations").querySelectorAll("button");
-  const says = (i) => `${rows[i.row].name}: ${i.says}${signs[i.mark].says ? ` This is ${i.mark === "wrong" ? "" : "what "}${signs[i.mark].says}.` : ""}`;
+  const says = (i) => `${rows[i.row].name}: ${i.says}${signs[i.mark].says ? ` This is ${i.mark === "wrong" ? "" : "an operation that "}${signs[i.mark].says}.` : ""}`;
   function button(i, n, [x, y, width, height]) {
     const b = play.button("", () => choose(n), { "aria-label": says(i), "aria-pressed": String(n === chosen) });
     b.addEventListener("focus", () => choose(n));
