@@ -22,7 +22,7 @@ func (j *job) suggestFlag(r *Result, read *histories.File) {
 			continue
 		}
 		if !j.failuresExplain(read.History) {
-			r.Hint = fmt.Sprintf("It would be correct if %s. In that case, add %s", s.If, shell.Line(s.Flag...))
+			r.Hint = fmt.Sprintf("The history would be valid if %s. If so, add %s", s.If, shell.Line(s.Flag...))
 		}
 		return
 	}
@@ -43,8 +43,8 @@ func suggestExpiries(r *Result, h linearizability.History) {
 		}
 	}
 	if redelivered {
-		r.Notes = append(r.Notes, "If leases can run out, the file needs an expire with an unknown outcome for each of them. "+
-			"run --out writes those since release 0.5.")
+		r.Notes = append(r.Notes, "If leases can expire, the file needs an expire operation with an unknown outcome for each lease. "+
+			"Since release 0.5, run --out writes these operations.")
 	}
 }
 
@@ -81,7 +81,7 @@ func (j *job) compareLevels(r *Result, read histories.File, states []histories.I
 			break
 		}
 		r.Weaker = &Weaker{"--consistency " + name, report.Verdict.String()}
-		r.advice = fmt.Sprintf("\nThe history is %s. If that is all that the database promises, add %s\n", qualify(name, report.Unexamined), r.Weaker.Flag)
+		r.advice = fmt.Sprintf("\nThe history is %s. If that is all the database guarantees, add %s\n", qualify(name, report.Unexamined), r.Weaker.Flag)
 	}
 }
 
@@ -101,6 +101,6 @@ func (j *job) suggestInitial(r *Result, read histories.File, level transactions.
 		return
 	}
 	if report, err := j.checkLevel(read, states, level, j.Timeout); err == nil && report.Verdict == linearizability.VerdictOK {
-		r.Hint = fmt.Sprintf("It would be correct if the store held these values before. In that case, add %s", shell.Line("--initial", text))
+		r.Hint = fmt.Sprintf("The history would be valid if the store initially held these values. If so, add %s", shell.Line("--initial", text))
 	}
 }

@@ -54,7 +54,7 @@ type job struct {
 func File(path string, o Options) (r *Result, err error) {
 	j := &job{Options: o, path: path, model: modelNamed(o.Model)}
 	if j.model == nil && o.Model != "" {
-		return nil, fmt.Errorf("--model: %q is unknown; %s", o.Model, names.Suggest(o.Model, Models()))
+		return nil, fmt.Errorf("--model: unknown model %q; %s", o.Model, names.Suggest(o.Model, Models()))
 	}
 	if err := o.Checker.Validate(); err != nil {
 		return nil, fmt.Errorf("--%w", err)
@@ -141,7 +141,7 @@ func (j *job) checkWith(m *model, check func() (*Result, error)) (*Result, error
 func (j *job) useModel(m *model) {
 	if j.model == nil {
 		j.model = m
-		j.Note("the operations fit --model " + m.name)
+		j.Note("inferred from the operations: --model " + m.name)
 	}
 }
 
@@ -150,15 +150,15 @@ func (j *job) useModel(m *model) {
 func (j *job) prepare() (err error) {
 	switch {
 	case j.Consistency != linearizable && j.model.hasOneLevel:
-		return fmt.Errorf("--consistency: does not apply to %s; leave it out", j.model.name)
+		return fmt.Errorf("--consistency: does not apply to the %s model; remove the flag", j.model.name)
 	case consistencies[j.Consistency] == nil && j.model.family != transactionFamily:
-		return fmt.Errorf("--consistency: %q is unknown; %s", j.Consistency, names.Suggest(j.Consistency, Consistencies()))
+		return fmt.Errorf("--consistency: unknown level %q; %s", j.Consistency, names.Suggest(j.Consistency, Consistencies()))
 	case j.needsPorcupine() && j.model.spec == nil && j.model != versionedModel:
 		return errNoPorcupine(j.model.name)
 	case j.needsPorcupine() && j.Consistency != linearizable:
 		return errNoPorcupine("--consistency " + j.Consistency)
 	case j.Timeout <= 0:
-		return fmt.Errorf("--timeout: %v is not positive", j.Timeout)
+		return fmt.Errorf("--timeout: invalid value %v; want a positive duration", j.Timeout)
 	}
 	if j.annotations, err = readAnnotations(j.Annotations); err != nil || j.Out == "" {
 		return err
@@ -173,5 +173,5 @@ func (j *job) needsPorcupine() bool {
 }
 
 func errNoPorcupine(subject string) error {
-	return fmt.Errorf("--checker: Porcupine does not check %s; leave out --checker", subject)
+	return fmt.Errorf("--checker: Porcupine cannot check %s; remove --checker", subject)
 }

@@ -16,7 +16,7 @@ import (
 // checkEtcd checks an etcd robustness report, using the revision numbers that etcd returned.
 func (j *job) checkEtcd(in *input) (*Result, error) {
 	if j.HasInitial {
-		j.Note("--initial: does not apply to etcd, and is ignored")
+		j.Note("--initial: ignored, because it does not apply to etcd")
 	}
 	var h etcd.History
 	if err := j.readEtcd(&h, in); err != nil {
@@ -44,7 +44,7 @@ func (j *job) readEtcd(h *etcd.History, in *input) error {
 	dir := os.DirFS(j.path)
 	paths, err := fs.Glob(dir, "client-*/*.json*")
 	if err != nil || len(paths) == 0 {
-		return fmt.Errorf("%s: has no client-*/operations.json; want a file, or the folder of a robustness report of etcd", j.path)
+		return fmt.Errorf("%s: no client-*/operations.json found; want a history file, or the directory of an etcd robustness report", j.path)
 	}
 	for _, path := range paths {
 		path = filepath.Join(j.path, filepath.FromSlash(path))

@@ -145,7 +145,7 @@ func (j *job) findModel() (*model, error) {
 		if transactions != nil {
 			return transactions, nil
 		}
-		return nil, cmp.Or(j.fileError(err), errors.New("--model: missing; no model fits the commands in the file"))
+		return nil, cmp.Or(j.fileError(err), errors.New("--model: required, because no model matches the commands in the file"))
 	}
 	m, err := modelOf(slices.Values(objects.History))
 	if stored != nil && (err != nil && stored.family != transactionFamily || m == counterModel && stored.family == promiseFamily) {
@@ -178,7 +178,7 @@ func (j *job) queueVerdicts() string {
 	return " (" + strings.Join(verdicts, ", ") + ")"
 }
 
-var errWhichQueue = errors.New("--model: missing; add --model queue if messages must keep their order, or --model total-queue if any order is allowed")
+var errWhichQueue = errors.New("--model: required; use --model queue if messages must stay in order, or --model total-queue if any order is allowed")
 
 // storedWorkload infers the model from a path of the form store/WORKLOAD/TIME/history.txt, which is
 // where Maelstrom saves histories. Some histories do not identify their workload in any other way.
@@ -243,7 +243,7 @@ func modelOf(h iter.Seq[linearizability.Operation]) (*model, error) {
 		}
 	}
 	if first == nil {
-		return nil, errors.New("--model: missing, and the file has no operations")
+		return nil, errors.New("--model: required, because the file contains no operations")
 	}
 	_, reads := first.(linearizability.Read)
 	switch { // If no operation completed, every model produces the same verdict.
@@ -252,7 +252,7 @@ func modelOf(h iter.Seq[linearizability.Operation]) (*model, error) {
 	case !completed:
 		return queueModel, nil
 	case reads:
-		return nil, errors.New("--model: missing; clients only read, so say what: register, kv or counter")
+		return nil, errors.New("--model: required, because the history contains only reads; want register, kv or counter")
 	}
 	return nil, errWhichQueue
 }

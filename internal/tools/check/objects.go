@@ -60,7 +60,7 @@ func (j *job) checkObjects() (*Result, error) {
 	case !slices.ContainsFunc(objects.History, isCompleted):
 		return r.noResponse(), nil
 	case j.Model == "" && j.model == counterModel && hasOnlyIncompleteReads(objects.History):
-		r.withhold("no read was answered, so the file doesn't show whether it has a counter or a set")
+		r.withhold("no read received a response, so the history could be of either a counter or a set")
 	case r.Outcome == linearizability.VerdictOK && j.model != totalQueueModel:
 		j.checkRest(r, read, objects)
 	case r.Outcome == linearizability.VerdictViolation && j.model != totalQueueModel:
@@ -81,7 +81,7 @@ func hasOnlyIncompleteReads(h linearizability.History) bool {
 // flag. It warns if none of the flag's annotations overlaps the history.
 func (j *job) addAnnotations(h linearizability.History) {
 	if len(j.annotations) > 0 && !slices.ContainsFunc(j.annotations, overlaps(h)) {
-		j.Note("--annotations: none is in the time range of the history; do both use the same unit?")
+		j.Note("--annotations: no annotation falls within the history's time range; do both files use the same time unit?")
 	}
 	j.annotations = append(j.annotations, j.file.Annotations...)
 }
@@ -127,13 +127,13 @@ func (j *job) checkOrder(r *Result, read *histories.File, objects *historyfile.O
 	}
 	incomplete := func(op linearizability.Operation) bool { return op.Outcome == linearizability.OutcomeUnknown }
 	if !report.Renumbered && slices.ContainsFunc(report.Core, incomplete) {
-		r.Notes = append(r.Notes, "An open operation had no answer yet when the violation was complete.")
+		r.Notes = append(r.Notes, "An operation shown as \"open\" had not yet received a response when the violation occurred.")
 	}
 	if objects.Split {
-		r.Notes = append(r.Notes, "An operation on several values is shown as one operation for each.")
+		r.Notes = append(r.Notes, "An operation on multiple values is shown as a separate operation for each value.")
 	}
 	if j.model == logModel && j.hasInitial() {
-		r.Notes = append(r.Notes, "The offsets above are counted from the initial one.")
+		r.Notes = append(r.Notes, "The offsets above are relative to the initial offset.")
 	}
 	if err := r.setReport(report, e); err != nil || !report.Renumbered {
 		return err
@@ -157,7 +157,7 @@ func (r *Result) showOriginals() {
 	r.report.Core = core
 	r.report.Renumbered = false
 	r.report.Order = nil
-	r.setVerdict(r.Outcome, "no order of all operations explains the answers below", r.report.Details())
+	r.setVerdict(r.Outcome, "no ordering of the operations explains the responses below", r.report.Details())
 	if r.report.Key != "" {
 		r.summary = fmt.Sprintf("key %q: %s", r.report.Key, r.summary)
 	}
@@ -171,7 +171,7 @@ func (r *Result) showOriginals() {
 func (j *job) checkRest(r *Result, read *histories.File, objects *historyfile.Objects) {
 	switch {
 	case objects.Split && j.Consistency != linearizable:
-		r.withhold("the order between a client's operations on several values is not checked; leave out --consistency")
+		r.withhold("the order of a client's multi-value operations cannot be checked; remove --consistency")
 	case j.model == logModel:
 		j.checkConsumers(r, objects)
 	case objects.Weakened != "":
@@ -190,8 +190,8 @@ func (j *job) checkAlternatives(r *Result, read *histories.File, objects *histor
 			h[i].Outcome, h[i].Output = linearizability.OutcomeUnknown, nil
 		}
 		if j.verdict(h) != linearizability.VerdictViolation {
-			r.withhold("the page describes an answer without a value like a timeout; save the operations of Porcupine as JSON instead")
-			r.details = "If they are all answers, the history is a violation.\n"
+			r.withhold("the page does not distinguish an empty response from a timeout; save Porcupine's operations as JSON instead")
+			r.details = "If all of them are empty responses, the history contains a violation.\n"
 			return
 		}
 	}

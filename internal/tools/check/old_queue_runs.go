@@ -57,7 +57,7 @@ func (j *job) checkOldQueueRun(r *Result, read *histories.File, objects *history
 	}
 	if report.Verdict == linearizability.VerdictOK {
 		if j.model == leasedQueueModel {
-			r.Notes = append(r.Notes, "Releases before 0.5 didn't save the ends of leases, so a lease may have ended at any time.")
+			r.Notes = append(r.Notes, "Releases before 0.5 did not record lease expiries, so the check assumes that a lease may have expired at any time.")
 		}
 		return r.setReport(report, linearizability.Explanation{})
 	}
@@ -66,9 +66,9 @@ func (j *job) checkOldQueueRun(r *Result, read *histories.File, objects *history
 			return j.checkOrder(r, &histories.File{History: part, Names: read.Names}, objects)
 		}
 	}
-	r.setVerdict(linearizability.VerdictUnknown, "a release before 0.5 wrote this history, and left out operations that the check needs",
-		"The file lacks receives without an answer, the ends of leases, and the arrivals of dead letters.\n"+
-			"Write it again with run --out.\n")
+	r.setVerdict(linearizability.VerdictUnknown, "this history was written by a release before 0.5, which omitted operations that the check needs",
+		"The file omits receives without a response, lease expiries and dead-letter arrivals.\n"+
+			"Regenerate it with run --out.\n")
 	return nil
 }
 

@@ -17,7 +17,7 @@ import (
 // checkPromise checks the history against a model in promiseFamily.
 func (j *job) checkPromise() (*Result, error) {
 	if j.hasInitial() && j.model != eventualSetModel && j.model != eventualCounterModel {
-		return nil, fmt.Errorf("--initial: %s has no initial state; leave it out", j.model.name)
+		return nil, fmt.Errorf("--initial: the %s model has no initial state; remove the flag", j.model.name)
 	}
 	return j.runPromise(func() (promise.Report, error) { return j.reportOn(j.model) })
 }
@@ -89,7 +89,7 @@ func (j *job) reportOn(m *model) (promise.Report, error) {
 	endsWithPoll := len(h) > 0 && h[len(h)-1].Polled
 	if report.Verdict == linearizability.VerdictOK && report.Unexamined != "" && endsWithPoll && !j.file.HasMarks() {
 		report.Verdict = linearizability.VerdictUnknown
-		report.Unexamined += ", and history.txt doesn't mark the final polls; check history.edn"
+		report.Unexamined += ", and history.txt does not identify the final polls; check history.edn instead"
 	}
 	return report, err
 }
@@ -140,7 +140,7 @@ func (r *Result) setLatencies(latencies []int64, unit historyfile.Unit) {
 		r.StableLatencies[fmt.Sprint(quantile)] = latency
 		texts = append(texts, []string{"min", "median", "95 %", "99 %", "max"}[i]+" "+strconv.FormatFloat(math.Round(latency*1e3)/1e3, 'f', -1, 64))
 	}
-	r.details += fmt.Sprintf("stable latencies in %s: %s\n", cmp.Or(unit.Name, "the unit of the file"), strings.Join(texts, ", "))
+	r.details += fmt.Sprintf("stable latencies in %s: %s\n", cmp.Or(unit.Name, "the file's time unit"), strings.Join(texts, ", "))
 }
 
 // compareWeaker checks the history against the weaker model that has the same operations, if there
@@ -167,16 +167,16 @@ func (j *job) compareWeaker(r *Result) {
 	r.Weaker = &Weaker{"--model " + weaker.name, report.Verdict.String()}
 	switch report.Verdict {
 	case linearizability.VerdictOK:
-		r.summary = strings.TrimSuffix(fmt.Sprintf("the weaker %s holds; %s", weaker.name, r.summary), "; ")
+		r.summary = strings.TrimSuffix(fmt.Sprintf("the weaker %s model holds; %s", weaker.name, r.summary), "; ")
 		holds := qualify(weaker.promise, report.Unexamined)
-		r.advice = fmt.Sprintf("The history is %s. If that is all that the service promises, type %s\n", holds, r.Weaker.Flag)
+		r.advice = fmt.Sprintf("The history is %s. If that is all the service guarantees, use %s\n", holds, r.Weaker.Flag)
 	case linearizability.VerdictViolation:
-		r.advice = fmt.Sprintf("The weaker promise of %s is broken:\n", r.Weaker.Flag)
+		r.advice = fmt.Sprintf("The history violates the weaker guarantee of %s:\n", r.Weaker.Flag)
 		for _, a := range report.Anomalies {
 			r.advice += fmt.Sprintf("  %s: %s\n", a.Name, a.Text)
 		}
 	default:
-		r.advice = fmt.Sprintf("The weaker promise of %s has no verdict: %s.\n", r.Weaker.Flag, report.Unexamined)
+		r.advice = fmt.Sprintf("There is no verdict for the weaker guarantee of %s: %s.\n", r.Weaker.Flag, report.Unexamined)
 	}
 }
 
@@ -219,13 +219,13 @@ func (j *job) checkConsumers(r *Result, objects *historyfile.Objects) {
 	}
 	h, err := j.file.Logs()
 	if err != nil {
-		r.withhold("the order of the records in polls is not checked: " + err.Error())
+		r.withhold("the order of records within polls was not checked: " + err.Error())
 		return
 	}
 	for _, a := range promise.Kafka(h).Anomalies {
 		asked := len(h[a.Operations[len(a.Operations)-1]].From) > 0 && strings.Contains(a.Name, "poll")
 		if objects.Split || asked || strings.HasPrefix(a.Name, "int-") {
-			r.withhold("the model has no positions of consumers, but --model kafka finds the anomaly " + a.Name)
+			r.withhold("this model does not track consumer positions, but --model kafka finds the anomaly " + a.Name)
 			r.details = a.Text + "\n"
 			return
 		}

@@ -62,13 +62,13 @@ func explainMessage(names linearizability.Report, h linearizability.History, op 
 	}
 	switch {
 	case !enqueues && has(func(other linearizability.Operation) bool { return other.Input == enqueue }):
-		return fmt.Sprintf("The dequeue of client %s returned %s at %s, but every enqueue of it failed.", client, op.Answer(), at)
+		return fmt.Sprintf("The dequeue by client %s returned %s at %s, but every enqueue of that message failed.", client, op.Answer(), at)
 	case !enqueues:
-		return fmt.Sprintf("The dequeue of client %s returned %s at %s, but no operation enqueued it.", client, op.Answer(), at)
+		return fmt.Sprintf("The dequeue by client %s returned %s at %s, but no operation enqueued that message.", client, op.Answer(), at)
 	case has(func(other linearizability.Operation) bool { return other.Output == enqueue.Value }):
-		return fmt.Sprintf("The %v of client %s was acknowledged at %s, but fewer dequeues returned that value than enqueues were acknowledged.", op.Input, client, at)
+		return fmt.Sprintf("The %v by client %s was acknowledged at %s, but that value has fewer dequeues than acknowledged enqueues.", op.Input, client, at)
 	}
-	return fmt.Sprintf("The %v of client %s was acknowledged at %s, but no dequeue returned the message.", op.Input, client, at)
+	return fmt.Sprintf("The %v by client %s was acknowledged at %s, but no dequeue returned the message.", op.Input, client, at)
 }
 
 // checkDrains checks that each drain returns its messages in FIFO order. The history must already
@@ -102,10 +102,10 @@ func checkDrains(r *Result, read *histories.File, drains [][]int) {
 			switch sources := enqueues[linearizability.Message{Key: h[i].Key, Value: value}]; {
 			case len(drain) == 1:
 			case len(sources) != 1:
-				r.withhold(fmt.Sprintf("line %d: the order of the drain can't be checked, because %s was not enqueued exactly once", read.Lines[i], h[i].Answer()))
+				r.withhold(fmt.Sprintf("line %d: cannot check the order of the drain, because %s was not enqueued exactly once", read.Lines[i], h[i].Answer()))
 			case latest >= 0 && isCompleted(h[sources[0]]) && h[sources[0]].Return < h[latest].Call:
 				r.setVerdict(linearizability.VerdictViolation, "a drain returned messages in the wrong order", "")
-				r.setExplanation(fmt.Sprintf("The drain in line %d returned %s before %s, but the enqueue of %[3]s had returned before that of %[2]s was called.",
+				r.setExplanation(fmt.Sprintf("The drain on line %d returned %s before %s, but the enqueue of %[3]s returned before the enqueue of %[2]s was called.",
 					read.Lines[i], h[taken].Answer(), h[i].Answer()), Explanation{})
 				// Encoding cannot fail, because the operations are valid.
 				_ = r.setCore(linearizability.History{h[sources[0]], h[latest], h[taken], h[i]})

@@ -49,7 +49,7 @@ func (j *job) open() (*input, error) {
 // unknown operation. It returns nil if err is nil.
 func (j *job) fileError(err error) error {
 	if op, ok := errors.AsType[names.UnknownOperation](err); ok && len(j.Operations) == 0 && simpleName.MatchString(op.Name) {
-		err = fmt.Errorf("%w; if it is one of them, type --operations %s=NAME", err, op.Name)
+		err = fmt.Errorf("%w; to map it to one of these, use --operations %s=NAME", err, op.Name)
 	}
 	if err != nil {
 		err = fmt.Errorf("%s: %w", j.path, err)
@@ -83,7 +83,7 @@ func (j *job) addZeroValue(r *Result, read *histories.File) {
 	begun.History, begun.Names = slices.Clip(read.History), maps.Clone(read.Names)
 	if _, err := begun.Begin(j.model.name, []histories.Initial{{AllKeys: true, State: zero}}); err == nil {
 		*read = begun
-		r.Notes = append(r.Notes, fmt.Sprintf("The page has reads of %s, so every key begins with %[1]s. To choose another state, add --initial", historyfile.Show(zero)))
+		r.Notes = append(r.Notes, fmt.Sprintf("Some reads in the page return %s, so every key is assumed to start as %[1]s. To specify a different initial state, add --initial", historyfile.Show(zero)))
 	}
 }
 
@@ -97,7 +97,7 @@ func (j *job) initialStates() (states []histories.Initial, source string, err er
 		return states, "initial state in the file", nil
 	}
 	if len(states) > 0 {
-		return nil, "", errors.New("--initial: the file has an initial state too; remove one of them")
+		return nil, "", errors.New("--initial: the file also specifies an initial state; use only one of the two")
 	}
 	if states, err = histories.ParseInitial(j.Initial); err != nil {
 		return nil, "", fmt.Errorf("--initial: %w", err)

@@ -122,7 +122,7 @@ func (r *Result) setVerdict(v linearizability.Verdict, summary, details string) 
 
 // unexaminedPrefix introduces the caveat on an ok verdict when part of the guarantee was not
 // tested.
-const unexaminedPrefix = "as far as clients looked; "
+const unexaminedPrefix = "as far as clients could observe; "
 
 // setUnexamined adds text as a caveat to an ok verdict. It does nothing if text is empty or the
 // verdict is not ok.
@@ -134,9 +134,9 @@ func (r *Result) setUnexamined(text string) {
 
 // withhold changes the verdict to unknown because part of the file could not be checked.
 func (r *Result) withhold(reason string) {
-	rest := "Apart from that, no violation was found.\n"
+	rest := "No other problem was found.\n"
 	if r.Outcome == linearizability.VerdictViolation {
-		rest = "Without it, the history would be a violation.\n"
+		rest = "Ignoring this, the history would contain a violation.\n"
 	}
 	if r.Outcome != linearizability.VerdictUnknown {
 		r.setVerdict(linearizability.VerdictUnknown, reason, rest)
@@ -152,14 +152,14 @@ func (r *Result) withhold(reason string) {
 
 // noResponse sets the verdict to unknown because no operation completed, and returns r.
 func (r *Result) noResponse() *Result {
-	r.setVerdict(linearizability.VerdictUnknown, "no operation was answered", "")
+	r.setVerdict(linearizability.VerdictUnknown, "no operation received a response", "")
 	return r
 }
 
 // complete assembles r.Text. The first line always states which guarantee was checked.
 func (r *Result) complete() {
 	var text strings.Builder
-	qualifier := map[linearizability.Verdict]string{linearizability.VerdictViolation: "not ", linearizability.VerdictUnknown: "can't tell whether "}[r.Outcome]
+	qualifier := map[linearizability.Verdict]string{linearizability.VerdictViolation: "not ", linearizability.VerdictUnknown: "cannot tell whether the history is "}[r.Outcome]
 	fmt.Fprintf(&text, "%s: %s%s (%s)", r.Verdict, qualifier, r.Promise, r.Model)
 	if r.summary != "" {
 		text.WriteString(": " + r.summary)

@@ -58,7 +58,7 @@ func (j *job) checkTransactions() (*Result, error) {
 		return r.noResponse(), nil
 	}
 	if j.model == bankModel && len(states) == 0 && r.Outcome != linearizability.VerdictUnknown {
-		r.Notes = append(r.Notes, "The reads were compared only with each other. To compare them with a total, add --initial TOTAL")
+		r.Notes = append(r.Notes, "The reads were compared only with each other. To check them against a known total, add --initial TOTAL")
 	}
 	for _, a := range report.Anomalies {
 		shown := Anomaly{Name: a.Name, Also: a.Also, Lines: []int{}, Edges: append([]string{}, a.Edges...), Reasons: a.Reasons, Text: report.Describe(a)}

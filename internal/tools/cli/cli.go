@@ -17,11 +17,11 @@ var ErrInterrupted = errors.New("interrupted")
 // they start work, so that results are not lost to a write error at the end.
 func MakeFolder(dir string) error {
 	if err := os.MkdirAll(dir, 0o755); err != nil {
-		return fmt.Errorf("--out: cannot create the folder %s: %w", dir, err)
+		return fmt.Errorf("--out: cannot create directory %s: %w", dir, err)
 	}
 	probe, err := os.CreateTemp(dir, ".quorumlab-*")
 	if err != nil {
-		return fmt.Errorf("--out: cannot write to the folder %s: %w", filepath.Clean(dir), err)
+		return fmt.Errorf("--out: cannot write to directory %s: %w", filepath.Clean(dir), err)
 	}
 	probe.Close()
 	return os.Remove(probe.Name())

@@ -86,7 +86,7 @@ func Bugs(ctx context.Context, root string, chosen []Bug, f Options) (*Report, e
 		row, err := f.huntOne(ctx, root, bug)
 		done()
 		if ctx.Err() != nil {
-			return report, fmt.Errorf("%w: %d of %d bugs were tried", cli.ErrInterrupted, i, len(chosen))
+			return report, fmt.Errorf("%w after testing %d of %d bugs", cli.ErrInterrupted, i, len(chosen))
 		}
 		if err != nil {
 			row.Error = err.Error()
@@ -202,14 +202,14 @@ func (o Options) runHunter(ctx context.Context, program string, search Search) (
 	case ctx.Err() != nil:
 		return found, ctx.Err()
 	case hunt.ProcessState.ExitCode() == ExitError:
-		return found, fmt.Errorf("%s: the program with the bug: %.2000s", search.Bug, strings.TrimSpace(stderr.String()))
+		return found, fmt.Errorf("%s: error in the build with the bug: %.2000s", search.Bug, strings.TrimSpace(stderr.String()))
 	case (err != nil || !done) && !found.Caught:
 		return found.afterCrash(search, err, stderr.String())
 	case !found.Caught:
 		return found, nil
 	}
 	if err != nil || !done {
-		found.Unshrunk = "the program ended during shrinking: " + cli.HowEnded(err, stderr.String())
+		found.Unshrunk = "the process exited during shrinking: " + cli.HowEnded(err, stderr.String())
 	} else {
 		_, _ = stderr.WriteTo(os.Stderr) // forward any notices about renamed user files
 	}
@@ -239,7 +239,7 @@ func (o Options) runClean(ctx context.Context, row CleanRow) (CleanRow, error) {
 	}
 	sweep := lab.RunSeeds(ctx, s, p, o.Seed, row.Seeds, func(*lab.Sweep) {})
 	if ctx.Err() != nil {
-		return row, fmt.Errorf("%w: all bugs were tried, but not the code without bugs", cli.ErrInterrupted)
+		return row, fmt.Errorf("%w after testing all bugs, but before the bug-free runs finished", cli.ErrInterrupted)
 	}
 	row.OK, row.FailedSeed = sweep.OK, sweep.FailedSeeds
 	return row, nil

@@ -113,7 +113,7 @@ func (o *output) String() string {
 func (c Catch) afterCrash(search Search, err error, stderr string) (Catch, error) {
 	how := cli.HowEnded(err, stderr)
 	if search.Invariant != "" || search.Judge == lab.Outside || search.Judge == lab.Live {
-		return c, fmt.Errorf("%s: the program with the bug in it failed: %s", search.Bug, how)
+		return c, fmt.Errorf("%s: the build with the bug crashed: %s", search.Bug, how)
 	}
 	if c.Sentences == nil {
 		c.Sentences = []string{}

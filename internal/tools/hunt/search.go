@@ -134,7 +134,7 @@ func (s Search) shrink(ctx context.Context, found *Catch, scenario lab.Scenario,
 		return nil
 	}
 	if err != nil {
-		found.Unshrunk = fmt.Sprintf("the run did not fail again: %v", err)
+		found.Unshrunk = fmt.Sprintf("the failure did not reproduce: %v", err)
 	}
 	found.ShrinkRuns, found.ShrinkCPUSeconds = done.Runs, done.CPUSeconds
 	found.setRun(smallest, name+".json")

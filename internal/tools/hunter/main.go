@@ -26,7 +26,7 @@ func main() {
 
 func run(arguments []string) error {
 	if len(arguments) != 1 {
-		return errors.New("only quorumlab bugs starts this program")
+		return errors.New("this program is for internal use by quorumlab bugs")
 	}
 	var search hunt.Search
 	if err := json.Unmarshal([]byte(arguments[0]), &search); err != nil {

@@ -39,7 +39,7 @@ func Protocol(s lab.Scenario, name string) (p lab.Protocol, err error) {
 // Replay looks up the scenario and protocol named in a replay file.
 func Replay(f lab.Replay) (s lab.Scenario, p lab.Protocol, err error) {
 	if _, unknown := lab.ProtocolByName(f.Protocol); f.Protocol != "" && unknown != nil {
-		return s, p, fmt.Errorf("only your test can run the protocol %q: type go test -schedule FILE, which also says when the run went wrong", f.Protocol)
+		return s, p, fmt.Errorf("protocol %q is defined in your test; run go test -schedule FILE, which also reports when the run went wrong", f.Protocol)
 	}
 	if s, err = lab.ByName(f.Scenario); err != nil {
 		return s, p, err
@@ -67,7 +67,7 @@ func checkConfig(f lab.Replay) error {
 		field, of = "queueConfig", "queue-swarm"
 	}
 	if of != f.Scenario {
-		return fmt.Errorf("%s: is of %s, not of %s", field, of, f.Scenario)
+		return fmt.Errorf("%s: applies to scenario %s, but the file names scenario %s", field, of, f.Scenario)
 	}
 	return nil
 }

@@ -22,7 +22,7 @@ type Files map[string][]byte
 // RequireSource returns an error unless f changes at least one non-test Go file.
 func (f Files) RequireSource() error {
 	if !slices.ContainsFunc(slices.Collect(maps.Keys(f)), IsSource) {
-		return errors.New("changes no Go source but tests, so there is no bug to run")
+		return errors.New("changes no Go files other than tests, so there is no bug to run")
 	}
 	return nil
 }
