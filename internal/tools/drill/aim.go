@@ -9,11 +9,12 @@ import (
 	"quorumlab/internal/tools/drill/machine"
 )
 
-// aimTimeout is how long a drill waits for a confirmation that may never come.
+// aimTimeout is how long aim waits for a publisher confirm, which may never arrive.
 const aimTimeout = 500 * time.Millisecond
 
-// aim returns at the moment at which a fault can do the most harm. For a kill or power failure, that is
-// right after a confirmation, while the rest of its burst is in flight.
+// aim blocks until the point at which the fault is most likely to lose data. For a kill or power
+// failure, that is immediately after a publisher confirm, while the rest of the same burst is still
+// in flight.
 func (d *drill) aim(ctx context.Context, s step) error {
 	w := d.work
 	defer w.focus.Store(noFocus)
@@ -21,10 +22,13 @@ func (d *drill) aim(ctx context.Context, s step) error {
 	case kill:
 		w.focus.Store(bothQueues)
 	case power:
-		// A broker may lose only its very last message. That must not be one that the live consumer already has.
+		// A broker may lose only its most recent message. Publish only to the backlog queue, so
+		// that the live consumer cannot already have received that message.
 		w.focus.Store(onlyBacklog)
 	}
-	for range 2 { // so that there is a backlog, even on the disk of a broker that confirms before it writes
+	// Wait for two confirms, so that a backlog exists on disk even if the broker confirms messages
+	// before writing them.
+	for range 2 {
 		if err := d.awaitBacklog(ctx); err != nil {
 			return fmt.Errorf("the broker stopped confirming messages: %w", err)
 		}
@@ -39,16 +43,18 @@ func (d *drill) aim(ctx context.Context, s step) error {
 	return nil
 }
 
-// stallDisks begins a power failure. A broker that confirms first and then syncs is unsafe for only
-// a millisecond, which no signal hits reliably. So the disks stop first, like very slow ones. A safe broker
-// then confirms nothing that depends on them, and an unsafe one confirms messages that it will lose.
+// stallDisks performs the first phase of a power failure. A broker that confirms before it syncs is
+// vulnerable for only about a millisecond, which is too short to hit reliably with a signal. We
+// therefore stall the disks first, as if they had become very slow. A safe broker then stops
+// confirming messages that depend on those disks, whereas an unsafe broker confirms messages that
+// it is about to lose.
 func (d *drill) stallDisks(ctx context.Context, s step) error {
 	targets, _ := d.cluster.split(s)
 	if _, err := order(targets, machine.Stall); err != nil {
 		return err
 	}
 	confirmed := d.work.awaitConfirmation(ctx, isBacklog)
-	if !confirmed { // The broker may still deliver what it has not synced.
+	if !confirmed { // Even so, the broker may deliver messages that it has not synced.
 		d.work.focus.Store(bothQueues)
 		d.work.awaitConfirmation(ctx, isBacklog)
 	}
@@ -57,7 +63,7 @@ func (d *drill) stallDisks(ctx context.Context, s step) error {
 
 func isBacklog(m *message) bool { return m.Key == backlogQueue }
 
-// awaitBacklog waits until the backlog has a new confirmed message.
+// awaitBacklog waits until the broker confirms a new message in the backlog queue.
 func (d *drill) awaitBacklog(ctx context.Context) error {
 	since := d.work.now()
 	return d.await(ctx, func() string {
@@ -68,7 +74,8 @@ func (d *drill) awaitBacklog(ctx context.Context) error {
 	})
 }
 
-// awaitConfirmation returns as soon as a new matching message is confirmed, or with false after aimTimeout.
+// awaitConfirmation waits until the broker confirms a new message that satisfies matches. It
+// returns false if none is confirmed within aimTimeout.
 func (l *ledger) awaitConfirmation(ctx context.Context, matches func(*message) bool) bool {
 	ctx, cancel := context.WithTimeout(ctx, aimTimeout)
 	defer cancel()

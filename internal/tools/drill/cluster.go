@@ -14,14 +14,14 @@ import (
 	"quorumlab/node"
 )
 
-// cluster is the running machines of a layout.
+// cluster holds the running machines of a layout.
 type cluster struct {
 	all, servers []*machine.Machine
 	ready        *regexp.Regexp
-	starting     map[*machine.Machine]int // where the output of its current run begins, until it is ready
+	starting     map[*machine.Machine]int // log offset at which each server's current run starts; deleted once it is ready
 }
 
-// start starts all machines. Even after an error, the cluster has to be closed.
+// start starts all machines. The caller must close the cluster even if start returns an error.
 func (c *cluster) start(l *layout) error {
 	c.ready, c.starting = regexp.MustCompile("(?m)"+l.Ready), make(map[*machine.Machine]int)
 	for _, config := range l.machines {
@@ -53,11 +53,12 @@ func (c *cluster) close() {
 }
 
 func output(m *machine.Machine) []byte {
-	text, _ := os.ReadFile(m.Log()) // There is none before the first start.
+	text, _ := os.ReadFile(m.Log()) // The log does not exist before the first start.
 	return text
 }
 
-// order gives machines an order at the same time. It is an error if a server has ended by itself.
+// order sends an order to all the given machines concurrently. It returns an error if any server
+// has exited on its own.
 func order(machines []*machine.Machine, o machine.Order, peers ...string) ([]machine.Status, error) {
 	statuses, errs := make([]machine.Status, len(machines)), make([]error, len(machines))
 	var all sync.WaitGroup
@@ -77,7 +78,8 @@ func order(machines []*machine.Machine, o machine.Order, peers ...string) ([]mac
 	return statuses, cmp.Or(errs...)
 }
 
-// notReady says which server has not yet printed that it is ready.
+// notReady describes the first server that has not yet logged its ready message, or returns "" if
+// all servers are ready.
 func (c *cluster) notReady() string {
 	for _, m := range c.servers {
 		if from, is := c.starting[m]; is {
@@ -90,7 +92,7 @@ func (c *cluster) notReady() string {
 	return ""
 }
 
-// split returns the servers that a step affects, and the others.
+// split divides the servers into those that s targets and the rest.
 func (c *cluster) split(s step) (targets, others []*machine.Machine) {
 	for i, m := range c.servers {
 		if slices.Contains(s.servers, node.ID(i+1)) {
@@ -102,8 +104,8 @@ func (c *cluster) split(s step) (targets, others []*machine.Machine) {
 	return targets, others
 }
 
-// begin begins a fault, and returns what it has undone. A doubt says why the fault
-// doesn't test what it should.
+// begin injects a fault and returns the unsynced changes that it discarded. If the fault may not
+// have had its intended effect, doubt explains why.
 func (c *cluster) begin(s step) (forgotten machine.Forgotten, doubt string, err error) {
 	targets, others := c.split(s)
 	if s.kind == partition {
@@ -128,7 +130,8 @@ func (c *cluster) begin(s step) (forgotten machine.Forgotten, doubt string, err 
 	return forgotten, doubt, cmp.Or(err, failed)
 }
 
-// cut holds back the connections that some machines open to others. It returns how many messages these have carried.
+// cut blocks the connections opened by the machines in from to the machines in to. It returns the
+// number of messages that those connections have carried so far.
 func cut(from, to []*machine.Machine) (messages int, err error) {
 	var peers []string
 	for _, m := range to {

@@ -11,10 +11,12 @@ import (
 	"quorumlab/internal/text/names"
 )
 
-// minMessages show a loss of one message in a thousand in 95 % of drills.
+// minMessages is the number of messages needed to detect a loss rate of 1 in 1,000 with 95 %
+// probability.
 const minMessages = 3000
 
-// topUp lets the publishers go on for at most some time, if a slow broker or machine has confirmed too few messages.
+// topUp keeps the publishers running, for at most limit, until minMessages have been confirmed.
+// This compensates for a slow broker or machine.
 func (d *drill) topUp(ctx context.Context, limit time.Duration) {
 	ctx, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()
@@ -23,13 +25,14 @@ func (d *drill) topUp(ctx context.Context, limit time.Duration) {
 	}
 }
 
-// lossBound returns the share of lost messages at which all of some messages arrive in 5 % of drills.
-// It is about 3/messages, by the "rule of three".
+// lossBound returns the upper 95 % confidence bound on the loss rate, given that all of the
+// messages arrived. By the "rule of three", the bound is approximately 3/messages.
 func lossBound(messages int) float64 {
 	return 1 - math.Pow(0.05, 1/float64(messages))
 }
 
-// explainCoverage adds to an ok how small a loss could have hidden, and what the drill has not tried.
+// explainCoverage adds the caveats for an ok verdict: the largest loss rate that could have gone
+// undetected, and the kinds of failure that were not tested.
 func (d *drill) explainCoverage() {
 	r := &d.result
 	r.LossBound = lossBound(r.Confirmed)
@@ -48,7 +51,7 @@ func (d *drill) explainCoverage() {
 	r.Sentences = append(r.Sentences, "Not tested: "+strings.Join(r.NotTested, "; ")+".")
 }
 
-// count returns how many faults of a kind have happened.
+// count returns the number of faults of kind k that have been injected.
 func (d *drill) count(k *kind) (n int) {
 	for _, f := range d.result.Faults {
 		if f.Kind == k.name {
@@ -58,7 +61,7 @@ func (d *drill) count(k *kind) (n int) {
 	return n
 }
 
-// notTested names the flaws that this drill could not have found.
+// notTested lists the kinds of defect that this drill could not have detected.
 func (d *drill) notTested() (flaws []string) {
 	affectedAll := func(k *kind) bool {
 		return slices.ContainsFunc(d.result.Faults, func(f Fault) bool { return f.Kind == k.name && f.affectsAll })

@@ -19,14 +19,15 @@ import (
 	"quorumlab/internal/text/userfile"
 )
 
-// Description says how to start a broker and how to use it. quorumlab drill --help explains the fields.
+// Description specifies how to start a broker and connect to it. The fields are documented in
+// "quorumlab drill --help".
 type Description struct {
 	Install, Ready, Advice string
 	Servers                int
 	Needs, Ports, Command  []string
 	Timeout, Patience      time.Duration
 	Env, Files             map[string]string
-	Settings               map[string][]string // the choices; the first is in effect
+	Settings               map[string][]string // allowed values of each setting; the first is the current value
 	Helper                 struct{ Ports, Command []string }
 	Client                 struct {
 		Protocol, Port, User, Password string
@@ -34,10 +35,10 @@ type Description struct {
 		QueueRules                     bool `toml:"queue_rules"`
 	}
 
-	name, dir string // of the file
+	name, dir string // base name and directory of the description file
 }
 
-// defaultPatience is twice the 30 seconds after which NATS and others deliver a message again.
+// defaultPatience is twice the 30-second redelivery timeout used by NATS and other brokers.
 const defaultPatience = time.Minute
 
 var fields = strings.Fields(`install ready advice servers needs ports command timeout patience env files settings helper helper.ports
@@ -46,10 +47,11 @@ var fields = strings.Fields(`install ready advice servers needs ports command ti
 //go:embed brokers/*.toml
 var brokers embed.FS
 
-// Brokers returns the names of the built-in descriptions.
+// Brokers returns the names of the built-in broker descriptions.
 func Brokers() []string { return []string{"mosquitto", "nats", "quorumlab", "rabbitmq"} }
 
-// Text returns a built-in description, or the contents of a file.
+// Text returns the TOML source of a description. The broker argument is either the name of a
+// built-in broker or a file path.
 func Text(broker string) ([]byte, error) {
 	if slices.Contains(Brokers(), broker) {
 		return brokers.ReadFile("brokers/" + broker + ".toml")
@@ -68,7 +70,7 @@ func Text(broker string) ([]byte, error) {
 	return text, nil
 }
 
-// Load reads the description of a broker, and chooses its settings.
+// Load reads and validates a broker description, and applies the given settings to it.
 func Load(broker string, settings map[string]string) (*Description, error) {
 	text, err := Text(broker)
 	if err != nil {
@@ -99,12 +101,13 @@ func Load(broker string, settings map[string]string) (*Description, error) {
 
 func parse(text []byte) (*Description, error) {
 	if bytes.Count(text, []byte("["))+bytes.Count(text, []byte("{"))+bytes.Count(text, []byte(".")) > 5000 {
-		return nil, errors.New("it has more than 5000 brackets and dots; move long configurations to files of their own") // They may nest.
+		// Brackets and dots can nest, so limit their number to bound the parser's depth.
+		return nil, errors.New("it has more than 5000 brackets and dots; move long configurations to files of their own")
 	}
 	d := &Description{Servers: 1, Timeout: 2 * time.Minute, Patience: defaultPatience}
 	read, err := toml.Decode(strings.ReplaceAll(string(text), "\r\n", "\n"), d)
 	if read.Type("command") == "String" {
-		d.Command = nil // validate says what to type.
+		d.Command = nil // validate then reports the expected format.
 	} else if err != nil {
 		return nil, errors.New(strings.TrimPrefix(err.Error(), "toml: "))
 	}

@@ -6,11 +6,13 @@ import (
 	"time"
 )
 
-// minRedeliveryPatience is the least patience for a message that the drill itself has returned. A description's
-// own patience may allow only for its faults. Tests shorten it.
+// minRedeliveryPatience is the minimum time to wait for the redelivery of a message that the drill
+// deliberately left unacknowledged. The description's own patience value may be long enough only
+// for faults. It is a variable so that tests can shorten it.
 var minRedeliveryPatience = defaultPatience
 
-// drain ends the history, and waits for its confirmed messages.
+// drain stops recording new messages in the history, and waits for all confirmed messages to be
+// delivered.
 func (d *drill) drain(ctx context.Context) error {
 	w := d.work
 	d.stopLive()
@@ -25,8 +27,9 @@ func (d *drill) drain(ctx context.Context) error {
 	return d.awaitMissing(ctx)
 }
 
-// returnMessages receives some new messages, and closes the connection instead of acknowledging them.
-// The broker has to deliver them again. No fault follows, so none can be blamed if they are lost.
+// returnMessages receives some new messages and then closes the connection without acknowledging
+// them, so that the broker must redeliver them. No fault is injected afterwards, so any loss is due
+// to the missing redelivery.
 func (d *drill) returnMessages(ctx context.Context) error {
 	var returning atomic.Bool
 	stop := d.work.subscribe(ctx, liveQueue, 0, func(body string, offset int64) bool {
@@ -36,7 +39,7 @@ func (d *drill) returnMessages(ctx context.Context) error {
 		} else {
 			d.work.deliver(liveQueue, body, offset)
 		}
-		return !returning.Load() // MQTT allows no gap in the acknowledgements.
+		return !returning.Load() // MQTT requires acknowledgements to be sent in order, without gaps.
 	})
 	defer stop()
 	return d.await(ctx, func() string {
@@ -47,7 +50,8 @@ func (d *drill) returnMessages(ctx context.Context) error {
 	})
 }
 
-// patience returns how long newer messages have to overtake those that are missing now.
+// patience returns how long newer messages must keep arriving before the missing messages are
+// considered lost.
 func (d *drill) patience() time.Duration {
 	if _, returned := d.work.missing(); returned > 0 {
 		return max(d.Broker.Patience, minRedeliveryPatience)
@@ -55,19 +59,24 @@ func (d *drill) patience() time.Duration {
 	return d.Broker.Patience
 }
 
-// awaitMissing gives up on messages only after newer ones have overtaken them for the whole patience,
-// which a slow broker or machine doesn't cause.
+// awaitMissing waits for the missing messages. It gives up only after newer messages have kept
+// arriving for the whole patience interval, so that a slow broker or machine is not mistaken for
+// message loss.
 func (d *drill) awaitMissing(ctx context.Context) error {
 	const (
 		pollInterval = 250 * time.Millisecond
-		maxRound     = time.Second // The rest of a round doesn't count, because the broker or the drill stood still.
+		// Time beyond maxRound in a single round is ignored, because it means that the broker or
+		// the drill was stalled.
+		maxRound = time.Second
 	)
 	began := time.Now()
 	var overtaken time.Duration
 	before := 0
 	for {
 		round := time.Now()
-		if err := d.awaitPassage(ctx); err != nil { // Each publisher then also has all its answers.
+		// After awaitPassage returns, every publisher has also received all of its outstanding
+		// responses.
+		if err := d.awaitPassage(ctx); err != nil {
 			return err
 		}
 		missing, _ := d.work.missing()

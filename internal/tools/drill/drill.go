@@ -1,11 +1,16 @@
-// Package drill tests a real broker. It starts its servers, injects faults while clients work, and
-// checks that every confirmed message arrives.
+// Package drill tests a real message broker. It starts the broker's servers, injects faults while
+// clients publish and consume, and checks that every confirmed message is delivered.
 //
-// description.go reads how to start a broker, and layout.go chooses its ports and folders. faults.go
-// makes the schedule, which drill.go runs on a cluster (cluster.go, package machine). aim.go chooses
-// the moment of each fault, and drain.go empties the queues at the end. The clients (workload.go,
-// publisher.go, package client) write to a ledger, from which result.go and page.go make the verdict.
-// coverage.go says what an ok leaves open.
+// The package is organised as follows:
+//
+//   - description.go parses the broker description, and layout.go assigns ports and directories.
+//   - faults.go generates the fault schedule, which drill.go runs against a cluster (cluster.go and
+//     package machine).
+//   - aim.go chooses the exact time of each fault, and drain.go empties the queues at the end.
+//   - The clients (workload.go, publisher.go and package client) record their operations in a
+//     ledger.
+//   - result.go computes the verdict from the ledger, and page.go writes the report.
+//   - coverage.go describes the limitations of an ok verdict.
 package drill
 
 import (
@@ -27,28 +32,28 @@ import (
 	"quorumlab/sim"
 )
 
-// The limits of the length of a drill.
+// Minimum and maximum duration of a drill.
 const (
 	Shortest = 5 * time.Second
 	Longest  = time.Hour
 )
 
-// Config describes a drill. Errors name the flags of the command.
+// Config configures a drill. Errors about its fields refer to the corresponding command-line flags.
 type Config struct {
 	Broker   *Description
-	Length   time.Duration // without the time that the broker needs to start and to recover
-	Faults   []string      // nil: all that the broker and the system allow
+	Length   time.Duration // duration, excluding the broker's startup and recovery time
+	Faults   []string      // kinds of fault to inject; nil means all that the broker and system support
 	Seed     uint64
-	Schedule sim.Schedule // replaces Length and Faults, unless it is nil
-	Out      string       // folder for the page, the history, the schedule and the logs
+	Schedule sim.Schedule // if not nil, overrides Length and Faults
+	Out      string       // directory for the report, history, fault schedule and logs
 	KeepData bool
 	Progress io.Writer
 }
 
-// probe is replaced by tests.
+// probe detects the system's capabilities. It is a variable so that tests can override it.
 var probe = machine.Probe
 
-// drill is a running drill.
+// drill holds the state of a running drill.
 type drill struct {
 	Config
 	steps    []step
@@ -57,13 +62,16 @@ type drill struct {
 	result   Result
 	stopLive func() // stops the consumer of the live queue
 	drained  bool
-	checked  int      // how often the queue rules were checked
-	broken   []string // sentences about queue rules and offsets
+	checked  int      // number of times that the queue rules were checked
+	broken   []string // descriptions of queue rule and offset violations
 	losses   []loss
 }
 
-// Run runs a drill. The program has to call [machine.Keep] if its argument is [machine.Command].
-// An error means bad input. If the broker or the system fails, the verdict is unknown.
+// Run runs a drill. It re-executes the current program with the argument [machine.Command], and the
+// program must respond by calling [machine.Keep].
+//
+// Run returns an error for bad input. A failure of the broker or the system is reported as an
+// unknown verdict instead.
 func Run(ctx context.Context, c Config) (*Result, error) {
 	d := &drill{Config: c, result: Result{Broker: c.Broker.name, Seed: c.Seed, Faults: []Fault{}, Files: []string{}}}
 	can := probe()
@@ -71,7 +79,7 @@ func Run(ctx context.Context, c Config) (*Result, error) {
 	if err != nil {
 		return nil, err
 	}
-	temporary, _ := filepath.Abs(os.TempDir()) // The servers run in other folders.
+	temporary, _ := filepath.Abs(os.TempDir()) // The servers run in different working directories.
 	if len(temporary) > 69 && can.Isolation != machine.Shared {
 		return nil, errors.New("TMPDIR is too long for the sockets of a drill; want at most 69 bytes, such as /tmp")
 	}
@@ -110,7 +118,8 @@ func Run(ctx context.Context, c Config) (*Result, error) {
 	return &d.result, d.write()
 }
 
-// plan chooses the steps. It refuses faults that were asked for and that the system doesn't allow.
+// plan generates the drill's steps. If the user requested a fault that this system does not
+// support, the first result explains why. The second result reports invalid input.
 func (d *drill) plan(missing map[*kind]error) (unsupported, err error) {
 	random, schedule := rand.New(rand.NewPCG(d.Seed, 0)), d.Schedule
 	if schedule == nil {
@@ -145,7 +154,8 @@ func (d *drill) has(k *kind) bool {
 	return slices.ContainsFunc(d.steps, func(s step) bool { return s.kind == k })
 }
 
-// run returns why the drill could not be completed.
+// run starts the cluster, injects the faults and drains the queues. It returns an error if the
+// drill could not be completed.
 func (d *drill) run(ctx context.Context) error {
 	w := d.work
 	fmt.Fprintf(d.Progress, "Starting %s of %s. The clients use %s, and the schedule has %s.\n", names.Count(w.Servers, "server"), d.Broker.name, w.protocol.Name, names.Count(len(d.steps), "fault"))
@@ -163,7 +173,9 @@ func (d *drill) run(ctx context.Context) error {
 	if _, err := d.catchUp(ctx); err != nil {
 		return fmt.Errorf("the cluster never came up: %w", err)
 	}
-	if d.has(power) { // The files of the first start are old on a real machine.
+	// Sync the files created during the first start, because on a real machine they would have
+	// become durable long ago.
+	if d.has(power) {
 		if _, err := order(d.cluster.servers, machine.Sync); err != nil {
 			return err
 		}
@@ -184,7 +196,7 @@ func (d *drill) run(ctx context.Context) error {
 	return nil
 }
 
-// inject runs a fault after a delay, and waits until the broker works again.
+// inject waits for delay, injects one fault, and then waits for the broker to recover.
 func (d *drill) inject(ctx context.Context, s step, delay time.Duration) error {
 	if err := sleep(ctx, delay); err != nil {
 		return err
@@ -237,21 +249,25 @@ func (d *drill) inject(ctx context.Context, s step, delay time.Duration) error {
 	return nil
 }
 
-// hadNoEffect reports whether a server that should be stopped has confirmed a new message.
+// hadNoEffect reports whether a server that the fault should have stopped confirmed a new message
+// anyway.
 func (d *drill) hadNoEffect(s step, began time.Duration) bool {
 	if s.kind == pause {
-		began += 5 * time.Second // Nothing waits until SIGSTOP has stopped all threads.
+		began += 5 * time.Second // Allow time for SIGSTOP to stop all threads, because we do not wait for that.
 	}
-	direct := !d.work.protocol.IsLog || len(s.servers) == d.Broker.Servers // Kafka's clients choose their server.
+	direct := !d.work.protocol.IsLog || len(s.servers) == d.Broker.Servers // Kafka clients choose their own server.
 	return s.kind != partition && direct && d.work.confirmedSince(began, func(m *message) bool { return slices.Contains(s.servers, m.server()) })
 }
 
 func (d *drill) hasRules() bool { return d.Broker.Client.QueueRules && d.work.protocolName == "amqp" }
 
-// await waits until nothing is pending.
+// await polls pending until it returns "". It returns an error if a server exits or the broker's
+// timeout expires.
 func (d *drill) await(ctx context.Context, pending func() string) error {
 	const poll = 50 * time.Millisecond
-	for left := d.Broker.Timeout; ; left -= poll { // A clock would go on while the drill itself is stopped.
+	// Count polls rather than reading the clock, which would keep running while the drill itself is
+	// suspended.
+	for left := d.Broker.Timeout; ; left -= poll {
 		if _, err := order(d.cluster.all, machine.Report); err != nil {
 			return err
 		}
@@ -266,21 +282,22 @@ func (d *drill) await(ctx context.Context, pending func() string) error {
 	}
 }
 
-// awaitPassage waits until a new message of every publisher has arrived.
+// awaitPassage waits until a new message from every publisher has been delivered.
 func (d *drill) awaitPassage(ctx context.Context) error {
 	since := d.work.now()
 	return d.await(ctx, func() string { return d.work.stalled(since) })
 }
 
-// catchUp waits until all servers work, and consumes the backlog. What was sent before the returned
-// time has then arrived or was overtaken, so a later fault is not to blame if it is missing.
+// catchUp waits until all servers are working again, and consumes the backlog. Every message sent
+// before the returned time has then either been delivered or been overtaken by newer messages, so
+// its loss cannot be attributed to a later fault.
 func (d *drill) catchUp(ctx context.Context) (time.Duration, error) {
 	d.work.focus.Store(catchingUp)
 	defer d.work.focus.Store(noFocus)
 	if err := d.await(ctx, d.cluster.notReady); err != nil {
 		return never, err
 	}
-	if d.work.protocol.IsLog { // The fault may have removed records that were already read.
+	if d.work.protocol.IsLog { // Reread the log, because the fault may have removed records.
 		d.stopLive()
 		d.stopLive = d.work.consume(ctx, liveQueue, len(d.result.Faults))
 	}

@@ -14,13 +14,14 @@ import (
 	"quorumlab/sim"
 )
 
-// kind is a kind of fault that real servers can have.
+// kind describes a kind of fault that can be injected into real servers.
 type kind struct {
 	name, noun, verb string
 	begin, end       machine.Order
-	// slot is its usual share of a drill. A pause or partition has to last until the others notice it.
+	// slot is the nominal time allotted to one fault of this kind. A pause or partition must last
+	// long enough for the other servers to detect it.
 	slot time.Duration
-	// fault returns it as a part of a schedule.
+	// fault returns the equivalent simulator fault, for use in a fault schedule.
 	fault func(sim.Span, sim.Target) sim.Fault
 }
 
@@ -37,7 +38,7 @@ var (
 	kinds = []*kind{kill, pause, partition, power}
 )
 
-// Faults returns the names of the faults.
+// Faults returns the names of all the fault kinds.
 func Faults() (all []string) {
 	for _, k := range kinds {
 		all = append(all, k.name)
@@ -45,7 +46,7 @@ func Faults() (all []string) {
 	return all
 }
 
-// step is a fault of a drill, in the time of its schedule.
+// step is one planned fault. Its times are relative to the fault schedule.
 type step struct {
 	*kind
 	start, end time.Duration
@@ -54,7 +55,8 @@ type step struct {
 
 func (s step) target() sim.Target { return sim.Machines(s.servers...) }
 
-// kindsNamed returns the kinds in a fixed order, so that only the seed decides the schedule.
+// kindsNamed returns the named fault kinds, or all applicable kinds if chosen is nil. The order is
+// fixed, so that the schedule depends on the seed but not on the order of the names.
 func kindsNamed(chosen []string, servers int) ([]*kind, error) {
 	for _, name := range chosen {
 		if !slices.Contains(Faults(), name) {
@@ -69,8 +71,10 @@ func kindsNamed(chosen []string, servers int) ([]*kind, error) {
 	}), nil
 }
 
-// generateSchedule returns a schedule of rounds, each of which has every kind once. The first power failure hits all
-// servers, because replicas hide what one of them loses. Without power failures, the first kill does.
+// generateSchedule returns a random fault schedule made up of rounds, each containing one fault of
+// every chosen kind. The first power failure affects all servers, because replication would mask
+// data loss on a single server. If there are no power failures, the first kill affects all servers
+// instead.
 func generateSchedule(chosen []*kind, servers int, length time.Duration, random *rand.Rand) (schedule sim.Schedule) {
 	var round, at time.Duration
 	for _, k := range chosen {
@@ -93,7 +97,8 @@ func generateSchedule(chosen []*kind, servers int, length time.Duration, random 
 	return schedule
 }
 
-// stepsOf refuses a schedule unless a drill can do exactly what it says.
+// stepsOf converts a fault schedule to drill steps. It returns an error if a drill cannot carry out
+// the schedule exactly.
 func stepsOf(schedule sim.Schedule, servers int, random *rand.Rand) (steps []step, err error) {
 	if len(schedule) == 0 {
 		return nil, errors.New("it has no faults")

@@ -20,21 +20,22 @@ import (
 	"quorumlab/internal/tools/drill/machine"
 )
 
-// layout is a description with its ports and folders chosen, and its placeholders filled in.
+// layout is a broker description with its ports and directories assigned and its templates
+// expanded.
 type layout struct {
 	*Description
-	base     machine.Config   // what all machines share
-	machines []machine.Config // the servers, and then the helper if there is one
+	base     machine.Config   // configuration shared by all machines
+	machines []machine.Config // the servers, followed by the helper if there is one
 	ports    map[port]int
 	secret   string
-	listens  bool  // whether a placeholder has the port of the clients
-	err      error // the first one of fill
+	listens  bool  // whether any template refers to the client port
+	err      error // first error encountered while building the layout
 
 	protocolName, advice string
-	endpoint             client.Endpoint // what all clients share
+	endpoint             client.Endpoint // settings shared by all clients
 }
 
-// port is a port of a server, or of the helper if server is 0.
+// port identifies a named port on a server, or on the helper if server is 0.
 type port struct {
 	name   string
 	server int
@@ -47,7 +48,8 @@ func machineName(server int) string {
 	return fmt.Sprint("S", server)
 }
 
-// newLayout also writes the files of the servers.
+// newLayout assigns ports and directories, expands the description's templates, and writes each
+// server's files.
 func newLayout(d *Description, base machine.Config) (*layout, error) {
 	l := &layout{Description: d, base: base, ports: make(map[port]int), secret: rand.Text()}
 	l.base.Ports = make(map[int]string)
@@ -79,7 +81,7 @@ func newLayout(d *Description, base machine.Config) (*layout, error) {
 	if len(d.Helper.Command) > 0 {
 		l.add(0, "helper.command", d.Helper.Command)
 	}
-	if !l.listens { // The server would take its usual port, which may be that of a running broker.
+	if !l.listens { // The server would use its default port, which a real broker may be using.
 		l.fail(fmt.Errorf("client.port: the servers are not told this port; put {{port %q}} into command, files or env", d.Client.Port))
 	}
 	if l.err != nil {
@@ -90,8 +92,9 @@ func newLayout(d *Description, base machine.Config) (*layout, error) {
 
 func (l *layout) fail(err error) { l.err = cmp.Or(l.err, err) }
 
-// choosePort takes a port below those of outgoing connections, which could take it while its server
-// is down. An isolated machine has all ports to itself.
+// choosePort assigns a port number below the ephemeral range, so that an outgoing connection cannot
+// take the port while its server is down. An isolated machine has its own network namespace, so all
+// of its ports are free.
 func (l *layout) choosePort(p port) {
 	for range 1000 {
 		number := 20000 + random.IntN(12000)
@@ -129,7 +132,8 @@ func (l *layout) add(server int, field string, command []string) {
 	l.machines = append(l.machines, m)
 }
 
-// find returns the path of a program. Servers are often in folders that only root has in its PATH.
+// find returns the path of a program. It also searches the sbin directories, where servers are
+// often installed, because they are typically only in root's PATH.
 func (l *layout) find(program string) string {
 	candidates := []string{program, "/usr/sbin/" + program, "/usr/local/sbin/" + program, "/opt/homebrew/sbin/" + program}
 	if filepath.Base(program) != program && !filepath.IsAbs(program) {
@@ -144,7 +148,7 @@ func (l *layout) find(program string) string {
 	return program
 }
 
-// fill replaces the placeholders in a field.
+// fill expands the template in one field of the description for the given server.
 func (l *layout) fill(field, text string, server int) string {
 	m := machine.Config{Root: l.base.Root, Name: machineName(server)}
 	t, err := template.New(field).Option("missingkey=error").Funcs(template.FuncMap{

@@ -13,38 +13,40 @@ import (
 	"quorumlab/node"
 )
 
-// ledger is what the clients have seen.
+// ledger records every message that the clients have sent or received.
 type ledger struct {
 	began time.Time
 
 	mu       sync.Mutex
 	messages map[linearizability.Message]*message
 	ordered  []*message
-	// The history has the messages that were sent between these times. The others only show
-	// whether the broker works.
+	// The history consists of the messages sent between opened and closed. Other messages serve
+	// only to show whether the broker is working.
 	opened, closed time.Duration
-	newest         []time.Duration // by publisher: when the newest of its delivered messages was sent
-	// By publisher: how many messages it has sent, and the number of the newest delivered one.
+	newest         []time.Duration // send time of each publisher's newest delivered message
+	// For each publisher, the number of messages sent, and the sequence number of the newest
+	// delivered message.
 	sentCount, deliveredNumber []int
 
-	confirmations chan struct{} // gets a value after a confirmation, unless it has one
+	confirmations chan struct{} // signalled, without blocking, after each publisher confirm
 }
 
-// message is a message that was sent, or one that only arrived.
+// message records a message that a publisher sent, or an unexpected message that a consumer
+// received.
 type message struct {
 	linearizability.Message
-	publisher       int // or noPublisher
-	number          int // among those of its publisher, from 1
+	publisher       int // index of the publisher, or noPublisher
+	number          int // per-publisher sequence number, starting at 1
 	sent, completed time.Duration
 	confirmed       bool
-	offset          int64 // that the confirmation named
+	offset          int64 // offset reported in the publisher confirm
 	deliveries      []delivery
-	earlier         []delivery    // of a log, before it was read for the last time
-	lastSeen        time.Duration // when it was last delivered
-	returned        bool          // A consumer has received it, and has closed its connection instead of acknowledging it.
+	earlier         []delivery    // for a log, the deliveries before the final read
+	lastSeen        time.Duration // time of the most recent delivery
+	returned        bool          // a consumer received the message and disconnected without acknowledging it
 }
 
-// server returns the server that the message was sent to.
+// server returns the ID of the server to which m was sent.
 func (m *message) server() node.ID { return node.ID(m.publisher/len(queues) + 1) }
 
 type delivery struct {
@@ -77,7 +79,8 @@ func (l *ledger) add(m *message) *message {
 	return m
 }
 
-// send returns a new message. No message is sent twice, so all repetitions are the broker's.
+// send records and returns a new, unique message. Publishers never resend a message, so any
+// duplicates are caused by the broker.
 func (l *ledger) send(queue string, publisher int) *message {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -104,21 +107,21 @@ func (l *ledger) deliver(queue, body string, offset int64) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	m := l.messages[linearizability.Message{Key: queue, Value: body}]
-	if m == nil { // The quotes keep it apart from all messages that are sent.
+	if m == nil { // Quote the unknown body, so that it cannot collide with a message that is sent later.
 		m = l.add(&message{Message: linearizability.Message{Key: queue, Value: fmt.Sprintf("%+.60q", body)}, publisher: noPublisher})
 	} else if m.publisher != noPublisher {
 		l.newest[m.publisher] = max(l.newest[m.publisher], m.sent)
 		l.deliveredNumber[m.publisher] = max(l.deliveredNumber[m.publisher], m.number)
 	}
 	m.lastSeen = l.now()
-	// Reading a record of a log again is no repetition.
+	// Rereading a log record at the same offset is not a duplicate delivery.
 	if offset == client.NoOffset || !slices.ContainsFunc(m.deliveries, func(d delivery) bool { return d.offset == offset }) {
 		m.deliveries = append(m.deliveries, delivery{m.lastSeen, offset})
 	}
 }
 
-// markReturned notes that a consumer won't acknowledge a message. It does nothing and returns false
-// unless the history has the message, and it has not arrived before.
+// markReturned records that a consumer will not acknowledge a message. It does nothing and returns
+// false if the message is not part of the history or has already been delivered.
 func (l *ledger) markReturned(queue, body string) bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -130,33 +133,35 @@ func (l *ledger) markReturned(queue, body string) bool {
 	return true
 }
 
-// waiting returns how many messages a publisher has sent after the newest of its delivered ones.
+// waiting returns the number of messages that a publisher has sent since its newest delivered
+// message.
 func (l *ledger) waiting(publisher int) int {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	return l.sentCount[publisher] - l.deliveredNumber[publisher]
 }
 
-// isOpen reports whether new messages are part of the history.
+// isOpen reports whether newly sent messages are included in the history.
 func (l *ledger) isOpen() bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	return l.opened != never && l.closed == never
 }
 
-// inHistory reports whether a message is part of the history.
+// inHistory reports whether m is included in the history.
 func (l *ledger) inHistory(m *message) bool {
 	return m.publisher == noPublisher || l.opened <= m.sent && m.sent < l.closed
 }
 
-// open begins the history.
+// open starts including new messages in the history.
 func (l *ledger) open() {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.opened = l.now()
 }
 
-// close ends the history. A log has to deliver everything again, because it promises to keep it.
+// close stops including new messages in the history. If the broker is a log, close also resets the
+// deliveries, because a log must retain every record and so must deliver them all again.
 func (l *ledger) close(isLog bool) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -168,14 +173,14 @@ func (l *ledger) close(isLog bool) {
 	}
 }
 
-// progress returns, by publisher, when the newest of its delivered messages was sent.
+// progress returns the send time of each publisher's newest delivered message.
 func (l *ledger) progress() []time.Duration {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	return slices.Clone(l.newest)
 }
 
-// history returns a copy of the messages that count.
+// history returns copies of the messages that are included in the history.
 func (l *ledger) history() (all []message) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -187,7 +192,7 @@ func (l *ledger) history() (all []message) {
 	return all
 }
 
-// confirmed counts the confirmed messages of the history.
+// confirmed returns the number of confirmed messages in the history.
 func (l *ledger) confirmed() (n int) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -199,7 +204,8 @@ func (l *ledger) confirmed() (n int) {
 	return n
 }
 
-// missing counts the confirmed messages that have not arrived, and those of them that were returned.
+// missing returns the number of confirmed messages that have not been delivered, and how many of
+// those a consumer left unacknowledged.
 func (l *ledger) missing() (all, returned int) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -214,7 +220,8 @@ func (l *ledger) missing() (all, returned int) {
 	return all, returned
 }
 
-// confirmedSince reports whether the broker has confirmed a matching message that was sent after a time.
+// confirmedSince reports whether the broker has confirmed a matching message that was sent after
+// since.
 func (l *ledger) confirmedSince(since time.Duration, matches func(*message) bool) bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()

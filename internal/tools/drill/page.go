@@ -31,7 +31,7 @@ var page = template.Must(template.New("drill").Parse(`<main>
 {{end}}<p>The pictures show the publishers. {{if .Losses}}Each lost message is a cross in the first picture, and counts as failed in the second. {{end}}After a kill or power failure, the servers start again at the end of the band. The same seed gives the same faults, but a real run can't be repeated exactly.</p>
 </main>`))
 
-// write writes the page, the history, the schedule and the output of the servers.
+// write saves the report, the history, the fault schedule and the server logs.
 func (d *drill) write() error {
 	r := &d.result
 	path := func(name string) string {
@@ -55,7 +55,8 @@ func (d *drill) write() error {
 	return err
 }
 
-// publications returns the data of the pictures. A lost message has the outcome Failed.
+// publications returns the publish operations in the form that package plots expects. Lost messages
+// have the outcome Failed.
 func (d *drill) publications() plots.Run {
 	lost := make(map[linearizability.Message]bool)
 	for _, l := range d.losses {
@@ -86,7 +87,7 @@ func (d *drill) writePage(path string) error {
 	data := struct {
 		Result
 		Losses   []loss
-		Pictures map[string]template.URL // by title
+		Pictures map[string]template.URL // keyed by figure title
 	}{d.result, d.losses, make(map[string]template.URL)}
 	for _, figure := range []*plots.Figure{plots.ConfirmationsOverTime(run), plots.ThroughputOverTime(run)} {
 		svg, err := figure.SVG()

@@ -10,29 +10,32 @@ import (
 	"quorumlab/internal/tools/drill/client"
 )
 
-// Each server has a publisher for each queue. A publisher sends a burst of messages without waiting,
-// and then waits for all their confirmations.
+// There is one publisher for each combination of server and queue. A publisher sends a burst of
+// messages without waiting, and then waits for the broker to confirm all of them.
 const (
-	// burstInterval is the time between two bursts to a queue, so a drill sends at most 400 messages a second.
+	// burstInterval is the interval between bursts to a queue. It limits a drill to 400 messages
+	// per second.
 	burstInterval = 100 * time.Millisecond
-	// defaultMaxPending is how many messages may wait in a queue before its bursts shrink to one message.
-	// A slow consumer can then catch up, and the drill stays below limits such as Mosquitto's 1,000 messages.
+	// defaultMaxPending is the number of undelivered messages in a queue at which bursts shrink to
+	// a single message. This lets a slow consumer catch up, and keeps the drill below broker limits
+	// such as Mosquitto's 1,000 queued messages.
 	defaultMaxPending = 400
-	// preCrashMaxPending replaces defaultMaxPending just before a crash, which has to hit whole bursts.
+	// preCrashMaxPending replaces defaultMaxPending just before a crash, so that the crash
+	// interrupts full bursts.
 	preCrashMaxPending = 800
 )
 
-// focus changes what the publishers send before and after a fault.
+// focus is a mode that changes the publishers' behaviour just before or after a fault.
 type focus int
 
 const (
 	noFocus     focus = iota
-	bothQueues        // They may fill the queues up to preCrashMaxPending.
-	onlyBacklog       // The same, but those of the live queue send nothing.
-	catchingUp        // Those of the backlog send single messages, so that its consumer soon reaches its end.
+	bothQueues        // publishers may fill both queues up to preCrashMaxPending
+	onlyBacklog       // like bothQueues, but the live queue's publishers pause
+	catchingUp        // the backlog's publishers send single messages, so that its consumer can catch up
 )
 
-// publish runs all publishers.
+// publish runs all the publishers until ctx is done.
 func (w *workload) publish(ctx context.Context) {
 	var all sync.WaitGroup
 	for publisher := range len(queues) * w.Servers {
@@ -49,7 +52,7 @@ func (w *workload) publish(ctx context.Context) {
 	all.Wait()
 }
 
-// sendBursts publishes until there is an error or the session ends.
+// sendBursts publishes bursts of messages until an error occurs or the session ends.
 func (w *workload) sendBursts(s session, publisher int) error {
 	publish, err := w.protocol.Connect(s.ctx, s.Endpoint)
 	if err != nil {
@@ -80,7 +83,7 @@ func (w *workload) sendBursts(s session, publisher int) error {
 	}
 }
 
-// burstSize returns how many messages a publisher sends next.
+// burstSize returns the number of messages in a publisher's next burst.
 func (w *workload) burstSize(queue string, publisher int) int {
 	current, _ := w.focus.Load().(focus)
 	limit := defaultMaxPending
@@ -93,7 +96,7 @@ func (w *workload) burstSize(queue string, publisher int) int {
 	case current == catchingUp && queue == backlogQueue:
 		return 1
 	case !w.isOpen(), w.waiting(publisher)+client.MaxInFlight > limit/w.Servers:
-		return 1 // This still shows whether the broker works.
+		return 1 // A single message is enough to show whether the broker is working.
 	}
 	return client.MaxInFlight
 }

@@ -14,63 +14,72 @@ import (
 	"quorumlab/node"
 )
 
-// Result is the result of a drill, as --json prints it. Fields are added over time and never renamed.
+// Result is the outcome of a drill, as printed by "drill --json". For compatibility, fields may be
+// added but never renamed.
 type Result struct {
 	Verdict     string `json:"verdict"`          // "ok", "violation" or "unknown"
-	Reason      string `json:"reason,omitempty"` // why it is unknown
+	Reason      string `json:"reason,omitempty"` // why the verdict is unknown
 	Broker      string `json:"broker"`
-	Protocol    string `json:"protocol"` // of the clients
+	Protocol    string `json:"protocol"` // client protocol
 	Seed        uint64 `json:"seed"`
 	Confirmed   int    `json:"confirmed"`
 	Unconfirmed int    `json:"unconfirmed"`
-	Lost        int    `json:"lost"` // 0 if the queues could not be emptied
+	Lost        int    `json:"lost"` // 0 if the queues could not be drained
 	Repeated    int    `json:"repeated"`
 	Unexpected  int    `json:"unexpected"`
-	// Waited is how many seconds the drill waited for missing messages, after the last fault was over.
+	// Waited is the number of seconds that the drill waited for missing messages after the last
+	// fault ended.
 	Waited float64 `json:"waited,omitempty"`
-	// LossBound comes with an ok. A broker that loses a larger share of its messages at random passes in fewer than 5 % of drills.
+	// LossBound is the upper 95 % confidence bound on the loss rate, and is set only if the verdict
+	// is ok. A broker that randomly loses a larger fraction of its messages would pass fewer than 5
+	// % of drills.
 	LossBound float64  `json:"loss_bound,omitempty"`
-	NotTested []string `json:"not_tested,omitempty"` // comes with an ok
-	Faults    []Fault  `json:"faults"`               // that have happened
-	Skipped   []string `json:"skipped,omitempty"`    // says why faults were left out
-	Sentences []string `json:"sentences"`            // for people; the first has the verdict
-	Files     []string `json:"files"`                // the first is the page
-	Data      string   `json:"data,omitempty"`       // the folder of the servers, if it was kept
+	NotTested []string `json:"not_tested,omitempty"` // untested kinds of defect; set only if the verdict is ok
+	Faults    []Fault  `json:"faults"`               // faults that were injected
+	Skipped   []string `json:"skipped,omitempty"`    // reasons why some kinds of fault were skipped
+	Sentences []string `json:"sentences"`            // human-readable report, starting with the verdict
+	Files     []string `json:"files"`                // files written, starting with the HTML report
+	Data      string   `json:"data,omitempty"`       // the servers' root directory, if it was kept
 
-	Outcome linearizability.Verdict `json:"-"` // Verdict as a value
+	Outcome linearizability.Verdict `json:"-"` // typed form of Verdict
 }
 
-// Fault is a fault that has happened. Its times are seconds since the clients began.
+// Fault describes a fault that was injected. Start and End are in seconds since the clients
+// started.
 type Fault struct {
 	Kind           string  `json:"kind"`
 	Servers        string  `json:"servers"`
 	Start          float64 `json:"start"`
 	End            float64 `json:"end"`
-	Forgotten      int     `json:"forgotten_writes"` // that were not synced at a power failure
-	ForgottenNames int     `json:"forgotten_names"`  // creations, renames and removals that were not durable
+	Forgotten      int     `json:"forgotten_writes"` // unsynced writes discarded by a power failure
+	ForgottenNames int     `json:"forgotten_names"`  // non-durable file creations, renames and removals that were undone
 	Lost           int     `json:"lost"`
 	Repeated       int     `json:"repeated"`
 
 	noun       string
 	affectsAll bool
-	checked    time.Duration   // A message that was sent before this time has arrived, or was missing after the fault.
-	overtaken  []time.Duration // the same for the start of the fault, by publisher
+	// Every message sent before the checked time had been delivered, or was known to be missing,
+	// once the broker recovered from this fault.
+	checked time.Duration
+	// overtaken is the equivalent of checked at the start of the fault, for each publisher.
+	overtaken []time.Duration
 }
 
 func (f Fault) String() string {
 	return fmt.Sprintf("the %s of %s at %.1f s", f.noun, f.Servers, f.Start)
 }
 
-// loss is a lost message, as the page lists it.
+// loss describes a lost message for the HTML report.
 type loss struct {
 	linearizability.Message
 	Server    node.ID
-	Confirmed float64 // seconds
+	Confirmed float64 // time of the publisher confirm, in seconds
 	When      string
 }
 
-// operations returns the history for the model total-queue. A client of a history has one operation
-// at a time, so each publisher is several clients. The consumers come after them.
+// operations converts the ledger to a history for the total-queue model. A client in a history can
+// have only one operation in flight, so each publisher is represented by multiple clients.
+// Consumers are numbered after the publishers.
 func (d *drill) operations() (h linearizability.History) {
 	for _, m := range d.work.history() {
 		if m.publisher != noPublisher {
@@ -90,8 +99,8 @@ func (d *drill) operations() (h linearizability.History) {
 	return h
 }
 
-// checkOffsets describes what the model kafka finds in the offsets of a log. The model total-queue
-// has the other anomalies, and allows repetitions.
+// checkOffsets checks a log's offsets with the kafka model, and describes any offset anomalies.
+// Other anomalies are left to the total-queue model, which permits duplicates.
 func (d *drill) checkOffsets() (sentences []string) {
 	var h []promise.LogOperation
 	for _, m := range d.work.history() {
@@ -113,7 +122,8 @@ func (d *drill) checkOffsets() (sentences []string) {
 	return sentences
 }
 
-// computeVerdict completes the result, once the clients have stopped. A failure is why the drill is incomplete.
+// computeVerdict fills in the result after the clients have stopped. If the drill could not be
+// completed, failure is the reason.
 func (d *drill) computeVerdict(failure error) error {
 	total, err := linearizability.CheckTotalQueue(d.operations())
 	if err != nil {
@@ -121,7 +131,7 @@ func (d *drill) computeVerdict(failure error) error {
 	}
 	missing, unchecked := len(total.Lost), "The order of messages was not checked."
 	if !d.drained {
-		total.Lost = nil // They may still be in the queue.
+		total.Lost = nil // The missing messages may still be in the queue.
 	}
 	if d.work.protocol.IsLog {
 		d.broken = d.checkOffsets()
@@ -189,7 +199,8 @@ func (d *drill) faultsBefore(t time.Duration) int {
 	return n
 }
 
-// after begins a sentence about the time after a number of faults.
+// after returns a sentence opening, such as "After the kill of S1 at 2.0 s", for the period after
+// the given number of faults.
 func (d *drill) after(faults int) string {
 	if faults == 0 {
 		return "Before the first fault"
@@ -197,10 +208,11 @@ func (d *drill) after(faults int) string {
 	return "After " + d.result.Faults[faults-1].String()
 }
 
-// explainLosses says after which fault each message was first missing.
+// explainLosses groups the lost messages by the fault after which they went missing, and returns a
+// sentence for each group.
 func (d *drill) explainLosses(lost []linearizability.Message) (sentences []string) {
 	faults := d.result.Faults
-	groups := make([][]*message, 2*len(faults)+1) // before and after each fault
+	groups := make([][]*message, 2*len(faults)+1) // groups for before and after each fault
 	var returned []*message
 	for _, name := range lost {
 		m := d.work.messages[name]
@@ -208,7 +220,7 @@ func (d *drill) explainLosses(lost []linearizability.Message) (sentences []strin
 			returned = append(returned, m)
 			continue
 		}
-		i, wasRead := 0, len(m.earlier) > 0 // A record that was read after a fault has survived it.
+		i, wasRead := 0, len(m.earlier) > 0 // A record that was read after a fault must have survived that fault.
 		for i < len(faults) && (faults[i].checked < m.sent || wasRead && faults[i].End < m.lastSeen.Seconds()) {
 			i++
 		}
@@ -236,7 +248,8 @@ func (d *drill) explainLosses(lost []linearizability.Message) (sentences []strin
 	return sentences
 }
 
-// explainLoss describes messages that were lost together, and notes them for the page.
+// explainLoss returns a sentence about a group of messages that were lost together, and records
+// them for the HTML report.
 func (d *drill) explainLoss(when string, group []*message) string {
 	slices.SortFunc(group, func(a, b *message) int { return cmp.Compare(a.completed, b.completed) })
 	for _, m := range group {
@@ -250,14 +263,15 @@ func (d *drill) explainLoss(when string, group []*message) string {
 		when, names.Count(len(group), "message"), first.completed.Seconds(), last.completed.Seconds(), first.Value, first.Key)
 }
 
-// explainRepetitions says after which fault messages arrived again.
+// explainRepetitions counts the duplicate deliveries that followed each fault, and returns a
+// sentence for each non-zero count.
 func (d *drill) explainRepetitions(repeated []linearizability.Message) (sentences []string) {
 	counts := make([]int, len(d.result.Faults)+1)
 	for _, name := range slices.Compact(repeated) {
 		m := d.work.messages[name]
 		for _, again := range m.deliveries[1:] {
 			at := again.at
-			if d.work.protocol.IsLog { // It was stored twice while it was sent.
+			if d.work.protocol.IsLog { // In a log, the duplicate was created when the record was published.
 				at = m.completed
 			}
 			counts[d.faultsBefore(at)]++

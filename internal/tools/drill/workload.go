@@ -13,8 +13,9 @@ import (
 	"quorumlab/internal/tools/drill/client"
 )
 
-// A drill has two queues. The live one always has a consumer, so faults hit deliveries. The other one
-// is consumed only after each fault, so the broker has something to lose.
+// A drill uses two queues. The live queue always has a consumer, so that faults interrupt
+// deliveries. The backlog queue is consumed only after each fault, so that the broker holds
+// messages that it could lose.
 const (
 	liveQueue    = "drill-live"
 	backlogQueue = "drill-backlog"
@@ -24,18 +25,19 @@ var queues = []string{liveQueue, backlogQueue}
 
 const (
 	retryInterval = 200 * time.Millisecond
-	// clientTimeout is how long a client waits for a confirmation or a message before it connects again.
+	// clientTimeout is how long a client waits for a publisher confirm or a delivery before it
+	// reconnects.
 	clientTimeout = 15 * time.Second
-	// closeTimeout is how long a consumer may take to close its connection in order.
+	// closeTimeout is how long a consumer may take to close its connection gracefully.
 	closeTimeout = 5 * time.Second
 )
 
-// workload is the clients of a drill.
+// workload runs the publishers and consumers of a drill.
 type workload struct {
 	*layout
 	*ledger
 	protocol  client.Protocol
-	focus     atomic.Value // a focus
+	focus     atomic.Value // holds a value of type focus
 	lastError atomic.Pointer[error]
 }
 
@@ -47,7 +49,8 @@ func sleep(ctx context.Context, d time.Duration) error {
 	return ctx.Err()
 }
 
-// background runs a function until stop is called, which waits for it.
+// background calls run in a new goroutine. The stop function cancels run's context and waits for
+// run to return.
 func background(ctx context.Context, run func(context.Context)) (stop func()) {
 	ctx, cancel := context.WithCancel(ctx)
 	var running sync.WaitGroup
@@ -58,14 +61,15 @@ func background(ctx context.Context, run func(context.Context)) (stop func()) {
 	}
 }
 
-// session is one attempt of a client. Its context and its connections end if it makes no progress.
+// session is one connection attempt by a client. If the client does not call progress within
+// clientTimeout, the context is cancelled and the connections are closed.
 type session struct {
 	client.Endpoint
 	ctx      context.Context
 	progress func()
 }
 
-// attempt runs a session with a server, which counts from 0.
+// attempt runs one session against the server with the given zero-based index.
 func (w *workload) attempt(ctx context.Context, server int, queue, name string, run func(session) error) error {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
@@ -91,7 +95,7 @@ func (w *workload) attempt(ctx context.Context, server int, queue, name string, 
 	return err
 }
 
-// consume starts the consumer of a queue, which acknowledges every message.
+// consume starts a consumer that acknowledges every message in the queue.
 func (w *workload) consume(ctx context.Context, queue string, server int) (stop func()) {
 	return w.subscribe(ctx, queue, server, func(body string, offset int64) bool {
 		w.deliver(queue, body, offset)
@@ -99,7 +103,8 @@ func (w *workload) consume(ctx context.Context, queue string, server int) (stop 
 	})
 }
 
-// subscribe starts a consumer. After an error, it tries the next server.
+// subscribe starts a consumer that passes messages to deliver. After an error, the consumer
+// reconnects to the next server.
 func (w *workload) subscribe(ctx context.Context, queue string, server int, deliver client.Deliver) (stop func()) {
 	connected, disconnect := context.WithCancel(ctx)
 	end := background(ctx, func(ctx context.Context) {
@@ -120,14 +125,15 @@ func (w *workload) subscribe(ctx context.Context, queue string, server int, deli
 			server++
 		}
 	})
-	return func() { // A connection that breaks would make the broker repeat messages without a fault.
+	return func() { // Close gracefully, because a broken connection would cause duplicates that no fault explains.
 		defer disconnect()
 		defer time.AfterFunc(closeTimeout, disconnect).Stop()
 		end()
 	}
 }
 
-// stalled says why the broker has not passed a message from each publisher since a time.
+// stalled describes the first publisher that has had no message delivered since the given time, or
+// returns "" if there is no such publisher.
 func (w *workload) stalled(since time.Duration) string {
 	publisher := slices.IndexFunc(w.progress(), func(sent time.Duration) bool { return sent <= since })
 	if publisher < 0 {

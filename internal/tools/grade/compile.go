@@ -6,11 +6,11 @@ import (
 	"strings"
 )
 
-// compilerLine matches a message of the compiler: folder, file, place, text.
+// compilerLine matches a compiler error, capturing the file name, position and message.
 var compilerLine = regexp.MustCompile(`^(?:.*[/\\])?([^/\\:]+\.go):([\d:]+): (.*)$`)
 
-// compileErrors returns what the go command says about a student's files, in a form that makes
-// sense without the grader's.
+// compileErrors rewrites the go command's output so that it makes sense to a student who cannot see
+// the grader's files.
 func (s solution) compileErrors(output string) string {
 	var about, missing []string
 	for line := range strings.Lines(output) {
@@ -40,8 +40,8 @@ func (s solution) compileErrors(output string) string {
 	return s.renameFile(strings.Join(about, "\n"))
 }
 
-// renameFile returns a text about a student's files with the name that the student gave to a single
-// file.
+// renameFile replaces the exercise's standard file name in text with the name that the student
+// used. It applies only to single-file submissions, which are renamed before they are compiled.
 func (s solution) renameFile(text string) string {
 	if s.name == "" {
 		return text

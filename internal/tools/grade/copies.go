@@ -13,11 +13,12 @@ import (
 	"strings"
 )
 
-// copyMark matches what browsers, file managers and Canvas add to the name of another upload:
-// "raft (1).go", "raft-2.go", "raft copy.go".
+// copyMark matches the suffix that browsers, file managers and Canvas add to a duplicate file name,
+// as in "raft (1).go", "raft-2.go" and "raft copy.go".
 var copyMark = regexp.MustCompile(`(?i)(?: ?\((\d+)\)|[- ](\d+)| (?:- )?copy(?: (\d+))?)(\.go$|\.zip(?:/|$)|/|$)`)
 
-// original returns a path without the marks of copies, and the number of the copy.
+// original returns name without its duplicate-file suffixes, and the copy number that those
+// suffixes indicate.
 func original(name string) (plain string, number int) {
 	for _, m := range copyMark.FindAllStringSubmatch(name, -1) {
 		n, _ := strconv.Atoi(cmp.Or(m[1], m[2], m[3], "1"))
@@ -26,7 +27,7 @@ func original(name string) (plain string, number int) {
 	return copyMark.ReplaceAllString(name, "$4"), number
 }
 
-// newestFirst sorts the names of copies.
+// newestFirst returns names sorted by copy number, highest first.
 func newestFirst(names []string) []string {
 	return slices.SortedStableFunc(slices.Values(names), func(a, b string) int {
 		_, x := original(a)
@@ -35,8 +36,9 @@ func newestFirst(names []string) []string {
 	})
 }
 
-// dropOlderFiles removes the files that a later copy replaces. Files with similar names may also
-// be parts of one solution, so a copy must declare something that the other declares too.
+// dropOlderFiles removes files that a later upload supersedes. Similarly named files may also be
+// parts of the same solution, so a file is treated as a copy only if both files declare a function
+// with the same name.
 func (s *solution) dropOlderFiles() {
 	var kept []string
 	for _, name := range newestFirst(slices.Sorted(maps.Keys(s.files))) {
@@ -54,14 +56,14 @@ func (s *solution) dropOlderFiles() {
 	}
 }
 
-// overlap reports whether two files declare a function of the same name.
+// overlap reports whether two Go files both declare a function with the same name, other than init.
 func overlap(a, b []byte) bool {
 	others := functions(b)
 	return slices.ContainsFunc(functions(a), func(name string) bool { return name != "init" && slices.Contains(others, name) })
 }
 
 func functions(text []byte) (names []string) {
-	file, _ := parser.ParseFile(token.NewFileSet(), "", text, parser.SkipObjectResolution) // the part before an error will do
+	file, _ := parser.ParseFile(token.NewFileSet(), "", text, parser.SkipObjectResolution) // a partial parse is good enough
 	for _, d := range file.Decls {
 		if f, ok := d.(*ast.FuncDecl); ok {
 			names = append(names, f.Name.Name)
@@ -70,9 +72,10 @@ func functions(text []byte) (names []string) {
 	return names
 }
 
-// chooseDir returns the folder with a student's solution, of those that have the package.
+// chooseDir selects the student's solution from the directories in found, all of which contain the
+// exercise's package. It returns an error if the choice is ambiguous.
 func chooseDir(exercise string, found []string, dirs map[string]map[string][]byte) (dir, note string, err error) {
-	// Some students hand in the whole project, which has other packages of the same name.
+	// Some students submit the whole repository, which contains other packages with the same name.
 	if own := slices.DeleteFunc(slices.Clone(found), func(f string) bool { return !strings.HasSuffix("/"+f, "/docs/exercises/"+exercise) }); len(own) > 0 {
 		found = own
 	}

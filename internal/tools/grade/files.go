@@ -17,32 +17,33 @@ import (
 	"quorumlab/internal/text/userfile"
 )
 
-// Limits of a submission. Solutions have a few hundred lines, and a copy of the whole project
-// has some thousand files.
+// Size limits for a submission. A typical solution is a few hundred lines long, and a copy of the
+// whole repository contains a few thousand files.
 const (
 	maxFileBytes      = 4 << 20
 	maxSubmittedBytes = 32 << 20
 	maxSubmittedFiles = 10_000
 	maxArchiveBytes   = 256 << 20
-	maxArchiveDepth   = 3 // zip files within zip files
+	maxArchiveDepth   = 3 // maximum nesting of zip files
 )
 
-// goFiles has the Go files of a submission, without tests, by folder and name. Files in an archive
-// are in a folder with its name.
+// goFiles holds the non-test Go files in a submission, indexed by directory and file name. A zip
+// file is treated as a directory with the same name.
 type goFiles struct {
 	dirs           map[string]map[string][]byte
 	bytes, count   int
 	archiveBytes   int
-	unreadArchives []string // why each wasn't read
+	unreadArchives []string // an error message for each archive that could not be read
 }
 
 func isGo(name string) bool  { return strings.EqualFold(path.Ext(name), ".go") }
 func isZip(name string) bool { return strings.EqualFold(path.Ext(name), ".zip") }
 
-// hidden reports whether Go ignores a file or folder, such as .git and __MACOSX.
+// hidden reports whether the go command ignores a file or directory with this name, such as .git or
+// __MACOSX.
 func hidden(name string) bool { return strings.ContainsAny(name[:1], "._") }
 
-// add reads a file, or everything below a folder, and files it under another path.
+// add reads the file or directory tree at from, and stores its Go files under the path to.
 func (g *goFiles) add(files fs.FS, from, to string, depth int) error {
 	return fs.WalkDir(files, from, func(name string, e fs.DirEntry, err error) error {
 		if err != nil {
@@ -93,7 +94,8 @@ func (g *goFiles) addFile(files fs.FS, name, as string) error {
 	return nil
 }
 
-// addArchive reads a zip file in memory. No path in it ever reaches the disk.
+// addArchive reads a zip file in memory. It never extracts to disk, so paths in the archive cannot
+// overwrite other files.
 func (g *goFiles) addArchive(files fs.FS, name, as string, depth int) error {
 	if depth == maxArchiveDepth {
 		return fmt.Errorf("is inside %d other zip files", maxArchiveDepth)
@@ -112,7 +114,7 @@ func (g *goFiles) addArchive(files fs.FS, name, as string, depth int) error {
 		return fmt.Errorf("the zip files have more than %d MiB", maxArchiveBytes>>20)
 	}
 	archive, err := openZip(bytes.NewReader(content), int64(len(content)))
-	if err != nil { // it may be a report, beside the solution
+	if err != nil { // not fatal, because the archive may be a report that accompanies the solution
 		g.unreadArchives = append(g.unreadArchives, fmt.Sprintf("%s: %v", as, err))
 		return nil
 	}
@@ -128,16 +130,18 @@ func openZip(r io.ReaderAt, size int64) (fs.FS, error) {
 		if f.Flags&1 != 0 {
 			return nil, errors.New("has a password")
 		}
-		// Some programs of Windows write backslashes, and names in code page 437.
+		// Some Windows programs use backslashes as separators and encode names in code page 437.
 		f.Name = strings.ReplaceAll(f.Name, `\`, "/")
 		if !utf8.ValidString(f.Name) {
-			f.Name, _ = charmap.CodePage437.NewDecoder().String(f.Name) // every byte has a letter
+			// cannot fail, because every byte maps to a character
+			f.Name, _ = charmap.CodePage437.NewDecoder().String(f.Name)
 		}
 	}
 	return archive, nil
 }
 
-// openDir opens a folder, or a zip file as learning platforms export it.
+// openDir opens a directory, or a zip file such as an export from a learning platform, as a file
+// system.
 func openDir(name string) (files fs.FS, closer io.Closer, err error) {
 	file, err := os.Open(name)
 	if err != nil {

@@ -1,5 +1,5 @@
-// Package grade does the work of the command grade: it compiles and runs the exercises that students
-// have handed in, and writes a table of the results. Errors name the flags of the command.
+// Package grade implements the "quorumlab grade" command. It compiles and runs students' exercise
+// submissions, and writes the results as a CSV table. Error messages refer to the command's flags.
 package grade
 
 import (
@@ -25,24 +25,27 @@ import (
 	"quorumlab/scenarios/planted"
 )
 
-// Options are the flags of the command, and the ways to reach its user.
+// Options holds the command's flags and the callbacks for reporting progress to the user.
 type Options struct {
-	Out        string        // path of the table; pages are written to a folder beside it
-	OutIsNamed bool          // the user has chosen Out, so any file there may be replaced
-	Exercise   string        // the only one that counts, or empty
-	Gradescope string        // path of Gradescope's results.json, or empty; the folder is then one student's
-	Seeds      int           // for each stage; zero: the exercise decides
-	Timeout    time.Duration // for each exercise of a student
+	Out        string // path of the CSV table; reports go in a directory next to it
+	OutIsNamed bool   // the user specified Out, so an existing file may be overwritten
+	Exercise   string // the only exercise to grade, or empty for all
+	// Gradescope is the path at which to write Gradescope's results.json, or empty. If it is set,
+	// the input directory is graded as a single submission.
+	Gradescope string
+	Seeds      int           // seeds per stage; zero uses the exercise's default
+	Timeout    time.Duration // time limit per student and exercise
 
-	Compiling func()                              // is called before the first compilation
-	Progress  func(done, all int, student string) // is called before each student
+	Compiling func()                              // called before the first compilation
+	Progress  func(done, all int, student string) // called before grading each student
 }
 
-// Score is the result of a whole exercise of a student: the points, or why there are none.
+// Score is one student's overall result for one exercise. Result contains the points, or the reason
+// why no points were awarded.
 type Score struct{ Student, Exercise, Result string }
 
-// Folder grades a folder or zip file with the submissions of all students. If the context ends, it writes and
-// returns the results so far.
+// Folder grades all the submissions in dir, which may be a directory or a zip file. If ctx is
+// cancelled, it writes and returns the results so far.
 func Folder(ctx context.Context, dir string, o Options) (scores []Score, err error) {
 	if o.Exercise != "" && !slices.Contains(exercises, o.Exercise) {
 		return nil, fmt.Errorf("--exercise: want %s", exerciseNames())
@@ -78,7 +81,7 @@ func Folder(ctx context.Context, dir string, o Options) (scores []Score, err err
 			scores = append(scores, Score{all[i].student, graded.exercise, graded.result()})
 		}
 		if ctx.Err() != nil {
-			break // the total would be too low
+			break // omit the total, which would be too low
 		}
 		total := totalRow(all[i], work)
 		rows = append(rows, total)
@@ -89,7 +92,7 @@ func Folder(ctx context.Context, dir string, o Options) (scores []Score, err err
 	if err := g.writeTable(rows); err != nil {
 		return nil, fmt.Errorf("--out: %w", err)
 	}
-	if o.Gradescope == "" || ctx.Err() != nil { // half a result would count as a grade
+	if o.Gradescope == "" || ctx.Err() != nil { // Gradescope would record a partial result as the final grade
 		return scores, nil
 	}
 	if err := maybe.WriteFile(o.Gradescope, formatGradescope(rows), 0o644); err != nil {
@@ -106,7 +109,7 @@ func (g *grader) writeTable(rows []tableRow) error {
 	return outfile.WriteFile(g.Out, table)
 }
 
-// read reads the submissions.
+// read returns the submissions in dir. In Gradescope mode, dir is a single submission.
 func (g *grader) read(dir string) ([]submission, error) {
 	if g.Gradescope == "" {
 		return readSubmissions(dir, g.Out, g.pages)
@@ -118,11 +121,11 @@ func (g *grader) read(dir string) ([]submission, error) {
 	return []submission{one}, cli.MakeFolder(filepath.Dir(g.Gradescope))
 }
 
-// grader compiles and runs what students have written, in a copy of the source.
+// grader compiles and runs submissions in a temporary copy of the Quorumlab source tree.
 type grader struct {
 	Options
-	dir   string // temporary
-	pages string // the folder for pages
+	dir   string // temporary working directory
+	pages string // output directory for reports
 }
 
 func (g *grader) root() string { return filepath.Join(g.dir, "source") }
@@ -131,8 +134,8 @@ func (g *grader) exerciseDir(exercise string) string {
 	return filepath.Join(g.root(), "docs", "exercises", exercise)
 }
 
-// prepare copies the source and compiles the exercises as they are. If that fails, the cause is
-// this machine and no student.
+// prepare copies the source tree and compiles the unmodified exercises. A failure here indicates a
+// problem with this machine rather than with a submission.
 func (g *grader) prepare(ctx context.Context) error {
 	if err := quorumlab.Copy(g.root()); err != nil {
 		return err
@@ -154,7 +157,7 @@ func (g *grader) prepare(ctx context.Context) error {
 	return nil
 }
 
-// build compiles the test of an exercise.
+// build compiles the test binary for an exercise.
 func (g *grader) build(ctx context.Context, exercise string) (output string, err error) {
 	build := planted.Command(ctx, "go", "test", "-c", "-vet=off", "-o", g.program(), "./docs/exercises/"+exercise)
 	build.Dir = g.root()
@@ -165,8 +168,8 @@ func (g *grader) build(ctx context.Context, exercise string) (output string, err
 	return out.String(), err
 }
 
-// environment is that of the go command. A test that compiles its exercise again gets it too, and so finds
-// the other packages in the cache.
+// environment returns the environment for the go command. Test binaries run with the same
+// environment, so that a test that recompiles its exercise can reuse the build cache.
 func (g *grader) environment() []string {
 	return append(os.Environ(), "GOOS="+runtime.GOOS, "GOARCH="+runtime.GOARCH, "GOWORK=off", "GOFLAGS=-trimpath", "CGO_ENABLED=0", "GOTMPDIR="+g.dir)
 }
@@ -178,7 +181,7 @@ func (g *grader) program() string {
 	return filepath.Join(g.dir, "grade")
 }
 
-// limitedText keeps the beginning of what a program prints.
+// limitedText is a buffer that keeps only the first maxOutput bytes written to it.
 type limitedText struct{ bytes.Buffer }
 
 const maxOutput = 64 << 10
@@ -189,14 +192,14 @@ func (t *limitedText) Write(p []byte) (int, error) {
 	return len(p), nil
 }
 
-// gradedSolution is the result of an exercise of a student.
+// gradedSolution holds one student's results for one exercise.
 type gradedSolution struct {
 	exercise string
 	rows     []tableRow
 }
 
-// grade returns a row for each stage of each exercise, or a single one with the reason why there
-// are none.
+// grade grades each exercise in a submission. Each result has one row per stage, or a single row
+// that explains why the exercise could not be graded.
 func (g *grader) grade(ctx context.Context, s submission) (all []gradedSolution) {
 	if s.problem != "" {
 		return []gradedSolution{{"", []tableRow{{student: s.student, result: "nothing to grade", why: s.problem}}}}
@@ -237,7 +240,9 @@ func (g *grader) gradeSolution(ctx context.Context, student string, work solutio
 		return []tableRow{row}, row.explain(pages)
 	}
 	results := filepath.Join(g.dir, "results.jsonl")
-	newPages := filepath.Join(g.dir, "pages") // the test can't tell the teacher if a file is in the way
+	// Let the test write to a temporary directory, because it cannot warn the teacher before
+	// overwriting an existing file.
+	newPages := filepath.Join(g.dir, "pages")
 	if err := errors.Join(os.RemoveAll(results), os.RemoveAll(newPages)); err != nil {
 		return nil, err
 	}
@@ -257,7 +262,8 @@ func (g *grader) gradeSolution(ctx context.Context, student string, work solutio
 	}
 	if !complete {
 		row.result, row.why = "stopped", "the program ended before it was graded: "+work.renameFile(cli.HowEnded(failed, out.String()))
-		if _, cause, explained := strings.Cut(out.String(), "0 points: "); explained { // by the test's supervisor
+		// printed by the test's supervisor process
+		if _, cause, explained := strings.Cut(out.String(), "0 points: "); explained {
 			row.why = work.renameFile(cause)
 		}
 		if ctx.Err() != nil {
@@ -273,7 +279,7 @@ func (g *grader) gradeSolution(ctx context.Context, student string, work solutio
 	return rows, nil
 }
 
-// install replaces the files of an exercise with those of a student.
+// install resets an exercise's directory and replaces its starter code with the student's files.
 func (g *grader) install(work solution) error {
 	dir := g.exerciseDir(work.exercise)
 	if err := os.RemoveAll(dir); err != nil {
@@ -300,8 +306,8 @@ func (g *grader) install(work solution) error {
 	return nil
 }
 
-// removeSolutionTests removes the tests of an exercise that are not for students. Without them, no
-// other modules are needed.
+// removeSolutionTests deletes the tests that check the reference solution. Without those tests, the
+// exercise does not depend on any third-party modules.
 func removeSolutionTests(dir string) error {
 	names, err := filepath.Glob(filepath.Join(dir, "*answers_test.go"))
 	for _, name := range names {
@@ -310,8 +316,8 @@ func removeSolutionTests(dir string) error {
 	return err
 }
 
-// readResults reads the results that a program has written so far, and reports whether
-// they are complete.
+// readResults parses the results that a test binary has written so far, and reports whether they
+// are complete.
 func readResults(row tableRow, file string) (rows []tableRow, complete bool) {
 	text, err := os.ReadFile(file)
 	if err != nil {

@@ -6,7 +6,7 @@ import (
 	"strings"
 )
 
-// gradescopeResults is the file results.json of Gradescope's Autograder Specifications.
+// gradescopeResults is the results.json format defined in Gradescope's Autograder Specifications.
 type gradescopeResults struct {
 	Score  int              `json:"score"`
 	Output string           `json:"output,omitempty"`
@@ -17,12 +17,12 @@ type gradescopeTest struct {
 	Name     string `json:"name"`
 	Score    int    `json:"score"`
 	MaxScore int    `json:"max_score"`
-	Status   string `json:"status"` // passed or failed
+	Status   string `json:"status"` // "passed" or "failed"
 	Output   string `json:"output,omitempty"`
 }
 
-// formatGradescope returns the rows of one student as results.json. Gradescope shows no other files, so
-// each explanation is complete.
+// formatGradescope encodes one student's rows as results.json. It includes each explanation in
+// full, because Gradescope does not display any other files.
 func formatGradescope(rows []tableRow) []byte {
 	results := gradescopeResults{Tests: []gradescopeTest{}}
 	for _, r := range rows {
@@ -40,6 +40,6 @@ func formatGradescope(rows []tableRow) []byte {
 		}
 		results.Tests = append(results.Tests, test)
 	}
-	text, _ := json.MarshalIndent(results, "", "  ") // texts and numbers can always be encoded
+	text, _ := json.MarshalIndent(results, "", "  ") // cannot fail for strings and numbers
 	return append(text, '\n')
 }

@@ -12,8 +12,8 @@ import (
 	"strings"
 )
 
-// importable are the packages of ours that a solution may import. Most others contain a solution,
-// or import one.
+// importable lists, for each exercise, the Quorumlab packages that a submission may import. Most
+// other packages contain or import a reference solution.
 var importable = map[string][]string{
 	"acceptor": {"internal/wal", "node", "paxos/synod"},
 	"commit":   {"node"},
@@ -23,10 +23,11 @@ var importable = map[string][]string{
 	"paxos":    {"docs/exercises/disk", "docs/exercises/paxos/paper", "internal/wal", "node", "rsm"},
 }
 
-// checkImports refuses a solution that uses ours.
+// checkImports returns an error if the submission uses a reference solution.
 func (s solution) checkImports() error {
 	for _, name := range slices.Sorted(maps.Keys(s.files)) {
-		file, _ := parser.ParseFile(token.NewFileSet(), name, s.files[name], 0) // the compiler reports errors
+		// the compiler reports any syntax errors later
+		file, _ := parser.ParseFile(token.NewFileSet(), name, s.files[name], 0)
 		for _, spec := range file.Imports {
 			path, _ := strconv.Unquote(spec.Path.Value)
 			ours, _ := strings.CutPrefix(path, "quorumlab/")
@@ -45,10 +46,12 @@ func (s solution) checkImports() error {
 
 func isAcceptor(name string) bool { return strings.HasSuffix(name, "Acceptor") }
 
-// isMoreThanError reports whether a name of package mq is neither an error nor the type of the errors.
+// isMoreThanError reports whether a name from package mq is anything other than an error value or
+// the error type, Code.
 func isMoreThanError(name string) bool { return !strings.HasPrefix(name, "Err") && name != "Code" }
 
-// uses reports whether a file may take a matching name from an imported package.
+// uses reports whether file may refer to a name in the imported package that satisfies matches. It
+// always returns true for a dot import.
 func uses(file *ast.File, spec *ast.ImportSpec, matches func(name string) bool) bool {
 	path, _ := strconv.Unquote(spec.Path.Value)
 	imported := path[strings.LastIndex(path, "/")+1:]
@@ -60,7 +63,8 @@ func uses(file *ast.File, spec *ast.ImportSpec, matches func(name string) bool) 
 		if !ok || !matches(s.Sel.Name) {
 			continue
 		}
-		// The parser gives an Obj to a variable of the student that has the name of the package.
+		// If the student declared a variable that shadows the package name, the parser sets its Obj
+		// field.
 		if x, ok := s.X.(*ast.Ident); ok && x.Name == imported && x.Obj == nil {
 			return true
 		}

@@ -7,17 +7,20 @@ import (
 	"strings"
 )
 
-// How learning platforms name what a student has handed in. GitHub Classroom has a clone for each
-// student, which needs no rule.
+// Patterns for the names that learning platforms assign to submissions. GitHub Classroom creates
+// one directory per student, so it needs no pattern.
 var (
-	// Full Name_123_assignsubmission_file, which is a folder or begins the name of a file.
+	// Moodle uses "Full Name_123_assignsubmission_file" as either a directory name or a file name
+	// prefix.
 	moodleName = regexp.MustCompile(`^(.+_\d+)_assignsubmission_[a-z]+_?(.*)$`)
-	// lastfirst_LATE_123_4567_raft.go, with the numbers of the student and of the upload.
+	// Canvas uses names like "lastfirst_LATE_123_4567_raft.go", which include the student ID and
+	// the upload ID.
 	canvasName = regexp.MustCompile(`^(.+?)(?:_(?:LATE|late))?(_\d{3,})_(\d{3,})_(.+)$`)
 )
 
-// owner returns the student to whom an entry of the folder of submissions belongs, and the path
-// within the submission. The student's number stays in the name, because names can be equal.
+// owner returns the student to whom an entry in the submissions directory belongs, and the entry's
+// path within that student's submission. The student name includes the numeric ID, because two
+// students may have the same name.
 func owner(name string, isDir bool) (student, within string) {
 	if m := moodleName.FindStringSubmatch(name); m != nil {
 		return m[1], path.Clean(m[2])
@@ -34,13 +37,14 @@ func owner(name string, isDir bool) (student, within string) {
 	return name, name
 }
 
-// wrapper returns the only folder among some entries, if it has the submissions of all students.
+// wrapper reports whether entries consists of a single directory that contains all the submissions,
+// and if so returns its name.
 func wrapper(files fs.FS, entries []fs.DirEntry) (dir string, ok bool) {
 	if len(entries) != 1 || !entries[0].IsDir() {
 		return "", false
 	}
 	dir = entries[0].Name()
-	inside, _ := fs.ReadDir(files, dir) // otherwise it is read again as a submission
+	inside, _ := fs.ReadDir(files, dir) // any error recurs when the directory is read as a submission
 	for _, e := range inside {
 		ok = ok || moodleName.MatchString(e.Name()) || canvasName.MatchString(e.Name())
 	}

@@ -18,7 +18,7 @@ import (
 	"quorumlab/internal/system/outfile"
 )
 
-// exercises are the exercises that can be graded, by the name of their package.
+// exercises lists the package names of the exercises that can be graded.
 var exercises = []string{"acceptor", "commit", "lease", "orders", "raft", "paxos"}
 
 func exerciseNames() string {
@@ -26,20 +26,20 @@ func exerciseNames() string {
 	return strings.Join(exercises[:last], ", ") + " or " + exercises[last]
 }
 
-// seeded are the exercises that are graded with random runs, whose number can be set.
+// seeded lists the exercises that are graded with a configurable number of random runs.
 var seeded = []string{"orders", "raft", "paxos"}
 
-// systemFiles are what macOS and Windows add to folders.
+// systemFiles lists the metadata files that macOS and Windows add to directories.
 var systemFiles = []string{"__MACOSX", "Thumbs.db", "desktop.ini"}
 
-// submission is what a student has handed in.
+// submission holds all of the work submitted by one student.
 type submission struct {
 	student string
 	work    []solution
 	problem string // why there is nothing to grade, or empty
 }
 
-// keepOnly removes the solutions of all other exercises, unless the name is empty.
+// keepOnly discards the solutions to all other exercises. It does nothing if exercise is empty.
 func (s *submission) keepOnly(exercise string) {
 	if exercise == "" || s.problem != "" {
 		return
@@ -51,17 +51,17 @@ func (s *submission) keepOnly(exercise string) {
 	}
 }
 
-// solution is the solution of an exercise.
+// solution is one student's solution to one exercise.
 type solution struct {
 	exercise string
-	files    map[string][]byte // the content of Go files, by name
-	name     string            // of a single file, as the student called it
-	others   []string          // files beside them that belong to other packages
-	notes    []string          // for the teacher: which of several copies was graded
+	files    map[string][]byte // contents of the Go files, by file name
+	name     string            // original file name, for a single-file submission
+	others   []string          // files in the same directory that belong to other packages
+	notes    []string          // notes for the teacher, such as which duplicate was graded
 }
 
-// readSubmissions reads a folder or zip file with the folders and files of all students. It leaves
-// out what the command itself writes.
+// readSubmissions reads all the students' submissions from a directory or zip file. It skips the
+// paths in written, which are the command's own output.
 func readSubmissions(dir string, written ...string) ([]submission, error) {
 	files, closer, err := openDir(dir)
 	if err != nil {
@@ -90,7 +90,7 @@ func readSubmissions(dir string, written ...string) ([]submission, error) {
 	uploads := make(map[string][]upload)
 	for _, e := range entries {
 		u := upload{from: path.Join(top, e.Name())}
-		info, err := fs.Stat(files, u.from) // follows a link
+		info, err := fs.Stat(files, u.from) // follows symbolic links
 		var student string
 		student, u.to = owner(e.Name(), err == nil && info.IsDir())
 		uploads[student] = append(uploads[student], u)
@@ -106,7 +106,7 @@ func readSubmissions(dir string, written ...string) ([]submission, error) {
 	return all, nil
 }
 
-// readSubmission reads a folder or zip file with the work of a single student.
+// readSubmission reads a single student's submission from a directory or zip file.
 func readSubmission(dir string) (submission, error) {
 	files, closer, err := openDir(dir)
 	if err != nil {
@@ -121,7 +121,8 @@ func readSubmission(dir string) (submission, error) {
 	return s, nil
 }
 
-// upload is a file or folder of a student, and its path within the submission.
+// upload is a file or directory submitted by a student. It is read from the path from, and appears
+// at the path to within the submission.
 type upload struct{ from, to string }
 
 func sameFile(a, b string) bool {
@@ -130,7 +131,8 @@ func sameFile(a, b string) bool {
 	return err == nil && failed == nil && os.SameFile(one, other)
 }
 
-// readSolutions returns the solutions of one student, at least one.
+// readSolutions returns the solutions in one student's uploads. It returns an error if there are no
+// solutions.
 func readSolutions(files fs.FS, uploads []upload) (all []solution, err error) {
 	g := goFiles{dirs: make(map[string]map[string][]byte)}
 	for _, u := range uploads {
@@ -157,7 +159,8 @@ func readSolutions(files fs.FS, uploads []upload) (all []solution, err error) {
 			w.notes = append(w.notes, note)
 		}
 		if names := slices.Collect(maps.Keys(w.files)); len(names) == 1 && dir == "." {
-			// Go ignores files with some names, such as those that end in _windows.go.
+			// Use the standard file name, because the go command ignores some names, such as those
+			// ending in _windows.go.
 			w.name, w.files = names[0], map[string][]byte{exercise + ".go": w.files[names[0]]}
 		}
 		all = append(all, w)
@@ -178,7 +181,7 @@ func readSolutions(files fs.FS, uploads []upload) (all []solution, err error) {
 	return all, nil
 }
 
-// untouched reports whether a solution is the exercise as we hand it out.
+// untouched reports whether the solution is the unmodified starter code, ignoring whitespace.
 func (s solution) untouched() bool {
 	for name, text := range s.files {
 		ours, err := quorumlab.Exercises.ReadFile(path.Join("docs/exercises", s.exercise, name))
@@ -189,8 +192,8 @@ func (s solution) untouched() bool {
 	return true
 }
 
-// newSolution returns the files that belong to an exercise, and those whose package can't be read: the
-// compiler explains these better.
+// newSolution collects the files that belong to the exercise's package. It includes files whose
+// package clause cannot be parsed, because the compiler reports a better error for them.
 func newSolution(exercise string, files map[string][]byte) solution {
 	w := solution{exercise: exercise, files: make(map[string][]byte)}
 	for _, name := range slices.Sorted(maps.Keys(files)) {
@@ -204,7 +207,8 @@ func newSolution(exercise string, files map[string][]byte) solution {
 	return w
 }
 
-// packageOf returns the name of a file's package, or an empty string.
+// packageOf returns the package name declared in a Go file, or "" if the package clause cannot be
+// parsed.
 func packageOf(name string, text []byte) string {
 	f, err := parser.ParseFile(token.NewFileSet(), name, text, parser.PackageClauseOnly)
 	if err != nil {
@@ -213,7 +217,7 @@ func packageOf(name string, text []byte) string {
 	return f.Name.Name
 }
 
-// packages returns the names of the packages of some files.
+// packages returns the package name declared in each file.
 func packages(files map[string][]byte) (all []string) {
 	for name, text := range files {
 		all = append(all, packageOf(name, text))
@@ -221,7 +225,8 @@ func packages(files map[string][]byte) (all []string) {
 	return all
 }
 
-// unknownPackages says why Go files are no solution of any exercise.
+// unknownPackages returns a message that explains why none of the files is a solution to any
+// exercise.
 func unknownPackages(dirs map[string]map[string][]byte) string {
 	want := "want a Go file that begins with package " + exerciseNames()
 	for _, dir := range slices.Sorted(maps.Keys(dirs)) {

@@ -14,18 +14,18 @@ import (
 	"quorumlab/internal/system/outfile"
 )
 
-// tableRow is a line of the table.
+// tableRow is one row of the grade table.
 type tableRow struct {
 	student, exercise, stage string
 	result                   string // passed, failed, not tried, does not compile, ...
 	points, of               int
-	why                      string // what is wrong; may have many lines
-	summary                  string // of why, if its first sentence says too little
-	warning                  string // about something that cost no points
-	page                     string // path of a page or text that shows it, or empty
+	why                      string // explanation of the failure; may span multiple lines
+	summary                  string // short form of why, used if its first sentence is uninformative
+	warning                  string // a problem that did not cost any points
+	page                     string // path of the HTML or text report for the failure, or empty
 }
 
-// text returns what is wrong, followed by the warning.
+// text returns the explanation of the failure, followed by any warning.
 func (r *tableRow) text() string {
 	if r.warning == "" {
 		return r.why
@@ -33,7 +33,8 @@ func (r *tableRow) text() string {
 	return strings.TrimSpace(r.why + "\nwarning: " + r.warning)
 }
 
-// explain copies the row's page into a folder. Without a page, it writes a long explanation there.
+// explain copies the row's report into dir. If the row has no report but has a multi-line
+// explanation, it saves the explanation as a text file instead.
 func (r *tableRow) explain(dir string) (err error) {
 	name, content := r.exercise+".txt", []byte(r.why)
 	switch {
@@ -52,7 +53,8 @@ func (r *tableRow) explain(dir string) (err error) {
 	return outfile.WriteFile(r.page, content)
 }
 
-// result is the result of a whole exercise.
+// result returns the overall result for the exercise: the points, or the reason why grading
+// stopped.
 func (g gradedSolution) result() string {
 	points, of := 0, 0
 	for _, r := range g.rows {
@@ -68,10 +70,10 @@ func (g gradedSolution) result() string {
 	return fmt.Sprintf("%d of %d", points, of)
 }
 
-// fullMarks is the number of points that each exercise has.
+// fullMarks is the maximum number of points for each exercise.
 const fullMarks = 100
 
-// totalRow adds up the points of a student, for the exercises that were handed in.
+// totalRow returns a row with a student's total points across all submitted exercises.
 func totalRow(s submission, work []gradedSolution) tableRow {
 	total := tableRow{student: s.student, exercise: totalName, of: fullMarks * len(s.work)}
 	for _, w := range work {
@@ -89,8 +91,8 @@ func totalRow(s submission, work []gradedSolution) tableRow {
 
 const totalName = "total"
 
-// formatTable writes the table as CSV. Paths are relative to its folder. It begins with a byte
-// order mark: without it, Excel garbles letters beyond ASCII.
+// formatTable encodes the rows as CSV, with report paths relative to dir. The output starts with a
+// byte order mark, without which Excel garbles non-ASCII characters.
 func formatTable(rows []tableRow, dir string) []byte {
 	b := bytes.NewBufferString("\ufeff")
 	w := csv.NewWriter(b)
@@ -98,7 +100,7 @@ func formatTable(rows []tableRow, dir string) []byte {
 		for i, cell := range cells {
 			cells[i] = escapeCell(cell)
 		}
-		w.Write(cells) // a bytes.Buffer takes everything
+		w.Write(cells) // writes to a bytes.Buffer cannot fail
 	}
 	write("student", "exercise", "stage", "result", "points", "of", "explanation", "counterexample")
 	for _, r := range rows {
@@ -114,8 +116,8 @@ func formatTable(rows []tableRow, dir string) []byte {
 	return b.Bytes()
 }
 
-// summaryLine returns the first sentence of an explanation. The go command begins with the name of
-// the package.
+// summaryLine returns the first sentence of an explanation, skipping the "# package" header that
+// the go command prints.
 func summaryLine(why string) string {
 	lines := strings.Split(strings.TrimSpace(why), "\n")
 	for len(lines) > 1 && strings.HasPrefix(lines[0], "#") {
@@ -146,7 +148,7 @@ func relativeTo(dir, path string) string {
 	return filepath.ToSlash(relative)
 }
 
-// escapeCell keeps a spreadsheet from taking a text for a formula.
+// escapeCell prevents a spreadsheet from interpreting text as a formula.
 func escapeCell(text string) string {
 	if text != "" && strings.ContainsAny(text[:1], "=+-@\t\r") {
 		return "'" + text

@@ -9,7 +9,7 @@ import (
 	amqp "github.com/rabbitmq/amqp091-go"
 )
 
-// channel is an AMQP channel with publisher confirms.
+// channel is an AMQP channel with publisher confirms enabled.
 type channel struct {
 	*amqp.Channel
 	returned chan amqp.Return
@@ -35,9 +35,9 @@ func (c channel) declare(queue string, arguments amqp.Table) error {
 	return err
 }
 
-// publish sends a persistent message, and returns a function that waits for its confirmation. A broker
-// also confirms a message that no queue has taken, but returns it first. After such a return, no
-// confirmation of this channel counts.
+// publish sends a persistent message and returns a function that waits for its publisher confirm. A
+// broker also confirms an unroutable message, after first returning it to the publisher. Once any
+// message has been returned, all confirms on this channel are therefore treated as failures.
 func (c channel) publish(ctx context.Context, queue string, m amqp.Publishing) (wait func() error) {
 	m.DeliveryMode = amqp.Persistent
 	confirmation, err := c.PublishWithDeferredConfirm("", queue, true, false, m)
@@ -70,7 +70,7 @@ func consumeAMQP(ctx context.Context, e Endpoint, deliver Deliver) error {
 	if err != nil {
 		return err
 	}
-	defer c.Close() // waits until the broker has the acknowledgements
+	defer c.Close() // blocks until the broker has received the acknowledgements
 	if err := cmp.Or(c.declare(e.Queue, e.Arguments), c.Qos(100, 0, false)); err != nil {
 		return err
 	}

@@ -13,8 +13,8 @@ import (
 	"github.com/twmb/franz-go/pkg/sasl/plain"
 )
 
-// openKafka returns a client that ends with the context. The topic has one partition, with a replica
-// on every server.
+// openKafka creates the topic if necessary, and returns a client that is closed when ctx is done.
+// The topic has one partition, with a replica on every server.
 func openKafka(ctx context.Context, e Endpoint, options ...kgo.Opt) (*kgo.Client, error) {
 	const retry = 200 * time.Millisecond
 	options = append(options, kgo.SeedBrokers(e.Address), kgo.ClientID(e.Name), kgo.DisableClientMetrics(),
@@ -48,7 +48,7 @@ func connectKafka(ctx context.Context, e Endpoint) (Publish, error) {
 		result := make(chan error, 1)
 		c.Produce(ctx, record, func(_ *kgo.Record, err error) { result <- err })
 		return func() (int64, error) {
-			err := <-result // Closing the client answers every record.
+			err := <-result // Closing the client completes every pending record.
 			return record.Offset, err
 		}
 	}
@@ -56,7 +56,8 @@ func connectKafka(ctx context.Context, e Endpoint) (Publish, error) {
 }
 
 func consumeKafka(ctx context.Context, e Endpoint, deliver Deliver) error {
-	// If the log has lost its end, the consumer fails and begins again, instead of skipping records.
+	// Disable offset resets, so that if the log is truncated, the consumer fails and restarts from
+	// the beginning instead of skipping records.
 	c, err := openKafka(ctx, e, kgo.FetchMaxWait(time.Second), kgo.ConsumeResetOffset(kgo.NoResetOffset()),
 		kgo.ConsumePartitions(map[string]map[int32]kgo.Offset{e.Queue: {0: kgo.NewOffset().AtStart()}}))
 	for err == nil {

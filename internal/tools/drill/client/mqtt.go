@@ -13,7 +13,7 @@ import (
 	mqtt "github.com/eclipse/paho.mqtt.golang"
 )
 
-// mqttOptions are for MQTT 3.1.1, which every broker speaks.
+// mqttOptions returns client options for MQTT 3.1.1, which every broker supports.
 func mqttOptions(e Endpoint) *mqtt.ClientOptions {
 	dial := func(*url.URL, mqtt.ClientOptions) (net.Conn, error) {
 		c, err := e.Dial(e.Address)
@@ -24,11 +24,11 @@ func mqttOptions(e Endpoint) *mqtt.ClientOptions {
 	}
 	return mqtt.NewClientOptions().AddBroker("tcp://" + e.Address).SetProtocolVersion(4).SetAutoReconnect(false).
 		SetClientID(e.Name).SetUsername(e.User).SetPassword(e.Password).SetCustomOpenConnectionFn(dial).
-		SetWriteTimeout(3 * time.Second) // Otherwise a call blocks for 30 seconds if the connection breaks during it.
+		SetWriteTimeout(3 * time.Second) // Otherwise a call blocks for 30 seconds if the connection breaks.
 }
 
-// eofOnClose reports a closed connection as one that the broker has ended. The library ignores
-// net.ErrClosed, so its calls would go on waiting after the caller has closed the connection.
+// eofOnClose is a net.Conn whose Read returns io.EOF instead of net.ErrClosed. The MQTT library
+// ignores net.ErrClosed, so its calls would otherwise keep blocking after we close the connection.
 type eofOnClose struct{ net.Conn }
 
 func (c eofOnClose) Read(buffer []byte) (int, error) {
@@ -39,7 +39,7 @@ func (c eofOnClose) Read(buffer []byte) (int, error) {
 	return n, err
 }
 
-// await prefers an answer to the end of the context.
+// await waits until t completes or ctx is done. If both have happened, it returns the result of t.
 func await(ctx context.Context, t mqtt.Token) error {
 	select {
 	case <-t.Done():
@@ -62,8 +62,9 @@ func connectMQTT(ctx context.Context, e Endpoint) (Publish, error) {
 	return publish, await(ctx, c.Connect())
 }
 
-// consumeMQTT uses a persistent session, which is the queue. It also takes the messages that arrive
-// while it closes, because some brokers wait long before they deliver a message again.
+// consumeMQTT consumes messages through a persistent session, which acts as the queue. It keeps
+// accepting messages while it disconnects, because some brokers wait a long time before
+// redelivering.
 func consumeMQTT(ctx context.Context, e Endpoint, deliver Deliver) error {
 	var mu sync.Mutex
 	closed := false // The library may still call receive after Disconnect.
@@ -97,7 +98,8 @@ func consumeMQTT(ctx context.Context, e Endpoint, deliver Deliver) error {
 		return err
 	case <-ctx.Done():
 	}
-	// Any answer shows that the broker has read the acknowledgements. Closing could discard them.
+	// Wait for a round trip, which proves that the broker has read our acknowledgements. Closing
+	// the connection earlier could discard them.
 	select {
 	case <-c.Unsubscribe("drill-nothing").Done():
 	case <-lost:

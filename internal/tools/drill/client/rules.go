@@ -9,8 +9,8 @@ import (
 	amqp "github.com/rabbitmq/amqp091-go"
 )
 
-// rules are AMQP queues with an option. Each gets the messages a to f, of which b, d and f have a
-// higher priority, and has to deliver the wanted ones in their order.
+// rules lists the AMQP queue features to test. Each queue is sent the messages a to f, of which b,
+// d and f have a higher priority, and must deliver exactly the messages in want, in that order.
 var rules = []struct {
 	name      string
 	arguments amqp.Table
@@ -22,11 +22,12 @@ var rules = []struct {
 	{"a long time to live", amqp.Table{"x-message-ttl": 86_400_000}, "a b c d e f"},
 }
 
-// Expiry is how long a broker has to run between [FillRules] and [CheckRules].
+// Expiry is how long the broker must run between [FillRules] and [CheckRules], so that short-lived
+// messages expire.
 const Expiry = time.Second
 
-// FillRules fills new queues with priorities, times to live and a length limit. Their names begin
-// with that of the endpoint.
+// FillRules declares and fills the queues that test priorities, message TTLs and a length limit.
+// The queue names are prefixed with e.Queue.
 func FillRules(ctx context.Context, e Endpoint) error {
 	c, err := openChannel(e)
 	for i := 0; i < len(rules) && err == nil; i++ {
@@ -40,7 +41,8 @@ func FillRules(ctx context.Context, e Endpoint) error {
 	return err
 }
 
-// CheckRules empties the queues of [FillRules], and describes those that deliver something wrong.
+// CheckRules drains the queues created by [FillRules], and returns a description of each queue that
+// delivered the wrong messages.
 func CheckRules(e Endpoint) (broken []string, err error) {
 	c, err := openChannel(e)
 	if err != nil {
@@ -48,7 +50,7 @@ func CheckRules(e Endpoint) (broken []string, err error) {
 	}
 	for i, r := range rules {
 		queue := fmt.Sprint(e.Queue, "-", i)
-		if err := c.declare(queue, r.arguments); err != nil { // A lost queue is then an empty one.
+		if err := c.declare(queue, r.arguments); err != nil { // Redeclare the queue, so that a lost queue appears empty.
 			return broken, err
 		}
 		var bodies []string

@@ -20,40 +20,43 @@ import (
 )
 
 const (
-	// writeback is the age at which Linux writes data by itself (vm.dirty_expire_centisecs).
+	// writeback is the age at which Linux flushes dirty data without a sync
+	// (vm.dirty_expire_centisecs).
 	writeback = 30 * time.Second
-	// syncTime is how long a sync takes. The real disk is not synced, because a busy one would let
-	// a drill send too few messages.
+	// syncTime is the simulated duration of a sync. We never sync the real disk, because a busy
+	// disk would limit the drill to too few messages.
 	syncTime = time.Millisecond
 )
 
-// disk is a FUSE file system that passes everything to a real folder, and remembers how to undo
-// each change until it is synced. This file has the contents of files, and journal_linux.go their names.
+// disk is a FUSE file system that passes all operations through to a real directory, and keeps an
+// undo record for each change until the change is synced. This file handles file contents, and
+// journal_linux.go handles directory entries.
 type disk struct {
 	mountpoint, backing string
-	removed             string // a folder with the files whose removal is not yet durable
+	removed             string // directory that holds files whose removal is not yet durable
 	server              *fuse.Server
 
 	mu       sync.Mutex
-	dirty    map[uint64]*dirtyFile // by inode
-	writes   int                   // with a message
+	dirty    map[uint64]*dirtyFile // keyed by inode number
+	writes   int                   // number of writes that contained a drill message
 	journal  []nameChange
-	removals int    // numbers the files in removed
-	stall    *stall // nil while the disk works
+	removals int    // counter for naming the files in the removed directory
+	stall    *stall // nil unless the disk is stalled
 }
 
-// stall is the time just before a power failure, in which nothing becomes durable and no sync returns.
+// stall represents the period just before a power failure, during which syncs block and no data
+// becomes durable.
 type stall struct {
 	ended <-chan struct{}
 	end   func()
 }
 
 type dirtyFile struct {
-	*os.File // our own handle, which follows the file if it is renamed
+	*os.File // our own handle, which remains valid if the file is renamed
 	undos    []undo
 }
 
-// undo has a part of a file and its size before a change.
+// undo records the contents of a byte range, and the file size, before a change.
 type undo struct {
 	at           time.Time
 	offset, size int64
@@ -73,13 +76,16 @@ func (d *disk) mount() error {
 	if err != nil {
 		return err
 	}
-	cache := time.Minute // Nothing else changes the folder while it is mounted.
+	cache := time.Minute // Caching is safe, because nothing else modifies the directory while it is mounted.
 	d.server, err = fs.Mount(d.mountpoint, &diskNode{root.(*fs.LoopbackNode), d}, &fs.Options{
 		EntryTimeout: &cache, AttrTimeout: &cache, NegativeTimeout: &cache,
-		// With passthrough, the kernel would write to the real files without telling us.
+		// Disable passthrough, which would let the kernel write to the backing files without
+		// notifying us.
 		MountOptions: fuse.MountOptions{DirectMountStrict: true, DisableXAttrs: true, DisabledCapabilities: fuse.CAP_PASSTHROUGH},
 	})
-	if err == nil { // Until it asks, the kernel thinks that root owns the folder, and lets no other user write.
+	// Until the first stat, the kernel assumes that root owns the mount point and rejects writes
+	// from other users.
+	if err == nil {
 		_, err = os.Stat(d.mountpoint)
 	}
 	return err
@@ -95,7 +101,7 @@ func (d *disk) close() {
 	_ = os.RemoveAll(d.removed)
 }
 
-// beginStall stalls the disk until it loses power.
+// beginStall blocks all syncs until the disk loses power.
 func (d *disk) beginStall() {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -104,7 +110,8 @@ func (d *disk) beginStall() {
 	d.stall = &stall{ctx.Done(), end}
 }
 
-// failSyncs lets the stalled syncs fail. A killed process can't end while it waits for one.
+// failSyncs makes all stalled syncs return an error. A killed process cannot exit while it is
+// blocked in a sync.
 func (d *disk) failSyncs() {
 	if d == nil {
 		return
@@ -116,7 +123,8 @@ func (d *disk) failSyncs() {
 	}
 }
 
-// losePower undoes what was not synced. Unmounting also empties the kernel's cache.
+// losePower undoes all unsynced changes. It remounts the file system, which also clears the
+// kernel's cache.
 func (d *disk) losePower() (lost Forgotten, err error) {
 	if err := d.server.Unmount(); err != nil {
 		return lost, err
@@ -138,7 +146,7 @@ func (d *disk) losePower() (lost Forgotten, err error) {
 	return lost, errors.Join(err, d.mount())
 }
 
-// persist makes the changes of a file up to a time durable.
+// persist marks a file's changes as durable, up to and including the given time.
 func (d *disk) persist(inode uint64, until time.Time) {
 	f := d.dirty[inode]
 	if f == nil {
@@ -153,7 +161,8 @@ func (d *disk) persist(inode uint64, until time.Time) {
 	}
 }
 
-// writeBack makes durable what Linux would have written by itself.
+// writeBack marks as durable all changes that are old enough for Linux to have flushed them in the
+// background.
 func (d *disk) writeBack() {
 	if d.stall != nil {
 		return
@@ -165,7 +174,7 @@ func (d *disk) writeBack() {
 	}
 }
 
-// sync makes everything durable.
+// sync marks all changes as durable.
 func (d *disk) sync() {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -186,7 +195,7 @@ func (d *disk) written() int {
 	return d.writes
 }
 
-// diskNode is a file or folder.
+// diskNode is a file or directory on a disk.
 type diskNode struct {
 	*fs.LoopbackNode
 	disk *disk
@@ -196,7 +205,7 @@ func (n *diskNode) WrapChild(_ context.Context, child fs.InodeEmbedder) fs.Inode
 	return &diskNode{child.(*fs.LoopbackNode), n.disk}
 }
 
-// Open opens the real file without O_DIRECT, because our buffers are not aligned.
+// Open opens the backing file without O_DIRECT, because our buffers are not aligned.
 func (n *diskNode) Open(ctx context.Context, flags uint32) (fs.FileHandle, uint32, syscall.Errno) {
 	return n.LoopbackNode.Open(ctx, flags&^unix.O_DIRECT)
 }
@@ -206,7 +215,8 @@ func descriptor(f fs.FileHandle) int {
 	return fd
 }
 
-// change makes a change to at most length bytes at an offset, and remembers how to undo it.
+// change saves an undo record for up to length bytes at offset, and then calls apply to modify the
+// file.
 func (n *diskNode) change(f fs.FileHandle, offset, length int64, apply func() syscall.Errno) syscall.Errno {
 	d := n.disk
 	d.mu.Lock()
@@ -259,7 +269,7 @@ func (n *diskNode) Setattr(ctx context.Context, f fs.FileHandle, in *fuse.SetAtt
 	return apply()
 }
 
-// Fsync syncs a file or folder. Changes that are made while it runs need another sync.
+// Fsync syncs a file or directory. It does not cover changes made while the sync is in progress.
 func (n *diskNode) Fsync(context.Context, fs.FileHandle, uint32) syscall.Errno {
 	d, inode := n.disk, n.StableAttr().Ino
 	began := time.Now()

@@ -4,7 +4,8 @@ package machine
 
 import "errors"
 
-// disk needs Linux, and 64 bits, because package go-fuse doesn't compile with 32.
+// disk is a stub. The real implementation requires 64-bit Linux, because go-fuse does not compile
+// on 32-bit systems.
 type disk struct{}
 
 var errNoDisk = errors.New("it needs Linux with 64 bits")

@@ -17,28 +17,32 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// Created, renamed and removed names become durable as on ext4, and as in package programs:
+// File creations, renames and removals become durable according to ext4's rules, which package
+// programs also follows:
 //
-//   - They go through one journal, so a power failure loses the last ones. None waits for longer than
-//     five seconds.
-//   - A sync of a folder commits the journal. A sync of a file does so up to the file's last change.
-//   - If a file replaces another by a rename, its data is durable before the rename.
+//   - All directory changes go through a single journal, so a power failure loses only the most
+//     recent changes. Every change is committed within five seconds.
+//   - Syncing a directory commits the whole journal. Syncing a file commits the journal up to that
+//     file's last change.
+//   - If a rename replaces an existing file, the new file's data becomes durable before the rename
+//     does.
 //
-// POSIX promises less, but a drill would then report losses that no usual Linux has.
+// POSIX guarantees less than this, but with weaker rules a drill would report losses that cannot
+// occur on a typical Linux system.
 
-// commitInterval is the default of ext4's option commit.
+// commitInterval is the default value of ext4's "commit" mount option.
 const commitInterval = 5 * time.Second
 
-// nameChange is an entry of the journal.
+// nameChange is a journal entry that records a creation, rename or removal.
 type nameChange struct {
 	at          time.Time
-	inodes      []uint64 // that got or lost a name
-	replacement uint64   // the inode that has replaced another, or 0
-	kept        string   // the path that keeps a removed file, if there is one
+	inodes      []uint64 // inodes that gained or lost a name
+	replacement uint64   // inode that replaced another file in a rename, or 0
+	kept        string   // path of the hard link that preserves a removed file, if any
 	undo        func() error
 }
 
-// commit makes the changes of names up to a time durable.
+// commit marks all journal entries up to the given time as durable.
 func (d *disk) commit(until time.Time) {
 	for len(d.journal) > 0 && !d.journal[0].at.After(until) {
 		c := d.journal[0]
@@ -48,7 +52,8 @@ func (d *disk) commit(until time.Time) {
 	}
 }
 
-// lastNameChange returns when a file last got or lost a name, or zero if that is durable.
+// lastNameChange returns the time of the most recent uncommitted journal entry for an inode, or the
+// zero time if there is none.
 func (d *disk) lastNameChange(inode uint64) time.Time {
 	for _, c := range slices.Backward(d.journal) {
 		if slices.Contains(c.inodes, inode) {
@@ -58,7 +63,8 @@ func (d *disk) lastNameChange(inode uint64) time.Time {
 	return time.Time{}
 }
 
-// restoreNames undoes the journal. It goes backwards, so each change finds the paths that it has left.
+// restoreNames undoes all uncommitted journal entries. It works in reverse order, so that each undo
+// sees the paths as its change left them.
 func (d *disk) restoreNames() (err error) {
 	for _, c := range slices.Backward(d.journal) {
 		err = errors.Join(err, c.undo())
@@ -70,11 +76,12 @@ func (d *disk) restoreNames() (err error) {
 
 func (c *nameChange) discard() {
 	if c.kept != "" {
-		_ = os.Remove(c.kept) // An undo may have moved it back.
+		_ = os.Remove(c.kept) // The file may already have been moved back by an undo.
 	}
 }
 
-// changeName runs apply, which fills in a change, and adds the change to the journal if apply succeeds.
+// changeName calls apply to perform a directory change and fill in its journal entry. If apply
+// succeeds, the entry is appended to the journal.
 func (d *disk) changeName(apply func(*nameChange) syscall.Errno) syscall.Errno {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -89,7 +96,8 @@ func (d *disk) changeName(apply func(*nameChange) syscall.Errno) syscall.Errno {
 	return 0
 }
 
-// keep prepares for the removal of whatever has a path, and returns how to bring it back.
+// keep preserves the file or directory at path before it is removed, and returns a function that
+// restores it.
 func (d *disk) keep(path string, c *nameChange) (restore func() error, err error) {
 	info, err := os.Lstat(path)
 	if errors.Is(err, os.ErrNotExist) {
@@ -98,7 +106,7 @@ func (d *disk) keep(path string, c *nameChange) (restore func() error, err error
 	if err != nil {
 		return nil, err
 	}
-	if info.IsDir() { // Only an empty folder can be removed.
+	if info.IsDir() { // Only an empty directory can be removed, so recreating it is enough.
 		return func() error { return os.Mkdir(path, info.Mode().Perm()) }, nil
 	}
 	d.removals++
@@ -108,19 +116,19 @@ func (d *disk) keep(path string, c *nameChange) (restore func() error, err error
 	return func() error { return os.Rename(kept, path) }, os.Link(path, kept)
 }
 
-// inodeAt returns 0 if nothing has the path.
+// inodeAt returns the inode number of path, or 0 if path does not exist.
 func inodeAt(path string) uint64 {
 	var s syscall.Stat_t
 	_ = syscall.Lstat(path, &s)
 	return s.Ino
 }
 
-// realPath returns the path of a name in this folder, on the real disk.
+// realPath returns the path, in the backing directory, of the named child of n.
 func (n *diskNode) realPath(name string) string {
 	return filepath.Join(n.disk.backing, n.Path(nil), name)
 }
 
-// addName runs a call that gives this folder a new name.
+// addName calls add to create an entry in the directory n, and records the change in the journal.
 func (n *diskNode) addName(name string, add func() (*fs.Inode, syscall.Errno)) (child *fs.Inode, errno syscall.Errno) {
 	errno = n.disk.changeName(func(c *nameChange) syscall.Errno {
 		path := n.realPath(name)
@@ -132,7 +140,8 @@ func (n *diskNode) addName(name string, add func() (*fs.Inode, syscall.Errno)) (
 	return child, errno
 }
 
-// removeName runs a call that removes a name from this folder.
+// removeName calls remove to delete an entry from the directory n, and records the change in the
+// journal.
 func (n *diskNode) removeName(name string, remove func() syscall.Errno) syscall.Errno {
 	return n.disk.changeName(func(c *nameChange) syscall.Errno {
 		restore, err := n.disk.keep(n.realPath(name), c)
@@ -144,7 +153,7 @@ func (n *diskNode) removeName(name string, remove func() syscall.Errno) syscall.
 	})
 }
 
-// Create leaves out O_DIRECT, as [diskNode.Open] does.
+// Create creates the backing file without O_DIRECT, for the same reason as [diskNode.Open].
 func (n *diskNode) Create(ctx context.Context, name string, flags, mode uint32, out *fuse.EntryOut) (child *fs.Inode, f fs.FileHandle, fuseFlags uint32, errno syscall.Errno) {
 	child, errno = n.addName(name, func() (*fs.Inode, syscall.Errno) {
 		child, f, fuseFlags, errno = n.LoopbackNode.Create(ctx, name, flags&^unix.O_DIRECT, mode, out)
@@ -198,14 +207,15 @@ func (n *diskNode) Rename(ctx context.Context, name string, dir fs.InodeEmbedder
 	})
 }
 
-// listing is what package fs needs to read a folder.
+// listing contains the methods that go-fuse's fs package needs to read a directory.
 type listing interface {
 	fs.FileReaddirenter
 	fs.FileSeekdirer
 	fs.FileReleasedirer
 }
 
-// OpendirHandle hides the real folder's Fsyncdir, so that package fs calls [diskNode.Fsync].
+// OpendirHandle returns a handle that hides the backing directory's Fsyncdir method, so that
+// go-fuse calls [diskNode.Fsync] instead.
 func (n *diskNode) OpendirHandle(ctx context.Context, flags uint32) (fs.FileHandle, uint32, syscall.Errno) {
 	dir, fuseFlags, errno := n.LoopbackNode.OpendirHandle(ctx, flags)
 	if errno != 0 {

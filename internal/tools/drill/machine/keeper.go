@@ -7,16 +7,17 @@ import (
 	"os/exec"
 )
 
-// keeper is the process that owns a server.
+// keeper holds the state of the process that supervises one server.
 type keeper struct {
 	Config
 	links  *links
-	disk   *disk     // nil unless it is forgetful
-	server *exec.Cmd // nil while it is killed
+	disk   *disk     // nil unless Config.Forgetful is set
+	server *exec.Cmd // nil while the server is down
 	ended  chan struct{}
 }
 
-// Keep carries out the orders of a [Machine] until they end. It is all that its process may do.
+// Keep executes the orders sent by a [Machine] until the input is closed. The calling process must
+// do nothing else.
 func Keep(orders io.Reader, responses io.Writer) error {
 	in, out := json.NewDecoder(orders), json.NewEncoder(responses)
 	k := keeper{links: newLinks()}
@@ -85,18 +86,19 @@ func (k *keeper) start() error {
 	if err != nil {
 		return err
 	}
-	defer log.Close() // The server has its own handle.
+	defer log.Close() // The server has its own file descriptor.
 	server := exec.Command(k.Command[0], k.Command[1:]...)
 	server.Dir = k.Data()
 	if k.disk != nil {
-		// Go may stop all threads while it starts a process, so that process must not yet need our file system.
+		// Change directory in a shell, after the exec. Go may block all threads while it starts a
+		// process, so the child would deadlock if it accessed our FUSE file system before then.
 		server = exec.Command("/bin/sh", append([]string{"-c", `cd "$0" && exec "$@"`, k.Data()}, k.Command...)...)
 	}
 	server.Env = append(server.Environ(), k.Env...)
 	server.Stdout = log
 	server.Stderr = log
 	server.SysProcAttr = serverAttributes()
-	if _, err := server.StdinPipe(); err != nil { // It stays open as long as the keeper lives.
+	if _, err := server.StdinPipe(); err != nil { // The pipe stays open until the keeper exits.
 		return err
 	}
 	if err := server.Start(); err != nil {
@@ -105,13 +107,13 @@ func (k *keeper) start() error {
 	ended := make(chan struct{})
 	k.server, k.ended = server, ended
 	go func() {
-		_ = server.Wait() // ProcessState has the result.
+		_ = server.Wait() // The result is available in ProcessState.
 		close(ended)
 	}()
 	return nil
 }
 
-// kill returns when the server and the processes that it has started are gone.
+// kill kills the server and all of its descendants, and waits for them to exit.
 func (k *keeper) kill() {
 	if k.server == nil {
 		return
@@ -129,6 +131,6 @@ func (k *keeper) close() {
 	k.kill()
 	k.disk.close()
 	if !k.KeepFiles {
-		_ = os.RemoveAll(k.Root) // If other servers still write, the last keeper succeeds.
+		_ = os.RemoveAll(k.Root) // This may fail while other servers are writing, but the last keeper will succeed.
 	}
 }

@@ -1,11 +1,14 @@
-// Package machine runs a real server so that it can be killed, paused, cut off and lose power.
+// Package machine runs a real server process in an environment that can inject kills, pauses,
+// network partitions and power failures.
 //
-// Each server has a keeper: a copy of this program that starts the server and takes orders on its
-// standard input. When that input ends, however the drill has ended, the keeper kills the server.
+// Each server is supervised by a keeper, which is a copy of this program that starts the server and
+// reads orders from its standard input. When that input is closed, the keeper kills the server, so
+// no server outlives the drill even if the drill crashes.
 //
-// On Linux, the keeper is the first process of its own namespaces, so no process can escape it. Its
-// network has only a loopback interface, and relays connect it to the others (relay.go). Its data
-// folder is a file system that can forget what was not synced (disk_linux.go).
+// On Linux, the keeper is the init process of its own namespaces, so no descendant can escape it.
+// Its network namespace has only a loopback interface, and relays connect it to the other machines
+// (relay.go). Its data directory is a file system that can discard unsynced changes
+// (disk_linux.go).
 package machine
 
 import (
@@ -20,53 +23,56 @@ import (
 	"time"
 )
 
-// Command is the argument with which this program has to call [Keep].
+// Command is the subcommand that starts a keeper. When invoked with this argument, the program must
+// call [Keep].
 const Command = "keeper"
 
-// Marker begins every message. Disks and relays look for it, to tell messages from logs and heartbeats.
+// Marker is the prefix of every message body. Disks and relays search for it to distinguish
+// messages from logs and heartbeats.
 const Marker = "drill message "
 
-// Isolation says how a keeper gets its namespaces.
+// Isolation specifies how a keeper creates its Linux namespaces.
 type Isolation int
 
 const (
-	Shared     Isolation = iota // It has none.
-	Privileged                  // It may make them, as root usually may.
-	AsUser                      // It makes them in a user namespace.
+	Shared     Isolation = iota // no namespaces; the keeper shares the host's
+	Privileged                  // create the namespaces directly, which usually requires root
+	AsUser                      // create the namespaces inside a user namespace
 )
 
-// Config describes a machine.
+// Config configures a machine.
 type Config struct {
-	Root, Name   string // The folder Root is for all machines, and is removed with them.
-	KeepFiles    bool   // Root stays.
+	Root, Name   string // Root is the parent directory of all machines, and is removed when they close
+	KeepFiles    bool   // do not remove Root
 	Command, Env []string
 	Isolation    Isolation
-	Forgetful    bool           // It can lose power.
-	Ports        map[int]string // has the name of the machine for each port of the drill
+	Forgetful    bool           // use a file system that can simulate power failures
+	Ports        map[int]string // maps each of the drill's ports to the name of its machine
 }
 
-// Dir returns the machine's folder.
+// Dir returns the machine's directory.
 func (c Config) Dir() string { return filepath.Join(c.Root, c.Name) }
 
-// Data returns the folder that a power failure affects. The server runs in it.
+// Data returns the server's working directory, which is the only directory affected by a power
+// failure.
 func (c Config) Data() string { return filepath.Join(c.Dir(), "data") }
 
-// Log returns the file with the output of all runs of the server.
+// Log returns the path of the file that collects the server's output across restarts.
 func (c Config) Log() string { return filepath.Join(c.Dir(), "log") }
 
-// Order is something that a keeper does.
+// Order is a command for a keeper.
 type Order int
 
 const (
-	Report Order = iota // only returns the status
+	Report Order = iota // return the status without doing anything
 	Start
 	Kill
 	Pause
 	Resume
-	Cut      // holds back all traffic with the given machines, and no other
-	Sync     // makes all writes durable
-	Stall    // lets no sync return and nothing become durable, until CutPower
-	CutPower // kills the server, and forgets what it has not synced
+	Cut      // block traffic with the given machines, and unblock all others
+	Sync     // make all writes durable
+	Stall    // block syncs and keep data from becoming durable, until CutPower
+	CutPower // kill the server and discard its unsynced changes
 )
 
 type request struct {
@@ -74,23 +80,23 @@ type request struct {
 	Peers []string
 }
 
-// Status is the answer to an order.
+// Status is a keeper's response to an order.
 type Status struct {
 	Error     string
-	Ended     string         // how the server has ended, if it did so by itself
-	Succeeded bool           // it has ended with the exit code 0
-	Relayed   map[string]int // messages on the connections that it has opened, by machine
-	Writes    int            // of messages to the data folder, since Sync
-	Forgotten Forgotten      // by this order
+	Ended     string         // exit status, if the server exited on its own
+	Succeeded bool           // the server exited on its own with code 0
+	Relayed   map[string]int // number of messages on this machine's outgoing connections, by peer
+	Writes    int            // number of message writes to the data directory since the last Sync
+	Forgotten Forgotten      // changes discarded by this order
 }
 
-// Forgotten counts the changes that a power failure has undone.
+// Forgotten counts the unsynced changes that a power failure discarded.
 type Forgotten struct {
 	Writes int
-	Names  int // that were created, renamed or removed
+	Names  int // file creations, renames and removals
 }
 
-// Machine is a running keeper. It takes one order at a time.
+// Machine is a handle to a running keeper process. It executes one order at a time.
 type Machine struct {
 	Config
 	keeper    *exec.Cmd
@@ -99,7 +105,7 @@ type Machine struct {
 	stderr    bytes.Buffer
 }
 
-// New starts a keeper, but not yet its server.
+// New starts a keeper process. The server does not run until the keeper receives the [Start] order.
 func New(c Config) (*Machine, error) {
 	program, err := os.Executable()
 	if err != nil {
@@ -125,11 +131,11 @@ func New(c Config) (*Machine, error) {
 	return m, nil
 }
 
-// Do returns when an order has been carried out.
+// Do sends an order to the keeper and waits for it to complete.
 func (m *Machine) Do(o Order, peers ...string) (Status, error) { return m.roundTrip(request{o, peers}) }
 
 func (m *Machine) roundTrip(payload any) (s Status, err error) {
-	// No order takes this long, unless the system's FUSE or a disk hangs.
+	// An order can exceed this timeout only if FUSE or a disk is hung.
 	defer time.AfterFunc(2*time.Minute, func() { _ = m.keeper.Process.Kill() }).Stop()
 	if json.NewEncoder(m.orders).Encode(payload) != nil || m.responses.Decode(&s) != nil {
 		m.Close()
@@ -141,19 +147,20 @@ func (m *Machine) roundTrip(payload any) (s Status, err error) {
 	return s, nil
 }
 
-// Close returns when the keeper and its server have ended.
+// Close stops the keeper and its server, and waits for both to exit.
 func (m *Machine) Close() {
 	_ = m.orders.Close()
 	_ = m.keeper.Wait()
 }
 
-// Abilities says what this system allows. An error says what is missing for a fault.
+// Abilities describes which faults this system supports. A non-nil error explains why the
+// corresponding fault is unavailable.
 type Abilities struct {
 	Isolation               Isolation
 	Pause, Partition, Power error
 }
 
-// Probe finds out what this system allows, by trying it.
+// Probe detects which faults this system supports by starting trial machines.
 func Probe() Abilities {
 	a := Abilities{Pause: errNoPause, Partition: errors.New("it needs Linux")}
 	for _, isolation := range isolations {
@@ -172,7 +179,8 @@ func Probe() Abilities {
 	return a
 }
 
-// try makes a machine. If it is forgetful, it has to forget what its command writes.
+// try starts a trial machine with the configuration c. If c.Forgetful is set, it also verifies that
+// a power failure discards the command's writes.
 func try(c Config) (err error) {
 	if c.Root, err = os.MkdirTemp("", "quorumlab-drill-"); err != nil {
 		return err

@@ -10,16 +10,17 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// isolations are tried in this order.
+// isolations lists the isolation modes in order of preference.
 var isolations = []Isolation{Privileged, AsUser}
 
-// keeperAttributes give the keeper its own process group, so that it survives a kill of the drill's.
+// keeperAttributes returns the process attributes for a keeper. The keeper runs in its own process
+// group, so that it can still clean up if the drill's process group is killed.
 func keeperAttributes(i Isolation) *syscall.SysProcAttr {
 	a := &syscall.SysProcAttr{Setpgid: true}
 	if i != Shared {
 		a.Cloneflags = unix.CLONE_NEWPID | unix.CLONE_NEWNET | unix.CLONE_NEWNS
 	}
-	if i == AsUser { // The user stays the same, because servers behave differently as root.
+	if i == AsUser { // Keep the same user ID, because servers behave differently when run as root.
 		a.Cloneflags |= unix.CLONE_NEWUSER
 		a.UidMappings = []syscall.SysProcIDMap{{ContainerID: os.Geteuid(), HostID: os.Geteuid(), Size: 1}}
 		a.GidMappings = []syscall.SysProcIDMap{{ContainerID: os.Getegid(), HostID: os.Getegid(), Size: 1}}
@@ -32,7 +33,8 @@ func serverAttributes() *syscall.SysProcAttr {
 	return &syscall.SysProcAttr{Setpgid: true, Pdeathsig: syscall.SIGKILL}
 }
 
-// enter prepares the namespaces. Without them, the keeper at least inherits the server's orphans.
+// enter sets up the keeper's new namespaces. Without namespaces, it makes the keeper a subreaper,
+// so that the keeper still inherits the server's orphans.
 func enter(i Isolation) error {
 	if i == Shared {
 		return unix.Prctl(unix.PR_SET_CHILD_SUBREAPER, 1, 0, 0, 0)
@@ -43,14 +45,15 @@ func enter(i Isolation) error {
 	if err := unix.Mount("", "/", "", unix.MS_REC|unix.MS_PRIVATE, ""); err != nil {
 		return fmt.Errorf("mount: %w", err)
 	}
-	// Some containers refuse this. It matters only to servers that look up their own process.
+	// Some containers forbid mounting /proc. This affects only servers that look up their own
+	// process there.
 	_ = unix.Mount("proc", "/proc", "proc", unix.MS_NOSUID|unix.MS_NODEV|unix.MS_NOEXEC, "")
 	socket, err := unix.Socket(unix.AF_INET, unix.SOCK_DGRAM|unix.SOCK_CLOEXEC, 0)
 	if err != nil {
 		return err
 	}
 	defer unix.Close(socket)
-	lo, _ := unix.NewIfreq("lo") // Only a long name is an error.
+	lo, _ := unix.NewIfreq("lo") // NewIfreq fails only if the name is too long.
 	if err := unix.IoctlIfreq(socket, unix.SIOCGIFFLAGS, lo); err != nil || lo.Uint16()&unix.IFF_UP != 0 {
 		return err
 	}
@@ -58,20 +61,20 @@ func enter(i Isolation) error {
 	return unix.IoctlIfreq(socket, unix.SIOCSIFFLAGS, lo)
 }
 
-// processTree returns all descendants of the keeper, as arguments for kill.
+// processTree returns the PID arguments for kill(2) that cover all of the keeper's descendants.
 func processTree(server int) []int {
 	if os.Getpid() == 1 {
-		return []int{-1} // all other processes of this namespace
+		return []int{-1} // all other processes in this PID namespace
 	}
 	if self, _ := os.Readlink("/proc/self"); self != fmt.Sprint(os.Getpid()) {
-		return []int{-server} // /proc is missing, or has the numbers of another namespace.
+		return []int{-server} // /proc is missing or belongs to a different PID namespace.
 	}
 	children := make(map[int][]int)
 	files, _ := filepath.Glob("/proc/[0-9]*/stat")
 	for _, file := range files {
 		var pid, parent int
 		var state string
-		stat, _ := os.ReadFile(file) // "pid (name) state parent ...", unless it has ended
+		stat, _ := os.ReadFile(file) // "pid (name) state parent ...", or empty if the process has exited
 		_, _ = fmt.Sscan(string(stat), &pid)
 		_, _ = fmt.Sscan(string(stat[bytes.LastIndexByte(stat, ')')+1:]), &state, &parent)
 		children[parent] = append(children[parent], pid)

@@ -10,21 +10,23 @@ import (
 
 var errNoPause error
 
-// surviveSignals lets the keeper clean up after a signal that was meant for the drill. If it ignored
-// them, the server would too.
+// surviveSignals catches termination signals meant for the drill, so that the keeper survives to
+// clean up. We cannot ignore the signals instead, because the server would inherit that
+// disposition.
 func surviveSignals() {
 	signal.Notify(make(chan os.Signal, 1), syscall.SIGINT, syscall.SIGTERM, syscall.SIGHUP, syscall.SIGPIPE)
 }
 
-// signalAll kills, pauses or resumes a server and what it has started.
+// signalAll kills, pauses or resumes a server and all of its descendants.
 func signalAll(server *os.Process, o Order) {
 	signals := map[Order]syscall.Signal{Kill: syscall.SIGKILL, Pause: syscall.SIGSTOP, Resume: syscall.SIGCONT}
 	for _, pid := range processTree(server.Pid) {
-		_ = syscall.Kill(pid, signals[o]) // It may have ended.
+		_ = syscall.Kill(pid, signals[o]) // The process may already have exited.
 	}
 }
 
-// reapOrphan waits for a process that the keeper has inherited, and reports whether there was one.
+// reapOrphan waits for an orphaned process that the keeper has inherited, and reports whether there
+// was such a process.
 func reapOrphan() bool {
 	_, err := syscall.Wait4(-1, nil, 0, nil)
 	return err != syscall.ECHILD

@@ -12,16 +12,17 @@ import (
 	"sync"
 )
 
-// Isolated machines share no network, but they share files. So each port has a Unix socket, which
-// the keeper of its machine forwards to the server. All other keepers listen on that port in their
-// own network, and forward to the socket. No server needs another address, and the keeper that
-// opens a connection knows both of its ends.
+// Isolated machines have separate networks but share a file system, so we relay traffic through one
+// Unix socket per port. The keeper that owns a port forwards that socket to its server. Every other
+// keeper listens on the same port in its own network namespace and forwards connections to the
+// socket. As a result, all servers can use 127.0.0.1, and the originating keeper knows both ends of
+// each connection.
 
 func (c Config) socket(port int) string { return filepath.Join(c.Root, fmt.Sprint(port, ".sock")) }
 
 func loopback(port int) string { return fmt.Sprint("127.0.0.1:", port) }
 
-// Dial connects a client to a port of any machine of the drill, and to nothing else.
+// Dial connects a client to one of the drill's ports. It returns an error for any other port.
 func (c Config) Dial(ctx context.Context, port int) (net.Conn, error) {
 	var d net.Dialer
 	switch {
@@ -33,7 +34,7 @@ func (c Config) Dial(ctx context.Context, port int) (net.Conn, error) {
 	return d.DialContext(ctx, "unix", c.socket(port))
 }
 
-// links are the connections of a machine.
+// links relays a machine's network connections, and blocks them during a partition.
 type links struct {
 	mu      sync.Mutex
 	changed *sync.Cond
@@ -47,7 +48,7 @@ func newLinks() *links {
 	return l
 }
 
-// open begins to forward all ports.
+// open starts relaying all of the drill's ports.
 func (l *links) open(c Config) error {
 	for port, owner := range c.Ports {
 		from, to := [2]string{"tcp", loopback(port)}, [2]string{"unix", c.socket(port)}
@@ -99,7 +100,9 @@ func (l *links) copy(to, from net.Conn, peer string) {
 	}
 }
 
-// pass waits while a peer is cut off. As with TCP, data arrives late unless one end gives up.
+// pass blocks while peer is partitioned from this machine, and then counts the messages in data. As
+// with real TCP, a partition delays data rather than dropping it, unless one end closes the
+// connection.
 func (l *links) pass(peer string, data []byte) {
 	l.mu.Lock()
 	defer l.mu.Unlock()

@@ -2,7 +2,7 @@
 
 package machine
 
-// Only Linux isolates machines.
+// isolations is empty, because machine isolation requires Linux.
 var isolations []Isolation
 
 func enter(Isolation) error { return nil }
