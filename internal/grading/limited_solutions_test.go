@@ -99,7 +99,7 @@ var limitEdits = map[string][]string{
 			s.commit(s.CommitIndex)
 		}
 		`,
-		"		confirmed := 1 // this server\n", `confirmed := 1
+		"		confirmed := 1 // count the leader itself\n", `confirmed := 1
 		if mistake == "reads before it applies" && s.CommitIndex >= r.index {
 			r.index = 0
 		}

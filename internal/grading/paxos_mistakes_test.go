@@ -28,13 +28,13 @@ var paxosMistakes = []answer{
 
 	{"persistence", "forgets its promises", "	s.Promised = ballot\n	s.Persist()\n", "	s.Promised = ballot\n"},
 	{"persistence", "forgets what it has accepted", "		s.Entry(m.Instance).Proposal = m.Proposal\n		s.Persist()\n", "		s.Entry(m.Instance).Proposal = m.Proposal\n"},
-	{"persistence", "uses a ballot again", "	s.promise((s.Promised/ballotsPerRound+1)*ballotsPerRound + uint64(s.Env.ID())) // it never uses a ballot again, not even after a crash\n	s.Ballot, s.Role = s.Promised, node.CandidateRole\n", "	s.Ballot, s.Role = (max(s.Ballot, s.Promised)/ballotsPerRound+1)*ballotsPerRound+uint64(s.Env.ID()), node.CandidateRole\n	s.pause()\n", "	s.Promised = ballot\n	s.Persist()\n", "	s.Promised = ballot\n	s.Persist()\n	if ballot == s.Ballot {\n		return\n	}\n"},
+	{"persistence", "uses a ballot again", "	s.promise((s.Promised/ballotsPerRound+1)*ballotsPerRound + uint64(s.Env.ID())) // persisted, so the ballot is never reused after a crash\n	s.Ballot, s.Role = s.Promised, node.CandidateRole\n", "	s.Ballot, s.Role = (max(s.Ballot, s.Promised)/ballotsPerRound+1)*ballotsPerRound+uint64(s.Env.ID()), node.CandidateRole\n	s.pause()\n", "	s.Promised = ballot\n	s.Persist()\n", "	s.Promised = ballot\n	s.Persist()\n	if ballot == s.Ballot {\n		return\n	}\n"},
 	{"persistence", "doesn't save a higher ballot for the same value", "		s.Entry(m.Instance).Proposal = m.Proposal\n		s.Persist()\n", "		old := s.Entry(m.Instance).Proposal\n		s.Entry(m.Instance).Proposal = m.Proposal\n		if old.Ballot == 0 || string(old.Value.Command) != string(m.Value.Command) {\n			s.Persist()\n		}\n"},
 	{"persistence", "saves an Accept before its promise", "	s.promise(m.Ballot)\n	if m.Instance >", "	if m.Instance >", "	s.Env.Send(from, paper.Accepted{", "	s.Promised = m.Ballot\n	s.Env.Send(from, paper.Accepted{"},
 	{"persistence", "applies nothing again after a restart", "	s.apply()\n	s.pause()\n", "	s.Applied = s.Last()\n	s.pause()\n"},
 
 	{"snapshots", "takes no snapshots", "	s.Snapshot = s.Machine.Snapshot()\n	s.discard(s.Applied)\n", ""},
-	{"snapshots", "promises without what the snapshot includes", "	case m.Instance <= s.Log[0].Instance: // what it has accepted there is only in the snapshot\n		s.sendSnapshot(from)\n		return\n", ""},
+	{"snapshots", "promises without what the snapshot includes", "	case m.Instance <= s.Log[0].Instance: // the requested instance has been compacted\n		s.sendSnapshot(from)\n		return\n", ""},
 	{"snapshots", "installs an old snapshot", "	if m.Instance <= s.Applied {\n		return\n	}\n", ""},
 	{"snapshots", "never sends a snapshot", "	s.Env.Send(to, paper.Snapshot{Instance: s.Log[0].Instance, Data: s.Snapshot})\n", ""},
 	{"snapshots", "does not restore the state after a restart", "	if len(s.Snapshot) > 0 {\n		s.restore()\n	}\n", "	s.Applied = s.Log[0].Instance\n"},

@@ -1,5 +1,5 @@
-// Package acceptor is an exercise: fill two gaps in an acceptor of single-decree Paxos.
-// README.md has the task.
+// Package acceptor is an exercise in which you complete two methods of a single-decree Paxos
+// acceptor. See README.md for instructions.
 package acceptor
 
 //lint:file-ignore U1000 what the gaps will use
@@ -14,19 +14,19 @@ import (
 	"quorumlab/paxos/synod"
 )
 
-// Acceptor accepts proposals.
+// Acceptor implements the acceptor role of single-decree Paxos.
 type Acceptor struct {
 	env node.Env
 	log *wal.Log
 
-	promised synod.Number   // it accepts no proposal with a lower number
-	accepted synod.Proposal // the one with the highest number
+	promised synod.Number   // proposals with a lower number must be rejected
+	accepted synod.Proposal // highest-numbered proposal accepted so far
 }
 
-// New returns an acceptor.
+// New returns an acceptor that has not promised or accepted anything.
 func New(env node.Env, _ synod.Config) node.Handler { return &Acceptor{env: env} }
 
-// receivePrepare is phase 1b. Answer with one of these messages, and send it with
+// receivePrepare implements phase 1b. Reply with one of the following messages, using either
 // a.promise or a.say:
 //
 //	synod.Promise{Number: ..., Accepted: ...}
@@ -35,7 +35,7 @@ func (a *Acceptor) receivePrepare(from node.ID, m synod.Prepare) {
 	// GAP 1
 }
 
-// receiveAccept is phase 2b. Answer with one of these messages, and send it with
+// receiveAccept implements phase 2b. Reply with one of the following messages, using either
 // a.promise or a.say:
 //
 //	synod.Accepted{Proposal: ...}
@@ -44,14 +44,14 @@ func (a *Acceptor) receiveAccept(from node.ID, m synod.Accept) {
 	// GAP 2
 }
 
-// say sends a message at once.
+// say sends a message immediately, without waiting for the disk.
 func (a *Acceptor) say(to node.ID, m node.Message) { a.env.Send(to, m) }
 
-// promise sends a message once the disk holds everything written with writeDown so far.
+// promise sends a message after all earlier calls to writeDown have become durable.
 func (a *Acceptor) promise(to node.ID, m node.Message) { a.log.Send(to, m) }
 
-// writeDown writes the promised number and the accepted proposal to the disk. After a
-// crash, recall is called with them.
+// writeDown writes the promised number and the accepted proposal to disk. After a crash, the saved
+// values are passed to recall.
 func (a *Acceptor) writeDown(promised synod.Number, accepted synod.Proposal) {
 	record := fmt.Sprintf("%d %d %s", promised, accepted.Number, accepted.Value)
 	if err := a.log.Append([]byte(record)); err != nil {
@@ -59,13 +59,13 @@ func (a *Acceptor) writeDown(promised synod.Number, accepted synod.Proposal) {
 	}
 }
 
-// recall is called when the machine boots, once for each call of writeDown that the
-// disk still holds, oldest first.
+// recall restores the acceptor's state at boot. It is called once for each writeDown record that
+// survived on disk, oldest first.
 func (a *Acceptor) recall(promised synod.Number, accepted synod.Proposal) {
 	a.promised, a.accepted = promised, accepted
 }
 
-// There are no gaps below.
+// You do not need to change anything below this line.
 
 // Start implements node.Handler.
 func (a *Acceptor) Start() {

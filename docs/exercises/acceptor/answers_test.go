@@ -14,8 +14,8 @@ import (
 	"quorumlab/paxos/synod"
 )
 
-// answer is an acceptor as a student might write it. It uses nothing of acceptor.go,
-// because students may change everything there but New.
+// answer is an acceptor with pluggable handlers, used to model student solutions. It does not
+// depend on acceptor.go, because students may change everything in that file except New.
 type answer struct {
 	env      node.Env
 	log      *wal.Log
@@ -43,7 +43,7 @@ func (a *answer) Start() {
 	}
 	a.log = log
 	for _, record := range records {
-		// A value is not empty, unless there is none.
+		// The value is missing from the record if no proposal has been accepted.
 		if n, err := fmt.Sscanf(string(record), "%d %d %s", &a.promised, &a.accepted.Number, &a.accepted.Value); n < 2 {
 			a.env.Exit(err)
 		}
@@ -72,7 +72,7 @@ func (a *answer) Synced(s node.Sync, err error) {
 	}
 }
 
-// The two sentences of the task, implemented literally.
+// prepareByTheBook and acceptByTheBook implement the two rules quoted in README.md literally.
 
 func prepareByTheBook(a *answer, from node.ID, m synod.Prepare) {
 	if m.Number <= a.promised {
@@ -101,7 +101,7 @@ func higher(a, b synod.Proposal) synod.Proposal {
 	return b
 }
 
-// Other correct solutions.
+// The following functions are alternative correct solutions.
 
 func prepareAgain(a *answer, from node.ID, m synod.Prepare) {
 	if m.Number == a.promised {
@@ -138,7 +138,7 @@ func student(prepare func(*answer, node.ID, synod.Prepare), accept func(*answer,
 	}
 }
 
-// TestGaps checks that the exercise is not done while it has gaps.
+// TestGaps checks that the unmodified skeleton earns less than half of the points.
 func TestGaps(t *testing.T) {
 	grading.NotNow(t)
 	source, err := os.ReadFile("acceptor.go")
@@ -152,7 +152,7 @@ func TestGaps(t *testing.T) {
 	}
 }
 
-// Every correct solution earns all points.
+// TestRightAnswers checks that every correct solution earns full points.
 func TestRightAnswers(t *testing.T) {
 	testflags.OnlySlow(t)
 	grading.NotNow(t)
@@ -172,8 +172,8 @@ func TestRightAnswers(t *testing.T) {
 	}
 }
 
-// Every mistake loses the points of its part. The report shows how two values are
-// chosen.
+// TestWrongAnswers checks that each buggy solution fails the expected part, and that the report
+// shows two different values being chosen.
 func TestWrongAnswers(t *testing.T) {
 	testflags.OnlySlow(t)
 	grading.NotNow(t)

@@ -15,17 +15,17 @@ import (
 	"quorumlab/scenarios/explore"
 )
 
-// maker returns an acceptor.
+// maker creates an acceptor.
 type maker func(env node.Env, config synod.Config) node.Handler
 
-// TestGrade is for students: go test ./docs/exercises/acceptor -grade.
+// TestGrade grades your solution. Run it with: go test ./docs/exercises/acceptor -grade
 func TestGrade(t *testing.T) { grading.Test(t, parts(New, states)) }
 
-const states = 50_000 // for each part
+const states = 50_000 // maximum number of states to explore in each part
 
-// parts runs systems with a few proposers and acceptors. It first tries random
-// schedules, which find most mistakes quickly, and then every schedule, up to a number
-// of states.
+// parts returns the parts of the exercise. Each safety check first tries random schedules, which
+// find most bugs quickly, and then searches all schedules systematically, up to the given number of
+// states.
 func parts(make maker, states int) []grading.Part {
 	search := func(s explore.System) func() error {
 		return func() error {
@@ -60,8 +60,9 @@ func parts(make maker, states int) []grading.Part {
 	}
 }
 
-// system has proposers with one attempt each, and some acceptors. The acceptors'
-// answers arrive at once, because a late answer has the same effect as a late request.
+// system returns a system with the given numbers of proposers and acceptors, in which each proposer
+// makes one attempt. Replies from acceptors are delivered immediately, because delaying a reply has
+// the same effect as delaying a request.
 func system(make maker, proposers, acceptors, crashes int) explore.System {
 	s := explore.System{
 		Crashes:   crashes,
@@ -88,13 +89,13 @@ func system(make maker, proposers, acceptors, crashes int) explore.System {
 	return s
 }
 
-// chosen records which values are chosen. By definition, a majority of the acceptors
-// must say that they have accepted the proposal. It doesn't matter how they got there.
+// chosen checks that at most one value is chosen. A value counts as chosen once a majority of the
+// acceptors have sent Accepted for the same proposal, regardless of how they are implemented.
 type chosen struct {
 	majority   int
 	acceptedBy map[synod.Proposal][]node.ID
-	proposal   synod.Proposal // the first one
-	seen       func()         // called when a value is chosen, unless nil
+	proposal   synod.Proposal // first proposal that was chosen
+	seen       func()         // if non-nil, called when a value is chosen
 }
 
 func (c *chosen) Sent(l explore.Letter) error {
@@ -117,7 +118,7 @@ func (c *chosen) Sent(l explore.Letter) error {
 	return nil
 }
 
-// voters returns the acceptors that accepted a proposal.
+// voters returns a comma-separated list of the acceptors that accepted p.
 func (c *chosen) voters(p synod.Proposal) string {
 	var names []string
 	for _, id := range c.acceptedBy[p] {
@@ -127,12 +128,12 @@ func (c *chosen) voters(p synod.Proposal) string {
 }
 
 func (*chosen) Called(node.ID, node.Handler) error {
-	grading.Calling() // the next call follows at once
+	grading.Calling() // restart the timeout for the next handler call
 	return nil
 }
 
-// chooses runs one proposer until no message is left, a few times. It doesn't check
-// safety.
+// chooses checks that a single proposer gets a value chosen in at least one of 20 random runs. It
+// does not check safety.
 func chooses(make maker) error {
 	var seen atomic.Bool
 	s := system(make, 1, 3, 0)
@@ -153,7 +154,8 @@ func chooses(make maker) error {
 	return nil
 }
 
-// refuses expects a Nack when messages with an old number arrive.
+// refuses checks that the acceptor replies with a Nack to a Prepare or Accept whose number is lower
+// than the one it has promised.
 func refuses(make maker) error {
 	for _, old := range []node.Message{
 		synod.Prepare{Number: 1001}, synod.Accept{Proposal: synod.Proposal{Number: 1001, Value: "v1"}},
@@ -176,7 +178,7 @@ func refuses(make maker) error {
 	return nil
 }
 
-// nacks waits for a correct refusal.
+// nacks calls seen when the acceptor sends the expected Nack.
 type nacks struct{ seen func() }
 
 func (n nacks) Sent(l explore.Letter) error {
@@ -188,7 +190,7 @@ func (n nacks) Sent(l explore.Letter) error {
 
 func (nacks) Called(node.ID, node.Handler) error { return nil }
 
-// silent is a machine that does nothing.
+// silent is a node.Handler that ignores all events.
 type silent struct{}
 
 func (silent) Start()                        {}
@@ -196,12 +198,13 @@ func (silent) Receive(node.ID, node.Message) {}
 func (silent) Timeout(node.Timer)            {}
 func (silent) Synced(node.Sync, error)       {}
 
-// panicError describes a panic of an acceptor, with its line.
+// panicError describes a panic in the acceptor, including its file and line.
 type panicError struct{ error }
 
 func isPanic(err error) bool { return errors.As(err, new(panicError)) }
 
-// guardCall calls an acceptor. A search would report its panic without the line, and miss the end of a goroutine.
+// guardCall runs one call to the acceptor. Without it, the search would report a panic without its
+// line number, and would not notice runtime.Goexit.
 func guardCall(call func()) {
 	defer func() {
 		if reason := recover(); reason != nil {
@@ -211,7 +214,7 @@ func guardCall(call func()) {
 	grading.Guard(call)
 }
 
-// guardedAcceptor guards each call of an acceptor.
+// guardedAcceptor wraps each method of an acceptor in guardCall.
 type guardedAcceptor struct{ inner node.Handler }
 
 func (g guardedAcceptor) Start() { guardCall(g.inner.Start) }

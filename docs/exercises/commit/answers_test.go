@@ -9,7 +9,7 @@ import (
 	"quorumlab/internal/testing/testflags"
 )
 
-// TestGap checks that the exercise is not done while it has a gap.
+// TestGap checks that the unmodified skeleton earns no points.
 func TestGap(t *testing.T) {
 	grading.NotNow(t)
 	source, err := os.ReadFile("commit.go")
@@ -23,8 +23,8 @@ func TestGap(t *testing.T) {
 	}
 }
 
-// TestRightAnswers checks that every rule that fits Figure 2 earns all points,
-// including Raft's own.
+// TestRightAnswers checks that several implementations of the rule in Figure 2, including the one
+// in package raft, earn full points.
 func TestRightAnswers(t *testing.T) {
 	testflags.OnlySlow(t)
 	grading.NotNow(t)
@@ -62,7 +62,8 @@ func TestRightAnswers(t *testing.T) {
 	}
 }
 
-// TestItFits checks that the real Raft can be built with the rule of this package.
+// TestItFits checks that package raft still compiles when its commit rule is replaced by the rule
+// in this package.
 func TestItFits(t *testing.T) {
 	grading.NotNow(t)
 	testflags.OnlySlow(t) // compiles package raft
@@ -71,9 +72,9 @@ func TestItFits(t *testing.T) {
 	}
 }
 
-// TestFlaws checks that each mistake loses the points of its part.
+// TestFlaws checks that each buggy rule fails exactly the expected parts.
 func TestFlaws(t *testing.T) {
-	testflags.OnlySlow(t) // tries every schedule with each mistake
+	testflags.OnlySlow(t) // searches every schedule for each buggy rule
 	grading.NotNow(t)
 	majority := func(l Leader, of int) uint64 {
 		for index := l.Last; index > l.Commit; index-- {

@@ -7,8 +7,8 @@ import (
 	"quorumlab/docs/exercises/grading"
 )
 
-// reference is Raft's rule, as in raft/commit.go: an entry of the leader's own term is
-// committed once a majority stores it (Figure 2; §5.4.2).
+// reference is the correct commit rule, as implemented in raft/commit.go: an entry from the
+// leader's current term is committed once it is stored on a majority (Figure 2; §5.4.2).
 func reference(l Leader) uint64 {
 	match := slices.Clone(l.Match)
 	slices.Sort(match)
@@ -19,8 +19,8 @@ func reference(l Leader) uint64 {
 	return index
 }
 
-// repeated applies a rule until the commit index doesn't change any more. Figure 2
-// allows any N that fits, so a leader may choose the lowest first.
+// repeated returns a function that applies rule until the commit index stops advancing. Figure 2
+// allows any N that satisfies the condition, so a correct rule may return the lowest N first.
 func repeated(rule func(Leader) uint64) func(Leader) uint64 {
 	return func(l Leader) uint64 {
 		for {
@@ -34,8 +34,8 @@ func repeated(rule func(Leader) uint64) func(Leader) uint64 {
 	}
 }
 
-// leaders calls a function with every leader of a cluster with up to five members,
-// three entries and three terms.
+// leaders calls do for every leader state with up to five members, three log entries and three
+// terms. It stops at the first error.
 func leaders(do func(l Leader, log []uint64) error) error {
 	var logs [][]uint64
 	for a := range uint64(3) {
@@ -70,7 +70,8 @@ func leaders(do func(l Leader, log []uint64) error) error {
 	return nil
 }
 
-// matches lists what the members may store of a log that the leader has completely.
+// matches returns every combination of match indexes for a cluster whose leader stores the given
+// number of entries.
 func matches(members, entries int) [][]uint64 {
 	all := [][]uint64{{uint64(entries)}}
 	for range members - 1 {
@@ -89,8 +90,9 @@ func describe(l Leader, log []uint64) string {
 	return fmt.Sprintf("a leader with Term %d, Commit %d and Match %v, whose entries have the terms %v", l.Term, l.Commit, l.Match, log)
 }
 
-// tooLittle finds a leader whose new commit index is too low. With ownOnly, all entries
-// are of its own term.
+// tooLittle returns an error if rule produces a commit index that is too low for some leader. If
+// ownOnly is true, it tests logs that contain only entries from the current term; otherwise, it
+// tests logs that also contain older entries.
 func tooLittle(rule func(Leader) uint64, ownOnly bool) error {
 	return leaders(func(l Leader, log []uint64) error {
 		if (log[0] == l.Term) != ownOnly {
@@ -103,7 +105,8 @@ func tooLittle(rule func(Leader) uint64, ownOnly bool) error {
 	})
 }
 
-// tooMuch finds a leader whose new commit index is too high, or goes back.
+// tooMuch returns an error if rule decreases the commit index of some leader, or commits an entry
+// that is not stored on a majority.
 func tooMuch(rule func(Leader) uint64) error {
 	return leaders(func(l Leader, log []uint64) error {
 		got := rule(l)
@@ -123,9 +126,10 @@ func tooMuch(rule func(Leader) uint64) error {
 	})
 }
 
-// tooEarly finds a leader that commits an entry which a later leader may lack, in clusters that are too
-// large to try every order of moves. The entry is of term 1, and the leader's log has none of term 2. So
-// a member without the entry may have led term 2, and can still win an election.
+// tooEarly returns an error if rule commits an entry that a later leader might not have. It covers
+// clusters that are too large for an exhaustive search. In each case tested, the entry is from term
+// 1 and the leader's log has no entry from term 2. A member without the entry may therefore have
+// been the leader in term 2, and could still win an election.
 func tooEarly(rule func(Leader) uint64) error {
 	return leaders(func(l Leader, log []uint64) error {
 		got := rule(l)

@@ -6,7 +6,7 @@ import (
 	"quorumlab/docs/exercises/grading"
 )
 
-// TestGrade is for students: go test ./docs/exercises/commit -grade.
+// TestGrade grades your solution. Run it with: go test ./docs/exercises/commit -grade
 func TestGrade(t *testing.T) {
 	grading.Test(t, append(parts(Index), grading.Part{
 		Name: "real", Points: 20, Unlimited: true, Needs: []string{"majority", "no-less", "no-more", "figure-8"},
@@ -17,7 +17,8 @@ func TestGrade(t *testing.T) {
 	}))
 }
 
-// parts returns the parts that need no other program.
+// parts returns the parts that run in this process, which excludes the part that rebuilds package
+// raft.
 func parts(rule func(Leader) uint64) []grading.Part {
 	rule = repeated(rule)
 	return []grading.Part{

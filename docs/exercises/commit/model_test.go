@@ -8,21 +8,21 @@ import (
 	"quorumlab/docs/exercises/grading"
 )
 
-// model is the part of Raft that the commit rule needs: logs of terms, votes for
-// candidates with up-to-date logs, and copying one entry at a time. It is a value, so
-// every order of moves can be tried.
+// model is a minimal model of Raft for testing the commit rule. A log is a list of terms, servers
+// vote only for candidates with up-to-date logs, and leaders replicate one entry at a time. The
+// model is cheap to copy, so every sequence of moves can be explored.
 type model struct {
 	servers []server
-	// committed holds the terms of the entries that a leader has committed, by index.
+	// committed contains the term of each entry that any leader has committed, in log order.
 	committed []uint64
 }
 
 type server struct {
 	term   uint64
-	log    []uint64 // terms of the entries; the first has index 1
-	leads  bool     // whether it is the leader of its term
+	log    []uint64 // term of each entry; log[0] is the entry at index 1
+	leads  bool     // whether the server is the leader of its term
 	commit uint64
-	match  []uint64 // matchIndex, if it is the leader
+	match  []uint64 // matchIndex; valid only on a leader
 }
 
 func newModel(servers int) model { return model{servers: make([]server, servers)} }
@@ -36,13 +36,14 @@ func (m model) clone() model {
 	return c
 }
 
-// move is one possible step.
+// move is a state transition in the model.
 type move struct {
-	text func() string // only a violation needs it
+	text func() string // computed lazily, since it is needed only for a violation
 	do   func(m *model)
 }
 
-// moves returns the possible moves, with limits on the terms and the length of a log.
+// moves returns every move that is possible in the current state, subject to a maximum term and a
+// maximum log length.
 func (m model) moves(terms uint64, entries int) (all []move) {
 	for i, s := range m.servers {
 		for _, voters := range m.voters(i) {
@@ -86,9 +87,9 @@ func (m model) newest() (term uint64) {
 	return term
 }
 
-// voters returns the smallest majorities that would vote for a server: "the voter
-// denies its vote if its own log is more up-to-date than that of the candidate" (Raft
-// §5.4.1). All other servers stay in their terms, as if they were cut off.
+// voters returns every minimal majority that would vote for candidate: "the voter denies its vote
+// if its own log is more up-to-date than that of the candidate" (Raft §5.4.1). All other servers
+// remain in their current terms, as if they were partitioned.
 func (m model) voters(candidate int) (all [][]int) {
 	all = [][]int{{candidate}}
 	for range len(m.servers) / 2 {
@@ -133,7 +134,7 @@ func (m *model) append(leader int) {
 	s.match[leader] = uint64(len(s.log))
 }
 
-// common returns how many entries two logs have in common.
+// common returns the length of the common prefix of the logs of servers i and j.
 func (m model) common(i, j int) (n int) {
 	a, b := m.servers[i].log, m.servers[j].log
 	for n < len(a) && n < len(b) && a[n] == b[n] {
@@ -150,7 +151,8 @@ func (m *model) copy(leader, follower int) {
 	s.match[follower] = uint64(next + 1)
 }
 
-// decide applies the rule on a leader and returns the violation, if any.
+// decide applies rule to update a leader's commit index, and returns an error if the result
+// violates safety.
 func (m *model) decide(leader int, rule func(Leader) uint64) error {
 	s := &m.servers[leader]
 	commit := rule(Leader{
@@ -176,8 +178,8 @@ func (m *model) decide(leader int, rule func(Leader) uint64) error {
 	return nil
 }
 
-// complete checks Leader Completeness: a leader has all committed entries (Raft
-// §5.4.3).
+// complete checks Leader Completeness: the leader of the latest term must have every committed
+// entry (Raft §5.4.3).
 func (m model) complete() error {
 	for i, s := range m.servers {
 		for index, term := range m.committed {
@@ -189,7 +191,8 @@ func (m model) complete() error {
 	return nil
 }
 
-// key identifies the state. All numbers in it are small.
+// key returns a string that uniquely identifies the state. Every number in the model fits in one
+// byte.
 func (m model) key() string {
 	var b []byte
 	add := func(numbers []uint64) {
@@ -210,8 +213,8 @@ func (m model) key() string {
 	return string(b)
 }
 
-// search tries every order of moves, shortest first, and returns the first one in which
-// a rule causes a violation.
+// search explores all sequences of moves breadth-first, and returns an error that describes the
+// shortest sequence in which rule causes a violation.
 func search(rule func(Leader) uint64, servers int, terms uint64, entries, depth int) (states int, err error) {
 	type node struct {
 		model

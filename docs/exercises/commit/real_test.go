@@ -11,8 +11,8 @@ import (
 
 const root = "../../.."
 
-// inTheRealRaft returns raft/commit.go with the rule of this package instead of its
-// own.
+// inTheRealRaft returns the source of raft/commit.go, patched to use the commit rule in this
+// package.
 func inTheRealRaft() (string, error) {
 	source, err := os.ReadFile(filepath.Join(root, "raft", "commit.go"))
 	if err != nil {
@@ -59,7 +59,8 @@ func (s *Server) exerciseIn(in func(m member) bool) Index {
 `, nil
 }
 
-// withOverlay runs the go command with the rule in the real Raft.
+// withOverlay runs the go command with an overlay in which package raft uses the commit rule in
+// this package.
 func withOverlay(arguments ...string) error {
 	text, err := inTheRealRaft()
 	if err != nil {

@@ -1,10 +1,11 @@
-// Package disk gives the servers of the exercises a disk that is easy to use.
+// Package disk provides simple persistent storage for the servers in the exercises.
 //
-// A server must not answer before its disk holds what the answer promises. Here, Send waits
-// for the disk by itself: a message leaves when everything that was saved before it is on the
-// disk. So save first, and then send.
+// A server must not send a reply until the state on which the reply depends is durable. [Env.Send]
+// enforces this automatically by holding each message until all earlier saves have been synced. A
+// server therefore only needs to save its state before it sends.
 //
-// It is an [rsm.Journal] with a single record. Outside the exercises, use that.
+// The storage is an [rsm.Journal] with a single record. Outside the exercises, use rsm.Journal
+// directly.
 package disk
 
 import (
@@ -14,21 +15,22 @@ import (
 	"quorumlab/rsm"
 )
 
-// Env is the environment of a server. It sends messages, sets timers, draws random numbers,
-// and saves.
+// Env is a server's environment. It extends node.Env, which sends messages, sets timers and
+// generates random numbers, with methods to save and load persistent state.
 type Env struct {
 	node.Env
-	journal *rsm.Journal // nil until the first Load or Save
+	journal *rsm.Journal // nil until the first call to Load or Save
 	saved   []byte
 }
 
-// grader is an environment that checks what was saved before a message was sent.
+// grader is implemented by the grader's environment, which checks that state is saved before the
+// messages that depend on it are sent.
 type grader interface {
 	Sending(to node.ID, m node.Message)
 	Saving()
 }
 
-// Send implements node.Env.
+// Send implements node.Env. It holds the message until all previously saved state is durable.
 func (e *Env) Send(to node.ID, m node.Message) {
 	if g, ok := e.Env.(grader); ok {
 		g.Sending(to, m)
@@ -40,13 +42,14 @@ func (e *Env) Send(to node.ID, m node.Message) {
 	e.journal.Send(to, m)
 }
 
-// Synced sends what has waited for a sync. If the sync has failed, the process ends.
+// Synced sends the messages that were waiting for the given sync. If the sync failed, the server
+// exits.
 func (e *Env) Synced(sync node.Sync, err error) {
 	e.open()
 	e.journal.Synced(sync, err)
 }
 
-// Save replaces what was saved before.
+// Save writes state to disk, replacing any previously saved state.
 func (e *Env) Save(state []byte) {
 	e.open()
 	if g, ok := e.Env.(grader); ok {
@@ -56,7 +59,7 @@ func (e *Env) Save(state []byte) {
 	e.journal.Replace(state)
 }
 
-// Load returns what was saved last, or nil.
+// Load returns the most recently saved state, or nil if nothing has been saved.
 func (e *Env) Load() []byte {
 	e.open()
 	return slices.Clone(e.saved)

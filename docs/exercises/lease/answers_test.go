@@ -16,7 +16,7 @@ func solution(lease time.Duration, limit uint32) (queue, func() []string) {
 	return o, o.dead
 }
 
-// TestGaps checks that the exercise is not done while it has gaps.
+// TestGaps checks that the unmodified skeleton earns no points.
 func TestGaps(t *testing.T) {
 	grading.NotNow(t)
 	source, err := os.ReadFile("lease.go")
@@ -30,7 +30,7 @@ func TestGaps(t *testing.T) {
 	}
 }
 
-// TestSolution checks that Quorumlab's own queue earns all points.
+// TestSolution checks that the queue in package mq earns full points.
 func TestSolution(t *testing.T) {
 	grading.NotNow(t)
 	if r := grading.Grade(parts(solution, 100)); !r.Done() {
@@ -38,14 +38,14 @@ func TestSolution(t *testing.T) {
 	}
 }
 
-// complete is a solution of the exercise, with an optional flaw. It uses nothing of
-// lease.go but the types of its interface, because students may change the rest.
+// complete is a solution to the exercise, with an optional injected bug. It depends only on the
+// exported types in lease.go, because students may change everything else in that file.
 type complete struct {
 	lease    time.Duration
 	limit    uint32
 	dead     []string
 	last     uint64
-	messages []*entry // by number
+	messages []*entry // sorted by message number
 	flaw     string
 }
 
@@ -78,7 +78,7 @@ func (q *complete) Receive(now time.Duration, consumer Consumer) (Delivery, bool
 		m.attempts++
 		return Delivery{m.number, m.attempts, m.body}, true
 	}
-	if q.flaw == "fills in what is not delivered" { // no flaw, because the result isn't used
+	if q.flaw == "fills in what is not delivered" { // not a bug, because callers ignore the Delivery when ok is false
 		return Delivery{Number: q.last, Attempt: 1}, false
 	}
 	return Delivery{}, false
@@ -131,7 +131,7 @@ func (q *complete) expire(now time.Duration) {
 	}
 }
 
-// TestFlaws checks that each flaw loses the points of its part, and that the report is
+// TestFlaws checks that each injected bug fails the expected part, and that the failure report is
 // short.
 func TestFlaws(t *testing.T) {
 	testflags.OnlySlow(t)

@@ -7,7 +7,8 @@ import (
 	"quorumlab/docs/exercises/grading"
 )
 
-// maker returns a queue, and a function that returns the messages that it has given up.
+// maker returns a new queue, and a function that returns the bodies of the queue's dead-lettered
+// messages.
 type maker func(lease time.Duration, limit uint32) (q queue, dead func() []string)
 
 func exercise(lease time.Duration, limit uint32) (queue, func() []string) {
@@ -15,15 +16,15 @@ func exercise(lease time.Duration, limit uint32) (queue, func() []string) {
 	return q, func() []string { return q.Dead }
 }
 
-// TestGrade is for students: go test ./docs/exercises/lease -grade.
+// TestGrade grades your solution. Run it with: go test ./docs/exercises/lease -grade
 func TestGrade(t *testing.T) { grading.Test(t, parts(exercise, stories)) }
 
-const stories = 3000 // for each part
+const stories = 3000 // number of random operation sequences in each part
 
-// parts compares a queue with Quorumlab's in the given number of random sequences
-// for each part.
+// parts returns the parts of the exercise. Each part compares the queue under test with the queue
+// in package mq, using the given number of random operation sequences.
 func parts(make maker, stories int) []grading.Part {
-	const often = 1000 // practically no limit
+	const often = 1000 // a delivery limit that is never reached
 	part := func(name string, points int, asks string, s setting, needs ...string) grading.Part {
 		return grading.Part{Name: name, Points: points, Asks: asks, Needs: needs, Try: func() error { return s.compare(make, stories) }}
 	}

@@ -1,5 +1,5 @@
-// Package lease is an exercise: fill three gaps in the leases of a message queue.
-// README.md has the task.
+// Package lease is an exercise in which you complete three methods that implement leases in a
+// message queue. See README.md for instructions.
 package lease
 
 //lint:file-ignore U1000 what the gaps will use
@@ -9,10 +9,11 @@ import "time"
 // Consumer identifies a consumer.
 type Consumer uint64
 
-// Delivery is one delivery of a message. Number and Attempt identify its lease.
+// Delivery is one delivery of a message to a consumer. Number and Attempt together identify the
+// lease.
 type Delivery struct {
-	Number  uint64 // of the message in the queue: 1, 2, 3, ...
-	Attempt uint32 // counts the deliveries of this message: 1, 2, 3, ...
+	Number  uint64 // sequence number of the message, starting at 1
+	Attempt uint32 // delivery count of the message, starting at 1
 	Body    string
 }
 
@@ -21,44 +22,44 @@ type message struct {
 	number   uint64
 	body     string
 	attempts uint32        // the number of deliveries so far
-	leased   bool          // whether a consumer has a lease on it
-	holder   Consumer      // that consumer
-	until    time.Duration // the end of the lease
+	leased   bool          // whether a consumer currently holds a lease
+	holder   Consumer      // the consumer that holds the lease
+	until    time.Duration // the time at which the lease expires
 }
 
-// Queue leases each message to one consumer at a time. The caller passes the current
-// time, which never goes back.
+// Queue is a message queue that leases each message to one consumer at a time. Callers pass the
+// current time to each method, and the time never decreases.
 type Queue struct {
 	Lease time.Duration // the duration of a lease
 	Limit uint32        // the maximum number of deliveries of a message
-	Dead  []string      // the bodies of messages that were given up, in that order
+	Dead  []string      // bodies of dead-lettered messages, oldest first
 
-	last     uint64     // the number of the newest message
-	messages []*message // all messages in the queue, leased or not, by number
+	last     uint64     // the number of the most recently published message
+	messages []*message // all messages, leased or not, sorted by number
 }
 
-// Publish adds a message.
+// Publish appends a message to the queue.
 func (q *Queue) Publish(now time.Duration, body string) {
 	q.expire(now)
 	q.last++
 	q.messages = append(q.messages, &message{number: q.last, body: body})
 }
 
-// Receive leases the oldest available message to the consumer. It returns false if
-// there is none.
+// Receive leases the oldest available message to the consumer. It returns false if no message is
+// available.
 func (q *Queue) Receive(now time.Duration, consumer Consumer) (Delivery, bool) {
 	q.expire(now)
 	// GAP 1
 	return Delivery{}, false
 }
 
-// Acknowledge removes a message that its consumer has processed. Otherwise it changes
-// nothing, and returns the first of these errors of package mq that applies:
+// Acknowledge removes a message that the consumer has processed. If the acknowledgement is invalid,
+// it changes nothing and returns the first of the following errors that applies:
 //
-//   - mq.ErrUnknownLease: there was no such delivery.
+//   - mq.ErrUnknownLease: the delivery never happened.
 //   - mq.ErrSettled: the message is no longer in the queue.
-//   - mq.ErrLeaseExpired: the lease has ended, even if no other consumer has received
-//     the message since.
+//   - mq.ErrLeaseExpired: the lease has expired, even if the message has not been redelivered
+//     since.
 //   - mq.ErrNotHolder: another consumer holds the lease.
 func (q *Queue) Acknowledge(now time.Duration, consumer Consumer, number uint64, attempt uint32) error {
 	q.expire(now)
@@ -66,11 +67,10 @@ func (q *Queue) Acknowledge(now time.Duration, consumer Consumer, number uint64,
 	return nil
 }
 
-// expire ends all leases that are over. A lease is over at the time until, not only
-// after it. The message then becomes available again in its old place. If it was
-// already delivered Limit times, expire removes it and adds its body to Dead. Messages
-// are given up in the order in which their leases ended, and by number if two ended at
-// the same time.
+// expire releases every lease that has expired, meaning that now is at or after the message's until
+// time. The message then becomes available again at its original position in the queue. If it has
+// already been delivered Limit times, expire instead removes it and appends its body to Dead.
+// Messages are dead-lettered in order of lease expiry, with ties broken by message number.
 func (q *Queue) expire(now time.Duration) {
 	// GAP 3
 }

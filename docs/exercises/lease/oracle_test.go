@@ -8,10 +8,11 @@ import (
 	"quorumlab/mq"
 )
 
-// oracle is the queue of package mq, with the methods of the exercise.
+// oracle adapts the queue in package mq to the exercise's interface, for use as the reference
+// implementation.
 type oracle struct {
 	machine *mq.Machine
-	bodies  []string // of the dead letters, when dead was called last
+	bodies  []string // cached result of the latest call to dead
 }
 
 func newOracle(lease time.Duration, limit uint32) *oracle {
@@ -44,7 +45,7 @@ func (o *oracle) Acknowledge(now time.Duration, consumer Consumer, number uint64
 	return ask.Result(o.do(now, ask))
 }
 
-// twin returns a copy for experiments.
+// twin returns an independent copy of o, on which operations can be tried without affecting o.
 func (o *oracle) twin() *oracle {
 	twin := &oracle{machine: mq.New()}
 	if err := twin.machine.Restore(o.machine.Snapshot()); err != nil {
@@ -53,8 +54,8 @@ func (o *oracle) twin() *oracle {
 	return twin
 }
 
-// dead returns the bodies of the dead letters. It uses a copy, because reading messages
-// delivers them.
+// dead returns the bodies of the dead-lettered messages. It reads them from a copy of the queue,
+// because receiving a message changes the queue's state.
 func (o *oracle) dead() []string {
 	count := mq.Statistics{Queue: "dead"}
 	if s, _ := count.Result(o.machine.Read(mq.Encode(count))); s.Ready == uint64(len(o.bodies)) {
@@ -69,7 +70,8 @@ func (o *oracle) dead() []string {
 	return o.bodies
 }
 
-// sameError compares the results of an acknowledgement.
+// sameError compares the actual and expected results of Acknowledge, and returns an error if they
+// differ.
 func sameError(got, want error) error {
 	var code mq.Code
 	switch {

@@ -11,12 +11,12 @@ import (
 	"quorumlab/mq"
 )
 
-// another is a solution that is built in another way: available messages are sorted by
-// number, and leases by their end.
+// another is an alternative correct solution that uses different data structures. It sorts
+// available messages by number, and leases by expiry time.
 type another struct {
 	lease     time.Duration
 	limit     uint32
-	bodies    map[uint64]string // of the messages in the queue
+	bodies    map[uint64]string // bodies of the queued messages, by number
 	attempts  map[uint64]uint32
 	available []uint64
 	leases    []held

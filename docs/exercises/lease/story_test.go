@@ -12,20 +12,20 @@ import (
 	"quorumlab/mq"
 )
 
-// queue is the interface of both queues.
+// queue is the interface shared by the student's queue and the reference implementation.
 type queue interface {
 	Publish(now time.Duration, body string)
 	Receive(now time.Duration, consumer Consumer) (Delivery, bool)
 	Acknowledge(now time.Duration, consumer Consumer, number uint64, attempt uint32) error
 }
 
-// step is one operation.
+// step is one operation in a test sequence.
 type step struct {
 	kind     kind
 	consumer Consumer
-	which    int           // to acknowledge: the delivery, counted back from the last one
-	passes   time.Duration // to wait
-	mistake  int           // to meddle: see miswrite
+	which    int           // delivery to acknowledge, counting back from the latest
+	passes   time.Duration // for wait, the amount of time that passes
+	mistake  int           // for meddle, how to alter the delivery; see miswrite
 }
 
 type kind int
@@ -33,12 +33,13 @@ type kind int
 const (
 	publish kind = iota
 	receive
-	acknowledge // a valid delivery, according to Quorumlab's queue
-	meddle      // acknowledge any delivery, or one that never happened
+	acknowledge // acknowledge a delivery that the reference queue considers valid
+	meddle      // acknowledge any delivery, including one that never happened
 	wait
 )
 
-// setting limits the operations for one part of the exercise.
+// setting specifies the operations, number of consumers and delivery limit used in one part of the
+// exercise.
 type setting struct {
 	kinds     []kind
 	consumers int
@@ -47,8 +48,8 @@ type setting struct {
 
 const leaseTime = 10 * time.Second
 
-// draw returns a random sequence of operations. Many of its waits end exactly when a
-// lease ends.
+// draw generates a random sequence of operations. Waits are multiples of a quarter of the lease
+// time, so they often end exactly when a lease expires.
 func (s setting) draw(r *rand.Rand) (all []step) {
 	for range 4 + r.IntN(30) {
 		all = append(all, step{
@@ -62,13 +63,14 @@ func (s setting) draw(r *rand.Rand) (all []step) {
 	return all
 }
 
-// given is a delivery and its consumer.
+// given records a delivery and the consumer that received it.
 type given struct {
 	Delivery
 	to Consumer
 }
 
-// miswrite changes the number or the attempt of some deliveries.
+// miswrite returns d with an incorrect number or attempt if mistake is 1, 2 or 3. Otherwise, it
+// returns d unchanged.
 func miswrite(d Delivery, mistake int) Delivery {
 	switch mistake {
 	case 1:
@@ -81,8 +83,9 @@ func miswrite(d Delivery, mistake int) Delivery {
 	return d
 }
 
-// tell runs the same operations on a queue and on Quorumlab's. It returns a
-// description of each step, and where and how the results differ, if they do.
+// tell runs the same operations on q and on the reference queue. It returns a description of each
+// step. If the results differ, it also returns the index of the step and an error that describes
+// the difference.
 func (s setting) tell(q queue, dead func() []string, story []step) (at int, told []string, err error) {
 	want := newOracle(leaseTime, s.limit)
 	now, published := time.Duration(0), 0
@@ -126,7 +129,8 @@ func (s setting) tell(q queue, dead func() []string, story []step) (at int, told
 			}
 			if st.kind == meddle {
 				d.to = st.consumer
-				// A message that is gone has no record of its deliveries, so two errors would be right.
+				// Do not alter the delivery of a removed message. The queue keeps no record of such
+				// deliveries, so two different errors would be valid.
 				wrong := miswrite(d.Delivery, st.mistake)
 				if !errors.Is(want.twin().Acknowledge(now, d.to, wrong.Number, max(wrong.Attempt, 1)), mq.ErrSettled) {
 					d.Delivery = wrong
@@ -155,8 +159,8 @@ func describe(d Delivery, ok bool) string {
 	return fmt.Sprintf("delivery %d of message %d (%s)", d.Attempt, d.Number, d.Body)
 }
 
-// compare tries random sequences until the results of the two queues differ. It then
-// removes as many steps as possible, and returns the description of the rest.
+// compare runs random operation sequences until the two queues produce different results. It then
+// shrinks the failing sequence, and returns an error that lists the remaining steps.
 func (s setting) compare(fresh func(lease time.Duration, limit uint32) (queue, func() []string), stories int) error {
 	tell := func(story []step) (at int, told []string, err error) {
 		q, dead := fresh(leaseTime, s.limit)

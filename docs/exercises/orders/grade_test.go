@@ -11,5 +11,5 @@ import (
 //go:embed *.go
 var gradedSource embed.FS
 
-// TestGrade is for students: go test ./docs/exercises/orders -grade.
+// TestGrade grades your solution. Run it with: go test ./docs/exercises/orders -grade
 func TestGrade(t *testing.T) { grading.Test(t, grader.Parts(t, gradedSource, Produce, Consume)) }

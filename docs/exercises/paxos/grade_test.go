@@ -7,5 +7,5 @@ import (
 	grader "quorumlab/docs/exercises/grading/paxos"
 )
 
-// TestGrade is for students: go test ./docs/exercises/paxos -grade.
+// TestGrade grades your solution. Run it with: go test ./docs/exercises/paxos -grade
 func TestGrade(t *testing.T) { grading.Test(t, grader.Exercise.Parts(New)) }

@@ -7,5 +7,5 @@ import (
 	grader "quorumlab/docs/exercises/grading/raft"
 )
 
-// TestGrade is for students: go test ./docs/exercises/raft -grade.
+// TestGrade grades your solution. Run it with: go test ./docs/exercises/raft -grade
 func TestGrade(t *testing.T) { grading.Test(t, grader.Exercise.Parts(New)) }

@@ -1,4 +1,5 @@
-// Package raft is an exercise: build Raft in five stages. README.md has the task.
+// Package raft is an exercise in which you implement Raft in five stages. See README.md for
+// instructions.
 package raft
 
 import (
@@ -9,16 +10,16 @@ import (
 
 // Server is a Raft server. You may add fields.
 type Server struct {
-	paper.State // Figure 2, and some helpers: s.CurrentTerm, s.Log, s.Broadcast, ...
+	paper.State // Figure 2's state and helpers: s.CurrentTerm, s.Log, s.Broadcast, ...
 }
 
-// New returns a server of a cluster.
+// New returns a new server for the cluster that consists of the given servers.
 func New(env node.Env, servers []node.ID, machine rsm.StateMachine, snapshotEvery int) node.Handler {
 	return &Server{State: paper.New(env, servers, machine, snapshotEvery)}
 }
 
-// Start is called when the server boots, at first and after every crash. Only its disk is
-// left then.
+// Start is called when the server first boots, and again after every crash. Only the contents of
+// the disk survive a crash.
 func (s *Server) Start() {
 	// GAP: stage 1 (set a timer), 3 (s.Load) and 4 (s.Machine.Restore)
 }
@@ -41,20 +42,20 @@ func (s *Server) Receive(from node.ID, m node.Message) {
 	}
 }
 
-// Timeout is called when a timer expires. It doesn't start again by itself.
+// Timeout is called when a timer expires. Timers do not repeat, so set the timer again if needed.
 func (s *Server) Timeout(t node.Timer) {
 	switch t {
 	case paper.ElectionTimer:
 		// GAP: stage 1 (start an election)
 	case paper.HeartbeatTimer:
-		// GAP: stage 1 (send AppendEntries to all others)
+		// GAP: stage 1 (send AppendEntries to all other servers)
 	}
 }
 
 // ---- Stage 1: elections (§5.2) ----
 
 func (s *Server) receiveRequestVote(from node.ID, m paper.RequestVote) {
-	// GAP: stage 1, and the condition on the candidate's log (§5.4.1) in stage 2
+	// GAP: stage 1, and 2 (the election restriction in §5.4.1)
 }
 
 func (s *Server) receiveRequestVoteReply(from node.ID, m paper.RequestVoteReply) {
@@ -64,37 +65,37 @@ func (s *Server) receiveRequestVoteReply(from node.ID, m paper.RequestVoteReply)
 // ---- Stage 2: replication (§5.3, §5.4) ----
 
 func (s *Server) receiveAppendEntries(from node.ID, m paper.AppendEntries) {
-	// GAP: stage 1 (only the heartbeat) and 2
+	// GAP: stage 1 (heartbeats only) and 2
 }
 
 func (s *Server) receiveAppendEntriesReply(from node.ID, m paper.AppendEntriesReply) {
 	// GAP: stage 2
 }
 
-// receiveRequest handles a client's request. Only a leader can:
+// receiveRequest handles a client request. Only the leader may serve requests. Use these methods:
 //
-//	s.Machine.Redirect(from, r, s.Leader) sends the client to the leader.
-//	s.Machine.Admit(from, r) reports whether the request is new and belongs into the log.
-//	s.Machine.Apply(r) applies a committed request. If a client waits here, it is answered.
-//	s.Machine.Abandon(s.Leader) tells waiting clients that this server leads no more.
+//	s.Machine.Redirect(from, r, s.Leader) redirects the client to the leader.
+//	s.Machine.Admit(from, r) reports whether the request is new and must be appended to the log.
+//	s.Machine.Apply(r) applies a committed request, and responds if its client is waiting.
+//	s.Machine.Abandon(s.Leader) redirects all waiting clients when this server steps down.
 func (s *Server) receiveRequest(from node.ID, r rsm.Request) {
 	// GAP: stage 2, and 5 for r.ReadOnly
 }
 
 // ---- Stage 3: persistence (Figure 2) ----
 
-// GAP: call s.Persist wherever the persistent state has changed, before you send.
+// GAP: call s.Persist after every change to the persistent state, before you send any messages.
 
 // ---- Stage 4: snapshots (§7) ----
 
-// receiveInstallSnapshot handles a snapshot from the leader:
+// receiveInstallSnapshot handles a snapshot from the leader. Use these methods:
 //
-//	s.Machine.Snapshot() returns the state, with the clients' sessions.
-//	s.Machine.Restore(data) replaces it.
+//	s.Machine.Snapshot() returns the state machine's state, including client sessions.
+//	s.Machine.Restore(data) replaces that state with a snapshot.
 func (s *Server) receiveInstallSnapshot(from node.ID, m paper.InstallSnapshot) {
 	// GAP: stage 4
 }
 
 // ---- Stage 5: reads (§8) ----
 
-// s.Machine.Read(from, r) answers a read-only request from the current state.
+// Use s.Machine.Read(from, r) to serve a read-only request from the current state.

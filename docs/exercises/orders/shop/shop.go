@@ -1,5 +1,5 @@
-// Package shop has what the producer and the consumer of the exercise "orders" work with: an outbox,
-// a queue and a bank.
+// Package shop defines the services that the producer and the consumer use in the orders exercise:
+// an outbox, a queue and a bank.
 package shop
 
 import (
@@ -7,8 +7,8 @@ import (
 	"time"
 )
 
-// Order is something that a customer has to pay for. Two orders can have the same customer and the
-// same amount, but never the same ID.
+// Order is a purchase that a customer must pay for. Two orders may have the same customer and
+// amount, but never the same ID.
 type Order struct {
 	ID       int
 	Customer string
@@ -16,18 +16,18 @@ type Order struct {
 }
 
 var (
-	// ErrTimeout means that a call got no answer. It may have taken effect, or not, or it may
-	// still do so later.
+	// ErrTimeout indicates that a call received no response. The outcome is unknown: the call may
+	// have taken effect, may take effect later, or may never take effect.
 	ErrTimeout = errors.New("no answer")
-	// ErrDeclined means that the bank will never accept this order.
+	// ErrDeclined indicates that the bank has permanently declined the order.
 	ErrDeclined = errors.New("declined")
 )
 
-// Outbox has the orders that the shop has taken. It is on the producer's disk, so it survives a
-// crash, and its calls don't fail.
+// Outbox contains the orders that the shop has accepted. It is stored on the producer's disk, so it
+// survives crashes, and its methods never fail.
 type Outbox interface {
-	// Next returns the oldest order that it hasn't returned since the producer last started. If
-	// there is none, it waits.
+	// Next returns the oldest order that has not been returned since the producer last started. It
+	// blocks if there is no such order.
 	Next() Order
 	// Remove deletes an order from the outbox.
 	Remove(o Order)
@@ -36,35 +36,39 @@ type Outbox interface {
 // Delivery is a message that the queue has leased to a consumer.
 type Delivery struct {
 	Order   Order
-	Message int // the number of the message in the queue; each Publish makes a new message
-	Attempt int // counts the deliveries of this message: 1, 2, 3, ...
+	Message int // ID of the queue message; each Publish creates a new message
+	Attempt int // delivery count of the message, starting at 1
 }
 
-// Queue delivers each message at least once. It never loses a message that it has stored.
+// Queue is a message queue with at-least-once delivery. It never loses a message that it has
+// stored.
 //
-// Each method with an error can return [ErrTimeout]. Ack, Reject and Extend return another error
-// if the lease of the delivery is over. They have then changed nothing.
+// Any method that returns an error can return [ErrTimeout]. If the delivery's lease has expired,
+// Ack, Reject and Extend have no effect and return a different error.
 type Queue interface {
-	// Publish stores an order as a new message. A nil error is the queue's confirmation.
+	// Publish stores an order as a new message. A nil error confirms that the queue has stored the
+	// message.
 	Publish(o Order) error
-	// Receive waits for a message, and leases it to the caller for 5 seconds. If the lease runs
-	// out, the queue delivers the message again.
+	// Receive blocks until a message is available, and leases it to the caller for 5 seconds. If
+	// the lease expires, the queue redelivers the message.
 	Receive() Delivery
-	// Ack deletes the message.
+	// Ack acknowledges a delivery, which deletes the message from the queue.
 	Ack(d Delivery) error
-	// Reject moves the message to the dead letters, where a person will look at it.
+	// Reject moves the message to the dead-letter queue for manual inspection.
 	Reject(d Delivery) error
-	// Extend makes the lease end after the given time from now. A lease lasts at most 12 hours.
+	// Extend resets the lease to expire after the given duration from now. The maximum lease
+	// duration is 12 hours.
 	Extend(d Delivery, lease time.Duration) error
 }
 
-// Bank takes the customers' money. Both methods can return [ErrTimeout].
+// Bank processes customers' payments. Both methods can return [ErrTimeout].
 type Bank interface {
-	// Charge takes the money for an order, or returns [ErrDeclined]. It can take up to 10 seconds.
+	// Charge charges the customer for an order, or returns [ErrDeclined]. It can take up to 10
+	// seconds.
 	//
-	// The key is an idempotency key. If the bank has already made a charge with this key, it takes
-	// nothing and returns nil. With an empty key, each call is a new charge.
+	// The key is an idempotency key: if the bank has already processed a charge with the same key,
+	// Charge does nothing and returns nil. If the key is empty, every call creates a new charge.
 	Charge(o Order, key string) error
-	// Charged reports whether the bank has taken the money for an order.
+	// Charged reports whether the order has been charged.
 	Charged(o Order) (bool, error)
 }

@@ -1,9 +1,9 @@
-// Package paper has the messages and the state of a Paxos server, in the words of Lamport's
-// "Paxos Made Simple", for the exercise "build Paxos". You need not change it.
+// Package paper defines the messages and server state for the Paxos exercise, following Lamport's
+// "Paxos Made Simple". You do not need to change this package.
 //
-// There are no calls that wait for an answer: an answer arrives as a message of its own,
-// perhaps late or twice, so it has to say what it answers. A message must not change after it
-// was sent, and neither may a slice in it.
+// There are no blocking RPCs. Each reply arrives as a separate message, possibly late or
+// duplicated, so it must identify the request to which it responds. Do not modify a message, or any
+// slice that it contains, after sending it.
 package paper
 
 import (
@@ -15,52 +15,53 @@ import (
 	"quorumlab/rsm"
 )
 
-// The timers.
+// These constants identify the server's timers.
 const (
-	AttemptTimer   node.Timer = iota // it is time to begin phase 1, perhaps again
-	HeartbeatTimer                   // stage 3
+	AttemptTimer   node.Timer = iota // fires when the server should start or retry phase 1
+	HeartbeatTimer                   // fires when the leader should send heartbeats (stage 3)
 )
 
-// How long the timers run. The time before an attempt is random, so that two proposers don't
-// interrupt each other for ever.
+// These constants are the timer durations. Choose the pause before each attempt at random between
+// MinPause and MaxPause, so that two proposers do not preempt each other forever.
 const (
 	MinPause          = 150 * time.Millisecond
 	MaxPause          = 300 * time.Millisecond
 	HeartbeatInterval = 50 * time.Millisecond
 )
 
-// Entry is what a server knows about an instance.
+// Entry is a server's state for one Paxos instance.
 type Entry struct {
-	Proposal      // the accepted one with the highest ballot; without a ballot, there is none
-	Chosen   bool // it knows that this value is chosen
+	Proposal      // highest-ballot accepted proposal; Ballot is zero if there is none
+	Chosen   bool // whether the server knows that this value is chosen
 }
 
-// State is the state of a server, which is proposer, acceptor and learner at the same time.
+// State is the state of a server, which acts as proposer, acceptor and learner.
 type State struct {
-	Env           *disk.Env     // sends messages, sets timers, and draws random numbers
+	Env           *disk.Env     // sends messages, sets timers and generates random numbers
 	Servers       []node.ID     // all servers, including this one
-	Machine       *rsm.Executor // the state machine; it also answers clients
-	SnapshotEvery uint64        // take a snapshot after this many instances; zero is never
+	Machine       *rsm.Executor // applies commands and responds to clients
+	SnapshotEvery uint64        // instances between snapshots; zero disables snapshots
 
-	// Acceptor and learner. This is the persistent state.
-	Promised uint64 // the highest ballot that it has promised
-	// Log[0] is no real entry. It stands for all instances before the first one; Log[0].Instance
-	// is the last one that the snapshot includes, or zero.
+	// Persistent state of the acceptor and learner.
+	Promised uint64 // highest ballot that the server has promised
+	// Log contains one entry per instance. Log[0] is a sentinel that represents all compacted
+	// instances: Log[0].Instance is the last instance included in the snapshot, or zero.
 	Log      []Entry
-	Snapshot []byte // the state after Log[0], or nil
+	Snapshot []byte // state machine snapshot as of Log[0], or nil
 
-	Applied uint64 // the instances up to this one are applied to the state machine
+	Applied uint64 // highest instance applied to the state machine
 
-	// Proposer.
-	Ballot   uint64              // of its newest attempt
-	Promises map[node.ID]Promise // the answers in phase 1
+	// Volatile state of the proposer.
+	Ballot   uint64              // ballot of the latest attempt
+	Promises map[node.ID]Promise // promises received in phase 1
 
-	// From stage 3 on.
-	Role   node.Role // node.FollowerRole, node.CandidateRole in phase 1, or node.LeaderRole
-	Leader node.ID   // the server that leads, or zero if it is unknown
+	// Leadership state, used from stage 3 onwards.
+	Role   node.Role // node.FollowerRole, node.CandidateRole (phase 1) or node.LeaderRole
+	Leader node.ID   // current leader, or zero if unknown
 }
 
-// New returns the state of a server that has never run.
+// New returns the initial state of a server. Call Load to restore any state that was persisted
+// before a crash.
 func New(env node.Env, servers []node.ID, machine rsm.StateMachine, snapshotEvery int) State {
 	disk := &disk.Env{Env: env}
 	return State{
@@ -69,8 +70,8 @@ func New(env node.Env, servers []node.ID, machine rsm.StateMachine, snapshotEver
 	}
 }
 
-// Persist saves the persistent state. Everything that is sent later waits until the disk has
-// it.
+// Persist saves the persistent state to disk. Messages sent afterwards are held until the write is
+// durable.
 func (s *State) Persist() {
 	b := make([]byte, 0, len(s.Snapshot)+16*len(s.Log))
 	b = binary.AppendUvarint(b, s.Promised)
@@ -89,7 +90,7 @@ func (s *State) Persist() {
 	s.Env.Save(b)
 }
 
-// Load reads the persistent state. Without any, it changes nothing.
+// Load restores the persistent state from disk. It does nothing if no state has been saved.
 func (s *State) Load() {
 	saved := s.Env.Load()
 	if saved == nil {
@@ -102,14 +103,15 @@ func (s *State) Load() {
 	}
 }
 
-// Synced is called when the disk has finished a write.
+// Synced implements node.Handler. It sends the messages that were waiting for a disk sync.
 func (s *State) Synced(sync node.Sync, err error) { s.Env.Synced(sync, err) }
 
 // Last returns the last instance in the log.
 func (s *State) Last() uint64 { return s.Log[len(s.Log)-1].Instance }
 
-// Entry returns the entry of an instance, which you can change. The instance must be higher
-// than Log[0].Instance. If it is higher than that of the last entry, the log grows.
+// Entry returns a pointer to the log entry for an instance, which the caller may modify. The
+// instance must be greater than Log[0].Instance. If it is beyond the end of the log, Entry extends
+// the log with empty entries.
 func (s *State) Entry(instance uint64) *Entry {
 	for s.Last() < instance {
 		s.Log = append(s.Log, Entry{Proposal: Proposal{Instance: s.Last() + 1}})

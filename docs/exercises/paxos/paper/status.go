@@ -7,7 +7,7 @@ import (
 	"quorumlab/node"
 )
 
-// This file describes the server to the grader and on pages.
+// The methods in this file expose the server's state to the grader and its HTML reports.
 
 // Leads implements node.Leader.
 func (s *State) Leads() (ballot uint64, leads bool) { return s.Ballot, s.Role == node.LeaderRole }
@@ -27,7 +27,7 @@ func (s *State) Status() node.Status {
 	}
 }
 
-// String describes the server on pages.
+// String summarizes the server's state for HTML reports.
 func (s *State) String() string {
 	return fmt.Sprintf("promised %d, ballot of its newest attempt %d, promises from %d servers, leader %d", s.Promised, s.Ballot, len(s.Promises), s.Leader)
 }

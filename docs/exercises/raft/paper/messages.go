@@ -2,40 +2,41 @@ package paper
 
 import "quorumlab/rsm"
 
-// Entry is an entry of the log.
+// Entry is a Raft log entry.
 type Entry struct {
 	Index, Term uint64
-	Request     rsm.Request // a client's command; a request without a client has no effect
+	Request     rsm.Request // client command; a request with no client is a no-op
 }
 
-// RequestVote asks for a vote.
+// RequestVote is sent by a candidate to request a server's vote (§5.2).
 type RequestVote struct {
 	Term, LastLogIndex, LastLogTerm uint64
 }
 
-// RequestVoteReply answers RequestVote.
+// RequestVoteReply is the response to [RequestVote].
 type RequestVoteReply struct {
 	Term        uint64
 	VoteGranted bool
 }
 
-// AppendEntries replicates entries. Without entries, it is a heartbeat.
+// AppendEntries is sent by the leader to replicate log entries (§5.3). If Entries is empty, the
+// message serves as a heartbeat.
 type AppendEntries struct {
 	Term, PrevLogIndex, PrevLogTerm uint64
 	Entries                         []Entry
 	LeaderCommit                    uint64
-	Round                           uint64 // free for you to use, for example in stage 5
+	Round                           uint64 // not in the paper; you may use it for reads in stage 5
 }
 
-// AppendEntriesReply answers AppendEntries, and InstallSnapshot too.
+// AppendEntriesReply is the response to both [AppendEntries] and [InstallSnapshot].
 type AppendEntriesReply struct {
 	Term       uint64
 	Success    bool
-	MatchIndex uint64 // with Success: the follower's log is the leader's up to here
-	Round      uint64 // free for you to use
+	MatchIndex uint64 // if Success, the last index known to match the leader's log
+	Round      uint64 // not in the paper; you may use it for reads in stage 5
 }
 
-// InstallSnapshot replaces the beginning of a follower's log (Figure 13).
+// InstallSnapshot carries a snapshot that replaces a prefix of the follower's log (Figure 13).
 type InstallSnapshot struct {
 	Term, LastIncludedIndex, LastIncludedTerm uint64
 	Data                                      []byte

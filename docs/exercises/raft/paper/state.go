@@ -1,9 +1,9 @@
-// Package paper has the messages and the state of Figure 2 of the Raft paper, under their
-// names, for the exercise "build Raft". You need not change it.
+// Package paper defines the messages and server state for the Raft exercise, using the names from
+// Figure 2 of the Raft paper. You do not need to change this package.
 //
-// There are no calls that wait for an answer: a reply arrives as a message of its own, perhaps
-// late or twice, so it has to say what it answers. A message must not change after it was
-// sent, and neither may a slice in it.
+// There are no blocking RPCs. Each reply arrives as a separate message, possibly late or
+// duplicated, so it must identify the request to which it responds. Do not modify a message, or any
+// slice that it contains, after sending it.
 package paper
 
 import (
@@ -15,47 +15,49 @@ import (
 	"quorumlab/rsm"
 )
 
-// The timers.
+// These constants identify the server's timers.
 const (
 	ElectionTimer node.Timer = iota
 	HeartbeatTimer
 )
 
-// How long the timers run. Election timeouts are random.
+// These constants are the timer durations. Choose each election timeout at random between the
+// minimum and the maximum.
 const (
 	MinElectionTimeout = 150 * time.Millisecond
 	MaxElectionTimeout = 300 * time.Millisecond
 	HeartbeatInterval  = 50 * time.Millisecond
 )
 
-// State is the state of a server.
+// State is the state of a Raft server, as listed in Figure 2.
 type State struct {
-	Env           *disk.Env     // sends messages, sets timers, and draws random numbers
+	Env           *disk.Env     // sends messages, sets timers and generates random numbers
 	Servers       []node.ID     // all servers, including this one
-	Machine       *rsm.Executor // the state machine; it also answers clients
-	SnapshotEvery uint64        // take a snapshot after this many entries; zero is never
+	Machine       *rsm.Executor // applies commands and responds to clients
+	SnapshotEvery uint64        // log entries between snapshots; zero disables snapshots
 
 	// Persistent state on all servers.
 	CurrentTerm uint64
-	VotedFor    node.ID // in CurrentTerm, or zero
-	// Log[0] is no real entry. It stands for everything before the first one, and has the
-	// last index and term that the snapshot includes, or zeros.
+	VotedFor    node.ID // candidate voted for in CurrentTerm, or zero
+	// Log contains the log entries. Log[0] is a sentinel that holds the last index and term
+	// included in the snapshot, or zeros if there is no snapshot.
 	Log      []Entry
-	Snapshot []byte // the state after Log[0], or nil
+	Snapshot []byte // state machine snapshot as of Log[0], or nil
 
 	// Volatile state on all servers.
 	Role                     node.Role // node.FollowerRole, node.CandidateRole or node.LeaderRole
-	Leader                   node.ID   // of CurrentTerm, or zero if it is unknown
+	Leader                   node.ID   // leader of CurrentTerm, or zero if unknown
 	CommitIndex, LastApplied uint64
 
 	// Volatile state on candidates.
-	Votes map[node.ID]bool // the servers that have voted for this one
+	Votes map[node.ID]bool // servers that have voted for this candidate
 
 	// Volatile state on leaders.
 	NextIndex, MatchIndex map[node.ID]uint64
 }
 
-// New returns the state of a server that has never run.
+// New returns the initial state of a server. Call Load to restore any state that was persisted
+// before a crash.
 func New(env node.Env, servers []node.ID, machine rsm.StateMachine, snapshotEvery int) State {
 	disk := &disk.Env{Env: env}
 	return State{
@@ -64,8 +66,8 @@ func New(env node.Env, servers []node.ID, machine rsm.StateMachine, snapshotEver
 	}
 }
 
-// Persist saves the persistent state. Everything that is sent later waits until the disk has
-// it.
+// Persist saves the persistent state to disk. Messages sent afterwards are held until the write is
+// durable.
 func (s *State) Persist() {
 	b := make([]byte, 0, len(s.Snapshot)+16*len(s.Log))
 	b = binary.AppendUvarint(b, s.CurrentTerm)
@@ -80,7 +82,7 @@ func (s *State) Persist() {
 	s.Env.Save(b)
 }
 
-// Load reads the persistent state. Without any, it changes nothing.
+// Load restores the persistent state from disk. It does nothing if no state has been saved.
 func (s *State) Load() {
 	saved := s.Env.Load()
 	if saved == nil {
@@ -95,13 +97,14 @@ func (s *State) Load() {
 	}
 }
 
-// Synced is called when the disk has finished a write.
+// Synced implements node.Handler. It sends the messages that were waiting for a disk sync.
 func (s *State) Synced(sync node.Sync, err error) { s.Env.Synced(sync, err) }
 
-// LastEntry returns the last entry of the log, or Log[0].
+// LastEntry returns the last log entry, or the sentinel Log[0] if the log is empty.
 func (s *State) LastEntry() Entry { return s.Log[len(s.Log)-1] }
 
-// Entry returns the entry at an index, which must be in the log, or be that of Log[0].
+// Entry returns the log entry at index, which must be between Log[0].Index and the index of the
+// last entry, inclusive.
 func (s *State) Entry(index uint64) Entry { return s.Log[index-s.Log[0].Index] }
 
 // Broadcast sends a message to all other servers.

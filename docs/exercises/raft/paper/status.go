@@ -7,7 +7,7 @@ import (
 	"quorumlab/node"
 )
 
-// This file describes the server to the grader and on pages.
+// The methods in this file expose the server's state to the grader and its HTML reports.
 
 // Leads implements node.Leader.
 func (s *State) Leads() (term uint64, leads bool) { return s.CurrentTerm, s.Role == node.LeaderRole }
@@ -20,7 +20,7 @@ func (s *State) Status() node.Status {
 	}
 }
 
-// String describes the server on pages.
+// String summarizes the server's state for HTML reports.
 func (s *State) String() string {
 	return fmt.Sprintf("votedFor %d, leader %d, votes %v, nextIndex %v, matchIndex %v", s.VotedFor, s.Leader, s.Votes, s.NextIndex, s.MatchIndex)
 }

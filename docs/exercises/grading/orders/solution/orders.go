@@ -1,4 +1,4 @@
-// Package orders is a solution of the exercise docs/exercises/orders.
+// Package orders is a reference solution for the exercise in docs/exercises/orders.
 package orders
 
 import (
@@ -14,22 +14,26 @@ func Produce(outbox shop.Outbox, queue shop.Queue) {
 	for {
 		order := outbox.Next()
 		for queue.Publish(order) != nil {
-			// The queue may have stored the order. A second copy is harmless, but no copy is not.
+			// The queue may or may not have stored the order. Retry, because a duplicate is
+			// harmless but a lost order is not.
 			time.Sleep(100 * time.Millisecond)
 		}
 		outbox.Remove(order)
 	}
 }
 
-// Consume charges every order that it receives. The bank recognises repetitions by their key.
+// Consume charges every order that it receives. The bank uses the idempotency key to detect
+// duplicate charges.
 //
-// It ignores the errors of Extend, Ack and Reject. At worst the queue delivers the message again.
+// Errors from Extend, Ack and Reject are ignored, because at worst the queue redelivers the
+// message.
 func Consume(queue shop.Queue, bank shop.Bank) {
 	for {
 		delivery := queue.Receive()
 		_ = queue.Extend(delivery, 15*time.Second) // longer than the slowest charge
 
-		// The key is the same for every copy and every delivery of an order, on every consumer.
+		// Derive the key from the order ID, so that it is the same for every copy and every
+		// delivery of the order, on every consumer.
 		key := strconv.Itoa(delivery.Order.ID)
 		err := bank.Charge(delivery.Order, key)
 		switch {
@@ -38,7 +42,7 @@ func Consume(queue shop.Queue, bank shop.Bank) {
 		case errors.Is(err, shop.ErrDeclined):
 			_ = queue.Reject(delivery)
 		default:
-			// The outcome is unknown. The message returns when its lease ends.
+			// The outcome is unknown. The message will be redelivered when its lease expires.
 		}
 	}
 }

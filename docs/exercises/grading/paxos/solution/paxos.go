@@ -1,4 +1,4 @@
-// Package paxos is a solution of the exercise docs/exercises/paxos.
+// Package paxos is a reference solution for the exercise in docs/exercises/paxos.
 package paxos
 
 import (
@@ -12,17 +12,17 @@ import (
 // Server is a Paxos server.
 type Server struct {
 	paper.State
-	proposed []*proposal // as leader, in the order of their instances; they are not chosen yet
-	next     uint64      // the first instance for which the leader has proposed nothing
+	proposed []*proposal // the leader's pending proposals, in instance order
+	next     uint64      // next instance in which the leader will propose a value
 }
 
-// proposal is a proposal of this server, and the acceptors that have accepted it.
+// proposal tracks one of this server's proposals and the acceptors that have accepted it.
 type proposal struct {
 	paper.Proposal
 	accepted map[node.ID]bool
 }
 
-// New returns a server of a cluster.
+// New returns a new server for the cluster that consists of the given servers.
 func New(env node.Env, servers []node.ID, machine rsm.StateMachine, snapshotEvery int) node.Handler {
 	return &Server{State: paper.New(env, servers, machine, snapshotEvery)}
 }
@@ -75,23 +75,25 @@ func (s *Server) Timeout(t node.Timer) {
 
 // ---- Phase 1 ----
 
-// pause waits for a random time before the next attempt.
+// pause restarts the attempt timer with a random timeout.
 func (s *Server) pause() {
 	spread := s.Env.Rand().Int64N(int64(paper.MaxPause - paper.MinPause))
 	s.Env.SetTimer(paper.AttemptTimer, paper.MinPause+time.Duration(spread))
 }
 
-// ballotsPerRound is more than the highest ID of a server, so that each has its own ballots.
+// ballotsPerRound is greater than the highest server ID, which ensures that servers use disjoint
+// sets of ballots.
 const ballotsPerRound = 10
 
 func (s *Server) prepare() {
-	s.promise((s.Promised/ballotsPerRound+1)*ballotsPerRound + uint64(s.Env.ID())) // it never uses a ballot again, not even after a crash
+	s.promise((s.Promised/ballotsPerRound+1)*ballotsPerRound + uint64(s.Env.ID())) // persisted, so the ballot is never reused after a crash
 	s.Ballot, s.Role = s.Promised, node.CandidateRole
 	s.Promises = make(map[node.ID]paper.Promise)
 	s.Broadcast(paper.Prepare{Ballot: s.Ballot, Instance: s.Applied + 1})
 }
 
-// promise promises to accept nothing below a ballot. A proposer with a lower one gives up.
+// promise records a promise not to accept any proposal below ballot. If this raises the promised
+// ballot, the server also abandons its own attempt or leadership.
 func (s *Server) promise(ballot uint64) {
 	if ballot <= s.Promised {
 		return
@@ -111,7 +113,7 @@ func (s *Server) receivePrepare(from node.ID, m paper.Prepare) {
 	case m.Ballot < s.Promised:
 		s.Env.Send(from, paper.Nack{Promised: s.Promised})
 		return
-	case m.Instance <= s.Log[0].Instance: // what it has accepted there is only in the snapshot
+	case m.Instance <= s.Log[0].Instance: // the requested instance has been compacted
 		s.sendSnapshot(from)
 		return
 	}
@@ -135,8 +137,9 @@ func (s *Server) receivePromise(from node.ID, m paper.Promise) {
 	}
 }
 
-// lead proposes again what others may have chosen: "the value of the highest-numbered proposal
-// among the responses" (§2.2). Instances without any get a command that does nothing (§3).
+// lead makes this server the leader and re-proposes any values that may already have been chosen,
+// using "the value of the highest-numbered proposal among the responses" (§2.2). It fills the
+// remaining instances with no-op commands (§3).
 func (s *Server) lead() {
 	newest, last := make(map[uint64]paper.Proposal), s.Applied
 	for _, id := range s.Servers {
@@ -213,7 +216,8 @@ func (s *Server) receiveChosen(m paper.Chosen) {
 	}
 }
 
-// apply applies chosen values in the order of their instances.
+// apply applies chosen values to the state machine in instance order, and takes a snapshot when one
+// is due.
 func (s *Server) apply() {
 	for s.Applied < s.Last() && s.Entry(s.Applied+1).Chosen {
 		s.Applied++
@@ -226,7 +230,8 @@ func (s *Server) apply() {
 
 // ---- Leadership and catching up ----
 
-// heartbeat also repeats proposals, because messages can be lost.
+// heartbeat sends a heartbeat to each follower. It also retransmits pending proposals, because
+// messages can be lost.
 func (s *Server) heartbeat() {
 	for _, id := range s.Servers {
 		if id != s.Env.ID() {
@@ -269,9 +274,9 @@ func (s *Server) takeSnapshot() {
 	s.discard(s.Applied)
 }
 
-// discard removes the entries that the snapshot includes.
+// discard removes the log entries up to and including instance, which the snapshot covers.
 func (s *Server) discard(instance uint64) {
-	s.Entry(instance) // the log reaches that far
+	s.Entry(instance) // extend the log to this instance if necessary
 	s.Log = append([]paper.Entry{{Proposal: paper.Proposal{Instance: instance}}}, s.Log[instance-s.Log[0].Instance+1:]...)
 	s.Persist()
 }
@@ -290,7 +295,7 @@ func (s *Server) receiveSnapshot(m paper.Snapshot) {
 	s.apply()
 }
 
-// restore replaces the state machine with the snapshot.
+// restore resets the state machine to the contents of the snapshot.
 func (s *Server) restore() {
 	if err := s.Machine.Restore(s.Snapshot); err != nil {
 		s.Env.Exit(err)

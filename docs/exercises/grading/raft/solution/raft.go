@@ -1,4 +1,4 @@
-// Package raft is a solution of the exercise docs/exercises/raft.
+// Package raft is a reference solution for the exercise in docs/exercises/raft.
 package raft
 
 import (
@@ -14,9 +14,10 @@ import (
 type Server struct {
 	paper.State
 
-	// Reads that wait until this server knows that it still leads (stage 5).
-	round  uint64             // number of the newest AppendEntries
-	rounds map[node.ID]uint64 // the newest one that each follower has answered
+	// These fields track reads that are waiting for a majority to confirm this server's leadership
+	// (stage 5).
+	round  uint64             // number of the latest round of AppendEntries
+	rounds map[node.ID]uint64 // latest round to which each follower has replied
 	reads  []read
 }
 
@@ -26,7 +27,7 @@ type read struct {
 	index, round uint64
 }
 
-// New returns a server of a cluster.
+// New returns a new server for the cluster that consists of the given servers.
 func New(env node.Env, servers []node.ID, machine rsm.StateMachine, snapshotEvery int) node.Handler {
 	return &Server{State: paper.New(env, servers, machine, snapshotEvery)}
 }
@@ -81,8 +82,8 @@ func (s *Server) resetElectionTimer() {
 	s.Env.SetTimer(paper.ElectionTimer, paper.MinElectionTimeout+time.Duration(spread))
 }
 
-// observeTerm: "If RPC request or response contains term T > currentTerm: set
-// currentTerm = T, convert to follower" (Figure 2).
+// observeTerm implements a rule from Figure 2: "If RPC request or response contains term T >
+// currentTerm: set currentTerm = T, convert to follower".
 func (s *Server) observeTerm(term uint64) {
 	if term <= s.CurrentTerm {
 		return
@@ -146,7 +147,7 @@ func (s *Server) becomeLeader() {
 	for _, id := range s.Servers {
 		s.NextIndex[id] = s.LastEntry().Index + 1
 	}
-	s.appendEntry(rsm.Request{}) // entries of earlier terms are committed with it (§8)
+	s.appendEntry(rsm.Request{}) // a no-op commits the entries from earlier terms (§8)
 	s.Env.SetTimer(paper.HeartbeatTimer, paper.HeartbeatInterval)
 }
 
@@ -170,7 +171,7 @@ func (s *Server) appendEntry(r rsm.Request) {
 	s.replicate()
 }
 
-// replicate sends to each follower what it lacks.
+// replicate sends each follower the entries that it is missing, or a heartbeat if it is up to date.
 func (s *Server) replicate() {
 	s.round++
 	for _, id := range s.Servers {
@@ -200,7 +201,7 @@ func (s *Server) receiveAppendEntries(from node.ID, m paper.AppendEntries) {
 	s.becomeFollower() // a candidate has lost the election
 	s.Leader = from
 	s.resetElectionTimer()
-	matches := m.PrevLogIndex < s.Log[0].Index || // the snapshot includes it, so it is committed
+	matches := m.PrevLogIndex < s.Log[0].Index || // compacted entries are committed, so they must match
 		m.PrevLogIndex <= s.LastEntry().Index && s.Entry(m.PrevLogIndex).Term == m.PrevLogTerm
 	if !matches {
 		s.Env.Send(from, paper.AppendEntriesReply{Term: s.CurrentTerm, Round: m.Round})
@@ -208,7 +209,7 @@ func (s *Server) receiveAppendEntries(from node.ID, m paper.AppendEntries) {
 	}
 	for i, e := range m.Entries {
 		if e.Index <= s.Log[0].Index || e.Index <= s.LastEntry().Index && s.Entry(e.Index).Term == e.Term {
-			continue // it is there already
+			continue // the follower already has this entry
 		}
 		s.Log = append(s.Log[:e.Index-s.Log[0].Index], m.Entries[i:]...)
 		s.Persist()
@@ -235,11 +236,12 @@ func (s *Server) receiveAppendEntriesReply(from node.ID, m paper.AppendEntriesRe
 	s.advanceCommitIndex()
 }
 
-// advanceCommitIndex: "If there exists an N such that N > commitIndex, a majority of
-// matchIndex[i] ≥ N, and log[N].term == currentTerm: set commitIndex = N" (Figure 2).
+// advanceCommitIndex implements a rule from Figure 2: "If there exists an N such that N >
+// commitIndex, a majority of matchIndex[i] ≥ N, and log[N].term == currentTerm: set commitIndex =
+// N".
 func (s *Server) advanceCommitIndex() {
 	for n := s.LastEntry().Index; n > s.CommitIndex && s.Entry(n).Term == s.CurrentTerm; n-- {
-		holders := 1 // this server
+		holders := 1 // count the leader itself
 		for _, match := range s.MatchIndex {
 			if match >= n {
 				holders++
@@ -252,7 +254,7 @@ func (s *Server) advanceCommitIndex() {
 	}
 }
 
-// commit raises the commit index and applies the entries up to it.
+// commit advances commitIndex to index, and applies the newly committed entries.
 func (s *Server) commit(index uint64) {
 	s.CommitIndex = max(s.CommitIndex, index)
 	for s.LastApplied < s.CommitIndex {
@@ -273,7 +275,8 @@ func (s *Server) takeSnapshot() {
 	s.Persist()
 }
 
-// discard removes the entries up to the given one, which the snapshot includes.
+// discard removes the log entries that a snapshot with the given last index and term replaces.
+// Later entries are kept only if the log contains a matching entry at index.
 func (s *Server) discard(index, term uint64) {
 	var rest []paper.Entry
 	if index <= s.LastEntry().Index && s.Entry(index).Term == term {
@@ -282,7 +285,7 @@ func (s *Server) discard(index, term uint64) {
 	s.Log = append([]paper.Entry{{Index: index, Term: term}}, rest...)
 }
 
-// restore replaces the state machine with the snapshot.
+// restore resets the state machine to the contents of the snapshot.
 func (s *Server) restore() {
 	if err := s.Machine.Restore(s.Snapshot); err != nil {
 		s.Env.Exit(err)
@@ -311,7 +314,7 @@ func (s *Server) receiveInstallSnapshot(from node.ID, m paper.InstallSnapshot) {
 
 func (s *Server) receiveRead(from node.ID, r rsm.Request) {
 	index := s.CommitIndex
-	for s.Entry(index).Term != s.CurrentTerm { // the first entry of this term must be committed too
+	for s.Entry(index).Term != s.CurrentTerm { // also wait for the first entry of this term to commit
 		index++
 	}
 	s.replicate()
@@ -319,10 +322,11 @@ func (s *Server) receiveRead(from node.ID, r rsm.Request) {
 	s.answerReads()
 }
 
-// answerReads answers the reads for which a majority has confirmed that this server leads.
+// answerReads serves each pending read once a majority has confirmed this server's leadership and
+// the read index has been applied.
 func (s *Server) answerReads() {
 	s.reads = slices.DeleteFunc(s.reads, func(r read) bool {
-		confirmed := 1 // this server
+		confirmed := 1 // count the leader itself
 		for _, round := range s.rounds {
 			if round >= r.round {
 				confirmed++
