@@ -1,5 +1,5 @@
-// Package quorumlab runs Raft, Paxos and a message queue on simulated machines, breaks them, and
-// checks the results. You use it from tests, through the packages below it:
+// Package quorumlab runs Raft, Paxos and a message queue on simulated machines, injects faults, and
+// checks the results. You use it by importing its subpackages in your tests:
 //
 //	func TestNewLeader(t *testing.T) {
 //		down := sim.Between(time.Second, 3*time.Second)
@@ -10,15 +10,15 @@
 //		})
 //	}
 //
-// To do this, see that:
+// Where to start depends on what you want to do:
 //
-//   - run fault scenarios, compare Raft and Paxos, make plots: [quorumlab/scenarios]
-//   - test your own protocol: [quorumlab/lab], and [quorumlab/node] for what it implements
+//   - run fault scenarios, compare Raft and Paxos, and plot the results: [quorumlab/scenarios]
+//   - test your own protocol: [quorumlab/lab], and [quorumlab/node] for the interface to implement
 //   - test an existing Go program: [quorumlab/programs]
-//   - check what the clients of any service saw: [quorumlab/linearizability]
-//   - read the protocols and the queue: [quorumlab/raft], [quorumlab/paxos], [quorumlab/mq]
-//   - choose faults: [quorumlab/sim]
-//   - play with a cluster in the browser: go run ./cmd/play
+//   - check client histories from any service: [quorumlab/linearizability]
+//   - study the protocol and queue implementations: [quorumlab/raft], [quorumlab/paxos], [quorumlab/mq]
+//   - specify faults: [quorumlab/sim]
+//   - experiment with a cluster in the browser: go run ./cmd/play
 //
-// This package itself only embeds the source and the docs, for the command.
+// This package itself only embeds the source code and documentation for the quorumlab command.
 package quorumlab

@@ -11,15 +11,16 @@ import (
 
 //go:generate go run ./internal/system/embeds
 
-// ID identifies the source that this program was built from, wherever and however that was
-// done.
+// ID returns a hash of the source code from which this program was built. The hash does not depend
+// on where or how the program was built.
 var ID = sync.OnceValue(func() string {
-	id, _ := Hash(Source) // embedded files can be read
+	id, _ := Hash(Source) // reading embedded files cannot fail
 	return id
 })
 
-// Hash identifies the source in a folder: the files of Source but tests and documentation.
-// A new file counts if Source has one with the same ending in the same folder.
+// Hash returns a hash of the source tree at root. It covers the files in [Source], except for tests
+// and documentation. A file that is not in Source is included if Source contains a file with the
+// same extension in the same directory.
 func Hash(root fs.FS) (string, error) {
 	tops, err := Source.ReadDir(".")
 	if err != nil {
@@ -60,12 +61,12 @@ func Hash(root fs.FS) (string, error) {
 	return fmt.Sprintf("%x", sum.Sum(nil)[:16]), nil
 }
 
-// pattern returns the folder and the ending of a file, as in raft/*.go.
+// pattern returns a glob made of a file's directory and extension, such as raft/*.go.
 func pattern(name string) string {
 	return path.Join(path.Dir(name), "*"+path.Ext(name))
 }
 
-// isExcluded reports whether a file or folder is left out of the hash.
+// isExcluded reports whether the named file or directory is excluded from the hash.
 func isExcluded(name string) bool {
 	return name == "testdata" || strings.HasSuffix(name, "_test.go") || strings.HasSuffix(name, ".md") || strings.ContainsAny(name[:1], "._")
 }

@@ -9,13 +9,13 @@ import (
 	"strings"
 )
 
-// Unpack returns a folder with the source of this program. If the folder in which it was built
-// still has the same source, Unpack returns that, because the go command has cached the compiled
-// packages. Otherwise it copies the source into dir.
+// Unpack returns a directory that contains this program's source code. If the source in the
+// original build directory is unchanged, Unpack returns that directory, so that the go command can
+// reuse its build cache. Otherwise, it copies the embedded source into a subdirectory of dir.
 func Unpack(dir string) (root string, err error) {
 	if _, here, _, ok := runtime.Caller(0); ok {
 		root = filepath.Dir(here)
-		inModuleCache := strings.Contains(filepath.Base(root), "@") // go build -overlay has no effect there
+		inModuleCache := strings.Contains(filepath.Base(root), "@") // go build -overlay has no effect in the module cache
 		if id, err := Hash(os.DirFS(root)); err == nil && id == ID() && !inModuleCache {
 			return root, nil
 		}
@@ -24,7 +24,7 @@ func Unpack(dir string) (root string, err error) {
 	return root, Copy(root)
 }
 
-// Copy writes everything that the command is built from into a folder.
+// Copy writes all the files needed to build the quorumlab command to dir.
 func Copy(dir string) error {
 	for _, part := range []fs.FS{Source, Docs, Exercises} {
 		if err := os.CopyFS(dir, part); err != nil {

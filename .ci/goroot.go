@@ -1,9 +1,9 @@
 //go:build ignore
 
-// This program makes a GOROOT with the changes of package toolchain. The files with the tag quorumlab
-// compile only with these changes, and staticcheck can't read them from an overlay.
+// This program creates a copy of GOROOT with the patches from package toolchain applied. Files with
+// the quorumlab build tag compile only with these patches, and staticcheck does not support overlays.
 //
-//	go run .ci/goroot.go FOLDER
+//	go run .ci/goroot.go DIR
 package main
 
 import (
@@ -31,7 +31,8 @@ func main() {
 	}
 }
 
-// copyRoot copies the standard library, and links the rest of a GOROOT.
+// copyRoot copies the standard library source to a new GOROOT, and creates symbolic links for the
+// rest.
 func copyRoot(from, to string) error {
 	if err := os.CopyFS(filepath.Join(to, "src"), os.DirFS(filepath.Join(from, "src"))); err != nil {
 		return err
@@ -44,7 +45,7 @@ func copyRoot(from, to string) error {
 	return nil
 }
 
-// applyOverlay moves the files of the overlay to their places in the copy.
+// applyOverlay replaces files in the copied GOROOT with their patched versions.
 func applyOverlay(installed toolchain.Go, root string) error {
 	list, err := installed.Overlay(root)
 	if err != nil {

@@ -1,7 +1,7 @@
 //go:build ignore
 
-// This program reads the output of go test -json. It prints what go test prints without -json, and
-// then the packages and tests that took longest. The verdict is the exit code of go test.
+// This program converts the output of go test -json to the normal text format, and then lists the
+// slowest packages and tests. Its exit code ignores test failures, so check the exit code of go test.
 //
 //	go test -json ./... | go run .ci/longest.go
 package main
@@ -17,10 +17,10 @@ import (
 	"strings"
 )
 
-// shown is the length of each list.
+// shown is the number of packages and of tests to list.
 const shown = 20
 
-// event is a line of the input; see "go doc test2json".
+// event is one line of input; see "go doc test2json".
 type event struct {
 	Action  string
 	Package string
@@ -30,8 +30,8 @@ type event struct {
 }
 
 type report struct {
-	// output has the lines of each running package. Those of a test go when it passes, so a test that
-	// fails or never ends keeps them.
+	// output buffers the output lines of each running package. A test's lines are discarded when it
+	// passes or is skipped, so only the output of failed or unfinished tests remains.
 	output   map[string][]event
 	packages []event
 	tests    []event
@@ -83,10 +83,10 @@ func (r *report) endPackage(end event) {
 	lines := r.output[end.Package]
 	delete(r.output, end.Package)
 	switch end.Action {
-	case "skip": // it has no tests
+	case "skip": // the package has no tests
 		return
 	case "pass":
-		lines = lines[len(lines)-1:] // the line with "ok"
+		lines = lines[len(lines)-1:] // keep only the final "ok" line
 	}
 	for _, line := range lines {
 		fmt.Print(line.Output)

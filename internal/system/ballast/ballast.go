@@ -1,8 +1,9 @@
-// Package ballast makes the garbage collector run less often while seeds run.
+// Package ballast reduces the frequency of garbage collection while simulations are running.
 //
-// The collector starts when the heap has doubled, and a run makes much garbage but keeps little. So it would
-// start after every few runs. A ballast is a large array that counts as live. Unlike debug.SetGCPercent, it changes
-// no setting of the process, so there is nothing to restore, and parallel tests can't restore it in the wrong order.
+// The garbage collector runs whenever the heap has doubled. A simulation allocates a lot but
+// retains little, so a collection would start after every few runs. The ballast is a large array
+// that inflates the live heap. Unlike debug.SetGCPercent, it changes no process-wide setting, so
+// there is nothing that parallel tests could restore in the wrong order.
 package ballast
 
 import (
@@ -14,23 +15,25 @@ import (
 	"weak"
 )
 
-// Size is the garbage that the heap may gain between two collections, in addition to its usual growth.
+// Size is the size of the ballast in bytes. The heap can grow by this much more between
+// collections.
 const Size = 64 << 20
 
-// array has no pointers, so the collector doesn't read it.
+// array contains no pointers, so the garbage collector does not scan it.
 type array [Size]byte
 
-// current is shared by all holders. It is weak, so the first collection without a holder frees the ballast. Until then,
-// a further test takes it over, and needn't clear a new one.
+// current is the ballast that all callers of Hold share. It is a weak pointer, so the ballast is
+// freed by the first collection after every caller has released it. Until then, another test can
+// reuse the array instead of allocating and zeroing a new one.
 var (
 	current weak.Pointer[array]
 	lock    sync.Mutex
 )
 
-// Hold keeps the ballast until release is called. It does nothing if the user has tuned the collector.
-// Parallel and nested calls share one ballast.
+// Hold keeps the ballast alive until release is called. It does nothing if the user has tuned the
+// garbage collector. Concurrent and nested calls share a single ballast.
 func Hold() (release func()) {
-	if isTuned() || runtime.GOARCH == "wasm" { // a browser never gets memory back
+	if isTuned() || runtime.GOARCH == "wasm" { // WebAssembly never returns memory to the browser
 		return func() {}
 	}
 	lock.Lock()
@@ -45,7 +48,7 @@ func Hold() (release func()) {
 
 // isTuned reports whether GOGC or GOMEMLIMIT is set, in the environment or with package runtime/debug.
 func isTuned() bool {
-	if os.Getenv("GOGC") != "" { // even 100 is a choice
+	if os.Getenv("GOGC") != "" { // respect an explicit GOGC=100 too
 		return true
 	}
 	settings := []metrics.Sample{{Name: "/gc/gogc:percent"}, {Name: "/gc/gomemlimit:bytes"}}

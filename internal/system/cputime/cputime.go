@@ -1,5 +1,5 @@
-// Package cputime measures the CPU time of this process. Unlike wall-clock time, it
-// hardly depends on other programs.
+// Package cputime measures the CPU time of the current process, which, unlike wall-clock time, is
+// barely affected by other programs.
 package cputime
 
 import (
@@ -7,9 +7,8 @@ import (
 	"time"
 )
 
-// Used returns the CPU time that this process has used in its own code and in the
-// kernel. On platforms that don't measure it, Used returns the time since the start as
-// user time.
+// Used returns the user and system CPU time consumed by the current process. On platforms that do
+// not report CPU time, it returns the wall-clock time since startup as user time.
 func Used() (user, system time.Duration) { return used() }
 
 // Total returns the sum of user and system time.
@@ -20,8 +19,8 @@ func Total() time.Duration {
 
 var children atomic.Int64
 
-// AddChild notes the CPU time of a process that has worked for this one.
+// AddChild records CPU time consumed by a child process.
 func AddChild(d time.Duration) { children.Add(int64(d)) }
 
-// WithChildren returns Total and the times that were passed to AddChild.
+// WithChildren returns [Total] plus all the time recorded by [AddChild].
 func WithChildren() time.Duration { return Total() + time.Duration(children.Load()) }

@@ -14,8 +14,8 @@ func used() (user, system time.Duration) {
 	return duration(inUser), duration(inKernel)
 }
 
-// duration converts a duration in units of 100 ns. Filetime.Nanoseconds would convert
-// it as a date.
+// duration converts a count of 100 ns intervals to a time.Duration. We cannot use
+// Filetime.Nanoseconds, because it treats the value as a date.
 func duration(t syscall.Filetime) time.Duration {
 	return time.Duration(int64(t.HighDateTime)<<32+int64(t.LowDateTime)) * 100
 }

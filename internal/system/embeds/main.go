@@ -1,11 +1,12 @@
-// Command embeds writes source_files.go, the list of the files that the command contains. Run it
-// with "go generate ." in the root of the module.
+// Command embeds generates source_files.go, which lists the files embedded in the quorumlab
+// command. Run it with "go generate ." in the module root.
 //
-// The list has Go files by folder, and all others by name. A pattern such as *.md would also match
-// a user's notes, and the go command refuses to build if it matches a name like "week 1's notes.md".
+// Go files are listed with one pattern per directory, and all other files by name. A pattern such
+// as *.md would also match a user's notes, and the build fails if a pattern matches a name like
+// "week 1's notes.md".
 //
-// This command must not import the root package, which doesn't compile while its list names a
-// file that is gone.
+// This command must not import the root package, which fails to compile whenever source_files.go
+// refers to a deleted file.
 package main
 
 import (
@@ -19,12 +20,12 @@ import (
 	"strings"
 )
 
-// variable is one embed.FS of the root package.
+// variable describes an embed.FS variable in the root package.
 type variable struct {
 	name    string
 	comment string
-	roots   []string // files, and folders with their subfolders
-	except  []string // subfolders to leave out
+	roots   []string // files and directory trees to embed
+	except  []string // subdirectories to exclude
 }
 
 var variables = []variable{
@@ -37,7 +38,7 @@ var variables = []variable{
 			"programs/toolchain", "raft", "report", "rsm", "scenarios", "sim", "trace", "transactions",
 			"paxos/synod/testdata/traces", "paxos/testdata/traces", "raft/testdata/traces",
 		},
-		except: []string{"internal/browser", "internal/clients"}, // other modules
+		except: []string{"internal/browser", "internal/clients"}, // separate modules
 	},
 	{
 		name:    "Exercises",
@@ -52,15 +53,16 @@ var variables = []variable{
 	},
 }
 
-// extensions keep papers, profiles and programs out of the command.
+// extensions lists the file types to embed, which keeps papers, profiles and binaries out of the
+// command.
 var extensions = []string{
 	".css", ".go", ".html", ".js", ".json", ".jsonl", ".md", ".mod", ".patch", ".png", ".sum", ".svg", ".toml", ".txt",
 }
 
-// skippedDirs have the input and the output of tests and runs.
+// skippedDirs lists the directories that contain test data, run output or third-party code.
 var skippedDirs = []string{"testdata", "out", "node_modules"}
 
-// plainName matches the names that the go command can embed on every system, except hidden ones.
+// plainName matches file names that are not hidden and that can be embedded on every platform.
 var plainName = regexp.MustCompile(`^[[:alnum:]][[:alnum:]_.-]*$`)
 
 func main() {
@@ -93,7 +95,7 @@ func generate(module fs.FS) (string, error) {
 	return b.String(), nil
 }
 
-// patterns returns the sorted arguments of the variable's go:embed lines.
+// patterns returns the variable's go:embed patterns in sorted order.
 func (v variable) patterns(module fs.FS) ([]string, error) {
 	var patterns []string
 	for _, root := range v.roots {
@@ -125,13 +127,13 @@ func isWanted(file string) bool {
 	if !plainName.MatchString(path.Base(file)) {
 		return false
 	}
-	isTrace := path.Base(path.Dir(file)) == "traces" // these have no ending
+	isTrace := path.Base(path.Dir(file)) == "traces" // trace files have no extension
 	return isTrace || slices.Contains(extensions, path.Ext(file))
 }
 
 func patternOf(file string) string {
 	if path.Ext(file) == ".go" {
-		return path.Join(path.Dir(file), "[^.]*.go") // without the hidden lock files of editors
+		return path.Join(path.Dir(file), "[^.]*.go") // excludes editors' hidden lock files
 	}
 	return file
 }

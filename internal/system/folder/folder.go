@@ -1,4 +1,5 @@
-// Package folder makes the names of files and folders durable. Syncing a file doesn't do that.
+// Package folder creates files and directories durably. Syncing a file does not persist its
+// directory entry, so the parent directory must be synced as well.
 package folder
 
 import (
@@ -9,7 +10,7 @@ import (
 	"runtime"
 )
 
-// Make creates a folder durably, with its parents.
+// Make creates dir and any missing parents, and syncs each new directory entry.
 func Make(dir string) error { return makeWith(Sync, filepath.Clean(dir)) }
 
 func makeWith(sync func(dir string) error, dir string) error {
@@ -26,10 +27,10 @@ func makeWith(sync func(dir string) error, dir string) error {
 	return sync(parent)
 }
 
-// Sync makes the names in a folder durable.
+// Sync flushes the directory entries of dir to stable storage.
 func Sync(dir string) error {
 	if runtime.GOOS == "windows" {
-		return nil // which can't sync folders
+		return nil // Windows cannot sync directories
 	}
 	file, err := os.Open(dir)
 	if err != nil {
@@ -38,8 +39,9 @@ func Sync(dir string) error {
 	return errors.Join(file.Sync(), file.Close())
 }
 
-// WriteFile replaces a file durably. A crash leaves the old content or the new one, and perhaps a file
-// whose name begins with ".new-". Only one call for a path may run at a time.
+// WriteFile replaces the file at path atomically and durably. After a crash, the file contains
+// either the old or the new content, and a temporary file whose name starts with ".new-" may
+// remain. WriteFile must not be called concurrently for the same path.
 func WriteFile(path string, content []byte) error {
 	dir := filepath.Dir(path)
 	temporary := filepath.Join(dir, ".new-"+filepath.Base(path))

@@ -10,7 +10,8 @@ import (
 	"path/filepath"
 )
 
-// SaveFolder is [Save] for a folder that is replaced as a whole. The function write has to create it.
+// SaveFolder is like [Save], but replaces an entire directory. The write function must create the
+// directory.
 func SaveFolder(path string, write func(path string) error) error {
 	if err := RemoveUnchanged(path); err != nil {
 		return err
@@ -31,7 +32,7 @@ func SaveFolder(path string, write func(path string) error) error {
 	return err
 }
 
-// RemoveUnchanged removes a folder if it is as [SaveFolder] left it.
+// RemoveUnchanged removes the directory at path if it has not changed since [SaveFolder] wrote it.
 func RemoveUnchanged(path string) error {
 	if !isRecorded(path, dirChecksum) {
 		return nil
@@ -40,7 +41,8 @@ func RemoveUnchanged(path string) error {
 	return os.RemoveAll(path)
 }
 
-// dirChecksum covers all names and contents in a folder. It is empty if any of them can't be read.
+// dirChecksum returns a checksum of all file names and contents under dir, or "" if any file cannot
+// be read.
 func dirChecksum(dir string) string {
 	sum := sha256.New()
 	err := filepath.WalkDir(dir, func(path string, entry fs.DirEntry, err error) error {

@@ -1,9 +1,11 @@
-// Package outfile writes the files whose names Quorumlab chooses, in folders that belong to the user.
+// Package outfile writes output files into the user's directories without overwriting the user's
+// work.
 //
-// It has one rule: a file is replaced only if Quorumlab wrote it and it is unchanged. Any other file that is in
-// the way gets an unused name, and standard error says so.
+// A file is overwritten only if Quorumlab wrote it and it has not changed since. Any other file at
+// the same path is renamed to an unused name, and a notice is printed on standard error.
 //
-// Code needs no such care if the user has named the very file, or if it has just made the folder itself.
+// This package is for file names that Quorumlab chooses. It is not needed if the user specified the
+// exact file, or if the caller has just created the directory.
 package outfile
 
 import (
@@ -19,12 +21,14 @@ import (
 	"github.com/google/renameio/v2/maybe"
 )
 
-// WriteFile writes a file into an existing folder.
+// WriteFile writes content to path, following the rules of [Save]. The parent directory must exist.
 func WriteFile(path string, content []byte) error {
 	return Save(path, func(path string) error { return maybe.WriteFile(path, content, 0o644) })
 }
 
-// Save calls a function that would replace whatever is at the path, such as the method Save of a figure.
+// Save calls write to create or replace the file at path. If an existing file may contain the
+// user's work, Save first renames it to a backup name. A typical write function is a figure's Save
+// method.
 func Save(path string, write func(path string) error) error {
 	backup, err := preserve(path)
 	if err != nil {
@@ -38,25 +42,27 @@ func Save(path string, write func(path string) error) error {
 	if backup == "" {
 		return nil
 	}
-	if written != "" && checksum(backup) == written { // a copy would add nothing
+	if written != "" && checksum(backup) == written { // the backup would be identical
 		return moveBack(backup, path)
 	}
 	announce(path, backup)
 	return nil
 }
 
-// Link makes a symbolic link. It fails if a file or a folder has that name, or if the system allows no links.
+// Link creates path as a symbolic link to target. It fails if path is an existing file or
+// directory, or if the operating system does not allow symbolic links.
 func Link(target, path string) error {
 	if info, err := os.Lstat(path); err == nil && info.Mode().Type() != fs.ModeSymlink {
 		return &fs.PathError{Op: "link", Path: path, Err: fs.ErrExist}
 	}
 	return Save(path, func(path string) error {
-		_ = os.Remove(path) // if it stays, Symlink fails
+		_ = os.Remove(path) // if this fails, Symlink reports an error
 		return os.Symlink(target, path)
 	})
 }
 
-// FolderWithout returns the path of a folder, or of a numbered one in it, that doesn't have a file yet.
+// FolderWithout returns dir if it does not contain the named file. Otherwise, it returns the first
+// numbered subdirectory of dir, starting from 2, that does not contain the file.
 func FolderWithout(dir, file string) string {
 	free := dir
 	for number := 2; ; number++ {
@@ -67,7 +73,8 @@ func FolderWithout(dir, file string) string {
 	}
 }
 
-// preserve renames the file at a path unless it may be replaced. It returns the new path, or "".
+// preserve renames the file at path unless it is safe to overwrite. It returns the backup's path,
+// or "" if no backup was needed.
 func preserve(path string) (backup string, err error) {
 	info, err := os.Lstat(path)
 	switch {
@@ -77,14 +84,14 @@ func preserve(path string) (backup string, err error) {
 		return "", err
 	case info.IsDir():
 		return "", fmt.Errorf("cannot write %s, because a folder has that name; rename the folder", path)
-	case info.Mode().Perm()&0o200 == 0: // the user has protected it
+	case info.Mode().Perm()&0o200 == 0: // the user made it read-only
 	case isRecorded(path, checksum):
 		return "", nil
 	}
 	return moveAside(path)
 }
 
-// moveAside gives a file an unused name, and returns that.
+// moveAside renames the file at path to an unused name, and returns the new path.
 func moveAside(path string) (string, error) {
 	backup, err := reserveName(path)
 	if err != nil {
@@ -94,14 +101,15 @@ func moveAside(path string) (string, error) {
 	if err == nil {
 		return backup, nil
 	}
-	_ = os.Remove(backup) // it is still empty
+	_ = os.Remove(backup) // remove the empty placeholder
 	if errors.Is(err, fs.ErrNotExist) {
-		return "", nil // another process has moved it
+		return "", nil // another process moved the file first
 	}
 	return "", fmt.Errorf("cannot keep a copy of %s: %w", path, err)
 }
 
-// reserveName creates an empty file such as index.old-1.html. The extension stays, so the same program opens it.
+// reserveName creates an empty file with an unused backup name, such as index.old-1.html. It keeps
+// the extension so that the backup opens in the same application as the original.
 func reserveName(path string) (string, error) {
 	extension := filepath.Ext(strings.TrimPrefix(filepath.Base(path), "."))
 	for number := 1; ; number++ {
@@ -120,10 +128,11 @@ func backupName(stem string, number int) string { return fmt.Sprintf("%s.old-%d"
 
 var backupSuffix = regexp.MustCompile(`\.old-\d+(\.\w+)?$`)
 
-// OriginalName returns the name that a file had before it was moved out of the way. Other names stay as they are.
+// OriginalName returns the name that a backup file had before [Save] renamed it. Other names are
+// returned unchanged.
 func OriginalName(name string) string { return backupSuffix.ReplaceAllString(name, "$1") }
 
-// moveBack undoes preserve.
+// moveBack restores a file that was renamed by preserve.
 func moveBack(backup, path string) error {
 	if backup == "" {
 		return nil
@@ -131,7 +140,8 @@ func moveBack(backup, path string) error {
 	return os.Rename(backup, path)
 }
 
-// announce tells the user where a file is now. It uses standard error, because standard output may be JSON.
+// announce tells the user that a file was renamed. It writes to standard error, because standard
+// output may be JSON.
 func announce(path, backup string) {
 	fmt.Fprintf(os.Stderr, "quorumlab: %q may have your own work, so it is kept as %q\n", filepath.ToSlash(path), filepath.ToSlash(backup))
 }

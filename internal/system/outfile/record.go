@@ -19,22 +19,24 @@ import (
 	"github.com/gofrs/flock"
 )
 
-// RecordName is the file that lists what Quorumlab has written into its folder. After recordHeader, each line has a
-// quoted name and a checksum. The lines are sorted, so that equal results give equal folders.
+// RecordName is the name of the manifest that lists the files Quorumlab has written to a directory.
+// Each line after the header contains a quoted file name and a checksum. The lines are sorted so
+// that identical results produce identical directories.
 //
-// A line can get lost, as in a crash or where folders can't be locked. That costs only a needless copy.
+// A line may be lost in a crash, or on a system that cannot lock directories. The only consequence
+// is an unnecessary backup.
 const RecordName = ".quorumlab-written"
 
 const recordHeader = "# Quorumlab wrote these files, and replaces them only while they have these checksums. Version 1."
 
-// recordLock guards all records. Pictures are drawn in parallel.
+// recordLock guards all manifests, because figures are written concurrently.
 var recordLock sync.Mutex
 
-// lockTimeout is far longer than any process needs to change a record.
+// lockTimeout is far longer than any process needs to update a manifest.
 const lockTimeout = 5 * time.Second
 
-// lockDir keeps other processes from changing a record, if the system can lock a folder. A lock file would stay
-// among the results.
+// lockDir prevents other processes from updating the manifest in dir, if the system supports
+// locking directories. We lock the directory itself because a lock file would clutter the results.
 func lockDir(dir string) (unlock func()) {
 	ctx, cancel := context.WithTimeout(context.Background(), lockTimeout)
 	defer cancel()
@@ -43,7 +45,8 @@ func lockDir(dir string) (unlock func()) {
 	return func() { _ = lock.Close() }
 }
 
-// checksum returns the SHA-256 of a file's content, or of the path in a link. It is empty if neither can be read.
+// checksum returns the SHA-256 hash of a file's contents, or of a symbolic link's target path. It
+// returns "" if the file cannot be read.
 func checksum(path string) string {
 	sum := sha256.New()
 	if target, err := os.Readlink(path); err == nil {
@@ -56,7 +59,8 @@ func checksum(path string) string {
 	return hex.EncodeToString(sum.Sum(nil))
 }
 
-// copyRegular reads a file. It follows no link, and doesn't wait for a pipe.
+// copyRegular copies the contents of a regular file to a writer. It rejects other file types, so it
+// never follows a symbolic link or blocks on a pipe.
 func copyRegular(to io.Writer, path string) error {
 	info, err := os.Lstat(path)
 	if err != nil {
@@ -74,13 +78,14 @@ func copyRegular(to io.Writer, path string) error {
 	return err
 }
 
-// locate returns the record of a file, and how its line there begins.
+// locate returns the path of the manifest that covers a file, and the prefix of the file's line in
+// the manifest.
 func locate(path string) (recordPath, key string) {
 	dir, name := filepath.Split(path)
 	return dir + RecordName, strconv.Quote(name) + " "
 }
 
-// isRecorded reports whether a file has the checksum that it had when Quorumlab last wrote it.
+// isRecorded reports whether the file at path is unchanged since Quorumlab last wrote it.
 func isRecorded(path string, sumOf func(path string) string) bool {
 	recordLock.Lock()
 	defer recordLock.Unlock()
@@ -92,8 +97,9 @@ func isRecorded(path string, sumOf func(path string) string) bool {
 	})
 }
 
-// record notes that Quorumlab has written a file. If that fails, the file counts as the user's, which is safe.
-// An empty checksum removes the file's line.
+// record stores a file's checksum in the manifest, or removes the file's entry if sum is empty.
+// Errors are safe to ignore, because an unrecorded file is treated as the user's and is never
+// overwritten.
 func record(path, sum string) {
 	recordLock.Lock()
 	defer recordLock.Unlock()
@@ -119,7 +125,7 @@ func record(path, sum string) {
 	writeRecord(recordPath, lines)
 }
 
-// readRecord returns the lines after the head, or an error if the file has anything else.
+// readRecord returns the entries of a manifest, or an error if the file contains any other text.
 func readRecord(path string) ([]string, error) {
 	var text strings.Builder
 	if err := copyRegular(&text, path); err != nil {
@@ -130,7 +136,7 @@ func readRecord(path string) ([]string, error) {
 
 func parseRecord(text string) (lines []string, err error) {
 	for line := range strings.Lines(text) {
-		line = strings.TrimRight(line, "\r\n") // git may have converted the file
+		line = strings.TrimRight(line, "\r\n") // git may have converted the line endings
 		if line == recordHeader {
 			continue
 		}
@@ -143,7 +149,8 @@ func parseRecord(text string) (lines []string, err error) {
 	return lines, nil
 }
 
-// writeRecord replaces a record at once. It doesn't sync, which would double the time for writing small files.
+// writeRecord replaces a manifest atomically. It does not sync, because that would double the time
+// it takes to write small files.
 func writeRecord(path string, lines []string) {
 	temporary := path + "-" + rand.Text()
 	defer os.Remove(temporary)

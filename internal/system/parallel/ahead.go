@@ -8,12 +8,13 @@ import (
 	"quorumlab/internal/system/ballast"
 )
 
-// Ahead yields each item with a function that returns its result. Meanwhile, workers compute the results of the next
-// items. Without workers, a result is computed only if it is asked for. The function do must return.
+// Ahead yields each item together with a function that returns do(item), while background workers
+// compute the results for upcoming items. If workers is zero, each result is computed on demand.
+// The do function must return normally.
 //
-// When the loop ends, Ahead waits for the calls that have begun, and starts no others.
+// When the loop ends, Ahead waits for any running calls and starts no new ones.
 func Ahead[T, R any](workers int, items iter.Seq[T], do func(T) R) iter.Seq2[T, func() R] {
-	const perWorker = 8 // so that one slow item doesn't leave the others idle
+	const perWorker = 8 // look far enough ahead that one slow item doesn't leave other workers idle
 	return func(yield func(T, func() R) bool) {
 		defer ballast.Hold()()
 		type job struct {
@@ -41,7 +42,7 @@ func Ahead[T, R any](workers int, items iter.Seq[T], do func(T) R) iter.Seq2[T, 
 		yieldUntil := func(left int) bool {
 			for len(waiting) > left {
 				next := waiting[0]
-				waiting[0] = job{} // its result may be large
+				waiting[0] = job{} // release the result, which may be large
 				waiting = waiting[1:]
 				if !yield(next.item, next.result) {
 					return false

@@ -1,4 +1,5 @@
-// Package parallel spreads work over cores. That work is mostly seeds, so it holds the ballast meanwhile.
+// Package parallel distributes work across CPU cores. The work usually consists of simulation runs,
+// so the functions hold the garbage collector ballast while they run.
 package parallel
 
 import (
@@ -13,12 +14,12 @@ import (
 	"quorumlab/internal/system/watchdog"
 )
 
-// Each calls do for every item, on several workers, and waits for the calls. Zero workers means one
-// for each core. An item is produced only when a worker is free, so the sequence can end because of
-// what earlier calls have found.
+// Each calls do concurrently for every item and waits for all calls to finish. If workers is zero,
+// it defaults to GOMAXPROCS. The next item is requested only when a worker is free, so the iterator
+// can stop early based on the results of previous calls.
 //
-// If a call panics or ends its goroutine, as t.FailNow does, Each starts no further calls. It waits for the running
-// ones, and then does the same in the goroutine of its caller.
+// If a call panics or exits its goroutine, as t.FailNow does, Each starts no more calls. It waits
+// for the running calls, and then repeats the panic or exit in the caller's goroutine.
 func Each[T any](workers int, items iter.Seq[T], do func(T)) {
 	defer ballast.Hold()()
 	busy := make(chan struct{}, cmp.Or(workers, runtime.GOMAXPROCS(0)))
@@ -44,8 +45,8 @@ func Each[T any](workers int, items iter.Seq[T], do func(T)) {
 	}
 }
 
-// First calls find with 0 to n-1, until a call reports true. It returns the value of the lowest such
-// number, so the result doesn't depend on the number of workers.
+// First calls find concurrently for i from 0 to n-1, until a call returns true. It returns the
+// value for the lowest such i, so the result does not depend on the number of workers.
 func First[T any](workers, n int, find func(i int) (T, bool)) (first T, found bool) {
 	var lock sync.Mutex
 	end := n
@@ -71,8 +72,9 @@ func First[T any](workers, n int, find func(i int) (T, bool)) (first T, found bo
 	return first, found
 }
 
-// For calls do with 0 to n-1, until a call fails or the context is done. It returns the error of the
-// lowest number. If progress isn't nil, For calls it after each call, from one goroutine at a time.
+// For calls do concurrently for i from 0 to n-1, until a call fails or ctx is done. It returns the
+// error for the lowest i. If progress is not nil, it is called after each call to do, and never
+// concurrently.
 func For(ctx context.Context, workers, n int, do func(i int) error, progress func(done int)) error {
 	var lock sync.Mutex
 	done := 0
@@ -93,7 +95,7 @@ func For(ctx context.Context, workers, n int, do func(i int) error, progress fun
 	return first.error
 }
 
-// Map returns the results of do for 0 to n-1, which it calls on all cores.
+// Map calls do for i from 0 to n-1, using all cores, and returns the results in order.
 func Map[T any](n int, do func(i int) T) []T {
 	results := make([]T, n)
 	First(0, n, func(i int) (struct{}, bool) {

@@ -4,7 +4,8 @@ package resources
 
 import "syscall"
 
-// DiskSpace returns zeros if it can't tell.
+// DiskSpace returns the free and total bytes on the file system that contains dir, or zeros if they
+// are unknown.
 func DiskSpace(dir string) (free, capacity int64) {
 	var s syscall.Statfs_t
 	if syscall.Statfs(dir, &s) != nil {

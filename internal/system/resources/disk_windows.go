@@ -2,7 +2,8 @@ package resources
 
 import "golang.org/x/sys/windows"
 
-// DiskSpace returns zeros if it can't tell.
+// DiskSpace returns the free and total bytes on the file system that contains dir, or zeros if they
+// are unknown.
 func DiskSpace(dir string) (free, capacity int64) {
 	var available, total uint64
 	name, err := windows.UTF16PtrFromString(dir)

@@ -9,7 +9,8 @@ import (
 	"syscall"
 )
 
-// allowedMemory returns the limits of the machine, the process and its control groups.
+// allowedMemory returns the machine's total RAM and the memory limits of the process and its
+// cgroups, in bytes.
 func allowedMemory() (limits []int64) {
 	var machine syscall.Sysinfo_t
 	if syscall.Sysinfo(&machine) == nil {
@@ -35,7 +36,7 @@ func allowedMemory() (limits []int64) {
 	return limits
 }
 
-// MaxOpenFiles returns how many files and sockets the process may have.
+// MaxOpenFiles returns the maximum number of file descriptors that the process may open.
 func MaxOpenFiles() int {
 	var files syscall.Rlimit
 	if syscall.Getrlimit(syscall.RLIMIT_NOFILE, &files) != nil {

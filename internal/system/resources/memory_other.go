@@ -6,5 +6,5 @@ import "math"
 
 func allowedMemory() []int64 { return nil }
 
-// MaxOpenFiles returns how many files and sockets the process may have.
+// MaxOpenFiles returns math.MaxInt32, because the file descriptor limit is only queried on Linux.
 func MaxOpenFiles() int { return math.MaxInt32 }

@@ -1,5 +1,5 @@
-// Package resources measures the memory of this process and the space on a disk, and says when a
-// server is short of them.
+// Package resources monitors memory usage and free disk space, and reports when a server is running
+// low on either.
 package resources
 
 import (
@@ -9,7 +9,8 @@ import (
 	"time"
 )
 
-// DefaultMemory returns 2 GiB, or half of the memory that the system allows if that is less.
+// DefaultMemory returns the default memory limit: 2 GiB or half of the memory available to the
+// process, whichever is less.
 func DefaultMemory() int64 {
 	limit := int64(2 << 30)
 	for _, allowed := range allowedMemory() {
@@ -18,27 +19,29 @@ func DefaultMemory() int64 {
 	return limit
 }
 
-// Shortage is what a server is short of.
+// Shortage describes a server's memory and disk pressure. The zero value means that there is none.
 type Shortage struct {
-	High  bool   // it should free what it can
-	Block string // why it must accept no more data; empty if it may
+	High  bool   // the server should free as much as it can
+	Block string // reason to stop accepting data; empty if not blocked
 }
 
-// usage is a measurement, in bytes. The capacity of the disk is zero if it is unknown.
+// usage is a sample of memory and disk usage, in bytes. The disk capacity is zero if it is unknown.
 type usage struct{ memory, free, capacity int64 }
 
-// The values of Shortage.Block.
+// Possible values of Shortage.Block.
 const (
 	LowMemory = "low on memory"
 	lowDisk   = "low on disk space"
 )
 
-// reserve returns the free space below which a disk is nearly full. It must hold the messages that are
-// under way, and those that the next snapshot copies from the log.
+// reserve returns the free space below which a disk is considered nearly full. The reserve must be
+// large enough for in-flight messages, and for the messages that the next snapshot copies from the
+// log.
 func reserve(capacity, limit int64) int64 { return min(capacity/3*2, 128<<20+limit/16) }
 
-// next returns the shortage after a measurement. Half of the limit is left for garbage, for what is
-// under way, and for the next start. A block ends a little later than it begins, or it would flap.
+// next returns the new shortage state for a usage sample. Half of the memory limit is reserved for
+// garbage, in-flight data and the next restart. The threshold for unblocking includes a 10% margin
+// to prevent flapping.
 func (s Shortage) next(u usage, limit int64) Shortage {
 	memory, free := limit/2, reserve(u.capacity, limit)
 	switch s.Block {
@@ -56,12 +59,14 @@ func (s Shortage) next(u usage, limit int64) Shortage {
 	return Shortage{High: u.memory > limit/4 || u.free < 2*free}
 }
 
-// Watch calls changed whenever the shortage changes, until the context is done.
+// Watch polls memory usage and the free space in dir until ctx is done, and calls changed whenever
+// the shortage state changes. The memory limit is in bytes.
 func Watch(ctx context.Context, limit int64, dir string, changed func(Shortage)) {
 	var s Shortage
 	var collected time.Time
 	for {
-		// Only a collection tells what is in use, and a blocked server may cause none.
+		// The live heap size is only updated by a garbage collection, and a blocked server may not
+		// allocate enough to trigger one.
 		if s.Block == LowMemory && time.Since(collected) > time.Second {
 			runtime.GC()
 			collected = time.Now()
@@ -84,7 +89,8 @@ func Watch(ctx context.Context, limit int64, dir string, changed func(Shortage))
 	}
 }
 
-// usedMemory returns the memory of the heap after the last collection, and of the stacks.
+// usedMemory returns the live heap size at the last garbage collection, plus the size of all
+// goroutine stacks.
 func usedMemory() int64 {
 	samples := []metrics.Sample{{Name: "/gc/heap/live:bytes"}, {Name: "/memory/classes/heap/stacks:bytes"}}
 	metrics.Read(samples)

@@ -10,22 +10,23 @@ import (
 	"strings"
 )
 
-// Files chooses the file of results for each shard of a job that has to run again.
+// Files chooses the results file for each shard of a job that needs to be rerun.
 type Files struct {
-	known map[int]string  // by the number of the shard
-	taken map[string]bool // names that no other shard can use
+	known map[int]string  // file paths by shard number
+	taken map[string]bool // paths that are already in use
 }
 
-// NewFiles returns the files of a job of which none are known yet.
+// NewFiles returns an empty set of results files.
 func NewFiles() Files { return Files{known: map[int]string{}, taken: map[string]bool{}} }
 
-// ForAnotherJob returns files that share only the taken names with these.
+// ForAnotherJob returns an empty set of files for a different job. The two sets share the list of
+// paths in use, so they never choose the same path.
 func (f Files) ForAnotherJob() Files { return Files{known: map[int]string{}, taken: f.taken} }
 
-// Take notes a file that has results of any job.
+// Take marks path as in use, so that Choose never picks it as a new file name.
 func (f Files) Take(path string) { f.taken[filepath.Clean(path)] = true }
 
-// Set notes the file in which a shard can continue.
+// Set records that the shard with the given number can resume in the file at path.
 func (f Files) Set(number int, path string) {
 	f.known[number] = path
 	f.Take(path)
@@ -33,8 +34,8 @@ func (f Files) Set(number int, path string) {
 
 func (f Files) isTaken(path string) bool { return f.taken[filepath.Clean(path)] }
 
-// Choose returns the file of a shard. If it has none, Choose takes a new name that resembles the others, so that
-// the user's pattern, such as sweep-*.jsonl, matches it too.
+// Choose returns the results file for a shard. If the shard has no file yet, Choose reserves a new
+// name similar to those of the other shards, so that a glob such as sweep-*.jsonl also matches it.
 func (f Files) Choose(number int) string {
 	if path, known := f.known[number]; known {
 		return path
@@ -51,7 +52,8 @@ func (f Files) resembling(number int) string {
 	if len(f.known) == 0 {
 		return fmt.Sprintf("part-%d.jsonl", number)
 	}
-	// The name of the last shard may not fit the others: it is task 0 of a Slurm array.
+	// Use the lowest-numbered shard as the template. The last shard may be named differently,
+	// because it is task 0 in a zero-based Slurm array.
 	sibling := slices.Min(slices.Collect(maps.Keys(f.known)))
 	if path, ok := renumbered(f.known[sibling], sibling, number); ok && !f.isTaken(path) {
 		return path
@@ -66,7 +68,8 @@ func withSuffix(path, suffix string) string {
 
 var lastNumber = regexp.MustCompile(`[0-9]+(\D*)$`)
 
-// renumbered turns the file of one shard into that of another, if its name counts shards from 0 or from 1.
+// renumbered derives one shard's file name from another's by changing the last number in the name.
+// It reports false unless that number is the shard number, counting from either 0 or 1.
 func renumbered(path string, from, to int) (_ string, ok bool) {
 	dir, name := filepath.Split(path)
 	at := lastNumber.FindStringSubmatchIndex(name)

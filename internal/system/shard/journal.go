@@ -12,30 +12,30 @@ import (
 	"github.com/gofrs/flock"
 )
 
-// Journal is a file of results that a command is writing. Its whole lines never change, so a command that was
-// stopped can continue, and no command can overwrite a result.
+// Journal is an append-only results file. Complete lines are never modified, so an interrupted
+// command can resume, and no command can overwrite a result.
 type Journal struct {
 	file     *os.File
 	lock     *flock.Flock
-	header   []byte // the first line of a new file
-	complete int64  // the length of the whole lines that the file had when it was opened
+	header   []byte // first line of a new file
+	complete int64  // length of the complete lines when the file was opened
 
 	mu     sync.Mutex
-	failed error // of a write, which may have left half a line
+	failed error // first write error, which may have left a partial line
 }
 
-// ErrLocked means that a file of results has a writer already.
+// ErrLocked indicates that another process is already writing to the results file.
 var ErrLocked = errors.New("another process is writing to it; wait until it ends, or use a new file")
 
-// OpenJournal opens or creates a file, and locks it. It passes the file's lines to read, as [ReadLines] does. That
-// function returns an error if they belong to another command. The file doesn't change before [Journal.Begin].
-// Errors don't name the path.
+// OpenJournal opens or creates a results file and locks it. It passes each existing line to read,
+// as [ReadLines] does, and read should return an error if the file belongs to a different command.
+// The file is not modified until [Journal.Begin] is called. Errors do not include the path.
 func OpenJournal(path string, header any, read func(line []byte) error) (*Journal, error) {
 	first, err := encodeLine(header)
 	if err != nil {
 		return nil, err
 	}
-	if info, err := os.Stat(path); err == nil && !info.Mode().IsRegular() { // reading it might never end
+	if info, err := os.Stat(path); err == nil && !info.Mode().IsRegular() { // reading could block forever
 		return nil, errors.New("it is not a regular file")
 	}
 	file, err := os.OpenFile(path, os.O_CREATE|os.O_RDWR|os.O_APPEND, 0o644)
@@ -52,8 +52,8 @@ func OpenJournal(path string, header any, read func(line []byte) error) (*Journa
 	return j, nil
 }
 
-// tryLock succeeds without a lock on file systems that have none, and on Windows, where the lock would keep us
-// from reading.
+// tryLock locks the file, or returns ErrLocked. It succeeds without locking on file systems that do
+// not support locks, and on Windows, where the lock would block our own reads.
 func (j *Journal) tryLock() error {
 	if runtime.GOOS == "windows" {
 		return nil
@@ -70,7 +70,8 @@ func (j *Journal) readSaved(read func(line []byte) error) (err error) {
 	if err != nil || j.complete > 0 {
 		return err
 	}
-	// Half a first line may be removed only if this command could have written it.
+	// Begin will discard a partial first line, which is safe only if this command could have
+	// written it.
 	partial, err := io.ReadAll(io.NewSectionReader(j.file, 0, int64(len(byteOrderMark)+len(j.header))))
 	if err != nil {
 		return err
@@ -81,9 +82,10 @@ func (j *Journal) readSaved(read func(line []byte) error) (err error) {
 	return nil
 }
 
-// Begin prepares the file for [Journal.Append]. It removes an incomplete last line, and gives a new file its head.
+// Begin prepares the file for [Journal.Append]. It removes an incomplete last line, and writes the
+// header if the file is new.
 func (j *Journal) Begin() error {
-	// Windows can't truncate through a handle that appends.
+	// Windows cannot truncate a file through a handle opened for appending.
 	if err := os.Truncate(j.file.Name(), j.complete); err != nil {
 		return err
 	}
@@ -100,7 +102,7 @@ func (j *Journal) Begin() error {
 	return nil
 }
 
-// Append adds a line of JSON. Several goroutines may call it.
+// Append writes value as a line of JSON. It is safe for concurrent use.
 func (j *Journal) Append(value any) error {
 	line, err := encodeLine(value)
 	if err != nil {
@@ -109,7 +111,8 @@ func (j *Journal) Append(value any) error {
 	return j.write(line)
 }
 
-// write writes nothing more after an error, so that an incomplete line can only be the last one.
+// write appends a line to the file. After an error, all further writes fail, so only the last line
+// can be incomplete.
 func (j *Journal) write(line []byte) error {
 	j.mu.Lock()
 	defer j.mu.Unlock()

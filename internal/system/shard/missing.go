@@ -2,13 +2,13 @@ package shard
 
 import "fmt"
 
-// Missing is a shard that lacks some of its results.
+// Missing describes a shard whose results are incomplete.
 type Missing struct {
 	Shard   string `json:"shard"`           // such as 3/8
-	Seeds   int    `json:"seeds,omitempty"` // of a sweep that have no result
-	Runs    int    `json:"runs,omitempty"`  // of a study that have no result
-	Command string `json:"command"`         // finishes the shard
-	Timed   bool   `json:"timed,omitempty"` // it has a limit of time, so it doesn't need all its seeds
+	Seeds   int    `json:"seeds,omitempty"` // sweep seeds without a result
+	Runs    int    `json:"runs,omitempty"`  // study runs without a result
+	Command string `json:"command"`         // command that completes the shard
+	Timed   bool   `json:"timed,omitempty"` // the shard ends at a time limit, not a seed count
 }
 
 func (m Missing) String() string {

@@ -10,14 +10,15 @@ import (
 	"os"
 )
 
-// A file of results has one JSON object in each line. The first line begins with the field format.
+// A results file contains one JSON object per line. The first field of the first object is
+// "format".
 
 var byteOrderMark = []byte("\ufeff")
 
 func headerPrefix(format string) []byte { return []byte(`{"format":"` + format + `"`) }
 
-// IsEmpty reports whether a file ends before or within its first line. A process leaves such a file if it is
-// killed at once, or if the disk is full.
+// IsEmpty reports whether a results file is empty or ends partway through its header line. This
+// happens if the process was killed immediately after starting, or if the disk was full.
 func IsEmpty(text []byte, format string) bool {
 	text = bytes.TrimPrefix(text, byteOrderMark)
 	prefix := headerPrefix(format)
@@ -27,8 +28,9 @@ func IsEmpty(text []byte, format string) bool {
 	return bytes.HasPrefix(text, prefix) && !bytes.Contains(text, []byte("\n"))
 }
 
-// ReadLines calls read for the first line of a file of results, and for each further line that isn't blank. It
-// ignores an incomplete last line, which a killed process leaves, and returns the length of the others.
+// ReadLines calls read for the first line of a results file, and for every later line that is not
+// blank. It ignores an incomplete last line, as left by a killed process, and returns the total
+// length of the complete lines.
 func ReadLines(r io.Reader, read func(line []byte) error) (complete int64, err error) {
 	lines := bufio.NewReader(r)
 	for number := 1; ; number++ {
@@ -37,7 +39,7 @@ func ReadLines(r io.Reader, read func(line []byte) error) (complete int64, err e
 			return complete, err
 		}
 		text := bytes.TrimSpace(bytes.TrimPrefix(line, byteOrderMark))
-		if err == io.EOF && !isObject(text) { // a whole line may lack its newline
+		if err == io.EOF && !isObject(text) { // a complete last line may have no newline
 			return complete, nil
 		}
 		if len(text) > 0 || number == 1 {
@@ -51,16 +53,17 @@ func ReadLines(r io.Reader, read func(line []byte) error) (complete int64, err e
 
 func isObject(text []byte) bool { return bytes.HasPrefix(text, []byte("{")) && json.Valid(text) }
 
-// Results is what one shard has written.
+// Results holds the output of a single shard.
 type Results struct {
 	Text []byte
-	// Joined means that its file has the results of other shards too, so the shard can't continue there.
+	// Joined reports whether the file also contains other shards' results, in which case the shard
+	// cannot resume in that file.
 	Joined bool
 	Path   string
 }
 
-// Read calls add for the results of each shard in some files, and notes these files as taken. It skips empty
-// files, and splits those that were joined with cat.
+// Read calls add for each shard's results in the given files, and marks the files as in use. It
+// skips empty files, and splits files that were concatenated with cat.
 func (f Files) Read(paths []string, format string, add func(Results) error) error {
 	found := false
 	for _, path := range paths {
@@ -83,11 +86,12 @@ func (f Files) Read(paths []string, format string, add func(Results) error) erro
 	return nil
 }
 
-// Split returns the files that were joined to a text, without the empty ones. One of them may end within a line.
+// Split splits concatenated results files into the original files, omitting empty ones. Any of the
+// files may end with an incomplete line.
 func Split(text []byte, format string) (pieces [][]byte) {
-	prefix := headerPrefix(format) // no JSON string contains it, because of its quotes
+	prefix := headerPrefix(format) // its unescaped quotes cannot occur inside a JSON string
 	for i, piece := range bytes.Split(text, prefix) {
-		piece = bytes.TrimSuffix(piece, byteOrderMark) // of the next file
+		piece = bytes.TrimSuffix(piece, byteOrderMark) // the BOM belongs to the next file
 		if i > 0 {
 			piece = append(bytes.Clone(prefix), piece...)
 		}

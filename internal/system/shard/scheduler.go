@@ -6,25 +6,29 @@ import (
 	"strconv"
 )
 
-// scheduler names the variables with which a scheduler numbers its tasks.
+// scheduler describes the environment variables that a job scheduler uses to number its tasks.
 type scheduler struct {
 	index string
-	count string // empty if the number of parts can't be taken from it
-	// number returns the shard of a task.
+	count string // empty if no variable reliably holds the shard count
+	// number converts a task index to a shard number.
 	number func(index, count int) int
-	// setting is what gives a job its tasks, with %d for their number.
+	// setting is the scheduler option that sets the number of tasks, with %d as a placeholder for
+	// the number.
 	setting string
 }
 
-// schedulers begins with those that the others may start.
+// schedulers lists the supported schedulers in order of precedence. A scheduler comes before any
+// other that may launch its jobs.
 var schedulers = []scheduler{
-	// Slurm has a count, but it is 1 for a task that is submitted again by itself.
+	// Slurm provides a task count, but we cannot use it, because it is 1 when a single task is
+	// resubmitted.
 	{index: "SLURM_ARRAY_TASK_ID", number: zeroIsLast, setting: "--array=1-%d"},
 	{index: "JOB_COMPLETION_INDEX", number: func(index, _ int) int { return index + 1 }, setting: "completions: %d"},
 	{index: "CI_NODE_INDEX", count: "CI_NODE_TOTAL", number: func(index, _ int) int { return index }, setting: "parallel: %d"},
 }
 
-// zeroIsLast lets the tasks of an array count from 0 or from 1. A task can't know which its array does.
+// zeroIsLast maps task 0 to the last shard. This supports both zero-based and one-based job arrays,
+// which a task cannot tell apart.
 func zeroIsLast(index, count int) int {
 	if index == 0 {
 		return count
@@ -32,7 +36,8 @@ func zeroIsLast(index, count int) int {
 	return index
 }
 
-// fromScheduler returns the shard of this task. The count is zero if the user has given none.
+// fromScheduler determines the current task's shard from the scheduler's environment variables. The
+// count is zero if the user did not specify the number of shards.
 func fromScheduler(count int, getenv func(string) string) (Shard, error) {
 	for _, s := range schedulers {
 		if getenv(s.index) != "" {

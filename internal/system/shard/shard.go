@@ -1,5 +1,5 @@
-// Package shard says which part of a job a machine runs, and finds that out from a scheduler. It also has what
-// the files of results of sweeps, studies and tests have in common.
+// Package shard divides a job among multiple machines, optionally taking the shard number from a
+// job scheduler. It also implements the results file format shared by sweeps, studies and tests.
 package shard
 
 import (
@@ -8,24 +8,26 @@ import (
 	"strings"
 )
 
-// Shard is part Number of Count, from 1 on. The zero value is the whole job.
+// Shard identifies one of Count shards. Number starts at 1. The zero value represents the whole
+// job.
 type Shard struct {
 	Number int
 	Count  int
 }
 
-// maxShards is far above the size of any array of jobs.
+// maxShards is far larger than any realistic job array.
 const maxShards = 1_000_000
 
-// Usage describes the flag --shard.
+// Usage is the help text for the --shard flag.
 const Usage = "run only part `I/N`; with auto/N, take I from Slurm, Kubernetes or GitLab"
 
 func (s Shard) String() string { return fmt.Sprintf("%d/%d", s.Number, s.Count) }
 
-// Valid reports whether the shard is one of its count.
+// Valid reports whether Number is between 1 and Count, and Count is within the supported range.
 func (s Shard) Valid() bool { return 1 <= s.Number && s.Number <= s.Count && s.Count <= maxShards }
 
-// Parse reads I/N, auto/N or auto. For the last two, it looks at the environment.
+// Parse parses a shard in the form "I/N", "auto/N" or "auto". For the auto forms, it reads the
+// scheduler's environment variables through getenv.
 func Parse(text string, getenv func(name string) string) (Shard, error) {
 	numberText, countText, hasCount := strings.Cut(text, "/")
 	count, err := strconv.Atoi(countText)

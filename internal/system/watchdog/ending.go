@@ -6,16 +6,17 @@ import (
 	"runtime/debug"
 )
 
-// Ending says how a function ended. If it neither returned nor panicked, it ended its goroutine, as
-// t.FailNow and runtime.Goexit do.
+// Ending describes how a function terminated. If the function neither returned nor panicked, it
+// called runtime.Goexit, for example through t.FailNow.
 type Ending struct {
 	Returned bool
 	Panic    any
-	Stack    []byte // unless it returned
+	Stack    []byte // nil if the function returned
 }
 
-// Observe calls run, and then ended, however run has ended. It recovers a panic. Nothing can stop a
-// goroutine from ending, so in that case Observe doesn't return.
+// Observe calls run, and then calls ended regardless of how run terminated. It recovers from
+// panics. A call to runtime.Goexit cannot be stopped, so in that case Observe calls ended but does
+// not return.
 func Observe(run func(), ended func(Ending)) {
 	var e Ending
 	defer func() {
@@ -28,7 +29,8 @@ func Observe(run func(), ended func(Ending)) {
 	e.Returned = true
 }
 
-// Recovered returns the ending that a deferred function has found with recover.
+// Recovered converts the result of recover to an Ending. It must be called from the deferred
+// function, so that it captures the right stack.
 func Recovered(value any) Ending {
 	if repeated, ok := value.(repeatedPanic); ok {
 		return Ending(repeated)
@@ -36,14 +38,15 @@ func Recovered(value any) Ending {
 	return Ending{Panic: value, Stack: debug.Stack()}
 }
 
-// Catch runs a function in its own goroutine, and waits for its end.
+// Catch calls run in a new goroutine, waits for it to finish, and returns how it terminated.
 func Catch(run func()) Ending {
 	ended := make(chan Ending, 1)
 	go Observe(run, func(e Ending) { ended <- e })
 	return <-ended
 }
 
-// Repeat makes the calling goroutine panic or end, if the function did so.
+// Repeat reproduces the original function's panic or runtime.Goexit in the calling goroutine. It
+// does nothing if the function returned normally.
 func (e Ending) Repeat() {
 	switch {
 	case e.Panic != nil:
@@ -53,7 +56,8 @@ func (e Ending) Repeat() {
 	}
 }
 
-// repeatedPanic keeps the stack of the goroutine in which a panic began.
+// repeatedPanic is a panic value that preserves the stack trace of the goroutine that originally
+// panicked.
 type repeatedPanic Ending
 
 func (p repeatedPanic) Error() string { return fmt.Sprintf("%v\n\n%s", p.Panic, p.Stack) }

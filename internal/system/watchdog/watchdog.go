@@ -1,5 +1,5 @@
-// Package watchdog runs functions that may never return or fill the memory. Go can't stop a
-// goroutine, so such a function is abandoned.
+// Package watchdog supervises functions that may hang or exhaust memory. Go cannot kill a
+// goroutine, so such a function is abandoned and keeps running.
 package watchdog
 
 import (
@@ -8,17 +8,17 @@ import (
 	"time"
 )
 
-// Run runs a function in its own goroutine, and looks after it at regular intervals. The argument
-// still is how long its progress has stayed the same. If check returns an error, Run abandons the
-// function and returns that error.
+// Run calls run in a new goroutine and polls its progress at the given interval. On each poll, it
+// calls check with the current progress and the time since the progress last changed. If check
+// returns an error, Run abandons the goroutine and returns the error.
 func Run[P comparable](run func(), interval time.Duration, progress func() P, check func(now P, stalled time.Duration) error) (Ending, error) {
 	ended := make(chan Ending, 1)
 	go Observe(run, func(e Ending) { ended <- e })
 	ticker := time.NewTicker(interval)
 	defer ticker.Stop()
 	var last P
-	// Add up intervals instead of reading the clock: a process that was stopped, as by a debugger,
-	// has not used the time.
+	// Count ticks instead of reading the clock, so that time spent suspended, for example in a
+	// debugger, is not mistaken for a stall.
 	stalled := time.Duration(0)
 	for {
 		select {
@@ -37,7 +37,8 @@ func Run[P comparable](run func(), interval time.Duration, progress func() P, ch
 	}
 }
 
-// HeapExceeds reports whether the heap has more than this number of bytes, without garbage.
+// HeapExceeds reports whether the live heap is larger than limit bytes. It may force a garbage
+// collection to find out.
 func HeapExceeds(limit uint64) bool {
 	if HeapBytes() <= limit {
 		return false
@@ -46,14 +47,14 @@ func HeapExceeds(limit uint64) bool {
 	return HeapBytes() > limit
 }
 
-// HeapBytes returns the size of the heap, with garbage.
+// HeapBytes returns the current heap size, including uncollected garbage.
 func HeapBytes() uint64 {
 	sample := []metrics.Sample{{Name: "/memory/classes/heap/objects:bytes"}}
 	metrics.Read(sample)
 	return sample[0].Value.Uint64()
 }
 
-// Stacks returns the stack traces of all goroutines, up to a limit.
+// Stacks returns the stack traces of all goroutines, truncated to 256 MiB.
 func Stacks() []byte {
 	for size := 1 << 20; ; size *= 4 {
 		text := make([]byte, size)

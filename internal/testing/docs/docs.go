@@ -13,11 +13,12 @@ import (
 
 // Page is a Markdown file.
 type Page struct {
-	Path  string // relative to the root of the project, with slashes
+	Path  string // slash-separated, relative to the project root
 	Lines []string
 }
 
-// Pages reads all Markdown files in a folder and its subfolders.
+// Pages reads all Markdown files in the directory tree at root, skipping hidden, out and
+// node_modules directories.
 func Pages(root string) (pages []Page, err error) {
 	err = filepath.WalkDir(root, func(path string, d fs.DirEntry, err error) error {
 		if err != nil {
@@ -40,16 +41,16 @@ func Pages(root string) (pages []Page, err error) {
 	return pages, err
 }
 
-// Command is a command line in a page.
+// Command is a command line that appears in a page.
 type Command struct {
 	Page  string
 	Line  int
-	Text  string   // as it is typed
-	Words []string // the arguments, without quotes
-	Exit  int      // expected exit code, from a comment such as <!-- exit: 1 --> above its block
+	Text  string   // exactly as written
+	Words []string // unquoted arguments
+	Exit  int      // expected exit code, from a comment such as <!-- exit: 1 --> above the code block
 }
 
-// exitCodes returns the exit codes that the page expects, by the numbers of their commands' lines.
+// exitCodes returns the expected exit code of each annotated command, keyed by line number.
 func (p Page) exitCodes() map[int]int {
 	codes := make(map[int]int)
 	for _, block := range p.Marked("exit") {
@@ -62,8 +63,8 @@ func (p Page) exitCodes() map[int]int {
 
 var code = regexp.MustCompile("`([^`]+)`")
 
-// Commands returns the commands that begin with one of the given words. They are in
-// inline code, or in fenced blocks marked as sh or without a language.
+// Commands returns the commands that start with any of the given prefixes. It searches inline code,
+// and fenced code blocks whose language is sh or unspecified.
 func (p Page) Commands(prefixes ...string) (all []Command) {
 	fenced, shell := false, false
 	exitCodes := p.exitCodes()
@@ -95,11 +96,11 @@ func (p Page) Commands(prefixes ...string) (all []Command) {
 
 // Block is a fenced code block.
 type Block struct {
-	Line int // of its first line
+	Line int // line number of the first line of code
 	Text string
 }
 
-// Code returns the fenced code blocks in a language.
+// Code returns the fenced code blocks in the given language.
 func (p Page) Code(language string) (all []Block) {
 	inside, wanted := false, false
 	for i, line := range p.Lines {
@@ -117,7 +118,7 @@ func (p Page) Code(language string) (all []Block) {
 	return all
 }
 
-// words splits a command line like a shell, but only handles quotes.
+// words splits a command line into arguments. It handles quotes, but no other shell syntax.
 func words(line string) (all []string) {
 	word, inside, quote := "", false, rune(0)
 	for _, r := range line {
@@ -143,16 +144,17 @@ func words(line string) (all []string) {
 	return all
 }
 
-// Link is a link or picture that refers to a file of the project, or a heading in one.
+// Link is a Markdown link or image that refers to a file in the project, or to a heading in such a
+// file.
 type Link struct {
 	Line   int
-	Target string // path relative to the page's folder; empty for the page itself
-	Anchor string // of a heading; may be empty
+	Target string // relative to the page's directory; empty for the page itself
+	Anchor string // heading anchor; may be empty
 }
 
 var link = regexp.MustCompile(`\]\(([^)\s]+)\)`)
 
-// Links returns the links within the project.
+// Links returns the page's links, excluding external URLs.
 func (p Page) Links() (all []Link) {
 	fenced := false
 	for i, line := range p.Lines {
@@ -175,7 +177,7 @@ func (p Page) Links() (all []Link) {
 
 var notInAnchor = regexp.MustCompile(`[^\p{L}\p{N} _-]`)
 
-// Anchors returns the anchors of the page's headings, as GitHub names them.
+// Anchors returns the anchors that GitHub generates for the page's headings.
 func (p Page) Anchors() map[string]bool {
 	all := make(map[string]bool)
 	fenced := false

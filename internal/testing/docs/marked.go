@@ -6,16 +6,16 @@ import (
 	"strings"
 )
 
-// MarkedBlock is a fenced block below a comment that tells a test what to do with it, such as
-// <!-- output --> or <!-- file: faults.json -->.
+// MarkedBlock is a fenced code block preceded by an HTML comment that tells tests how to use it,
+// such as <!-- output --> or <!-- file: faults.json -->.
 type MarkedBlock struct {
 	Block
-	Argument string // what follows the colon, or empty
+	Argument string // text after the colon, if any
 }
 
 var mark = regexp.MustCompile(`^<!-- (\w+)(?:: (.+))? -->$`)
 
-// Marked returns the blocks whose comment begins with a word.
+// Marked returns the code blocks whose marker comment starts with the given word.
 func (p Page) Marked(word string) (all []MarkedBlock) {
 	for i := 1; i < len(p.Lines); i++ {
 		m := mark.FindStringSubmatch(p.Lines[i-1])
@@ -34,7 +34,8 @@ func (p Page) Marked(word string) (all []MarkedBlock) {
 	return all
 }
 
-// CommandsAbove returns the commands of the last block without a language above a line.
+// CommandsAbove returns the commands in the nearest code block above the given line that has no
+// language tag.
 func (p Page) CommandsAbove(line int) (all []Command) {
 	var last Block
 	for _, block := range p.Code("") {
@@ -51,9 +52,10 @@ func (p Page) CommandsAbove(line int) (all []Command) {
 	return all
 }
 
-// Excerpt returns what a page should show of a program's output, given what it shows now. A line with
-// only … stands for lines that are left out. Without such a line, the excerpt is the whole output.
-// Otherwise it has the same lines as now, with the numbers that the program has printed.
+// Excerpt returns an updated version of the sample output shown in a page, given the output that
+// the program actually printed. In shown, a line that contains only … stands for omitted lines. If
+// there is no such line, Excerpt returns the full output. Otherwise, it returns the same lines as
+// shown, with their numbers updated.
 func Excerpt(shown, printed string) (string, error) {
 	var rest []string
 	for line := range strings.Lines(strings.TrimRight(printed, "\n")) {
@@ -91,7 +93,8 @@ var (
 	number   = regexp.MustCompile(`\d+(\.\d+)?`)
 )
 
-// shape returns what stays of a line if its numbers change.
+// shape normalises the numbers and white space in a line, so that lines that differ only in those
+// compare equal.
 func shape(line string) string {
 	return strings.Join(strings.Fields(number.ReplaceAllString(line, "0")), " ")
 }

@@ -12,16 +12,19 @@ import (
 
 var (
 	quoted = regexp.MustCompile("'[^'\"]*'|\"[^\"$`\\\\!]*\"")
-	// unportable matches special characters, a variable before a command, and a flag that PowerShell takes apart.
+	// unportable matches special shell characters, a variable assignment before a command, and
+	// flags that PowerShell would split.
 	unportable = regexp.MustCompile("[#$`\\\\&;<(){}\\[\\]?!^'\"]|^\\w+=| [=@~]| -\\w\\S*[.,]")
 )
 
-// IsPortable reports whether a command line has only syntax that means the same in bash, interactive zsh and PowerShell.
+// IsPortable reports whether a command line has the same meaning in bash, interactive zsh and
+// PowerShell.
 func IsPortable(line string) bool {
 	return !unportable.MatchString(quoted.ReplaceAllString(line, "word"))
 }
 
-// shellFlags make a shell read commands as if a user typed them, without that user's settings.
+// shellFlags lists the flags that make each shell parse its input as if it were typed
+// interactively, without loading the user's configuration.
 var shellFlags = map[string][]string{
 	"sh":   nil,
 	"bash": {"--norc", "-H", "-o", "history"},
@@ -29,11 +32,13 @@ var shellFlags = map[string][]string{
 	"pwsh": {"-NoProfile", "-NonInteractive", "-Command", "$input | ForEach-Object { Invoke-Expression $_ }"},
 }
 
-// recorder is a program that notes its arguments. PowerShell would pass other ones to a function.
+// recorder is a shell script that saves its arguments to a file. A shell function would not do,
+// because PowerShell passes arguments differently to functions and to external programs.
 const recorder = "{ printf '%s\\001' \"$@\"; printf '\\002'; } >>.arguments\n"
 
-// Paste types lines into a real shell, in the given folder. It puts a program before each that only notes its
-// arguments, and returns those. It skips the test if the shell is not installed.
+// Paste feeds lines to a real shell running in dir, and returns the arguments into which the shell
+// split each line. The commands are not executed: each line is passed to a script that only records
+// its arguments. Paste skips the test if the shell is not installed.
 func Paste(t testing.TB, shell, dir string, lines []string) (arguments [][]string) {
 	t.Helper()
 	if _, err := exec.LookPath(shell); err != nil || runtime.GOOS == "windows" {

@@ -1,5 +1,5 @@
-// Package golden compares the output of a test with a golden file. These files are
-// meant to be read: they show how a protocol works.
+// Package golden compares test output with golden files. The files also serve as documentation,
+// because they show how a protocol behaves.
 package golden
 
 import (
@@ -13,8 +13,8 @@ import (
 
 var update = flag.Bool("update", false, "write golden files instead of comparing with them")
 
-// Check fails the test unless testdata/name.golden holds exactly got. With the flag
-// -update, it writes the file instead.
+// Check fails the test unless the contents of testdata/name.golden equal got. If the -update flag
+// is set, it writes the file instead.
 func Check(t testing.TB, name, got string) {
 	t.Helper()
 	file := filepath.Join("testdata", name+".golden")

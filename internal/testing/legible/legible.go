@@ -1,6 +1,7 @@
-// Package legible checks the texts of an SVG picture: none may overlap another, or leave the page or its box.
+// Package legible checks that the labels in an SVG figure do not overlap each other or extend
+// beyond the page or their enclosing box.
 //
-// It reads only the file, so it shares no code with the layout that it checks.
+// It works from the SVG file alone, so it shares no code with the layout logic that it checks.
 package legible
 
 import (
@@ -19,7 +20,7 @@ import (
 	"gonum.org/v1/plot/font"
 )
 
-// Check fails a test for each label of a figure that can't be read.
+// Check reports a test error for each illegible label in an SVG figure.
 func Check(t testing.TB, name string, svg []byte) {
 	t.Helper()
 	problems, err := Problems(svg)
@@ -31,8 +32,8 @@ func Check(t testing.TB, name string, svg []byte) {
 	}
 }
 
-// Problems describes the labels that can't be read. A box is an opaque rectangle: a label must lie inside it or
-// outside it.
+// Problems returns a description of each illegible label in an SVG figure. Every opaque rectangle
+// is treated as a box, and a label must lie either entirely inside a box or entirely outside it.
 func Problems(svg []byte) (problems []string, err error) {
 	f, err := read(svg)
 	if err != nil {
@@ -54,7 +55,8 @@ func Problems(svg []byte) (problems []string, err error) {
 	return problems, nil
 }
 
-// leavesBox reports whether the topmost box behind a label covers only a part of it, or a later box covers any.
+// leavesBox reports whether l extends beyond the topmost box behind it, or is covered by a box that
+// is drawn later.
 func (f *figure) leavesBox(l label) bool {
 	for i := len(f.boxes) - 1; i >= 0; i-- {
 		if f.boxes[i].overlaps(l.box) {
@@ -67,7 +69,7 @@ func (f *figure) leavesBox(l label) bool {
 // box is a rectangle on the page.
 type box struct{ left, top, right, bottom float64 }
 
-// rounding is that of the numbers in a file, in points.
+// rounding is the tolerance, in points, for rounded coordinates in the SVG file.
 const rounding = 0.2
 
 func (b box) overlaps(other box) bool {
@@ -87,10 +89,10 @@ type label struct {
 type figure struct {
 	page   box
 	labels []label
-	boxes  []box // in the order in which they are drawn
+	boxes  []box // in drawing order
 }
 
-// matrix is a transform, with the six numbers of SVG.
+// matrix is an affine transformation in SVG's six-number form.
 type matrix [6]float64
 
 func (m matrix) times(n matrix) matrix {
@@ -101,7 +103,7 @@ func (m matrix) times(n matrix) matrix {
 	}
 }
 
-// apply transforms a box. Figures turn only by right angles.
+// apply returns b transformed by m. It assumes that figures rotate only by multiples of 90 degrees.
 func (m matrix) apply(b box) box {
 	x1, y1 := m[0]*b.left+m[2]*b.top+m[4], m[1]*b.left+m[3]*b.top+m[5]
 	x2, y2 := m[0]*b.right+m[2]*b.bottom+m[4], m[1]*b.right+m[3]*b.bottom+m[5]
@@ -200,7 +202,7 @@ func (f *figure) addText(decoder *xml.Decoder, element xml.StartElement, m matri
 	}
 	x, baseline, size := n[0], n[1], n[2]
 	face := plot.DefaultTextHandler.Cache().Lookup(font.Font{Typeface: "Liberation", Variant: "Sans"}, font.Length(size))
-	const ascent, descent = 0.73, 0.21 // of the letters of Liberation Sans
+	const ascent, descent = 0.73, 0.21 // glyph extents of Liberation Sans, relative to the font size
 	around := box{x, baseline - ascent*size, x + float64(face.Width(text)), baseline + descent*size}
 	if strings.TrimSpace(text) != "" {
 		f.labels = append(f.labels, label{m.apply(around), text, len(f.boxes)})

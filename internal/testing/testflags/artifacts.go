@@ -8,9 +8,10 @@ import (
 	"quorumlab/internal/text/names"
 )
 
-// ArtifactDir returns t.ArtifactDir(). The go command names that folder with a random number, so the link
-// _artifacts/TEST/latest points to it, for a browser's reload button. Tests don't print the link: Windows may not allow
-// it, and a test of the same name in another package moves it.
+// ArtifactDir returns t.ArtifactDir(). Because the go command gives that directory a random name,
+// ArtifactDir also points the symbolic link _artifacts/TEST/latest at it, so that users can simply
+// reload a report in their browser. Tests should not print the link's path, because Windows may not
+// allow links, and a test with the same name in another package can replace it.
 func ArtifactDir(t interface{ ArtifactDir() string }) string {
 	dir := t.ArtifactDir()
 	if named, ok := t.(interface{ Name() string }); ok && Artifacts() {
@@ -20,7 +21,8 @@ func ArtifactDir(t interface{ ArtifactDir() string }) string {
 }
 
 func linkLatest(dir, test string) error {
-	// Go 1.27 puts folders for the package and the test in between, and Go 1.26 doesn't.
+	// Search upwards for _artifacts, because Go 1.27 inserts directories for the package and the
+	// test, whereas Go 1.26 does not.
 	root := dir
 	for filepath.Base(root) != "_artifacts" {
 		if root == filepath.Dir(root) {

@@ -1,6 +1,6 @@
-// Package testflags defines the flags that package lab adds to a test binary: -seed,
-// -seeds, -for, -schedule, -results, -shrink and -debug. Their full names are -quorumlab.seed, and so on. The short
-// names are only added if the package under test doesn't define them.
+// Package testflags defines the flags that package lab adds to a test binary: -seed, -seeds, -for,
+// -schedule, -results, -shrink and -debug. Each flag also has a full name, such as -quorumlab.seed.
+// A short name is registered only if the package under test does not define a flag with that name.
 package testflags
 
 import (
@@ -15,7 +15,7 @@ import (
 	"time"
 )
 
-// The values of the flags.
+// Flag values.
 var (
 	Seed     uint64
 	Seeds    int
@@ -30,7 +30,7 @@ const prefix = "quorumlab."
 
 func init() {
 	if !testing.Testing() {
-		return // a command has its own flags
+		return // commands define their own flags
 	}
 	flag.Uint64Var(&Seed, prefix+"seed", 0, "first `seed` to run; without -seeds the only one")
 	flag.IntVar(&Seeds, prefix+"seeds", 0, "`number` of seeds to run of each scenario (default: what the test says; fewer with -short)")
@@ -40,15 +40,16 @@ func init() {
 	flag.BoolVar(&Shrink, prefix+"shrink", true, "shrink a failing run")
 	flag.StringVar(&Debug, prefix+"debug", "", "`machine` of package programs that waits for a debugger, such as db2 or S1@3.5s")
 
-	// The package under test defines its flags after this function and before flag.Parse.
-	// So the short names are added by a flag that flag.Parse reads first.
+	// The package under test defines its flags after this init function runs, so we cannot check
+	// for conflicts yet. Instead, we insert a flag at the start of the command line that registers
+	// the short names when flag.Parse reaches it.
 	const short = prefix + "short"
 	flag.BoolFunc(short, "add the short names: -seed for -quorumlab.seed, and so on", func(string) error {
 		os.Args = slices.DeleteFunc(slices.Clone(os.Args), func(a string) bool { return a == "-"+short })
 		addShortNames()
 		return nil
 	})
-	if len(os.Args) == 1 || strings.HasPrefix(os.Args[1], "-") { // otherwise go test didn't start it
+	if len(os.Args) == 1 || strings.HasPrefix(os.Args[1], "-") { // otherwise, the binary was not started by go test
 		os.Args = slices.Insert(slices.Clone(os.Args), 1, "-"+short)
 	}
 }
@@ -62,7 +63,7 @@ func addShortNames() {
 	}
 }
 
-// Given reports whether go test was called with one of these flags, by its short or
+// Given reports whether the named flag was set on the command line, under either its short or its
 // full name.
 func Given(name string) bool {
 	found := false
@@ -70,12 +71,12 @@ func Given(name string) bool {
 	return found
 }
 
-// maxSeeds limits -seeds, because each seed is a subtest and takes memory. The command
-// quorumlab has no such limit.
+// maxSeeds is the maximum value of -seeds, because each seed is a subtest that uses memory. The
+// quorumlab command has no such limit.
 const maxSeeds = 100_000
 
-// Chosen returns the seeds selected by -seed and -seeds. The default is count seeds
-// from 1 on.
+// Chosen returns the seeds selected by -seed and -seeds. If neither flag is set, it returns seeds 1
+// to count.
 func Chosen(count int) ([]uint64, error) {
 	first := uint64(1)
 	if Given("seed") {
@@ -95,7 +96,8 @@ func Chosen(count int) ([]uint64, error) {
 	return all, nil
 }
 
-// Name returns how to type one of these flags.
+// Name returns the spelling of a flag to show to users: the short form, or the full form if the
+// package under test has taken the short name.
 func Name(name string) string {
 	full, short := flag.Lookup(prefix+name), flag.Lookup(name)
 	if full != nil && short != nil && short.Value != full.Value {
@@ -107,10 +109,11 @@ func Name(name string) string {
 // Artifacts reports whether go test was called with -artifacts.
 func Artifacts() bool { return valueOf("test.artifacts") == "true" }
 
-// Slow reports whether the slow checks run too. .ci/run asks for them.
+// Slow reports whether slow tests are enabled by the QUORUMLAB_SLOW environment variable, which
+// .ci/run sets.
 func Slow() bool { return os.Getenv("QUORUMLAB_SLOW") != "" }
 
-// OnlySlow skips a test unless the slow checks run.
+// OnlySlow skips the test unless slow tests are enabled.
 func OnlySlow(t testing.TB) {
 	t.Helper()
 	if !Slow() {
@@ -118,7 +121,8 @@ func OnlySlow(t testing.TB) {
 	}
 }
 
-// OnlyNightly skips a test that takes too long for every change. .ci/run --all asks for these tests.
+// OnlyNightly skips the test unless QUORUMLAB_SLOW is "all", as it is under .ci/run --all. Use it
+// for tests that are too slow to run on every change.
 func OnlyNightly(t testing.TB) {
 	t.Helper()
 	if os.Getenv("QUORUMLAB_SLOW") != "all" {
@@ -126,7 +130,8 @@ func OnlyNightly(t testing.TB) {
 	}
 }
 
-// Amount returns how much a test tries: by default, and among the slow checks.
+// Amount returns slow if slow tests are enabled, and normal otherwise. Tests use it to scale the
+// number of cases.
 func Amount[T any](normal, slow T) T {
 	if Slow() {
 		return slow
@@ -134,7 +139,8 @@ func Amount[T any](normal, slow T) T {
 	return normal
 }
 
-// SlowAmount returns how much a slow test tries: for every change, and at night.
+// SlowAmount returns nightly if QUORUMLAB_SLOW is "all", and normal otherwise. Slow tests use it to
+// scale the number of cases.
 func SlowAmount[T any](normal, nightly T) T {
 	if os.Getenv("QUORUMLAB_SLOW") == "all" {
 		return nightly

@@ -1,4 +1,4 @@
-// Package testtls makes certificates for tests.
+// Package testtls generates TLS certificates for tests.
 package testtls
 
 import (
@@ -15,8 +15,8 @@ import (
 	"time"
 )
 
-// Folder returns a new folder with ca.pem, cert.pem and key.pem: an authority, and a
-// certificate for 127.0.0.1 that it has signed.
+// Folder returns a temporary directory that contains a self-signed certificate for 127.0.0.1 in
+// cert.pem, its private key in key.pem, and the same certificate as the CA in ca.pem.
 func Folder(t testing.TB) string {
 	fail := func(err error) {
 		if err != nil {
@@ -29,7 +29,7 @@ func Folder(t testing.TB) string {
 		SerialNumber: big.NewInt(1), NotAfter: time.Now().Add(time.Hour), IPAddresses: []net.IP{net.IPv4(127, 0, 0, 1)},
 		IsCA: true, BasicConstraintsValid: true, KeyUsage: x509.KeyUsageCertSign | x509.KeyUsageDigitalSignature,
 	}
-	certificate, err := x509.CreateCertificate(rand.Reader, template, template, &key.PublicKey, key) // it is its own authority
+	certificate, err := x509.CreateCertificate(rand.Reader, template, template, &key.PublicKey, key) // self-signed
 	fail(err)
 	encoded, err := x509.MarshalPKCS8PrivateKey(key)
 	fail(err)

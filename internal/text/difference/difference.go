@@ -1,4 +1,5 @@
-// Package difference finds the first field in which an answer differs from the right one.
+// Package difference finds the first field in which an actual value differs from the expected
+// value.
 package difference
 
 import (
@@ -7,9 +8,9 @@ import (
 	"strings"
 )
 
-// Describe returns the first difference between two values, such as "Partitions[2].Offset = 7
-// instead of 8". The function text writes the two parts that differ. The result is empty if the
-// values are deeply equal.
+// Describe describes the first difference between got and want, such as "Partitions[2].Offset = 7
+// instead of 8". It uses the text function to format the differing values. It returns "" if got and
+// want are deeply equal.
 func Describe(got, want any, text func(any) string) string {
 	if reflect.DeepEqual(got, want) {
 		return ""
@@ -30,13 +31,14 @@ func Describe(got, want any, text func(any) string) string {
 	return fmt.Sprintf("%s = %s instead of %s", strings.TrimPrefix(d.path, "."), write(d.got), write(d.want))
 }
 
-// difference is a part of two values. It is the zero Value in the one that lacks it.
+// difference holds the corresponding elements of the two values being compared. An element that is
+// missing on one side is the zero Value.
 type difference struct {
 	path      string
 	got, want reflect.Value
 }
 
-// first returns the smallest part that contains the first difference.
+// first returns the innermost field or element that contains the first difference.
 func first(d difference) difference {
 	if !d.got.IsValid() || !d.want.IsValid() || d.got.Type() != d.want.Type() {
 		return d
@@ -56,7 +58,8 @@ func (d difference) differs() bool {
 	return !reflect.DeepEqual(d.got.Interface(), d.want.Interface())
 }
 
-// parts returns the exported fields or the elements. Bytes are not taken apart.
+// parts returns the exported fields or the elements of the two values. Byte slices are compared as
+// a whole.
 func (d difference) parts() (parts []difference) {
 	switch t := d.got.Type(); {
 	case t.Kind() == reflect.Pointer || t.Kind() == reflect.Interface:
@@ -67,7 +70,7 @@ func (d difference) parts() (parts []difference) {
 		}
 	case t.Kind() == reflect.Struct:
 		for _, field := range reflect.VisibleFields(t) {
-			embedded := field.Anonymous && field.Type.Kind() == reflect.Struct // its fields follow
+			embedded := field.Anonymous && field.Type.Kind() == reflect.Struct // VisibleFields lists its fields separately
 			if field.IsExported() && !embedded {
 				parts = append(parts, difference{d.path + "." + field.Name, d.got.FieldByIndex(field.Index), d.want.FieldByIndex(field.Index)})
 			}

@@ -1,4 +1,4 @@
-// Package digits rounds the numbers of figures and sentences, so that rounding says nothing false.
+// Package digits rounds numbers for figures and reports in a way that does not mislead the reader.
 package digits
 
 import (
@@ -7,23 +7,24 @@ import (
 	"strings"
 )
 
-// Count is a number of significant digits. The digits before the point all stay.
+// Count is a number of significant digits. Digits before the decimal point are never rounded away.
 type Count int
 
-// Two digits are easy to say, and three are those of a table.
+// Sentences normally use two significant digits, and tables use three.
 const (
 	Two   Count = 2
 	Three Count = 3
 )
 
-// Number is a value that a figure shows.
+// Number is a value shown in a figure.
 type Number struct {
 	Value        float64
 	IsLowerBound bool
 }
 
-// Needed returns Three if two digits would more than double the difference between two of some values, as with
-// 24.49 and 24.51.
+// Needed returns the number of significant digits with which to show the numbers. It returns Three
+// if rounding to two digits would more than double the difference between any pair, as with 24.49
+// and 24.51.
 func Needed(numbers ...Number) Count {
 	rounded := make([]float64, len(numbers))
 	for i, n := range numbers {
@@ -37,7 +38,8 @@ func Needed(numbers ...Number) Count {
 	return Two
 }
 
-// Text rounds a value. With two digits, it has no zeros at the end of its decimals.
+// Text formats value with c significant digits. With two digits, trailing zeros after the decimal
+// point are removed.
 func (c Count) Text(value float64, isLowerBound bool) string {
 	if value == 0 {
 		return "0"
@@ -53,10 +55,11 @@ func (c Count) Text(value float64, isLowerBound bool) string {
 	return text
 }
 
-// Fixed rounds a value to some decimals. It rounds a lower bound down, because a higher one need not hold.
+// Fixed formats value with the given number of decimal places. A lower bound is rounded down,
+// because rounding up could make it false.
 func Fixed(value float64, decimals int, isLowerBound bool) string {
 	if isLowerBound {
-		const noise = 1e-9 // of floating-point arithmetic, in which 0.29 * 100 is below 29
+		const noise = 1e-9 // in floating point, 0.29 * 100 is slightly less than 29
 		scale := math.Pow10(decimals)
 		value = math.Floor(value*scale+noise) / scale
 	}

@@ -1,4 +1,5 @@
-// Package latency has the rules for the percentiles that summaries, pictures, studies and experiments show.
+// Package latency computes the latency percentiles shown in summaries, figures, studies and
+// experiments.
 package latency
 
 import (
@@ -7,20 +8,21 @@ import (
 	"time"
 )
 
-// LeastBeyond is the number of operations that a percentile needs beyond it. With fewer, it is mostly chance.
+// LeastBeyond is the minimum number of samples that must lie beyond a percentile for it to be
+// reported. With fewer samples, the value is mostly noise.
 const LeastBeyond = 5
 
-// Highest returns the highest fraction of a number of operations whose quantile is worth showing.
+// Highest returns the highest quantile that is meaningful for the given number of operations.
 func Highest(operations int) float64 { return 1 - LeastBeyond/float64(max(operations, LeastBeyond)) }
 
-// rank returns the nearest rank of a quantile among a number of values, from 1.
+// rank returns the one-based nearest rank of quantile q in a sample of the given size.
 func rank(values int, q float64) int {
-	const rounding = 1e-6 // 0.07 * 100 is more than 7
+	const rounding = 1e-6 // in floating point, 0.07 * 100 is slightly more than 7
 	return max(1, min(int(math.Ceil(q*float64(values)-rounding)), values))
 }
 
-// Quantile returns the smallest value that is at least as large as the fraction q of all values. It is zero
-// if there are none.
+// Quantile returns the q-quantile of a sorted slice, using the nearest-rank method. It returns zero
+// if the slice is empty.
 func Quantile[T time.Duration | float64](sorted []T, q float64) T {
 	if len(sorted) == 0 {
 		return 0
@@ -28,18 +30,19 @@ func Quantile[T time.Duration | float64](sorted []T, q float64) T {
 	return sorted[rank(len(sorted), q)-1]
 }
 
-// Enough reports whether a quantile of a number of operations is worth showing.
+// Enough reports whether there are enough operations for quantile q to be meaningful.
 func Enough(operations int, q float64) bool {
 	return operations-rank(operations, max(q, 1-q)) >= LeastBeyond
 }
 
-// Counts says how many operations are behind some percentiles.
+// Counts holds the number of operations in a sample that did and did not receive a response.
 type Counts struct{ Answered, Unanswered int }
 
-// All returns the number of operations.
+// All returns the total number of operations.
 func (c Counts) All() int { return c.Answered + c.Unanswered }
 
-// Enough reports whether there are enough operations for a percentile. The maximum needs only one.
+// Enough reports whether there are enough operations to report the given percentile. The 100th
+// percentile, which is the maximum, requires only one.
 func (c Counts) Enough(percent int) bool {
 	if percent == 100 {
 		return c.All() > 0
@@ -47,7 +50,9 @@ func (c Counts) Enough(percent int) bool {
 	return Enough(c.All(), float64(percent)/100)
 }
 
-// Text returns the text of a percentile, or says why it has no value.
+// Text returns the text to display for a percentile, which is normally value. It returns a
+// placeholder if there are too few operations, or if the percentile falls on an operation without a
+// response.
 func (c Counts) Text(percent int, value string) string {
 	switch {
 	case !c.Enough(percent):
@@ -58,15 +63,18 @@ func (c Counts) Text(percent int, value string) string {
 	return value
 }
 
-// Sample has the latencies of operations. One without an answer ranks above all that have one.
+// Sample holds a set of operation latencies. Operations without a response rank above all completed
+// operations.
 type Sample struct {
 	Counts
-	// Sorted is ascending. For an operation without an answer, it has the time that the client waited, but at
-	// least the highest latency of an answer.
+	// Sorted lists the latencies in ascending order. For an operation without a response, the value
+	// is the time that the client waited or the highest latency of a completed operation, whichever
+	// is greater.
 	Sorted []time.Duration
 }
 
-// NewSample returns the sample of answered and unanswered operations, which may be in any order.
+// NewSample returns a sample built from the latencies of completed operations and the wait times of
+// operations without a response. The slices need not be sorted.
 func NewSample(answered, unanswered []time.Duration) Sample {
 	s := Sample{Counts{len(answered), len(unanswered)}, slices.Concat(answered, unanswered)}
 	slices.Sort(s.Sorted[:s.Answered])
@@ -77,7 +85,8 @@ func NewSample(answered, unanswered []time.Duration) Sample {
 	return s
 }
 
-// Percentile returns a percentile by nearest rank, or zero if there are no operations.
+// Percentile returns the given percentile, using the nearest-rank method. It returns zero if the
+// sample is empty.
 func (s Sample) Percentile(percent int) time.Duration {
 	return Quantile(s.Sorted, float64(percent)/100)
 }

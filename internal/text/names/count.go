@@ -2,7 +2,8 @@ package names
 
 import "fmt"
 
-// Count returns a number with a noun whose plural ends in s: "1 server", "3 servers".
+// Count formats a number followed by a noun with a regular plural, such as "1 server" or "3
+// servers".
 func Count(n int, noun string) string {
 	if n == 1 {
 		return "1 " + noun

@@ -8,11 +8,13 @@ import (
 	"unicode/utf8"
 )
 
-// maxFileName leaves room for a protocol, a seed and an ending within the 255 bytes that file systems allow.
+// maxFileName leaves space for a protocol name, a seed and an extension within the usual 255-byte
+// limit on file names.
 const maxFileName = 100
 
-// File returns a name that every file system accepts, and that no shell takes for a flag or a path. It joins the words of
-// a text with a separator, so "crash 2/3" becomes "crash-2-3". It is empty if the text has no word.
+// File converts text to a file name that is valid on every file system and cannot be mistaken for a
+// flag or a path. It joins the words in text with separator, so "crash 2/3" becomes "crash-2-3". It
+// returns "" if text contains no words.
 func File(text, separator string) string {
 	isSeparator := func(r rune) bool { return !unicode.IsLetter(r) && !unicode.IsDigit(r) && r != '_' }
 	name := strings.Join(strings.FieldsFunc(text, isSeparator), separator)
@@ -22,7 +24,7 @@ func File(text, separator string) string {
 	if len(name) <= maxFileName {
 		return name
 	}
-	checksum := fmt.Sprintf("-%08x", crc32.ChecksumIEEE([]byte(name))) // long names often differ only at their ends
+	checksum := fmt.Sprintf("-%08x", crc32.ChecksumIEEE([]byte(name))) // long names often differ only at the end
 	end := maxFileName - len(checksum)
 	for !utf8.RuneStart(name[end]) {
 		end--
@@ -30,7 +32,7 @@ func File(text, separator string) string {
 	return name[:end] + checksum
 }
 
-// isDevice reports whether Windows reserves a name.
+// isDevice reports whether name is a reserved device name on Windows.
 func isDevice(name string) bool {
 	switch upper := strings.ToUpper(name); {
 	case upper == "CON", upper == "PRN", upper == "AUX", upper == "NUL":

@@ -6,13 +6,16 @@ import (
 	"strings"
 )
 
-// during separates the two parts of a key. Files of results and JSON have these keys, so it never changes.
+// during separates the coverage point from the fault kind in a key. It must never change, because
+// these keys appear in results files and JSON output.
 const during = " during "
 
-// MarkDuring returns the key that counts a mark during a kind of fault. The mark itself is always counted too.
+// MarkDuring returns the key under which a coverage point is counted while a fault of the given
+// kind is active. The coverage point is always counted under its own name as well.
 func MarkDuring(mark, kind string) string { return mark + during + kind }
 
-// MarksAlone returns the sorted keys of some counts, without those of [MarkDuring].
+// MarksAlone returns the keys of counts in sorted order, excluding the keys created by
+// [MarkDuring].
 func MarksAlone(counts map[string]int) []string {
 	return slices.DeleteFunc(slices.Sorted(maps.Keys(counts)), func(key string) bool {
 		at := strings.LastIndex(key, during)

@@ -1,5 +1,5 @@
-// Package names tells users which names they may have meant, and counts things in messages. It also has the
-// errors that name a field, and the keys of marks.
+// Package names provides helpers for messages: suggestions for misspelled names, plurals, and
+// errors that identify a field. It also builds safe file names and coverage point keys.
 package names
 
 import (
@@ -7,10 +7,11 @@ import (
 	"strings"
 )
 
-// maxEditDistance is the number of wrong letters in a name that is still recognised.
+// maxEditDistance is the maximum number of typos for which a name is still suggested.
 const maxEditDistance = 2
 
-// Suggest ends the error for an unknown name, with [Similar] or a list of all known names.
+// Suggest returns a hint to append to an "unknown name" error. The hint is the result of [Similar]
+// or, if no name is similar, a list of all known names.
 func Suggest(name string, known []string) string {
 	if similar := Similar(name, known); similar != "" {
 		return similar
@@ -18,8 +19,9 @@ func Suggest(name string, known []string) string {
 	return "want one of " + strings.Join(known, ", ")
 }
 
-// Similar returns a question such as "did you mean leader-crash?" if known names are similar or
-// begin with the name, and otherwise nothing.
+// Similar returns a suggestion such as "did you mean leader-crash?" that lists the known names
+// closest to name or, failing that, those that start with name. It returns "" if there are no
+// candidates.
 func Similar(name string, known []string) string {
 	var nearest []string
 	best := min(maxEditDistance, len(name)/3)
@@ -45,8 +47,8 @@ func Similar(name string, known []string) string {
 	return "did you mean " + strings.Join(nearest, " or ") + "?"
 }
 
-// distance returns how many bytes have to be inserted, deleted, replaced or exchanged with their
-// neighbour to turn one text into the other (optimal string alignment).
+// distance returns the optimal string alignment distance between a and b: the number of byte
+// insertions, deletions, substitutions and adjacent transpositions needed to turn a into b.
 func distance(a, b string) int {
 	before, last, row := make([]int, len(b)+1), make([]int, len(b)+1), make([]int, len(b)+1)
 	for j := range row {
@@ -69,7 +71,7 @@ func distance(a, b string) int {
 	return row[len(b)]
 }
 
-// UnknownOperation is the error for an operation of a history that no model has.
+// UnknownOperation is the error for a history that contains an operation which no model supports.
 type UnknownOperation struct {
 	Name  string
 	Known []string

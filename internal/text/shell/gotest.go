@@ -11,11 +11,12 @@ import (
 	"strings"
 )
 
-// GoTest returns the command line that runs a test or subtest of the package under test, built with
-// the same flags, and with the flags that the package has defined. An empty name runs all tests.
+// GoTest returns a command line that runs the named test or subtest of the current package. The
+// command includes the current build flags, and any package-specific flags that were set. If test
+// is empty, the command runs all tests.
 func GoTest(test string, arguments ...string) string {
 	line := []string{"go", "test"}
-	for _, name := range []string{"-C", "-mod", "-modfile", "-ldflags"} { // -C has to be the first one
+	for _, name := range []string{"-C", "-mod", "-modfile", "-ldflags"} { // -C must come first
 		if value := GoFlag(name); value != "" {
 			line = append(line, name, value)
 		}
@@ -37,19 +38,20 @@ func GoTest(test string, arguments ...string) string {
 	return Line(slices.Concat(line, arguments, packageFlags(flag.CommandLine, arguments))...)
 }
 
-// packageFlags returns the flags of the package under test that were given, unless they are among some
-// arguments. The run may depend on them, as on a flag that switches a bug on.
+// packageFlags returns the flags that are defined by the package under test and were set on the
+// command line, except for those already in arguments. Reproducing a run may require them, for
+// example if a flag enables a planted bug.
 func packageFlags(flags *flag.FlagSet, arguments []string) (own []string) {
 	flags.Visit(func(f *flag.Flag) {
 		ofLab := flags.Lookup("quorumlab." + f.Name)
 		boolean, _ := f.Value.(interface{ IsBoolFlag() bool })
 		_, isStandard := f.Value.(flag.Getter)
 		switch value := f.Value.String(); {
-		case strings.Contains(f.Name, "."): // of a library, as in -test.run
-		case ofLab != nil && ofLab.Value == f.Value: // a short name
-		case f.Name == "update": // by custom, it rewrites golden files
+		case strings.Contains(f.Name, "."): // defined by a library, such as -test.run
+		case ofLab != nil && ofLab.Value == f.Value: // short alias for one of our flags
+		case f.Name == "update": // by convention, rewrites golden files
 		case slices.Contains(arguments, "-"+f.Name):
-		case value == "" && !isStandard: // flag.Func doesn't keep its value
+		case value == "" && !isStandard: // flag.Func does not store its value
 		case value == "true" && boolean != nil && boolean.IsBoolFlag():
 			own = append(own, "-"+f.Name)
 		default:
@@ -59,32 +61,35 @@ func packageFlags(flags *flag.FlagSet, arguments []string) (own []string) {
 	return own
 }
 
-// pattern returns the argument of -run that selects only the test with that name.
+// pattern returns a -run pattern that matches only the named test.
 func pattern(test string) string {
 	parts := strings.Split(test, "/")
 	for i, part := range parts {
 		parts[i] = "^" + regexp.QuoteMeta(part) + "$"
 	}
-	// Shells disagree on how to quote an apostrophe beside a dollar sign.
+	// Use hex escapes for apostrophes, because there is no portable way to quote a string that
+	// contains both an apostrophe and a dollar sign.
 	return apostrophe.ReplaceAllStringFunc(strings.Join(parts, "/"), func(mark string) string {
 		return fmt.Sprintf(`\x{%x}`, []rune(mark)[0])
 	})
 }
 
-// GoFlag returns the value of a flag on the command line of go test, such as -modfile, or "". Test
-// binaries don't contain all flags.
+// GoFlag returns the value of a flag, such as -modfile, on the go test command line, or "" if it is
+// unset or unknown. This is needed for flags that are not recorded in the test binary's build info.
 func GoFlag(name string) string {
 	words, _ := goCommand()
 	return flagIn(words, name)
 }
 
-// GoFolder returns the folder in which go test works, or "". Relative names in its flags begin there.
+// GoFolder returns the working directory of the go test command, or "" if it is unknown. Relative
+// paths in the command's flags are relative to this directory.
 func GoFolder() string {
 	_, dir := goCommand()
 	return dir
 }
 
-// goCommand looks at the go command that has started this process. Only Linux allows that.
+// goCommand returns the arguments and working directory of the parent process if it is the go
+// command. It works only on Linux.
 func goCommand() (words []string, dir string) {
 	parent := "/proc/" + strconv.Itoa(os.Getppid())
 	text, _ := os.ReadFile(parent + "/cmdline")
@@ -96,7 +101,7 @@ func goCommand() (words []string, dir string) {
 	return words, dir
 }
 
-// flagIn returns the last value of a flag on a command line.
+// flagIn returns the last value of the named flag in a command line.
 func flagIn(words []string, name string) (value string) {
 	for i, word := range words {
 		if strings.HasPrefix(word, "--") {
@@ -104,7 +109,7 @@ func flagIn(words []string, name string) (value string) {
 		}
 		switch v, given := strings.CutPrefix(word, name+"="); {
 		case word == "-args":
-			return value // the rest is for the test
+			return value // the remaining arguments belong to the test binary
 		case given:
 			value = v
 		case word == name && i+1 < len(words):

@@ -1,5 +1,5 @@
-// Package shell builds all command lines that the project prints. Each works when it is
-// pasted into bash, zsh or PowerShell, however this program was started.
+// Package shell builds the command lines that Quorumlab prints. They can be pasted into bash, zsh
+// or PowerShell, and work regardless of how the current program was started.
 package shell
 
 import (
@@ -12,12 +12,13 @@ import (
 	"testing"
 )
 
-// command is the import path of the command quorumlab.
+// command is the import path of the quorumlab command.
 const command = "quorumlab/cmd/quorumlab"
 
 // Quorumlab returns the command line that runs quorumlab with these arguments.
 func Quorumlab(arguments ...string) string {
-	if testing.Testing() || built().Path != command { // a page, a test, or another program that uses our packages
+	// running in a browser, a test, or another program that imports our packages
+	if testing.Testing() || built().Path != command {
 		return Line(append([]string{"go", "run", command}, arguments...)...)
 	}
 	return invocation(append(program(os.Args[0]), arguments...)...)
@@ -31,8 +32,9 @@ func Self() string {
 	return invocation(append(program(os.Args[0]), os.Args[1:]...)...)
 }
 
-// WithoutPath returns a command line for a file that users pass on, such as the caption of a picture. It starts
-// this program by its name, because its path means nothing on another machine.
+// WithoutPath replaces the program's path at the start of line with its base name. Use it for
+// output that users share, such as figure captions, because the path is meaningless on other
+// machines.
 func WithoutPath(line string) string {
 	name := filepath.Base(os.Args[0])
 	if built().Path == command {
@@ -41,7 +43,8 @@ func WithoutPath(line string) string {
 	return renamed(line, os.Args[0], name)
 }
 
-// renamed replaces the program of a command line.
+// renamed returns line with the program old replaced by name. A line that runs a different program
+// is returned unchanged.
 func renamed(line, old, name string) string {
 	arguments, found := strings.CutPrefix(line, invocation(old))
 	if !found || arguments != "" && arguments[0] != ' ' {
@@ -50,10 +53,10 @@ func renamed(line, old, name string) string {
 	return invocation(name) + arguments
 }
 
-// temporary matches the folder of a program built by go run, in $GOTMPDIR or $GOCACHE.
+// temporary matches the directory in $GOTMPDIR or $GOCACHE where go run places the binary.
 var temporary = regexp.MustCompile(`(/b\d+/exe|/[0-9a-f]{64}-d)$`)
 
-// program returns the words that start a program again, given the name that started it.
+// program returns the command that reruns the current program, given its os.Args[0].
 func program(name string) []string {
 	if !temporary.MatchString(filepath.ToSlash(filepath.Dir(name))) {
 		return []string{name}
@@ -72,7 +75,7 @@ func built() *debug.BuildInfo {
 	return new(debug.BuildInfo)
 }
 
-// setting returns one of the flags with which this program was built.
+// setting returns the value of a build setting of the current program, or "" if it is not set.
 func setting(key string) string {
 	for _, s := range built().Settings {
 		if s.Key == key {
@@ -82,7 +85,7 @@ func setting(key string) string {
 	return ""
 }
 
-// Line joins words to a command line.
+// Line quotes each word as necessary and joins the words into a command line.
 func Line(words ...string) string {
 	quoted := make([]string, len(words))
 	for i, word := range words {
@@ -91,21 +94,22 @@ func Line(words ...string) string {
 	return strings.Join(quoted, " ")
 }
 
-// invocation is Line for words that begin with the path of a program.
+// invocation is like Line, but treats the first word as the path of a program.
 func invocation(words ...string) string {
 	if forPowerShell && quote(words[0]) != words[0] {
-		return "& " + Line(words...) // PowerShell would take the quoted path for a text
+		return "& " + Line(words...) // without &, PowerShell treats a quoted path as a string
 	}
 	return Line(words...)
 }
 
-// SameWords reports whether two command lines differ only in their quotes. Files keep such lines, and may come
-// from another system or release.
+// SameWords reports whether two command lines are equal apart from quoting. Command lines in saved
+// files may be quoted differently if they come from another platform or release.
 func SameWords(a, b string) bool { return quotes.Replace(a) == quotes.Replace(b) }
 
 var quotes = strings.NewReplacer(`\'`, "", `\"`, "", `'`, "", `"`, "")
 
-// File returns a file name as a positional argument.
+// File formats a file name for use as a positional argument, so that it cannot be mistaken for a
+// flag.
 func File(name string) string {
 	if strings.HasPrefix(name, "-") {
 		name = "./" + name
@@ -113,22 +117,28 @@ func File(name string) string {
 	return filepath.ToSlash(name)
 }
 
-// forPowerShell decides the few cases in which no text suits all shells. Git Bash sets MSYSTEM.
+// forPowerShell selects PowerShell syntax in the few cases where no syntax works in every shell.
+// Git Bash on Windows is recognised by the MSYSTEM variable.
 var forPowerShell = runtime.GOOS == "windows" && os.Getenv("MSYSTEM") == ""
 
 var (
-	// plain matches words without special characters. Some are special only at the beginning.
+	// plain matches words that contain no special shell characters. Some characters are special
+	// only at the start of a word.
 	plain = regexp.MustCompile(`^[\w%+:./-][\w%+:./=@~-]*$`)
-	// splitFlag matches flags that PowerShell takes apart, such as -quorumlab.seed.
+	// splitFlag matches flags that PowerShell would split into two arguments, such as
+	// -quorumlab.seed.
 	splitFlag = regexp.MustCompile(`^-[A-Za-z_].*[.:]`)
-	// apostrophe matches what ends single quotes. PowerShell accepts the typographic ones too.
+	// apostrophe matches the characters that terminate a single-quoted string. In PowerShell, these
+	// include typographic quotes.
 	apostrophe = regexp.MustCompile(`['‘’‚‛]`)
 )
 
-// specialInDoubleQuotes has the characters that some shell doesn't leave alone there.
+// specialInDoubleQuotes lists the characters that at least one shell interprets inside double
+// quotes.
 const specialInDoubleQuotes = "\"“”„$`\\!"
 
-// quote quotes a word as one argument, if possible in a way that bash, zsh and PowerShell all understand.
+// quote quotes word as a single argument. Where possible, the result works in bash, zsh and
+// PowerShell.
 func quote(word string) string {
 	switch {
 	case needsNoQuotes(word):

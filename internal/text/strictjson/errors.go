@@ -9,10 +9,10 @@ import (
 	"reflect"
 )
 
-// ErrMistyped is part of the error for a value of the wrong JSON type.
+// ErrMistyped is wrapped by errors about a value with the wrong JSON type.
 var ErrMistyped = errors.New("does not fit")
 
-// offsetError is an error at an offset of a file.
+// offsetError annotates an error with a byte offset in the file.
 type offsetError struct {
 	error
 	at int
@@ -20,8 +20,8 @@ type offsetError struct {
 
 func (e offsetError) Unwrap() error { return e.error }
 
-// Errorf returns an error at an offset of a file. If it wraps an error that has an offset, it keeps
-// that one, which is more exact.
+// Errorf returns an error annotated with a byte offset in the file. If it wraps an error that
+// already has an offset, the inner offset is kept because it is more precise.
 func Errorf(at int, format string, arguments ...any) error {
 	err := fmt.Errorf(format, arguments...)
 	if _, ok := errors.AsType[offsetError](err); ok {
@@ -30,7 +30,8 @@ func Errorf(at int, format string, arguments ...any) error {
 	return offsetError{err, at}
 }
 
-// Position returns the line and column of an error, counted from 1, or zeros if it has no offset.
+// Position returns the one-based line and column at which err occurred in file, or zeros if err has
+// no offset.
 func Position(file []byte, err error) (line, column int) {
 	e, ok := errors.AsType[offsetError](err)
 	if !ok {
@@ -40,13 +41,14 @@ func Position(file []byte, err error) (line, column int) {
 	return 1 + bytes.Count(before, []byte("\n")), len(before) - bytes.LastIndexByte(before, '\n')
 }
 
-// DecodesItself reports whether a type has its own method to decode JSON.
+// DecodesItself reports whether *t implements json.Unmarshaler or encoding.TextUnmarshaler.
 func DecodesItself(t reflect.Type) bool {
 	p := reflect.PointerTo(t)
 	return p.Implements(reflect.TypeFor[json.Unmarshaler]()) || p.Implements(reflect.TypeFor[encoding.TextUnmarshaler]())
 }
 
-// Wanted describes the JSON value that a type needs.
+// Wanted describes the JSON value expected for type t, such as "a number", for use in error
+// messages.
 func Wanted(t reflect.Type) string {
 	switch kind := t.Kind(); {
 	case kind == reflect.Pointer:

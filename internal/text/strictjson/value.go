@@ -1,5 +1,5 @@
-// Package strictjson reads the JSON that users write. Unlike encoding/json, it rejects names that
-// appear twice and text after the value, and its errors know their place in the file.
+// Package strictjson parses hand-written JSON. Unlike encoding/json, it rejects duplicate keys and
+// trailing data, and its errors include their position in the file.
 package strictjson
 
 import (
@@ -13,20 +13,21 @@ import (
 	"unicode/utf8"
 )
 
-// Value is a valid JSON value, without space around it. It shares the memory of its file.
+// Value is a valid JSON value with no surrounding white space. Text is a subslice of the original
+// file.
 type Value struct {
 	Text []byte
 	At   int // offset in the file
 }
 
-// Member is a name and a value of an object.
+// Member is a key-value pair in a JSON object.
 type Member struct {
 	Name  string
 	At    int // offset of the name in the file
 	Value Value
 }
 
-// Errors of Parse. All others are a *json.SyntaxError.
+// Errors returned by Parse. Any other error from Parse wraps a *json.SyntaxError.
 var (
 	ErrTruncated = errors.New("ends in the middle")
 	ErrTrailing  = errors.New("there is more text after the end")
@@ -34,7 +35,8 @@ var (
 
 const space = " \t\r\n"
 
-// Parse checks that a file consists of exactly one JSON value.
+// Parse returns the JSON value in file, or an error unless the file contains exactly one valid
+// value.
 func Parse(file []byte) (Value, error) {
 	text := bytes.TrimLeft(file, space)
 	if json.Valid(text) {
@@ -54,7 +56,7 @@ func Parse(file []byte) (Value, error) {
 // IsNull reports whether the value is null.
 func (v Value) IsNull() bool { return v.Text[0] == 'n' }
 
-// Items returns the items of an array.
+// Items returns the elements of an array, or an error if v is not an array.
 func (v Value) Items() ([]Value, error) {
 	if v.Text[0] != '[' {
 		return nil, Errorf(v.At, "%.40s is not an array", v.Text)
@@ -62,7 +64,8 @@ func (v Value) Items() ([]Value, error) {
 	return v.split(), nil
 }
 
-// Members returns the members of an object, in the order of the file.
+// Members returns the members of an object in file order. It returns an error if v is not an object
+// or contains a duplicate key.
 func (v Value) Members() ([]Member, error) {
 	if v.Text[0] != '{' {
 		return nil, Errorf(v.At, "%.40s is not an object", v.Text)
@@ -81,7 +84,7 @@ func (v Value) Members() ([]Member, error) {
 	return members, nil
 }
 
-// split returns the items of an array, or the names and values of an object.
+// split returns the elements of an array, or the alternating keys and values of an object.
 func (v Value) split() (parts []Value) {
 	start, depth := 1, 0
 	for i := 1; i < len(v.Text); i++ {
@@ -106,17 +109,18 @@ func (v Value) split() (parts []Value) {
 	return parts
 }
 
-// unquote decodes a string.
+// unquote decodes a JSON string.
 func (v Value) unquote() string {
 	if bytes.IndexByte(v.Text, '\\') < 0 && utf8.Valid(v.Text) {
 		return string(v.Text[1 : len(v.Text)-1])
 	}
 	var text string
-	_ = json.Unmarshal(v.Text, &text) // it is valid
+	_ = json.Unmarshal(v.Text, &text) // already validated by Parse
 	return text
 }
 
-// Any decodes a value as json.Unmarshal does into an any, with numbers as json.Number.
+// Any decodes v in the same way that json.Unmarshal decodes into an interface value, except that
+// numbers become json.Number.
 func (v Value) Any() (decoded any, err error) {
 	switch v.Text[0] {
 	case '{':
@@ -143,15 +147,15 @@ func (v Value) Any() (decoded any, err error) {
 	return json.Number(v.Text), nil
 }
 
-// CheckSurrogates rejects half of a surrogate pair without the other half. Decoding replaces all
-// of them with the same character, so two different values might become equal.
+// CheckSurrogates returns an error if v contains an unpaired UTF-16 surrogate. Decoding replaces
+// every unpaired surrogate with U+FFFD, which could make two different values equal.
 func (v Value) CheckSurrogates() error {
 	const escape = len(`\uFFFF`)
 	unit := func(at int) rune {
 		if at+escape > len(v.Text) || v.Text[at] != '\\' || v.Text[at+1] != 'u' {
 			return 0
 		}
-		n, _ := strconv.ParseUint(string(v.Text[at+2:at+escape]), 16, 16) // it is valid
+		n, _ := strconv.ParseUint(string(v.Text[at+2:at+escape]), 16, 16) // already validated by Parse
 		return rune(n)
 	}
 	for at := 0; at < len(v.Text); at++ {

@@ -1,4 +1,4 @@
-// Package table writes tables of text, for terminals and for Markdown.
+// Package table formats text tables for terminals and Markdown.
 package table
 
 import (
@@ -10,20 +10,19 @@ import (
 	"quorumlab/internal/text/wrap"
 )
 
-// Table is a table of text.
+// Table holds rows of text cells.
 type Table struct {
-	Rows [][]string // the first one is the heading
-	// Indent is the number of spaces before each line of text.
+	Rows [][]string // the first row is the heading
+	// Indent is the number of spaces before each line in plain text output.
 	Indent int
-	// Wrap breaks longer headings into lines of this width, between words. Zero means never.
+	// Wrap is the width at which column headings are word-wrapped. If zero, they are not wrapped.
 	Wrap int
 }
 
-// New returns a table with a heading.
+// New returns a table with the given column headings.
 func New(heading ...string) *Table { return &Table{Rows: [][]string{heading}} }
 
-// Add adds a row. Cells that are not strings are written as fmt.Print does. Cells that are
-// missing at the end of the row stay empty.
+// Add appends a row, formatting each cell with fmt.Sprint. A short row is padded with empty cells.
 func (t *Table) Add(cells ...any) {
 	row := make([]string, max(len(t.Rows[0]), len(cells)))
 	for i, c := range cells {
@@ -32,10 +31,10 @@ func (t *Table) Add(cells ...any) {
 	t.Rows = append(t.Rows, row)
 }
 
-// inCell keeps a text in its cell.
+// inCell replaces the characters that would break the table layout with spaces.
 var inCell = strings.NewReplacer("\t", " ", "\n", " ", "\r", " ", "\v", " ", "\f", " ")
 
-// WriteText writes aligned columns.
+// WriteText writes the table to w as plain text with aligned columns.
 func (t *Table) WriteText(w io.Writer) error {
 	var b strings.Builder
 	columns := tabwriter.NewWriter(&b, 0, 0, 2, ' ', 0)
@@ -46,7 +45,7 @@ func (t *Table) WriteText(w io.Writer) error {
 		}
 		fmt.Fprintln(columns, strings.Join(cells, "\t"))
 	}
-	columns.Flush() // a strings.Builder takes everything
+	columns.Flush() // writing to a strings.Builder cannot fail
 	for line := range strings.Lines(b.String()) {
 		if _, err := fmt.Fprintf(w, "%*s%s\n", t.Indent, "", strings.TrimRight(line, " \n")); err != nil {
 			return err
@@ -55,7 +54,8 @@ func (t *Table) WriteText(w io.Writer) error {
 	return nil
 }
 
-// heading returns the lines of the heading. Short ones are at the bottom.
+// heading returns the heading as one row per wrapped line. Headings with fewer lines are aligned to
+// the bottom.
 func (t *Table) heading() [][]string {
 	if t.Wrap == 0 {
 		return t.Rows[:1:1]
@@ -79,14 +79,14 @@ func (t *Table) heading() [][]string {
 	return rows
 }
 
-// String returns what WriteText writes.
+// String returns the table as plain text with aligned columns.
 func (t *Table) String() string {
 	var b strings.Builder
-	_ = t.WriteText(&b) // a strings.Builder takes everything
+	_ = t.WriteText(&b) // writing to a strings.Builder cannot fail
 	return b.String()
 }
 
-// Markdown returns the table for a Markdown page.
+// Markdown returns the table in Markdown syntax.
 func (t *Table) Markdown() string {
 	var b strings.Builder
 	for i, row := range t.Rows {

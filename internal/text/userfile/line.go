@@ -5,7 +5,7 @@ import (
 	"fmt"
 )
 
-// lineError is an error in a line of a file.
+// lineError annotates an error with a line number.
 type lineError struct {
 	line int
 	err  error
@@ -15,12 +15,14 @@ func (e lineError) Error() string { return fmt.Sprintf("line %d: %v", e.line, e.
 func (e lineError) Unwrap() error { return e.err }
 func (e lineError) Line() int     { return e.line }
 
-// Errorf returns an error in a line of a file, counted from 1. Its text begins with that line's number.
+// Errorf returns an error for the given one-based line of a file. The message starts with the line
+// number.
 func Errorf(line int, format string, arguments ...any) error {
 	return lineError{line, fmt.Errorf(format, arguments...)}
 }
 
-// LineOf returns the line of the outermost error with a method Line, or 0 if there is none.
+// LineOf returns the line number from the first error in err's chain that has a Line method, or 0
+// if there is no such error.
 func LineOf(err error) int {
 	var located interface{ Line() int }
 	if errors.As(err, &located) {

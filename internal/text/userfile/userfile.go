@@ -1,5 +1,5 @@
-// Package userfile reads text files as people save them: in UTF-8, or in UTF-16 with a
-// byte order mark, and with the line ends of any system.
+// Package userfile reads text files in the formats that common editors produce: UTF-8, or UTF-16
+// with a byte order mark, and with Unix, Windows or classic Mac line endings.
 package userfile
 
 import (
@@ -14,7 +14,7 @@ import (
 	"golang.org/x/text/transform"
 )
 
-// NewReader returns a reader of the same text in UTF-8, without a byte order mark.
+// NewReader returns a reader that converts the text in r to UTF-8 and strips any byte order mark.
 func NewReader(r io.Reader) io.Reader {
 	in := bufio.NewReaderSize(r, 1<<16)
 	if start, _ := in.Peek(1); len(start) == 1 && start[0] < utf8.RuneSelf {
@@ -23,8 +23,8 @@ func NewReader(r io.Reader) io.Reader {
 	return transform.NewReader(in, unicode.BOMOverride(transform.Nop))
 }
 
-// Check reports text that was saved in another encoding. Without it, the JSON decoder
-// would replace such characters, and two values might become one.
+// Check returns an error if text appears to use an encoding other than UTF-8. The JSON decoder
+// would otherwise replace the invalid bytes, which could make two different values equal.
 func Check(text []byte) error {
 	switch {
 	case !utf8.Valid(text):
@@ -35,7 +35,8 @@ func Check(text []byte) error {
 	return nil
 }
 
-// ReadAll reads a file of at most the given number of bytes and checks every line.
+// ReadAll reads all of r, converts it to UTF-8 and validates it with [CheckLines]. It returns an
+// error if the text is longer than maxBytes.
 func ReadAll(r io.Reader, maxBytes int) ([]byte, error) {
 	text, err := io.ReadAll(io.LimitReader(NewReader(r), int64(maxBytes)+1))
 	if err != nil {
@@ -50,9 +51,9 @@ func ReadAll(r io.Reader, maxBytes int) ([]byte, error) {
 	return text, nil
 }
 
-// CheckLines is Check with the line in the error.
+// CheckLines is like [Check], but includes the line number in the error.
 func CheckLines(text []byte) error {
-	complete := text // without an incomplete character at the end, if the file was cut off
+	complete := text // a truncated file may end with a partial character, which we ignore
 	if last := bytes.LastIndexFunc(text, func(rune) bool { return true }); last >= 0 && !utf8.FullRune(text[last:]) {
 		complete = text[:last]
 	}
@@ -66,8 +67,7 @@ func CheckLines(text []byte) error {
 	return nil
 }
 
-// SplitLines is a bufio.SplitFunc like bufio.ScanLines. It also accepts a carriage
-// return alone as the end of a line.
+// SplitLines is like bufio.ScanLines, but also accepts a lone carriage return as a line ending.
 func SplitLines(data []byte, atEOF bool) (advance int, line []byte, err error) {
 	if atEOF && len(data) == 0 {
 		return 0, nil, nil
@@ -83,7 +83,7 @@ func SplitLines(data []byte, atEOF bool) (advance int, line []byte, err error) {
 	case first >= 0 && (first+1 < len(data) || atEOF):
 		return first + 1, data[:first], nil
 	case first >= 0:
-		return 0, nil, nil // a line feed may follow
+		return 0, nil, nil // read more, because a line feed may follow
 	case end >= 0:
 		return end + 1, before, nil
 	case atEOF:

@@ -1,4 +1,4 @@
-// Package assigned finds the fields of a struct that were assigned since it was copied.
+// Package assigned detects which fields of a struct have been modified since the struct was copied.
 package assigned
 
 import (
@@ -7,18 +7,19 @@ import (
 	"unsafe"
 )
 
-// Same reports whether one value may be a copy of the other. Unlike reflect.DeepEqual, it accepts
-// functions: a function is the same as its copies, and differs from other closures of its code.
+// Same reports whether a and b could be copies of the same value. Unlike reflect.DeepEqual, it can
+// compare functions: a function equals its copies, but not other closures created from the same
+// code.
 func Same[T any](a, b T) bool {
 	return same(reflect.ValueOf(&a).Elem(), reflect.ValueOf(&b).Elem())
 }
 
-// same needs addressable values.
+// same implements Same. Both values must be addressable.
 func same(a, b reflect.Value) bool {
 	switch a.Kind() {
 	case reflect.Func, reflect.Map:
 		return *(*unsafe.Pointer)(a.Addr().UnsafePointer()) == *(*unsafe.Pointer)(b.Addr().UnsafePointer())
-	case reflect.Interface: // its type and the address of its value
+	case reflect.Interface: // compare the type and data pointers
 		return *(*[2]unsafe.Pointer)(a.Addr().UnsafePointer()) == *(*[2]unsafe.Pointer)(b.Addr().UnsafePointer())
 	case reflect.Struct:
 		return sameParts(a.NumField(), a.Field, b.Field)
@@ -37,7 +38,7 @@ func sameParts(count int, a, b func(int) reflect.Value) bool {
 	return true
 }
 
-// Field returns the field of a struct with a path such as "World.Network.Loss".
+// Field returns the struct field at a dotted path, such as "World.Network.Loss".
 func Field[T any](of *T, path string) reflect.Value {
 	v := reflect.ValueOf(of).Elem()
 	for name := range strings.SplitSeq(path, ".") {
@@ -46,10 +47,10 @@ func Field[T any](of *T, path string) reflect.Value {
 	return v
 }
 
-// Differs reports whether a field is not the same in two structs.
+// Differs reports whether the field at path differs between a and b, according to [Same].
 func Differs[T any](a, b *T, path string) bool { return !same(Field(a, path), Field(b, path)) }
 
-// Parts returns the paths of the smallest exported parts of a field that differ in two structs.
+// Parts returns the paths of the innermost exported fields under path that differ between a and b.
 func Parts[T any](a, b *T, path string) (paths []string) {
 	if !Differs(a, b, path) {
 		return nil

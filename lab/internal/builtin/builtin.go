@@ -1,28 +1,30 @@
-// Package builtin lets package lab recognise its own workloads, without a field that users could see or set.
+// Package builtin lets package lab recognise its built-in workloads without exposing a field that
+// users could read or set.
 package builtin
 
-// Kind is the state machine of a built-in workload. Zero means that the workload is a user's.
+// Kind identifies the state machine of a built-in workload. The zero value indicates a user-defined
+// workload.
 type Kind uint8
 
-// The kinds.
+// Kinds of built-in workload.
 const (
 	KeyValue Kind = iota + 1
 	Counter
 	Transactions
 )
 
-// Origin describes a workload as the lab has made it.
+// Origin describes a built-in workload as package lab originally created it.
 type Origin struct {
 	Kind  Kind
-	Parts any // a pointer to its functions
+	Parts any // pointer to the workload's original functions
 }
 
-// Mark is embedded in a workload.
+// Mark is embedded in a workload to store its Origin.
 type Mark struct{ origin Origin }
 
 func (m *Mark) mark() *Mark { return m }
 
-// Marked is a pointer to a struct that embeds a Mark.
+// Marked is implemented by pointers to structs that embed a Mark.
 type Marked interface{ mark() *Mark }
 
 // Set records the origin of a workload.

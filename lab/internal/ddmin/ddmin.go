@@ -1,15 +1,17 @@
-// Package ddmin finds a short list that still has a property, by delta debugging.
+// Package ddmin uses delta debugging to shrink a list while preserving a property, such as causing
+// a failure.
 package ddmin
 
 import "slices"
 
-// Minimize is delta debugging for a list. It calls first with a number of smaller lists, which
-// candidate makes. first returns the index of one that still has the wanted property, or -1. No
-// single element of the resulting list can be removed, unless first gives up early.
+// Minimize returns a subsequence of all that still has the desired property. It repeatedly calls
+// first with n smaller candidate lists, and first must return the index of a candidate that has the
+// property, or -1. Unless first gives up early, no single element can be removed from the result.
 //
-// It tries to remove the whole list, then each half, each quarter, and so on. Zeller's ddmin starts
-// over after each success. This one goes on with the next part, because what was needed before is
-// most likely still needed. Only single elements are tried again.
+// Minimize tries to remove the whole list, then each half, each quarter, and so on. Whereas
+// Zeller's ddmin restarts after each successful removal, Minimize continues with the next chunk,
+// because chunks that were needed before are probably still needed. Only single elements are
+// retried.
 func Minimize[T any](all []T, first func(n int, candidate func(i int) []T) int) []T {
 	for size := len(all); size > 0; size = (min(size, len(all)) + 1) / 2 {
 		for at := 0; at < len(all) || size == 1 && len(all) > 0; {

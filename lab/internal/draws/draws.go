@@ -1,9 +1,10 @@
-// Package draws has the random numbers that the swarm and the clients of a run share.
+// Package draws provides the seeded random streams used by swarm testing and by simulated clients.
 package draws
 
 import "math/rand/v2"
 
-// Stream returns the random numbers for a seed and a purpose.
+// Stream returns a random number generator derived from seed and purpose. Changing a purpose string
+// changes the runs that existing seeds produce.
 func Stream(seed uint64, purpose string) *rand.Rand {
 	const offset, prime = 14695981039346656037, 1099511628211 // FNV-1a
 	hash := uint64(offset)
@@ -13,6 +14,7 @@ func Stream(seed uint64, purpose string) *rand.Rand {
 	return rand.New(rand.NewPCG(seed, hash))
 }
 
-// FirstSurvey is the lowest Number of operations that belong to a survey. They are reads, and ask one server
-// after the other. They stay so in a shrunk run.
+// FirstSurvey is the lowest operation number reserved for probe operations, such as the reads of
+// the survey profile. Probes are sent to each server in turn. They are identified by their number,
+// so they remain probes after shrinking.
 const FirstSurvey = 1 << 29

@@ -10,7 +10,7 @@ import (
 	"quorumlab/sim"
 )
 
-// Request is an operation with all its retries.
+// Request is a client operation, including all its retries.
 type Request struct {
 	Client        node.ID
 	Key           string
@@ -28,7 +28,7 @@ func (r Request) String() string {
 	return fmt.Sprintf("%s asked for %s at %s", sim.Name(r.Client), what, timestamp(r.Called))
 }
 
-// AnswersWithin checks the latency of each request that is called in a span.
+// AnswersWithin checks that every request issued during span receives a response within limit.
 func (r *Run) AnswersWithin(span sim.Span, limit time.Duration) Outcome {
 	start, end := Window(span, r.Duration)
 	outcome := untested("No client made a request in that span. Choose a longer span, or add a client with a Rate.")
@@ -53,8 +53,9 @@ func (r *Run) AnswersWithin(span sim.Span, limit time.Duration) Outcome {
 	return outcome
 }
 
-// stuck returns a request that has waited throughout a time in which no other was made or answered, or nil. Clients
-// that wait for each answer make no requests during an outage, and would otherwise hide it.
+// stuck returns a request that was pending for the whole interval, provided that no request was
+// issued or completed in that interval. Otherwise, it returns nil. Closed-loop clients issue no
+// requests during an outage, so without this check the outage would go unnoticed.
 func (r *Run) stuck(from, to time.Duration) (waiting *Request) {
 	isWithin := func(at time.Duration) bool { return from <= at && at < to }
 	for i, q := range r.Requests {
@@ -68,12 +69,12 @@ func (r *Run) stuck(from, to time.Duration) (waiting *Request) {
 	return waiting
 }
 
-// anyResponseBy reports whether some request was answered by a time.
+// anyResponseBy reports whether any request had succeeded by the given time.
 func (r *Run) anyResponseBy(at time.Duration) bool {
 	return slices.ContainsFunc(r.Requests, func(q Request) bool { return q.Outcome == linearizability.OutcomeOK && q.Ended <= at })
 }
 
-// anyWriteBy reports whether some write was confirmed by a time.
+// anyWriteBy reports whether any write had been acknowledged by the given time.
 func (r *Run) anyWriteBy(at time.Duration) bool {
 	return slices.ContainsFunc(r.Requests, func(q Request) bool {
 		return !q.ReadOnly && q.Outcome == linearizability.OutcomeOK && q.Ended <= at

@@ -1,6 +1,8 @@
-// Package expect checks what a user expects of a span of time: answers, leaders and the progress of replicas.
+// Package expect checks user-defined expectations about a time span, covering response times,
+// leadership and replica progress.
 //
-// A [Recorder] follows a run without changing it. The methods of [Run] then each check one kind of expectation.
+// A [Recorder] observes a run without affecting it. Afterwards, each method of [Run] checks one
+// kind of expectation.
 package expect
 
 import (
@@ -14,27 +16,29 @@ import (
 	"quorumlab/sim"
 )
 
-// Status is what a run says about an expectation.
+// Status indicates whether a run met an expectation.
 type Status uint8
 
 const (
 	Met       Status = iota
-	Broken           // see Outcome.At
-	Untested         // nothing put it to the test, but another seed may
-	Undecided        // it may be broken, so other seeds can't make up for this one
+	Broken           // violated at Outcome.At
+	Untested         // not exercised by this run, although another seed may exercise it
+	Undecided        // possibly violated, so passing seeds cannot compensate for this run
 )
 
 // Outcome is the result of checking an expectation.
 type Outcome struct {
 	Status Status
-	At     time.Duration // when it broke
-	// Text says what was seen instead, in words that can follow "but". If there is no verdict, it is a sentence that
-	// says why, and what to change.
+	At     time.Duration // time of the violation
+	// Text describes the violation, as a clause that completes "expected ..., but". If the status
+	// is Untested or Undecided, it is instead a full sentence that explains why and suggests a fix.
 	Text string
-	// Subject names the message that has broken it, if there is one. That was published at Since.
+	// Subject identifies the queue message that violated the expectation, if any, and Since is the
+	// time at which that message was published.
 	Subject string
 	Since   time.Duration
-	// Client has made the request that breaks it, at Called. It is zero if no request does.
+	// Client and Called identify the client and start time of the request that violated the
+	// expectation. Client is zero if no request was responsible.
 	Client node.ID
 	Called time.Duration
 }
@@ -47,19 +51,21 @@ func untested(format string, arguments ...any) Outcome {
 	return Outcome{Status: Untested, Text: fmt.Sprintf(format, arguments...)}
 }
 
-// Run is a run that has ended.
+// Run describes a completed run.
 type Run struct {
 	*Recorder
-	Duration time.Duration // the time in which clients call
+	Duration time.Duration // how long the clients issued requests
 	Length   time.Duration
 	Requests []Request
-	// Without faults, a request takes about AnswerTime, and the cluster is ready after StartTime at the latest.
+	// AnswerTime is the approximate request latency in a fault-free cluster, and StartTime is the
+	// latest time by which such a cluster is ready.
 	AnswerTime, StartTime time.Duration
-	Timeout               time.Duration // after which clients give up; zero if something else decides that
+	Timeout               time.Duration // client timeout; zero if clients give up for another reason
 	Describe              func(command []byte) string
 }
 
-// Window returns the times of a span. It includes its start, but not its end. An endless one ends when the clients stop.
+// Window returns the half-open time interval of span. If span has no end, the interval ends at
+// duration, when the clients stop.
 func Window(span sim.Span, duration time.Duration) (start, end time.Duration) {
 	start, end = span.Window()
 	if end == 0 {
@@ -70,7 +76,8 @@ func Window(span sim.Span, duration time.Duration) (start, end time.Duration) {
 
 var endsTooEarly = untested("The run ends too early. Set a longer Duration.")
 
-// Time formats a moment or a length: "1.31 s", "500 ms".
+// Time formats a time or duration, such as "1.31 s" or "500 ms". The format must not change,
+// because it is part of the text that identifies an expectation in replay files.
 func Time(d time.Duration) string {
 	if d > 0 && d < time.Second {
 		return strconv.FormatFloat(float64(d)/float64(time.Millisecond), 'f', -1, 64) + " ms"
@@ -78,7 +85,8 @@ func Time(d time.Duration) string {
 	return strconv.FormatFloat(float64(d)/float64(time.Second), 'f', -1, 64) + " s"
 }
 
-// rounded is Time for a measured value. It rounds up, so that a time above a limit doesn't look equal to it.
+// rounded is like Time, but rounds d up, so that a measurement just above a limit does not appear
+// equal to the limit.
 func rounded(d time.Duration) string {
 	unit := time.Millisecond
 	if d < 10*time.Millisecond {
@@ -87,10 +95,11 @@ func rounded(d time.Duration) string {
 	return Time((d + unit - 1).Truncate(unit))
 }
 
-// timestamp is Time for the time of an event. It rounds as the story of a failure does.
+// timestamp formats the time of an event, rounded to the nearest millisecond as in failure reports.
 func timestamp(at time.Duration) string { return Time(at.Round(time.Millisecond)) }
 
-// Span formats a span: "between 1 s and 4 s".
+// Span formats a time span, such as "between 1 s and 4 s". The wording must not change, because it
+// is part of the text that identifies an expectation in replay files.
 func Span(span sim.Span) string {
 	start, end := span.Window()
 	if end == 0 {
@@ -99,7 +108,8 @@ func Span(span sim.Span) string {
 	return fmt.Sprintf("between %s and %s", Time(start), Time(end))
 }
 
-// Target formats the parts of a target with a conjunction: "S1, S2 or the leader".
+// Target formats a target as an English list, such as "S1, S2 or the leader". The wording must not
+// change, because it is part of the text that identifies an expectation in replay files.
 func Target(target sim.Target, conjunction string) string {
 	var parts []string
 	for part := range target.Parts() {
@@ -127,7 +137,7 @@ func Target(target sim.Target, conjunction string) string {
 
 func list(servers []node.ID) string { return Target(sim.Machines(servers...), "and") }
 
-// about returns the outcome with the request that has led to it.
+// about returns a copy of o that identifies the request responsible for the outcome.
 func (o Outcome) about(client node.ID, called time.Duration) Outcome {
 	o.Client = client
 	o.Called = called

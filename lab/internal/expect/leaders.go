@@ -16,13 +16,14 @@ type leader struct {
 	term uint64
 }
 
-// leaders has all of them, from a moment until the next change.
+// leaders is the set of servers that consider themselves leader, from a given time until the next
+// change.
 type leaders struct {
 	since time.Duration
 	all   []leader
 }
 
-// newest returns the leader with the highest term, or zero.
+// newest returns the leader with the highest term, or the zero value if there is no leader.
 func (l leaders) newest() leader {
 	if len(l.all) == 0 {
 		return leader{}
@@ -34,13 +35,13 @@ func (l leaders) has(id node.ID) bool {
 	return slices.ContainsFunc(l.all, func(one leader) bool { return one.id == id })
 }
 
-// leaderLog has each change of the leaders.
+// leaderLog records every change in the set of leaders.
 type leaderLog struct {
 	reported bool // the servers implement node.Leader
 	states   []leaders
 }
 
-// set records whether a server leads.
+// set records whether a server considers itself the leader at the given time.
 func (l *leaderLog) set(now time.Duration, server leader, leads bool) {
 	last := l.states[len(l.states)-1]
 	if leads && slices.Contains(last.all, server) || !leads && !last.has(server.id) {
@@ -53,7 +54,8 @@ func (l *leaderLog) set(now time.Duration, server leader, leads bool) {
 	l.states = append(l.states, leaders{now, all})
 }
 
-// between returns the leaders after the events at the start, and each change before the end.
+// between returns the set of leaders after all events at time start, followed by each change before
+// end.
 func (l *leaderLog) between(start, end time.Duration) (states []leaders) {
 	for _, s := range l.states {
 		if s.since <= start {
@@ -65,7 +67,8 @@ func (l *leaderLog) between(start, end time.Duration) (states []leaders) {
 	return states
 }
 
-// withFirstElection adds advice to a broken expectation, if it is about a moment before the first leader.
+// withFirstElection appends a hint to a violated expectation if the given time is before the first
+// leader was elected.
 func (r *Run) withFirstElection(o Outcome, at time.Duration) Outcome {
 	first := slices.IndexFunc(r.leaders.states, func(l leaders) bool { return len(l.all) > 0 })
 	if first >= 0 && at < r.leaders.states[first].since {
@@ -76,7 +79,7 @@ func (r *Run) withFirstElection(o Outcome, at time.Duration) Outcome {
 
 var needsLeads = untested("The servers don't say whether they lead. Give them the method Leads of node.Leader.")
 
-// LeaderCount checks how many of some servers lead, at each moment of a span.
+// LeaderCount checks that exactly want of the target servers are leaders at all times during span.
 func (r *Run) LeaderCount(span sim.Span, target sim.Target, want int) Outcome {
 	start, end := Window(span, r.Duration)
 	servers, whyNone := r.resolve(target, start, end)
@@ -111,7 +114,8 @@ func (r *Run) LeaderCount(span sim.Span, target sim.Target, want int) Outcome {
 	return Outcome{}
 }
 
-// LeaderStays checks that one server leads throughout a span, in one term, and that no other is elected.
+// LeaderStays checks that a single server remains leader in the same term throughout span, and that
+// no other server is elected.
 func (r *Run) LeaderStays(span sim.Span) Outcome {
 	start, end := Window(span, r.Duration)
 	states := r.leaders.between(start, end)

@@ -8,7 +8,7 @@ import (
 	"quorumlab/sim"
 )
 
-// Recorder follows a run.
+// Recorder observes a run and collects the data needed to check expectations.
 type Recorder struct {
 	world   *sim.World
 	servers []node.ID
@@ -18,12 +18,13 @@ type Recorder struct {
 	choices  []choice
 	leaders  leaderLog
 	wire     wireLog
-	due      []time.Duration // the moments that still need a sample, in their order
+	due      []time.Duration // remaining sample times, in ascending order
 	samples  map[time.Duration]sample
 	furthest replica
 }
 
-// NewRecorder begins to follow a world that has not run yet. It samples the servers at the given moments.
+// NewRecorder returns a recorder that observes w, which must not have started yet. The recorder
+// samples the servers' state at the given times.
 func NewRecorder(w *sim.World, servers []node.ID, times []time.Duration) *Recorder {
 	r := &Recorder{
 		world:   w,
@@ -40,7 +41,7 @@ func NewRecorder(w *sim.World, servers []node.ID, times []time.Duration) *Record
 	return r
 }
 
-// Observe implements sim.Observer. The event has had no effect yet.
+// Observe implements sim.Observer. It is called before the event takes effect.
 func (r *Recorder) Observe(e *sim.Event) {
 	r.sampleBefore(e.At)
 	switch e.Kind {
@@ -48,7 +49,7 @@ func (r *Recorder) Observe(e *sim.Event) {
 		r.down[e.Machine] = false
 	case sim.Crashed, sim.Exited:
 		if e.Kind == sim.Crashed && len(r.due) > 0 {
-			r.sample() // the server is about to forget
+			r.sample() // record the server's progress before the crash erases it
 		}
 		r.down[e.Machine] = true
 		r.crashes[e.Machine] = append(r.crashes[e.Machine], e.At)
@@ -60,7 +61,8 @@ func (r *Recorder) Observe(e *sim.Event) {
 	}
 }
 
-// AfterCall is called after each call of a server's handler.
+// AfterCall records whether a server is the leader. It must be called after every call to the
+// server's handler.
 func (r *Recorder) AfterCall(id node.ID, h node.Handler) {
 	if server, ok := h.(node.Leader); ok && !r.down[id] {
 		term, leads := server.Leads()

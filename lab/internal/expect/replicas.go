@@ -9,7 +9,7 @@ import (
 	"quorumlab/sim"
 )
 
-// replica is a server at a moment.
+// replica is the state of a server at one point in time.
 type replica struct {
 	id      node.ID
 	up      bool
@@ -17,13 +17,14 @@ type replica struct {
 	members []node.ID
 }
 
-// sample has the servers at a moment.
+// sample is the state of all servers at one point in time.
 type sample struct {
 	servers  []replica
-	furthest replica // until then; it may have crashed since
+	furthest replica // most advanced replica so far, which may have crashed since
 }
 
-// sampleBefore takes the samples that were due before a time. No server has changed since then.
+// sampleBefore takes all samples that were scheduled before now. Taking them late is safe, because
+// no server has changed state in the meantime.
 func (r *Recorder) sampleBefore(now time.Duration) {
 	for len(r.due) > 0 && r.due[0] < now {
 		all := r.sample()
@@ -32,7 +33,7 @@ func (r *Recorder) sampleBefore(now time.Duration) {
 	}
 }
 
-// sample returns the servers, and notes how far they have come.
+// sample returns the current state of each server, and updates the most advanced replica.
 func (r *Recorder) sample() (all []replica) {
 	for _, id := range r.servers {
 		var status node.Status
@@ -50,8 +51,8 @@ func furthest(all []replica) replica {
 	return slices.MaxFunc(all, func(a, b replica) int { return cmp.Compare(a.applied, b.applied) })
 }
 
-// CaughtUp checks that by a moment, some servers have applied what any server had applied at an earlier one. The
-// recorder must have sampled both.
+// CaughtUp checks that, at time by, the target servers have applied every entry that any server had
+// applied at time earlier. Both times must have been passed to [NewRecorder].
 func (r *Run) CaughtUp(earlier, by time.Duration, target sim.Target) Outcome {
 	if by > r.Length {
 		return endsTooEarly
@@ -60,7 +61,7 @@ func (r *Run) CaughtUp(earlier, by time.Duration, target sim.Target) Outcome {
 	goal := r.samples[earlier].furthest
 	servers, whyNone := r.resolve(target, by, by)
 	if members := r.samples[by].furthest.members; target == sim.All && len(members) > 0 {
-		servers = members // spares apply nothing
+		servers = members // exclude spare servers, which apply no entries
 	}
 	switch {
 	case servers == nil:

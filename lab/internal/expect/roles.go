@@ -10,18 +10,19 @@ import (
 	"quorumlab/sim"
 )
 
-// roles are the parts of a target whose servers a fault chooses.
+// roles lists the targets that are resolved to specific servers when a fault begins.
 var roles = []sim.Target{sim.All, sim.AnyOne, sim.Leader, sim.Followers, sim.Follower, sim.Minority, sim.Majority, sim.LeaderMinority}
 
-// choice is what a role meant when a fault began.
+// choice records the servers to which a role was resolved when a fault began.
 type choice struct {
 	at      time.Duration
 	role    sim.Target
 	servers []node.ID
-	implied bool // the fault names another role, which determines this one
+	implied bool // derived from another role that the fault targets
 }
 
-// AddChoice records a fault's role, and the roles that follow from it.
+// AddChoice records the servers that a fault chose for a role. It also records the roles that this
+// choice implies; for example, choosing the leader determines the followers.
 func (r *Recorder) AddChoice(role sim.Target, servers []node.ID) {
 	now := r.world.Now()
 	r.choices = append(r.choices, choice{now, role, servers, false})
@@ -39,7 +40,7 @@ func (r *Recorder) AddChoice(role sim.Target, servers []node.ID) {
 		imply(sim.Minority, r.except(servers))
 	case sim.LeaderMinority:
 		leader := slices.DeleteFunc(slices.Clone(servers), func(id node.ID) bool { return id != r.world.Leader() })
-		if r.world.Leader() == 0 && len(servers) > 0 { // it may just have crashed
+		if r.world.Leader() == 0 && len(servers) > 0 { // the leader may have just crashed
 			leader = servers[:1]
 		}
 		imply(sim.Leader, leader)
@@ -53,13 +54,14 @@ func (r *Recorder) except(some []node.ID) []node.ID {
 	return slices.DeleteFunc(slices.Clone(r.servers), func(id node.ID) bool { return slices.Contains(some, id) })
 }
 
-// resolve returns the servers that a target means in a span. If it means none, it says why.
+// resolve returns the servers to which target refers between start and end. If there are none, it
+// returns an explanation instead.
 func (r *Recorder) resolve(target sim.Target, start, end time.Duration) (servers []node.ID, whyNone string) {
 	for part := range target.Parts() {
 		var meant []node.ID
 		if slices.Contains(roles, part) {
 			meant = r.resolveRole(part, start, end)
-		} else { // a name, a region, or the servers of a fault
+		} else { // a server name, a region, or a sim.HitBy reference
 			meant = r.world.Targets(sim.Crash{Target: part}, part)
 		}
 		if len(meant) == 0 {
@@ -71,7 +73,7 @@ func (r *Recorder) resolve(target sim.Target, start, end time.Duration) (servers
 	return slices.Compact(servers), ""
 }
 
-// whyNone explains why a part of a target means no server before a time.
+// whyNone explains why one element of a target does not refer to any server before the given time.
 func (r *Recorder) whyNone(part sim.Target, end time.Duration) string {
 	switch {
 	case slices.Contains(roles, part):
@@ -82,7 +84,7 @@ func (r *Recorder) whyNone(part sim.Target, end time.Duration) string {
 	return fmt.Sprintf("No server is in the region %q. Name one that the setting regions has.", part)
 }
 
-// adviceOnRoles says what to use instead of a role that no fault has chosen before a time.
+// adviceOnRoles suggests an alternative to a role that no fault has targeted before the given time.
 func (r *Recorder) adviceOnRoles(end time.Duration) string {
 	hitsLeader := func(c choice) bool { return c.role == sim.Leader && !c.implied && c.at < end }
 	if slices.ContainsFunc(r.choices, hitsLeader) {
@@ -91,8 +93,9 @@ func (r *Recorder) adviceOnRoles(end time.Duration) string {
 	return "Use the target of a fault, or names such as S1+S2."
 }
 
-// resolveRole returns what a role meant for the last fault before a span, or else for the first one in it. Without
-// such a fault, the leader is the one at the start.
+// resolveRole returns the servers chosen for role by the last fault before the span or, failing
+// that, by the first fault within the span. If there is no such fault, the leader and followers are
+// those at the start of the span.
 func (r *Recorder) resolveRole(role sim.Target, start, end time.Duration) []node.ID {
 	if role == sim.All {
 		return r.servers
@@ -106,7 +109,7 @@ func (r *Recorder) resolveRole(role sim.Target, start, end time.Duration) []node
 		case c.at > chosen.at || c.implied:
 		case chosen.implied:
 			chosen = &c
-		default: // two faults begin together
+		default: // two faults begin at the same time
 			chosen.servers = slices.Concat(chosen.servers, c.servers)
 		}
 	}

@@ -9,12 +9,13 @@ import (
 	"quorumlab/sim"
 )
 
-// wireLog has the messages between clients and servers. A history doesn't say which server has answered.
+// wireLog records the messages between clients and servers. We need it because the operation
+// history does not show which server responded.
 type wireLog struct {
 	calls     map[requestID]call
 	requests  []exchange
 	responses []exchange
-	lost      map[uint64]bool // the requests that the network has dropped, by their message
+	lost      map[uint64]bool // requests that the network dropped, by message ID
 }
 
 type requestID struct {
@@ -22,13 +23,13 @@ type requestID struct {
 	sequence uint64
 }
 
-// call is the first try of a request.
+// call describes the first attempt of a request.
 type call struct {
 	called  time.Duration
 	command []byte
 }
 
-// exchange is a request to a server, or its answer.
+// exchange is a request sent to a server, or a server's response.
 type exchange struct {
 	call
 	client, server node.ID
@@ -36,7 +37,8 @@ type exchange struct {
 	message        uint64
 }
 
-// add records an event of a message between a client and a server. Clients have the higher IDs.
+// add records an event for a message between a client and a server. It relies on clients having
+// higher IDs than servers.
 func (l *wireLog) add(e *sim.Event) {
 	server, client := min(e.Machine, e.Peer), max(e.Machine, e.Peer)
 	switch m := e.Message.(type) {
@@ -59,8 +61,9 @@ func (l *wireLog) add(e *sim.Event) {
 	}
 }
 
-// NoAnswersFrom checks that some servers answer no request of a span before it ends. An earlier request may have been
-// committed in time.
+// NoAnswersFrom checks that the target servers do not successfully respond, during span, to any
+// request issued during span. Earlier requests are ignored, because they may have been committed
+// before the span began.
 func (r *Run) NoAnswersFrom(span sim.Span, target sim.Target) Outcome {
 	start, end := Window(span, r.Duration)
 	servers, whyNone := r.resolve(target, start, end)

@@ -6,11 +6,12 @@ import (
 	"quorumlab/internal/worlds/picture"
 )
 
-// The brokers of package insync don't compact, so the picture shows what compaction would remove. It removes
-// only records that the group has committed. No client of the playground reads those again, so the run is the
-// same as with real compaction.
+// The brokers in package insync do not implement compaction, so the playground only hides the
+// records that compaction would remove. It hides only records that the consumer group has
+// committed. No client in the playground reads those records again, so the run is the same as it
+// would be with real compaction.
 
-// compact removes each record that a later one with its key has replaced.
+// compact hides each committed record that has been superseded by a later record with the same key.
 func (n *groupNarrator) compact() {
 	before := len(n.compacted)
 	for i, p := range n.partitions {
@@ -23,7 +24,7 @@ func (n *groupNarrator) compact() {
 
 func (n *groupNarrator) compactPartition(p *shownPartition, committed int64) {
 	leader := p.replicas[p.decided.Leader]
-	var values []string // of the records that consumers may read
+	var values []string // values of the records below the high watermark
 	for _, r := range leader.Records[:max(0, min(p.high, end(leader))-leader.Start)] {
 		values = append(values, r.Value)
 	}
@@ -36,7 +37,7 @@ func (n *groupNarrator) compactPartition(p *shownPartition, committed int64) {
 		}
 		n.compacted[value] = true
 		for _, id := range n.servers {
-			if offset >= end(p.replicas[id])-picture.Window { // older places are no longer shown
+			if offset >= end(p.replicas[id])-picture.Window { // older offsets have scrolled out of view
 				n.board.Record(p.row(id), offset, "")
 			}
 		}

@@ -13,15 +13,16 @@ import (
 	"quorumlab/sim"
 )
 
-// The consumer group follows Kafka's eager protocol. When the members change, each one finishes its
-// record and gives up its partitions. Then the coordinator begins a generation, in which members read
-// from the committed offsets on.
+// The consumer group uses Kafka's eager rebalance protocol. When the membership changes, each
+// member finishes its current record and gives up its partitions. The coordinator then starts a new
+// generation, in which the members resume from the committed offsets.
 
-// The messages of the group.
+// Consumer group messages.
 type (
-	// heartbeat also joins the group. Ready means that the member has no partition and no record.
+	// heartbeat keeps a member in the group, or adds it if it is new. Ready reports that the member
+	// owns no partitions and is not processing a record.
 	heartbeat struct{ Ready bool }
-	// assignment answers it. No partition has an owner during a rebalance.
+	// assignment is the response to a heartbeat. During a rebalance, no partition has an owner.
 	assignment struct {
 		Generation int
 		Owners     []node.ID
@@ -30,9 +31,9 @@ type (
 	commit struct {
 		Generation, Partition int
 		Offset                int64
-		Value                 string // of the record before the offset, for the picture
+		Value                 string // value of the last processed record, for the diagram
 	}
-	// whoLeads asks for the leaders of all partitions, like Kafka's request Metadata.
+	// whoLeads requests the leaders of all partitions, like Kafka's Metadata request.
 	whoLeads struct{}
 	leaders  []insync.Partition
 )
@@ -45,18 +46,18 @@ func (a assignment) clone() assignment {
 	return assignment{a.Generation, slices.Clone(a.Owners), slices.Clone(a.Committed)}
 }
 
-// coordinator is the controller of all partitions, and the coordinator of the group.
+// coordinator acts as both the controller for all partitions and the consumer group coordinator.
 type coordinator struct {
 	partitioned
 	assignment
 	env         node.Env
 	servers     []node.ID
-	heard       map[node.ID]time.Duration // from each member
+	heard       map[node.ID]time.Duration // time of each member's last heartbeat
 	ready       map[node.ID]bool
 	rebalancing bool
-	session     time.Duration // after which a silent member is removed
+	session     time.Duration // session timeout, after which a silent member is removed
 
-	awaits      func(partition int) bool // whether a partition still waits for its preferred leader
+	awaits      func(partition int) bool // reports whether a partition is still waiting for its preferred leader
 	onCommitted func(c commit)           // may be nil
 }
 
@@ -67,7 +68,7 @@ func newCoordinator(env node.Env, servers []node.ID, partitions int, session tim
 	}
 }
 
-// decision returns the controller's decision for a partition.
+// decision returns the leader and in-sync replicas that the controller has chosen for a partition.
 func (c *coordinator) decision(partition int) insync.Partition {
 	return c.partitioned[partition].(*insync.Controller).Partition()
 }
@@ -76,7 +77,8 @@ func (c *coordinator) Receive(from node.ID, m node.Message) {
 	name := sim.Name(from)
 	switch m := m.(type) {
 	case envelope:
-		// The first broker that the controller hears becomes the leader. Each partition gets another.
+		// The controller elects the first broker that it hears from. To spread the leaders across
+		// the brokers, initially ignore all but the partition's preferred leader.
 		if !c.awaits(m.Partition) || from == c.servers[m.Partition%len(c.servers)] {
 			c.partitioned.Receive(from, m)
 		}
@@ -121,7 +123,7 @@ func (c *coordinator) rebalance() {
 	clear(c.ready)
 }
 
-// assign ends a rebalance once all members are ready.
+// assign completes a rebalance by assigning the partitions, once all members are ready.
 func (c *coordinator) assign() {
 	members := slices.Sorted(maps.Keys(c.heard))
 	if !c.rebalancing || slices.ContainsFunc(members, func(id node.ID) bool { return !c.ready[id] }) {
@@ -144,7 +146,8 @@ func (c *coordinator) leaders() (all leaders) {
 	return all
 }
 
-// learn takes the decisions that are newer than those in l, and returns the partitions with a new leader.
+// learn updates l with any entries in news that have a higher epoch, and returns the indexes of the
+// updated partitions.
 func (l leaders) learn(news leaders) (changed []int) {
 	for i, p := range news {
 		if p.Epoch > l[i].Epoch {

@@ -8,9 +8,10 @@ import (
 	"quorumlab/scenarios/insync"
 )
 
-// Package insync is one partition, so each machine runs one of its handlers for each.
+// Package insync implements a single partition, so each machine runs a separate insync handler for
+// every partition.
 
-// envelope is a message of one partition.
+// envelope tags a message with the partition to which it belongs.
 type envelope struct {
 	Partition int
 	Message   node.Message
@@ -20,7 +21,7 @@ func (e envelope) String() string {
 	return fmt.Sprintf("%T%+v of partition %d", e.Message, e.Message, e.Partition)
 }
 
-// partitioned is a handler that consists of one for each partition.
+// partitioned is a handler that dispatches events to one handler per partition.
 type partitioned []node.Handler
 
 func eachPartition(env node.Env, count int, boot func(partition int, env node.Env) node.Handler) partitioned {
@@ -48,24 +49,25 @@ func (p partitioned) Timeout(t node.Timer) {
 	p[t%count].Timeout(t / count)
 }
 
-// Synced goes to all partitions, because a sync covers all files.
+// Synced notifies every partition, because a sync covers all files on the disk.
 func (p partitioned) Synced(s node.Sync, err error) {
 	for _, h := range p {
 		h.Synced(s, err)
 	}
 }
 
-// brokers is a server.
+// brokers is a server that runs one broker for each partition.
 type brokers struct{ partitioned }
 
 func (b brokers) of(partition int) *insync.Broker { return b.partitioned[partition].(*insync.Broker) }
 
-// Leads implements node.Leader, for the first partition.
+// Leads implements node.Leader. It reports on the first partition only.
 func (b brokers) Leads() (uint64, bool) { return b.of(0).Leads() }
 
 func (b brokers) String() string { return b.of(0).String() }
 
-// partitionEnv gives a partition its own messages, timers and files.
+// partitionEnv is a node.Env that gives a partition its own namespace for messages, timers and
+// files.
 type partitionEnv struct {
 	node.Env
 	partition, count int

@@ -12,28 +12,28 @@ import (
 	"quorumlab/sim"
 )
 
-// narrator draws partitions with a row for each replica.
+// narrator draws the log's partitions, with one row for each replica.
 type narrator struct {
 	board      *picture.Board
 	servers    []node.ID
 	partitions []*shownPartition
-	sending    map[call]insync.Produce // until it is answered
+	sending    map[call]insync.Produce // latest produce request from each client to each partition
 	polling    map[node.ID]insync.Poll
-	keys       map[string]string // of the records that have one
-	compacted  map[string]bool   // the records that the picture no longer shows
+	keys       map[string]string // record keys by value, for records that have a key
+	compacted  map[string]bool   // records that compaction has removed from the diagram
 }
 
-// call identifies the requests of a client to a partition.
+// call identifies a client and the partition to which it sends requests.
 type call struct {
 	client    node.ID
 	partition int
 }
 
-// shownPartition is a partition as the picture has it.
+// shownPartition is the state of a partition as currently shown in the diagram.
 type shownPartition struct {
 	box      string
-	decided  insync.Partition // the newest that a broker knows
-	high     int64            // of the leader
+	decided  insync.Partition // latest controller decision known to any broker
+	high     int64            // leader's high watermark
 	replicas map[node.ID]insync.Replica
 }
 
@@ -107,7 +107,7 @@ func (n *narrator) showHigh(p *shownPartition) {
 	n.board.Show("high "+p.box, picture.Mark{Box: p.box, Place: p.high, Label: "high watermark", Limit: true})
 }
 
-// Observe implements picture.Narrator. It tells what clients send and receive.
+// Observe implements picture.Narrator. It narrates the messages that clients send and receive.
 func (n *narrator) Observe(e *sim.Event) {
 	if e.Kind != sim.Sent && e.Kind != sim.Delivered {
 		return
@@ -174,7 +174,7 @@ func (n *narrator) Look(id node.ID, h node.Handler) {
 	}
 }
 
-// compare tells what has changed in a replica.
+// compare updates the diagram and narrates the changes to a replica since the previous call.
 func (n *narrator) compare(i int, id node.ID, r insync.Replica) {
 	p, name := n.partitions[i], sim.Name(id)
 	if r.Version > p.decided.Version {
@@ -195,7 +195,7 @@ func (n *narrator) compare(i int, id node.ID, r insync.Replica) {
 		n.board.Say(picture.Via(picture.Dropped, value, row).Says("%s no longer has %s at offset %d.", name, value, same-1))
 	}
 	for offset := max(old.Start, same-picture.Window); offset < min(r.Start, same); offset++ {
-		n.board.Record(row, offset, "") // retention
+		n.board.Record(row, offset, "") // deleted by retention
 	}
 	for offset := max(same, r.Start); offset < end(r); offset++ {
 		value := at(r, offset).Value
@@ -212,7 +212,7 @@ func (n *narrator) compare(i int, id node.ID, r insync.Replica) {
 	if id != p.decided.Leader || r.Epoch != p.decided.Epoch {
 		return
 	}
-	if p.high > end(r) || p.high < r.Start { // records were lost, or removed
+	if p.high > end(r) || p.high < r.Start { // records were lost, or deleted by retention
 		p.high = min(max(p.high, r.Start), end(r))
 		n.showHigh(p)
 	}
@@ -226,7 +226,7 @@ func (n *narrator) compare(i int, id node.ID, r insync.Replica) {
 
 func end(r insync.Replica) int64 { return r.Start + int64(len(r.Records)) }
 
-// decided tells a decision of the controller.
+// decided narrates a change of leader or of in-sync replicas.
 func (n *narrator) decided(i int, now insync.Partition) {
 	p := n.partitions[i]
 	before := p.decided

@@ -15,10 +15,11 @@ import (
 	"quorumlab/sim"
 )
 
-// partitions is the number of partitions of the playground.
+// partitions is the number of partitions in the playground's log.
 const partitions = 2
 
-// PlaygroundClients counts the controller, the producer and three consumers.
+// PlaygroundClients is the number of client machines in the playground: the controller, the
+// producer and three consumers.
 const PlaygroundClients = 5
 
 var (
@@ -30,11 +31,12 @@ var (
 	loseVerb    = &picture.Verb{Name: "lose-commit", Label: "Lose a commit", Rank: 3}
 	compactVerb = &picture.Verb{Name: "compact", Label: "Compact", Rank: 4}
 
-	// Verbs lists what a user can make the clients of the playground do.
+	// Verbs lists the actions that a user can trigger on each playground client.
 	Verbs = picture.Verbs{"C2": {publishVerb, compactVerb}, "C3": {loseVerb}, "C4": {joinVerb, loseVerb}, "C5": {joinVerb, loseVerb}}
 )
 
-// PlaygroundPromises lists the main invariants of package insync, which every partition is checked for.
+// PlaygroundPromises lists the main invariants of package insync, which are checked for every
+// partition.
 var PlaygroundPromises = []node.Invariant{
 	{Name: "Committed Records Stay", Text: "A record below the high watermark keeps its offset."},
 	{Name: "Leaders Hold What Is Committed", Text: "A new leader has every committed record."},
@@ -43,7 +45,8 @@ var PlaygroundPromises = []node.Invariant{
 	{Name: "A Numbered Record Is Stored Once", Text: "A record that a producer repeats is not stored again."},
 }
 
-// playground is the driver of log-playground. It keeps what survives the crash of a client.
+// playground is the driver for the log-playground scenario. It holds the state that survives a
+// client crash.
 type playground struct {
 	workload.Context
 	findings
@@ -53,15 +56,15 @@ type playground struct {
 
 	coordinator *coordinator
 	producer    *producer
-	keys        map[string]string // of all records
+	keys        map[string]string // key of each record, by value
 	confirmed   []string
 	processed   []string
 	members     map[node.ID]bool
-	loses       map[node.ID]bool // its next commit
-	compacts    bool             // the user has asked for it, and the picture has not shown it yet
+	loses       map[node.ID]bool // members whose next commit will be dropped
+	compacts    bool             // the user has requested compaction, but the diagram does not show it yet
 }
 
-// NewPlayground returns the driver of a run.
+// NewPlayground returns a driver for a single log-playground run.
 func NewPlayground(ctx workload.Context) workload.Driver {
 	p := &playground{
 		Context: ctx, recorder: workload.NewRecorder(ctx), keys: make(map[string]string),
@@ -125,11 +128,11 @@ func (p *playground) Client(int, workload.Load) node.Factory {
 	}
 }
 
-// producer sends the user's records, with acks=all.
+// producer sends the records that the user publishes, with acks=all.
 type producer struct {
 	partitioned
 	playground *playground
-	waiting    [partitions][]string // the first one is under way
+	waiting    [partitions][]string // queued records; the first in each partition is in flight
 }
 
 func (*producer) TakesActions() {}
@@ -175,7 +178,8 @@ func (p *producer) Receive(from node.ID, m node.Message) {
 	p.partitioned.Receive(from, m)
 }
 
-// Done implements workload.Driver: every record is answered, and the confirmed ones are processed.
+// Done implements workload.Driver. It reports whether every record has been confirmed or rejected,
+// and every confirmed record has been processed.
 func (p *playground) Done() bool {
 	return p.producer != nil && len(slices.Concat(p.producer.waiting[:]...)) == 0 &&
 		!slices.ContainsFunc(p.confirmed, func(value string) bool { return !slices.Contains(p.processed, value) })
@@ -186,11 +190,11 @@ func (p *playground) Check(workload.End) workload.Findings {
 	return workload.Findings{Operations: p.recorder.Operations(), Violations: p.violations, Complete: p.Done()}
 }
 
-// groupNarrator adds the group to the picture.
+// groupNarrator extends narrator to show the consumer group.
 type groupNarrator struct {
 	*narrator
 	playground *playground
-	shown      int // processed records
+	shown      int // number of processed records already shown
 }
 
 // Narrate implements picture.Narrated.

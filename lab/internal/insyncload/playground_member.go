@@ -11,27 +11,28 @@ import (
 	"quorumlab/sim"
 )
 
-// The times of the playground's group.
+// Timing of the playground's consumer group.
 const (
 	beatEvery    = 250 * time.Millisecond
-	groupSession = 3 * time.Second // after which a silent member is removed
-	workTime     = time.Second     // for each record
+	groupSession = 3 * time.Second // session timeout, after which a silent member is removed
+	workTime     = time.Second     // processing time per record
 )
 
-// member is a consumer. It processes one record at a time, and then commits.
+// member is a consumer in the playground's group. It processes one record at a time, and commits
+// its offset after each record.
 type member struct {
 	workload.Idle
 	*playground
 	env        node.Env
-	assignment assignment // its Committed are this member's positions
+	assignment assignment // Committed holds this member's read positions
 	asks       [partitions]int
 	awaits     [partitions]bool
 	epochs     [partitions]uint64
 	attempt    uint64
-	job        *commit // for the record that it works on
+	job        *commit // pending commit for the record being processed
 }
 
-// The timers of a member.
+// Timers used by a member.
 const (
 	beatTimer node.Timer = iota
 	workTimer
@@ -56,7 +57,7 @@ func (m *member) Timeout(t node.Timer) {
 	m.attempt++
 	for i, owner := range m.assignment.Owners {
 		if owner == id && m.job == nil {
-			if m.awaits[i] { // that broker is down, or doesn't lead
+			if m.awaits[i] { // the last broker was down or not the leader, so try the next
 				m.asks[i]++
 			}
 			m.awaits[i] = true
@@ -80,7 +81,7 @@ func (m *member) Receive(from node.ID, message node.Message) {
 	case assignment:
 		if message.Generation > m.assignment.Generation {
 			m.assignment = message.clone()
-			m.attempt++ // earlier polls were for other offsets
+			m.attempt++ // ignore responses to polls for the old offsets
 		} else if message.Generation == m.assignment.Generation {
 			m.assignment.Owners = message.Owners
 		}

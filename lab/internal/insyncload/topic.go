@@ -11,24 +11,27 @@ import (
 	"quorumlab/scenarios/mqjudge"
 )
 
-// Topic is the configuration of insync-simple: a log with several partitions. C1 is the controller and the
-// group's coordinator, and C2 is the producer. The other clients are the members of one consumer group.
+// Topic configures the insync-simple scenario, which uses a log with multiple partitions. C1 is the
+// controller and group coordinator, C2 is the producer, and the remaining clients form a single
+// consumer group.
 type Topic struct {
 	Partitions int
 	Acks       insync.Acks
-	MinInSync  int // at most the number of servers counts
+	MinInSync  int // capped at the number of servers
 	Flush      bool
-	// CommitEvery is the time between a consumer's commits. With zero it commits after each record.
+	// CommitEvery is the interval between a consumer's offset commits. If zero, consumers commit
+	// after every record.
 	CommitEvery time.Duration
 }
 
-// MaxPartitions keeps the timers of all partitions within those of a machine.
+// MaxPartitions is the maximum number of partitions, which is limited by the number of timers
+// available on a machine.
 const MaxPartitions = 64
 
-// topicWorkload is the name of the workload of a Topic.
+// topicWorkload is the name of the workload that Topic.Workload returns.
 const topicWorkload = "topic with in-sync replicas"
 
-// Workload returns the workload of the topic's clients and servers.
+// Workload returns a workload that runs the topic's brokers and clients.
 func (t Topic) Workload() workload.Workload {
 	return workload.Workload{
 		Name: topicWorkload, Drain: time.Minute, Promises: topicPromises,
@@ -36,11 +39,11 @@ func (t Topic) Workload() workload.Workload {
 	}
 }
 
-// topicTimes are about a hundredth of Kafka's defaults, as in insync.DefaultConfig. In a slow network they
-// all grow by the same factor.
+// topicTimes holds the topic's timeouts and intervals. As in insync.DefaultConfig, they are about a
+// hundredth of Kafka's defaults. On a slow network, they are all scaled up by the same factor.
 type topicTimes struct {
-	request                  time.Duration // until a request is repeated
-	delivery                 time.Duration // until the producer gives up a record
+	request                  time.Duration // timeout before a request is retried
+	delivery                 time.Duration // timeout before the producer gives up on a record
 	brokerBeat, brokerSilent time.Duration
 	memberBeat, memberSilent time.Duration
 	maxLag                   time.Duration
@@ -55,26 +58,27 @@ func timesFor(try time.Duration) topicTimes {
 	}
 }
 
-// record is the life of a record. Its Trace has what studies measure.
+// record tracks a record's lifecycle. The embedded Trace holds the times that studies measure.
 type record struct {
 	mqjudge.Trace
 	passage
 	partition int
 	send      *workload.Operation
-	epoch     uint64 // of the leader to which it was first sent
+	epoch     uint64 // epoch of the leader to which the record was first sent
 }
 
-// topicPartition is what the driver knows about a partition.
+// topicPartition holds the driver's state for a partition.
 type topicPartition struct {
 	config      insync.Config
-	uncommitted []fetchedRecord // processed
-	readable    int64           // the high watermark, as far as noteReadable has seen it
-	// forgetful means that its last in-sync replica has restarted without all of its disk.
+	uncommitted []fetchedRecord // records that have been processed but not committed
+	readable    int64           // high watermark at the last call to noteReadable
+	// forgetful reports whether the partition's last in-sync replica restarted and may have lost
+	// unflushed records.
 	forgetful bool
-	hasTooFew bool // in-sync replicas, as its last leader knew
+	hasTooFew bool // the latest leader had fewer than the minimum number of in-sync replicas
 }
 
-// topicDriver is the driver of a Topic. It keeps what survives the crash of a client.
+// topicDriver is the driver for a Topic. It holds the state that survives a client crash.
 type topicDriver struct {
 	Topic
 	workload.Context
@@ -84,7 +88,7 @@ type topicDriver struct {
 	partitions []topicPartition
 	invariants partitionInvariants
 
-	servers     map[node.ID]*topicServer // the last incarnation of each
+	servers     map[node.ID]*topicServer // latest incarnation of each server
 	coordinator *coordinator
 	producer    *topicProducer
 	consumers   int
@@ -93,7 +97,8 @@ type topicDriver struct {
 	records []*record
 	byValue map[string]*record
 	worked  []mqjudge.Work
-	// tooFewInSync is that of mqjudge.Record. The last period has no end while it lasts.
+	// tooFewInSync becomes mqjudge.Record.TooFewInSync. The End of the last period is zero while
+	// that period is still open.
 	tooFewInSync []mqjudge.Period
 }
 
@@ -116,7 +121,7 @@ func newTopicDriver(t Topic, ctx workload.Context) *topicDriver {
 	return d
 }
 
-// Configuration returns what the driver was made from.
+// Configuration returns the Topic from which the driver was created.
 func (d *topicDriver) Configuration() Topic { return d.Topic }
 
 // Client implements workload.Driver.
@@ -150,7 +155,7 @@ func (d *topicDriver) bootCoordinator(env node.Env) node.Handler {
 	return c
 }
 
-// committed notes which records a commit covers.
+// committed records the commit time of every processed record that c covers.
 func (d *topicDriver) committed(c commit) {
 	p := &d.partitions[c.Partition]
 	p.uncommitted = slices.DeleteFunc(p.uncommitted, func(r fetchedRecord) bool {
@@ -161,13 +166,15 @@ func (d *topicDriver) committed(c commit) {
 	})
 }
 
-// KeepPace lets the consumers go on as usual for a time after the producer has stopped. Then they hurry.
+// KeepPace makes the consumers keep their normal processing time for the given duration after the
+// producer stops. After the returned time, they drain the log as fast as possible.
 func (d *topicDriver) KeepPace(overtime time.Duration) (until time.Duration) {
 	d.overtime = overtime
 	return d.Until + overtime
 }
 
-// Done implements workload.Driver: the producer has stopped, and the group has committed all that it can read.
+// Done implements workload.Driver. It reports whether the producer has finished and the group has
+// committed every readable record.
 func (d *topicDriver) Done() bool {
 	if d.producer != nil && !d.producer.isQuiet() {
 		return false
@@ -180,8 +187,9 @@ func (d *topicDriver) Done() bool {
 	return true
 }
 
-// isDrained reports whether a partition has nothing left for the group. A confirmed record that waits for
-// the high watermark, or for a leader, is not lost yet.
+// isDrained reports whether a partition has no records left for the group to process. A confirmed
+// record still counts if it is waiting for the high watermark to advance or for a leader to be
+// elected.
 func (d *topicDriver) isDrained(partition int) bool {
 	log, led := d.leaderLog(partition)
 	if !led {
@@ -194,7 +202,8 @@ func (d *topicDriver) isDrained(partition int) bool {
 
 func (r *record) isUnprocessed() bool { return r.Confirmed > 0 && r.Deliveries == 0 }
 
-// leaderLog returns the replica of a partition's leader, if it has one that knows of it.
+// leaderLog returns the leader's replica of a partition. It reports false if the partition has no
+// leader, or if the leader has not yet learned of its election.
 func (d *topicDriver) leaderLog(partition int) (log insync.Replica, led bool) {
 	if d.coordinator == nil {
 		return log, false
@@ -207,10 +216,10 @@ func (d *topicDriver) leaderLog(partition int) (log insync.Replica, led bool) {
 	return log, log.Epoch == decided.Epoch
 }
 
-// Messages returns what happened to each record, for lab.Result.
+// Messages returns the lifecycle of each record, for use in lab.Result.
 func (d *topicDriver) Messages() *mqjudge.Record {
 	kept := make(map[string]bool)
-	led := make([]bool, d.Partitions) // without a leader, it is not known which replica counts
+	led := make([]bool, d.Partitions) // without a leader, no replica is authoritative
 	for i := range led {
 		var log insync.Replica
 		log, led[i] = d.leaderLog(i)

@@ -41,7 +41,7 @@ func (d *topicDriver) Check(end workload.End) workload.Findings {
 	}
 }
 
-// checkHistory looks for the known errors of logs in what clients saw.
+// checkHistory checks the client history for known log anomalies.
 func (d *topicDriver) checkHistory(operations []workload.Operation) {
 	forgetful := make(map[string]bool)
 	for i, p := range d.partitions {
@@ -50,9 +50,10 @@ func (d *topicDriver) checkHistory(operations []workload.Operation) {
 	var h linearizability.History
 	for i, o := range operations {
 		op := o.Operation
-		op.Client = i // records overlap, and members take over from each other
+		op.Client = i // use a separate client for each operation, because sends overlap and partitions move between members
 		if _, sends := op.Input.(linearizability.Send); sends && d.Acks != insync.AcksAll {
-			op.Outcome, op.Output = linearizability.OutcomeUnknown, nil // another record may take its offset
+			// without acks=all, another record may replace this one at its offset
+			op.Outcome, op.Output = linearizability.OutcomeUnknown, nil
 		}
 		h = append(h, op)
 	}
@@ -71,7 +72,7 @@ func (d *topicDriver) checkHistory(operations []workload.Operation) {
 	}
 }
 
-// checkRecords compares the records of a partition with its final log.
+// checkRecords checks a partition's final log for records that were lost or skipped.
 func (d *topicDriver) checkRecords(partition int, log insync.Replica, done bool) {
 	offsets := make(map[string]int64)
 	for i, r := range slices.Backward(log.Records) {
@@ -91,7 +92,8 @@ func (d *topicDriver) checkRecords(partition int, log insync.Replica, done bool)
 	}
 }
 
-// mustStay reports whether the level of acknowledgements promises that the leader of an epoch has a record.
+// mustStay reports whether the acks setting guarantees that the leader of the given epoch has the
+// record r.
 func (d *topicDriver) mustStay(r *record, epoch uint64) bool {
 	switch d.Acks {
 	case insync.AcksAll:

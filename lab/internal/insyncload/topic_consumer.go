@@ -12,8 +12,9 @@ import (
 	"quorumlab/scenarios/mqjudge"
 )
 
-// topicConsumer is a member of the group. It works on one record after the other, and meanwhile fetches more
-// and commits. Its load says how many records it holds of each partition (Sessions), and how long it works on each (Think).
+// topicConsumer is a member of the consumer group. It processes one record at a time, while
+// fetching more records and committing offsets in the background. In its workload, Sessions is the
+// number of records buffered per partition, and Think is the mean processing time.
 type topicConsumer struct {
 	workload.Idle
 	*topicDriver
@@ -24,46 +25,46 @@ type topicConsumer struct {
 	leaders    leaders
 	generation int
 	owned      []*position
-	revoked    bool // a rebalance has begun
+	revoked    bool // a rebalance has started
 	attempts   uint64
 
-	held    []fetchedRecord // it works on the first one
+	held    []fetchedRecord // buffered records; the first is the one being processed
 	working bool
 	began   time.Duration
 }
 
-// position is a consumer's progress in one of its partitions.
+// position tracks a consumer's progress in one of its partitions.
 type position struct {
 	partition                     int
-	fetched, processed, committed int64 // the offsets after those records
+	fetched, processed, committed int64 // next offset to fetch, process and commit
 
-	last        string // the record before processed
+	last        string // value of the last processed record
 	committedAt time.Duration
 
-	attempt             uint64 // of the poll that is under way, or zero
+	attempt             uint64 // ID of the in-flight poll, or zero
 	firstAsked, askedAt time.Duration
 }
 
-// fetchedRecord is a record as a consumer has got it.
+// fetchedRecord is a record that a consumer has fetched.
 type fetchedRecord struct {
 	*record
 	offset   int64
-	read, at time.Duration // when it has left the leader, and when it has arrived
+	read, at time.Duration // when the leader sent the record, and when it arrived
 	from     *position
 }
 
-// The timers of a consumer, after beatTimer and workTimer.
+// commitTimer is the consumer's third timer, in addition to beatTimer and workTimer.
 const commitTimer = workTimer + 1
 
 func newTopicConsumer(d *topicDriver, env node.Env, number int, load workload.Load) *topicConsumer {
 	c := &topicConsumer{topicDriver: d, env: env, number: number, load: load, leaders: make(leaders, d.Partitions)}
-	c.attempts = uint64(d.Now()) // above those before a crash
+	c.attempts = uint64(d.Now()) // start above any attempt ID used before a crash
 	return c
 }
 
 func (c *topicConsumer) Start() {
 	c.beat()
-	if c.CommitEvery > 0 { // members commit at different moments
+	if c.CommitEvery > 0 { // stagger the members' commits
 		c.env.SetTimer(commitTimer, time.Duration(c.env.Rand().Int64N(int64(c.CommitEvery))))
 	}
 }
@@ -80,7 +81,7 @@ func (c *topicConsumer) Timeout(t node.Timer) {
 	}
 }
 
-// beat keeps the membership, asks for the leaders, and repeats polls that may be lost.
+// beat sends a heartbeat, requests the current leaders, and retries polls that may have been lost.
 func (c *topicConsumer) beat() {
 	c.env.Send(controllerID, heartbeat{Ready: len(c.owned) == 0})
 	c.env.Send(controllerID, whoLeads{})
@@ -118,7 +119,7 @@ func (c *topicConsumer) positionIn(partition int) *position {
 	return nil
 }
 
-// assigned handles the answer to a heartbeat.
+// assigned handles the coordinator's response to a heartbeat.
 func (c *topicConsumer) assigned(a assignment) {
 	switch {
 	case a.Generation < c.generation:
@@ -133,7 +134,7 @@ func (c *topicConsumer) assigned(a assignment) {
 		if c.revoked && p.committed != p.processed {
 			c.commit(p)
 		} else if a.Committed[p.partition] != p.committed && c.Now()-p.committedAt >= c.times.request {
-			c.sendCommit(p) // the last one was lost
+			c.sendCommit(p) // the previous commit was lost
 		}
 		isStored = isStored && a.Committed[p.partition] == p.processed
 	}
@@ -154,7 +155,7 @@ func (c *topicConsumer) beginGeneration(a assignment) {
 	}
 }
 
-// revoke drops the records on which the consumer has not begun to work.
+// revoke discards the buffered records that the consumer has not started to process.
 func (c *topicConsumer) revoke() {
 	c.revoked = true
 	if c.working {
@@ -164,13 +165,14 @@ func (c *topicConsumer) revoke() {
 	}
 }
 
-// proceed begins the next record, and polls while there is room.
+// proceed starts processing the next record, and polls each partition that has free buffer space.
 func (c *topicConsumer) proceed() {
 	if !c.working && len(c.held) > 0 {
 		c.working = true
 		c.began = c.Now()
 		length := time.Duration(c.env.Rand().ExpFloat64() * float64(c.load.Think))
-		c.env.SetTimer(workTimer, min(length, max(0, c.Until+c.overtime+1-c.Now()))) // the rest is only drained
+		// processing takes no time once the log is being drained
+		c.env.SetTimer(workTimer, min(length, max(0, c.Until+c.overtime+1-c.Now())))
 	}
 	for _, p := range c.owned {
 		if p.attempt == 0 && !c.revoked && c.capacity(p) > 0 {
@@ -182,7 +184,7 @@ func (c *topicConsumer) proceed() {
 	}
 }
 
-// capacity returns how many more records the consumer takes from a partition.
+// capacity returns the number of additional records that the consumer can buffer from a partition.
 func (c *topicConsumer) capacity(p *position) int {
 	return max(1, c.load.Sessions) - int(p.fetched-p.processed)
 }
@@ -199,7 +201,7 @@ func (c *topicConsumer) polled(partition int, answer insync.Polled) {
 	if p == nil || c.revoked || answer.Attempt != p.attempt || answer.Status == insync.NotLeader {
 		return
 	}
-	if answer.Status == insync.OutOfRange { // the log has lost its end
+	if answer.Status == insync.OutOfRange { // the log has lost its tail
 		if p.fetched == p.processed {
 			p.fetched, p.processed = answer.High, answer.High
 			p.attempt = 0
@@ -215,7 +217,7 @@ func (c *topicConsumer) polled(partition int, answer insync.Polled) {
 		o.Called = p.firstAsked
 		c.recorder.Return(o, linearizability.OutcomeOK, value)
 		r := c.byValue[value]
-		if r == nil { // the check of the history reports it
+		if r == nil { // the history check reports unknown records
 			r = &record{Trace: mqjudge.Trace{Value: value}}
 		}
 		r.firstRead = cmp.Or(r.firstRead, r.lastRead)
@@ -224,7 +226,7 @@ func (c *topicConsumer) polled(partition int, answer insync.Polled) {
 	}
 }
 
-// finish ends the work on a record.
+// finish completes the processing of the current record.
 func (c *topicConsumer) finish() {
 	r := c.held[0]
 	c.held = c.held[1:]

@@ -12,14 +12,15 @@ import (
 	"quorumlab/scenarios/mqjudge"
 )
 
-// The names of the topic and of its group.
+// Names of the topic and its consumer group.
 const (
 	topicName = "events"
 	groupName = "group"
 )
 
-// topicProducer sends each record to a random partition at once, without waiting for earlier ones. As in
-// Kafka, it repeats a record without an answer, and only with acks=all do brokers recognise the copy.
+// topicProducer sends each record to a random partition immediately, without waiting for earlier
+// records to be confirmed. As in Kafka, it retries records that receive no response, and brokers
+// deduplicate the retries only with acks=all.
 type topicProducer struct {
 	workload.Idle
 	*topicDriver
@@ -30,20 +31,20 @@ type topicProducer struct {
 	made     int
 	next     workload.Call
 	leaders  leaders
-	numbers  []uint64         // of the last record of each partition
-	waiting  [][]*unconfirmed // by partition, oldest first
+	numbers  []uint64         // last sequence number used in each partition
+	waiting  [][]*unconfirmed // unconfirmed records by partition, oldest first
 	messages map[node.ID]uint64
 	lastSent time.Duration
 }
 
-// unconfirmed is a record that the producer still has to take care of.
+// unconfirmed is a record that the producer may still need to retry.
 type unconfirmed struct {
 	*record
-	number uint64 // within its partition
+	number uint64 // sequence number within the partition
 	sentAt time.Duration
 }
 
-// The timers of the producer.
+// Timers used by the producer.
 const (
 	makeTimer node.Timer = iota
 	refreshTimer
@@ -56,7 +57,8 @@ func newTopicProducer(d *topicDriver, number int, load workload.Load) *topicProd
 	}
 }
 
-// boot starts the producer again, with all that it had. A real one would need an outbox for that.
+// boot starts or restarts the producer, preserving all of its state. A real producer would need an
+// outbox to achieve this.
 func (p *topicProducer) boot(env node.Env) node.Handler {
 	p.env = env
 	return p
@@ -64,12 +66,12 @@ func (p *topicProducer) boot(env node.Env) node.Handler {
 
 func (p *topicProducer) Start() {
 	p.refresh()
-	started := min(2*p.times.request, p.Until/2) // the cluster and the group are ready by then
+	started := min(2*p.times.request, p.Until/2) // give the cluster and the group time to start
 	p.awaitRecord(max(p.Now(), started))
 }
 
-// awaitRecord sets the timer for the first record after a moment. It makes those at once that are overdue, so a
-// busy or paused producer keeps its rate.
+// awaitRecord sets a timer for the first record scheduled after the given time. It produces overdue
+// records immediately, so that a busy or paused producer maintains its average rate.
 func (p *topicProducer) awaitRecord(after time.Duration) {
 	for {
 		call, more := p.load.Next(p.env.Rand(), after, p.made)
@@ -91,7 +93,7 @@ func (p *topicProducer) Timeout(t node.Timer) {
 	case t == refreshTimer:
 		p.refresh()
 	case p.Now() < p.Until:
-		arrived := min(p.next.At, p.Now()) // a fast clock makes the timer early
+		arrived := min(p.next.At, p.Now()) // the timer fires early if the clock is fast
 		p.make(arrived)
 		p.awaitRecord(arrived)
 	}
@@ -114,7 +116,8 @@ func (p *topicProducer) make(arrived time.Duration) {
 	p.send(r.partition, []*unconfirmed{u})
 }
 
-// refresh asks for the leaders, gives up old records, and repeats those whose answer is overdue.
+// refresh requests the current leaders, abandons records that have exceeded the delivery timeout,
+// and retries records whose response is overdue.
 func (p *topicProducer) refresh() {
 	p.env.Send(controllerID, whoLeads{})
 	p.env.SetTimer(refreshTimer, p.times.brokerBeat)
@@ -123,14 +126,15 @@ func (p *topicProducer) refresh() {
 			p.waiting[i] = p.waiting[i][1:]
 		}
 		overdue := slices.DeleteFunc(slices.Clone(p.waiting[i]), func(u *unconfirmed) bool { return p.Now()-u.sentAt < p.times.request })
-		if len(overdue) > 0 && p.Acks == insync.AcksAll { // the leader has dropped all records behind a missing one
+		// resend everything, because the leader drops all records after a gap
+		if len(overdue) > 0 && p.Acks == insync.AcksAll {
 			overdue = p.waiting[i]
 		}
 		p.send(i, overdue)
 	}
 }
 
-// send sends records, unless their partition has no leader.
+// send sends records to the partition's leader. It does nothing if no leader is known.
 func (p *topicProducer) send(partition int, records []*unconfirmed) {
 	leader := p.leaders[partition].Leader
 	if leader == 0 || len(records) == 0 {
@@ -168,7 +172,8 @@ func (p *topicProducer) Receive(_ node.ID, m node.Message) {
 			p.send(i, p.waiting[i])
 		}
 	case envelope:
-		// After any other status the record is repeated, when it is overdue or there is a new leader.
+		// Ignore errors. The record is retried when its request times out or when a new leader is
+		// elected.
 		answer := m.Message.(insync.Produced)
 		if answer.Status != insync.OK {
 			return
@@ -180,7 +185,7 @@ func (p *topicProducer) Receive(_ node.ID, m node.Message) {
 	}
 }
 
-// confirm ends the wait for a record. With acks=0 there is no offset.
+// confirm marks a record as confirmed and stops retrying it. With acks=0, offset is nil.
 func (p *topicProducer) confirm(partition int, number uint64, offset any) {
 	i := slices.IndexFunc(p.waiting[partition], func(u *unconfirmed) bool { return u.number == number })
 	if i < 0 {
@@ -192,7 +197,8 @@ func (p *topicProducer) confirm(partition int, number uint64, offset any) {
 	p.recorder.Return(u.send, linearizability.OutcomeOK, offset)
 }
 
-// isQuiet reports whether the producer waits for nothing, and its last message has had time to arrive.
+// isQuiet reports whether the producer has no unconfirmed records and its last message has had time
+// to arrive.
 func (p *topicProducer) isQuiet() bool {
 	waits := slices.ContainsFunc(p.waiting, func(records []*unconfirmed) bool { return len(records) > 0 })
 	return !waits && p.Now() >= p.lastSent+p.times.request

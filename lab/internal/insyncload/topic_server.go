@@ -10,25 +10,28 @@ import (
 	"quorumlab/scenarios/insync"
 )
 
-// produce has records for one partition. The producer numbers these messages for each server.
+// produce carries a batch of records for one partition. The producer keeps a separate Sequence
+// counter for each server.
 type produce struct {
 	Sequence  uint64
 	Partition int
 	Records   []insync.Produce
 }
 
-// gapTimer is above the timers of all partitions.
+// gapTimer is numbered above all the per-partition timers.
 const gapTimer node.Timer = math.MaxUint8
 
-// topicServer is the brokers of all partitions on one machine. It passes the producer's messages on in
-// their order, as a TCP connection would. If one stays missing, the later ones go on without it.
+// topicServer runs the brokers for all partitions on one machine. It delivers the producer's
+// messages to them in order, as a TCP connection would. If a message is still missing after a
+// timeout, it is skipped.
 type topicServer struct {
 	brokers
 	driver *topicDriver
 	env    node.Env
-	passed uint64             // the number of the producer's last message
-	early  map[uint64]produce // those that have overtaken another one
-	// undecided marks the partitions for which a restarted server has had no decision of the controller.
+	passed uint64             // sequence number of the last message delivered to a broker
+	early  map[uint64]produce // messages that arrived out of order
+	// undecided marks the partitions for which this server has not heard from the controller since
+	// it restarted.
 	undecided []bool
 }
 
@@ -68,7 +71,8 @@ func (s *topicServer) Timeout(t node.Timer) {
 	}
 }
 
-// passOn gives the brokers the producer's messages up to the next gap, and waits for a gap that is new.
+// passOn delivers buffered messages to the brokers until it reaches a gap in the sequence. If the
+// gap is new, it starts the timer after which the gap is skipped.
 func (s *topicServer) passOn(newGap bool) {
 	for {
 		m, arrived := s.early[s.passed+1]
@@ -88,8 +92,9 @@ func (s *topicServer) passOn(newGap bool) {
 	}
 }
 
-// noteRestart finds out whether a restarted broker is in sync without having fetched anything. Only the last
-// in-sync replica is. If it has not waited for its disk, the partition may now lack committed records.
+// noteRestart detects a restarted broker that is still in the in-sync set without having fetched
+// anything, which happens only to the last in-sync replica. Unless brokers flush their writes, the
+// partition may then have lost committed records.
 func (s *topicServer) noteRestart(partition int) {
 	if !s.undecided[partition] {
 		return

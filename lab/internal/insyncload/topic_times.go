@@ -10,14 +10,15 @@ import (
 	"quorumlab/scenarios/mqjudge"
 )
 
-// passage has the moments at which a record has passed through its leader. Only studies need them.
+// passage records when a record reached each stage on its leader. Only studies use these times.
 type passage struct {
-	readable  time.Duration // the high watermark has passed it
-	firstRead time.Duration // it was first sent to a consumer that took it
+	readable  time.Duration // when the high watermark passed the record
+	firstRead time.Duration // when the record was first sent to a consumer that accepted it
 	lastRead  time.Duration
 }
 
-// noteReadable is called when the high watermark of a partition may have risen.
+// noteReadable records the time at which records become readable. It is called whenever a
+// partition's high watermark may have advanced.
 func (s *topicServer) noteReadable(partition int) {
 	if _, leads := s.of(partition).Leads(); !leads {
 		return
@@ -31,7 +32,8 @@ func (s *topicServer) noteReadable(partition int) {
 	p.readable = log.High
 }
 
-// noteInSync is called when the in-sync replicas of a partition may have changed.
+// noteInSync tracks the periods in which any partition has too few in-sync replicas. It is called
+// whenever a partition's in-sync set may have changed.
 func (s *topicServer) noteInSync(partition int) {
 	d, known := s.driver, s.of(partition).Replica()
 	if _, leads := s.of(partition).Leads(); !leads || known.Epoch != d.coordinator.decision(partition).Epoch {
@@ -58,7 +60,7 @@ func (s *topicServer) Synced(sync node.Sync, err error) {
 	}
 }
 
-// recordingEnv is a broker's environment. It notes when records are sent to consumers.
+// recordingEnv is a broker's node.Env. It records the times at which records are sent to consumers.
 type recordingEnv struct {
 	node.Env
 	driver *topicDriver
@@ -75,7 +77,7 @@ func (e recordingEnv) Send(to node.ID, m node.Message) {
 	e.Env.Send(to, m)
 }
 
-// timesOf returns those of a record that a consumer has just processed.
+// timesOf returns the latency breakdown for a record that the consumer has just processed.
 func (c *topicConsumer) timesOf(r fetchedRecord) mqjudge.Times {
 	return mqjudge.Times{
 		Queued: r.firstRead - r.readable, Redelivery: r.read - r.firstRead,

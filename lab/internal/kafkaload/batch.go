@@ -13,7 +13,8 @@ import (
 // sequence returns the sequence number of a batch's first record.
 func sequence(b topics.Batch) int32 { return int32(binary.BigEndian.Uint32(b[53:])) }
 
-// recordsByOffset opens an uncompressed batch whose records have no headers.
+// recordsByOffset decodes the records in a batch. The batch must be uncompressed, and its records
+// must have no headers.
 func recordsByOffset(b topics.Batch) map[int64]topics.Record {
 	rest := b.Payload()
 	number := func() int64 {
@@ -32,7 +33,7 @@ func recordsByOffset(b topics.Batch) map[int64]topics.Record {
 	}
 	all := map[int64]topics.Record{}
 	for range b.Count() {
-		for range 3 { // the length, the attributes and the timestamp
+		for range 3 { // skip the length, attributes and timestamp
 			number()
 		}
 		offset := b.Offset() + number()
@@ -42,7 +43,7 @@ func recordsByOffset(b topics.Batch) map[int64]topics.Record {
 	return all
 }
 
-// records returns the records of such a batch in their order.
+// records is like recordsByOffset, but returns the records in offset order.
 func records(b topics.Batch) (all []topics.Record) {
 	byOffset := recordsByOffset(b)
 	for _, offset := range sortedKeys(byOffset) {
@@ -51,10 +52,10 @@ func records(b topics.Batch) (all []topics.Record) {
 	return all
 }
 
-// commits reports whether a marker commits its transaction.
+// commits reports whether a transaction marker is a commit rather than an abort.
 func commits(marker topics.Batch) bool { return records(marker)[0].Key[3] == 1 }
 
-// describe returns a command as text.
+// describe formats a command for histories and error messages.
 func describe(command any) string {
 	switch c := command.(type) {
 	case topics.Produce:
@@ -66,7 +67,8 @@ func describe(command any) string {
 	return strings.Replace(text, "query:{} ", "", 1)
 }
 
-// withoutBatches returns an answer in a form that can be printed.
+// withoutBatches returns a printable form of a response, in which binary record batches are
+// replaced by summaries.
 func withoutBatches(response any) any {
 	switch a := response.(type) {
 	case []topics.Fetched:
@@ -76,15 +78,15 @@ func withoutBatches(response any) any {
 		}
 		return parts
 	case topics.DueCleanings:
-		return fmt.Sprint(len(a.Plans), " plans") // their IDs are not text
+		return fmt.Sprint(len(a.Plans), " plans") // the plans contain binary IDs
 	case topics.FoundOffset:
 		return fmt.Sprintf("{Code:%d %+v %s}", a.Code, a.Bounds, describeBatches(a.Batch))
 	}
 	return response
 }
 
-// describeField returns a part of an answer as text. Batches get a checksum, because they may differ
-// only in their records.
+// describeField formats one field of a response. It includes a checksum for record batches, because
+// two batches with the same summary may contain different records.
 func describeField(field any) string {
 	switch f := field.(type) {
 	case topics.Batch:

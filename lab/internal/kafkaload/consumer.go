@@ -9,8 +9,9 @@ import (
 	"quorumlab/linearizability"
 )
 
-// consume returns the records of an answer that a consumer with read_committed delivers, and the
-// next offset. As in Kafka, it is the client that leaves out aborted transactions.
+// consume returns the records that a read_committed consumer would deliver from a fetch response,
+// and the next offset to fetch. As in Kafka, the client is responsible for skipping aborted
+// transactions.
 func consume(from topics.Position, f topics.Fetched) (all []promise.Record, next int64) {
 	next = from.Offset
 	aborted := slices.Clone(f.Aborted)
@@ -31,7 +32,7 @@ func consume(from topics.Position, f topics.Fetched) (all []promise.Record, next
 	return all, next
 }
 
-// fetchBytes draws the limit of a fetch.
+// fetchBytes returns a byte limit for a fetch request. The limit is random, except for the auditor.
 func (c *client) fetchBytes() int32 {
 	if c.last {
 		return 20_000
@@ -39,7 +40,7 @@ func (c *client) fetchBytes() int32 {
 	return pick[int32](c.r, 1, 300, 2000)
 }
 
-// reader reads both topics from their beginnings.
+// reader is a client that reads both topics from the beginning.
 type reader struct {
 	*client
 	from []topics.Position
@@ -51,7 +52,7 @@ func newReader(c *client) *reader {
 		r.from = append(r.from, topics.Position{Partition: in(i)}, topics.Position{Partition: out(i)})
 		rewind.Keys = append(rewind.Keys, key(in(i)), key(out(i)))
 	}
-	if c.last { // in the history, that promises to read to the end
+	if c.last { // a Rewind in the history tells the checker that this client reads to the end
 		c.end(c.begin(rewind), linearizability.OutcomeOK)
 	}
 	return r
@@ -74,14 +75,14 @@ func (r *reader) poll(then func(atEnd bool)) {
 	})
 }
 
-// copier is a member of a group that copies the topic in to the topic out. Each transaction has
-// records and the group's offset.
+// copier is a consumer group member that copies records from the "in" topic to the "out" topic.
+// Each transaction contains the copied records and the group's offset commit.
 type copier struct {
 	*producer
 	self     topics.Membership
-	next     func() // what its next step does
+	next     func() // action to perform in the next step
 	assigned []topics.Partition
-	offsets  []topics.Committed // of these, or nil if they have to be fetched
+	offsets  []topics.Committed // offsets of the assigned partitions, or nil if they must be fetched
 }
 
 func newCopier(c *client) *copier {
@@ -100,7 +101,7 @@ func (c *copier) restThen(next func()) {
 	c.rest()
 }
 
-// rejoin handles the error of a request to the group.
+// rejoin handles an error from the group coordinator by joining the group again.
 func (c *copier) rejoin(code topics.Code) {
 	if code == topics.UnknownMemberID || code == topics.FencedInstanceID {
 		c.self.Member = ""
@@ -108,7 +109,7 @@ func (c *copier) rejoin(code topics.Code) {
 	c.restThen(c.join)
 }
 
-// rebalanceTimeout is the shortest possible, so that runs have many generations.
+// rebalanceTimeout is the minimum allowed value, so that a run goes through many generations.
 const rebalanceTimeout = time.Second
 
 func (c *copier) join() {
@@ -129,7 +130,7 @@ func (c *copier) joined(j topics.Joined) {
 		for _, x := range j.Members {
 			sync.Assignments = append(sync.Assignments, topics.Assignment{Member: x.ID})
 		}
-		for i := 0; i < partitions && len(j.Members) > 0; i++ { // an assignment has a byte for each partition
+		for i := 0; i < partitions && len(j.Members) > 0; i++ { // an assignment is encoded as one digit per partition
 			sync.Assignments[c.r.IntN(len(j.Members))].Assignment += string(rune('0' + i))
 		}
 		request(c.client, sync, c.synced)
@@ -153,7 +154,7 @@ func (c *copier) synced(s topics.Synced) {
 
 func (c *copier) work() {
 	switch {
-	case c.sometimes(60): // a crash
+	case c.sometimes(60): // simulate a crash
 		c.self.Member = ""
 		c.id = topics.NoProducer
 		c.failed = true
@@ -175,7 +176,7 @@ func (c *copier) work() {
 	}
 }
 
-// copy copies some records of an assigned partition.
+// copy fetches records from the i'th assigned partition and copies them in a transaction.
 func (c *copier) copy(i int, then func(atEnd bool)) {
 	if c.failed {
 		c.init(func() { c.copy(i, then) })
@@ -203,7 +204,7 @@ func (c *copier) copy(i int, then func(atEnd bool)) {
 			then(next == f[0].End)
 		case len(values) == 0:
 			commit()
-		default: // after a pause, the partition may belong to another member
+		default: // after a stall, the partition may belong to another member
 			c.stall(30, rebalanceTimeout*3/2, func() { c.write(out(from.Index), values, func(topics.Produced) { commit() }) })
 		}
 	})
@@ -225,7 +226,7 @@ func (c *copier) commit(i int, next int64, then func()) {
 	})
 }
 
-// finish copies all that is left, without joining the group.
+// finish copies all remaining records without joining the group.
 func (c *copier) finish(then func()) {
 	for i := range int32(partitions) {
 		c.assigned = append(c.assigned, in(i))

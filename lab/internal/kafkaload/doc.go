@@ -1,10 +1,12 @@
-// Package kafkaload has the clients of kafka-swarm, and two checks of the state machine behind
-// Kafka's protocol (internal/queue/topics).
+// Package kafkaload implements the clients of the kafka-swarm scenario, and two checks of the state
+// machine behind the Kafka protocol (internal/queue/topics).
 //
-// From inside, a naive reference checks the answer to every command (reference*.go). A walker sends
-// random commands that only the reference can judge. So do the users of a compacted topic (table.go).
+// The first check compares the response to every command with a naive reference implementation
+// (reference*.go). Only this check covers the walker, which sends random commands, and the clients
+// of a compacted topic (table.go).
 //
-// From outside, promise.Kafka checks what the other clients saw. Producers write to the topic in.
-// The members of a group copy it to the topic out, in transactions. A reader follows both. A record
-// that is committed to in counts as sent to both topics, so the copying must happen exactly once.
+// The second check runs promise.Kafka on the history of the other clients. Producers write to the
+// "in" topic, a consumer group copies it to the "out" topic in transactions, and a reader consumes
+// both. A record that is committed to "in" is recorded as sent to both topics, so the check passes
+// only if each record is copied exactly once.
 package kafkaload

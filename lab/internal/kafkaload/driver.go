@@ -14,13 +14,13 @@ import (
 	"quorumlab/rsm"
 )
 
-// The clients of kafka-swarm.
+// Numbers of clients in kafka-swarm.
 const (
 	Clients    = 7
-	TableUsers = 2 // these may follow the others
+	TableUsers = 2 // optional additional clients that use the compacted topic
 )
 
-// Swarm returns the workload of kafka-swarm.
+// Swarm returns the workload for the kafka-swarm scenario.
 func Swarm() workload.Workload {
 	return newWorkload(func(c *client) func() {
 		if c.number > Clients {
@@ -41,7 +41,8 @@ func Swarm() workload.Workload {
 	})
 }
 
-// newWorkload returns a workload whose clients repeat the steps that role returns. A step ends with rest.
+// newWorkload returns a workload in which each client repeatedly runs the step function that role
+// returns. Every step must end by calling the client's rest method.
 func newWorkload(role func(*client) (step func())) workload.Workload {
 	return workload.Workload{
 		Name:    "Kafka",
@@ -61,7 +62,7 @@ func newWorkload(role func(*client) (step func())) workload.Workload {
 	}
 }
 
-// The partitions that the history is about.
+// partitions is the number of partitions in each of the "in" and "out" topics.
 const partitions = 2
 
 func in(index int32) topics.Partition  { return topics.Partition{Topic: "in", Index: index} }
@@ -74,7 +75,7 @@ type driver struct {
 	role     func(*client) func()
 	recorder *workload.Recorder
 	history  []*promise.LogOperation
-	busy     map[int]bool // the clients that are within a step
+	busy     map[int]bool // clients that are in the middle of a step
 	audited  bool
 }
 
@@ -89,8 +90,8 @@ func (d *driver) Client(number int, load workload.Load) node.Factory {
 	}
 }
 
-// Auditor implements workload.Auditor. When the other clients have stopped, it ends their
-// transactions, copies the remaining records, and reads everything.
+// Auditor implements workload.Auditor. After the other clients have stopped, the auditor aborts
+// their open transactions, copies the remaining records, and reads both topics to the end.
 func (d *driver) Auditor(env node.Env) node.Handler {
 	c := d.newClient(env, len(d.Loads)+1, "auditor")
 	c.last, c.calm = true, true
@@ -136,7 +137,8 @@ func (d *driver) Check(workload.End) workload.Findings {
 	report := promise.Kafka(h)
 	found := workload.Findings{
 		Operations: d.recorder.Operations(), Unfinished: "the topics could not be copied and read to their ends",
-		// Without any record, the reference has still checked every answer.
+		// A run with no records is still complete, because the reference implementation has checked
+		// every response.
 		Complete: d.audited && (report.Verdict == linearizability.VerdictOK || report.Counts[0].Number == 0),
 	}
 	for _, a := range report.Anomalies {
@@ -145,21 +147,21 @@ func (d *driver) Check(workload.End) workload.Findings {
 	return found
 }
 
-// client is a client machine. It sends one command at a time, and repeats it as Kafka's clients do:
-// in a new session, so that the first copy may still be applied later.
+// client is a simulated Kafka client that sends one command at a time. Like a real Kafka client, it
+// retries in a new session, so the original request may still be applied later.
 type client struct {
 	workload.Idle
 	*driver
 	env     node.Env
 	number  int
 	name    string
-	last    bool // it is the auditor
-	calm    bool // it makes no trouble
+	last    bool // this client is the auditor
+	calm    bool // disables deliberate misbehaviour
 	load    workload.Load
-	r       *rand.Rand // of the step
-	made    int        // steps
-	call    int        // the number of the step, until its first command is recorded
-	ready   bool       // the topics exist
+	r       *rand.Rand // random stream for the current step
+	made    int        // number of steps started
+	call    int        // number of the current step; reset once its first command is recorded
+	ready   bool       // the topics have been created
 	session *mq.Session
 
 	start, step, wake func()
@@ -202,7 +204,7 @@ func (c *client) sleep(d time.Duration, then func()) {
 	c.env.SetTimer(sleepTimer, max(d, 0))
 }
 
-// rest ends a step, and begins the next one in time.
+// rest ends the current step, and schedules the next step according to the client's workload.
 func (c *client) rest() {
 	delete(c.busy, c.number)
 	call, ok := c.load.Next(c.env.Rand(), c.Now(), c.made)
@@ -231,17 +233,17 @@ func (c *client) createTopics(then func()) {
 	})
 }
 
-// sometimes decides whether to make trouble.
+// sometimes returns true with probability 1/oneIn. It always returns false for a calm client.
 func (c *client) sometimes(oneIn int) bool { return !c.calm && c.r.IntN(oneIn) == 0 }
 
-// request sends a command, and passes its result to a function.
+// request sends a command and calls then with the result.
 func request[R any](c *client, command topics.Command[R], then func(R)) {
 	o := c.recorder.Call(c.number, c.call, linearizability.Command{Text: describe(command)})
 	carrier := mq.Topics{Command: topics.Encode(command)}
 	c.call, c.onResponse = 0, func(response []byte) {
 		response, _ = carrier.Result(response)
 		result, err := topics.Result(command, response)
-		if err != nil { // the service has refused the session
+		if err != nil { // the service rejected the session, so retry
 			c.session.Ask(carrier)
 			return
 		}
@@ -251,7 +253,7 @@ func request[R any](c *client, command topics.Command[R], then func(R)) {
 	c.session.Ask(carrier)
 }
 
-// begin adds an operation to the history. Its outcome is unknown until end.
+// begin adds an operation to the history. Its outcome is unknown until the client calls end.
 func (c *client) begin(o promise.LogOperation) *promise.LogOperation {
 	o.Operation = promise.Operation{Client: c.name, Call: c.Now().Milliseconds(), Outcome: linearizability.OutcomeUnknown}
 	c.history = append(c.history, &o)

@@ -9,18 +9,18 @@ import (
 	"quorumlab/linearizability"
 )
 
-// CommitAt is when the producer of [LateCommit] sends its commit. It begins the next transaction
-// 200 ms later, and aborts that after 600 ms.
+// CommitAt is the time at which the producer in [LateCommit] sends its commit. The producer starts
+// its next transaction 200 ms after CommitAt, and aborts it 600 ms after CommitAt.
 const CommitAt = time.Second
 
-// LateCommit returns the workload of KAFKA-17754: C1 commits a transaction, and aborts the next one.
-// With fence, it uses the protocol of KIP-890.
+// LateCommit returns a workload that reproduces KAFKA-17754, in which C1 commits one transaction
+// and aborts the next. If fence is true, the producer uses the KIP-890 protocol.
 func LateCommit(fence bool) workload.Workload {
 	return newWorkload(func(c *client) func() {
 		p := newProducer(c, c.name)
 		c.calm = true
 		at := func(t time.Duration, then func()) { c.sleep(t-c.Now(), then) }
-		// transact writes a record. At a time, it ends the transaction.
+		// transact writes a record, and then commits or aborts the transaction at the given time.
 		transact := func(end time.Duration, commit bool, then func()) {
 			o := c.begin(promise.LogOperation{})
 			p.send(o, 0, 1, func() {
@@ -28,7 +28,7 @@ func LateCommit(fence bool) workload.Workload {
 					request(c, topics.EndTransaction{Transaction: p.transaction, Producer: p.id, Commit: commit, Fence: fence}, func(g topics.Granted) {
 						p.become(g.Producer)
 						switch {
-						case !commit: // it has never asked for a commit of these records
+						case !commit: // the producer never asked to commit these records
 							c.end(o, linearizability.OutcomeFailed)
 						case g.Code == 0:
 							c.end(o, linearizability.OutcomeOK)

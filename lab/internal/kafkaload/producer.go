@@ -9,14 +9,15 @@ import (
 	"quorumlab/linearizability"
 )
 
-// producer is an idempotent producer. With a transactional ID, it uses the protocol of KIP-890.
+// producer is an idempotent Kafka producer. If it has a transactional ID, it uses the KIP-890
+// transaction protocol.
 type producer struct {
 	*client
 	transaction string
 	id          topics.Producer
-	failed      bool // it needs a new epoch
+	failed      bool // the producer must obtain a new epoch
 	sequences   map[topics.Partition]int32
-	values      int // so far
+	values      int // number of values generated so far
 
 	lastBatch *topics.Produce
 	lastEnd   *topics.EndTransaction
@@ -26,10 +27,10 @@ func newProducer(c *client, transaction string) *producer {
 	return &producer{client: c, transaction: transaction, id: topics.NoProducer, failed: true}
 }
 
-// transactionTimeout is shorter than many outages.
+// transactionTimeout is deliberately shorter than many outages, so that transactions time out.
 const transactionTimeout = 2 * time.Second
 
-// become takes an ID and epoch. In a new one, sequences begin at zero.
+// become sets the producer ID and epoch. If either has changed, sequence numbers restart at zero.
 func (p *producer) become(id topics.Producer) {
 	if id != p.id {
 		p.id, p.sequences = id, map[topics.Partition]int32{}
@@ -52,8 +53,8 @@ func (p *producer) init(then func()) {
 	})
 }
 
-// write sends a batch. Then it may send a late copy of the previous batch or of the previous
-// transaction's end, which must have no effect.
+// write sends a batch of records. It sometimes follows the batch with a stale duplicate of the
+// previous batch or EndTransaction request, which must have no effect.
 func (p *producer) write(to topics.Partition, values []string, then func(topics.Produced)) {
 	var all []topics.Record
 	for _, v := range values {
@@ -78,7 +79,8 @@ func (p *producer) write(to topics.Partition, values []string, then func(topics.
 	})
 }
 
-// endTransaction commits if the caller wants to and nothing has failed. Otherwise it aborts.
+// endTransaction commits the transaction if commit is true and no request has failed. Otherwise, it
+// aborts the transaction.
 func (p *producer) endTransaction(commit bool, then func(linearizability.Outcome)) {
 	c := topics.EndTransaction{Transaction: p.transaction, Producer: p.id, Commit: commit && !p.failed, Fence: true}
 	request(p.client, c, func(g topics.Granted) {
@@ -90,7 +92,7 @@ func (p *producer) endTransaction(commit bool, then func(linearizability.Outcome
 		switch {
 		case !c.Commit, g.Code == topics.InvalidTxnState:
 			then(linearizability.OutcomeFailed)
-		case p.failed: // an earlier copy may have worked
+		case p.failed: // an earlier attempt may have succeeded
 			then(linearizability.OutcomeUnknown)
 		default:
 			then(linearizability.OutcomeOK)
@@ -98,7 +100,7 @@ func (p *producer) endTransaction(commit bool, then func(linearizability.Outcome
 	})
 }
 
-// send writes new records to a partition of the topic in, as a part of an operation.
+// send writes count new records to a partition of the "in" topic, and adds them to the operation o.
 func (p *producer) send(o *promise.LogOperation, index int32, count int, then func()) {
 	var values []string
 	first := len(o.Sends)
@@ -118,9 +120,10 @@ func (p *producer) send(o *promise.LogOperation, index int32, count int, then fu
 	})
 }
 
-// step sends a batch, or a transaction with two.
+// step sends a single batch or, for a transactional producer, a transaction that contains two
+// batches.
 func (p *producer) step() {
-	if p.sometimes(20) { // a restart
+	if p.sometimes(20) { // simulate a restart
 		p.id, p.failed = topics.NoProducer, true
 	}
 	p.init(func() {
@@ -135,7 +138,7 @@ func (p *producer) step() {
 				done(linearizability.OutcomeUnknown)
 			case p.transaction == "":
 				done(linearizability.OutcomeOK)
-			case p.sometimes(20): // it crashes within the transaction
+			case p.sometimes(20): // simulate a crash in the middle of the transaction
 				p.id, p.failed = topics.NoProducer, true
 				done(linearizability.OutcomeFailed)
 			default:
@@ -147,7 +150,7 @@ func (p *producer) step() {
 	})
 }
 
-// stall sometimes pauses the client.
+// stall pauses the client for d with probability 1/oneIn, and then calls then.
 func (c *client) stall(oneIn int, d time.Duration, then func()) {
 	if c.sometimes(oneIn) {
 		c.sleep(d, then)

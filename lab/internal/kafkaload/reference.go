@@ -12,17 +12,19 @@ import (
 	"quorumlab/mq"
 )
 
-// reference is a naive state machine. It keeps every batch forever, and finds everything by
-// searching. It knows nothing of the limits on sizes and numbers, which the clients don't reach.
+// reference is a deliberately naive implementation of the Kafka state machine. It keeps every batch
+// forever and uses linear searches. It ignores limits on sizes and counts that the clients never
+// reach.
 type reference struct {
-	clock        *mq.Machine // gets only the timestamps; queue-swarm checks how it counts time
+	clock        *mq.Machine // receives only timestamps; queue-swarm tests its timekeeping
 	topics       map[string]*topic
 	groups       map[string]*group
 	transactions map[string]*transaction
-	memberIDs    map[string]bool // that were ever in use
+	memberIDs    map[string]bool // every member ID that has ever been used
 
 	lastProducer, lastAtDeletion int64
-	swept                        time.Duration // when the last command came; transactions time out before producers are forgotten
+	// time of the previous command; transactions time out before idle producers are forgotten
+	swept time.Duration
 }
 
 func newReference() *reference {
@@ -42,7 +44,7 @@ func (r *reference) now() time.Duration { return r.clock.Now() }
 // Apply implements workload.Reference.
 func (r *reference) Apply(command, response []byte) error {
 	tick := mq.Encode(mq.Batch{})
-	copy(tick[:len(tick)-1], command) // the timestamp
+	copy(tick[:len(tick)-1], command) // copy only the timestamp
 	r.clock.Apply(tick)
 	for _, name := range sortedKeys(r.transactions) {
 		r.expireTransaction(name)
@@ -118,15 +120,17 @@ func (r *reference) Read(command, response []byte) error {
 // Describe implements workload.Reference.
 func (*reference) Describe(command []byte) string { return describe(decode(command)) }
 
-// decode returns the command for the topics in a command of the queue, or nil.
+// decode extracts the topics command from an encoded queue command, or returns nil if there is
+// none.
 func decode(command []byte) any {
 	c, _ := mq.Decode(command)
 	carrier, _ := c.(mq.Topics)
 	return topics.Decode(carrier.Command)
 }
 
-// compare compares an answer with the right one. The function gets the answer too, because the
-// service may choose some things, such as the text of an error and the ID of a member.
+// compare returns an error if a response differs from the expected response, which right computes.
+// The right function also receives the actual response, because the service is free to choose some
+// values, such as error messages and member IDs.
 func compare[C topics.Command[R], R any](c C, response []byte, right func(c C, got R) R) error {
 	got, err := topics.Result(c, response)
 	if err != nil {
@@ -139,9 +143,9 @@ func compare[C topics.Command[R], R any](c C, response []byte, right func(c C, g
 	return nil
 }
 
-// topic has the logs of the partitions.
+// topic holds a topic's settings and the log of each partition.
 type topic struct {
-	id           string // once a plan has named it
+	id           string // empty until a compaction plan reveals it
 	settings     topics.Settings
 	reconfigured bool
 	logs         []*log
@@ -220,7 +224,8 @@ func (r *reference) configureTopic(c topics.ConfigureTopic, got topics.Status) t
 	return topics.Status{}
 }
 
-// describeTopics knows only the question for all topics.
+// describeTopics returns the expected response to DescribeTopics. It supports only requests for all
+// topics.
 func (r *reference) describeTopics(_ topics.DescribeTopics, got []topics.TopicState) (want []topics.TopicState) {
 	for i, name := range sortedKeys(r.topics) {
 		s := topics.TopicState{Name: name, Settings: r.topics[name].settings}
@@ -232,7 +237,7 @@ func (r *reference) describeTopics(_ topics.DescribeTopics, got []topics.TopicSt
 	return want
 }
 
-// at returns an element of a list, or the zero value.
+// at returns list[i], or the zero value if i is out of range.
 func at[T any](list []T, i int) (x T) {
 	if i < len(list) {
 		x = list[i]

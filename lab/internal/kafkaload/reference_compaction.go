@@ -11,10 +11,12 @@ import (
 	"quorumlab/internal/queue/topics"
 )
 
-// The service may choose when it compacts. So the reference doesn't predict what is dropped. It checks that
-// each record which goes may go, and that a cleaning which is over has left nothing to drop.
+// The service may choose when to compact, so the reference implementation does not predict which
+// records are removed. Instead, it checks that each removed record was eligible for removal, and
+// that a completed compaction leaves no eligible records behind.
 
-// keptRecord is a record that was written to a log.
+// keptRecord is a record that was written to a log, and which is remembered even after compaction
+// removes it.
 type keptRecord struct {
 	topics.Record
 	offset    int64
@@ -38,7 +40,7 @@ func (t *topic) duration(setting string) time.Duration {
 	return time.Duration(t.number(setting)) * time.Millisecond
 }
 
-// planCleanings accepts any plans, and learns the IDs of topics from them.
+// planCleanings accepts any compaction plans, and records the topic IDs that they contain.
 func (r *reference) planCleanings(_ topics.PlanCleanings, got topics.DueCleanings) topics.DueCleanings {
 	for _, plan := range got.Plans {
 		if t := r.topics[plan.Topic]; t != nil && t.id == "" {
@@ -64,7 +66,7 @@ func (r *reference) compact(c topics.Compact, response []byte) error {
 }
 
 func (l *log) compact(now time.Duration, c topics.Compact) error {
-	l.retain(now) // with the sizes that the batches have had so far
+	l.retain(now) // apply retention before compaction changes the batch sizes
 	stable := l.bounds(now, l.lowestStart).Stable
 	for _, change := range c.Changes {
 		i := slices.IndexFunc(l.entries, func(e *entry) bool { return e.offset == change.Offset })
@@ -72,7 +74,7 @@ func (l *log) compact(now time.Duration, c topics.Compact) error {
 			return fmt.Errorf("changes offset %d, where no batch begins", change.Offset)
 		}
 		if l.entries[i].end <= l.lowestStart {
-			continue // retention was faster
+			continue // retention has already deleted the batch
 		}
 		if err := l.change(now, stable, l.entries[i], change.Batch); err != nil {
 			return fmt.Errorf("at offset %d: %w", change.Offset, err)
@@ -84,7 +86,8 @@ func (l *log) compact(now time.Duration, c topics.Compact) error {
 	return nil
 }
 
-// change replaces a batch by what remains of it.
+// change replaces a batch with its compacted version, or returns an error if the compaction is not
+// allowed.
 func (l *log) change(now time.Duration, stable int64, e *entry, rest topics.Batch) error {
 	switch {
 	case e.end >= stable:
@@ -151,10 +154,11 @@ func (l *log) mayDropMarker(now time.Duration, marker *entry) bool {
 	})
 }
 
-// present reports whether consumers can certainly read a record.
+// present reports whether a record is guaranteed to be still readable.
 func (l *log) present(k *keptRecord) bool { return !k.dropped && k.offset >= l.highestStart }
 
-// longGone reports whether a consumer that has read a record has had time to read to the end.
+// longGone reports whether a record was removed long enough ago that any consumer that read it has
+// had time to reach the end of the log.
 func (l *log) longGone(now time.Duration, k *keptRecord) bool {
 	if k.offset < l.highestStart {
 		return true
@@ -162,7 +166,8 @@ func (l *log) longGone(now time.Duration, k *keptRecord) bool {
 	return k.dropped && now-k.droppedAt >= l.duration("delete.retention.ms")
 }
 
-// checkClean checks the records before an offset, after a cleaning.
+// checkClean checks that a completed compaction has left no removable records before the offset
+// end.
 func (l *log) checkClean(end, expired int64) error {
 	seen := map[string]bool{}
 	for _, k := range l.records {

@@ -8,26 +8,27 @@ import (
 	"quorumlab/internal/queue/topics"
 )
 
-// group is a consumer group with the classic protocol.
+// group is a consumer group that uses Kafka's classic rebalance protocol.
 type group struct {
 	kind, protocol, leader string
 	phase                  topics.Phase
-	deadline               time.Duration // of the phase
+	deadline               time.Duration // when the current phase times out
 	generation             int32
-	assignments            map[string]string // of the generation, by place; nil until the leader has sent them
-	members                []*member
-	invited                map[string]time.Duration // with their deadlines
-	commits                []commit
+	// by original member ID; nil until the leader sends this generation's assignments
+	assignments map[string]string
+	members     []*member
+	invited     map[string]time.Duration // IDs issued to members that have not joined yet, with their deadlines
+	commits     []commit
 }
 
 type member struct {
 	topics.Profile
 	id, instance     string
-	originalID       string // its first ID, which a static member keeps
+	originalID       string // first member ID, which a static member keeps across restarts
 	heard            time.Duration
 	joining, syncing bool
-	counted          bool  // it belongs to a generation
-	synced           int32 // the last generation whose assignment it has asked for
+	counted          bool  // the member has been included in a generation
+	synced           int32 // last generation for which the member requested its assignment
 }
 
 func (m *member) offers(protocol string) (metadata string, ok bool) {
@@ -46,7 +47,8 @@ func (g *group) static(instance string) *member {
 	return g.find(func(x *member) bool { return x.instance == instance && instance != "" })
 }
 
-// member returns the sender of a request, and why it is refused.
+// member looks up the group and member that sent a request. It returns a nonzero error code if the
+// request must be rejected.
 func (r *reference) member(c topics.Membership, checkGeneration bool) (*group, *member, topics.Code) {
 	g := r.groups[c.Group]
 	if g == nil {
@@ -77,7 +79,8 @@ func (r *reference) openGroup(name string) *group {
 	return r.groups[name]
 }
 
-// choice returns the first of the protocols that all members offer.
+// choice returns the first of the given protocols that every member supports, or "" if there is
+// none.
 func (g *group) choice(protocols []topics.Protocol) string {
 	for _, p := range protocols {
 		if g.find(func(x *member) bool { _, ok := x.offers(p.Name); return !ok }) == nil {
@@ -87,7 +90,8 @@ func (g *group) choice(protocols []topics.Protocol) string {
 	return ""
 }
 
-// elect returns the protocol that first gets the most votes.
+// elect returns the protocol with the most votes from the members. Ties go to the protocol that
+// reached that count first.
 func (g *group) elect() (winner string) {
 	votes := map[string]int{}
 	for _, x := range g.members {
@@ -113,7 +117,8 @@ func (g *group) enter(now time.Duration, phase topics.Phase) {
 	}
 }
 
-// advance begins a rebalance if something has changed, and the next generation if it is due.
+// advance starts a rebalance if changed is true. It completes the join phase, and starts the next
+// generation, once all members have joined or the phase has timed out.
 func (g *group) advance(now time.Duration, changed, timedOut bool) {
 	if changed && g.phase != topics.PreparingRebalance {
 		g.enter(now, topics.PreparingRebalance)
@@ -129,7 +134,7 @@ func (g *group) advance(now time.Duration, changed, timedOut bool) {
 		g.protocol = ""
 		g.leader = ""
 		g.enter(now, topics.Empty)
-	case first == nil: // only absent static members
+	case first == nil: // only static members remain, and none has rejoined
 		g.enter(now, topics.PreparingRebalance)
 	default:
 		leader := cmp.Or(g.find(func(x *member) bool { return x.joining && x.id == g.leader }), first)
@@ -153,7 +158,7 @@ func (g *group) remove(now time.Duration, chosen func(*member) bool) {
 	g.advance(now, changed, false)
 }
 
-// expire ends sessions and phases, and reports whether the group is forgotten.
+// expire handles session and phase timeouts, and reports whether the group should be deleted.
 func (g *group) expire(now time.Duration) bool {
 	for id, deadline := range g.invited {
 		if deadline <= now {
@@ -310,7 +315,7 @@ func (r *reference) leaveGroup(c topics.LeaveGroup, _ topics.Code) topics.Code {
 	case g != nil && g.invited[c.Member] > 0:
 		delete(g.invited, c.Member)
 		x = nil
-	case code != 0 && (x == nil || c.Member != ""): // an instance ID is enough
+	case code != 0 && (x == nil || c.Member != ""): // a static member may leave with only its instance ID
 		return code
 	}
 	g.remove(r.now(), func(y *member) bool { return y == x })

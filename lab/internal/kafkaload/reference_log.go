@@ -10,37 +10,38 @@ import (
 	"quorumlab/internal/queue/topics"
 )
 
-// log is a partition.
+// log is the reference implementation of a partition.
 type log struct {
 	*topic
 	entries []*entry
-	records []*keptRecord // of all entries
-	// The service may choose when retention deletes a batch. So the start is only known to be in a range.
+	records []*keptRecord // records from all entries
+	// The service may choose when retention deletes a batch, so we know only that the log's start
+	// offset is between lowestStart and highestStart.
 	lowestStart, highestStart int64
-	olderProducers            int64 // up to this ID, they may have written to a deleted topic of the same name
+	olderProducers            int64 // producers up to this ID may have written to a deleted topic with the same name
 }
 
-// entry is a batch, or the marker at the end of a transaction.
+// entry is a record batch, or a marker that ends a transaction.
 type entry struct {
-	batch       topics.Batch // as it was sent; nil for a marker
+	batch       topics.Batch // as sent by the producer; nil for a marker
 	producer    topics.Producer
-	commit      bool // of a marker
+	commit      bool // for a marker, whether the transaction committed
 	offset, end int64
 	bytes       int
 	at          time.Duration
-	swept       time.Duration // when silent producers were last forgotten before it
+	swept       time.Duration // when idle producers were last expired before this entry
 	timestamp   int64
-	appendTime  int64  // or -1
-	marker      *entry // that has ended its transaction
+	appendTime  int64  // -1 unless the topic uses LogAppendTime
+	marker      *entry // marker that ended this batch's transaction
 
 	records []*keptRecord
-	rest    topics.Batch // what compaction has left of the batch, if it has changed it
-	dropped bool         // by compaction
+	rest    topics.Batch // compacted batch, if compaction has modified it
+	dropped bool         // removed entirely by compaction
 }
 
 func (e *entry) open() bool { return e.batch != nil && e.batch.Transactional() && e.marker == nil }
 
-// matches reports whether a consumer has got the entry.
+// matches reports whether the fetched batch b is a correct copy of the entry.
 func (e *entry) matches(b topics.Batch) bool {
 	if len(e.rest) > 0 {
 		return bytes.Equal(b, e.rest)
@@ -67,7 +68,7 @@ func (t *topic) number(setting string) int64 {
 	return n
 }
 
-// markerBytes is the length of a batch with a marker.
+// markerBytes is the encoded size of a batch that contains a transaction marker.
 const markerBytes = 78
 
 func (l *log) append(now time.Duration, e *entry) {
@@ -92,14 +93,14 @@ func (l *log) append(now time.Duration, e *entry) {
 	l.records = append(l.records, e.records...)
 }
 
-// retain narrows the start. A batch may be deleted once it is beyond a limit of retention, and must be
-// deleted once it is a quarter beyond.
+// retain updates the range of valid start offsets. A batch may be deleted once it exceeds a
+// retention limit, and must be deleted once it exceeds the limit by 25%.
 func (l *log) retain(now time.Duration) {
 	if !l.hasPolicy("delete") {
 		return
 	}
 	age, size := time.Duration(l.number("retention.ms"))*time.Millisecond, l.number("retention.bytes")
-	var later int64 // bytes
+	var later int64 // total size of the later entries, in bytes
 	for _, e := range slices.Backward(l.entries) {
 		if age >= 0 && now-e.at >= age || size >= 0 && later >= size {
 			l.highestStart = max(l.highestStart, e.end)
@@ -111,7 +112,8 @@ func (l *log) retain(now time.Duration) {
 	}
 }
 
-// bounds returns the bounds with the possible start that is nearest to the one in an answer.
+// bounds returns the log's expected offsets. For the start offset, it uses the valid value closest
+// to start, which comes from the actual response.
 func (l *log) bounds(now time.Duration, start int64) topics.Bounds {
 	l.retain(now)
 	l.lowestStart = min(max(start, l.lowestStart), l.highestStart)
@@ -122,8 +124,8 @@ func (l *log) bounds(now time.Duration, start int64) topics.Bounds {
 	return b
 }
 
-// remembered returns the entries of a producer since it was last silent for a day, and the highest ID
-// of any producer that has been.
+// remembered returns a producer's entries, newest first, since it was last idle for a day. It also
+// returns the highest ID of any producer that has been idle for that long.
 func (l *log) remembered(now time.Duration, id int64) (own []*entry, forgotten int64) {
 	next, gone := map[int64]time.Duration{}, false
 	for _, e := range slices.Backward(l.entries) {
@@ -142,7 +144,8 @@ func (l *log) remembered(now time.Duration, id int64) (own []*entry, forgotten i
 	return own, forgotten
 }
 
-// checkSequence returns the entry that a batch repeats, or why the batch is not the next one (KIP-98).
+// checkSequence validates a batch's sequence number (KIP-98). It returns the original entry if the
+// batch is a duplicate, or an error code if the batch is out of order or has a stale epoch.
 func (l *log) checkSequence(now time.Duration, b topics.Batch) (*entry, topics.Code) {
 	sender := b.Producer()
 	own, forgotten := l.remembered(now, sender.ID)
@@ -193,7 +196,8 @@ func (r *reference) produce(c topics.Produce, got topics.Produced) topics.Produc
 	return topics.Produced{Offset: e.offset, AppendTime: e.appendTime, Start: l.bounds(r.now(), got.Start).Start}
 }
 
-// visible returns the entries that end after an offset and that a consumer may read.
+// visible returns the entries that a consumer may read, starting with the entry that contains
+// offset.
 func (l *log) visible(b topics.Bounds, offset int64, committed bool) (all []*entry) {
 	for _, e := range l.entries {
 		if !e.dropped && e.end > offset && (!committed || e.end <= b.Stable) {
@@ -220,7 +224,8 @@ func (r *reference) fetch(c topics.Fetch, got []topics.Fetched) (want []topics.F
 		batches, next := slices.Collect(topics.Batches(at(got, i).Batches)), from.Offset
 		for j, e := range l.visible(f.Bounds, from.Offset, c.Committed) {
 			fits := e.bytes <= remaining && len(f.Batches)+e.bytes <= int(from.MaxBytes)
-			// Once something was left out, the service need not look for shorter batches.
+			// Once a batch has been omitted for lack of space, the service need not look for
+			// smaller batches that would fit.
 			if !fits && !empty || cut && j >= len(batches) {
 				f.More, cut = true, true
 				break
@@ -242,7 +247,8 @@ func (r *reference) fetch(c topics.Fetch, got []topics.Fetched) (want []topics.F
 	return want
 }
 
-// aborted returns the aborted transactions that overlap a range of offsets, in the order of their ends.
+// aborted returns the aborted transactions that overlap the given offset range, in the order in
+// which they ended.
 func (l *log) aborted(begin, end int64) (spans []topics.Span) {
 	for _, m := range l.entries {
 		if m.batch != nil || m.commit || m.dropped || m.offset < begin {
@@ -264,7 +270,7 @@ func (r *reference) findOffset(c topics.FindOffset, got topics.FoundOffset) topi
 	for _, e := range l.visible(want.Bounds, max(c.From, want.Start), c.Committed) {
 		if c.Timestamp >= 0 && e.timestamp >= c.Timestamp {
 			if !e.matches(got.Batch) {
-				want.Batch = append(slices.Clip(e.batch), 0) // differs from any answer
+				want.Batch = append(slices.Clip(e.batch), 0) // guaranteed to differ from the actual response
 			} else {
 				want.Batch = got.Batch
 			}

@@ -8,17 +8,18 @@ import (
 	"quorumlab/internal/queue/topics"
 )
 
-// transaction is the state of a transactional ID. Epochs don't overflow in a run.
+// transaction is the state of a transactional ID. We assume that epochs never overflow during a
+// run.
 type transaction struct {
 	producer topics.Producer
-	previous topics.Producer // that may repeat the request which has raised the epoch
-	outcome  string          // of the last transaction: "", "ongoing", "commit" or "abort"
+	previous topics.Producer // previous epoch, which may retry the request that bumped the epoch
+	outcome  string          // state of the latest transaction: "", "ongoing", "commit" or "abort"
 	since    time.Duration
 	timeout  time.Duration
-	parts    map[any]bool // partitions, and names of groups
+	parts    map[any]bool // partitions and group names included in the transaction
 }
 
-// owner returns why a producer may not use a transactional ID.
+// owner returns an error code unless p is the current owner of the transactional ID.
 func (r *reference) owner(name string, p topics.Producer) topics.Code {
 	switch x := r.transactions[name]; {
 	case x == nil || x.producer.ID != p.ID && (p != x.previous || p == topics.NoProducer):
@@ -29,7 +30,8 @@ func (r *reference) owner(name string, p topics.Producer) topics.Code {
 	return 0
 }
 
-// admit returns why a producer may not write to a partition or a group.
+// admit returns an error code unless p may write to the given partition or group within its
+// transaction.
 func (r *reference) admit(name string, p topics.Producer, part any, implicit bool) topics.Code {
 	switch code := r.owner(name, p); {
 	case code == topics.ProducerFenced:
@@ -56,7 +58,7 @@ func (r *reference) finish(x *transaction, outcome string, raiseEpoch bool) {
 		x.previous = x.producer
 		x.producer.Epoch++
 	}
-	for part := range x.parts { // each is changed by itself, so the order doesn't matter
+	for part := range x.parts { // the partitions are independent, so map order does not matter
 		p, _ := part.(topics.Partition)
 		l := r.log(p)
 		if l == nil {
@@ -148,7 +150,7 @@ func (r *reference) endTransaction(c topics.EndTransaction, _ topics.Granted) to
 	code := r.owner(c.Transaction, c.Producer)
 	ended := code != topics.InvalidProducerIDMapping && (x.outcome == "commit" || x.outcome == "abort")
 	switch {
-	case ended && (c.Fence && c.Producer == x.previous || !c.Fence && code == 0): // a repetition
+	case ended && (c.Fence && c.Producer == x.previous || !c.Fence && code == 0): // a retry of a completed request
 		if outcome != x.outcome {
 			return rejected(topics.InvalidTxnState)
 		}
@@ -162,7 +164,8 @@ func (r *reference) endTransaction(c topics.EndTransaction, _ topics.Granted) to
 	return topics.Granted{Producer: x.producer}
 }
 
-// commit is an offset that a group has stored. The last one that isn't pending counts.
+// commit is an offset that a group has committed. The current offset is the latest commit that is
+// not pending in a transaction.
 type commit struct {
 	topics.Offset
 	pending *transaction

@@ -7,17 +7,19 @@ import (
 	"quorumlab/internal/queue/topics"
 )
 
-// table is a compacted topic, which only the reference judges.
+// table is the only partition of a compacted topic. It is checked only by the reference
+// implementation.
 var table = topics.Partition{Topic: "table"}
 
-// tableUser writes to the table, reads it, and compacts it as a server does. There are two, so that a cleaner
-// meets the commands of another one, as after a change of the leader.
+// tableUser writes to and reads from the compacted topic, and compacts it in the same way as a
+// server. A run has two such clients, so that their compaction commands interleave, as they can
+// after a leader change.
 type tableUser struct {
 	*client
 	created  bool
 	producer topics.Producer
 	sequence int32
-	end      int64 // of the table, as far as it knows
+	end      int64 // last known end offset of the table
 
 	cleaner *topics.Cleaner
 	unsent  *topics.Compact
@@ -38,7 +40,7 @@ func (u *tableUser) step() {
 	pick(u.r, u.write, u.write, u.write, u.transact, u.read, u.clean, u.clean, u.clean)()
 }
 
-// last sends the last command of a step.
+// last sends the final command of a step, passes the result to learn, and ends the step.
 func last[R any](u *tableUser, c topics.Command[R], learn func(R)) {
 	request(u.client, c, func(result R) {
 		learn(result)
@@ -77,7 +79,8 @@ func (u *tableUser) administer() {
 	}
 }
 
-// write writes a few records, in a transaction if the user has a producer ID.
+// write produces a few random records. If the client has a producer ID, it writes half of its
+// batches in a transaction.
 func (u *tableUser) write() {
 	records := make([]topics.Record, 1+u.r.IntN(3))
 	for i := range records {
@@ -103,7 +106,8 @@ func (u *tableUser) write() {
 	})
 }
 
-// transact ends the user's transaction. After an error, it begins as a new producer.
+// transact commits or aborts the client's current transaction. If the client has no producer ID,
+// for example after an error, it requests a new ID instead.
 func (u *tableUser) transact() {
 	granted := func(g topics.Granted) {
 		u.producer = g.Producer
@@ -122,7 +126,7 @@ func (u *tableUser) read() {
 	last(u, topics.Fetch{Committed: u.sometimes(2), MaxBytes: u.fetchBytes(), From: []topics.Position{from}}, ignore)
 }
 
-// clean takes a cleaning one command further, or repeats an old command.
+// clean sends the next command of the current compaction, or occasionally resends an old command.
 func (u *tableUser) clean() {
 	switch {
 	case len(u.sent) > 0 && u.sometimes(10):
@@ -132,7 +136,7 @@ func (u *tableUser) clean() {
 	case u.cleaner == nil || u.cleaner.Done():
 		last(u, topics.PlanCleanings{}, func(due topics.DueCleanings) {
 			for _, plan := range due.Plans {
-				u.cleaner = topics.NewCleaner(plan, nil) // no batch is compressed
+				u.cleaner = topics.NewCleaner(plan, nil) // no batches are compressed
 			}
 		})
 	default:
@@ -142,11 +146,12 @@ func (u *tableUser) clean() {
 
 func (u *tableUser) feedCleaner() {
 	fetch := u.cleaner.Next()
-	fetch.MaxBytes = pick(u.r, 500, fetch.MaxBytes, fetch.MaxBytes) // so that a small table takes several commands too
+	// a low limit makes even a small table need multiple commands
+	fetch.MaxBytes = pick(u.r, 500, fetch.MaxBytes, fetch.MaxBytes)
 	last(u, fetch, func(fetched []topics.Fetched) {
 		compact, err := u.cleaner.Take(fetched[0])
 		if err != nil {
-			panic(err) // the reference has checked the batches
+			panic(err) // the reference implementation has already validated the batches
 		}
 		u.unsent = compact
 	})

@@ -6,12 +6,13 @@ import (
 	"quorumlab/internal/queue/topics"
 )
 
-// walker sends random commands about its own topics, groups and transactions. Most fit what it has
-// heard so far. It uses both protocols for transactions, and makes every mistake.
+// walker sends random commands for its own topics, groups and transactions. Most commands are
+// consistent with earlier responses, but some are deliberately invalid. It uses both the original
+// and the KIP-890 transaction protocols.
 type walker struct {
 	*client
 	members   [4]topics.Membership
-	producers [3]topics.Producer // with the transactional IDs x, y and none
+	producers [3]topics.Producer // producers with transactional ID "x", with "y", and with no ID
 	sequences map[sequenceKey]int32
 	ends      map[topics.Partition]int64
 	sent      []topics.Produce
@@ -30,7 +31,7 @@ func newWalker(c *client) *walker {
 	return w
 }
 
-// try sends a command as a whole step.
+// try sends a command, passes the result to each learn function, and ends the step.
 func try[R any](w *walker, c topics.Command[R], learn ...func(R)) {
 	request(w.client, c, func(result R) {
 		for _, f := range learn {
@@ -50,7 +51,8 @@ func (w *walker) partition() topics.Partition {
 	return topics.Partition{Topic: pick(w.r, "t", "t", "t", "u"), Index: pick[int32](w.r, 0, 0, 0, 0, 1, 1, 2)}
 }
 
-// offset draws an offset that is often near the end of a partition, and sometimes outside.
+// offset returns a random offset that is usually near the end of the partition, and sometimes out
+// of range.
 func (w *walker) offset(p topics.Partition) int64 {
 	return w.ends[p] + 1 - w.r.Int64N(min(w.ends[p]+3, pick[int64](w.r, 5, 20, 1000)))
 }
@@ -86,7 +88,8 @@ func (w *walker) administer() {
 	}
 }
 
-// producer draws a producer, sometimes with an old epoch or another one's transactional ID.
+// producer chooses a random producer. It sometimes returns a stale epoch or another producer's
+// transactional ID.
 func (w *walker) producer() (own *topics.Producer, p topics.Producer, transaction string) {
 	i := w.r.IntN(len(w.producers))
 	own, p = &w.producers[i], w.producers[i]

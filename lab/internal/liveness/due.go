@@ -9,8 +9,9 @@ import (
 	"quorumlab/sim"
 )
 
-// AfterFaults returns when all faults have ended or a quorum was healed, and the service has had time to
-// recover. It returns false if a fault never ends and no quorum is healed. Then an outage may last forever.
+// AfterFaults returns the time by which the service should have recovered, measured from when a
+// quorum is healed or the last fault ends. It reports false if a fault never ends and no quorum is
+// healed, in which case an outage may last forever.
 func (l Limits) AfterFaults(faults sim.Schedule) (from time.Duration, ends bool) {
 	var last time.Duration
 	for _, f := range faults {
@@ -23,7 +24,8 @@ func (l Limits) AfterFaults(faults sim.Schedule) (from time.Duration, ends bool)
 	return last + l.Settle, !slices.ContainsFunc(faults, schedules.IsEndless)
 }
 
-// DueBy returns the time from which a schedule requires an answer to every operation, or false if there is none.
+// DueBy returns the liveness deadline for a fault schedule: the time after which every operation
+// must receive a response. It reports false if the schedule has no such deadline.
 func (l Limits) DueBy(faults sim.Schedule) (from time.Duration, due bool) {
 	if l.Due > 0 {
 		return l.Due, true
@@ -31,8 +33,9 @@ func (l Limits) DueBy(faults sim.Schedule) (from time.Duration, due bool) {
 	return l.AfterFaults(faults)
 }
 
-// DueFrom is DueBy, except if the run shows that the faults were not over: a heal has left
-// too much broken, or a clock is still far behind.
+// DueFrom is like DueBy, but also reports false if the run shows that the faults were still in
+// effect at the deadline. This happens if a heal left too few healthy servers, or if a clock was
+// still far behind.
 func (r *Run) DueFrom() (from time.Duration, due bool) {
 	from, due = r.DueBy(r.Faults)
 	if !due || r.TrustsSchedule || r.Due > 0 || len(r.Periods) == 0 {
@@ -49,13 +52,15 @@ func (r *Run) DueFrom() (from time.Duration, due bool) {
 	return from, !last.ClientDown && len(last.Healthy) >= r.Needed && last.From+r.Settle <= from
 }
 
-// deadlineIn returns when service is due in a period. A server whose clock was set back may wait for a
-// deadline that it has computed before.
+// deadlineIn returns the time from which the service must be available during period p. It allows
+// extra time if a clock was set back, because the server may be waiting for a deadline that it
+// computed before the jump.
 func (l Limits) deadlineIn(p sim.Period) time.Duration {
 	return max(p.From, p.ClocksCaughtUp) + l.Settle
 }
 
-// Core returns the servers that can work together in a period, if only slowly.
+// Core returns the servers that can communicate with each other during period p, even if only
+// slowly.
 func Core(p sim.Period) []node.ID {
 	if p.Disturbed {
 		return p.Slowed
@@ -63,10 +68,11 @@ func Core(p sim.Period) []node.ID {
 	return p.Healthy
 }
 
-// HasQuorum reports whether enough members are in the core of a period.
+// HasQuorum reports whether the servers that can communicate during period p include a quorum of
+// members.
 func (s Service) HasQuorum(p sim.Period) bool { return s.membersInCore(p) >= s.Needed }
 
-// membersInCore leaves out the spare servers.
+// membersInCore returns the number of servers in Core(p), not counting spares.
 func (s Service) membersInCore(p sim.Period) (count int) {
 	for _, id := range Core(p) {
 		if int(id) <= s.Servers {

@@ -10,7 +10,8 @@ import (
 	"quorumlab/sim"
 )
 
-// Excuse returns why a correct protocol might not serve in a period, or an empty text.
+// Excuse returns a reason why even a correct protocol might be unavailable during period p, or ""
+// if there is no such reason.
 func (r *Run) Excuse(p sim.Period) string {
 	switch {
 	case p.Disturbed && p.Slowed == nil:
@@ -31,12 +32,14 @@ func (r *Run) Excuse(p sim.Period) string {
 	return ""
 }
 
-// mayLackQuorum reports whether a change has asked for members of which too few work in a period.
+// mayLackQuorum reports whether any requested membership has fewer than a quorum of working servers
+// during period p.
 func (r *Run) mayLackQuorum(p sim.Period) bool {
 	return slices.ContainsFunc(r.Changes, func(m Members) bool { return countInCore(m.Servers, p) < m.Needed })
 }
 
-// hasLostData reports whether one of a period's healthy servers may have to recover from all the others.
+// hasLostData reports whether a healthy server in period p may have lost data, in which case it may
+// need all the other servers in order to recover.
 func (r *Run) hasLostData(p sim.Period) bool {
 	return slices.ContainsFunc(r.Hits, func(h sim.Hit) bool {
 		start, _ := h.Fault.Window()
@@ -54,20 +57,21 @@ func countInCore(servers []node.ID, p sim.Period) (count int) {
 	return count
 }
 
-// mayBeSlowIn reports whether a correct service might miss the limits in a period.
+// mayBeSlowIn reports whether a correct service might miss the time limits during period p.
 func (r *Run) mayBeSlowIn(p sim.Period) bool {
 	others := r.Servers + r.Spares - r.membersInCore(p)
-	reachesCore := r.Timeout >= time.Duration(2*others+1)*r.Try // before the client gives up
+	reachesCore := r.Timeout >= time.Duration(2*others+1)*r.Try // a client finds a healthy server before it times out
 	return r.MayBeSlow || p.Disturbed || !reachesCore || len(r.Changes) > 0
 }
 
-// allowsUnluckyOperations reports whether clients may still ask servers that can't answer when service is due.
+// allowsUnluckyOperations reports whether clients may still contact unavailable servers after the
+// liveness deadline, so that individual operations can legitimately time out.
 func (r *Run) allowsUnluckyOperations() bool {
 	return slices.ContainsFunc(r.Faults, schedules.IsHeal) || slices.ContainsFunc(r.Faults, schedules.ChangesMembers)
 }
 
-// needsResponse reports whether the servers are to blame if an operation has no answer. They aren't if its client
-// was down or paused meanwhile.
+// needsResponse reports whether the servers are required to respond to o. They are not if the
+// client was down or paused during the operation, or if o is one of the final reads.
 func (r *Run) needsResponse(o *workload.Operation) bool {
 	if r.HasFinalReads && o.Number == 0 {
 		return false

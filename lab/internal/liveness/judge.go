@@ -8,32 +8,34 @@ import (
 	"quorumlab/sim"
 )
 
-// Finding is what a run shows about liveness.
+// Finding is the result of the liveness check for a run.
 type Finding struct {
-	// Overdue is the first outage once service was due for good, or nil. It is the plainest failure.
+	// Overdue is the first outage after the final liveness deadline, or nil. It is the clearest
+	// evidence of a failure.
 	Overdue *Outage
-	// Others are in periods with enough healthy servers, or at the end of the run.
+	// Others lists any other outages, which occurred either while enough servers were healthy or at
+	// the end of the run.
 	Others []Outage
-	// Resumed means that the end of the run shows a working service.
+	// Resumed reports whether the service was shown to be working at the end of the run.
 	Resumed bool
-	// Doubt says why it doesn't show that, although there is no outage. It may be empty.
+	// Doubt explains why Resumed is false even though no outage was found. It may be empty.
 	Doubt string
 }
 
-// Outage is a time in which a service owed answers, and didn't give them.
+// Outage is an interval during which the service should have responded to clients but did not.
 type Outage struct {
 	Text      string
-	Operation *workload.Operation // that shows it, or nil
-	Until     time.Duration       // the end of the period in which it was seen
-	MayBeSlow bool                // a correct service might be that slow, so only a longer run can tell
+	Operation *workload.Operation // operation that demonstrates the outage, or nil
+	Until     time.Duration       // end of the period in which the outage was observed
+	MayBeSlow bool                // a correct service could be this slow, so a longer run must confirm the outage
 }
 
-// Judge judges the run.
+// Judge runs the liveness check and returns its findings.
 func (r *Run) Judge() Finding {
 	from, due := r.DueFrom()
 	var f Finding
 	switch {
-	case r.OwnClients: // their driver knows whether they are done
+	case r.OwnClients: // the workload's driver decides whether its clients have finished
 	case due:
 		f.Overdue = r.pendingFrom(from)
 	case r.IsPrograms:
@@ -58,12 +60,13 @@ func (r *Run) periodsToCheck(due bool) []sim.Period {
 	case r.WhileFaulty == NoPeriod, r.WhileFaulty == PeriodsUnlessDue && due:
 		return nil
 	case due && !r.allowsUnluckyOperations():
-		return r.Periods[:len(r.Periods)-1] // the last one has had the stricter check
+		return r.Periods[:len(r.Periods)-1] // the last period is covered by the stricter pendingFrom check
 	}
 	return r.Periods
 }
 
-// checkEnd says whether the end of a run without an outage shows that service has resumed.
+// checkEnd determines whether the service had recovered by the end of a run in which no outage was
+// found.
 func (r *Run) checkEnd(from time.Duration, due bool) Finding {
 	const unchecked = "Liveness was not checked at the end, because "
 	if !due {
@@ -82,7 +85,8 @@ func (r *Run) checkEnd(from time.Duration, due bool) Finding {
 	return Finding{}
 }
 
-// checkRejections finds that service has resumed, unless all writes or all reads are refused from a time on.
+// checkRejections concludes that the service has recovered, unless it rejected all writes or all
+// reads after the given time.
 func (r *Run) checkRejections(from time.Duration) Finding {
 	for _, kind := range []Kind{Write, Read} {
 		switch first := r.firstFinalRejection(from, kind); {
@@ -97,12 +101,13 @@ func (r *Run) checkRejections(from time.Duration) Finding {
 	return Finding{Resumed: true}
 }
 
-// outage returns one that lasts until the end of the run.
+// outage returns an Outage that lasts until the end of the run.
 func (r *Run) outage(o *workload.Operation, format string, arguments ...any) *Outage {
 	return &Outage{Text: fmt.Sprintf(format, arguments...), Operation: o, Until: r.Length, MayBeSlow: r.MayBeSlow}
 }
 
-// StopsWithExcuse reports whether answers have stopped at the end, where a fault that goes on may explain that.
+// StopsWithExcuse reports whether responses stopped at the end of the run while a fault that could
+// explain the outage was still active.
 func (r *Run) StopsWithExcuse() bool {
 	last := r.lastPeriod()
 	if _, due := r.DueFrom(); due || r.Excuse(last) == "" {

@@ -10,13 +10,14 @@ import (
 	"quorumlab/sim"
 )
 
-// pendingFrom requires service once the faults have been over for long enough. Every
-// operation called from then on needs an answer, and so does every older one that a client
-// still waits for.
+// pendingFrom returns the first outage after the liveness deadline, or nil. Every operation issued
+// after the deadline must receive a response, as must any earlier operation that a client is still
+// retrying.
 //
-// If a schedule heals only a quorum, single operations may still be unlucky: one message is
-// lost, and the next server asked is down. The same holds after a change of members, because clients
-// also ask machines that are no members. Then some other operation must be answered in the meantime.
+// If the schedule heals only a quorum, an individual operation may still time out, for example if a
+// message is lost and the next server that the client tries is down. The same applies after a
+// membership change, because clients also contact non-members. In these cases, it is enough for
+// some other operation to succeed in the meantime.
 func (r *Run) pendingFrom(due time.Duration) *Outage {
 	allowsUnlucky := r.allowsUnluckyOperations()
 	called, rejected := 0, 0
@@ -44,8 +45,8 @@ func (r *Run) pendingFrom(due time.Duration) *Outage {
 	return nil
 }
 
-// pendingIn requires answers until the end of a period, to both writes and reads. Clients also ask the servers outside
-// its core, so single operations may be unlucky. Only answers that stop for the rest of the period are an outage.
+// pendingIn returns an outage if reads or writes stop succeeding for the remainder of period p.
+// Individual timeouts are tolerated, because clients also contact unhealthy servers.
 func (r *Run) pendingIn(p sim.Period) *Outage {
 	from := r.deadlineIn(p)
 	if from >= p.Until {
@@ -62,7 +63,8 @@ func (r *Run) pendingIn(p sim.Period) *Outage {
 	return outage
 }
 
-// findOutage is firstOfOutage for all operations, and then for each kind.
+// findOutage calls firstOfOutage for all operations, then for writes only, and then for reads only.
+// It returns the first match.
 func (r *Run) findOutage(from, until time.Duration) (*workload.Operation, Kind) {
 	for _, kind := range []Kind{Any, Write, Read} {
 		if o := r.firstOfOutage(from, until, kind); o != nil {
@@ -72,10 +74,12 @@ func (r *Run) findOutage(from, until time.Duration) (*workload.Operation, Kind) 
 	return nil, ""
 }
 
-// firstOfOutage returns an operation which shows that service has stopped between two times, or nil. Such an
-// operation has waited in vain after the last answer, or is one of several that were refused.
+// firstOfOutage returns an operation that proves the service stopped responding between from and
+// until, or nil. The operation either waited for a full timeout after the last successful response,
+// or is one of a series of rejected operations.
 func (r *Run) firstOfOutage(from, until time.Duration, wanted Kind) *workload.Operation {
-	// A service with its own clients may refuse for its own reasons, and so may one that answers another kind.
+	// A rejection may be legitimate if the workload has custom clients, or if the service is still
+	// completing other kinds of operation.
 	mayReject := r.OwnClients || wanted != Any
 	lastResponse := from
 	var failed []*workload.Operation
@@ -85,7 +89,7 @@ func (r *Run) firstOfOutage(from, until time.Duration, wanted Kind) *workload.Op
 		case o.Ended < from || o.Called > until || wanted != Any && kind != wanted:
 		case o.Ended <= until && (isCompleted(o) || mayReject && isRejected(o)):
 			lastResponse = max(lastResponse, o.Ended)
-		case r.OwnClients && kind == Read: // a consumer may wait for ever
+		case r.OwnClients && kind == Read: // a consumer may legitimately wait forever
 		case r.needsResponse(o):
 			failed = append(failed, o)
 		}
@@ -96,7 +100,8 @@ func (r *Run) firstOfOutage(from, until time.Duration, wanted Kind) *workload.Op
 			rejected++
 		}
 		waited := min(o.Ended, until)-max(o.Called, lastResponse) >= r.Timeout
-		// A driver's history doesn't say when a client gave up, but a later answer shows that it has.
+		// A custom driver's history does not record when a client gave up on an operation, but a
+		// later response to the same client shows that it did.
 		timedOut := waited && (!r.OwnClients || lastResponse == from && r.noResponseAfter(o, until))
 		if timedOut || rejected >= SignificantCalls {
 			return o
@@ -105,21 +110,24 @@ func (r *Run) firstOfOutage(from, until time.Duration, wanted Kind) *workload.Op
 	return nil
 }
 
-// noResponseAfter reports whether an operation's client was not answered again up to a time.
+// noResponseAfter reports whether the client that issued o received no response to any later
+// operation by the given time.
 func (r *Run) noResponseAfter(o *workload.Operation, until time.Duration) bool {
 	return !slices.ContainsFunc(r.Operations, func(later workload.Operation) bool {
 		return later.Machine == o.Machine && later.Call > o.Call && later.Ended <= until && !isUnknown(&later)
 	})
 }
 
-// significantRejections in a row are no bad luck, even for a server that sheds much of its load.
+// significantRejections is the number of consecutive rejections that cannot be explained by chance,
+// even if the server is shedding much of its load.
 const significantRejections = 20
 
-// firstFinalRejection returns the first refusal after a time, if a kind of operation has succeeded only before it.
-// Otherwise it returns nil. A kind that has never succeeded is missing from the evidence anyway.
+// firstFinalRejection returns the first rejected operation after from, if operations of the given
+// kind succeeded before that time but were consistently rejected afterwards. Otherwise, it returns
+// nil. A kind that never succeeded is ignored, because it is already reported as missing evidence.
 func (r *Run) firstFinalRejection(from time.Duration, kind Kind) (first *workload.Operation) {
 	rejected, enough := 0, significantRejections
-	if r.MayBeSlow { // it has fewer operations, and the longer run makes more
+	if r.MayBeSlow { // a slow run has fewer operations, and the longer follow-up run will add more
 		enough = SignificantCalls
 	}
 	for i := len(r.Operations) - 1; i >= 0; i-- {
@@ -137,9 +145,10 @@ func (r *Run) firstFinalRejection(from time.Duration, kind Kind) (first *workloa
 	return nil
 }
 
-// pendingWithoutLostServers requires some service of programs although servers never return. Programs don't say
-// how many servers they need. So they must have shown that they do without these: seconds later, and until
-// the next fault, they have accepted changes.
+// pendingWithoutLostServers checks the liveness of real programs when some servers never restart.
+// Programs do not declare a quorum size, so we require responses only if the remaining servers have
+// proved to be sufficient: they must have accepted writes several seconds after the loss, and
+// shortly before the next fault.
 func (r *Run) pendingWithoutLostServers() *Outage {
 	const shownAfter = 3 * time.Second
 	lost, next := time.Duration(0), schedules.Forever
@@ -176,7 +185,7 @@ func (r *Run) pendingWithoutLostServers() *Outage {
 	return r.outage(called[0], "no operation was answered from %v on, though the same servers had served without the others until %v", due, next)
 }
 
-// AnsweredBetween reports whether any operation was answered after one time and up to another.
+// AnsweredBetween reports whether any operation succeeded in the interval (after, until].
 func (r *Run) AnsweredBetween(after, until time.Duration) bool {
 	return slices.ContainsFunc(r.Operations, func(o workload.Operation) bool {
 		return isCompleted(&o) && o.Ended > after && o.Ended <= until

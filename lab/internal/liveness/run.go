@@ -1,9 +1,13 @@
-// Package liveness judges whether a service has answered its clients when it had to.
+// Package liveness checks that a service responded to its clients whenever it was required to be
+// available.
 //
-// It asks the three questions of TigerBeetle's simulator. From when has a core of servers been healthy (due.go)? Which
-// operations were pending then (pending.go)? Is there an excuse for that (excuse.go)? [Run.Judge] puts them together.
+// The check follows TigerBeetle's simulator and has three steps. It determines when a core of
+// servers became healthy (due.go), finds the operations that were still pending afterwards
+// (pending.go), and looks for a legitimate reason for the delay (excuse.go). [Run.Judge] combines
+// these steps.
 //
-// It simulates nothing. If only another run can tell, package lab makes that run, with a schedule from schedule.go.
+// This package does not run simulations. If a follow-up run is needed to reach a verdict, package
+// lab performs it, using a fault schedule from schedule.go.
 package liveness
 
 import (
@@ -15,77 +19,83 @@ import (
 	"quorumlab/sim"
 )
 
-// Run is a run that has ended, with the limits that apply to it.
+// Run describes a completed run and the liveness requirements that apply to it.
 type Run struct {
 	Operations []workload.Operation
 	KindOf     func(linearizability.Input) Kind
 	Faults     sim.Schedule
 	Hits       []sim.Hit
 	Periods    []sim.Period
-	Changes    []Members // each change that was asked for
+	Changes    []Members // every requested membership change
 	Length     time.Duration
-	EndedCalm  bool // it has ended early, because every client was answered
+	EndedCalm  bool // the run ended early because every client had received a response
 
 	Service
 	Limits
 	Rules
 }
 
-// Kind is what an operation does. Operations of other kinds, such as acknowledgements, have the empty one.
+// Kind classifies an operation as a read or a write. It is empty for other operations, such as
+// acknowledgements.
 type Kind string
 
-// The kinds.
+// Operation kinds.
 const (
 	Read  Kind = "read"
 	Write Kind = "write"
-	Any   Kind = "operation" // selects all
+	Any   Kind = "operation" // matches every kind
 )
 
-// Members are those of a cluster after a change.
+// Members describes the cluster membership after a change.
 type Members struct {
 	Servers []node.ID
-	Needed  int // how many of them must be healthy
+	Needed  int // number of these servers that must be healthy
 }
 
-// Service says what the servers need, and how the clients behave.
+// Service describes the servers' quorum requirements and the clients' behaviour.
 type Service struct {
 	Servers, Spares int
-	Needed          int  // how many members must be healthy
-	NeedsUnknown    bool // the service may need other servers than Needed says
-	IsPrograms      bool // they have a monotonic clock, and can show by serving which servers they need
-	ForgetsAtCrash  bool
-	OwnClients      bool // they go on until their work is done, and may wait or be refused for their own reasons
-	HasFinalReads   bool // the operations with Number zero; they need no answer
+	Needed          int  // number of members that must be healthy
+	NeedsUnknown    bool // Needed may not reflect which servers the service requires
+	// IsPrograms reports whether the servers are real programs. These use a monotonic clock, and
+	// their quorum requirements are inferred from their behaviour.
+	IsPrograms     bool
+	ForgetsAtCrash bool
+	// OwnClients reports whether the workload has custom clients. These run until their work is
+	// done, and may legitimately block or be rejected.
+	OwnClients    bool
+	HasFinalReads bool // operations with Number zero are final reads, which need no response
 }
 
-// Limits are the times that a service has.
+// Limits holds the time limits for the liveness check.
 type Limits struct {
-	Duration  time.Duration // in which clients begin operations
-	Settle    time.Duration // to recover from a fault
-	Due       time.Duration // from when all operations need an answer; zero leaves that to the faults
-	Timeout   time.Duration // after which a client gives up
-	Try       time.Duration // after which it asks another server
-	MayBeSlow bool          // the load or the network may ask too much of a correct protocol
+	Duration  time.Duration // how long the clients issue operations
+	Settle    time.Duration // time allowed for recovery after a fault
+	Due       time.Duration // liveness deadline; if zero, it is derived from the faults
+	Timeout   time.Duration // time after which a client gives up on an operation
+	Try       time.Duration // time after which a client tries another server
+	MayBeSlow bool          // the load or network may be too demanding even for a correct protocol
 }
 
-// Rules say when and how service is required.
+// Rules specifies when the service must be available, and what counts as an outage.
 type Rules struct {
 	WhileFaulty    Periods
-	TrustsSchedule bool // the faults are over when the schedule says so, whatever the run shows
-	ForbidsRefusal bool // refusing all reads or all writes is an outage
-	NeedsLateCalls bool // say so if the clients stop too soon to show that service has resumed
+	TrustsSchedule bool // assume that faults end as scheduled, regardless of what the run shows
+	ForbidsRefusal bool // treat rejecting all reads or all writes as an outage
+	NeedsLateCalls bool // add a note if the clients stop too early to demonstrate recovery
 }
 
-// Periods says whether service is also required while faults go on, in each period with enough healthy servers.
+// Periods specifies whether the service must also be available while faults are active, in each
+// period that has enough healthy servers.
 type Periods uint8
 
-// The choices.
+// Values of Periods.
 const (
 	EachPeriod       Periods = iota
-	PeriodsUnlessDue         // only if service never becomes due for good
+	PeriodsUnlessDue         // only if the run has no final liveness deadline
 	NoPeriod
 )
 
-// SignificantCalls operations say something about a service. One or two may have been unlucky, or
-// refused for a reason of their own.
+// SignificantCalls is the minimum number of operations from which to draw a conclusion about a
+// service. One or two operations may fail by chance, or be rejected for unrelated reasons.
 const SignificantCalls = 3

@@ -8,20 +8,22 @@ import (
 	"quorumlab/sim"
 )
 
-// CanRelieve reports whether ending the endless faults of a schedule would give a service all that it needs. Lost
-// data doesn't come back when its fault ends.
+// CanRelieve reports whether ending the schedule's permanent faults would allow the service to
+// recover. It returns false if any fault loses data, because ending the fault does not restore the
+// data.
 func CanRelieve(faults sim.Schedule) bool {
 	return slices.ContainsFunc(faults, disturbsForever) && !slices.ContainsFunc(faults, schedules.LosesData)
 }
 
-// disturbsForever reports whether a fault has no end, and leaves its machines running. A server that has crashed
-// for good may have no code for a restart.
+// disturbsForever reports whether f never ends and does not keep its machines down. Permanent
+// crashes are excluded because the protocol may not implement restarts.
 func disturbsForever(f sim.Fault) bool {
 	t := sim.TraitsOf(f)
 	return schedules.IsEndless(f) && (t.Affects != sim.PartPower || t.Stops == "" || t.Triggered)
 }
 
-// Relieved returns a schedule in which such faults end at a time, and no further ones begin.
+// Relieved returns a copy of faults in which permanent faults, other than permanent crashes, end at
+// the given time. Faults that would start at or after that time are removed.
 func Relieved(faults sim.Schedule, at time.Duration) (relieved sim.Schedule) {
 	for _, f := range faults {
 		switch start, _ := f.Window(); {
@@ -35,7 +37,8 @@ func Relieved(faults sim.Schedule, at time.Duration) (relieved sim.Schedule) {
 	return relieved
 }
 
-// Frozen returns a schedule in which no fault begins or ends from a time on.
+// Frozen returns a copy of faults in which no fault begins or ends at or after the given time, so
+// the faults active at that time continue indefinitely.
 func Frozen(faults sim.Schedule, at time.Duration) (frozen sim.Schedule) {
 	for _, f := range faults {
 		switch start, end := f.Window(); {

@@ -1,6 +1,8 @@
-// Package meaning has the tests which show that a scenario means the same however it is written. They use only
-// exported names. Their cases are made from the fields of Scenario, its With methods and the table of
-// settings, so a new entry is tested too. The nightly checks run all cases, and the others a sample.
+// Package meaning tests that equivalent ways of writing a scenario behave identically. The tests
+// use only exported names. Their cases are generated from the fields of Scenario, its With methods
+// and the settings table, so new options are covered automatically. The nightly job runs every
+// case, and other test runs use a sample.
 //
-// These tests import packages that import lab. Among lab's own tests, they would make Go compile those a second time.
+// The tests are in a separate package because they import packages that depend on lab. As part of
+// lab's own tests, they would force Go to compile those packages a second time.
 package meaning

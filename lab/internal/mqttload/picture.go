@@ -11,24 +11,25 @@ import (
 	"quorumlab/sim"
 )
 
-// narrator has a step for each packet. What each side stores follows from its packets (MQTT 5.0 §4.3).
+// narrator adds a step to the diagram for each packet. It infers the session state on each side
+// from the packets (MQTT 5.0 §4.3).
 type narrator struct {
 	*driver
 	board      *picture.Board
-	playground *playground // or nil
+	playground *playground // nil outside the playground
 	payloads   map[flow]string
 	stored     map[node.ID]map[flow]bool
-	shown      map[string]int // messages that each subscriber has processed
-	// expired means that the running handler was called by a timer. Reconnected has the clients for which the
-	// picture has shown a new connection since then.
+	shown      map[string]int // number of processed messages already shown for each subscriber
+	// expired reports whether the current handler call was triggered by a timer, and reconnected
+	// lists the clients for which the diagram has shown a new connection during that call.
 	expired     bool
 	reconnected []node.ID
 }
 
-// topic is what the picture calls the only topic of the broker.
+// topic is the name shown in the diagram for the broker's only topic.
 const topic = "door"
 
-// flow is a handshake: a client of the broker, and a packet identifier.
+// flow identifies a handshake by its client and packet identifier.
 type flow struct {
 	client node.ID
 	packet uint16
@@ -70,7 +71,8 @@ func packetName(m node.Message) string {
 	return name
 }
 
-// packetOf returns the type and the identifier of a packet.
+// packetOf returns a packet's type name and packet identifier, or zero values if m is not an MQTT
+// packet.
 func packetOf(m node.Message) (string, uint16) {
 	switch m := m.(type) {
 	case mqtt.Publish:
@@ -87,8 +89,9 @@ func packetOf(m node.Message) (string, uint16) {
 	return "", 0
 }
 
-// store shows what a machine keeps of a handshake: the message or only its identifier, until a
-// packet comes. It reports whether the machine kept something before.
+// store shows that a machine is storing a message or packet ID until the named packet arrives. If
+// what is empty, it clears the stored item instead. It reports whether the machine already had
+// state for the handshake.
 func (n *narrator) store(id node.ID, f flow, what, until string) (before bool) {
 	if n.stored[id] == nil {
 		n.stored[id] = make(map[flow]bool)
@@ -152,8 +155,8 @@ func (n *narrator) Observe(e *sim.Event) {
 	}
 }
 
-// reconnect tells of the new connection for which the timer of a sender stands. MQTT 5.0 §4.4 forbids
-// repeating a packet at any other time.
+// reconnect narrates a new connection before a retransmission. MQTT 5.0 §4.4 allows retransmission
+// only after reconnecting, so the sender's retry timer represents a reconnection.
 func (n *narrator) reconnect(client node.ID, repeated picture.Step, packet string) {
 	if slices.Contains(n.reconnected, client) {
 		return
@@ -163,7 +166,7 @@ func (n *narrator) reconnect(client node.ID, repeated picture.Step, packet strin
 	n.board.Say(step.Says("%s connects again and resumes its session. Only now may %s repeat the %s.", sim.Name(client), repeated.From(), packet))
 }
 
-// sent tells of the first PUBLISH of a hop.
+// sent narrates the first transmission of a PUBLISH, by either the publisher or the broker.
 func (n *narrator) sent(id node.ID, f flow, p mqtt.Publish) {
 	copied := "keeps no copy"
 	if p.QoS > 0 {
@@ -177,7 +180,8 @@ func (n *narrator) sent(id node.ID, f flow, p mqtt.Publish) {
 	}
 }
 
-// arrived returns the step in which a machine gets a packet.
+// arrived updates the diagram when a machine receives a packet, and returns the step that narrates
+// it.
 func (n *narrator) arrived(id node.ID, f flow, m node.Message, step picture.Step) picture.Step {
 	name := sim.Name(id)
 	switch m := m.(type) {

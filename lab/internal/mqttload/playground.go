@@ -12,7 +12,8 @@ import (
 	"quorumlab/sim"
 )
 
-// PlaygroundClients counts the publisher and three subscribers.
+// PlaygroundClients is the number of clients in the playground: one publisher and three
+// subscribers.
 const PlaygroundClients = 4
 
 var (
@@ -24,12 +25,12 @@ var (
 	}}
 	killVerb = &picture.Verb{Name: picture.KillLeader.Name, Label: "Crash the broker", Rank: picture.KillLeader.Rank}
 
-	// Verbs lists what a user can make the clients of the playground do.
+	// Verbs lists the actions that a user can trigger on each playground client.
 	Verbs = picture.Verbs{"C1": {publishVerb, loseVerb}, "C2": {loseVerb}, "C3": {subscribeVerb, loseVerb}, "C4": {subscribeVerb, loseVerb}}
 )
 
-// playground is the driver of mqtt-playground. Each machine keeps its handler through a crash, as if
-// it had stored its session (MQTT 5.0 §4.1).
+// playground is the driver for the mqtt-playground scenario. Each machine's handler survives a
+// crash, which simulates a persistent session (MQTT 5.0 §4.1).
 type playground struct {
 	*driver
 	handlers map[node.ID]node.Handler
@@ -37,13 +38,13 @@ type playground struct {
 	losing   map[loss]bool
 }
 
-// loss is the next packet of a type between a client and the broker.
+// loss requests that the next packet of a given type between a client and the broker be dropped.
 type loss struct {
 	client node.ID
 	packet string
 }
 
-// NewPlayground returns the driver of a run.
+// NewPlayground returns a driver for a single mqtt-playground run.
 func NewPlayground(ctx workload.Context) workload.Driver {
 	config := Config{Subscribed: 2, Subscribers: 1, Patience: time.Second}
 	return &playground{driver: newDriver(config, ctx), handlers: make(map[node.ID]node.Handler), losing: make(map[loss]bool)}
@@ -67,7 +68,8 @@ func (p *playground) Client(number int, _ workload.Load) node.Factory {
 	}
 }
 
-// session is a handler that takes actions, and loses the packets that the user has chosen.
+// session wraps a handler to perform the user's actions and drop the packets that the user has
+// selected.
 type session struct {
 	node.Handler
 	playground *playground
@@ -103,7 +105,7 @@ func (s session) Receive(from node.ID, m node.Message) {
 }
 
 func level(text string) mqtt.QoS {
-	qos, _ := strconv.Atoi(text) // one of the choices
+	qos, _ := strconv.Atoi(text) // text is always one of the field's choices
 	return mqtt.QoS(qos)
 }
 
@@ -114,7 +116,7 @@ func (p *playground) Narrate(b *picture.Board) picture.Narrator {
 	return n
 }
 
-// offers returns the actions that make sense now.
+// offers returns the actions that are currently available to the user.
 func (p *playground) offers() []picture.Part {
 	publisher := workload.ClientID(1)
 	all := []picture.Part{picture.Offer(publisher, publishVerb), picture.Offer(publisher, loseVerb), picture.Offer(p.Servers[0], killVerb)}

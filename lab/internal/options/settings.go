@@ -9,7 +9,8 @@ import (
 	"quorumlab/raft"
 )
 
-// Settings configure a protocol. The comment of lab.Settings explains each field, because users read it there.
+// Settings configures a protocol. The fields are documented on the lab.Settings alias, which is
+// where users look for them.
 type Settings struct {
 	SnapshotEvery     int     `json:"snapshotEvery"`
 	SnapshotFileBytes int     `json:"snapshotFileBytes"`
@@ -33,7 +34,7 @@ type Settings struct {
 	EarlyRequests     bool    `json:"earlyRequests,omitempty"`
 	EqualTerms        bool    `json:"equalTerms,omitempty"`
 
-	// The files of a swarm don't have the fields from here on.
+	// The remaining fields are not saved in swarm configuration files.
 
 	ElectionTimeout time.Duration `json:"-"`
 	Heartbeat       time.Duration `json:"-"`
@@ -45,28 +46,28 @@ type Settings struct {
 	ties    ties
 }
 
-// Variant has options of Raft and Paxos that only the swarm changes.
+// Variant holds the Raft and Paxos options that only swarm testing varies.
 type Variant struct {
-	ProbeFirst, PromiseLast, SlowRetransmit bool // as in step mode
-	Thrifty, QuickCandidates                bool // as in the queue's server
+	ProbeFirst, PromiseLast, SlowRetransmit bool // used by step mode
+	Thrifty, QuickCandidates                bool // used by the real queue server
 }
 
-// WithVariant returns the settings with other options of that kind.
+// WithVariant returns a copy of s that uses the variant v.
 func WithVariant(s Settings, v Variant) Settings {
 	s.variant = v
 	return s
 }
 
-// VariantOf returns them.
+// VariantOf returns the variant set by [WithVariant].
 func VariantOf(s Settings) Variant { return s.variant }
 
-// Timeouts returns the shortest election timeout and the time between heartbeats.
+// Timeouts returns the minimum election timeout and the heartbeat interval.
 func Timeouts(s Settings) (election, heartbeat time.Duration) {
 	election = cmp.Or(s.ElectionTimeout, 150*time.Millisecond)
 	return election, cmp.Or(s.Heartbeat, election/3)
 }
 
-// cluster returns the cluster's name.
+// cluster returns the cluster name, or "" if s.Named is false.
 func (s Settings) cluster() string {
 	if s.Named {
 		return "lab"
@@ -74,16 +75,16 @@ func (s Settings) cluster() string {
 	return ""
 }
 
-// Reads is a way to answer read-only requests.
+// Reads specifies how a protocol serves read-only requests.
 type Reads string
 
 const (
-	ReadLog    Reads = "log"    // through the log, like a write
-	ReadQuorum Reads = "quorum" // the leader first asks a quorum whether it is still the leader
-	ReadLease  Reads = "lease"  // the leader has a lease, which relies on clocks
+	ReadLog    Reads = "log"    // replicate the read through the log, like a write
+	ReadQuorum Reads = "quorum" // the leader first confirms its leadership with a quorum
+	ReadLease  Reads = "lease"  // the leader reads locally under a lease, which relies on clocks
 )
 
-// RaftConfig returns the configuration of a Raft cluster.
+// RaftConfig returns the Raft configuration for the given servers and settings.
 func RaftConfig(servers []node.ID, settings Settings) raft.Config {
 	SplitPlain(&settings)
 	config := raft.DefaultConfig(servers)
@@ -127,7 +128,7 @@ func RaftConfig(servers []node.ID, settings Settings) raft.Config {
 	return config
 }
 
-// PaxosConfig returns the configuration of a Paxos cluster.
+// PaxosConfig returns the Paxos configuration for the given servers and settings.
 func PaxosConfig(servers []node.ID, settings Settings) paxos.Config {
 	SplitPlain(&settings)
 	config := paxos.DefaultConfig(servers)
@@ -172,10 +173,10 @@ func PaxosConfig(servers []node.ID, settings Settings) paxos.Config {
 	return config
 }
 
-// RequestsElect reports whether a request can make a server of Paxos run for election.
+// RequestsElect reports whether a client request can cause a Paxos server to start an election.
 func RequestsElect(s Settings) bool { return s.EarlyRequests || !s.EqualTerms }
 
-// matchRaft gives Paxos the values that Raft has with the same settings.
+// matchRaft adjusts the Paxos configuration p to match the Raft configuration r.
 func matchRaft(p *paxos.Config, r raft.Config) {
 	p.PreVote = r.PreVote
 	p.AskFirst = r.PreVote

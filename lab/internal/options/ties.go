@@ -5,14 +5,16 @@ import (
 	"quorumlab/node"
 )
 
-// ties stands for the order in which servers win ties. It is no list, because users compare Settings.
+// ties determines the order in which servers win ties. It stores a seed rather than a slice so that
+// Settings remains comparable.
 type ties struct {
 	seed    uint64
 	servers int
 }
 
-// WithTies returns the settings of a run in which the seed decides which of the servers win ties. Otherwise the
-// same server would lead more often than the others, which matters if they are in different regions.
+// WithTies returns a copy of s in which the seed determines which server wins a tie. Otherwise, the
+// same server would become leader more often than the others, which would bias the results if the
+// servers are in different regions.
 func WithTies(s Settings, seed uint64, servers int) Settings {
 	s.ties = ties{seed, servers}
 	return s

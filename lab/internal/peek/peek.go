@@ -1,4 +1,4 @@
-// Package peek looks into the fields of a handler, for what the handler doesn't report itself.
+// Package peek uses reflection to extract information that a handler does not report itself.
 package peek
 
 import (
@@ -13,16 +13,16 @@ import (
 	"quorumlab/rsm"
 )
 
-// StateRunes limits the description of a server's state.
+// StateRunes is the number of characters after which [State] truncates a description.
 const StateRunes = 400
 
-// State describes the state of a server in one line: the result of its String method, or its
-// fields. For fields with many values it only gives their number. It leaves out pointers, because
-// addresses differ from run to run.
+// State returns a one-line description of a server's state. It uses the handler's String method if
+// there is one, and otherwise lists its fields. Collections are shown by their length only.
+// Pointers are omitted, because addresses differ between runs.
 func State(h node.Handler) string {
 	text := ""
 	if s, ok := h.(fmt.Stringer); ok {
-		text = fmt.Sprint(s) // it survives a panic in String
+		text = fmt.Sprint(s) // fmt recovers from a panic in String
 	} else {
 		text = fields(reflect.Indirect(reflect.ValueOf(h)))
 	}
@@ -35,7 +35,7 @@ func State(h node.Handler) string {
 	return text
 }
 
-// fields lists the fields of a struct with their names.
+// fields formats the fields of a struct as name=value pairs.
 func fields(v reflect.Value) string {
 	if v.Kind() != reflect.Struct {
 		return v.Type().String()
@@ -62,13 +62,13 @@ func fields(v reflect.Value) string {
 	return strings.Join(all, " ")
 }
 
-// machineDepth is how many fields deep Machine looks. Four are usual: handler, executor,
-// sessions, state machine.
+// machineDepth is the maximum nesting depth that Machine searches. The typical depth is four:
+// handler, executor, sessions and state machine.
 const machineDepth = 6
 
-// Machine finds the state machine that a handler replicates among its fields, or nil. Every
-// replicated service has one. Many don't report how much of a log they have applied, and some
-// have no log.
+// Machine searches the fields of h for its replicated state machine, and returns nil if it finds
+// none. This works for any replicated service, even one that does not report an applied index or
+// has no log.
 func Machine(h node.Handler) rsm.StateMachine {
 	level := []reflect.Value{reflect.ValueOf(h)}
 	for range machineDepth {
@@ -89,8 +89,8 @@ func Machine(h node.Handler) rsm.StateMachine {
 	return nil
 }
 
-// machineFields returns the fields of a struct that may lead to a state machine. It skips the
-// environment, which leads to other servers.
+// machineFields returns the fields of a struct that may contain a state machine. It skips the
+// node.Env, through which other servers would be reachable.
 func machineFields(v reflect.Value) (fields []reflect.Value) {
 	for i := range v.NumField() {
 		f := v.Field(i)

@@ -1,4 +1,5 @@
-// Package replicas compares the state machines of a cluster with each other, and with a reference.
+// Package replicas compares a cluster's state machines with each other and with a reference
+// implementation.
 package replicas
 
 import (
@@ -13,28 +14,30 @@ import (
 	"quorumlab/rsm"
 )
 
-// Checker checks that all replicas apply the same commands with the same answers, and have the
-// same state after each. It only looks at state machines, and knows nothing about the protocol.
+// Checker verifies that all replicas apply the same commands, return the same results and reach the
+// same states. It observes only the state machines, so it works with any protocol.
 type Checker struct {
-	every     uint64 // number of commands between comparisons of whole states; zero means never
+	every     uint64 // commands between full state comparisons; zero disables them
 	reference workload.Reference
-	after     []outcome // the outcome after 1, 2, 3, ... commands, as first seen
+	after     []outcome // after[i] is the first outcome observed for command i+1
 	violation *node.Violation
 }
 
-// New returns a checker that also compares whole states after every so many commands.
+// New returns a checker that validates results against reference. The every argument is the number
+// of commands between comparisons of the replicas' full states, or zero to disable them.
 func New(reference workload.Reference, every uint64) *Checker {
 	return &Checker{reference: reference, every: every}
 }
 
-// outcome has hashes of the last command, its answer, and everything so far.
+// outcome holds hashes of the latest command, of its result, and of the entire history so far.
 type outcome struct{ last, result, all uint64 }
 
-// StateEquality is the invariant that replicas have the same state after the same number of
-// commands.
+// StateEquality names the invariant that replicas that have applied the same number of commands
+// have the same state.
 const StateEquality = "State Equality"
 
-// RightAnswer is the invariant that commands get the right answers.
+// RightAnswer names the invariant that every command returns the same result as the reference
+// implementation.
 const RightAnswer = "Right Answer"
 
 // Check implements lab.Invariants.
@@ -48,7 +51,8 @@ func (c *Checker) CheckAll() error {
 	return nil
 }
 
-// compare takes the outcome after a number of commands on one replica.
+// compare checks one replica's outcome for a command against the first outcome recorded at the same
+// position.
 func (c *Checker) compare(commands uint64, o outcome, command []byte) {
 	switch {
 	case commands == uint64(len(c.after))+1:
@@ -61,7 +65,7 @@ func (c *Checker) compare(commands uint64, o outcome, command []byte) {
 	}
 }
 
-// differsIn describes the first difference.
+// differsIn describes how two outcomes differ.
 func (o outcome) differsIn(other outcome) string {
 	switch {
 	case o.last != other.last:
@@ -72,14 +76,15 @@ func (o outcome) differsIn(other outcome) string {
 	return "the last command and its answer are equal, but the states differ, or differed before"
 }
 
-// recordWrongResult records a wrong answer, if it is the first.
+// recordWrongResult records a RightAnswer violation if wrong is not nil and there is no earlier
+// violation.
 func (c *Checker) recordWrongResult(wrong error) {
 	if wrong != nil && c.violation == nil {
 		c.violation = &node.Violation{Invariant: RightAnswer, Detail: wrong.Error()}
 	}
 }
 
-// Wrap wraps the state machine of a replica.
+// Wrap returns a state machine that forwards to inner and reports every command to the checker.
 func (c *Checker) Wrap(inner rsm.StateMachine) rsm.StateMachine {
 	m := &comparedMachine{StateMachine: inner, replicas: c}
 	if s, ok := inner.(storable); ok {
@@ -91,19 +96,19 @@ func (c *Checker) Wrap(inner rsm.StateMachine) rsm.StateMachine {
 	return m
 }
 
-// comparedMachine reports every command to the checker. Its snapshots include the number of
-// commands.
+// comparedMachine wraps a state machine and reports every command to the checker. It prefixes
+// snapshots with its command count and hash, so that comparisons can continue after a restore.
 type comparedMachine struct {
 	rsm.StateMachine
 	replicas *Checker
 	commands uint64
-	hash     uint64 // of all commands and answers
+	hash     uint64 // hash of all commands and results so far
 }
 
-// Unwrapped returns the machine without the comparison.
+// Unwrapped returns the underlying state machine.
 func (m *comparedMachine) Unwrapped() rsm.StateMachine { return m.StateMachine }
 
-// stampedMachine is a comparedMachine that depends on time.
+// stampedMachine is a comparedMachine for a state machine that timestamps its commands.
 type stampedMachine struct {
 	*comparedMachine
 	rsm.Stamper
@@ -117,8 +122,9 @@ func (m *comparedMachine) Apply(command []byte) []byte {
 	if h, ok := m.StateMachine.(interface{ Hash() uint64 }); ok && m.replicas.every > 0 && m.commands%m.replicas.every == 0 {
 		m.hash = rsm.HashWord(m.hash, h.Hash())
 	}
-	// Hash may read the disk, and an error there ends the process. So the reference gets the command
-	// only now, when the outcome is sure to be recorded. Otherwise it would get it from the next replica too.
+	// Hash may read from the disk, and a read error terminates the simulated process. We therefore
+	// apply the command to the reference only now, when the outcome is certain to be recorded.
+	// Otherwise, the next replica would apply the same command to the reference again.
 	if m.commands == uint64(len(m.replicas.after))+1 {
 		m.replicas.recordWrongResult(m.replicas.reference.Apply(command, result))
 	}
@@ -126,7 +132,7 @@ func (m *comparedMachine) Apply(command []byte) []byte {
 	return result
 }
 
-// Read implements rsm.StateMachine. Only the answers of the most advanced replica are checked.
+// Read implements rsm.StateMachine. It checks the result only if this replica is fully up to date.
 func (m *comparedMachine) Read(command []byte) []byte {
 	result := m.StateMachine.Read(command)
 	if m.commands == uint64(len(m.replicas.after)) {
@@ -135,7 +141,7 @@ func (m *comparedMachine) Read(command []byte) []byte {
 	return result
 }
 
-// comparedPrefix is the length of the counters before a snapshot.
+// comparedPrefix is the size in bytes of the command count and hash that precede a snapshot.
 const comparedPrefix = 16
 
 func (m *comparedMachine) prefix() []byte {
@@ -159,7 +165,7 @@ func (m *comparedMachine) Restore(snapshot []byte) error {
 	return m.restore(blob.Of(snapshot), func(rest blob.List) error { return m.StateMachine.Restore(rest.Whole()) })
 }
 
-// restore reads the counters, and passes the rest of a snapshot to inner.
+// restore reads the command count and hash from a snapshot, and passes the remainder to inner.
 func (m *comparedMachine) restore(snapshot blob.List, inner func(blob.List) error) error {
 	rest, ok := snapshot.Cut(func(b []byte) (int, bool) { return len(b) - comparedPrefix, len(b) >= comparedPrefix })
 	if !ok {
@@ -173,14 +179,15 @@ func (m *comparedMachine) restore(snapshot blob.List, inner func(blob.List) erro
 	return nil
 }
 
-// storable is a state machine that can live in the files of its snapshot: the queue.
+// storable is implemented by state machines, such as the message queue, that can keep their data in
+// snapshot files.
 type storable interface {
 	rsm.Stamper
 	SnapshotBlobs() blob.List
 	RestoreBlobs(blob.List) error
 }
 
-// storedMachine is a comparedMachine that is storable.
+// storedMachine is a comparedMachine for a storable state machine.
 type storedMachine struct {
 	stampedMachine
 	inner storable
@@ -192,7 +199,8 @@ func (m storedMachine) SnapshotBlobs() blob.List {
 
 func (m storedMachine) RestoreBlobs(snapshot blob.List) error {
 	err := m.restore(snapshot, m.inner.RestoreBlobs)
-	if err != nil && m.replicas.violation == nil { // the server would take it for damage, which others repair
+	// report it here, because the server would treat it as corruption and repair it from its peers
+	if err != nil && m.replicas.violation == nil {
 		m.replicas.violation = &node.Violation{Invariant: StateEquality, Detail: "a replica can't restore a snapshot: " + err.Error()}
 	}
 	return err

@@ -1,4 +1,5 @@
-// Package revealed checks any protocol by what its servers show of themselves.
+// Package revealed checks protocol-independent invariants, using only the state that servers expose
+// through standard interfaces.
 package revealed
 
 import (
@@ -11,28 +12,29 @@ import (
 	"quorumlab/sim"
 )
 
-// The names of the invariants. Package lab explains them.
+// Invariant names, which are documented in package lab.
 const (
 	ReplicasAgree    = "Replicas Agree"
 	OneLeaderPerTerm = "One Leader per Term"
 	DamageHasACause  = "Damage Has a Cause"
 )
 
-// Checker checks any protocol by what its servers show of themselves. It doesn't end the run,
-// because a wrong answer to a client would be better evidence.
+// Checker checks protocol-independent invariants, using only the state that servers expose. It does
+// not stop the run at a violation, because an incorrect response to a client later on would be
+// better evidence.
 type Checker struct {
 	world     faulty
-	mayForget bool                // losing data needs no cause
-	reads     map[string]bool     // commands that change nothing
-	next      map[uint64]step     // by the history of commands before it
-	saved     map[uint64]position // that of a snapshot, by its content
+	mayForget bool                // servers may lose data even without a disk fault
+	reads     map[string]bool     // read-only commands
+	next      map[uint64]step     // next command, keyed by the hash of the preceding history
+	saved     map[uint64]position // position of each snapshot, keyed by its content hash
 	leaders   map[uint64]node.ID
-	booted    []*replica // since the last call of a server
-	differs   *[2]step   // until the end of the call in which they have
+	booted    []*replica // replicas created since the last handler call
+	differs   *[2]step   // conflicting steps, reported when the current handler call ends
 	describe  func(command []byte) string
-	Newest    leadership // seen last
+	Newest    leadership // most recently observed leader
 	Broken    *node.Violation
-	At        time.Duration // when it broke
+	At        time.Duration // time of the violation
 }
 
 type leadership struct {
@@ -40,29 +42,31 @@ type leadership struct {
 	Term   uint64
 }
 
-// step is a command that a replica has applied.
+// step records a command that a replica applied.
 type step struct {
 	position
 	command string
 	by      *replica
 }
 
-// position is how far a replica has come.
+// position identifies a point in a replica's command history.
 type position struct {
-	history uint64 // all commands and answers so far, hashed
-	writes  int    // their number
+	history uint64 // hash of all commands and results so far
+	writes  int    // number of writes applied
 }
 
-// replica is a state machine from one start of its server on.
+// replica identifies one incarnation of a server's state machine.
 type replica struct{ server node.ID }
 
-// faulty is what a Checker asks a world.
+// faulty is the subset of sim.World that a Checker needs.
 type faulty interface {
 	Now() time.Duration
 	DiskDamaged(id node.ID) bool
 }
 
-// New returns a checker. The reads are the commands that change nothing.
+// New returns a checker for w. The reads map contains the read-only commands, which are ignored
+// when replicas are compared. If mayForget is true, servers may lose data even without a disk
+// fault.
 func New(w faulty, reads map[string]bool, mayForget bool) *Checker {
 	return &Checker{
 		world: w, reads: reads, mayForget: mayForget,
@@ -81,9 +85,10 @@ func (c *Checker) violate(invariant, format string, details ...any) {
 	c.Broken, c.At = &node.Violation{Invariant: invariant, Detail: detail}, c.world.Now()
 }
 
-// AfterCall checks a server whose handler has just been called.
+// AfterCall checks a server's invariants. It must be called after every call to the server's
+// handler.
 func (c *Checker) AfterCall(id node.ID, h node.Handler) {
-	for _, b := range c.booted { // a state machine doesn't know its server
+	for _, b := range c.booted { // replicas created during this call belong to this server
 		b.server = id
 	}
 	c.booted = nil
@@ -106,7 +111,7 @@ func (c *Checker) AfterCall(id node.ID, h node.Handler) {
 	}
 }
 
-// explain describes two steps that follow the same writes.
+// explain describes two conflicting steps that follow the same history.
 func (c *Checker) explain(first, second step) string {
 	one, other := sim.Name(first.by.server), sim.Name(second.by.server)
 	if one == other {
@@ -119,7 +124,8 @@ func (c *Checker) explain(first, second step) string {
 	return fmt.Sprintf("%s, but %s has applied %s", applied, other, c.describe([]byte(second.command)))
 }
 
-// describerOf returns a function that says what a command does, in the words of a state machine if it has any.
+// describerOf returns a function that formats a command for display, using m's DescribeCommand
+// method if it has one.
 func describerOf(m rsm.StateMachine) func([]byte) string {
 	describer, _ := m.(rsm.CommandDescriber)
 	return func(command []byte) string {
@@ -131,8 +137,8 @@ func describerOf(m rsm.StateMachine) func([]byte) string {
 	}
 }
 
-// checkTerm checks that a leader is the only one in its term. Leads may return a round that
-// several servers share; the Term of node.Status may not.
+// checkTerm checks that no other server has been leader in the same term. It uses Status.Term,
+// which must be unique to a leader, whereas Leads may return a round that multiple servers share.
 func (c *Checker) checkTerm(id node.ID, h node.Handler) {
 	s, reports := h.(node.StatusReporter)
 	if !reports {
@@ -148,7 +154,8 @@ func (c *Checker) checkTerm(id node.ID, h node.Handler) {
 	c.leaders[term] = id
 }
 
-// Follow returns the state machine of a replica with a check of every command.
+// Follow wraps a replica's state machine so that every command it applies is checked. It returns
+// nil if inner is nil.
 func (c *Checker) Follow(inner rsm.StateMachine) rsm.StateMachine {
 	if inner == nil {
 		return nil
@@ -174,7 +181,7 @@ func (c *Checker) Follow(inner rsm.StateMachine) rsm.StateMachine {
 	return m
 }
 
-// trackedMachine is a state machine whose commands are checked.
+// trackedMachine wraps a state machine and checks the commands that it applies.
 type trackedMachine struct {
 	rsm.StateMachine
 	checker *Checker
@@ -182,8 +189,8 @@ type trackedMachine struct {
 	position
 }
 
-// unknown is the history of a machine that was restored from a snapshot which several
-// histories lead to. Its later commands are not compared.
+// unknown is the history hash of a state machine that was restored from a snapshot whose history is
+// ambiguous or was never observed. Such a state machine's later commands are not compared.
 const unknown = 1
 
 // Apply implements rsm.StateMachine.
@@ -229,7 +236,7 @@ func (m *trackedMachine) Restore(snapshot []byte) error {
 	return err
 }
 
-// piecewiseMachine is a followed state machine that gives its snapshots in pieces.
+// piecewiseMachine is a trackedMachine that implements rsm.Piecewise.
 type piecewiseMachine struct{ *trackedMachine }
 
 // SnapshotPieces implements rsm.Piecewise.

@@ -11,19 +11,20 @@ import (
 	"quorumlab/sim"
 )
 
-// Some protocols survive only if few servers are down at once. Their schedules are changed
-// before the run, so that reports and files show the faults that really happened.
+// Some protocols tolerate only a limited number of simultaneous server failures. For these, we
+// adjust the fault schedule before the run, so that reports and saved files show the faults that
+// were actually injected.
 //
-// A server that has lost its state is as good as down until it has recovered, and other
-// faults may delay that without bound. So where a schedule stops many servers and has other
-// faults too, all its crashes hit the same few servers.
+// A server that has lost its state is effectively down until it has recovered, and other faults can
+// delay its recovery indefinitely. If a schedule stops many servers and also contains other faults,
+// we therefore confine all of its crashes to the same few servers.
 
-// recoveryTime is how long a server has to recover before the next one may stop, if there are
-// no faults but crashes.
+// recoveryTime is the time allowed for a server to recover before another server may crash, in a
+// schedule that contains only crashes.
 const recoveryTime = 500 * time.Millisecond
 
-// LimitDown returns a schedule in which at most some of the servers are down or recovering at
-// once.
+// LimitDown returns a version of schedule in which at most maxDown servers are down or recovering
+// at any time.
 func LimitDown(schedule sim.Schedule, maxDown, servers int, r *rand.Rand) sim.Schedule {
 	plain := withoutReferences(schedule)
 	if limited := limitDown(plain, maxDown, servers, r); !slices.Equal(limited, plain) {
@@ -38,7 +39,7 @@ func limitDown(schedule sim.Schedule, maxDown, servers int, r *rand.Rand) sim.Sc
 		start, _ := f.Window()
 		return cut && start >= cutOff && (stoppedBy(f, servers).Count() > 0 || maxDown == 0 && cutsForever(f))
 	})
-	for i, f := range schedule { // a crash of too many becomes one of fewer
+	for i, f := range schedule { // retarget crashes that stop too many servers
 		if crashesOnce(f) && stoppedBy(f, servers).Count() > maxDown {
 			target := sim.AnyOne
 			if maxDown == (servers-1)/2 {
@@ -53,7 +54,8 @@ func limitDown(schedule sim.Schedule, maxDown, servers int, r *rand.Rand) sim.Sc
 	stoppable := chooseStoppable(schedule, maxDown, servers, r)
 	var limited sim.Schedule
 	for _, f := range schedule {
-		// Two wipes of one disk must not overlap, and roles may have become the same server.
+		// Drop a wipe that overlaps another wipe of the same disk, which can happen when two roles
+		// are confined to the same server.
 		if f = confine(f, stoppable, servers, r); f != nil && (!sim.TraitsOf(f).Wipes || append(limited, f).Validate() == nil) {
 			limited = append(limited, f)
 		}
@@ -61,7 +63,8 @@ func limitDown(schedule sim.Schedule, maxDown, servers int, r *rand.Rand) sim.Sc
 	return limited
 }
 
-// confine returns a fault that stops only stoppable servers, or nil if it can't be one.
+// confine returns a version of f that stops only the stoppable servers, or nil if that is not
+// possible.
 func confine(f sim.Fault, stoppable []node.ID, servers int, r *rand.Rand) sim.Fault {
 	stopped, traits := stoppedBy(f, servers), sim.TraitsOf(f)
 	switch {
@@ -81,24 +84,26 @@ func confine(f sim.Fault, stoppable []node.ID, servers int, r *rand.Rand) sim.Fa
 	return f
 }
 
-// crashesOnce reports whether a fault crashes machines when it begins, and leaves them their disks.
+// crashesOnce reports whether f crashes its targets once, when it begins, and leaves their disks
+// intact.
 func crashesOnce(f sim.Fault) bool {
 	t := sim.TraitsOf(f)
 	return t.Stops != "" && !t.Triggered && !t.Wipes
 }
 
-// stopped is which servers a fault may stop.
+// stopped describes the servers that a fault may stop.
 type stopped struct {
 	Named []node.ID
-	Other int // the number of those that it doesn't name
+	Other int // number of servers that are selected by role
 }
 
 func (s stopped) Count() int { return len(s.Named) + s.Other }
 
-// stoppedBy finds out which servers a fault may stop.
+// stoppedBy returns the servers that f may stop.
 func stoppedBy(f sim.Fault, servers int) stopped { return ServersIn(sim.TraitsOf(f).Stops, servers) }
 
-// ServersIn finds out which servers a target may select.
+// ServersIn returns the servers that target names, and the number of additional servers that it may
+// select by role.
 func ServersIn(target sim.Target, servers int) (s stopped) {
 	if target == "" {
 		return s
@@ -126,8 +131,8 @@ func ServersIn(target sim.Target, servers int) (s stopped) {
 	return s
 }
 
-// fewDown reports whether a schedule keeps to the limit as it is: it stops few servers in all,
-// or its only faults are crashes with enough time between them.
+// fewDown reports whether schedule already respects the limit. It does if it stops at most maxDown
+// servers in total, or if it contains only crashes that are far enough apart.
 func fewDown(schedule sim.Schedule, maxDown, servers int) bool {
 	var all stopped
 	onlyCrashes := true
@@ -154,8 +159,8 @@ func fewDown(schedule sim.Schedule, maxDown, servers int) bool {
 	})
 }
 
-// chooseStoppable chooses the servers that may stop: first those that are lost for good, then
-// others that the schedule names, then any.
+// chooseStoppable chooses up to maxDown servers that faults may stop. It prefers servers that are
+// permanently lost, then servers that the schedule names, and fills the remainder at random.
 func chooseStoppable(schedule sim.Schedule, maxDown, servers int, r *rand.Rand) (stoppable []node.ID) {
 	var order []node.ID
 	lost := LostMachines(schedule)
@@ -178,8 +183,8 @@ func chooseStoppable(schedule sim.Schedule, maxDown, servers int, r *rand.Rand) 
 	return stoppable
 }
 
-// HealAll returns a schedule that heals every machine that is not lost: a server that recovers
-// may need any of the others.
+// HealAll returns a copy of schedule in which every heal applies to all machines that are not
+// permanently lost, because a recovering server may need any of its peers.
 func HealAll(schedule sim.Schedule, machines int) sim.Schedule {
 	schedule = slices.Clone(schedule)
 	target := sim.All
@@ -197,8 +202,9 @@ func HealAll(schedule sim.Schedule, machines int) sim.Schedule {
 	return schedule
 }
 
-// firstEndlessCut returns when a schedule that heals nothing first cuts a server off for good, if it
-// does. From then on, that server is one of those that are down.
+// firstEndlessCut returns the time at which schedule first isolates a server permanently. From then
+// on, the server counts as down. It reports false if there is no such fault, or if the schedule
+// contains a heal.
 func firstEndlessCut(schedule sim.Schedule) (from time.Duration, cut bool) {
 	if _, heals := HealedTarget(schedule); heals {
 		return 0, false
@@ -211,11 +217,11 @@ func firstEndlessCut(schedule sim.Schedule) (from time.Duration, cut bool) {
 	return from, cut
 }
 
-// cutsForever reports whether a fault cuts servers off until after the run.
+// cutsForever reports whether f partitions servers for the rest of the run.
 func cutsForever(f sim.Fault) bool {
 	start, end := f.Window()
 	return sim.TraitsOf(f).Cuts != "" && (end == 0 || end-start >= Forever)
 }
 
-// IsDiskFault reports whether a fault concerns only servers that use their disk.
+// IsDiskFault reports whether f is a disk fault, which affects only servers that use their disk.
 func IsDiskFault(f sim.Fault) bool { return sim.TraitsOf(f).Affects == sim.PartDisk }

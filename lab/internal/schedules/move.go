@@ -6,10 +6,11 @@ import (
 	"quorumlab/node"
 )
 
-// Move is a planned change: the cluster moves to other machines, and one member stays.
+// Move is a planned membership change that migrates the cluster to different machines, keeping only
+// one of the old members.
 type Move struct {
 	At      time.Duration
 	Members []node.ID
 	Stays   node.ID
-	Decide  []node.ID // the members that leave; only they are asked for the change
+	Decide  []node.ID // departing members; the change request is sent only to them
 }

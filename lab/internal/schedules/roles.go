@@ -11,7 +11,7 @@ import (
 
 var randomRoles = []sim.Target{sim.AnyOne, sim.Follower, sim.Minority, sim.Majority, sim.LeaderMinority}
 
-// targetsOf returns the targets of a fault that are not empty.
+// targetsOf returns the values of all non-empty sim.Target fields in f.
 func targetsOf(f sim.Fault) (targets []sim.Target) {
 	value := reflect.Indirect(reflect.ValueOf(f))
 	for _, field := range reflect.VisibleFields(value.Type()) {
@@ -22,23 +22,24 @@ func targetsOf(f sim.Fault) (targets []sim.Target) {
 	return targets
 }
 
-// HasRandomTarget reports whether a fault draws the servers that it hits.
+// HasRandomTarget reports whether f chooses any of its target servers at random.
 func HasRandomTarget(f sim.Fault) bool {
 	targets := targetsOf(f)
 	return slices.ContainsFunc(targets, func(t sim.Target) bool { return slices.ContainsFunc(randomRoles, t.Includes) })
 }
 
-// HasUncertainTarget reports whether a fault draws its servers, or takes those of another fault.
+// HasUncertainTarget reports whether f chooses its servers at random or refers to the servers
+// chosen by another fault.
 func HasUncertainTarget(f sim.Fault) bool {
 	targets := targetsOf(f)
 	return HasRandomTarget(f) || slices.ContainsFunc(targets, HasReference)
 }
 
-// HasReference reports whether a target names the servers of a fault, see sim.HitBy.
+// HasReference reports whether t refers to the servers affected by another fault; see sim.HitBy.
 func HasReference(t sim.Target) bool { return strings.Contains(string(t), "@") }
 
-// ValidateReferences returns an error if a reference fits two different faults of a schedule. It looks at the
-// targets of the schedule, and at some others.
+// ValidateReferences returns an error if a sim.HitBy reference matches two different faults in
+// schedule. It checks the references in the schedule's own targets and in others.
 func ValidateReferences(schedule sim.Schedule, others ...sim.Target) error {
 	targets := slices.Clone(others)
 	for _, f := range schedule {
@@ -56,8 +57,8 @@ func ValidateReferences(schedule sim.Schedule, others ...sim.Target) error {
 	return nil
 }
 
-// withoutReferences returns a schedule whose faults have the target of an earlier fault instead of a reference to it.
-// They stop as many servers as before.
+// withoutReferences returns a copy of schedule in which each sim.HitBy reference is replaced with
+// the target of the referenced fault. Each fault still stops the same number of servers.
 func withoutReferences(schedule sim.Schedule) sim.Schedule {
 	plain := slices.Clone(schedule)
 	for i, f := range schedule {
@@ -68,7 +69,7 @@ func withoutReferences(schedule sim.Schedule) sim.Schedule {
 	return plain
 }
 
-// referredTo replaces the references in a target of a fault.
+// referredTo resolves the sim.HitBy references in target, which belongs to the fault f.
 func referredTo(target sim.Target, f sim.Fault, schedule sim.Schedule) sim.Target {
 	var parts []string
 	start, _ := f.Window()
@@ -85,14 +86,15 @@ func referredTo(target sim.Target, f sim.Fault, schedule sim.Schedule) sim.Targe
 			parts = append(parts, string(referredTo(append(targets, sim.All)[0], earlier, schedule)))
 		}
 	}
-	if len(parts) == 0 { // shrinking has removed that fault
+	if len(parts) == 0 { // shrinking removed the referenced fault
 		return sim.AnyOne
 	}
 	return sim.Target(strings.Join(parts, "+"))
 }
 
-// Choices returns the choices that belong to the faults of a schedule. They may have been made for a slightly
-// different one: shrinking removes faults and moves them, and message types are translated for each protocol.
+// Choices matches previously recorded server choices to the faults in schedule. The choices may
+// come from a slightly different schedule, because shrinking removes and moves faults, and message
+// types are translated for each protocol.
 func Choices(schedule sim.Schedule, made []sim.Choice) (kept []sim.Choice) {
 	if len(made) == 0 {
 		return nil
@@ -128,7 +130,8 @@ func Choices(schedule sim.Schedule, made []sim.Choice) (kept []sim.Choice) {
 	return kept
 }
 
-// isVariantOf reports whether two faults differ only in their times, or else only in what is neither time nor target.
+// isVariantOf reports whether a and b are the same kind of fault and either differ only in their
+// times, or have the same times and targets.
 func isVariantOf(a, b sim.Fault) bool {
 	if a.Kind() != b.Kind() {
 		return false
@@ -138,7 +141,7 @@ func isVariantOf(a, b sim.Fault) bool {
 	return Moved(a, 0, 0) == Moved(b, 0, 0) || distance(a, b) == 0 && slices.Equal(targets, others)
 }
 
-// distance says how far the windows of two faults are apart.
+// distance returns the mean difference between the start times and the end times of two faults.
 func distance(a, b sim.Fault) int64 {
 	start, end := a.Window()
 	otherStart, otherEnd := b.Window()

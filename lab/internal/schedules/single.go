@@ -8,21 +8,24 @@ import (
 	"quorumlab/sim"
 )
 
-// MessageLog observes a run, and describes what has happened to its messages as faults of single messages.
+// MessageLog records the messages of a run, so that each loss, delay or duplication can be
+// expressed as an explicit single-message fault.
 type MessageLog struct {
 	typeOf   func(node.Message) string
-	messages []*message // by their number, from 1 on
+	messages []*message // indexed by message ID minus 1
 	routes   map[route][]*message
-	crashed  map[node.ID]time.Duration // when, for machines that are down
+	crashed  map[node.ID]time.Duration // crash time of each machine that is currently down
 	restarts sim.Schedule
 }
 
-// NewMessageLog returns an empty log. The function names the type of a message, or returns nothing.
+// NewMessageLog returns an empty log. The typeOf function returns the name of a message's type, or
+// "" if it is unknown.
 func NewMessageLog(typeOf func(node.Message) string) *MessageLog {
 	return &MessageLog{typeOf: typeOf, routes: make(map[route][]*message), crashed: make(map[node.ID]time.Duration)}
 }
 
-// route selects the messages of one type on a link. Without a type, it selects all.
+// route identifies the messages of one type on a network link. An empty type matches all messages
+// on the link.
 type route struct {
 	from, to node.ID
 	types    string
@@ -30,12 +33,12 @@ type route struct {
 
 type message struct {
 	route
-	index     int // on its route
+	index     int // position among the messages on its route
 	sent      time.Duration
-	lost      bool            // by chance, and not by a partition or a crash
-	dropped   time.Duration   // when it, or a copy, was first dropped for any reason; or -1
-	delays    []time.Duration // of each delivery
-	copyFirst bool            // the first delivery was that of a copy
+	lost      bool            // dropped at random, rather than by a partition or crash
+	dropped   time.Duration   // when the message or a duplicate was first dropped, or -1
+	delays    []time.Duration // latency of each delivery
+	copyFirst bool            // a duplicate was delivered first
 }
 
 // Observe implements sim.Observer.
@@ -56,7 +59,7 @@ func (l *MessageLog) Observe(e *sim.Event) {
 			m.dropped = e.At
 		}
 	case sim.Crashed:
-		l.crashed[e.Machine] = e.At + 1 // after the message that has caused it
+		l.crashed[e.Machine] = e.At + 1 // just after the message that triggered the crash
 	case sim.Started:
 		if at, down := l.crashed[e.Machine]; down {
 			l.restarts = append(l.restarts, sim.Crash{Span: sim.Between(at, max(e.At, at+1)), Target: sim.Machine(e.Machine)})
@@ -65,7 +68,8 @@ func (l *MessageLog) Observe(e *sim.Event) {
 	}
 }
 
-// Restarts returns a fault for each crash up to a time after which the machine has started again.
+// Restarts returns a crash fault for each crash that began by the given time and was followed by a
+// restart.
 func (l *MessageLog) Restarts(until time.Duration) sim.Schedule {
 	return slices.DeleteFunc(slices.Clone(l.restarts), BeginsAfter(until))
 }
@@ -79,7 +83,8 @@ func (l *MessageLog) add(m *message) {
 	}
 }
 
-// Faults returns a fault for each message that was lost, repeated or late, if it was sent before a time.
+// Faults returns a single-message fault for each message sent before until that was lost,
+// duplicated or delayed.
 func (l *MessageLog) Faults(until time.Duration, isLate func(delay time.Duration) bool) (faults sim.Schedule) {
 	for _, m := range l.messages {
 		if m.from == m.to || m.sent >= until {
@@ -107,10 +112,11 @@ func (l *MessageLog) Faults(until time.Duration, isLate func(delay time.Duration
 	return faults
 }
 
-// leeway is how much earlier or later a message may be sent in a smaller run, and still be selected.
+// leeway is how much a message's send time may shift in a shrunk run while still matching its
+// fault.
 const leeway = 10 * time.Millisecond
 
-// selecting returns a fault that selects a message, and ends by a time.
+// selecting returns a fault that matches only the message m, and that ends no later than until.
 func (l *MessageLog) selecting(m *message, until time.Duration) sim.OneMessage {
 	earlier := l.routes[m.route][:m.index]
 	start := max(m.sent-leeway, 0)

@@ -1,4 +1,5 @@
-// Package schedules says what a schedule of faults does, and adapts it to what a protocol survives.
+// Package schedules analyses fault schedules, and adapts them to the faults that a protocol can
+// tolerate.
 package schedules
 
 import (
@@ -10,7 +11,7 @@ import (
 	"quorumlab/sim"
 )
 
-// Servers returns the names of servers 1 to n.
+// Servers returns the server IDs 1 to n.
 func Servers(n int) []node.ID {
 	all := make([]node.ID, n)
 	for i := range all {
@@ -19,7 +20,8 @@ func Servers(n int) []node.ID {
 	return all
 }
 
-// LostMachines returns the machines that a schedule removes forever, and when.
+// LostMachines returns the machines that schedule permanently removes, with the time at which each
+// is lost.
 func LostMachines(schedule sim.Schedule) map[node.ID]time.Duration {
 	lost := make(map[node.ID]time.Duration)
 	for _, f := range schedule {
@@ -33,7 +35,8 @@ func LostMachines(schedule sim.Schedule) map[node.ID]time.Duration {
 	return lost
 }
 
-// WipedForever returns the machines that a fault removes forever, if any, and when.
+// WipedForever returns the machines that f permanently removes and the time at which it does so, or
+// zero values if f removes no machines.
 func WipedForever(f sim.Fault) (sim.Target, time.Duration) {
 	if start, end := f.Window(); end == 0 && sim.TraitsOf(f).Wipes {
 		return sim.TraitsOf(f).Stops, start
@@ -41,7 +44,8 @@ func WipedForever(f sim.Fault) (sim.Target, time.Duration) {
 	return "", 0
 }
 
-// HealedTarget returns the machines that a schedule heals.
+// HealedTarget returns the target of the first heal in schedule, and reports whether there is such
+// a fault.
 func HealedTarget(schedule sim.Schedule) (target sim.Target, heals bool) {
 	for _, f := range schedule {
 		if target := sim.TraitsOf(f).Heals; target != "" {
@@ -51,8 +55,9 @@ func HealedTarget(schedule sim.Schedule) (target sim.Target, heals bool) {
 	return "", false
 }
 
-// HealsNewMembers reports whether a schedule heals a majority of the members that each of its requests
-// asks for. A heal that was chosen for other members may not, and a role may select spare machines.
+// HealsNewMembers reports whether schedule heals a majority of every membership that it requests.
+// This may be false if the heal was chosen for a different membership, or if its target is a role
+// that can select spare machines.
 func HealsNewMembers(schedule sim.Schedule) bool {
 	for _, f := range schedule {
 		if !ChangesMembers(f) {
@@ -78,14 +83,14 @@ func IsHeal(f sim.Fault) bool { return sim.TraitsOf(f).Heals != "" }
 
 func IsDamage(f sim.Fault) bool { return sim.TraitsOf(f).Damages }
 
-// LosesData reports whether a server may lose data that it has synced.
+// LosesData reports whether f may cause a server to lose data that it has synced.
 func LosesData(f sim.Fault) bool {
 	t := sim.TraitsOf(f)
 	return t.Damages || t.Lies || t.Wipes
 }
 
-// WithField returns a copy of a fault with another value in a field. A fault without a field of this
-// name and type stays as it is.
+// WithField returns a copy of f with the named field set to value. If f has no field with that name
+// and type, the copy is unchanged.
 func WithField[T any](f sim.Fault, name string, value T) sim.Fault {
 	v := reflect.New(reflect.TypeOf(f)).Elem()
 	v.Set(reflect.ValueOf(f))
@@ -95,8 +100,8 @@ func WithField[T any](f sim.Fault, name string, value T) sim.Fault {
 	return v.Interface().(sim.Fault)
 }
 
-// Undamaged returns the servers whose disks a schedule leaves intact. It returns none if a fault
-// that loses data chooses its server by role, because that could be any of them.
+// Undamaged returns the subset of servers whose disks schedule leaves intact. It returns nil if a
+// fault that loses data targets a role, because the role could resolve to any server.
 func Undamaged(servers []node.ID, schedule sim.Schedule) []node.ID {
 	var damaged []node.ID
 	for _, f := range schedule {
@@ -112,7 +117,7 @@ func Undamaged(servers []node.ID, schedule sim.Schedule) []node.ID {
 	return slices.DeleteFunc(slices.Clone(servers), func(id node.ID) bool { return slices.Contains(damaged, id) })
 }
 
-// Differences counts the servers that are members in only one of two memberships.
+// Differences returns the number of servers that are in either a or b, but not both.
 func Differences(a, b []node.ID) (count int) {
 	for _, id := range slices.Concat(a, b) {
 		if slices.Contains(a, id) != slices.Contains(b, id) {

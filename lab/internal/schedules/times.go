@@ -9,7 +9,8 @@ import (
 	"quorumlab/sim"
 )
 
-// Forever is how long a fault lasts that isn't meant to end. No run waits for it.
+// Forever is the duration of a fault that is meant to be permanent. Runs never wait for such a
+// fault to end.
 const Forever = time.Hour
 
 func IsEndless(f sim.Fault) bool {
@@ -17,14 +18,16 @@ func IsEndless(f sim.Fault) bool {
 	return end == 0 || end-start >= Forever
 }
 
-// Moved returns a fault at another time. Faults without a duration have no end.
+// Moved returns a copy of f with new start and end times. For an instantaneous fault, end is
+// ignored.
 func Moved(f sim.Fault, start, end time.Duration) sim.Fault {
 	f = WithField(f, "At", sim.Duration(start))
 	f = WithField(f, "Start", sim.Duration(start))
 	return WithField(f, "End", sim.Duration(end))
 }
 
-// LastChange returns when the last fault begins or ends, except for those that last forever.
+// LastChange returns the latest time at which any fault begins or ends, ignoring the ends of
+// permanent faults.
 func LastChange(faults sim.Schedule) (last time.Duration) {
 	for _, f := range faults {
 		start, end := f.Window()
@@ -43,7 +46,8 @@ func BeginsAfter(end time.Duration) func(sim.Fault) bool {
 	}
 }
 
-// LastStart returns when the last fault up to a time has begun. Earlier reads can't show what it has lost.
+// LastStart returns the latest fault start time that is not after until. Reads before that time
+// cannot reveal data that the fault destroyed.
 func LastStart(faults sim.Schedule, until time.Duration) (last time.Duration) {
 	for _, f := range faults {
 		if start, _ := f.Window(); start <= until {
@@ -53,7 +57,8 @@ func LastStart(faults sim.Schedule, until time.Duration) (last time.Duration) {
 	return last
 }
 
-// WithoutTimes describes a fault without saying when it happens.
+// WithoutTimes returns the description of f without its times. It relies on every fault's String
+// method ending with the fault's span or instant.
 func WithoutTimes(f sim.Fault) string {
 	when := sim.Between(f.Window()).String()
 	if at := reflect.ValueOf(f).FieldByName("Instant"); at.IsValid() {

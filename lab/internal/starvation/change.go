@@ -10,23 +10,24 @@ import (
 	"quorumlab/sim"
 )
 
-// A change of members must complete within this many rounds and retries, once the servers that it
-// needs keep up with the leader.
+// A membership change must complete within this many rounds and retry intervals, once the servers
+// that it depends on have caught up with the leader.
 const changeRounds, changeRetries = 100, 5
 
-// changeAttempt is a change of members that the leader has not answered yet.
+// changeAttempt tracks a membership change request to which the leader has not yet responded.
 type changeAttempt struct {
 	stall
 	request   rsm.ChangeMembership
 	before    []node.ID
-	committed uint64        // by the leader, one retry before
-	check     time.Duration // this time, at which the servers must have applied as much
+	committed uint64        // leader's commit index one retry interval before check
+	check     time.Duration // time by which the servers must have applied up to committed
 
-	members []node.ID // as the leader reported them at the last check; they differ after each step
-	backlog uint64    // the end of the leader's log when this step began
+	members []node.ID // membership at the last check; changes with each step of the reconfiguration
+	backlog uint64    // leader's last log index when the current step began
 }
 
-// changeRequested is called before the leader handles a request.
+// changeRequested starts tracking a membership change. It is called just before the leader handles
+// the request.
 func (c *Checker) changeRequested(m rsm.ChangeMembership) {
 	leader := c.status(c.leader)
 	before := leader.Members
@@ -41,11 +42,12 @@ func (c *Checker) changeRequested(m rsm.ChangeMembership) {
 	}
 }
 
-// checkChange requires that a change completes once the servers keep up with the leader.
+// checkChange reports a violation if a membership change makes no progress even though the servers
+// have caught up with the leader.
 func (c *Checker) checkChange(now time.Duration, leader node.Status) {
 	change := c.change
 	if len(leader.Members) > 0 && schedules.Differences(leader.Members, change.before) > 0 && schedules.Differences(leader.Members, change.request.Servers) > 0 {
-		c.change = nil // another change was made
+		c.change = nil // superseded by a different change
 		return
 	}
 	if now >= change.check {
@@ -66,14 +68,14 @@ func (c *Checker) checkChange(now time.Duration, leader node.Status) {
 	}
 }
 
-// waitsForBacklog reports whether the leader is still committing the entries that come before this
-// step of the change. An overloaded leader has any number of them.
+// waitsForBacklog reports whether the leader is still committing entries that precede the current
+// step of the change. An overloaded leader can have an arbitrarily long backlog.
 func (c *changeAttempt) waitsForBacklog(leader node.Status) bool {
 	return c.committed < leader.Committed && leader.Committed < c.backlog
 }
 
-// changeWaitsForFollowers reports whether a new member is still catching up, or so many old members
-// that the others are no majority.
+// changeWaitsForFollowers reports whether a new member is still catching up, or whether fewer than
+// a majority of the old members have caught up.
 func (c *Checker) changeWaitsForFollowers(leader node.Status) bool {
 	change := c.change
 	behind := func(id node.ID) bool { return c.status(id).Applied < change.committed }
@@ -86,7 +88,7 @@ func (c *Checker) changeWaitsForFollowers(leader node.Status) bool {
 	return len(keepUp) <= len(change.before)/2
 }
 
-// Change returns the change that the checker waits for, or nil.
+// Change returns the pending membership change that the checker is tracking, or nil.
 func (c *Checker) Change() *rsm.ChangeMembership {
 	if c.change == nil {
 		return nil

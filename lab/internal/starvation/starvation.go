@@ -1,9 +1,11 @@
-// Package starvation finds work that never completes while clients keep the cluster busy, or that is given up
-// without a reason. It goes away when the clients stop, so the checks at the end of a run miss it.
-// These checks run all the time, also between faults, for servers that implement node.PaceReporter.
+// Package starvation detects work that never completes while clients keep the cluster busy, or that
+// is abandoned for no reason. Such problems disappear when the clients stop, so the checks at the
+// end of a run cannot find them. These checks instead run continuously, including between faults,
+// for servers that implement node.PaceReporter.
 //
-// A cluster that is only slow or overloaded must pass. So the limits are in rounds (sim.Rounds) as well
-// as in time, and they count only while the leader stays and nothing disturbs the servers concerned.
+// A cluster that is merely slow or overloaded must pass. The limits are therefore measured both in
+// time and in asynchronous rounds (see sim.Rounds), and apply only while the leader is unchanged
+// and no fault affects the servers involved.
 package starvation
 
 import (
@@ -16,7 +18,7 @@ import (
 	"quorumlab/sim"
 )
 
-// The invariants.
+// Invariant names.
 const (
 	followerStarves = "Follower Starves"
 	transferStarves = "Transfer Starves"
@@ -24,47 +26,48 @@ const (
 )
 
 const (
-	// starvationInterval is the time between two looks at the followers.
+	// starvationInterval is the interval between checks of the followers' progress.
 	starvationInterval = 20 * time.Millisecond
-	// A follower that is behind must make progress within this many rounds and retries.
+	// A lagging follower must make progress within this many rounds and retry intervals.
 	followerRounds, followerRetries = 20, 10
-	// snapshotRestarts is how often a follower may begin to receive a snapshot again, and still be
-	// said to make progress.
+	// snapshotRestarts is the number of times that a snapshot transfer may restart and still count
+	// as progress.
 	snapshotRestarts = 2
 )
 
-// Checker watches a run.
+// Checker monitors a run for starved followers, leadership transfers and membership changes.
 type Checker struct {
 	world   *sim.World
 	servers int
-	next    time.Duration // of the next look
-	leader  node.ID       // zero if there is none, or it promises nothing
+	next    time.Duration // time of the next periodic check
+	leader  node.ID       // zero if there is no leader, or if it guarantees no pace
 	term    uint64
-	pace    node.Pace // of the leader
+	pace    node.Pace // the leader's pace
 
-	paced        bool // a server has promised a pace
-	administered bool // a client may ask for a transfer or a change of members
+	paced        bool // at least one server guarantees a pace
+	administered bool // a client may request a leadership transfer or membership change
 
-	addressed []time.Duration  // by server: when a leader last sent it a message
-	lags      map[node.ID]*lag // of the followers that are behind
-	change    *changeAttempt   // or nil
+	addressed []time.Duration  // when a leader last sent a message to each server
+	lags      map[node.ID]*lag // lagging followers
+	change    *changeAttempt   // nil if no change is pending
 	transfers transfers
 	Broken    *node.Violation
-	At        time.Duration // when it broke
+	At        time.Duration // time of the violation
 }
 
-// New returns a checker for the servers of a world.
+// New returns a checker for the given number of servers in w.
 func New(w *sim.World, servers int) *Checker { return &Checker{world: w, servers: servers} }
 
-// stall is a time without progress in which nothing has disturbed some servers.
+// stall measures an interval in which a group of servers made no progress although no fault
+// affected them.
 type stall struct {
 	from   time.Duration
 	rounds *sim.Rounds
-	idle   bool // at some moment, nothing was under way
+	idle   bool // at some point, no messages or syncs were in flight
 }
 
-// measure returns the length of the stall. After a disturbance, it begins again when the servers have
-// had the time to repeat what was lost.
+// measure returns the length of the stall, in time and in rounds. If a fault has affected the
+// servers, the measurement restarts once they have had time to retransmit lost messages.
 func (s *stall) measure(now, retry time.Duration) (length time.Duration, rounds int) {
 	if from := max(s.from, s.rounds.Disturbed()+retry); from > s.from || from >= now {
 		s.restart(from)
@@ -74,21 +77,21 @@ func (s *stall) measure(now, retry time.Duration) (length time.Duration, rounds 
 	return now - s.from, s.rounds.Count()
 }
 
-// restart ends the stall. The next one begins at the given time at the earliest.
+// restart resets the stall, so that it is measured from the given time at the earliest.
 func (s *stall) restart(from time.Duration) {
 	s.from, s.idle = max(s.from, from), false
 	s.rounds.Reset()
 }
 
-// lag is a follower that lacks entries which the leader has committed.
+// lag tracks a follower that has not applied all the entries that the leader has committed.
 type lag struct {
 	stall
 	applied  uint64
-	received int // the most that it had of a snapshot
-	restarts int // of snapshots
+	received int // most snapshot bytes received in the current transfer
+	restarts int // number of times the snapshot transfer has restarted
 }
 
-// AfterCall is called after each call of a server's handler.
+// AfterCall runs any checks that are due. It must be called after every call to a server's handler.
 func (c *Checker) AfterCall() {
 	now := c.world.Now()
 	if c.Broken != nil {
@@ -123,7 +126,7 @@ func (c *Checker) AfterCall() {
 	}
 }
 
-// findPace notes whether a server promises a pace.
+// findPace records whether any server guarantees a pace through node.PaceReporter.
 func (c *Checker) findPace() {
 	for id := node.ID(1); int(id) <= c.servers && !c.paced; id++ {
 		if c.paceOf(id).Retry > 0 {
@@ -133,7 +136,8 @@ func (c *Checker) findPace() {
 	}
 }
 
-// ExpectRequests is called after each call of a client that may be an administrator.
+// ExpectRequests tells the checker that clients may request leadership transfers or membership
+// changes. It is called after each handler call on a client that may act as an administrator.
 func (c *Checker) ExpectRequests() {
 	if !c.administered {
 		c.administered = true
@@ -141,7 +145,8 @@ func (c *Checker) ExpectRequests() {
 	}
 }
 
-// beginObserving observes events if transfers and changes have to be checked. Other runs don't pay for it.
+// beginObserving subscribes to simulation events once leadership transfers and membership changes
+// need to be checked. Other runs avoid this overhead.
 func (c *Checker) beginObserving() {
 	if c.paced && c.administered {
 		c.addressed = make([]time.Duration, c.servers+1)
@@ -150,9 +155,10 @@ func (c *Checker) beginObserving() {
 	}
 }
 
-// isFollower reports whether the leader has to keep a server up to date. That is so for a member. A
-// server that is to become one counts only while the leader sends it messages: Paxos turns to it once
-// the old members have chosen the change. If a leader never does, the change starves.
+// isFollower reports whether the leader is responsible for keeping a server up to date, which is
+// true for every member. A prospective member is included only while the leader is sending it
+// messages, because Paxos contacts new members only after the old members have chosen the change.
+// If the leader never contacts the server, the membership change is reported as starved instead.
 func (c *Checker) isFollower(id node.ID, leader node.Status) bool {
 	switch {
 	case id == c.leader:
@@ -163,7 +169,8 @@ func (c *Checker) isFollower(id node.ID, leader node.Status) bool {
 	return c.change != nil && slices.Contains(c.change.request.Servers, id) && c.world.Now() <= c.addressed[id]+c.pace.Retry
 }
 
-// followLeader forgets what was expected of an earlier leader.
+// followLeader updates the current leader. If the leader or term has changed, it discards the
+// tracked followers and membership change.
 func (c *Checker) followLeader() {
 	id, term := c.world.Leader(), uint64(0)
 	c.pace = c.paceOf(id)
@@ -195,8 +202,8 @@ func (c *Checker) paceOf(id node.ID) node.Pace {
 	return node.Pace{}
 }
 
-// checkFollower requires that a follower which is behind applies entries or receives more of a
-// snapshot.
+// checkFollower reports a violation if a lagging follower neither applies entries nor receives
+// snapshot data for too long.
 func (c *Checker) checkFollower(now time.Duration, id node.ID, applied, committed uint64) {
 	l, received := c.lags[id], c.paceOf(id).Received
 	switch {
@@ -221,7 +228,8 @@ func (c *Checker) checkFollower(now time.Duration, id node.ID, applied, committe
 	}
 }
 
-// Observe follows the requests of administrators, their answers, and where the leader sends messages.
+// Observe implements sim.Observer. It tracks administrative requests and their responses, and the
+// servers to which the leader sends messages.
 func (c *Checker) Observe(e *sim.Event) {
 	if !c.isServer(e.Machine) {
 		return
@@ -252,8 +260,8 @@ func (c *Checker) Observe(e *sim.Event) {
 
 func (c *Checker) isServer(id node.ID) bool { return id >= 1 && int(id) <= c.servers }
 
-// violate records the first violation. The run goes on, because a wrong answer to a client would be
-// better evidence.
+// violate records a violation unless there already is one. The run continues, because an incorrect
+// response to a client later on would be better evidence.
 func (c *Checker) violate(invariant string, from time.Duration, format string, details ...any) {
 	if c.Broken == nil {
 		c.At = c.world.Now()
@@ -262,5 +270,5 @@ func (c *Checker) violate(invariant string, from time.Duration, format string, d
 	}
 }
 
-// Leader returns the leader at the last look, or zero.
+// Leader returns the leader as of the last check, or zero if there was none.
 func (c *Checker) Leader() node.ID { return c.leader }

@@ -8,61 +8,67 @@ import (
 	"quorumlab/sim"
 )
 
-// A leader may give up a transfer that takes too long, and the next attempt may well succeed. So each
-// attempt is judged by itself, in two steps: the successor runs for election, and it wins. A step
-// counts only if it had enough undisturbed rounds before its time was over.
+// A leader may abandon a slow leadership transfer, and the next attempt may well succeed. We
+// therefore check each attempt separately, in two steps: the successor must start an election, and
+// it must then win. A step counts as failed only if enough fault-free rounds passed before its
+// deadline.
 
 const (
-	// These rounds are enough for the first step and for the second.
+	// offerRounds and electionRounds are the number of rounds allowed for the successor to start an
+	// election and to win it.
 	offerRounds, electionRounds = 8, 16
-	// lostTransfers is how many elections in a row successors must lose. One may be bad luck: another
-	// server's timer expires at the same time.
+	// lostTransfers is the number of consecutive elections that successors must lose before we
+	// report a violation. A single loss may be bad luck, if another server's election timer expires
+	// at the same time.
 	lostTransfers = 2
 )
 
-// transfers is what a run has shown of leadership transfers.
+// transfers tracks the leadership transfers in a run.
 type transfers struct {
-	attempt  *transferAttempt   // or nil
-	requests []transferRequests // by server
-	lost     int                // elections of successors, since one was won
+	attempt  *transferAttempt   // nil if no transfer is being checked
+	requests []transferRequests // indexed by server ID
+	lost     int                // consecutive elections lost by successors
 }
 
-// transferRequests follows the requests to a server. A request that the server doesn't answer at once
-// begins a transfer, which lasts until a later answer. The server may refuse other requests meanwhile.
+// transferRequests tracks the transfer requests sent to one server. If the server does not respond
+// to a request immediately, a transfer is in progress until it does. The server may reject other
+// requests in the meantime.
 type transferRequests struct {
-	term       uint64 // of the server, at the last request
-	handling   bool   // the last call of its handler was for a request, which has no answer yet
+	term       uint64 // server's term at the last request
+	handling   bool   // the last handler call was for a request, and has not responded to it
 	inProgress bool
 }
 
-// nextCall is called before each call of the server's handler. The messages of the last call have
-// been sent by then.
+// nextCall is called before each call to the server's handler. By then, all messages from the
+// previous call have been sent.
 func (r *transferRequests) nextCall() {
 	r.inProgress = r.inProgress || r.handling
 	r.handling = false
 }
 
-// responded is called when the server answers the request that it is handling, or else an earlier one.
+// responded records a response from the server, either to the request that it is currently handling
+// or to an earlier request.
 func (r *transferRequests) responded() {
 	r.inProgress = r.inProgress && r.handling
 	r.handling = false
 }
 
-// transferAttempt is a transfer that is being judged.
+// transferAttempt tracks a leadership transfer that is being checked.
 type transferAttempt struct {
 	stall
 	leader, to  node.ID
-	at          time.Duration // when the leader got the request
-	initial     node.Status   // of the leader at that time
+	at          time.Duration // when the leader received the request
+	initial     node.Status   // leader's status when it received the request
 	pace        node.Pace
-	received    int           // how much of a snapshot the successor has
-	deadline    time.Duration // of this step
-	hadTime     bool          // this step has had enough rounds
-	isCandidate bool          // the successor runs for election
+	received    int           // snapshot bytes that the successor has received
+	deadline    time.Duration // deadline for the current step
+	hadTime     bool          // the current step has had enough rounds to complete
+	isCandidate bool          // the successor has started an election
 }
 
-// transferRequested is called before a server handles a request. All servers are followed, because a new
-// leader may get a request before the next look finds it.
+// transferRequested is called just before a server handles a transfer request. We track requests to
+// every server, because a new leader may receive one before the next periodic check notices that it
+// leads.
 func (c *Checker) transferRequested(server, to node.ID) {
 	t, now, leader := &c.transfers, c.world.Now(), c.status(server)
 	r := &t.requests[server]
@@ -78,7 +84,8 @@ func (c *Checker) transferRequested(server, to node.ID) {
 	}
 }
 
-// checkTransfer is called after each call of a server's handler during an attempt.
+// checkTransfer checks the progress of the current transfer. It is called after every handler call
+// during the attempt.
 func (c *Checker) checkTransfer(now time.Duration) {
 	t, a := &c.transfers, c.transfers.attempt
 	leader, successor, received := c.status(a.leader), c.status(a.to), c.paceOf(a.to).Received
@@ -92,14 +99,15 @@ func (c *Checker) checkTransfer(now time.Duration) {
 		return
 	case a.isCandidate:
 	case successor.Role == node.CandidateRole:
-		a.isCandidate, a.deadline = true, min(a.deadline, now+a.pace.Retry-a.pace.Heartbeat) // then others time out
+		// other servers may time out after this
+		a.isCandidate, a.deadline = true, min(a.deadline, now+a.pace.Retry-a.pace.Heartbeat)
 		a.from = now
 		a.restart(now)
 	case leader.Role != node.LeaderRole || leader.Term != a.initial.Term:
 		t.attempt = nil
 		return
 	case successor.Last < a.initial.Last || successor.Applied < a.initial.Committed:
-		a.restart(now + a.pace.Heartbeat) // the leader may hear of its progress only then
+		a.restart(now + a.pace.Heartbeat) // the leader may not learn of the progress until the next heartbeat
 	}
 	if received != a.received {
 		a.received = received

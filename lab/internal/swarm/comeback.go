@@ -11,22 +11,25 @@ import (
 	"quorumlab/sim"
 )
 
-// Two situations are too rare among random faults, because each needs several leaders in a certain order:
+// Random faults rarely produce the following two situations, because each requires multiple leaders
+// in a particular order:
 //
-//   - A server leads again after a rival has overwritten its log. Answers from its earlier term then name
-//     positions that hold other commands by now.
-//   - The only servers that are left have logs that conflict: one is longer, and the other is newer. A third server
-//     would win the election or take the leader's entries, and so hide that these two can't agree.
+//   - A server becomes leader again after another leader has overwritten its log. Responses from
+//     its earlier term then refer to log positions that now hold different commands.
+//   - The only surviving servers have conflicting logs, one longer and the other more recent. If a
+//     third server were available, it would win the election or accept the leader's entries, hiding
+//     the fact that the first two cannot agree.
 //
-// In the pattern comeback, two rivals lead in turn, and overwrite each other's logs. At the end, they have to
-// recover with a bare quorum. The pattern knows no message or rule of a protocol.
+// In the comeback pattern, two servers take turns as leader and overwrite each other's logs. At the
+// end, they must recover with a bare quorum. The pattern does not depend on any protocol's messages
+// or rules.
 
-// isComeback reports whether a run has this pattern.
+// isComeback reports whether the run for seed uses the comeback pattern.
 func (sw Swarm) isComeback(seed uint64) bool {
 	return sw.Theme == BareRun && draws.Stream(seed, "swarm comeback").IntN(6) == 0
 }
 
-// comebackOrder returns the servers in random order. The first two are the rivals.
+// comebackOrder returns the servers in random order. The first two take turns as leader.
 func (sw Swarm) comebackOrder(seed uint64) []node.ID {
 	return randomOrder(draws.Stream(seed, "swarm comeback rivals"), sw.Servers)
 }
@@ -40,8 +43,8 @@ func (sw Swarm) comebackPattern(seed uint64) pattern {
 		sw.Duration = sim.Duration(pick(r, 600*ms, 900*ms))
 		sw.Latency = sim.Uniform(ms/2, 2*ms)
 		sw.Clients = 1
-		sw.OpenRate = 100 // other clients would stop at a leader that can't commit, and its log would not grow
-		sw.Plain = false  // this and a limit in flight would lower the rate
+		sw.OpenRate = 100 // closed-loop clients would block on a leader that cannot commit, so its log would not grow
+		sw.Plain = false  // Plain and InFlight would both reduce the request rate
 		sw.InFlight = 0
 		sw.Keys = 16
 		sw.Reads = options.ReadLog
@@ -49,10 +52,11 @@ func (sw Swarm) comebackPattern(seed uint64) pattern {
 	}, faults: []denseFaults{rivals, sw.staleReplies}}
 }
 
-// alternatingLeaders lets the first two of some servers lead in turn. The first has long terms, in which it reaches
-// too few servers. The second has short ones, in which it overwrites the log of the first, except in the last round.
+// alternatingLeaders makes the first two servers take turns as leader. The first has long terms,
+// during which it cannot reach a quorum. The second has short terms, during which it overwrites the
+// first server's log, except in the last round.
 func (sw Swarm) alternatingLeaders(r *rand.Rand, span sim.Span, servers []node.ID) (schedule sim.Schedule) {
-	const election = 8 * time.Millisecond // is enough for one, with this pattern's network and disk
+	const election = 8 * time.Millisecond // long enough for an election with this pattern's network and disk
 	const meanRound = 160 * time.Millisecond
 	mute := func(from, until time.Duration, id node.ID, towards ...node.ID) {
 		schedule = append(schedule, sim.Partition{Span: sim.Between(from, until), Side: sim.Machine(id), Other: sim.Machines(towards...), Direction: sim.Outward})
@@ -76,7 +80,7 @@ func (sw Swarm) alternatingLeaders(r *rand.Rand, span sim.Span, servers []node.I
 	return schedule
 }
 
-// staleReplies brings back old messages next to new ones of their type, however old they are.
+// staleReplies redelivers arbitrarily old messages alongside new messages of the same type.
 func (sw Swarm) staleReplies(r *rand.Rand, span sim.Span) sim.Schedule {
 	if sw.off.covers(sim.Echo{}) {
 		return nil
@@ -84,8 +88,9 @@ func (sw Swarm) staleReplies(r *rand.Rand, span sim.Span) sim.Schedule {
 	return sim.Schedule{sim.Stragglers{Span: span, Probability: pick(r, 0.5, 1), Limit: 1000}}
 }
 
-// lastQuorum ends a comeback: the rivals restart, so that they need an election, and all servers beyond a
-// quorum crash for good. It returns nil for other runs, and if a user's settings need more servers.
+// lastQuorum returns the faults that end the comeback pattern. The two alternating leaders restart,
+// which forces an election, and all servers outside a bare quorum crash permanently. It returns nil
+// if the run uses a different pattern, or if the user's settings require more servers.
 func (sw Swarm) lastQuorum(seed uint64, phase time.Duration, damage sim.Schedule) sim.Schedule {
 	needsMore := len(damage) > 0 || sw.Changes > 0 || sw.Spares > 0 || Quorum(sw) == sw.Servers
 	if !sw.isComeback(seed) || needsMore || sw.off.covers(sim.Crash{}) {

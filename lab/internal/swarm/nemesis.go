@@ -12,11 +12,11 @@ import (
 	"quorumlab/sim"
 )
 
-// Nemesis draws a schedule of faults from a seed. All of them begin before the given time. The
-// schedule can be printed, edited and replayed without the nemesis.
+// Nemesis generates a fault schedule from a seed. Every fault must begin before until. The
+// resulting schedule can be printed, edited and replayed independently of the nemesis.
 type Nemesis func(seed uint64, until time.Duration) sim.Schedule
 
-// Compose combines several nemeses.
+// Compose returns a nemesis that injects the faults of all the given nemeses.
 func Compose(all ...Nemesis) Nemesis {
 	return func(seed uint64, until time.Duration) sim.Schedule {
 		var schedule sim.Schedule
@@ -27,8 +27,8 @@ func Compose(all ...Nemesis) Nemesis {
 	}
 }
 
-// Often says how often a fault happens, and how long it lasts. Intervals and lengths are
-// exponentially distributed. The zero value means never. As text it is "off", or the two means,
+// Often specifies the mean interval between faults and their mean duration. Both are exponentially
+// distributed. The zero value disables the fault. The text form is either "off" or the two means,
 // such as "2s/500ms".
 type Often struct {
 	Every, For time.Duration
@@ -63,9 +63,9 @@ func (o *Often) UnmarshalText(text []byte) error {
 	return nil
 }
 
-// Repeat returns a nemesis that repeats one kind of fault. With the probability lingering, a
-// fault never ends. Each name has its own random numbers, so removing one nemesis doesn't change
-// the others.
+// Repeat returns a nemesis that injects one kind of fault repeatedly. Each fault is permanent with
+// probability lingering. The name selects a separate random stream, so removing one nemesis does
+// not affect the others.
 func Repeat(name string, often Often, lingering float64, fault func(r *rand.Rand, span sim.Span) sim.Fault) Nemesis {
 	return func(seed uint64, until time.Duration) sim.Schedule {
 		var schedule sim.Schedule
@@ -84,8 +84,8 @@ func Repeat(name string, often Often, lingering float64, fault func(r *rand.Rand
 	}
 }
 
-// delay draws an exponentially distributed time. It is in whole microseconds, to keep schedules
-// readable, and never zero.
+// delay returns an exponentially distributed random duration. The result is never zero, and is
+// rounded to whole microseconds to keep schedules readable.
 func delay(r *rand.Rand, mean time.Duration) time.Duration {
 	return max(time.Duration(r.ExpFloat64()*float64(mean)).Round(time.Microsecond), time.Microsecond)
 }
@@ -94,7 +94,8 @@ func sortedKeys[V any](m map[string]V) []string { return slices.Sorted(maps.Keys
 
 func pick[T any](r *rand.Rand, from ...T) T { return from[r.IntN(len(from))] }
 
-// Faults turns a nemesis into the Faults of a [Scenario]. They begin before a given time.
+// Faults converts n to a function suitable for the Faults field of lab.Scenario. All faults begin
+// before until.
 func (n Nemesis) Faults(until time.Duration) func(r *rand.Rand, servers int) sim.Schedule {
 	return func(r *rand.Rand, _ int) sim.Schedule { return n(r.Uint64(), until) }
 }

@@ -1,4 +1,5 @@
-// Package synodservice lets the lab's clients use the Synod, which chooses a single value.
+// Package synodservice adapts the single-decree Paxos (Synod) protocol to the request interface
+// that package lab's clients use.
 package synodservice
 
 import (
@@ -10,25 +11,26 @@ import (
 	"quorumlab/rsm"
 )
 
-// server lets clients talk to a machine of the Synod. A proposer starts when a client gives
-// it a value. Machines that know the chosen value answer the waiting clients.
+// server wraps a Synod proposer, acceptor or learner so that clients can send it requests. A
+// proposer starts when a client sends it a value, and any machine that knows the chosen value
+// responds to its waiting clients.
 type server struct {
 	env   node.Env
 	roles synod.Config
-	role  node.Handler // nil for a proposer without a value
+	role  node.Handler // nil for a proposer that has no value yet
 
 	waiting []pendingRequest
 	sent    []node.Message // messages sent since the last check
-	values  []synod.Value  // values from clients since the last check
+	values  []synod.Value  // values received from clients since the last check
 }
 
-// pendingRequest is a request that waits for an answer.
+// pendingRequest is a client request that is waiting for a response.
 type pendingRequest struct {
 	from    node.ID
 	request rsm.Request
 }
 
-// New returns the machine with the role that its ID has.
+// New returns a handler for the role that roles assigns to env's ID.
 func New(env node.Env, roles synod.Config) node.Handler {
 	d := &server{roles: roles}
 	d.env = &recordingEnv{env, d}
@@ -41,7 +43,7 @@ func New(env node.Env, roles synod.Config) node.Handler {
 	return d
 }
 
-// recordingEnv is an environment that records the messages sent, for the invariants.
+// recordingEnv is a node.Env that records outgoing messages for the invariant checks.
 type recordingEnv struct {
 	node.Env
 	adapter *server
@@ -70,8 +72,9 @@ func (s *server) Receive(from node.ID, m node.Message) {
 	s.respond()
 }
 
-// receiveRequest handles a client's request. Reads go to a learner. It asks the proposers to
-// propose the client's value, because there may be no other.
+// receiveRequest handles a client request. Reads are served by a learner. If the learner does not
+// know the chosen value, it forwards the request to the proposers, because no value may have been
+// proposed yet.
 func (s *server) receiveRequest(from node.ID, r rsm.Request) {
 	id := s.env.ID()
 	isProposer, isLearner := slices.Contains(s.roles.Proposers, id), slices.Contains(s.roles.Learners, id)
@@ -93,7 +96,8 @@ func (s *server) receiveRequest(from node.ID, r rsm.Request) {
 	}
 }
 
-// addressee returns the proposer that a value belongs to, or a learner for reads.
+// addressee returns the machine responsible for a request: a learner for a read, and a proposer
+// otherwise.
 func (s *server) addressee(r rsm.Request) node.ID {
 	to := s.roles.Proposers
 	if r.ReadOnly {
@@ -105,7 +109,7 @@ func (s *server) addressee(r rsm.Request) node.ID {
 	return to[int(r.Command[0])%len(to)]
 }
 
-// propose starts a proposer, unless it already has a value.
+// propose starts the proposer with the request's value, unless it is already running.
 func (s *server) propose(r rsm.Request) {
 	if s.role == nil {
 		value := synod.Value(r.Command)
@@ -115,7 +119,7 @@ func (s *server) propose(r rsm.Request) {
 	}
 }
 
-// known returns the chosen value, or none.
+// known returns the chosen value, or "" if this machine has not learned it.
 func (s *server) known() synod.Value {
 	switch role := s.role.(type) {
 	case *synod.Learner:
@@ -128,7 +132,7 @@ func (s *server) known() synod.Value {
 	return ""
 }
 
-// respond answers the waiting clients if the value is known.
+// respond replies to all waiting clients once the chosen value is known.
 func (s *server) respond() {
 	value := s.known()
 	if value == "" {
@@ -169,7 +173,7 @@ func (s *server) Insight() node.Insight {
 	return node.Insight{Role: "proposer"}
 }
 
-// String returns the role's state.
+// String describes the state of the wrapped proposer, acceptor or learner.
 func (s *server) String() string {
 	if s.role == nil {
 		return "proposer without a value"
@@ -177,7 +181,8 @@ func (s *server) String() string {
 	return peek.State(s.role)
 }
 
-// Invariants passes messages and values to the invariants of the Synod.
+// Invariants adapts synod.Invariants to lab.Invariants, by passing it the values proposed and the
+// messages sent by each server.
 type Invariants struct{ checker *synod.Invariants }
 
 // Check implements lab.Invariants.
