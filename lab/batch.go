@@ -10,27 +10,29 @@ import (
 	"time"
 )
 
-// Batch says which seeds to run and where to save the results.
+// Batch specifies the seeds for [RunBatch] to run, and where to save their results. It covers Count
+// consecutive seeds, starting at First.
 type Batch struct {
 	First uint64
 	Count int
-	// For ends the batch after this time, with the seeds that have run until then. Zero means no
-	// limit.
+	// For limits the wall-clock time of the sweep. When it expires, the summary covers the seeds
+	// that have run so far. If zero, there is no limit.
 	For time.Duration
-	// Shard and Shards split a batch among several processes: shard 1 of 3 runs the first seed, the
-	// fourth, and so on. Zero means no split.
+	// Shard and Shards split the seeds among multiple processes. For example, shard 1 of 3 runs the
+	// first seed, the fourth, and so on. If both are zero, the sweep is not sharded.
 	Shard, Shards int
-	// Results is a file for the summary of each seed, one JSON object per line. Seeds that are
-	// already in the file are not run again, so a batch that was stopped or killed continues. A
-	// file of another program is refused, and so is one that another process is writing to. A file
-	// of an earlier release is only summarised, see [Sweep]. Empty means no file.
+	// Results is the path of a file that stores a summary of each seed as one JSON object per line.
+	// Seeds that are already in the file are skipped, so an interrupted sweep can be resumed. It is
+	// an error if the file was written by a different program or is in use by another process. A
+	// file in the format of an earlier release is summarised but not extended; see [Sweep]. If
+	// empty, no file is written.
 	Results string
-	// Program identifies this program in Results. Two programs may have the same name only if all
-	// their runs are the same. The default is a hash of the executable.
+	// Program identifies this program in the results file. Two programs may share an identifier
+	// only if they produce identical runs. If empty, it defaults to a hash of the executable.
 	Program string
 }
 
-// maxSeeds limits a batch, because it keeps a few numbers per seed in memory.
+// maxSeeds is the maximum number of seeds in a sweep, which keeps a few numbers per seed in memory.
 const maxSeeds = 10_000_000
 
 // Validate returns an error for the first invalid field.
@@ -46,7 +48,7 @@ func (b Batch) Validate() error {
 	return nil
 }
 
-// Size is the number of seeds in the batch.
+// Size returns the number of seeds in the batch, or in its shard if it is sharded.
 func (b Batch) Size() int {
 	if b.Shards == 0 {
 		return b.Count
@@ -54,7 +56,8 @@ func (b Batch) Size() int {
 	return (b.Count - b.Shard + b.Shards) / b.Shards
 }
 
-// seeds yields the seeds of the batch. There may be millions, of which only a few run in time.
+// seeds iterates over the batch's seeds. They are generated lazily, because a time-limited sweep
+// may run only a few of its millions of seeds.
 func (b Batch) seeds(yield func(uint64) bool) {
 	for i := max(b.Shard-1, 0); i < b.Count; i += max(b.Shards, 1) {
 		if !yield(b.First + uint64(i)) {
@@ -69,9 +72,9 @@ func (b Batch) has(seed uint64) bool {
 	return i < uint64(b.Count) && int(i)%max(b.Shards, 1) == max(b.Shard-1, 0)
 }
 
-// RunBatch runs a scenario with the seeds of a batch on all cores and returns a summary, like
-// [RunSeeds]. It returns an error if the file of results belongs to other runs, or can't be read or
-// written.
+// RunBatch is like [RunSeeds], but supports sharding, a time limit and a results file, as specified
+// by b. It returns an error if b is invalid, or if the results file belongs to a different sweep or
+// cannot be read or written.
 func RunBatch(ctx context.Context, s Scenario, p Protocol, b Batch, progress func(*Sweep)) (*Sweep, error) {
 	if err := b.Validate(); err != nil {
 		return nil, err
@@ -118,7 +121,8 @@ func RunBatch(ctx context.Context, s Scenario, p Protocol, b Batch, progress fun
 	return sweep, errors.Join(err, journal.Close())
 }
 
-// ReadResults summarises a file of results. It runs nothing, so any program may have written the file.
+// ReadResults returns a summary of the results file at path. It doesn't run any seeds, so it
+// accepts files that were written by a different program.
 func ReadResults(path string, s Scenario, p Protocol) (*Sweep, error) {
 	file, err := os.Open(path)
 	if err != nil {

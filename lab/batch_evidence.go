@@ -8,7 +8,8 @@ import (
 	"quorumlab/linearizability"
 )
 
-// evidence returns that of a run. In the files of releases before 0.5, only the operations are known.
+// evidence returns the run's evidence. Results files from releases before 0.5 contain only the
+// operation counts.
 func (s Summary) evidence() evidence.Evidence {
 	if s.Evidence != nil {
 		return *s.Evidence
@@ -20,7 +21,8 @@ func (s Summary) evidence() evidence.Evidence {
 	return e
 }
 
-// checkedForBites returns the result without a verdict if it doesn't satisfy the user's Bites.
+// checkedForBites changes the verdict of a passing run to unknown if the user's Bites function
+// returns an error.
 func (r *Result) checkedForBites(s Scenario) *Result {
 	if r.Verdict != linearizability.VerdictOK || s.userBites() == nil {
 		return r
@@ -32,7 +34,9 @@ func (r *Result) checkedForBites(s Scenario) *Result {
 	return r
 }
 
-// judgePromises looks for the situations that the user has listed in Promises. A few seeds of many need not reach them.
+// judgePromises adds the coverage goals that no seed reached to j. They fail the test if required
+// is set. Otherwise, they are only notes, because a small subset of the seeds may legitimately miss
+// them.
 func judgePromises(j *evidence.Judgement, promised []string, marks map[string]int, required bool) {
 	for _, mark := range promised {
 		missed := fmt.Sprintf("No seed has reached %q, which is in Promises.", mark)
@@ -46,8 +50,8 @@ func judgePromises(j *evidence.Judgement, promised []string, marks map[string]in
 	}
 }
 
-// judge decides whether the sweep has enough evidence. If not, none of its seeds is ok. It may be called again
-// after more runs.
+// judge decides whether the sweep provides enough evidence to pass. If it doesn't, all seeds are
+// counted as unknown. It is safe to call judge again after adding more runs.
 func (s *Sweep) judge() {
 	s.OK += s.unproven
 	s.Unknown -= s.unproven
@@ -65,19 +69,21 @@ func (s *Sweep) judge() {
 	}
 }
 
-// FailureRate returns how often a seed fails. Seeds that have tested nothing don't count.
+// FailureRate returns the fraction of seeds that failed. Seeds that exercised nothing are excluded.
 func (s *Sweep) FailureRate() Rate { return RateOf(len(s.FailedSeeds), s.tested()) }
 
-// tested returns the number of seeds that have tested something.
+// tested returns the number of seeds that exercised the system.
 func (s *Sweep) tested() int { return s.Seeds - max(s.Idle, s.unproven) }
 
-// AllowNoEvidence lets the runs pass as [Scenario.AllowNoEvidence] would have.
+// AllowNoEvidence waives the requirement for evidence, as if the runs had set
+// [Scenario.AllowNoEvidence].
 func (m *Merged) AllowNoEvidence() {
 	m.Evidence.Waived = true
 	m.finish()
 }
 
-// evidenceForScenario returns the evidence of each protocol that has run the same scenario as a sweep.
+// evidenceForScenario returns the evidence of every merged sweep that ran the same scenario as the
+// given sweep, with any protocol.
 func (m *Merger) evidenceForScenario(sweep *Merged) (all []evidence.Evidence) {
 	for _, other := range m.all {
 		if other.Scenario == sweep.Scenario && shell.SameWords(other.Flags, sweep.Flags) && other.schedule == sweep.schedule {

@@ -12,40 +12,43 @@ import (
 	"quorumlab/internal/text/shell"
 )
 
-// Merged is what files of results say together about one scenario on one protocol, run by one program.
-// Fields are added over time and never renamed.
+// Merged combines the results of one scenario, protocol and program from multiple results files.
+// Future releases may add fields, but will not rename them.
 type Merged struct {
 	*Sweep
-	// Flags are the flags of the command line that change the scenario.
+	// Flags contains the command-line flags that modified the scenario.
 	Flags string `json:"flags,omitempty"`
-	// Program identifies the program that made the runs, see [Batch].
+	// Program identifies the program that performed the runs; see [Batch].
 	Program string `json:"program,omitempty"`
-	// Commit is what the program was built from, if it is known.
+	// Commit is the commit from which the program was built, if known.
 	Commit string `json:"commit,omitempty"`
-	// Kinds are the kinds of failure, the most frequent first.
+	// Kinds lists the kinds of failure, most frequent first.
 	Kinds []FailureKind `json:"kinds"`
-	// Failing is how often a seed fails in any way.
+	// Failing is the fraction of seeds that failed for any reason.
 	Failing Rate `json:"failing"`
-	// NotReached are the situations that this scenario promises to reach, but never did.
+	// NotReached lists the scenario's coverage goals that no run reached.
 	NotReached []string `json:"notReached"`
-	// Repeated is the number of seeds that were in the files more than once. They count once.
+	// Repeated is the number of duplicate results in the files. Each seed is counted only once in
+	// the other fields.
 	Repeated int `json:"repeated"`
-	// Differing are the seeds that were run more than once with different results. The program is then not
-	// deterministic.
+	// Differing lists the seeds that were run more than once with different results, which means
+	// that the program is not deterministic.
 	Differing []uint64 `json:"differing"`
-	// Missing are the parts of the sweep that were planned, but have not run all their seeds. Only
-	// MergeResults looks for them.
+	// Missing lists the shards that were planned but have not run all their seeds. It is set only
+	// by [MergeResults].
 	Missing []MissingPart `json:"missing"`
-	// Unplanned means that a file doesn't say which seeds were planned. Parts may then be missing unnoticed.
+	// Unplanned reports whether any file lacks a record of its planned seeds, in which case missing
+	// shards may go undetected.
 	Unplanned bool `json:"unplanned"`
 
 	plans        []plannedFile
 	schedule     string
 	fingerprints map[uint64]string
-	testedSeeds  []uint64 // those that are not idle
+	testedSeeds  []uint64 // seeds that exercised the system
 }
 
-// MergeResults reads files of results, which may be of different machines, scenarios and programs.
+// MergeResults reads the given results files, which may come from different machines, and returns
+// one summary for each combination of scenario, protocol and program.
 func MergeResults(paths ...string) ([]*Merged, error) {
 	var m Merger
 	var empty []string
@@ -69,14 +72,15 @@ func MergeResults(paths ...string) ([]*Merged, error) {
 		sweep.Missing = sweep.missingParts(files, resumable)
 		incomplete = incomplete || len(sweep.Missing) > 0
 	}
-	// If no part is missing, an empty file may be all that is left of another sweep.
+	// An empty file normally belongs to a shard that is reported as missing. If no shard is
+	// missing, the file may be the only trace of a different sweep, so don't ignore it.
 	if len(empty) > 0 && !incomplete {
 		return nil, fmt.Errorf("%s: not a file of results: it is empty; run its command again, or leave it out", empty[0])
 	}
 	return sweeps, nil
 }
 
-// isEmptyFile reports whether a file ends before or within its first line.
+// isEmptyFile reports whether a results file is empty or was truncated within its first line.
 func isEmptyFile(path string) bool {
 	const longestHead = 1 << 16
 	info, err := os.Stat(path)
@@ -87,14 +91,15 @@ func isEmptyFile(path string) bool {
 	return err == nil && shard.IsEmpty(text, resultsFormat)
 }
 
-// Merger merges files of results one after the other.
+// Merger merges results files incrementally. The zero value is ready to use.
 type Merger struct{ all []*Merged }
 
-// addFile also reports whether a sweep can continue in the file. It can't in a pipe, or beside another sweep.
+// addFile merges the results file at path, and reports whether a sweep can be resumed in that file.
+// A pipe, or a file that contains multiple sweeps, cannot be resumed.
 func (m *Merger) addFile(path string) (resumable bool, err error) {
 	file, err := os.Open(path)
 	if err != nil {
-		return false, errors.Unwrap(err) // the caller names the path
+		return false, errors.Unwrap(err) // the caller adds the path
 	}
 	defer file.Close()
 	info, err := file.Stat()
@@ -105,13 +110,13 @@ func (m *Merger) addFile(path string) (resumable bool, err error) {
 	return info.Mode().IsRegular() && !mixed, err
 }
 
-// Add reads a file of results.
+// Add reads a results file from r and merges it with the files added earlier.
 func (m *Merger) Add(r io.Reader) error {
 	_, err := m.add(r, "")
 	return err
 }
 
-// add also reports whether the file has more than one sweep.
+// add merges a results file and reports whether it contains more than one sweep.
 func (m *Merger) add(r io.Reader, path string) (mixed bool, err error) {
 	var into *Merged
 	read := resultsReader(func(h resultsHead) error {
@@ -128,7 +133,7 @@ func (m *Merger) add(r io.Reader, path string) (mixed bool, err error) {
 	return mixed, err
 }
 
-// Sweeps returns what the files say so far.
+// Sweeps returns the merged results of all files added so far.
 func (m *Merger) Sweeps() []*Merged {
 	for _, sweep := range m.all {
 		sweep.others = m.evidenceForScenario(sweep)
@@ -137,7 +142,7 @@ func (m *Merger) Sweeps() []*Merged {
 	return m.all
 }
 
-// mergedFor finds the summary of runs with this description, or adds one.
+// mergedFor returns the summary for the sweep that header h describes, creating it if necessary.
 func (m *Merger) mergedFor(h resultsHead) *Merged {
 	i := slices.IndexFunc(m.all, func(w *Merged) bool {
 		return w.Scenario == h.Scenario && w.Protocol == h.Protocol && shell.SameWords(w.Flags, h.Flags) && w.Program == h.Program && w.schedule == h.Schedule
@@ -154,7 +159,7 @@ func (m *Merger) mergedFor(h resultsHead) *Merged {
 	return added
 }
 
-// Has reports whether the files had a result for a seed.
+// Has reports whether the merged files contain a result for the seed.
 func (m *Merged) Has(seed uint64) bool {
 	_, known := m.fingerprints[seed]
 	return known
@@ -162,7 +167,7 @@ func (m *Merged) Has(seed uint64) bool {
 
 func (m *Merged) add(s Summary) {
 	result := s.Fingerprint
-	if s.failed() { // the same events can get another verdict
+	if s.failed() { // runs with the same fingerprint can still differ in their verdict
 		result += " " + s.Verdict
 	}
 	if earlier, known := m.fingerprints[s.Seed]; known {
@@ -182,7 +187,7 @@ func (m *Merged) add(s Summary) {
 	m.Sweep.add(s)
 }
 
-// finish computes what depends on all runs.
+// finish computes the fields that depend on the complete set of runs.
 func (m *Merged) finish() {
 	m.judge()
 	m.Kinds = append([]FailureKind{}, m.kinds...)

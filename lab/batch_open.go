@@ -18,42 +18,44 @@ import (
 	"quorumlab/linearizability"
 )
 
-// OpenFailure is a kind of failure that may not be fixed yet. A file has one on each line, as JSON.
-// Fields are added over time and never renamed.
+// OpenFailure tracks a kind of failure that has not yet been shown to be fixed. Open failures are
+// stored in files as one JSON object per line. Future releases may add fields, but will not rename
+// them.
 type OpenFailure struct {
-	Test     string `json:"test,omitempty"` // that called Test; empty for the command
+	Test     string `json:"test,omitempty"` // name of the Go test; empty for the quorumlab command
 	Scenario string `json:"scenario"`
 	Protocol string `json:"protocol"`
 	Flags    string `json:"flags,omitempty"`
 	Verdict  string `json:"verdict"`
 	Class
-	// Rate is how often it happened in the last sweep that showed it.
+	// Rate is the failure rate in the most recent sweep that found the failure.
 	Rate
-	Seed   uint64 `json:"seed"`             // the smallest run of that sweep
-	Commit string `json:"commit,omitempty"` // of the program that showed it
-	// Clean is the number of seeds that have passed since the last sweep in which any seed failed.
+	Seed   uint64 `json:"seed"`             // seed of that sweep's smallest failing run
+	Commit string `json:"commit,omitempty"` // commit of the program that failed
+	// Clean is the number of seeds that have passed since the last sweep with any failure.
 	Clean int `json:"clean"`
 
-	// Counted has the seeds that merge has counted as clean, in a compressed form.
+	// Counted is a compressed list of the seeds that quorumlab merge has included in Clean.
 	Counted string `json:"counted,omitempty"`
 
-	// Program is a hash of the program that showed it, and Highest the highest seed that has counted. The
-	// file of merge has no Highest.
+	// Program is a hash of the program that failed, and Highest is the highest seed counted so far.
+	// Files written by quorumlab merge omit Highest.
 	Program string `json:"program,omitempty"`
 	Highest uint64 `json:"highest,omitempty"`
 }
 
-// Kind names the kind of failure.
+// Kind returns the name of the kind of failure.
 func (o OpenFailure) Kind() string { return FailureKind{Verdict: o.Verdict, Class: o.Class}.String() }
 
-// IsFixed reports whether enough seeds have passed that the failure must be fixed, with 95 % confidence.
+// IsFixed reports whether enough seeds have passed to conclude, with 95% confidence, that the
+// failure is fixed.
 func (o OpenFailure) IsFixed() bool {
 	_, more := o.Fixed(o.Clean)
 	return more == 0
 }
 
-// sameRuns reports whether two entries are about the same runs, and sameKind whether they are about the same
-// kind of failure too.
+// sameRuns reports whether two entries have the same test, scenario, protocol and flags. sameKind
+// also requires the same kind of failure.
 func (o OpenFailure) sameRuns(other OpenFailure) bool {
 	return o.Test == other.Test && o.Scenario == other.Scenario && o.Protocol == other.Protocol && shell.SameWords(o.Flags, other.Flags)
 }
@@ -62,18 +64,19 @@ func (o OpenFailure) sameKind(other OpenFailure) bool {
 	return o.sameRuns(other) && o.Verdict == other.Verdict && o.Class == other.Class
 }
 
-// isOf reports whether a program is the one that showed the failure.
+// isOf reports whether the failure was found in the given program.
 func (o OpenFailure) isOf(program string) bool { return program != "" && o.Program == program }
 
-// sweepOutcome is what a sweep says about open failures.
+// sweepOutcome contains the results of a sweep that are needed to update the open failures.
 type sweepOutcome struct {
-	runs        OpenFailure // the fields that describe the runs
+	runs        OpenFailure // template whose fields identify the sweep
 	kinds       []FailureKind
-	first, last uint64 // seeds; if both are zero, the caller counts the clean ones
-	count       int    // of seeds
+	first, last uint64 // range of seeds; if both are zero, the caller counts the clean seeds
+	count       int    // number of seeds
 }
 
-// beyond is the number of seeds above one that has counted.
+// beyond estimates how many of the sweep's seeds are greater than highest, and so have not been
+// counted before.
 func (s sweepOutcome) beyond(highest uint64) int {
 	switch {
 	case s.first > highest:
@@ -81,15 +84,17 @@ func (s sweepOutcome) beyond(highest uint64) int {
 	case s.last <= highest:
 		return 0
 	}
-	return int(float64(s.count) * float64(s.last-highest) / float64(s.last-s.first+1)) // a shard has only some of them
+	// a shard runs only some of the seeds in its range
+	return int(float64(s.count) * float64(s.last-highest) / float64(s.last-s.first+1))
 }
 
-// isKnownViolation reports whether an earlier sweep has found this violation in the same program.
+// isKnownViolation reports whether o is a violation that an earlier sweep found with the same
+// scenario, protocol and program.
 func (s sweepOutcome) isKnownViolation(o OpenFailure) bool {
 	return o.sameRuns(s.runs) && o.isOf(s.runs.Program) && o.Verdict == linearizability.VerdictViolation.String()
 }
 
-// update brings the open failures up to date.
+// update applies the sweep's results to the list of open failures, and returns the new list.
 func (s sweepOutcome) update(open []OpenFailure) []OpenFailure {
 	seen := make([]OpenFailure, len(s.kinds))
 	for i, k := range s.kinds {
@@ -107,23 +112,26 @@ func (s sweepOutcome) update(open []OpenFailure) []OpenFailure {
 		again := slices.IndexFunc(seen, o.sameKind)
 		switch {
 		case again >= 0:
-			if !unchanged || o.Clean > 0 || seen[again].Runs >= o.Runs { // otherwise the file knows more
+			// Keep the stored entry if it is based on a larger sweep of the same program.
+			if !unchanged || o.Clean > 0 || seen[again].Runs >= o.Runs {
 				*o = seen[again]
 			}
 			seen = slices.Delete(seen, again, again+1)
 		case !o.sameRuns(s.runs):
-		case unchanged && o.Clean == 0: // it is as frequent as before, so it is less frequent than it seemed
+		// The program is unchanged, so the bug is still present but rarer than previously
+		// estimated.
+		case unchanged && o.Clean == 0:
 			o.Rate = RateOf(o.Times, o.Runs+s.beyond(o.Highest))
 			o.Highest = max(o.Highest, s.last)
-		case unchanged: // the user has gone back to the program that fails
+		case unchanged: // the user has reverted to the failing program
 		case stillFails:
-			// Another kind of failure may hide this one, or be the same bug with a new message. Then
-			// the seeds that pass are those that would have passed anyway.
+			// Reset the count. The new kind of failure may be masking this one, or may be the same
+			// bug with a different message, so the passing seeds are no evidence of a fix.
 			o.Clean = 0
 			o.Counted = ""
 		default:
-			// A change may leave all runs as they were. So seeds that have passed before count again only
-			// if the failing one passes too.
+			// A code change may not affect the runs at all. Count previously passing seeds again
+			// only if the failing seed now passes too.
 			if o.Clean == 0 && s.first <= o.Seed && o.Seed <= s.last {
 				o.Highest = 0
 			}
@@ -134,15 +142,17 @@ func (s sweepOutcome) update(open []OpenFailure) []OpenFailure {
 	return append(open, seen...)
 }
 
-// UpdateOpenFailures adds the failures of some sweeps to a file, and removes those that are fixed. It
-// returns both.
+// UpdateOpenFailures updates the file of open failures at path with the results of the given
+// sweeps. It adds new failures and removes those that are now considered fixed, and returns both
+// the open and the fixed failures.
 func UpdateOpenFailures(path string, sweeps []*Merged) (open, fixed []OpenFailure, err error) {
 	if open, err = readOpen(path); err != nil {
 		return nil, nil, err
 	}
 	for _, m := range sweeps {
 		for i := range open {
-			if !open[i].sameRuns(m.runs()) || len(m.Differing) > 0 { // a result that didn't count may be this failure
+			// If some seeds had conflicting results, a discarded result may have been this failure.
+			if !open[i].sameRuns(m.runs()) || len(m.Differing) > 0 {
 				continue
 			}
 			if err := open[i].countClean(m); err != nil {
@@ -150,24 +160,26 @@ func UpdateOpenFailures(path string, sweeps []*Merged) (open, fixed []OpenFailur
 			}
 		}
 	}
-	// Failures come last and reset the counts, because the files don't say which program is the newest.
+	// Apply the failures last, so that they reset the clean counts. The files don't record which
+	// program is the newest, so any failure may be current.
 	for _, m := range sweeps {
 		open = sweepOutcome{runs: m.runs(), kinds: m.Kinds, count: m.tested()}.update(open)
 	}
 	return writeOpen(path, open, OpenFailure.IsFixed)
 }
 
-// runs returns the fields of an open failure that describe the runs.
+// runs returns an OpenFailure in which only the fields that identify the sweep are set.
 func (m *Merged) runs() OpenFailure {
 	return OpenFailure{Scenario: m.Scenario, Protocol: m.Protocol, Flags: m.Flags, Commit: m.Commit, Program: m.Program}
 }
 
-// countClean counts the seeds of a sweep that have not counted before.
+// countClean adds the seeds of a passing sweep to o.Clean, skipping seeds that have already been
+// counted.
 func (o *OpenFailure) countClean(m *Merged) error {
 	if m.tested() == 0 || len(m.Kinds) > 0 {
 		return nil
 	}
-	if o.isOf(m.Program) && !m.Has(o.Seed) { // nothing was changed, and these seeds just miss the failure
+	if o.isOf(m.Program) && !m.Has(o.Seed) { // the program is unchanged, and these seeds merely miss the bug
 		return nil
 	}
 	seeds, err := decodeSeeds(o.Counted)
@@ -182,7 +194,8 @@ func (o *OpenFailure) countClean(m *Merged) error {
 	return nil
 }
 
-// writeOpen writes the failures that are not over, and returns both parts.
+// writeOpen writes the failures for which over returns false to path. It returns the written and
+// the omitted failures separately.
 func writeOpen(path string, all []OpenFailure, over func(OpenFailure) bool) (open, ended []OpenFailure, err error) {
 	var text bytes.Buffer
 	lines := json.NewEncoder(&text)
@@ -200,7 +213,7 @@ func writeOpen(path string, all []OpenFailure, over func(OpenFailure) bool) (ope
 	return open, ended, maybe.WriteFile(path, text.Bytes(), 0o644)
 }
 
-// readOpen reads a file of open failures. There is none before the first sweep.
+// readOpen reads a file of open failures. A missing file is treated as empty.
 func readOpen(path string) (open []OpenFailure, err error) {
 	text, err := os.ReadFile(path)
 	if errors.Is(err, fs.ErrNotExist) {
@@ -221,15 +234,17 @@ func readOpen(path string) (open []OpenFailure, err error) {
 	return open, err
 }
 
-// After a fix, users run the same seeds or the same test again, and want to know whether it worked. So a
-// sweep that fails leaves a note in the user's cache folder, and the next ones continue it. There is a file
-// for each folder in which programs run, so two copies of a project have their own failures.
+// After fixing a bug, users rerun the same seeds or test and want to know whether the fix worked. A
+// failing sweep therefore records its failures in the user's cache directory, and later sweeps
+// update the record. There is one file per working directory, so that two checkouts of a project
+// are tracked separately.
 
-// sinceLock guards the file. Tests run in parallel.
+// sinceLock serialises access to the cache file, because tests may run in parallel.
 var sinceLock sync.Mutex
 
-// since updates the file with a sweep. It returns the earlier failures of the same runs that did not happen
-// again. Without a cache folder, there are none.
+// since updates the cache file with the sweep's results. It returns the failures of earlier builds,
+// for the same test, scenario and protocol, that did not recur. It returns nil if there is no cache
+// directory.
 func (s sweepOutcome) since() ([]OpenFailure, error) {
 	path, err := sincePath()
 	if err != nil {
@@ -260,7 +275,7 @@ func (s sweepOutcome) since() ([]OpenFailure, error) {
 	return passed, err
 }
 
-// sincePath is the file for the current folder.
+// sincePath returns the path of the cache file for the current working directory.
 func sincePath() (string, error) {
 	cache, err := os.UserCacheDir()
 	if err != nil {
@@ -270,10 +285,11 @@ func sincePath() (string, error) {
 	return filepath.Join(cache, "quorumlab", "failures", fmt.Sprintf("%x.jsonl", sha256.Sum256([]byte(here)))), err
 }
 
-// resolvedConfidence is how sure one has to be of a fix to forget the failure.
+// resolvedConfidence is the confidence in a fix at which a failure is removed from the cache file.
 const resolvedConfidence = 0.99
 
-// Progress says how sure one can be that the failure is fixed, and how many more seeds are needed.
+// Progress returns a message that states the confidence that the failure is fixed, and how many
+// more seeds are needed to raise it.
 func (o OpenFailure) Progress() string {
 	if o.Clean == 0 {
 		return fmt.Sprintf("%s: %d of %d seeds failed before. To find out whether it is fixed, run many seeds that include seed %d. They count only if none of them fails",
@@ -290,7 +306,8 @@ func (o OpenFailure) Progress() string {
 	return text
 }
 
-// formatConfidence rounds a confidence down, so that it is never too high.
+// formatConfidence formats a confidence as a percentage, rounding down so that it is never
+// overstated.
 func formatConfidence(confidence float64) string {
 	if percent := int(100 * confidence); percent < 99 {
 		return fmt.Sprint(percent)
@@ -298,14 +315,16 @@ func formatConfidence(confidence float64) string {
 	return "99"
 }
 
-// SinceFailures is [Sweep.SinceFailures] for runs outside the simulator. Runs has the fields that describe
-// them, and their Program. Of the seeds from first to last, count have run.
+// SinceFailures is like [Sweep.SinceFailures], but for runs outside the simulator. The runs
+// argument identifies the sweep and its Program. The count argument is the number of seeds between
+// first and last that were run.
 func SinceFailures(runs OpenFailure, kinds []FailureKind, first, last uint64, count int) ([]OpenFailure, error) {
 	return sweepOutcome{runs: runs, kinds: kinds, first: first, last: last, count: count}.since()
 }
 
-// SinceFailures returns the earlier failures of the same runs that did not happen again in this sweep. The
-// program identifies the code, see [Batch].
+// SinceFailures records the sweep's results in the user's cache directory, and returns the earlier
+// failures of the same scenario and protocol that did not recur. The program argument identifies
+// the code under test; see [Batch].
 func (s *Sweep) SinceFailures(scenario Scenario, program string) ([]OpenFailure, error) {
 	if s.tested() == 0 {
 		return nil, nil

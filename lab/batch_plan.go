@@ -10,14 +10,16 @@ import (
 	"quorumlab/internal/text/shell"
 )
 
-// batchPlan is what a file of results says about the seeds that all its shards should run together.
+// batchPlan is stored in the header of a results file. It records the seeds that all shards of the
+// sweep should run, and which shard wrote the file.
 type batchPlan struct {
 	First  uint64        `json:"firstSeed"`
 	Count  int           `json:"seeds"`
 	For    time.Duration `json:"forNanoseconds,omitempty"`
 	Shard  int           `json:"shard"`
 	Shards int           `json:"shards"`
-	// Ended is in a last head, after the time of For is over. The seeds can't show that the shard wasn't killed.
+	// Ended is set in a final header that is appended when the For duration expires. The seeds
+	// alone cannot distinguish a time-limited shard that finished from one that was killed.
 	Ended bool `json:"ended,omitempty"`
 }
 
@@ -32,29 +34,31 @@ func (p batchPlan) validate() error {
 	return nil
 }
 
-// sameJob reports whether two plans split the same seeds in the same way. Their times may differ, because a
-// shard that is continued needs only the rest of its time.
+// sameJob reports whether two plans split the same seeds into the same number of shards. Their time
+// limits may differ, because a resumed shard needs only its remaining time.
 func (p batchPlan) sameJob(other batchPlan) bool {
 	return p.First == other.First && p.Count == other.Count && p.Shards == other.Shards && (p.For > 0) == (other.For > 0)
 }
 
-// MissingPart is a shard of a sweep that has not run all its seeds, or not for all its time.
+// MissingPart describes a shard that has not run all its seeds, or was stopped before its time
+// limit.
 type MissingPart struct {
-	Shard   string `json:"shard"`   // such as 3/8
-	Seeds   int    `json:"seeds"`   // that have no result
-	Command string `json:"command"` // runs them
-	// Timed means that the shard has a limit of time, so it doesn't need all its seeds.
+	Shard   string `json:"shard"`   // shard number and total, such as "3/8"
+	Seeds   int    `json:"seeds"`   // number of seeds that have no result
+	Command string `json:"command"` // command line that runs the missing seeds
+	// Timed reports whether the shard has a time limit, in which case it is not expected to run all
+	// its seeds.
 	Timed bool `json:"timed,omitempty"`
 }
 
-// plannedFile is a plan, and the file in which it was found.
+// plannedFile is a plan together with the path of the file that contains it.
 type plannedFile struct {
 	batchPlan
 	path string
 }
 
-// addPlan notes the plan in a head. A sweep that is continued with another number of seeds adds a second head
-// to its file, and that replaces the first.
+// addPlan records the plan from a file header. Resuming a sweep with a different number of seeds
+// appends a second header to the file, which supersedes the first.
 func (m *Merged) addPlan(plan batchPlan, path string) {
 	if plan == (batchPlan{}) {
 		m.Unplanned = true
@@ -66,7 +70,8 @@ func (m *Merged) addPlan(plan batchPlan, path string) {
 	m.plans = append(m.plans, plannedFile{plan, path})
 }
 
-// missingParts compares the plans with the results. A shard can continue only in a file that is resumable.
+// missingParts compares the plans with the results and returns the incomplete shards. The suggested
+// command reuses a shard's file only if that file is resumable.
 func (m *Merged) missingParts(files shard.Files, resumable map[string]bool) []MissingPart {
 	var jobs [][]plannedFile
 	for _, plan := range m.plans {
@@ -120,7 +125,7 @@ func (m *Merged) countMissing(part Batch) (count int) {
 func (m *Merged) command(part Batch, name shard.Shard, path string) string {
 	line := shell.Quorumlab("run", m.Scenario, "--protocol", m.Protocol) + m.Flags
 	arguments := []string{"--seed", strconv.FormatUint(part.First, 10)}
-	if part.For == 0 || part.Count != maxSeeds { // --for alone plans the most seeds
+	if part.For == 0 || part.Count != maxSeeds { // --for without --seeds implies maxSeeds
 		arguments = append(arguments, "--seeds", strconv.Itoa(part.Count))
 	}
 	if part.For > 0 {

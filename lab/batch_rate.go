@@ -6,19 +6,21 @@ import (
 	"sort"
 )
 
-// Rate is how often something happened in a number of runs, and what that says about all seeds.
+// Rate records that an event occurred in Times out of Runs runs, and estimates its true rate over
+// all seeds.
 type Rate struct {
 	Times int `json:"times"`
 	Runs  int `json:"runs"`
-	// Low and High are the limits of the true rate, with 95 % confidence.
+	// Low and High are the bounds of the 95% confidence interval for the true rate.
 	Low  float64 `json:"low"`
 	High float64 `json:"high"`
 }
 
-// RateOf estimates a rate with the interval of Wilson, "Probable Inference, the Law of Succession, and
-// Statistical Inference" (1927). It also works if something never happened, or always.
+// RateOf estimates a rate using the Wilson score interval (Wilson, "Probable Inference, the Law of
+// Succession, and Statistical Inference", 1927), which remains valid if the event occurred in none
+// or all of the runs.
 func RateOf(times, runs int) Rate {
-	const z = 1.96 // standard deviations that contain 95 % of a normal distribution
+	const z = 1.96 // z-score for a two-sided 95% interval
 	if runs == 0 {
 		return Rate{High: 1}
 	}
@@ -26,7 +28,7 @@ func RateOf(times, runs int) Rate {
 	middle, half := p+z*z/(2*n), z*math.Sqrt(p*(1-p)/n+z*z/(4*n*n))
 	r := Rate{Times: times, Runs: runs, Low: (middle - half) / (1 + z*z/n), High: (middle + half) / (1 + z*z/n)}
 	if times == 0 {
-		r.Low = 0 // not a rounding error of it
+		r.Low = 0 // avoid rounding errors
 	}
 	if times == runs {
 		r.High = 1
@@ -34,7 +36,7 @@ func RateOf(times, runs int) Rate {
 	return r
 }
 
-// String returns the limits in percent.
+// String returns the confidence interval as percentages.
 func (r Rate) String() string {
 	if r.Low == 0 {
 		return fmt.Sprintf("below %s %%", percent(r.High))
@@ -42,7 +44,7 @@ func (r Rate) String() string {
 	return fmt.Sprintf("%s to %s %%", percent(r.Low), percent(r.High))
 }
 
-// percent has two significant digits.
+// percent formats a rate as a percentage with at least two significant digits.
 func percent(rate float64) string {
 	value := rate * 100
 	if value == 0 {
@@ -52,21 +54,24 @@ func percent(rate float64) string {
 	return fmt.Sprintf("%.*f", digits, value)
 }
 
-// fixedConfidence is how sure one has to be to call a failure fixed.
+// fixedConfidence is the confidence required to declare a failure fixed.
 const fixedConfidence = 0.95
 
-// Fixed returns how sure one can be that a failure with this rate no longer happens, after this number of seeds
-// without it, and how many more such seeds are needed for 95 %. All rates are equally likely beforehand.
+// Fixed returns the confidence that a failure with this rate has been fixed, given that clean seeds
+// have since passed. It also returns how many more passing seeds are needed to reach 95%
+// confidence. The calculation assumes a uniform prior for the rate.
 func (r Rate) Fixed(clean int) (confidence float64, more int) {
 	return r.surprise(clean), max(0, r.CleanFor(fixedConfidence)-clean)
 }
 
-// CleanFor returns how many seeds without the failure are needed to be this sure that it no longer happens.
+// CleanFor returns the number of passing seeds needed to conclude, with the given confidence, that
+// the failure is fixed.
 func (r Rate) CleanFor(confidence float64) int {
 	return sort.Search(math.MaxInt32, func(n int) bool { return r.surprise(n) >= confidence })
 }
 
-// surprise is the probability that a failure with this rate would have shown in n seeds.
+// surprise returns the probability that a failure with this rate would occur at least once in n
+// seeds.
 func (r Rate) surprise(n int) float64 {
 	// The chance of n clean runs after Times failures in Runs is B(Times+1, Runs-Times+1+n) /
 	// B(Times+1, Runs-Times+1), where B is the beta function.
@@ -75,6 +80,6 @@ func (r Rate) surprise(n int) float64 {
 }
 
 func lgamma(x float64) float64 {
-	value, _ := math.Lgamma(x) // positive arguments have positive results
+	value, _ := math.Lgamma(x) // the sign is always positive for positive x
 	return value
 }

@@ -10,15 +10,16 @@ import (
 	"strings"
 )
 
-// encodeSeeds returns a short text for ascending seeds. It compresses their differences, which repeat
-// in ranges and in shards.
+// encodeSeeds encodes a sorted list of seeds as a short string. It compresses the differences
+// between consecutive seeds, which are highly repetitive in both ranges and shards.
 func encodeSeeds(seeds []uint64) string {
 	var differences []byte
 	last := uint64(0)
 	for _, seed := range seeds {
 		differences, last = binary.AppendUvarint(differences, seed-last), seed
 	}
-	// These can't fail: the level is valid, and the writer is a buffer.
+	// None of these calls can fail, because the compression level is valid and the output is a
+	// buffer.
 	var packed bytes.Buffer
 	w, _ := flate.NewWriter(&packed, flate.DefaultCompression)
 	_, _ = w.Write(differences)
@@ -28,12 +29,12 @@ func encodeSeeds(seeds []uint64) string {
 
 var errNoSeeds = errors.New("not a list of seeds")
 
-// decodeSeeds reverses encodeSeeds. An empty text has no seeds.
+// decodeSeeds is the inverse of encodeSeeds. The empty string decodes to an empty list.
 func decodeSeeds(text string) (seeds []uint64, err error) {
 	if text == "" {
 		return nil, nil
 	}
-	const maxBytes = 10 * maxSeeds // bytes
+	const maxBytes = 10 * maxSeeds // a varint takes at most 10 bytes
 	unpacked := flate.NewReader(base64.NewDecoder(base64.StdEncoding, strings.NewReader(text)))
 	differences, err := io.ReadAll(io.LimitReader(unpacked, maxBytes))
 	if err != nil || len(differences) == maxBytes {

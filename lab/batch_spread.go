@@ -13,10 +13,10 @@ import (
 	"quorumlab/internal/system/outfile"
 )
 
-// scatter has the values of all runs for each of the numbers in scattered, in milliseconds.
+// scatter holds the per-run values, in milliseconds, of each metric named in scattered.
 type scatter [6][]float64
 
-// scattered names the numbers that a sweep collects from its runs.
+// scattered lists the names of the metrics that a sweep collects from each run.
 var scattered = []string{"p50", "p95", "p99", "slowest operation", "longest gap", "first leader"}
 
 func (s *scatter) add(summary Summary) {
@@ -24,7 +24,7 @@ func (s *scatter) add(summary Summary) {
 		s[4] = append(s[4], summary.gapMs())
 	}
 	if summary.Operations.OK == 0 {
-		return // it has no latencies
+		return // no completed operations, so no latencies
 	}
 	l, counts := summary.LatencyMs, summary.latencyCounts()
 	values := []float64{l.P50, l.P95, l.P99, l.Max}
@@ -45,14 +45,15 @@ func (s *scatter) sort() {
 	}
 }
 
-// Spread has the values of one number from all runs of a sweep.
+// Spread contains the values of one metric across all runs of a sweep.
 type Spread struct {
 	Name   string
-	Sorted []float64 // milliseconds
+	Sorted []float64 // values in milliseconds, in ascending order
 }
 
-// Spreads are the latencies of all runs, their longest gaps without an answer, and their times until the first
-// leader. A percentile leaves out the runs that have too few operations for it.
+// Spreads returns the distribution across runs of the latency percentiles, the maximum latency, the
+// longest response gap and the time to elect the first leader. Each percentile excludes runs that
+// have too few operations to estimate it.
 func (s *Sweep) Spreads() []Spread {
 	s.scatter.sort()
 	all := make([]Spread, len(scattered))
@@ -62,17 +63,19 @@ func (s *Sweep) Spreads() []Spread {
 	return all
 }
 
-// drawSweep makes the pictures of a sweep. It is nil if no package that can draw is imported.
+// drawSweep renders the figures for a sweep. It is nil unless package report is imported.
 var drawSweep func(w *Sweep, s Scenario, p Protocol, command string) []Artifact
 
-// DrawSweepsWith is [DrawWith] for sweeps.
+// DrawSweepsWith is like [DrawWith], but registers the function that renders the figures for a
+// sweep.
 func DrawSweepsWith(f func(w *Sweep, s Scenario, p Protocol, command string) []Artifact) {
 	drawSweep = f
 }
 
-// WritePictures draws the sweep as PNG, SVG and PDF in an existing folder, and returns the paths. If the
-// folder has pictures of another command with these names, a number follows. It needs
-// import _ "quorumlab/report", and otherwise returns an error that says so.
+// WritePictures writes the sweep's figures to the existing directory dir in PNG, SVG and PDF
+// formats, and returns their paths. If a different command has already written figures with the
+// same names, a suffix is added. WritePictures returns an error unless the program has import _
+// "quorumlab/report".
 func (s *Sweep) WritePictures(dir string, scenario Scenario, p Protocol) (written []string, err error) {
 	if drawSweep == nil {
 		return nil, errNoDrawing

@@ -5,9 +5,10 @@ import (
 	"slices"
 )
 
-// ForStudy returns the scenario as a study runs it: with the settings of Set, and with Server as the first
-// of its Protocols. An outage while a server is away is then a measurement, and no violation, and
-// no time is added for recovery.
+// ForStudy returns a copy of the scenario prepared for use in a study. It applies the settings in
+// Set, and adds Server, if set, as the first of the Protocols. In a study, an outage while a server
+// is down is measured rather than reported as a violation, and runs are not extended to check
+// recovery.
 func (s Scenario) ForStudy() (Scenario, error) {
 	if s.purpose == forStudy {
 		return s, nil

@@ -14,8 +14,8 @@ import (
 	"quorumlab/linearizability"
 )
 
-// Sweep is the summary of a batch of runs of one scenario on one protocol. Fields are added over time
-// and never renamed.
+// Sweep summarises the runs of one scenario and protocol with many seeds. Future releases may add
+// fields, but will not rename them.
 type Sweep struct {
 	Scenario    string   `json:"scenario"`
 	Protocol    string   `json:"protocol"`
@@ -24,13 +24,13 @@ type Sweep struct {
 	OK          int      `json:"ok"`
 	Violations  int      `json:"violations"`
 	Unknown     int      `json:"unknown"`
-	FailedSeeds []uint64 `json:"failedSeeds"` // of violations and unknowns, ascending
-	// Failures has the summaries of the first failed seeds, at most ten.
+	FailedSeeds []uint64 `json:"failedSeeds"` // seeds with a violation or no verdict, in ascending order
+	// Failures contains the summaries of up to ten failing runs, those with the lowest seeds.
 	Failures []Summary `json:"failures"`
-	// Marks counts how often each situation was reached, see sim.World.Marks.
+	// Marks counts how often each coverage point was reached; see sim.World.Marks.
 	Marks map[string]int `json:"marks"`
 
-	// These are sums over all runs, see the fields of the same names in Summary.
+	// The following fields are totals over all runs of the [Summary] fields with the same names.
 	VirtualSeconds    float64         `json:"virtualSeconds"`
 	Operations        OperationCounts `json:"operations"`
 	LeaderChanges     int             `json:"leaderChanges"`
@@ -38,46 +38,50 @@ type Sweep struct {
 	Crashes           int             `json:"crashes"`
 	Exits             int             `json:"exits"`
 	Retried           int             `json:"retried"`
-	TooSlow           int             `json:"tooSlow,omitempty"` // runs, see Result.TooSlow
+	TooSlow           int             `json:"tooSlow,omitempty"` // number of runs; see Result.TooSlow
 	Queue             *QueueCounts    `json:"queue,omitempty"`
 	UnsyncedBytesLost int             `json:"unsyncedBytesLost"`
-	// GapMs is the maximum of [Summary.GapMs]. GapAtLeast means that a gap had not ended when its run did.
+	// GapMs is the longest response gap in any run; see [Summary.GapMs]. GapAtLeast reports whether
+	// some run ended during a gap, in which case GapMs is a lower bound.
 	GapMs      *float64 `json:"gapMs,omitempty"`
 	GapAtLeast bool     `json:"gapAtLeast,omitempty"`
-	// LongestGapMs is the longest time between two answers in any run, even if no client was waiting.
+	// LongestGapMs is the longest interval between two responses in any run. Unlike GapMs, it
+	// includes periods in which no client was waiting.
 	LongestGapMs float64 `json:"longestGapMs"`
-	// WrittenBy names the earlier release that wrote the file of results. Such a file is only
-	// summarised: no further seeds are run.
+	// WrittenBy is set if the results file was written in the format of an earlier release, and
+	// describes that release. Such a file is summarised, but no more seeds are run.
 	WrittenBy string `json:"writtenBy,omitempty"`
-	// Artifacts are the paths of the files written.
+	// Artifacts lists the paths of the files that were written for the sweep.
 	Artifacts []string `json:"artifacts"`
 
-	// Evidence is the sum over all runs, see [Result.Evidence].
+	// Evidence is the combined evidence of all runs; see [Result.Evidence].
 	Evidence evidence.Evidence `json:"evidence"`
-	// Judgement says whether that is enough for a pass. If it isn't, all seeds count as Unknown. It is nil if
-	// a seed has failed.
+	// Judgement reports whether Evidence is sufficient for a pass. If it isn't, all seeds are
+	// counted as Unknown. Judgement is nil if any seed failed.
 	Judgement *evidence.Judgement `json:"judgement,omitempty"`
-	// Idle counts the seeds that have not failed, but had no answer or no confirmed write.
+	// Idle is the number of seeds that did not fail, but had no completed operation or no
+	// acknowledged write.
 	Idle int `json:"idle"`
 
-	promised  []string            // the marks in the user's Promises
-	unproven  int                 // seeds that count as Unknown for lack of evidence
-	others    []evidence.Evidence // of other protocols in the same scenario
-	requested int                 // seeds
+	promised  []string            // the user's coverage goals for this protocol
+	unproven  int                 // number of seeds counted as Unknown for lack of evidence
+	others    []evidence.Evidence // evidence from other protocols that ran the same scenario
+	requested int                 // number of seeds requested
 	last      uint64
 	kinds     failureKinds
 	scatter   scatter
 }
 
-// maxFailures limits the failures that a sweep describes.
+// maxFailures is the maximum number of failures that a sweep describes individually.
 const maxFailures = 10
 
-// RunSeeds runs a scenario with count consecutive seeds on all cores and returns a summary. It calls
-// progress after each run, from one goroutine at a time. If the context is done, it returns the
-// results so far. The summary does not depend on the number of cores.
+// RunSeeds runs a scenario with count consecutive seeds, starting at first, and returns a summary.
+// It uses all cores, but the summary does not depend on the number of cores. If progress is not
+// nil, it is called after each run, never concurrently. If ctx is cancelled, RunSeeds returns the
+// results so far.
 func RunSeeds(ctx context.Context, s Scenario, p Protocol, first uint64, count int, progress func(*Sweep)) *Sweep {
 	sweep := newSweep(s, p, first, count)
-	// Only a file of results can cause an error.
+	// Without a results file, run cannot fail.
 	_ = sweep.run(ctx, s, p, Batch{First: first, Count: count}.seeds, nil, progress)
 	return sweep
 }
@@ -91,9 +95,10 @@ func newSweep(s Scenario, p Protocol, first uint64, requested int) *Sweep {
 	}
 }
 
-// run runs the scenario with some seeds and adds the results. It saves each result before adding it.
+// run runs the scenario with the given seeds and adds the results to the sweep. If keep is not nil,
+// it is called to save each result before the result is added.
 func (s *Sweep) run(ctx context.Context, scenario Scenario, p Protocol, seeds iter.Seq[uint64], keep func(Summary) error, progress func(*Sweep)) error {
-	var lock sync.Mutex // of the sweep, the file and err
+	var lock sync.Mutex // guards the sweep, the results file and err
 	var err error
 	ctx, stop := context.WithCancel(ctx)
 	defer stop()
@@ -121,7 +126,7 @@ func (s *Sweep) run(ctx context.Context, scenario Scenario, p Protocol, seeds it
 	return err
 }
 
-// add adds a run. The sweep must not depend on the order of runs.
+// add adds a run to the sweep. The totals must not depend on the order in which runs are added.
 func (s *Sweep) add(summary Summary) {
 	s.Seeds++
 	s.last = max(s.last, summary.Seed)
@@ -147,7 +152,8 @@ func (s *Sweep) add(summary Summary) {
 	for mark, n := range summary.Marks {
 		s.Marks[mark] += n
 	}
-	s.VirtualSeconds = math.Round((s.VirtualSeconds+summary.VirtualSeconds)*1e9) / 1e9 // rounded, so that the order does not matter
+	// Round the sum so that floating-point error doesn't make it depend on the order of the runs.
+	s.VirtualSeconds = math.Round((s.VirtualSeconds+summary.VirtualSeconds)*1e9) / 1e9
 	s.Operations.OK += summary.Operations.OK
 	s.Operations.Failed += summary.Operations.Failed
 	s.Operations.Unknown += summary.Operations.Unknown
@@ -173,13 +179,14 @@ func (s *Sweep) add(summary Summary) {
 
 func (s Summary) failed() bool { return s.Verdict != linearizability.VerdictOK.String() }
 
-// insertSorted adds a seed to an ascending list.
+// insertSorted inserts a seed into a sorted list.
 func insertSorted(seeds []uint64, seed uint64) []uint64 {
 	i, _ := slices.BinarySearch(seeds, seed)
 	return slices.Insert(seeds, i, seed)
 }
 
-// Verdict is the worst verdict of all runs. It is unknown if they lack evidence.
+// Verdict returns the worst verdict of any run in the sweep. The verdict is unknown if the runs
+// pass but provide too little evidence.
 func (s *Sweep) Verdict() linearizability.Verdict {
 	switch {
 	case s.Violations > 0:
@@ -190,14 +197,14 @@ func (s *Sweep) Verdict() linearizability.Verdict {
 	return linearizability.VerdictOK
 }
 
-// FailureKind has all failures of one kind.
+// FailureKind summarises the failing runs in a sweep that have the same verdict and class.
 type FailureKind struct {
 	Verdict string `json:"verdict"`
 	Class
 	Rate
-	// Seeds are the lowest ones, at most ten.
+	// Seeds lists up to ten of the failing seeds, starting with the lowest.
 	Seeds []uint64 `json:"seeds"`
-	// Smallest is the run with the fewest faults.
+	// Smallest is the failing run with the fewest faults.
 	Smallest Summary `json:"smallest"`
 }
 
@@ -208,10 +215,10 @@ func (k FailureKind) String() string {
 	return k.Class.String()
 }
 
-// failureKinds groups failures. It is sorted by name.
+// failureKinds groups failures by kind. It is sorted by verdict and then by class.
 type failureKinds []FailureKind
 
-// add adds a failed run to its kind.
+// add adds a failing run to the entry for its kind, creating the entry if necessary.
 func (k *failureKinds) add(s Summary) {
 	kind := FailureKind{Verdict: s.Verdict, Class: Class{Judge: Judge(s.Judge), Invariant: s.Invariant}, Smallest: s}
 	i, known := slices.BinarySearchFunc(*k, kind, func(a, b FailureKind) int {
@@ -229,8 +236,9 @@ func (k *failureKinds) add(s Summary) {
 	}
 }
 
-// runInBatch is Run for the seeds of a batch. They share one guard, and may be too many to check their
-// schedules in advance.
+// runInBatch is like Run, but for a seed in a sweep. It validates the seed's schedule, because a
+// sweep may have too many seeds to validate in advance. All seeds share one guard, so a run that
+// hits the memory limit is repeated in isolation.
 func runInBatch(s Scenario, p Protocol, seed uint64) *Result {
 	if err := s.Check(seed); err != nil {
 		planned, _ := resolve(s, p, seed)
@@ -255,7 +263,8 @@ func runInBatch(s Scenario, p Protocol, seed uint64) *Result {
 	return Run(s, p, seed)
 }
 
-// resume lets runs go on if the memory is free again. No run may be under way.
+// resume clears the guard's out-of-memory state if the heap is back under the limit. It must not be
+// called while a run is in progress.
 func (g *guard) resume() {
 	if g.full.Load() != nil && !watchdog.HeapExceeds(g.limits.memory) {
 		g.full.Store(nil)

@@ -12,8 +12,7 @@ import (
 	"quorumlab/sim"
 )
 
-// keyValueScenarios lists the scenarios whose clients use a key-value store or a counter, simple
-// ones first.
+// keyValueScenarios returns the built-in scenarios that use a key-value store, simplest first.
 func keyValueScenarios() []Scenario {
 	return []Scenario{steady(), leaderCrash(), minorityPartition(), majorityPartition(), deafLeader(), lossy()}
 }
@@ -170,8 +169,8 @@ func rollingRestart() Scenario {
 	return s
 }
 
-// instant returns a random time up to half a second after the given one. Over many seeds, a
-// fault then happens in every phase of the protocol.
+// randomTimeAfter returns a random time up to half a second after around. Across many seeds, this
+// makes a fault occur in every phase of the protocol.
 func randomTimeAfter(r *rand.Rand, around time.Duration) time.Duration {
 	return around + time.Duration(r.Int64N(int64(500*time.Millisecond))).Round(time.Microsecond)
 }
@@ -190,8 +189,8 @@ func atMost(what string, got, want int) error {
 	return nil
 }
 
-// Playground is a cluster without faults, for the player. Its messages are slow enough to follow, and
-// its client sends a request only when the user asks for one.
+// Playground returns a fault-free scenario for interactive use in the player. Its messages are slow
+// enough to follow, and its client sends a request only when the user triggers one.
 func Playground() Scenario {
 	s := base("playground", "A quiet cluster to play with",
 		`Five servers elect a leader, and then nothing happens until you do something: send a request, crash the leader, or cut a link.`)
@@ -204,21 +203,24 @@ func Playground() Scenario {
 		all := keyValueOperations(4, false)
 		return func(r *rand.Rand, number int) Invocation {
 			for {
-				if i := all(r, number); !i.ReadOnly { // writes appear in the logs
+				if i := all(r, number); !i.ReadOnly { // generate only writes, because they show up in the logs
 					return i
 				}
 			}
 		}
 	}
-	s.Clients = []Load{{Rate: 1e-6}} // its next request is due in weeks, but an early expiry of its timer sends it
+	// At this rate, the next request is weeks away. The player triggers it by expiring the client's
+	// timer early.
+	s.Clients = []Load{{Rate: 1e-6}}
 	s.Faults = func(*rand.Rand, int) sim.Schedule { return nil }
 	s.Duration = 10 * time.Second
 	s.interactive = true
 	return named(s)
 }
 
-// Sandbox is the first screen of the player. It is like [Playground], but with the protocols as their papers
-// describe them, and with the commands of Figure 6 of the Raft paper.
+// Sandbox returns the scenario on the player's first screen. It is like [Playground], but runs the
+// basic protocols as described in their papers, and uses commands like those in Figure 6 of the
+// Raft paper.
 func Sandbox() Scenario {
 	s := Playground()
 	s.Name, s.Title = "sandbox", "Five servers, and you decide what happens"
@@ -245,7 +247,7 @@ func writeOf(key string, number int) Invocation {
 	}}
 }
 
-// sandboxWithOneServer is where the course begins.
+// sandboxWithOneServer returns the single-server scenario with which the course begins.
 func sandboxWithOneServer() Scenario {
 	s := Sandbox()
 	s.Name = "sandbox-single"
@@ -255,7 +257,7 @@ func sandboxWithOneServer() Scenario {
 	return s
 }
 
-// sandboxWithReads is the sandbox of the lessons about reads.
+// sandboxWithReads returns the scenario for the course's lessons on reads.
 func sandboxWithReads() Scenario {
 	s := Sandbox()
 	s.Name = "sandbox-reads"

@@ -1,6 +1,7 @@
 package lab
 
-// changedLeader returns an error unless the leader has changed a number of times, or the protocol has none.
+// changedLeader returns an error if the leader changed fewer than the given number of times. It
+// returns nil for leaderless protocols.
 func (r *Result) changedLeader(times int) error {
 	if r.Protocol.Promises().NoLeader {
 		return nil

@@ -15,8 +15,9 @@ import (
 	"quorumlab/sim"
 )
 
-// Transactions runs transactions while leaders crash. Its history can also be checked for weaker
-// consistency: quorumlab check history.jsonl --model list-append.
+// Transactions returns a scenario that runs list-append transactions while the leader crashes. To
+// check its history against weaker consistency models, run quorumlab check history.jsonl --model
+// list-append.
 func Transactions() Scenario {
 	s := base("transactions", "Transactions while leaders crash",
 		`Each transaction reads lists and appends to them. It is one command in the log, so all its steps happen at once, on every server.`)
@@ -31,8 +32,9 @@ func Transactions() Scenario {
 	return named(s)
 }
 
-// TransactionWorkload runs transactions on lists with short names. A command is a list of steps, as
-// in Jepsen: [["append","a",1],["r","b",null]]. The answer has the list b instead of null.
+// TransactionWorkload returns a workload of list-append transactions on the given number of keys.
+// As in Jepsen, each command is a JSON list of steps, such as [["append","a",1],["r","b",null]].
+// The response repeats the steps, with each null replaced by the list that was read.
 func TransactionWorkload(keys int) Workload {
 	return markedAs(builtin.Transactions, Workload{
 		Name:    "transactions",
@@ -58,11 +60,12 @@ func TransactionWorkload(keys int) Workload {
 	})
 }
 
-// listsState is the state of the model: sorted lines such as "a 1,5,9". Appends to different lists give
-// the same state in either order. Otherwise each such pair would double Porcupine's search.
+// listsState is the model's state, encoded as sorted lines such as "a 1,5,9". Sorting makes appends
+// to different lists produce the same state in either order. Otherwise, each such pair of appends
+// would double Porcupine's search space.
 type listsState string
 
-// list returns the elements of a list, with commas between them.
+// list returns the comma-separated elements of the list with the given key.
 func (s listsState) list(key string) string {
 	for line := range strings.SplitSeq(string(s), "\n") {
 		if elements, ok := strings.CutPrefix(line, key+" "); ok {
@@ -86,13 +89,15 @@ func (s listsState) appended(key, element string) listsState {
 	return listsState(strings.Join(lines, "\n"))
 }
 
-// applyTransaction is the sequential model. It checks listStore, so it keeps the lists in another way.
+// applyTransaction is the sequential specification against which listStore is checked. It
+// deliberately uses a different representation of the lists.
 func applyTransaction(lists listsState, command string) (next listsState, answer string) {
 	var steps [][3]any
 	if json.Unmarshal([]byte(command), &steps) != nil {
 		return lists, ""
 	}
-	// Package json would scan each long list again, which takes most of the time of a check.
+	// Build the response by hand. Package json would rescan each long list, which would dominate
+	// the cost of a check.
 	parts := []string{"["}
 	for i, step := range steps {
 		if i > 0 {
@@ -109,7 +114,7 @@ func applyTransaction(lists listsState, command string) (next listsState, answer
 	return lists, strings.Join(append(parts, "]"), "")
 }
 
-// listStore is the replicated store.
+// listStore is the replicated state machine for list-append transactions.
 type listStore struct{ lists map[string][]any }
 
 func (s *listStore) Apply(command []byte) []byte { return s.run(command, true) }
@@ -145,7 +150,7 @@ func (s *listStore) Restore(snapshot []byte) error {
 	return nil
 }
 
-// encode encodes what came from JSON.
+// encode marshals a value that was decoded from JSON, which cannot fail.
 func encode(value any) []byte {
 	text, err := json.Marshal(value)
 	if err != nil {

@@ -8,76 +8,83 @@ import (
 	"time"
 )
 
-// Cause says when a failing run went wrong.
+// Cause identifies the point at which a failing run went wrong.
 //
-// From any moment of the run, there are many ways to go on. The failure rate of a moment is the share of
-// them that fail in the same way. It is low at first, and 100 % once the failure has happened. Where
-// it jumps, something went wrong, often long before an invariant or a client noticed.
+// A run can continue in many ways from any point in time. The failure rate at that point is the
+// fraction of those continuations that end in the same failure. The rate typically starts low, and
+// reaches 100% when the failure occurs. A jump in the rate marks the event that caused the failure,
+// often long before an invariant check or a client detected it.
 type Cause struct {
 	Finding CauseFinding `json:"finding"`
 	CauseJump
-	// Also is another jump, if one is about as large. Then both moments were needed.
+	// Also is a second jump of comparable size, or nil. If it is set, both events contributed to
+	// the failure.
 	Also *CauseJump `json:"also,omitempty"`
-	// Curve has the failure rates of all moments that were tried, in their order.
+	// Curve contains the failure rate at every point that was measured, in chronological order.
 	Curve []CausePoint `json:"curve"`
-	// Runs is the number of runs that this took.
+	// Runs is the number of runs that the search performed.
 	Runs int `json:"runs"`
 }
 
-// CauseJump is a moment at which the failure rate jumps.
+// CauseJump is a point in a run at which the failure rate rises sharply.
 type CauseJump struct {
-	// At is the moment of the jump. If Until is later, the jump is somewhere between them.
+	// At is the time of the jump. If Until is later than At, the jump lies somewhere between the
+	// two.
 	At    time.Duration `json:"at"`
 	Until time.Duration `json:"until"`
-	// What happened at that moment, most important first, such as a fault.
+	// What describes the events at that time, such as the start of a fault, most important first.
 	What []string `json:"what"`
-	// Before and After are the failure rates just before and after it.
+	// Before and After are the failure rates immediately before and after the jump.
 	Before Rate `json:"before"`
 	After  Rate `json:"after"`
 }
 
-// CauseFinding is the result of a search for a cause.
+// CauseFinding classifies the result of [FindCause].
 type CauseFinding string
 
 const (
-	// CauseFound means that the failure rate jumps at a moment.
+	// CauseFound means that the failure rate jumps at a specific time.
 	CauseFound CauseFinding = "found"
-	// FailsAnyway means that most runs fail, whatever happens from the beginning on.
+	// FailsAnyway means that most runs fail, even if they diverge from the original at the very
+	// start.
 	FailsAnyway CauseFinding = "anyway"
-	// HardlyAgain means that the failure rate is low until the failure itself.
+	// HardlyAgain means that the failure rate stays low until the failure itself occurs.
 	HardlyAgain CauseFinding = "hardly again"
-	// NoJump means that the failure rate rises without a clear jump.
+	// NoJump means that the failure rate rises gradually, without a clear jump.
 	NoJump CauseFinding = "no jump"
 )
 
-// CausePoint is the failure rate of a moment.
+// CausePoint is the failure rate at a point in time.
 type CausePoint struct {
 	At time.Duration `json:"at"`
 	Rate
 }
 
-// maxRunsPerPoint and minRunsPerPoint limit the runs for each moment. They depend on the runs for the whole search.
+// maxRunsPerPoint and minRunsPerPoint bound the number of runs used to measure each point. Within
+// these bounds, the number is proportional to the search's total budget.
 const (
 	maxRunsPerPoint = 24
 	minRunsPerPoint = 10
 )
 
-// LeastCauseRuns is the fewest runs with which [FindCause] can find anything.
+// LeastCauseRuns is the minimum number of runs that [FindCause] needs to produce a result.
 const LeastCauseRuns = 3*minRunsPerPoint + 2*(2*minRunsPerPoint)
 
-// From the failure rate anyway on, no moment is to blame. Up to the rate unlikely, a failure needs a cause.
+// If the initial failure rate is above inevitableRate, no particular event is responsible. If it is
+// at most unlikelyRate, the failure is rare enough to need a specific cause.
 const (
 	inevitableRate = 0.75
 	unlikelyRate   = 0.25
 )
 
-// FindCause finds out when a failing run went wrong. It repeats the run up to a moment, and draws everything
-// random after it again. Only some of the later faults happen. By bisection, it finds the largest jump of
-// the failure rate. It makes at most the given number of runs, but at least
-// LeastCauseRuns. When the context is done, it returns what it has.
+// FindCause locates the point at which a failing run went wrong. It replays the run up to a chosen
+// time, and then continues with new random numbers and a random subset of the remaining faults. It
+// uses binary search to find the largest jump in the rate at which these continuations fail. The
+// runs argument is the budget for the search, which should be at least [LeastCauseRuns]. If ctx is
+// cancelled, FindCause returns its results so far.
 //
-// The alternatives stay within what the protocol promises to survive, as in [Shrink]. Only failures of
-// the same [Class] count.
+// As in [Shrink], the continuations stay within the faults that the protocol guarantees to
+// tolerate. Only failures with the same [Class] as the original are counted.
 func FindCause(ctx context.Context, f Replay, base Scenario, p Protocol, runs int) (*Cause, error) {
 	r := f.Run(base, p)
 	switch {
@@ -107,21 +114,21 @@ func FindCause(ctx context.Context, f Replay, base Scenario, p Protocol, runs in
 	}
 }
 
-// causeSearch is a search for the largest jump.
+// causeSearch holds the state of a search for the largest jump in the failure rate.
 type causeSearch struct {
 	alternatives
 	timeline
 	ctx           context.Context
-	each          int // runs for each moment
-	left          int // runs
+	each          int // number of runs per point
+	left          int // number of runs left in the budget
 	points        []causePoint
 	tried         int
-	riseThreshold float64 // the least rise that is worth a closer look
-	known         int     // where the jump begins that is already proved, or -1
+	riseThreshold float64 // minimum rise that is worth narrowing down
+	known         int     // kept value at the start of the confirmed jump, or -1
 }
 
-// causePoint is a moment with its failure rate. The moment is a number of instants: the run stays the same
-// up to the last of them.
+// causePoint is a measured failure rate. The point is identified by kept, the number of instants
+// that the continuations share with the original run.
 type causePoint struct {
 	kept        int
 	times, runs int
@@ -129,8 +136,9 @@ type causePoint struct {
 
 func (p causePoint) rate() float64 { return float64(p.times) / float64(max(p.runs, 1)) }
 
-// measure runs alternatives. Those with the same number have the same later faults at all moments, which
-// makes the rates easier to compare.
+// measure estimates the failure rate after kept instants, using count continuations numbered from
+// first. Continuations with the same number keep the same later faults at every point, which makes
+// the rates easier to compare.
 func (s *causeSearch) measure(kept, first, count int) causePoint {
 	times, runs := s.run(s.ctx, s.after(kept), first, count)
 	s.left -= count
@@ -138,8 +146,8 @@ func (s *causeSearch) measure(kept, first, count int) causePoint {
 	return causePoint{kept, times, runs}
 }
 
-// begin measures the beginning of the run. If many alternatives fail, it leaves out more of the later
-// faults. Then the failure is less likely before its cause.
+// begin measures the failure rate at the start of the run. If the rate is high, begin reduces the
+// fraction of later faults that are kept, so that the failure is unlikely before its cause occurs.
 func (s *causeSearch) begin() {
 	var first causePoint
 	for _, s.fraction = range []float64{0.5, 0.1, 0} {
@@ -150,15 +158,15 @@ func (s *causeSearch) begin() {
 	s.points = []causePoint{first, {len(s.instants), 1, 1}}
 }
 
-// minRise is the least rise of the failure rate that may be a jump. A second jump has at least the share
-// similar of the largest one.
+// minRise is the minimum rise in the failure rate that qualifies as a jump. similar is the minimum
+// size of a second jump, as a fraction of the largest jump.
 const (
 	minRise = 0.2
 	similar = 0.5
 )
 
-// narrow measures a moment in the middle of the largest rise. It returns false when nothing is left between
-// the ends of that rise, or the runs are used up.
+// narrow measures a point in the middle of the steepest rise. It returns false if the rise is too
+// small or cannot be subdivided, or if the budget is exhausted.
 func (s *causeSearch) narrow() bool {
 	i := s.steepest()
 	middle, ok := s.between(s.points[i].kept, s.points[i+1].kept)
@@ -171,8 +179,9 @@ func (s *causeSearch) narrow() bool {
 
 func (s *causeSearch) rise(i int) float64 { return s.points[i+1].rate() - s.points[i].rate() }
 
-// steepest returns the point before the largest rise that isn't known. The last instant, in which the failure
-// itself happens, only counts if there is no other rise.
+// steepest returns the index of the point before the largest rise, ignoring a jump that is already
+// confirmed. The final rise, which contains the failure itself, is chosen only if there is no other
+// significant rise.
 func (s *causeSearch) steepest() int {
 	best := len(s.points) - 2
 	for i := range s.points[:best] {
@@ -186,14 +195,14 @@ func (s *causeSearch) steepest() int {
 	return best
 }
 
-// isFailure reports whether the failure itself is all that happens after a point.
+// isFailure reports whether the only instant after point i is that of the failure itself.
 func (s *causeSearch) isFailure(i int) bool { return s.points[i].kept == len(s.instants)-1 }
 
-// proofRuns is the number of runs for each side of the jump. They are new ones, because the jump was chosen for the
-// results of the others.
+// proofRuns returns the number of runs used to confirm each side of a jump. These must be new runs,
+// because the earlier runs were used to select the jump and would bias the estimate.
 func (s *causeSearch) proofRuns() int { return 2 * s.each }
 
-// prove measures both sides of a jump with new runs, and describes it.
+// prove measures both sides of a jump again with new runs, and describes the events at the jump.
 func (s *causeSearch) prove(r *Result, i int) CauseJump {
 	for _, p := range []*causePoint{&s.points[i], &s.points[i+1]} {
 		if p.kept < len(s.instants) && s.ctx.Err() == nil {
@@ -205,10 +214,10 @@ func (s *causeSearch) prove(r *Result, i int) CauseJump {
 	return j
 }
 
-// mayBeChance reports whether the rates before and after the jump could be the same.
+// mayBeChance reports whether the confidence intervals before and after the jump overlap.
 func (j CauseJump) mayBeChance() bool { return j.Before.High >= j.After.Low }
 
-// cause proves the largest jump.
+// cause confirms and classifies the jump that follows point i.
 func (s *causeSearch) cause(r *Result, i int) *Cause {
 	c := &Cause{Finding: NoJump, CauseJump: s.prove(r, i)}
 	switch {
@@ -221,7 +230,8 @@ func (s *causeSearch) cause(r *Result, i int) *Cause {
 	return c
 }
 
-// secondJump looks for a jump that is about as large as the largest one, with the runs that are left.
+// secondJump uses the remaining budget to look for another jump of comparable size. It returns nil
+// if there is none.
 func (s *causeSearch) secondJump(r *Result, largest int) *CauseJump {
 	s.known, s.riseThreshold = s.points[largest].kept, max(similar*s.rise(largest), minRise)
 	for s.narrow() {
@@ -243,7 +253,8 @@ func (s *causeSearch) curve() (all []CausePoint) {
 	return all
 }
 
-// rateOf is the failure rate of a point. Once the failure has happened, no run is needed.
+// rateOf returns the failure rate at a point. After the failure has occurred, the rate is 100% by
+// definition.
 func (s *causeSearch) rateOf(p causePoint) Rate {
 	if p.kept == len(s.instants) {
 		return Rate{Low: 1, High: 1}
@@ -251,20 +262,22 @@ func (s *causeSearch) rateOf(p causePoint) Rate {
 	return RateOf(p.times, p.runs)
 }
 
-// reportMessages limits what a report spends on the search for a cause: about five seconds of one core. It doesn't
-// depend on the speed of the machine, so that equal runs have equal reports.
+// reportMessages limits the number of messages that a report may simulate to find a cause, which
+// takes about five seconds on one core. Unlike a time limit, it makes the report the same on every
+// machine.
 const (
 	reportMessages  = 2_500_000
-	programMessages = 250_000 // existing programs take longer for each
+	programMessages = 250_000 // real programs take longer per message
 	reportRuns      = 250
 )
 
-// ShortCause is [FindCause] for reports. It returns nil if the run is too long, or if nothing was found.
+// ShortCause is like [FindCause], but uses a small, fixed budget that is suitable for reports. It
+// returns nil if the run is too long for that budget, or if the search does not apply to the run.
 func (r *Result) ShortCause() *Cause {
-	if r.followsMessages() { // the story of the messages names the cause
+	if r.followsMessages() { // the message timeline already identifies the cause
 		return nil
 	}
-	if r.premise(false).scope != anyRun { // its faults are given
+	if r.premise(false).scope != anyRun { // the expectation assumes these exact faults
 		return nil
 	}
 	messages := reportMessages

@@ -11,7 +11,7 @@ import (
 	"quorumlab/sim"
 )
 
-// When says when the run went wrong, and what happened then.
+// When returns a phrase that describes when the run went wrong and what happened at that time.
 func (c *Cause) When() string {
 	switch c.Finding {
 	case FailsAnyway:
@@ -35,14 +35,15 @@ func (j CauseJump) moment() string {
 	return at + ": " + strings.Join(j.What, "; ")
 }
 
-// Position is the moment as the player takes it: it includes what happened then.
+// Position returns the time of the jump as a position for the player. It is rounded up to a
+// microsecond, so that it includes the events at the jump.
 func (j CauseJump) Position() time.Duration { return roundedUp(j.At) }
 
 func roundedUp(at time.Duration) time.Duration {
 	return (at + time.Microsecond - 1).Truncate(time.Microsecond)
 }
 
-// Rates compares the failure rates before and after the moment.
+// Rates returns a phrase that compares the failure rates before and after the jump.
 func (c *Cause) Rates() string {
 	if c.Finding == FailsAnyway {
 		return fmt.Sprintf("%s, even with other random numbers from the beginning on, and as few faults as possible", c.Before.share())
@@ -54,12 +55,13 @@ func (c *Cause) Rates() string {
 	return text + c.After.share() + " just after it"
 }
 
-// share returns the rate with its limits.
+// share formats the rate as a percentage, followed by its confidence interval.
 func (r Rate) share() string {
 	return fmt.Sprintf("%.0f %% (%v)", r.percent(), r)
 }
 
-// percent returns the rate. Once the failure has happened, no run is needed to know it.
+// percent returns the rate as a percentage. A rate with no runs is known by definition, as it is
+// after the failure has occurred.
 func (r Rate) percent() float64 {
 	if r.Runs == 0 {
 		return 100 * r.Low
@@ -67,10 +69,10 @@ func (r Rate) percent() float64 {
 	return 100 * float64(r.Times) / float64(r.Runs)
 }
 
-// timeline has the instants of a run at which anything happened, up to the failure.
+// timeline lists the distinct times at which events occurred in a run, up to the failure.
 type timeline struct {
 	instants []time.Duration
-	notable  []int // indexes of those with faults, crashes, new leaders or marks
+	notable  []int // indexes of instants with a fault, crash, new leader or coverage point
 }
 
 func timelineOf(r *Result) timeline {
@@ -97,7 +99,7 @@ func timelineOf(r *Result) timeline {
 	return t
 }
 
-// after is the time at which the first instants are over.
+// after returns the time immediately after the first kept instants.
 func (t timeline) after(kept int) time.Duration {
 	if kept == 0 {
 		return 0
@@ -105,8 +107,8 @@ func (t timeline) after(kept int) time.Duration {
 	return t.instants[kept-1] + 1
 }
 
-// between returns a number of instants between two others. It prefers the beginning or the end of a notable
-// instant.
+// between chooses the next point to measure, strictly between low and high. It prefers a point
+// immediately before or after a notable instant, and reports whether any point exists.
 func (t timeline) between(low, high int) (middle int, ok bool) {
 	var inside []int
 	for _, i := range t.notable {
@@ -122,7 +124,8 @@ func (t timeline) between(low, high int) (middle int, ok bool) {
 	return low + (high-low)/2, high-low > 1
 }
 
-// describe says what happened between two numbers of instants, and when.
+// describe returns the time range of the instants from low up to but excluding high, and
+// descriptions of the most important events in that range.
 func (t timeline) describe(r *Result, low, high int) (from, until time.Duration, what []string) {
 	from, until = t.instants[low], t.instants[high-1]
 	type happened struct {
@@ -150,13 +153,13 @@ func (t timeline) describe(r *Result, low, high int) (from, until time.Duration,
 	return from, until, what
 }
 
-// maxNotableEvents limits the description of a moment.
+// maxNotableEvents is the maximum number of events in the description of a jump.
 const maxNotableEvents = 4
 
-// notableWeight is the least weight of events that are worth looking at first.
+// notableWeight is the minimum weight of the events that the search examines first.
 const notableWeight = 3
 
-// weight says how likely an event is to be called the cause of a failure.
+// weight ranks an event by how plausible it is as the cause of a failure.
 func weight(e *sim.Event) int {
 	switch e.Kind {
 	case sim.FaultBegan:
@@ -177,7 +180,7 @@ func weight(e *sim.Event) int {
 	return 0
 }
 
-// describeCause describes an event in a few words. It is empty for events without weight.
+// describeCause returns a short description of an event, or "" if the event's weight is zero.
 func describeCause(e *sim.Event) string {
 	if weight(e) == 0 {
 		return ""

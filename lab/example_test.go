@@ -11,7 +11,7 @@ import (
 	"quorumlab/sim"
 )
 
-// A run is a function of scenario, protocol and seed.
+// The same scenario, protocol and seed always produce the same run.
 func ExampleRun() {
 	s, err := lab.ByName("leader-crash")
 	if err != nil {
@@ -30,7 +30,8 @@ func ExampleRun() {
 	// same run again: true
 }
 
-// In a test, pass the scenario to lab.Test instead, which runs many seeds on Raft and Paxos.
+// This example performs a single run. In a test, pass the scenario to lab.Test instead, which runs
+// it with many seeds on both Raft and Paxos.
 func ExampleScenario() {
 	scenario := lab.Scenario{
 		Servers:  5,
@@ -42,7 +43,7 @@ func ExampleScenario() {
 	// Output: ok with 1 change of the leader
 }
 
-// An election takes less than a second, but more than 50 ms.
+// After the leader crashes, the cluster responds again within one second, but not within 50 ms.
 func ExampleExpectation() {
 	down := sim.Between(time.Second, 2*time.Second)
 	for _, limit := range []time.Duration{time.Second, 50 * time.Millisecond} {
@@ -73,8 +74,8 @@ func ExampleLoad() {
 	scenario := lab.Scenario{
 		Duration: 2 * time.Second,
 		Clients: []lab.Load{
-			{Sessions: 2, Think: 50 * time.Millisecond}, // each waits for its answer, and then pauses
-			{Rate: 100}, // requests per second, which don't wait for each other
+			{Sessions: 2, Think: 50 * time.Millisecond}, // closed loop: wait for each response, then pause
+			{Rate: 100}, // open loop: 100 requests per second, regardless of responses
 		},
 	}
 	result := lab.Run(scenario, lab.Raft, 1)
@@ -92,7 +93,7 @@ func ExampleScenario_With() {
 	// Output: 5 servers: ok
 }
 
-// The queue loses no message when its leader crashes.
+// The queue doesn't lose any messages when its leader crashes.
 func ExampleQueues() {
 	scenario := lab.Queues{"orders": {Lease: time.Second}}.Scenario(
 		lab.Producer{Queue: "orders", Rate: 5},
@@ -104,7 +105,7 @@ func ExampleQueues() {
 	// Output: ok with 0 lost messages
 }
 
-// One handler passes each order on to another, which ships it.
+// The first handler forwards each order to a second queue, whose handler ships it.
 func ExampleJob() {
 	pack := func(job *lab.Job) {
 		job.Work(10 * time.Millisecond)
@@ -125,7 +126,8 @@ func ExampleJob() {
 	// Output: ok
 }
 
-// The consumer, C2, crashes after its first call, and so charges a card twice. lab.Test finds such a place by itself.
+// The consumer, C2, crashes after charging a card but before acknowledging the message, so the card
+// is charged twice. lab.Test finds such crash points automatically.
 func ExampleExactlyOnce() {
 	scenario := lab.Queues{"orders": {Lease: time.Second}}.Scenario(
 		lab.Producer{Queue: "orders", Rate: 5},
@@ -143,7 +145,7 @@ func ExampleExactlyOnce() {
 	// with a crash: violation
 }
 
-// The servers of examples/naive keep their data only in memory, so they don't survive a power cut.
+// The servers in examples/naive keep their data only in memory, so they lose it in a power failure.
 func ExampleProtocol() {
 	mine := lab.Protocol{
 		Name: "naive",
@@ -163,9 +165,10 @@ func ExampleProtocol() {
 	// naive violation
 }
 
-// A script says what happens, and the world runs in between.
+// A script issues requests and injects faults one step at a time. The simulation advances whenever
+// the script waits.
 func ExampleNewScript() {
-	t := &told{} // in a test of yours, its *testing.T
+	t := &told{} // in a real test, use the *testing.T
 	s := lab.NewScript(t, lab.Raft, 5)
 	s.Put("x", "1")
 	s.CrashLeader()

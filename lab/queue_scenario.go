@@ -13,7 +13,8 @@ import (
 	"quorumlab/sim"
 )
 
-// Queues declares work queues by name. [Queues.Scenario] adds their clients, and [Queues.RunScript] runs a script.
+// Queues declares a set of work queues, mapping each name to its options. Call [Queues.Scenario] to
+// add producers and consumers, or [Queues.RunScript] to control the queues from a script.
 type Queues map[string]mq.QueueOptions
 
 // QueueClient is a [Producer] or a [Consumer].
@@ -21,51 +22,58 @@ type QueueClient interface {
 	clientRole(number int, queues Queues) (clientRole, error)
 }
 
-// Producer publishes messages at random times, and doesn't wait for their confirmations. It begins when it has
-// first reached the leader. It keeps a message until that is confirmed, and sends it again after a crash. That
-// can store it twice, unless the queue's Contract is mq.EffectivelyOnce.
+// Producer is a client that publishes messages at random times, without waiting for publisher
+// confirms. It starts publishing once it has first reached the leader. It keeps each message until
+// it is confirmed, and resends unconfirmed messages after a crash. This can store a message twice,
+// unless the queue's Contract is mq.EffectivelyOnce.
 type Producer struct {
 	Queue string
-	Rate  float64 // messages per second
-	// Poison is the share of the messages that no consumer can process, from 0 to 1.
+	Rate  float64 // mean number of messages per second
+	// Poison is the fraction of messages, from 0 to 1, that no consumer can process.
 	Poison float64
-	// Reconnect is the time without an answer after which the producer opens a new connection, and sends
-	// its unconfirmed messages again. Zero means that its connection outlasts any outage.
+	// Reconnect is how long the producer waits for a response before it opens a new connection and
+	// resends its unconfirmed messages. If zero, the connection survives any outage.
 	Reconnect time.Duration
 }
 
-// Consumer gets messages, works on one after the other, and acknowledges each. It returns a poisoned message
-// to the queue.
+// Consumer is a client that receives messages from a queue, processes them one at a time, and
+// acknowledges each. It returns poison messages to the queue. To process messages with your own
+// code, use [Consumer.Handle].
 type Consumer struct {
 	Queue    string
-	Prefetch int           // the most messages that it holds; zero means one
-	Work     time.Duration // the mean time for a message
-	// ConstantWork makes each message take that time. Otherwise the times are exponentially distributed.
+	Prefetch int           // maximum number of unacknowledged messages; if zero, it defaults to 1
+	Work     time.Duration // mean processing time per message
+	// ConstantWork makes every message take exactly Work to process. By default, processing times
+	// are exponentially distributed.
 	ConstantWork bool
-	// Parallel makes it work on all messages that it holds at once.
+	// Parallel makes the consumer process all its prefetched messages concurrently.
 	Parallel bool
-	// CrashOnPoison makes it crash after its work on a poisoned message. It restarts half a second later.
+	// CrashOnPoison makes the consumer crash after it has worked on a poison message. The consumer
+	// restarts half a second later.
 	CrashOnPoison bool
 }
 
-// Job is a message in the hands of a handler, see [Consumer.Handle]. Its methods are Work, Effect, EffectOnce,
-// Publish, Extend, Acknowledge and Reject, for its database Get, Set, Delete and CompareAndSet, and Now.
-// To read about them, type
+// Job represents the message that a consumer's handler is processing; see [Consumer.Handle]. Its
+// methods are Work, Effect, EffectOnce, Publish, Extend, Acknowledge, Reject and Now, plus Get,
+// Set, Delete and CompareAndSet for accessing a simulated database. For their documentation, run
 //
 //	go doc -all quorumlab/lab/queue Job
 type Job = queue.Job
 
-// Handle returns a consumer that calls your function for each message, after its Work. The function decides what
-// happens to the message:
+// Handle returns a consumer that calls handler for each message, after the Work time has elapsed.
+// The handler decides what happens to the message:
 //
 //	func charge(job *lab.Job) {
 //		job.EffectOnce("charge", job.Text)
 //		job.Acknowledge()
 //	}
 //
-// Say what you expect with [ExactlyOnce], [AtLeastOnce] or [AtMostOnce]. [Test] crashes the consumer at the start of
-// the function and after each of its calls, and also pauses it there for longer than its lease. It does so on top of
-// the scenario's faults, unless the Schedule is empty or has a sim.CrashPoint.
+// Use [ExactlyOnce], [AtLeastOnce] or [AtMostOnce] to specify the effects that you expect.
+//
+// The start of the handler and the point after each call to a [Job] method are crash points. [Test]
+// tries each of them in separate runs, first crashing the consumer and then pausing it until its
+// lease expires. These faults are added to the scenario's own faults, unless the Schedule is
+// explicitly empty or already contains a sim.CrashPoint.
 func (c Consumer) Handle(handler func(job *Job)) QueueClient {
 	handled := handledConsumer{Consumer: c}
 	if handler != nil {
@@ -77,7 +85,7 @@ func (c Consumer) Handle(handler func(job *Job)) QueueClient {
 // handledConsumer is a Consumer with a handler.
 type handledConsumer struct {
 	Consumer
-	role Role // nil if the handler is
+	role Role // nil if the handler is nil
 }
 
 func (c handledConsumer) clientRole(number int, queues Queues) (clientRole, error) {
@@ -89,11 +97,13 @@ func (c handledConsumer) clientRole(number int, queues Queues) (clientRole, erro
 	return client, err
 }
 
-// Scenario returns a scenario in which clients use the queues. The first client is the machine C1, the second
-// C2, and so on. A queue that only gets dead letters needs no consumer; the scenario adds one.
+// Scenario returns a scenario in which the given clients use the queues. The clients run on
+// machines C1, C2 and so on, in order. A consumer is added automatically for each dead-letter queue
+// that doesn't have one.
 //
-// It has three servers and no faults, and lasts 10 s. [Test] runs 20 seeds on Raft and Paxos. Set the fields
-// of the scenario to change that, or call [Scenario.WithFaults] and [Scenario.With].
+// The scenario has three servers and no faults, and lasts 10 s. [Test] runs it with 20 seeds on
+// Raft and Paxos. To change these defaults, set the scenario's fields, or call
+// [Scenario.WithFaults] and [Scenario.With].
 func (q Queues) Scenario(clients ...QueueClient) Scenario {
 	s := Scenario{
 		Servers: 3, World: localNetwork(), Duration: 10 * time.Second, Protocols: []Protocol{Raft, Paxos}, Seeds: 20,
@@ -118,7 +128,7 @@ func (q Queues) Scenario(clients ...QueueClient) Scenario {
 	return s
 }
 
-// unchosenFaults are those of a scenario of queues until the user chooses some.
+// unchosenFaults is the default Faults function for a Queues scenario. It returns no faults.
 func unchosenFaults(*rand.Rand, int) sim.Schedule { return nil }
 
 func clientRoleOf(client QueueClient, number int, queues Queues) (clientRole, error) {
@@ -128,7 +138,7 @@ func clientRoleOf(client QueueClient, number int, queues Queues) (clientRole, er
 	return client.clientRole(number, queues)
 }
 
-// validate returns an error for options that neither a scenario nor a script can use.
+// validate returns an error for queue options that are invalid in both scenarios and scripts.
 func (q Queues) validate() error {
 	for _, name := range sortedKeys(q) {
 		if err := cmp.Or(validateQueueTimes(name, q[name]), validateDeadLetters(name, q[name], sortedKeys(q))); err != nil {
@@ -151,7 +161,8 @@ func (q Queues) getsOwnDeadLetters(name string) bool {
 	return false
 }
 
-// validateQueueTimes finds numbers that lack their unit. The queue itself would accept them.
+// validateQueueTimes rejects durations below one microsecond, which almost certainly lack a unit.
+// The queue itself would accept them.
 func validateQueueTimes(queue string, o mq.QueueOptions) error {
 	times := map[string]time.Duration{"Lease": o.Lease, "TTL": o.TTL, "Expires": o.Expires}
 	for _, field := range sortedKeys(times) {
@@ -162,11 +173,12 @@ func validateQueueTimes(queue string, o mq.QueueOptions) error {
 	return nil
 }
 
-// maxScenarioLease limits the cost of a run. It goes on until the leases of a crashed consumer have ended,
-// and simulates every heartbeat until then.
+// maxScenarioLease limits the lease duration in order to bound the cost of a run. A run continues
+// until a crashed consumer's leases have expired, and simulates every heartbeat until then.
 const maxScenarioLease = 5 * time.Minute
 
-// validateForScenario returns an error for options that producers and consumers can't test.
+// validateForScenario returns an error for queue options that a Producer and Consumer cannot
+// exercise.
 func (q Queues) validateForScenario() error {
 	const noSubscription = "the consumers of a scenario don't subscribe, so it would have no effect; leave it out"
 	for _, name := range sortedKeys(q) {
@@ -193,7 +205,8 @@ func (q Queues) validateForScenario() error {
 	return nil
 }
 
-// declarations declares each queue after the queue for its dead letters.
+// declarations returns the commands that declare the queues, ordered so that each dead-letter queue
+// is declared before the queues that use it.
 func (q Queues) declarations() (all []mq.Command) {
 	declared := make(map[string]bool)
 	var declare func(name string)
@@ -218,10 +231,11 @@ func (q Queues) maxLease() (longest time.Duration) {
 	return min(longest, mq.MaxLease)
 }
 
-// receiving is a client that consumes messages.
+// receiving is implemented by clients that consume messages.
 type receiving interface{ receiver() Receiver }
 
-// deadLetterConsumers returns a consumer for each queue of dead letters that has none.
+// deadLetterConsumers returns a consumer for each dead-letter queue that none of the given clients
+// consumes.
 func (q Queues) deadLetterConsumers(clients []QueueClient) (added []QueueClient) {
 	consumed := make(map[string]bool)
 	for _, client := range clients {
@@ -239,7 +253,7 @@ func (q Queues) deadLetterConsumers(clients []QueueClient) (added []QueueClient)
 	return added
 }
 
-// deadLetterConsumer acknowledges each dead letter at once, also a poisoned one.
+// deadLetterConsumer immediately acknowledges every dead letter, including poison messages.
 type deadLetterConsumer struct{ queue string }
 
 func (c deadLetterConsumer) clientRole(int, Queues) (clientRole, error) {
@@ -276,7 +290,8 @@ func (c Consumer) receiver() Receiver {
 	return Receiver{Queue: c.Queue, Serial: !c.Parallel, ConstantWork: c.ConstantWork, CrashOnPoison: c.CrashOnPoison}
 }
 
-// validateTime also refuses a number that lacks its unit.
+// validateTime returns an error if a non-zero duration is out of range. The lower bound catches
+// numbers that lack a unit.
 func validateTime(field string, d time.Duration) error {
 	if d != 0 && (d < time.Microsecond || d > time.Hour) {
 		return fmt.Errorf("%s is %v; want a time from 1µs to 1h, such as 50*time.Millisecond", field, d)

@@ -10,8 +10,9 @@ func queueSwarm() Scenario {
 	}.withKind(swarmKind{draw: drawQueueRun}))
 }
 
-// QueueSwarmScenario is the scenario queue-swarm: random faults for a message queue and its
-// clients. The typed fields and settings replace drawn values.
+// QueueSwarmScenario returns the built-in queue-swarm scenario, which subjects a message queue and
+// its clients to random faults. The specified argument maps the names of swarm fields or settings
+// to fixed values, which override the random choices.
 func QueueSwarmScenario(specified map[string]string) (Scenario, error) {
 	return queueSwarm().With(settingsOf(specified)...)
 }

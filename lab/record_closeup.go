@@ -16,59 +16,61 @@ import (
 	"quorumlab/sim"
 )
 
-// CloseUp records a part of a run: every event, and the state of the servers.
+// CloseUp is a detailed recording of part of a run. It contains every event in that part, and every
+// change to the servers' state.
 type CloseUp struct {
-	first, last uint64 // numbers of the events
+	first, last uint64 // range of event numbers to record, inclusive
 	Events      []sim.Event
-	Timers      []string // names of expired timers, by event
+	Timers      []string // timer name for each element of Events; empty unless a timer expired
 	SentAt      map[uint64]time.Duration
 	Base        []ServerState // state of each server before the first event
 	States      []ServerState
 	Entries     []EntryChange
 	Insights    []InsightChange
-	Messages    []string    // the protocol's list of message types, if it has one
-	Legend      node.Legend // of the protocol, if it has one
+	Messages    []string    // the protocol's message types, if it lists them
+	Legend      node.Legend // the protocol's legend, if it provides one
 	Affected    []Affected
-	Picture     *picture.Board // of a service that describes itself, or nil
+	Picture     *picture.Board // diagram of the service's state, or nil if it has none
 
 	world   observed
-	length  time.Duration // that the run will probably have, or zero
+	length  time.Duration // estimated length of the run, or zero if unknown
 	Servers int
-	calls   []int // by server: index of the event that its handler is processing
+	calls   []int // index of the event that each server is currently handling
 	number  uint64
-	faults  int                        // of the run, if it is known
-	begun   []sim.Fault                // faults whose targets are about to be resolved
-	known   []map[uint64]node.LogEntry // by server and log index
+	faults  int                        // number of faults in the run, or zero if unknown
+	begun   []sim.Fault                // faults that have begun but whose targets are not yet resolved
+	known   []map[uint64]node.LogEntry // last recorded log entries, by server and log index
 	before  []View
-	texts   []string // last description of each server
-	extras  []string // last content of each state machine
+	texts   []string // last recorded description of each server
+	extras  []string // last recorded contents of each state machine
 
-	insights map[int]InsightChange // the last one of each server
-	disks    []Disk                // by server
+	insights map[int]InsightChange // last recorded insight of each server
+	disks    []Disk                // indexed by server
 
-	content   func(id node.ID) string // of a server's state machine
-	describer rsm.CommandDescriber    // or nil
-	commands  map[string]string       // their descriptions: each server has the same ones
+	content   func(id node.ID) string // returns the contents of a server's state machine
+	describer rsm.CommandDescriber    // may be nil
+	commands  map[string]string       // cache of command descriptions, shared by all servers
 	based     bool
 }
 
-// ServerState is the state of a server after an event.
+// ServerState is the state of a server immediately after an event.
 type ServerState struct {
-	Event  int    `json:"e"` // counted from 0
-	Server int    `json:"m"` // likewise
+	Event  int    `json:"e"` // index into CloseUp.Events, or -1 for the initial state
+	Server int    `json:"m"` // zero-based server index
 	View   View   `json:"v"`
-	Text   string `json:"t"`           // the server's own description
-	Extra  string `json:"q,omitempty"` // content of its state machine
+	Text   string `json:"t"`           // the server's description of itself
+	Extra  string `json:"q,omitempty"` // contents of the server's state machine
 }
 
-// Affected says what a fault has affected, without clients.
+// Affected lists the servers and network links that a fault affected. Clients are excluded.
 type Affected struct {
 	Fault   sim.Fault
 	Servers []node.ID
 	Links   [][2]node.ID
 }
 
-// EntryChange is a log entry that an event has changed.
+// EntryChange records that an event added or replaced an entry in a server's log. Place is the
+// entry's log index.
 type EntryChange struct {
 	Event  int    `json:"e"`
 	Server int    `json:"m"`
@@ -76,7 +78,7 @@ type EntryChange struct {
 	Entry  Entry  `json:"x"`
 }
 
-// Record is [Run] with a close-up of the whole run.
+// Record is like [Run], but also returns a detailed recording of the whole run.
 func Record(s Scenario, p Protocol, seed uint64) (*Result, *CloseUp) {
 	t := NewTape(s, p, seed)
 	t.Record(math.MaxInt64, math.MaxInt)
@@ -87,7 +89,7 @@ func Record(s Scenario, p Protocol, seed uint64) (*Result, *CloseUp) {
 	return t.Result(), t.CloseUp
 }
 
-// CloseUp repeats the run and records the events with the given numbers.
+// CloseUp repeats the run and records the events numbered from first to last, inclusive.
 func (r *Result) CloseUp(first, last uint64) *CloseUp {
 	c := newCloseUp(first, last, r.Scenario.Servers+r.Scenario.Spares)
 	c.describeCommandsOf(r.Scenario)
@@ -111,7 +113,8 @@ func newCloseUp(first, last uint64, servers int) *CloseUp {
 	return c
 }
 
-// describeCommandsOf makes the commands of a scenario the texts of log entries.
+// describeCommandsOf makes the recording label log entries with descriptions of their commands, as
+// provided by the scenario's state machine.
 func (c *CloseUp) describeCommandsOf(s Scenario) {
 	if machine := s.Workload.Machine; machine != nil {
 		c.describer = logDescriber(machine())
@@ -123,7 +126,7 @@ func (c *CloseUp) begin(w observed, describe func(id node.ID) string) {
 	c.world, c.content = w, describe
 }
 
-// complete reports whether all events are recorded, and what each fault has affected.
+// complete reports whether all requested events, and the targets of all faults, have been recorded.
 func (c *CloseUp) complete() bool { return c.number > c.last && len(c.Affected) >= c.faults }
 
 // Observe implements sim.Observer.
@@ -163,7 +166,8 @@ func (c *CloseUp) Observe(e *sim.Event) {
 	}
 }
 
-// noteFaults records what faults affect, as soon as the world knows it.
+// noteFaults records the targets of each fault. The world resolves them after it emits FaultBegan,
+// so they are recorded on the following event.
 func (c *CloseUp) noteFaults(e *sim.Event) {
 	for _, f := range c.begun {
 		machines, links := c.world.Affected(f)
@@ -179,23 +183,24 @@ func (c *CloseUp) noteFaults(e *sim.Event) {
 	}
 }
 
-// withCapacity returns a list with room for another element. It guesses how long the list will be from the
-// share of the run that is over, because copying long lists costs more than the rest of a recording.
+// withCapacity returns list with capacity for at least one more element. It extrapolates the final
+// length from the fraction of the run that has elapsed, because repeatedly copying long slices
+// would dominate the cost of recording.
 func withCapacity[E any](c *CloseUp, list []E) []E {
 	if len(list) < cap(list) {
 		return list
 	}
 	more := 1.0
-	if now := c.world.Now(); now > c.length/8 { // the beginning tells little
+	if now := c.world.Now(); now > c.length/8 { // the start of a run is too short to extrapolate from
 		more = min(more, max(1.02*float64(c.length)/float64(now)-1, 0.05))
 	}
 	return slices.Grow(list, max(int(more*float64(len(list))), 64))
 }
 
-// baseEntries is the number of log entries that are recorded before the first event.
+// baseEntries is the maximum number of log entries to record for each server's initial state.
 const baseEntries = 48
 
-// takeBase records the state of the servers before the first event.
+// takeBase records the state of the servers just before the first recorded event.
 func (c *CloseUp) takeBase() {
 	c.based = true
 	c.SentAt = maps.Clone(c.SentAt)
@@ -223,12 +228,12 @@ func (c *CloseUp) afterCall(id node.ID, h node.Handler) {
 	if r, ok := h.(node.LegendReporter); ok && c.Legend.Replies == nil && c.Legend.Fields == nil {
 		c.Legend = r.Legend()
 	}
-	if c.based && c.number <= c.last && c.world.Handler(id) != nil { // otherwise it has exited
+	if c.based && c.number <= c.last && c.world.Handler(id) != nil { // the handler is nil if the process has exited
 		c.add(id, h)
 	}
 }
 
-// add records the state of a server after a call of its handler, if it has changed.
+// add records a server's state after a handler call, if the state has changed.
 func (c *CloseUp) add(id node.ID, h node.Handler) {
 	i := int(id) - 1
 	v, text, extra := viewOf(h), describeHandler(h), c.extras[i]
@@ -238,8 +243,8 @@ func (c *CloseUp) add(id node.ID, h node.Handler) {
 	event := c.calls[i]
 	changed := v != c.before[i] || text != c.texts[i] || extra != c.extras[i]
 	if v.First > 0 {
-		// Committed entries should never change, so only the last one is compared, and only if the
-		// server has changed.
+		// Committed entries should never change, so compare only the last committed entry, and only
+		// if the server's state has changed.
 		from := v.Committed + 1
 		if changed {
 			from = min(v.Committed, c.before[i].Committed)
@@ -255,8 +260,8 @@ func (c *CloseUp) add(id node.ID, h node.Handler) {
 	c.addInsight(i, h, v, event)
 }
 
-// compare records which entries of a log have changed, from a place on. If that one has, those before it
-// are compared too.
+// compare records the changes to a server's log, starting at index from. If the entry at that index
+// was replaced, it also scans backwards for earlier replaced entries.
 func (c *CloseUp) compare(server int, h node.Handler, v View, from uint64, event int) {
 	from = max(from, 1)
 	if from > v.Last {
@@ -270,7 +275,8 @@ func (c *CloseUp) compare(server int, h node.Handler, v View, from uint64, event
 	}
 }
 
-// compareEntry reports whether it has found another entry than before in the same place.
+// compareEntry records the log entry at index if it is new or has changed, and reports whether it
+// replaced a previously recorded entry.
 func (c *CloseUp) compareEntry(server int, h node.Handler, index uint64, event int) (replaced bool) {
 	entry := logEntryOf(h, index)
 	old, any := c.known[server][index]
@@ -283,7 +289,8 @@ func (c *CloseUp) compareEntry(server int, h node.Handler, index uint64, event i
 	return any
 }
 
-// describe describes an entry of a log. Its text is the command, if the state machine can describe it.
+// describe converts a log entry to its display form. The text is a description of the command, if
+// the state machine provides one.
 func (c *CloseUp) describe(e node.LogEntry) Entry {
 	shown := Entry{e.Term, e.TermName, e.Text}
 	if shown.Term == "" && e.Term > 0 {
@@ -304,8 +311,8 @@ func (c *CloseUp) describe(e node.LogEntry) Entry {
 	return shown
 }
 
-// RequestText returns the command of a client's request. It returns nothing for other messages, and if the
-// state machine can't describe commands.
+// RequestText returns a description of the command in a client request. It returns "" if m is not a
+// client request or the state machine cannot describe commands.
 func (c *CloseUp) RequestText(m node.Message) string {
 	if request, ok := m.(rsm.Request); ok && c.describer != nil && len(request.Command) > 0 {
 		return c.describer.DescribeCommand(request.Command)
@@ -313,7 +320,7 @@ func (c *CloseUp) RequestText(m node.Message) string {
 	return ""
 }
 
-// extra returns the content of a server's state machine.
+// extra returns the contents of a server's state machine, or "" if the server is down.
 func (c *CloseUp) extra(id node.ID, h node.Handler) string {
 	if h == nil {
 		return ""
@@ -326,7 +333,8 @@ func describeHandler(h node.Handler) string {
 		return "down"
 	}
 	if s, ok := h.(fmt.Stringer); ok {
-		return s.String() // stateOf is slower, and recordings describe servers after every event
+		// Avoid peek.State if possible. It is slower, and this runs after every event.
+		return s.String()
 	}
 	return peek.State(h)
 }

@@ -7,28 +7,30 @@ import (
 	"quorumlab/node"
 )
 
-// InsightChange is what a server waits for and counts after an event. For a server that is down, it is what
-// the disk holds.
+// InsightChange records a server's [node.Insight], such as its election timer and votes, after an
+// event. If the server is down, it describes the contents of the disk instead.
 type InsightChange struct {
-	Event  int `json:"e"` // counted from 0; -1 is before the first one
+	Event  int `json:"e"` // index into CloseUp.Events, or -1 for the initial state
 	Server int `json:"m"`
 	node.Insight
-	Deadline time.Duration `json:"deadline,omitempty"` // when its timer will expire; zero if it isn't set
+	Deadline time.Duration `json:"deadline,omitempty"` // when the timer expires, or zero if it isn't set
 	Disk     *Disk         `json:"disk,omitempty"`
 }
 
-// Disk describes what a crash has left of a server's state.
+// Disk describes the persistent state of a server that has crashed.
 type Disk struct {
-	// The log had the entries from First to Last. Those up to Stored were synced, and the others may be lost.
+	// First and Last are the range of log indexes at the time of the crash. Entries up to Stored
+	// were synced, and later entries may have been lost.
 	First  uint64 `json:"first"`
 	Last   uint64 `json:"last"`
 	Stored uint64 `json:"stored"`
-	// Term and Summary are those of the last moment at which everything was synced.
+	// Term and Summary describe the server as of the last time that all its writes were synced.
 	Term    string `json:"term"`
 	Summary string `json:"summary"`
 }
 
-// addInsight records the insight of a server, if it has changed. The handler is nil if the server has gone down.
+// addInsight records a server's insight if it has changed. The handler h is nil if the server is
+// down.
 func (c *CloseUp) addInsight(server int, h node.Handler, v View, event int) {
 	now, disk := InsightChange{Event: event, Server: server}, &c.disks[server]
 	if h == nil {
@@ -61,7 +63,8 @@ func (c *CloseUp) addInsight(server int, h node.Handler, v View, event int) {
 	}
 }
 
-// timerWorld is a world in which timers expire by themselves.
+// timerWorld is implemented by worlds in which timers have deadlines. In an exploration, they
+// don't.
 type timerWorld interface {
 	Deadline(id node.ID, t node.Timer) time.Duration
 }

@@ -11,10 +11,10 @@ import (
 	"quorumlab/sim"
 )
 
-// LeadersLane is the lane of annotations about leader changes.
+// LeadersLane is the name of the lane in which [Result.Annotations] places leader changes.
 const LeadersLane = "leaders"
 
-// Plot returns the data for pictures of the run.
+// Plot returns the run's operations, faults and leader changes in the form that package plots uses.
 func (r *Result) Plot() data.Run {
 	run := data.Run{Name: cmp.Or(r.Protocol.Family, r.Protocol.Name), Length: min(r.Length, r.Scenario.Duration), FirstLeader: r.measuredFrom()}
 	run.Messages = r.messageLatencies()
@@ -36,7 +36,7 @@ func (r *Result) Plot() data.Run {
 	return run
 }
 
-// messageLatencies returns the time from publish to acknowledgement for each message of a queue.
+// messageLatencies returns the time from publication to acknowledgement for each queue message.
 func (r *Result) messageLatencies() (all []data.Operation) {
 	if r.Messages == nil {
 		return nil
@@ -47,7 +47,8 @@ func (r *Result) messageLatencies() (all []data.Operation) {
 	return all
 }
 
-// FaultSpan returns the start and the end of a fault. A fault that never ended ends with the run.
+// FaultSpan returns the start and end times of a fault. If the fault has no end time, FaultSpan
+// returns the end of the run.
 func (r *Result) FaultSpan(f sim.Fault) (start, end time.Duration) {
 	start, end = f.Window()
 	if end == 0 {
@@ -56,7 +57,7 @@ func (r *Result) FaultSpan(f sim.Fault) (start, end time.Duration) {
 	return start, end
 }
 
-// PlotOutcome converts an outcome for pictures.
+// PlotOutcome converts an operation's outcome to the corresponding type for plots.
 func PlotOutcome(o linearizability.Outcome) data.Outcome {
 	switch o {
 	case linearizability.OutcomeOK:
@@ -67,7 +68,8 @@ func PlotOutcome(o linearizability.Outcome) data.Outcome {
 	return data.Unknown
 }
 
-// Annotations returns the faults and leader changes of the run, on the time scale of its history.
+// Annotations returns the run's faults and leader changes as annotations for its history, using the
+// history's logical timestamps.
 func (r *Result) Annotations() []linearizability.Annotation {
 	var all []linearizability.Annotation
 	names := r.Protocol.hosts()
@@ -85,7 +87,7 @@ func (r *Result) Annotations() []linearizability.Annotation {
 	return all
 }
 
-// judgeTime converts a simulated time to the history's time of the next call.
+// judgeTime converts a virtual time to the logical timestamp of the next operation in the history.
 func (r *Result) judgeTime(at time.Duration) int64 {
 	i := sort.Search(len(r.Operations), func(i int) bool { return r.Operations[i].Called >= at })
 	if i == len(r.Operations) {

@@ -9,36 +9,38 @@ import (
 	"quorumlab/sim"
 )
 
-// Overview records the servers and messages of a whole run.
+// Overview is a coarse recording of a whole run: the servers' roles over time, periodic samples of
+// their state, and message counts.
 type Overview struct {
-	Times   []time.Duration // of all events
-	Tracks  [][]Turn        // by server, in the order of time
-	Samples []Sample        // at regular intervals
-	Sent    map[string]int  // messages, by type
+	Times   []time.Duration // time of every event
+	Tracks  [][]Turn        // role and term changes of each server, in chronological order
+	Samples []Sample        // server states at regular intervals
+	Sent    map[string]int  // number of messages sent, by type
 	Lost    map[string]int
-	types   []string // the protocol's list of messages, if it has one
+	types   []string // the protocol's message types, if it lists them
 
 	world   observed
 	Servers int
-	every   time.Duration // between samples
+	every   time.Duration // sampling interval
 }
 
-// Turn is a change of a server's role or term.
+// Turn records that a server changed its role or term, crashed or restarted.
 type Turn struct {
 	At   time.Duration
 	View View
 }
 
-// Sample is the state of all servers at one time.
+// Sample is the state of all servers at a point in time.
 type Sample struct {
 	At     time.Duration
 	Views  []View
-	Clocks []time.Duration // how far each clock is ahead
+	Clocks []time.Duration // offset of each server's clock from virtual time
 }
 
 const overviewSamples = 240
 
-// RunWithOverview is [Run] and [Result.Overview] in one run.
+// RunWithOverview is equivalent to [Run] followed by [Result.Overview], but normally needs only one
+// simulation.
 func RunWithOverview(s Scenario, p Protocol, seed uint64) (*Result, *Overview) {
 	planned, err := resolve(s, p, seed)
 	o := newOverview(planned.scenario, planned.length())
@@ -63,7 +65,7 @@ func (r *Result) Overview() *Overview {
 	return o
 }
 
-// newOverview returns an empty overview of a run that probably has the given length.
+// newOverview returns an empty overview for a run with the given estimated length.
 func newOverview(s Scenario, length time.Duration) *Overview {
 	servers := s.Servers + s.Spares
 	return &Overview{
@@ -72,7 +74,7 @@ func newOverview(s Scenario, length time.Duration) *Overview {
 	}
 }
 
-// end takes the last sample, and lets go of the world.
+// end takes the final sample and releases the world so that it can be garbage collected.
 func (o *Overview) end(at time.Duration) {
 	o.sampleAll(at)
 	o.world = nil
@@ -83,7 +85,7 @@ func (o *Overview) begin(w observed, _ func(node.ID) string) { o.world = w }
 // Observe implements sim.Observer.
 func (o *Overview) Observe(e *sim.Event) {
 	if n := len(o.Times); n == cap(o.Times) {
-		o.Times = slices.Grow(o.Times, n) // append would add only a quarter
+		o.Times = slices.Grow(o.Times, n) // double the capacity; append would grow it by only 25%
 	}
 	o.Times = append(o.Times, e.At)
 	switch e.Kind {
@@ -101,7 +103,7 @@ func (o *Overview) afterCall(id node.ID, h node.Handler) {
 	for due := time.Duration(len(o.Samples)) * o.every; now >= due; due += o.every {
 		o.sampleAll(due)
 	}
-	if int(id) <= o.Servers && o.world.Handler(id) != nil { // otherwise it has exited
+	if int(id) <= o.Servers && o.world.Handler(id) != nil { // the handler is nil if the process has exited
 		if lister, ok := h.(node.MessageLister); ok && o.types == nil {
 			o.types = lister.MessageTypes()
 		}
@@ -133,8 +135,9 @@ func (o *Overview) sampleAll(at time.Duration) {
 	o.Samples = append(o.Samples, s)
 }
 
-// MessageTypes lists the message types of a run, most important first. This is the order of the
-// protocol, or else the order of frequency. Pictures give the first types the clearest styles.
+// MessageTypes returns the run's message types, most important first. It uses the protocol's own
+// ordering if there is one, and otherwise sorts by decreasing frequency. Diagrams assign the most
+// distinct styles to the first types.
 func (o *Overview) MessageTypes() []string {
 	if len(o.types) > 0 {
 		return o.types

@@ -6,14 +6,14 @@ import (
 	"time"
 )
 
-// Window is the part of a run that a space-time diagram shows. The zero value chooses the time around
-// the violation, or else around the first fault.
+// Window selects the time range of a run that a space-time diagram shows. The zero value selects
+// the time around the violation or, if there is none, around the first fault.
 type Window struct {
-	At     time.Duration // the time to show; zero chooses it
-	Length time.Duration // zero chooses a readable length
+	At     time.Duration // time to focus on; if zero, it is chosen automatically
+	Length time.Duration // length of the range; if zero, a readable length is chosen
 }
 
-// Flags returns the flags that set the window on a command line, with a space before each.
+// Flags returns the command-line flags that select the window, each preceded by a space.
 func (w Window) Flags() (flags string) {
 	if w.At > 0 {
 		flags += fmt.Sprintf(" --at %v", w.At)
@@ -35,23 +35,24 @@ func (w Window) Validate() error {
 	return nil
 }
 
-// Stretch is a range of events of a run.
+// Stretch is a contiguous range of a run's events.
 type Stretch struct {
-	First, Last uint64 // numbers of the events
+	First, Last uint64 // event numbers, inclusive
 	Start, End  time.Duration
 	Focus       time.Duration
-	Label       string // of the focus
-	Note        string // says which events are left out
+	Label       string // description of what happens at Focus
+	Note        string // explains which events are omitted, if any
 }
 
-// Stretch chooses the events to show, at most limit.
+// Stretch selects at most limit events to show for window w. The times argument contains the time
+// of every event in the run, as in [Overview].Times.
 func (r *Result) Stretch(w Window, times []time.Duration, limit int) Stretch {
 	s := Stretch{First: 1, Last: uint64(len(times)), End: r.Length}
 	s.Focus, s.Label = r.focus(w)
 	if s.Focus > r.Length {
 		s.Focus, s.Label = r.Length, s.Label+", which is after the end of the run"
 	}
-	before := 0.3 // show more of what follows
+	before := 0.3 // fraction of the range that precedes the focus
 	if w.At == 0 && r.Violation != "" {
 		before = 0.9
 	}
@@ -76,14 +77,16 @@ func (r *Result) Stretch(w Window, times []time.Duration, limit int) Stretch {
 	return s
 }
 
-// indicesBetween returns the indices of the times from start to end. High is exclusive.
+// indicesBetween returns the half-open range of indexes whose times are between start and end,
+// inclusive.
 func indicesBetween(times []time.Duration, start, end time.Duration) (low, high int) {
 	low = sort.Search(len(times), func(i int) bool { return times[i] >= start })
 	high = sort.Search(len(times), func(i int) bool { return times[i] > end })
 	return low, high
 }
 
-// WindowNote says which part of the run a stretch is, unless it is the whole run.
+// WindowNote returns a note that explains which of the run's events s covers, given the total
+// number of events. It returns "" if s covers the whole run.
 func (r *Result) WindowNote(s Stretch, all int) string {
 	shown := int(s.Last + 1 - s.First)
 	if shown == all {
@@ -123,7 +126,8 @@ func (r *Result) focus(w Window) (time.Duration, string) {
 	return min(first, r.Length), label
 }
 
-// Between returns the events of a period.
+// Between returns the range of events that occur from start to end, inclusive, given the time of
+// every event in the run.
 func (r *Result) Between(start, end time.Duration, times []time.Duration) Stretch {
 	low, high := indicesBetween(times, start, end)
 	s := Stretch{First: uint64(low + 1), Last: uint64(high), Start: start, End: end}

@@ -21,42 +21,51 @@ import (
 	"quorumlab/sim"
 )
 
-// Artifact is a file about a run.
+// Artifact is an output file that describes a run, such as a report or a plot.
 type Artifact struct {
-	Name  string // the end of the file name, after scenario, protocol and seed
+	Name  string // file name suffix, which follows the scenario, protocol and seed
 	Write func(path string) error
 }
 
-// draw makes the page and the pictures of a run. It is nil if no package that can draw is imported.
+// draw renders the HTML report and the figures for a run. It is nil unless package report is
+// imported.
 var draw func(r *Result, w Window) []Artifact
 
-// errNoDrawing says how to get pages and pictures. This package doesn't draw, so that a test doesn't
-// depend on fonts and plots.
+// errNoDrawing tells the user how to enable HTML reports and figures. Rendering lives in a separate
+// package so that tests don't have to depend on fonts and plotting code.
 var errNoDrawing = errors.New(`pages and pictures need package report: add import _ "quorumlab/report" to your test or program`)
 
-// DrawWith registers a function that makes the pages and pictures of a run. A package that can draw
-// calls it when it is initialised. Without one, results are written only as text and data.
+// DrawWith registers the function that renders the HTML report and the figures for a run. Package
+// report calls it during initialisation. If no function is registered, results are written only as
+// text and data files.
 func DrawWith(f func(r *Result, w Window) []Artifact) { draw = f }
 
-// drawViolation makes the page of the operations that prove a violation, see draw.
+// drawViolation renders an HTML page of the operations that prove a violation. It is nil unless
+// package report is imported.
 var drawViolation func(r *Result) ([]byte, error)
 
-// DrawViolationsWith is [DrawWith] for the page of the operations that prove a violation.
+// DrawViolationsWith is like [DrawWith], but registers the function that renders an HTML page of
+// the operations that prove a violation.
 func DrawViolationsWith(f func(r *Result) ([]byte, error)) { drawViolation = f }
 
-// WriteArtifacts writes the files of a run to an existing folder and returns their paths: the page
-// that shows the run and lists the other files (see [Result.WriteReport]), its pictures, the history and the fault schedule.
-// For a violation it adds the report with its details, a replay file, and the operations that prove
-// it. File names begin with scenario, protocol and seed. If the folder has files with these names from
-// another command, a number follows, so that they are not overwritten. No file is left half-written.
-// A file that you have changed is kept, with .old-1 in its name. The file .quorumlab-written has the checksums for this.
+// WriteArtifacts writes the run's files to the existing directory dir and returns their paths. The
+// files are the HTML report (see [Result.WriteReport]), which links to the other files, the
+// figures, the client history and the fault schedule. If the run has a violation, they also include
+// a detailed failure report, a replay file and the operations that prove the violation.
 //
-// Pages and pictures need import _ "quorumlab/report". Without it, a text file says so.
+// File names start with the scenario, protocol and seed. If a different command has already written
+// files with those names, a suffix is added so that they are not overwritten. Each file is written
+// atomically. If you have edited an earlier version of a file, that version is kept with .old-1 in
+// its name. Edits are detected using the checksums in the file .quorumlab-written.
+//
+// The HTML report and the figures require import _ "quorumlab/report". Without that import,
+// WriteArtifacts writes a text file that explains how to enable them.
 func (r *Result) WriteArtifacts(dir string) ([]string, error) {
 	return r.WriteArtifactsOf(dir, Window{})
 }
 
-// WriteArtifactsOf is [Result.WriteArtifacts] with a window for the space-time diagram.
+// WriteArtifactsOf is like [Result.WriteArtifacts], but limits the space-time diagram to the time
+// window w.
 func (r *Result) WriteArtifactsOf(dir string, w Window) ([]string, error) {
 	files := []Artifact{{"history.jsonl", r.writeHistory}, {"schedule.json", r.writeSchedule}}
 	if draw != nil {
@@ -80,18 +89,19 @@ func (r *Result) WriteArtifactsOf(dir string, w Window) ([]string, error) {
 	}
 	files = append(files, r.violationPage()...)
 	if i := slices.IndexFunc(files, func(a Artifact) bool { return a.Name == reportPage }); i >= 0 {
-		page := files[i] // it comes last, because it lists the others
+		page := files[i] // write the report last, because it lists the other files
 		files = append(slices.Delete(files, i, i+1), page)
 	}
 	return r.write(dir, files)
 }
 
-// reportPage is the name of the page, see Artifact.
+// reportPage is the Artifact.Name of the HTML report.
 const reportPage = "report.html"
 
-// WriteReport writes a single page that needs no network. It shows the events of a window in the player,
-// and below it the verdict, plots, the history, the faults, and for a violation a smaller run that also
-// shows it. It needs import _ "quorumlab/report", and otherwise returns an error that says so.
+// WriteReport writes a self-contained HTML report that works offline. The report shows the events
+// of window w in the player, followed by the verdict, plots, client history and faults. For a
+// violation, it also shows a smaller run that reproduces the failure. WriteReport returns an error
+// unless the program has import _ "quorumlab/report".
 func (r *Result) WriteReport(path string, w Window) error {
 	if draw != nil {
 		for _, a := range draw(r, w) {
@@ -103,8 +113,9 @@ func (r *Result) WriteReport(path string, w Window) error {
 	return errNoDrawing
 }
 
-// WriteTraces writes every event of the run in three formats: JSON Lines, a log for ShiViz, and a
-// trace for Perfetto. It repeats the run, so that other runs need not record their events.
+// WriteTraces writes every event of the run to dir in three formats: JSON Lines, a ShiViz log and a
+// Perfetto trace. It returns the paths of the files. Runs don't record their events by default, so
+// WriteTraces repeats the run.
 func (r *Result) WriteTraces(dir string) ([]string, error) {
 	return r.write(dir, []Artifact{
 		{"trace.jsonl", func(path string) error {
@@ -128,22 +139,23 @@ func (r *Result) WriteTraces(dir string) ([]string, error) {
 	})
 }
 
-// CommandMark identifies the command that repeats the run. A page contains it, so that other commands
-// don't overwrite the page.
+// CommandMark returns a checksum of the command that reproduces the run. HTML reports embed the
+// checksum, which prevents a different command from overwriting them.
 func (r *Result) CommandMark() string { return commandMark(r.Command()) }
 
 func commandMark(command string) string {
 	return fmt.Sprintf("%08x", crc32.ChecksumIEEE([]byte(command)))
 }
 
-// artifactPrefix begins the names of a run's files.
+// artifactPrefix returns the scenario name in a form that is safe to use as a file name prefix.
 func (r *Result) artifactPrefix() string { return cmp.Or(names.File(r.Scenario.Name, "-"), "scenario") }
 
 func (r *Result) artifactName() string {
 	return fmt.Sprintf("%s-%s-%d", r.artifactPrefix(), names.File(r.Protocol.Name, "-"), r.Seed)
 }
 
-// unusedDir returns the folder of a test, or a new one in it if another run of that test has files of the same names.
+// unusedDir returns dir, or a new subdirectory of dir if another run has already written files with
+// the same names. It creates the directory if necessary.
 func (r *Result) unusedDir(dir string) (string, error) {
 	dir = outfile.FolderWithout(dir, r.artifactName()+"-history.jsonl")
 	return dir, os.MkdirAll(dir, 0o755)
@@ -164,7 +176,7 @@ func (r *Result) write(dir string, files []Artifact) (written []string, err erro
 	return written, nil
 }
 
-// trace repeats the run and writes its events to a file.
+// trace repeats the run and writes its events to path, in the format of the given writer.
 func (r *Result) trace(path string, writer func(io.Writer) (o sim.Observer, finish func() error)) error {
 	var b bytes.Buffer
 	o, finish := writer(&b)
@@ -175,7 +187,7 @@ func (r *Result) trace(path string, writer func(io.Writer) (o sim.Observer, fini
 	return maybe.WriteFile(path, b.Bytes(), 0o644)
 }
 
-// lastEvents is the number of events that are written for a violation.
+// lastEvents is the number of events that events.txt lists for a failing run.
 const lastEvents = 300
 
 func (r *Result) writeLastEvents(path string) error {
@@ -189,7 +201,7 @@ func (r *Result) writeLastEvents(path string) error {
 }
 
 func (r *Result) writeSchedule(path string) error {
-	text, err := r.Faults.MarshalJSON() // json.Marshal would print a single line
+	text, err := r.Faults.MarshalJSON() // json.Marshal would compact the output onto one line
 	if err != nil {
 		return err
 	}
@@ -204,8 +216,8 @@ func (r *Result) writeHistory(path string) error {
 	return maybe.WriteFile(path, b.Bytes(), 0o644)
 }
 
-// violationPage returns the page of the operations that prove a violation, or nothing if there are
-// none or no package that draws is imported.
+// violationPage returns the artifact that visualises the operations that prove a violation. It
+// returns nil if there are no such operations or package report is not imported.
 func (r *Result) violationPage() []Artifact {
 	if drawViolation == nil || len(r.Report.Core) == 0 {
 		return nil
@@ -223,7 +235,8 @@ func (r *Result) writeCore(path string) error {
 	return maybe.WriteFile(path, []byte(r.Report.String()), 0o644)
 }
 
-// SpaceTimeName is the file name of the space-time diagram that Compare writes for a run.
+// SpaceTimeName returns the file name of the space-time diagram that report.Compare writes for the
+// run.
 func (r *Result) SpaceTimeName() string {
 	return fmt.Sprintf("%s-spacetime-%s.svg", r.artifactPrefix(), names.File(r.Protocol.Name, "-"))
 }

@@ -13,7 +13,7 @@ import (
 	"quorumlab/sim"
 )
 
-// Command is the command line that repeats this run.
+// Command returns the command line that reproduces the run.
 func (r *Result) Command() string {
 	if r.Scenario.command != "" {
 		return r.Scenario.command
@@ -21,14 +21,15 @@ func (r *Result) Command() string {
 	drawsOtherwise := r.plan.distinguishesServers() || slices.ContainsFunc(r.plan.dueFaults, schedules.HasRandomTarget)
 	v := r.Scenario.edits.version
 	isOld := v == version1 || v == version2 && drawsOtherwise
-	if isOld && r.Link() != "" { // the command run has other defaults
+	if isOld && r.Link() != "" { // "quorumlab run" would use the current defaults
 		return r.PlayCommand()
 	}
 	return runCommand(r.Scenario, r.Protocol, "--seed", strconv.FormatUint(r.Seed, 10))
 }
 
-// runCommand is the command line that runs a scenario. The command quorumlab knows only the built-in
-// ones; for others it is the command line of this program.
+// runCommand returns the command line that runs scenario s on protocol p. The quorumlab command
+// supports only built-in scenarios and protocols, so for any others, runCommand returns the current
+// process's command line.
 func runCommand(s Scenario, p Protocol, arguments ...string) string {
 	_, err := ByName(s.Name)
 	named, unknown := ProtocolByName(p.Name)
@@ -38,9 +39,10 @@ func runCommand(s Scenario, p Protocol, arguments ...string) string {
 	return shell.Quorumlab(append([]string{"run", s.Name, "--protocol", p.Name}, arguments...)...) + s.Flags
 }
 
-// Link returns the link with which the player opens this run, such as leader-crash/raft/7?v=2. It is empty
-// if no link expresses the run, because its protocol, its settings or its clients are not the built-in
-// ones, because it lacks faults of its scenario, or because this program has a planted bug.
+// Link returns the link that opens the run in the player, such as leader-crash/raft/7?v=2. It
+// returns "" if a link cannot represent the run: for example, if the run uses a custom protocol,
+// settings or clients, if it omits some of its scenario's faults, or if the program contains a
+// planted bug.
 func (r *Result) Link() string {
 	s, err := ByName(r.Scenario.Name)
 	p, unknown := ProtocolByName(r.Protocol.Name)
@@ -48,7 +50,7 @@ func (r *Result) Link() string {
 		return ""
 	}
 	if r.Failure.Judge == Expected {
-		return "" // named scenarios expect nothing
+		return "" // built-in scenarios have no expectations
 	}
 	var parameters []string
 	set := r.plan.set
@@ -82,19 +84,21 @@ func (r *Result) Link() string {
 	return strings.TrimSuffix(fmt.Sprintf("%s/%s/%d?%s", s.Name, p.Name, r.Seed, strings.Join(parameters, "&")), "?")
 }
 
-// linkedRun returns the plan and the faults of the run that a link would open.
+// linkedRun returns the plan and the faults of the run that the player would create from a link.
 func linkedRun(s Scenario, p Protocol, seed uint64) (*plan, sim.Schedule) {
-	planned, _ := resolve(s, p, seed) // an invalid plan differs from that of any run
+	planned, _ := resolve(s, p, seed) // an invalid plan will fail the caller's comparison
 	return planned, p.withProtocolMessages(planned.schedule, seed)
 }
 
-// linkedParts returns the parts of a plan that a link determines, without the faults.
+// linkedParts returns the fields of a plan that a link determines, excluding the faults.
 func linkedParts(p *plan) []any {
-	config, _ := json.Marshal(p.Config) // without what the user has switched off, which shows in the faults
+	// The JSON form omits which faults the user has disabled, but comparing the faults covers that.
+	config, _ := json.Marshal(p.Config)
 	return []any{p.Servers, p.Spares, p.World, p.Clients, p.Roam, p.times, p.Settings, p.Duration, p.Transfers, p.Changes, p.readsAtEnd, p.shufflesServers, config}
 }
 
-// PlayCommand is the command line that opens this run in the player, or nothing, see Link.
+// PlayCommand returns the command line that opens the run in the player, or "" if the run has no
+// link (see [Result.Link]).
 func (r *Result) PlayCommand() string {
 	if link := r.Link(); link != "" {
 		return shell.Quorumlab("play", link)

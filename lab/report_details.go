@@ -14,8 +14,9 @@ import (
 	"quorumlab/sim"
 )
 
-// Details returns the facts that [Result.Account] leaves out: the configuration, all faults, the servers at the end,
-// and the last events. The file events.txt of [Result.WriteArtifacts] has them too.
+// Details returns the information that [Result.Account] omits: the configuration, the full list of
+// faults, the final state of each server, and the last events before the failure.
+// [Result.WriteArtifacts] includes the same text in events.txt.
 func (r *Result) Details() string {
 	var b strings.Builder
 	part := func(title, text string) {
@@ -39,7 +40,8 @@ func (r *Result) Details() string {
 	return b.String()
 }
 
-// faultDescriber is implemented by Programs that describe faults with the user's names.
+// faultDescriber is implemented by Programs that can describe a fault using the user's names for
+// the machines.
 type faultDescriber interface {
 	DescribeFault(f sim.Fault) string
 }
@@ -56,14 +58,18 @@ func (r *Result) describeFaults() (all []string) {
 	return all
 }
 
-// lastEvents repeats the run and returns the last events before the failure was noticed.
+// lastEvents repeats the run and returns up to count events that immediately precede the detection
+// of the failure.
 func (r *Result) lastEvents(count int) []sim.Event {
 	if r.Failure.Judge == Outside && r.followsMessages() {
-		return nil // the violation tells what happened to the messages, and segments of TCP add nothing
+		// The violation already describes what happened to the messages, and TCP segments would add
+		// only noise.
+		return nil
 	}
 	ring, end := sim.NewRing(count), r.seenBy()
 	r.again(sim.ObserverFunc(func(e *sim.Event) {
-		// While clients wait for a program, this timer would fill the list, and hide their errors.
+		// Skip the clients' retry timers. While clients wait for a program, these events would fill
+		// the buffer and push out the clients' errors.
 		waits := r.Protocol.Programs != nil && e.Kind == sim.Expired && e.TimerName == sessionTimerName
 		if e.At <= end && !waits && (r.reporter == nil || r.reporter.Reports(e)) {
 			ring.Observe(e)
@@ -72,11 +78,11 @@ func (r *Result) lastEvents(count int) []sim.Event {
 	return ring.Events()
 }
 
-// reportedEvents is the number of events in a failure report.
+// reportedEvents is the number of events that Result.Details lists.
 const reportedEvents = 40
 
-// Configuration describes the configuration of the run: as JSON for a swarm, otherwise one line for
-// each field that the scenario sets.
+// Configuration returns a description of the run's configuration. A swarm's configuration is
+// formatted as JSON. For other scenarios, there is one line for each non-zero field.
 func (r *Result) Configuration() string {
 	config := r.Scenario.Config
 	if config == nil {
@@ -99,14 +105,15 @@ func (r *Result) Configuration() string {
 	return string(text)
 }
 
-// describeClients has a line for each client. Equal ones that follow each other share a line.
+// describeClients returns one line for each client, merging consecutive clients that have the same
+// load.
 func describeClients(clients []Load) (lines []string) {
 	first := 0
 	for i, load := range clients {
 		if i+1 < len(clients) && reflect.DeepEqual(load, clients[i+1]) {
 			continue
 		}
-		subject := fmt.Sprintf("client %d", i+1) // not C1, because Maelstrom has other names
+		subject := fmt.Sprintf("client %d", i+1) // avoid "C1", because Maelstrom numbers its clients differently
 		if first < i {
 			subject = fmt.Sprintf("clients %d to %d, each", first+1, i+1)
 		}
@@ -136,7 +143,8 @@ func describeLoad(l Load) string {
 	return strings.Join(parts, " and ")
 }
 
-// describeCalls leaves out their numbers, which only a replay needs.
+// describeCalls lists the times of the calls. It omits their sequence numbers, which matter only to
+// a replay.
 func describeCalls(calls []Call) string {
 	const maxParts = 20
 	var times []string
@@ -149,8 +157,8 @@ func describeCalls(calls []Call) string {
 	return names.Count(len(calls), "operation") + " at " + strings.Join(times, ", ")
 }
 
-// fieldLines lists the fields of a value that are not zero, one per line. Equal elements that
-// follow each other share a line.
+// fieldLines returns one line for each non-zero field of value, descending into structs and slices.
+// Consecutive equal slice elements are merged into one line.
 func fieldLines(name string, value any) []string {
 	v := reflect.ValueOf(value)
 	if !v.IsValid() || v.IsZero() {
@@ -187,7 +195,7 @@ func fieldLines(name string, value any) []string {
 	return []string{fmt.Sprintf("%s: %v", name, value)}
 }
 
-// phrase lists the first of them in one line.
+// phrase is like fieldLines, but returns the first few fields as a single comma-separated line.
 func phrase(value any) string {
 	parts := fieldLines("", value)
 	for i := range parts {
@@ -199,7 +207,8 @@ func phrase(value any) string {
 	return strings.Join(parts, ", ")
 }
 
-// lowerFirst begins a name with a small letter, unless it is an abbreviation such as TTL.
+// lowerFirst converts the first letter of name to lower case, unless name is an acronym such as
+// TTL.
 func lowerFirst(name string) string {
 	if len(name) > 1 && name == strings.ToUpper(name) {
 		return name

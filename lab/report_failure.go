@@ -16,8 +16,10 @@ import (
 	"quorumlab/sim"
 )
 
-// Account is the report of a failure: what is wrong, the few events that led to it, the servers' logs if they matter,
-// and a command to watch the run. [Result.Details] has the rest. It is empty for a run without a violation.
+// Account returns the failure report for the run, or "" if there is no violation. The report
+// contains the violated property, a short timeline of the events that led to the failure, the
+// servers' logs if they are relevant, and a command that replays the run. For more information, see
+// [Result.Details].
 func (r *Result) Account() string {
 	if r.Violation == "" {
 		return ""
@@ -27,12 +29,12 @@ func (r *Result) Account() string {
 	return a.String()
 }
 
-// account is the report of a failure. Each kind of failure has this form, wherever it is printed.
+// account is a failure report. All kinds of failure use this layout, wherever they are printed.
 type account struct {
-	what    string // is wrong, in one sentence; further lines may add to it
-	where   string // how many seeds fail, and which run the story is of
+	what    string // one-sentence headline, optionally followed by lines of detail
+	where   string // how many seeds failed, and which run the timeline describes
 	story   narrator.Story
-	facts   []string // that other runs or checks have shown
+	facts   []string // additional findings and advice
 	command string
 }
 
@@ -48,7 +50,7 @@ func (a account) String() string {
 	return visible(strings.Join(append(paragraphs, strings.Join(last, "\n")), "\n\n"))
 }
 
-// account repeats a run that has failed, and tells it.
+// account builds the failure report, repeating the run if necessary to produce the timeline.
 func (r *Result) account() account {
 	a := account{command: cmp.Or(r.Scenario.command, r.PlayCommand(), r.Command())}
 	more := r.moreOfViolation()
@@ -59,7 +61,8 @@ func (r *Result) account() account {
 		a.what = strings.Join(append([]string{r.headline()}, abridged(unindented(more))...), "\n")
 		a.story.Lines = r.suspectTimeline()
 	}
-	if r.followsMessages() { // its reader has written some programs, and knows nothing of the broker's servers
+	// The reader wrote the client programs, so a timeline of the broker's internals would not help.
+	if r.followsMessages() {
 		a.facts = append(a.facts, "The faults:\n"+indent(cmp.Or(strings.Join(r.describeFaults(), "\n"), "none")))
 	} else if a.story.Lines == nil {
 		a.story = r.story()
@@ -68,10 +71,11 @@ func (r *Result) account() account {
 	return a
 }
 
-// hasCustomTimeline reports whether the story is that of a message, and not of the servers.
+// hasCustomTimeline reports whether the failure's timeline follows a queue message rather than the
+// servers.
 func (r *Result) hasCustomTimeline() bool { return r.blamesHandler() || r.followsMessages() }
 
-// headline says in one sentence what is wrong.
+// headline returns a one-sentence summary of the failure.
 func (r *Result) headline() string {
 	first, _, _ := strings.Cut(r.withoutLocation(), "\n")
 	if r.Report.Verdict == linearizability.VerdictViolation && r.Failure.Invariant == linearizable {
@@ -80,13 +84,16 @@ func (r *Result) headline() string {
 	if r.Failure.Invariant == "panic" && !strings.Contains(first, "panic") {
 		first = "panic: " + first
 	}
-	if name := r.Failure.Invariant; name != "" && strings.HasPrefix(first, name) { // users search for it as it is spelled
+	// don't capitalise the invariant name, which users search for
+	if name := r.Failure.Invariant; name != "" && strings.HasPrefix(first, name) {
 		return strings.TrimRight(first, " :.") + "."
 	}
 	return sentence(first)
 }
 
-// withoutLocation returns the violation without its time and machine, which the story shows. That of programs doesn't.
+// withoutLocation returns the violation text without its time and machine, which the timeline
+// already shows. For runs of real programs, the timeline doesn't show them, so the text is returned
+// unchanged.
 func (r *Result) withoutLocation() string {
 	if r.Protocol.Programs != nil {
 		return r.Violation
@@ -94,14 +101,17 @@ func (r *Result) withoutLocation() string {
 	return strings.Replace(r.Violation, r.location, "", 1)
 }
 
-// describeWrongResponse returns nothing if no single answer is to blame.
+// describeWrongResponse describes the response that makes the history non-linearizable. It returns
+// "" if no single response is responsible.
 func (r *Result) describeWrongResponse() string {
 	why := r.Report.Explain()
 	wrong := r.operationOf(why.Wrong)
 	switch {
 	case why.Wrong.Outcome == 0:
 		return ""
-	case why.OfCore && len(r.operationsInViolation()) > 0: // its answers may be those of a history without the others
+	// The explanation is based on a reduced history, so the alternative responses that it suggests
+	// may not be valid in the full history.
+	case why.OfCore && len(r.operationsInViolation()) > 0:
 		return linearizable + ": no order explains that " + describeResponses(r.operationsInViolation())
 	case wrong == nil || why.OfCore || why.Unseen || why.Failed.Outcome != 0 || len(why.Because) == 0:
 		return linearizable + ": " + lowerFirst(why.String())
@@ -122,7 +132,8 @@ func describeResponses(operations []*Operation) string {
 	return strings.Join(all, ", and ")
 }
 
-// moreOfViolation returns its lines after the first, without the states of the servers.
+// moreOfViolation returns the lines of the violation text after the first, excluding the server
+// states.
 func (r *Result) moreOfViolation() []string {
 	text := r.withoutLocation()
 	if len(r.States) > 0 {
@@ -131,7 +142,7 @@ func (r *Result) moreOfViolation() []string {
 	return strings.Split(strings.TrimRight(text, "\n"), "\n")[1:]
 }
 
-// facts returns what is known beside the story. Some may be empty.
+// facts returns the diagnostics and advice that follow the timeline. Some elements may be empty.
 func (r *Result) facts(story narrator.Story) []string {
 	const shownCalls = 3
 	var all []string
@@ -144,7 +155,8 @@ func (r *Result) facts(story narrator.Story) []string {
 	return append(all, strings.TrimSpace(r.overload()), r.plan.describeProbes(), r.adviseOnQuorumCheck(story), r.adviseOnMethods(story))
 }
 
-// adviseOnQuorumCheck is for a user's protocol that doesn't recover in a swarm that has healed only a quorum.
+// adviseOnQuorumCheck returns a hint about CheckQuorum and PreVote if a user's protocol fails to
+// recover after the swarm has healed only a quorum. Otherwise, it returns "".
 func (r *Result) adviseOnQuorumCheck(story narrator.Story) string {
 	isDisturbed := story.IsCut || len(r.periods) > 0 && r.periods[len(r.periods)-1].Disturbed
 	hasLeader := story.HasLeader && !r.Protocol.isBuiltIn()
@@ -155,7 +167,8 @@ func (r *Result) adviseOnQuorumCheck(story narrator.Story) string {
 		`If your protocol doesn't promise that, add "check-quorum": "off" to the scenario's Set.`
 }
 
-// adviseOnMethods is for a user's protocol with a leader.
+// adviseOnMethods returns a hint that names the methods that a user's leader-based protocol should
+// implement to get a more detailed timeline, or "" if there are none.
 func (r *Result) adviseOnMethods(story narrator.Story) string {
 	p := r.Protocol
 	if story.Lacks == "" || p.isBuiltIn() || p.Programs != nil || r.driverServers || p.Promises().NoLeader || r.Scenario.Servers == 1 {
@@ -164,7 +177,7 @@ func (r *Result) adviseOnMethods(story narrator.Story) string {
 	return fmt.Sprintf("For a fuller story, give your server %s. See go doc quorumlab/node Status.", story.Lacks)
 }
 
-// sentence gives a text its capital letter and its full stop.
+// sentence capitalises text and ends it with a full stop.
 func sentence(text string) string {
 	runes := []rune(strings.TrimRight(text, " :."))
 	if len(runes) > 0 {
@@ -173,7 +186,7 @@ func sentence(text string) string {
 	return string(runes) + "."
 }
 
-// unindented removes the spaces with which all lines begin.
+// unindented removes the leading spaces that all non-blank lines have in common.
 func unindented(lines []string) (all []string) {
 	common := math.MaxInt
 	for _, line := range lines {
@@ -187,7 +200,8 @@ func unindented(lines []string) (all []string) {
 	return all
 }
 
-// abridged limits a text of the user or of a checker, and indents it. Its end stays, because that may say what to do.
+// abridged indents a message from the user or a checker, omitting the middle if it is too long. The
+// last lines are kept because they often suggest a fix.
 func abridged(lines []string) (all []string) {
 	const first, last = 9, 3
 	lines = slices.DeleteFunc(slices.Clone(lines), func(line string) bool { return strings.TrimSpace(line) == "" })
@@ -200,7 +214,7 @@ func abridged(lines []string) (all []string) {
 	return all
 }
 
-// lastLines limits a list of events.
+// lastLines truncates a list of steps to the most recent ones, and notes how many were omitted.
 func lastLines(lines []string) []string {
 	const maxLines = 20
 	if earlier := len(lines) - maxLines; earlier > 0 {

@@ -2,7 +2,8 @@ package lab
 
 import "strings"
 
-// suspectTimeline returns the story of the message behind a handler's panic or a failed Check, or nil.
+// suspectTimeline returns the timeline of the message that caused a handler to panic or a Check to
+// fail. It returns nil if there is no such message.
 func (r *Result) suspectTimeline() []string {
 	message, found := r.panickedMessage()
 	if r.checkBlamesHandler {

@@ -9,14 +9,15 @@ import (
 	"quorumlab/sim"
 )
 
-// A server is overloaded if this many syncs or events wait at the same time.
+// A server is considered overloaded if it has this many pending syncs or queued events.
 const (
 	manySyncs  = 20
 	manyEvents = 100
 )
 
-// overload repeats a run in which service didn't resume, and lists the servers that had more to do
-// than they could when service was due. The protocol may be correct, but wasteful.
+// overload repeats a run that failed a liveness check, and lists the servers that were overloaded
+// after the liveness deadline. An overload suggests that the protocol may be correct but
+// inefficient.
 func (r *Result) overload() string {
 	from, due := r.plan.limits().DueBy(r.Faults)
 	if r.Failure.Judge != Live || r.repeat != nil || !due || r.Protocol.Programs != nil {
@@ -40,7 +41,7 @@ func (r *Result) overload() string {
 			*highest = peak{inbox, event.At}
 		}
 	}))
-	_ = e.run() // the result already has its error
+	_ = e.run() // r already records the failure
 	var b strings.Builder
 	for i := range syncs {
 		name := r.Protocol.hosts().Of(node.ID(i + 1))

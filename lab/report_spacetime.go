@@ -12,8 +12,8 @@ import (
 	"quorumlab/sim"
 )
 
-// SpaceTime draws events as text. Each line is an event, and each machine has a column. Faults are at
-// the right.
+// SpaceTime renders events as a plain-text space-time diagram, with a row for each event and a
+// column for each machine. Faults appear in the rightmost column.
 func SpaceTime(events []sim.Event) string { return spaceTime(events, nil) }
 
 func spaceTime(events []sim.Event, names hosts.Names) string {
@@ -24,7 +24,7 @@ func spaceTime(events []sim.Event, names hosts.Names) string {
 		}
 	}
 	slices.Sort(machines)
-	columns := make([][]string, len(machines)+1) // the last is for events without a machine
+	columns := make([][]string, len(machines)+1) // the last column is for events that have no machine
 	width := make([]int, len(columns))
 	for i, id := range machines {
 		width[i] = len(names.Of(id))
@@ -67,13 +67,13 @@ func spaceTime(events []sim.Event, names hosts.Names) string {
 	return strings.Join(lines, "\n")
 }
 
-// briefMessage is a message that describes itself in a few words.
+// briefMessage is implemented by messages that provide a short description of themselves.
 type briefMessage interface{ Brief() string }
 
-// brief describes an event in a few words.
+// brief returns a short description of an event for a cell of the space-time diagram.
 func brief(e sim.Event, names hosts.Names) string {
 	message := func() string {
-		if m, ok := e.Message.(briefMessage); ok { // its type says little
+		if m, ok := e.Message.(briefMessage); ok { // more informative than the type name
 			return m.Brief()
 		}
 		return MessageName(e.Message)

@@ -14,30 +14,31 @@ import (
 	"quorumlab/sim"
 )
 
-// story repeats a run that has failed, and returns the events that led to the failure.
+// story repeats a failing run and returns a timeline of the events that led to the failure.
 func (r *Result) story() narrator.Story {
 	w := &narrating{narrator.New(r.describeCase())}
 	r.watched(w)
 	return w.Tell()
 }
 
-// narrating is the watcher of a narrator.
+// narrating adapts a narrator.Narrator to the watcher interface.
 type narrating struct{ *narrator.Narrator }
 
 func (n *narrating) begin(world observed, _ func(node.ID) string) {
-	if timed, ok := world.(*sim.World); ok { // an exploration tells its cuts as steps
+	if timed, ok := world.(*sim.World); ok { // an exploration reports its partitions as steps instead
 		timed.WatchLinks(func(connected func(from, to node.ID) bool) { n.NoteLinks(timed.Now(), connected) })
 	}
 }
 
 func (n *narrating) afterCall(id node.ID, h node.Handler) { n.AfterCall(id, h) }
 
-// noteDescriber is implemented by Programs whose notes belong into a story. See [narrator.Case].
+// noteDescriber is implemented by Programs whose notes should appear in a failure's timeline. See
+// [narrator.Case].
 type noteDescriber interface {
 	DescribeNote(e *sim.Event) (sentence string, isFault bool)
 }
 
-// describeCase says what the story has to explain.
+// describeCase tells the narrator which failure to explain and which operations are involved.
 func (r *Result) describeCase() narrator.Case {
 	c := narrator.Case{
 		At:       r.seenBy(),
@@ -99,7 +100,8 @@ func describeOperation(o *Operation) string {
 	return what
 }
 
-// operationsOf returns the slowest operation that a client has called at a time, or nothing.
+// operationsOf returns the slowest of the operations that client issued at the given time, as a
+// one-element slice. It returns nil if there are none.
 func (r *Result) operationsOf(client node.ID, called time.Duration) (found []*Operation) {
 	for i := range r.Operations {
 		o := &r.Operations[i]
@@ -111,7 +113,8 @@ func (r *Result) operationsOf(client node.ID, called time.Duration) (found []*Op
 	return found
 }
 
-// operationsInViolation returns the few that no order explains, in the order of their calls.
+// operationsInViolation returns up to four of the operations that prove a linearizability
+// violation, ordered by call time.
 func (r *Result) operationsInViolation() (all []*Operation) {
 	const maxOperations = 4
 	if r.Report.Verdict != linearizability.VerdictViolation {
@@ -129,7 +132,8 @@ func (r *Result) operationsInViolation() (all []*Operation) {
 	return all
 }
 
-// operationOf returns the operation of the run that a checker names, or nil.
+// operationOf returns the run's operation that corresponds to an operation in a checker's report,
+// or nil if there is none.
 func (r *Result) operationOf(named linearizability.Operation) *Operation {
 	i := slices.IndexFunc(r.Operations, func(o Operation) bool { return o.Call == named.Call && o.Client == named.Client })
 	if i < 0 {
@@ -138,7 +142,8 @@ func (r *Result) operationOf(named linearizability.Operation) *Operation {
 	return &r.Operations[i]
 }
 
-// newFaultDescriber returns a function that describes each fault as it begins, with the machines that it has hit.
+// newFaultDescriber returns a function that produces the timeline sentence for the start of each
+// fault, along with the machines that the fault affected.
 func (r *Result) newFaultDescriber() func(sim.Fault) (string, []node.ID) {
 	hits := slices.Clone(r.hits)
 	return func(f sim.Fault) (sentence string, hit []node.ID) {
@@ -148,14 +153,14 @@ func (r *Result) newFaultDescriber() func(sim.Fault) (string, []node.ID) {
 			hits = slices.Delete(hits, i, i+1)
 		}
 		traits := sim.TraitsOf(f)
-		onlyCrashes := traits.Stops != "" && !traits.Wipes && !traits.Triggered // the story has the crash itself
+		onlyCrashes := traits.Stops != "" && !traits.Wipes && !traits.Triggered // the timeline already shows the crash event
 		switch {
 		case traits.Marker, onlyCrashes, i >= 0 && len(hit) == 0 && !isRepair(f):
 			return "", nil
 		case isRepair(f):
 			return "Repair: " + r.Protocol.hosts().Replace(schedules.WithoutTimes(f)) + ".", nil
 		case traits.Triggered || traits.Affects == sim.PartLinks && traits.Cuts == "":
-			hit = nil // its target may be any machine
+			hit = nil // such a fault may affect any machine
 		case len(hit) > 0:
 			f = schedules.WithField(schedules.WithField(f, "Target", sim.Machines(hit...)), "Side", sim.Machines(hit...))
 		}

@@ -9,7 +9,7 @@ import (
 	"quorumlab/sim"
 )
 
-// insyncSimple is log-simple for the log with in-sync replicas.
+// insyncSimple returns the equivalent of the log-simple scenario for a log with in-sync replicas.
 func insyncSimple() Scenario {
 	topic := insyncload.Topic{Partitions: 1, Acks: insync.AcksAll, MinInSync: 2}
 	return Scenario{
@@ -21,7 +21,8 @@ func insyncSimple() Scenario {
 		Workload: topic.Workload(),
 		Clients:  []Load{{Sessions: 1}, {Rate: simpleLogRate}, {Sessions: simpleLogPrefetch, Think: simpleLogWork}},
 		Duration: simpleLogDuration,
-		Settings: Settings{EqualTerms: true}, // its timeouts and its length follow the settings
+		// This makes the timeouts and the length of the run adapt to the user's settings.
+		Settings: Settings{EqualTerms: true},
 		Faults:   func(*rand.Rand, int) sim.Schedule { return nil },
 		Bites: func(r *Result) error {
 			return errors.Join(

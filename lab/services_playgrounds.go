@@ -12,8 +12,8 @@ import (
 	"quorumlab/sim"
 )
 
-// ServicePlaygrounds lists the scenarios in which a queue, a log or an MQTT broker does nothing until
-// a [sim.Action] says so.
+// ServicePlaygrounds returns the interactive scenarios for queues, logs and MQTT. Their clients
+// stay idle until a [sim.Action] triggers them.
 func ServicePlaygrounds() []Scenario {
 	work, clients, verbs := queue.Sandbox()
 	single := playground("queue-sandbox", "A producer, a queue and a consumer",

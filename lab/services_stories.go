@@ -7,8 +7,8 @@ import (
 	"quorumlab/sim"
 )
 
-// Stories lists the scenarios that show a classic bug, each followed by one with the right rule. Package
-// scenarios/story explains them.
+// Stories returns the scenarios for the case studies of classic bugs. A scenario whose name ends in
+// "-fixed" shows the correct behaviour. Package scenarios/story explains each case.
 func Stories() []Scenario {
 	const cut, end = time.Second, 3 * time.Second
 	plain := Settings{NoPreVote: true, NoCheckQuorum: true}
@@ -40,7 +40,8 @@ func Stories() []Scenario {
 	)
 }
 
-// story returns a small cluster in a quiet data centre, with clients that ask all the time.
+// story returns a case study scenario: a small cluster on a fast, reliable network, with clients
+// that send requests continuously.
 func story(name, title, about string, servers int, settings Settings, faults ...sim.Fault) Scenario {
 	s := base(name, title, about)
 	s.Servers, s.Settings = servers, settings
@@ -52,8 +53,9 @@ func story(name, title, about string, servers int, settings Settings, faults ...
 	return s
 }
 
-// staleLease cuts off a leader whose clock is slow, together with one client. Only what clients see is
-// checked: the invariants notice a second leader before a client can.
+// staleLease returns a scenario that partitions a leader with a slow clock, together with one
+// client, from the rest of the cluster. Invariant checks are disabled, because they would detect
+// the problem before any client could observe a stale read.
 func staleLease(name, title, about string, reads Reads) Scenario {
 	span := sim.Between(time.Second, 2*time.Second)
 	s := story(name, title, about, 3, Settings{Reads: reads},

@@ -8,8 +8,8 @@ import (
 	"quorumlab/rsm"
 )
 
-// Alone is a service without consensus. One server keeps everything in memory, and the others
-// redirect clients to it.
+// Alone is a baseline protocol without replication. The first server keeps all state in memory, and
+// the other servers redirect clients to it.
 var Alone = builtInProtocol(Protocol{
 	Name:    "alone",
 	Family:  "One server",
@@ -25,8 +25,9 @@ var Alone = builtInProtocol(Protocol{
 	},
 })
 
-// Backup is a service without consensus. A primary updates its backup after it has answered. They
-// are the first two servers. The others redirect clients to the first.
+// Backup is a baseline protocol that uses asynchronous primary-backup replication instead of
+// consensus. The primary responds to the client before it updates the backup. The first two servers
+// are the primary and the backup, and any others redirect clients to the first server.
 var Backup = builtInProtocol(Protocol{
 	Name:    "backup",
 	Family:  "Primary with backup",
@@ -48,7 +49,7 @@ var Backup = builtInProtocol(Protocol{
 	},
 })
 
-// bystander is a server that only redirects clients.
+// bystander is a server that does nothing except redirect clients to another server.
 type bystander struct {
 	env node.Env
 	to  node.ID

@@ -5,8 +5,9 @@ import (
 	"quorumlab/sim"
 )
 
-// controlFor returns the control for the runs of a protocol, or nil. Services with their own
-// clients, and workloads without a state machine, cannot run on other protocols.
+// controlFor returns the known-correct implementation to compare with protocol p, or nil if there
+// is none. Services that have their own clients, and workloads without a state machine, cannot run
+// on another protocol.
 func (s Scenario) controlFor(f Replay, p Protocol) *control {
 	if s.control != nil {
 		return s.control
@@ -18,7 +19,8 @@ func (s Scenario) controlFor(f Replay, p Protocol) *control {
 	if p.is(Raft) {
 		other = Paxos
 	}
-	// The control gets the same faults and membership changes as the protocol.
+	// Give the control p's guarantees, so that it is subjected to the same faults and membership
+	// changes.
 	other.Reconfigures = false
 	other.Repairs = false
 	other.Guarantees = p.Promises()
@@ -28,14 +30,14 @@ func (s Scenario) controlFor(f Replay, p Protocol) *control {
 	}}
 }
 
-// Passes reports whether a protocol passes the replay.
+// Passes runs the replay on protocol p and reports whether the verdict is ok.
 func (r Replay) Passes(base Scenario, p Protocol) bool {
 	return r.Run(base, p).Verdict == linearizability.VerdictOK
 }
 
-// trigger returns the kind of event that broke an invariant, such as a type of message. If two
-// runs break the same invariant at different kinds of events, they may show different bugs. It
-// repeats the run to find out. The result is empty if no event broke an invariant.
+// trigger repeats the run and returns the kind of event, such as a message type, at which an
+// invariant was violated. Two runs that violate the same invariant at different kinds of event may
+// be showing different bugs. It returns "" if the failure was not caused by a specific event.
 func (r *Result) trigger() (event string) {
 	if r.Failure.Judge != Inside {
 		return ""
@@ -54,7 +56,7 @@ func (r *Result) trigger() (event string) {
 		}
 	}))
 	if e.run() == nil {
-		return "" // it was found at the end
+		return "" // the violation was found by a check at the end of the run
 	}
 	return event
 }

@@ -9,20 +9,22 @@ import (
 	"quorumlab/sim"
 )
 
-// An expectation is written for certain faults. Without its partition, a minority answers, and "no answers" is broken
-// for a reason that is no bug.
+// An expectation is written with particular faults in mind, so shrinking must preserve them. For
+// example, if a partition is removed, the former minority starts to respond, which violates an
+// expectation of no responses even though there is no bug.
 
-// premise is what a broken expectation is about.
+// premise describes the faults and configuration that a violated expectation assumes.
 type premise struct {
 	scope  scope
 	plan   *plan
 	faults sim.Schedule
-	until  time.Duration // the end of the span, which a replay needs to show that a bug is fixed
+	until  time.Duration // end of the expectation's span, which a replay must cover
 }
 
-// premise returns what a smaller run has to keep. Only the user knows which faults an expectation is about, so all
-// stay that can have mattered. A Check can't be about the faults that a swarm has drawn. Those may go, if a control shows
-// that correct code passes without them.
+// premise returns the parts of the run that shrinking must preserve. Only the user knows which
+// faults an expectation assumes, so every fault that could have mattered is kept. The exception is
+// a Check, which cannot assume faults that the swarm generated. Those faults may be removed if
+// controlled is set, because the control then confirms that correct code passes without them.
 func (r *Result) premise(controlled bool) premise {
 	broken := r.brokenExpectations()
 	if r.Failure.Judge != Expected || len(broken) == 0 || broken[0].scope == anyRun {
@@ -39,7 +41,7 @@ func (r *Result) premise(controlled bool) premise {
 	return premise{x.scope, p, kept, min(cmp.Or(end, p.Duration), p.Duration)}
 }
 
-// isKept is the precondition that a run has the premise.
+// isKept reports whether a candidate run preserves the premise.
 func (p premise) isKept(candidate *plan, faults sim.Schedule) bool {
 	if p.scope == anyRun {
 		return true
@@ -55,15 +57,16 @@ func containsAll(faults, some sim.Schedule) bool {
 	return !slices.ContainsFunc(some, func(f sim.Fault) bool { return !slices.Contains(faults, f) })
 }
 
-// blamesHandler reports whether a run has failed because of a queue's handlers. Another protocol is no
-// control then: it runs the same handlers, and passes only by the luck of its timing.
+// blamesHandler reports whether the run failed because of a consumer handler. In that case, another
+// protocol is useless as a control: it runs the same handlers, and could pass only through lucky
+// timing.
 func (r *Result) blamesHandler() bool {
 	_, panicked := r.panickedMessage()
 	return panicked || r.checkBlamesHandler || r.violationHasMessageTimeline()
 }
 
-// keepsHandlers returns the precondition that each consumer with a handler stays. Without it, a message may expire or
-// be dropped, whatever the handler does.
+// keepsHandlers returns a precondition that forbids removing any consumer that has a handler.
+// Without its consumer, a message could expire or be dropped even if the handler were correct.
 func (r *Result) keepsHandlers() precondition {
 	isGone := func(p *plan, number int) bool { return number > len(p.Clients) || p.Clients[number-1].Silent() }
 	return precondition{met: func(p *plan, _ sim.Schedule) bool {

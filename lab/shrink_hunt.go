@@ -8,27 +8,29 @@ import (
 	"quorumlab/internal/system/parallel"
 )
 
-// Hunted is the result of a search for a failing seed.
+// Hunted is the result of [Hunt], a search for a failing seed.
 type Hunted struct {
-	Caught     *Result // the first failure of a wanted class, or nil
-	Seeds      int     // seeds that were tried
-	CPUSeconds float64 // of the whole process
+	Caught     *Result // first failure of a wanted class, or nil if none was found
+	Seeds      int     // number of seeds tried
+	CPUSeconds float64 // CPU time used by the whole process
 }
 
-// Hunt runs a scenario with consecutive seeds until a run fails in a wanted class. The budget's runs
-// are seeds. The protocols take turns with the seeds, because a new configuration is more likely to
-// fail than the same one on another protocol. Once all seeds are used, each protocol runs those of
-// the others.
+// Hunt runs a scenario with consecutive seeds, starting at first, until it finds a failure whose
+// class satisfies wanted. Budget.Runs limits the number of seeds. Seeds are assigned to the
+// protocols in rotation, because a new configuration is more likely to fail than the same
+// configuration on another protocol. Once all seeds have been used, each protocol runs the seeds
+// that were assigned to the others.
 //
-// If the scenario has a control ([Scenario.WithControl]), a seed counts only if the control passes it.
+// If the scenario has a control (see [Scenario.WithControl]), Hunt ignores seeds that the control
+// fails too.
 //
-// The result doesn't depend on the number of cores, unless the CPU time runs out. Hunt also checks
-// for determinism, less and less often.
+// The result doesn't depend on the number of cores, unless the CPU budget runs out. Hunt also
+// checks that runs are deterministic, at exponentially increasing intervals.
 func Hunt(ctx context.Context, s Scenario, protocols []Protocol, first uint64, budget Budget, wanted func(Class) bool) Hunted {
 	return HuntWatched(ctx, s, protocols, first, budget, wanted, func(Hunted) {})
 }
 
-// HuntWatched is Hunt with progress reports.
+// HuntWatched is like [Hunt], but calls progress periodically.
 func HuntWatched(ctx context.Context, s Scenario, protocols []Protocol, first uint64, budget Budget, wanted func(Class) bool, progress func(Hunted)) Hunted {
 	if progress == nil {
 		progress = func(Hunted) {}
@@ -75,8 +77,9 @@ func HuntWatched(ctx context.Context, s Scenario, protocols []Protocol, first ui
 	return h
 }
 
-// controlFails reports whether the scenario's control fails the seed of a run too, by any checker. If
-// the control can't run, the failure is kept, and shrinking it reports the error.
+// controlFails reports whether the scenario's control also fails run r, with all checks enabled. If
+// the control cannot run, controlFails returns false, so that the failure is kept and shrinking
+// reports the error.
 func (s Scenario) controlFails(r *Result) bool {
 	if s.control == nil {
 		return false

@@ -9,16 +9,17 @@ import (
 	"quorumlab/sim"
 )
 
-// A run of package mqsim is a long row of faults, each with its own requests, and usually one of them causes the
-// failure. Such a run is expensive for two reasons. Each request costs a few milliseconds. And a failure counts
-// only if it lasts, so a failing run waits long for a recovery. This file avoids both costs.
+// A run of package mqsim is a long sequence of faults, each with its own requests, and usually a
+// single fault causes the failure. Such runs are expensive for two reasons: each request costs a
+// few milliseconds, and a failing run waits a long time for recovery, because only lasting failures
+// are reported. The passes in this file avoid both costs.
 
-// shrinkMessages is shrink for runs that follow messages. The candidates are told which failure is expected, and
-// end soon after they show it. Only the smallest one has to wait for a recovery. If it does recover, the
-// search begins again, and all candidates wait.
+// shrinkMessages is the variant of shrink for mqsim runs. Each candidate is told which failure to
+// expect, and stops soon after showing it. Only the final run waits to see whether the system
+// recovers. If it does recover, shrinking starts again with every candidate waiting.
 func (s *shrinker) shrinkMessages() {
 	original, result := s.best, s.last
-	s.earliest = original.begins().Truncate(100 * time.Millisecond) // the programs need the time before it to start
+	s.earliest = original.begins().Truncate(100 * time.Millisecond) // the programs need the preceding time to start up
 
 	s.base.expected = s.class
 	s.narrow()
@@ -34,7 +35,8 @@ func (s *shrinker) shrinkMessages() {
 	s.shrink()
 }
 
-// confirm runs the best run again, whatever is left of the budget, and reports whether it fails as before.
+// confirm reruns the best run, regardless of the remaining budget, and reports whether it still
+// fails in the same way.
 func (s *shrinker) confirm() bool {
 	s.runs++
 	r := s.best.Run(s.base, s.protocol)
@@ -45,7 +47,8 @@ func (s *shrinker) confirm() bool {
 	return true
 }
 
-// narrow removes faults and requests together, first at the end of the run, and then at its beginning.
+// narrow removes faults together with their requests, first from the end of the run and then from
+// the beginning.
 func (s *shrinker) narrow() {
 	s.begin("the moment of the failure")
 	s.dropLateFaults()
@@ -53,14 +56,16 @@ func (s *shrinker) narrow() {
 	s.moveEarlier()
 }
 
-// The requests of a fault begin up to requestsBefore it, and most of them within requestsAfter.
+// The requests associated with a fault start at most requestsBefore ahead of it, and most of them
+// start within requestsAfter of it.
 const (
 	requestsBefore = 50 * time.Millisecond
 	requestsAfter  = time.Second
 )
 
-// dropLateFaults finds the first fault with which the run fails, by bisection. That works because a shorter
-// run is the same up to its end.
+// dropLateFaults uses binary search to find the shortest prefix of the faults that still causes the
+// failure. This works because a truncated run is identical to the original up to the point of
+// truncation.
 func (s *shrinker) dropLateFaults() {
 	whole := s.best
 	starts := faultStarts(whole.Schedule)
@@ -78,8 +83,8 @@ func (s *shrinker) dropLateFaults() {
 	})
 }
 
-// dropEarlyFaults tries to begin the run with its last fault, then with the last two, four and so on. It keeps
-// earlier faults that are still going on.
+// dropEarlyFaults tries keeping only the last fault, then the last two, the last four, and so on.
+// Earlier faults that are still active at that point are kept too.
 func (s *shrinker) dropEarlyFaults() {
 	starts := faultStarts(s.best.Schedule)
 	for kept := 1; kept <= len(starts); kept *= 2 {
@@ -97,7 +102,7 @@ func (s *shrinker) dropEarlyFaults() {
 	}
 }
 
-// faultStarts returns the different times at which faults begin, in their order.
+// faultStarts returns the distinct start times of the faults in ascending order.
 func faultStarts(faults sim.Schedule) (starts []time.Duration) {
 	for _, f := range faults {
 		start, _ := f.Window()
@@ -107,7 +112,7 @@ func faultStarts(faults sim.Schedule) (starts []time.Duration) {
 	return slices.Compact(starts)
 }
 
-// dropCalls removes some of the fixed operations.
+// dropCalls removes the scheduled client operations for which drop returns true.
 func (r *Replay) dropCalls(drop func(Call) bool) {
 	for i, load := range r.Clients {
 		r.Clients[i].Calls = slices.DeleteFunc(slices.Clone(load.Calls), drop)

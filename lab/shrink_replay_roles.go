@@ -8,8 +8,9 @@ import (
 	"quorumlab/sim"
 )
 
-// savedChoices returns what a replay has to know about the roles of the run. That is nothing if they would get the same
-// servers anyway, whichever faults are removed.
+// savedChoices returns the servers to which the run's fault roles resolved, for storing in a
+// replay. It returns nil if the roles would resolve to the same servers regardless of which faults
+// are removed.
 func (r *Result) savedChoices() []sim.Choice {
 	mayMove := func(c sim.Choice) bool { return len(r.Faults) > 1 && schedules.HasUncertainTarget(c.Fault) }
 	if !r.correctedRoles && !slices.ContainsFunc(r.choices, mayMove) {

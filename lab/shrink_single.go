@@ -11,18 +11,23 @@ import (
 	"quorumlab/sim"
 )
 
-// "Messages are lost with probability 0.3" is one fault, but it explains nothing. This file replaces such
-// faults by the few messages that the failure needs.
+// A fault such as "messages are lost with probability 0.3" is short, but doesn't help anyone
+// understand a bug. The passes in this file replace such faults with the few individual messages
+// that the failure requires.
 
 const (
-	// maxTriedMessages is the number of affected messages beyond which a search would take too long.
+	// maxTriedMessages is the maximum number of affected messages to search. More would take too
+	// long.
 	maxTriedMessages = 1000
-	// maxNamedMessages is the length of a list that still explains more than a random fault.
+	// maxNamedMessages is the number of single-message faults beyond which the list is harder to
+	// understand than the random fault that it replaces.
 	maxNamedMessages = 12
-	// manySeeds is the number of seeds to try for a change after which faults draw other messages.
+	// manySeeds is the number of seeds to try after an edit that makes random faults select
+	// different messages.
 	manySeeds = 80
-	// maxFaultsWithNamedMessages is the most faults of a run whose messages are named. With more, it is better to
-	// remove some, and that needs other seeds.
+	// maxFaultsWithNamedMessages is the maximum number of removable faults in a run that is
+	// converted to single-message faults. A run with more faults benefits more from removing some,
+	// which requires the freedom to change the seed.
 	maxFaultsWithNamedMessages = 6
 )
 
@@ -35,7 +40,7 @@ func restartsAtMessages(f sim.Fault) bool {
 	return traits.ByType && traits.Stops != ""
 }
 
-// namedMessages counts the faults of single messages.
+// namedMessages returns the number of single-message faults in the replay.
 func (r Replay) namedMessages() (count int) {
 	for _, fault := range r.Schedule {
 		count += oneIf(namesMessage(fault))
@@ -43,8 +48,9 @@ func (r Replay) namedMessages() (count int) {
 	return count
 }
 
-// faultsToRead estimates how hard the faults of a run are to understand. Two named messages count as one
-// fault, and any list of them is better than the random fault that it replaces.
+// faultsToRead scores how hard the replay's faults are to understand; lower is better. Two
+// single-message faults score as one ordinary fault. Random message faults carry a penalty, so that
+// a list of individual messages always scores better.
 func (r Replay) faultsToRead(p Protocol) int {
 	count := len(r.Schedule) - r.namedMessages()/2
 	if p.Programs == nil && slices.ContainsFunc(r.Schedule, drawsMessages) {
@@ -53,16 +59,18 @@ func (r Replay) faultsToRead(p Protocol) int {
 	return count
 }
 
-// mayNameMessages reports whether single messages can take the place of some faults. Without a heal, the
-// faults decide when the service is due, so other faults could show another failure.
+// mayNameMessages reports whether the best run's random message faults may be replaced with
+// single-message faults. In a liveness failure without a heal, the faults determine the liveness
+// deadline, so replacing them could produce a different failure.
 func (s *shrinker) mayNameMessages() bool {
 	loose, _ := s.removableFaults()
 	keepsMeaning := s.class.Judge != Live || slices.ContainsFunc(s.best.Schedule, schedules.IsHeal)
 	return s.protocol.Programs == nil && keepsMeaning && len(loose) <= maxFaultsWithNamedMessages && slices.ContainsFunc(loose, drawsMessages)
 }
 
-// fewerMessages looks for a seed with which random faults cause the failure sooner, and so affect fewer
-// messages. It also looks for one without random times, in which a lost message changes less of the rest.
+// fewerMessages searches for a seed with which the random faults cause the failure sooner, and
+// therefore affect fewer messages. It also tries constant network and disk latencies, with which
+// losing a message perturbs the rest of the run less.
 func (s *shrinker) fewerMessages() {
 	if !s.reseedable || s.class.Judge == Live || !s.mayNameMessages() {
 		return
@@ -82,7 +90,7 @@ func (s *shrinker) fewerMessages() {
 	}
 }
 
-// medianOf returns a distribution without its randomness.
+// medianOf returns a constant distribution whose value is the median of d.
 func medianOf(d sim.Distribution) sim.Distribution {
 	median, high := d.Typical()
 	if median == high {
@@ -91,7 +99,7 @@ func medianOf(d sim.Distribution) sim.Distribution {
 	return sim.Constant(median)
 }
 
-// endRandomFaults ends the operations, and the faults that draw their messages, at a time.
+// endRandomFaults ends the client operations and all random message faults at the given time.
 func (r *Replay) endRandomFaults(at time.Duration) {
 	r.Duration = at
 	r.dropCalls(func(c Call) bool { return c.At >= at })
@@ -102,8 +110,9 @@ func (r *Replay) endRandomFaults(at time.Duration) {
 	}
 }
 
-// singleMessages replaces the faults that draw their messages. A run may need too many of these only to keep its
-// timing. Then it tries other seeds that fail.
+// singleMessages replaces random message faults with single-message faults. A run may need too many
+// of those merely to preserve its timing, in which case singleMessages retries with other failing
+// seeds.
 func (s *shrinker) singleMessages() {
 	const attempts = 3
 	for range attempts {
@@ -121,8 +130,8 @@ func (s *shrinker) singleMessages() {
 	}
 }
 
-// nameMessages gives each affected message its own fault, and removes most of them. If too many are left, it
-// goes back to the random faults, and returns false.
+// nameMessages creates a separate fault for each affected message, and then removes as many as
+// possible. If too many remain, it restores the random faults and returns false.
 func (s *shrinker) nameMessages() bool {
 	s.begin("single messages")
 	random, result, passes := s.best, s.last, s.passes
@@ -131,7 +140,7 @@ func (s *shrinker) nameMessages() bool {
 		return false
 	}
 	reseedable := s.reseedable
-	s.reseedable = false // another seed has other messages
+	s.reseedable = false // a different seed would send different messages
 	for before := math.MaxInt; len(s.best.Schedule)+len(s.last.Operations) < before; {
 		before = len(s.best.Schedule) + len(s.last.Operations)
 		s.patience = someWork
@@ -150,8 +159,9 @@ func (s *shrinker) nameMessages() bool {
 	return few
 }
 
-// groupsOfMessages removes faults with the same label together, such as all copies of one type on a link. Most
-// of them don't matter, but they are spread over the whole run.
+// groupsOfMessages removes whole groups of similar faults at a time, such as all duplicates of one
+// message type on one link. Most groups are irrelevant to the failure, but their members are
+// scattered throughout the run.
 func (s *shrinker) groupsOfMessages() {
 	whole := s.best
 	groupOf := func(f sim.Fault) string { return schedules.WithField(f, "Nth", 0).Label() }
@@ -169,7 +179,8 @@ func (s *shrinker) groupsOfMessages() {
 	})
 }
 
-// roundMessage simplifies the fault of a single message. Its span stays, because that says which message it is.
+// roundMessage simplifies the single-message fault at index i, by turning it into a loss or
+// rounding its delay. The span must not change, because it identifies the message.
 func (s *shrinker) roundMessage(i int) {
 	fault := s.best.Schedule[i]
 	after := time.Duration(reflect.ValueOf(fault).FieldByName("After").Int())
@@ -180,8 +191,8 @@ func (s *shrinker) roundMessage(i int) {
 	s.rounded(func(f *Replay, grain time.Duration) { f.Schedule[i] = with(after.Round(grain)) })
 }
 
-// withSingleMessages returns the best run with a fault for each affected message, in a few ways. The first
-// leave out small delays, and the last repeat every delay exactly.
+// withSingleMessages returns variants of the best run that have a separate fault for each affected
+// message. The first variants ignore small delays, and the last reproduce every delay exactly.
 func (s *shrinker) withSingleMessages() (candidates []Replay) {
 	log := schedules.NewMessageLog(typeName)
 	s.last.again(log)
@@ -199,13 +210,16 @@ func (s *shrinker) withSingleMessages() (candidates []Replay) {
 		func(delay time.Duration) bool { return delay != typical },
 	} {
 		single := slices.DeleteFunc(log.Faults(until, isLate), func(f sim.Fault) bool {
-			// A replay can't name the extra clients, such as the administrator.
+			// A replay cannot refer to auxiliary clients, such as the client that sends
+			// administrative requests.
 			return sim.Schedule{f}.ValidateFor(s.last.plan.Servers+s.last.plan.Spares, len(s.best.Clients)) != nil
 		})
 		if len(single) > maxTriedMessages {
 			continue
 		}
-		if slices.ContainsFunc(loose, restartsAtMessages) { // it would strike elsewhere after each change
+		// A restart that is triggered by messages would move with every edit, so try fixed restart
+		// times first.
+		if slices.ContainsFunc(loose, restartsAtMessages) {
 			others := slices.DeleteFunc(slices.Clone(loose), restartsAtMessages)
 			candidates = append(candidates, s.best.with(others, log.Restarts(until), single, pinned))
 		}

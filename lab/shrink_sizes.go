@@ -9,8 +9,9 @@ import (
 	"quorumlab/sim"
 )
 
-// worksWith reports whether the protocol works with a number of servers if nothing fails. With another number, a smaller
-// run would show that instead of the bug.
+// worksWith reports whether the protocol works with the given number of servers when there are no
+// faults. If it doesn't, a run of that size would demonstrate the unsupported size instead of the
+// original bug.
 func (s *shrinker) worksWith(servers int) bool {
 	p := s.protocol
 	if p.isBuiltIn() || p.Server == nil || p.Programs != nil || s.last.driverServers {
@@ -27,8 +28,9 @@ func (s *shrinker) worksWith(servers int) bool {
 	return works
 }
 
-// checkSize returns an error if a protocol doesn't work with a number of servers and the scenario's workload. A bug must not
-// switch off the runs that would report it. So the runs here are as easy as possible, and one that passes is enough.
+// checkSize returns an error if protocol p cannot run the scenario's workload with the given number
+// of servers. A bug must not cause the runs that would expose it to be skipped, so the trial runs
+// are as easy as possible, and a single pass is enough.
 func (s Scenario) checkSize(p Protocol, size int) (err error) {
 	const tries = 3
 	easy := Scenario{Servers: size, Workload: s.Workload, Clients: s.Clients, Roam: true, SafetyOnly: s.SafetyOnly, Duration: 6 * time.Second}
@@ -46,9 +48,10 @@ func (s Scenario) checkSize(p Protocol, size int) (err error) {
 	return err
 }
 
-// checkWorks returns an error unless a run passes, has an answer, and involves its last server.
+// checkWorks returns an error unless a run passes, completes an operation, and sends a message to
+// the highest-numbered server.
 func (s Scenario) checkWorks(p Protocol, seed uint64) (err error) {
-	defer func() { // Protocol.Server has no other way to refuse a size
+	defer func() { // Protocol.Server can reject a size only by panicking
 		if refusal := recover(); refusal != nil {
 			err = fmt.Errorf("panic: %v", refusal)
 		}
@@ -62,7 +65,7 @@ func (s Scenario) checkWorks(p Protocol, seed uint64) (err error) {
 	switch {
 	case r.Err != nil:
 		return r.Err
-	case r.breaksRaftRules(): // they hold for any size, so the seeds must report it
+	case r.breaksRaftRules(): // a real bug at any size, so let the seeds report it
 		return nil
 	case r.Violation != "":
 		return errors.New(r.Violation)

@@ -7,30 +7,31 @@ import (
 	"quorumlab/sim"
 )
 
-// QueueKind is what clients use: a queue, a log, or both through an exchange.
+// QueueKind specifies what the clients of a [QueueSwarm] use: a queue, a log, or both through an
+// exchange.
 type QueueKind = swarm.QueueKind
 
-// The kinds. The empty one is a queue.
+// Values of QueueKind. The empty string is equivalent to KindQueue.
 const (
 	KindQueue    = swarm.KindQueue
 	KindLog      = swarm.KindLog
 	KindExchange = swarm.KindExchange
 )
 
-// QueueContract is a queue's contract by name.
+// QueueContract is the name of a queue's delivery guarantee in a [QueueSwarm].
 type QueueContract = swarm.QueueContract
 
-// The contracts. The empty one is at least once.
+// Values of QueueContract. The empty string is equivalent to ContractAtLeastOnce.
 const (
 	ContractAtLeastOnce     = swarm.ContractAtLeastOnce
 	ContractAtMostOnce      = swarm.ContractAtMostOnce
 	ContractEffectivelyOnce = swarm.ContractEffectivelyOnce
 )
 
-// ExchangeKind is the type of an exchange by name.
+// ExchangeKind is the name of an exchange type in a [QueueSwarm].
 type ExchangeKind = swarm.ExchangeKind
 
-// The types. The empty one is direct.
+// Values of ExchangeKind. The empty string is equivalent to ExchangeDirect.
 const (
 	ExchangeDirect = swarm.ExchangeDirect
 	ExchangeFanout = swarm.ExchangeFanout
@@ -38,46 +39,49 @@ const (
 	ExchangeMQTT   = swarm.ExchangeMQTT
 )
 
-// DrawQueueSwarm draws a configuration from a seed. Each field has its own random numbers.
+// DrawQueueSwarm generates the queue swarm's configuration for a seed. Each field uses an
+// independent random stream.
 func DrawQueueSwarm(seed uint64) QueueSwarm {
 	return swarm.DrawQueueSwarm(seed)
 }
 
-// Nemesis draws a schedule of faults from a seed. All of them begin before the given time. The
-// schedule can be printed, edited and replayed without the nemesis.
+// Nemesis generates a fault schedule from a seed. Every fault in the schedule begins before the
+// given time. The schedule can be printed, edited and replayed without the nemesis.
 //
-// It is a func(seed uint64, until time.Duration) sim.Schedule. Its method Faults(until) turns it into the Faults of a
-// [Scenario].
+// Its underlying type is func(seed uint64, until time.Duration) sim.Schedule. Call its
+// Faults(until) method to obtain a value for the Faults field of a [Scenario].
 type Nemesis = swarm.Nemesis
 
-// Compose combines several nemeses.
+// Compose returns a nemesis that combines the faults of all the given nemeses.
 func Compose(all ...Nemesis) Nemesis {
 	return swarm.Compose(all...)
 }
 
-// Often says how often a fault happens, and how long it lasts. Intervals and lengths are
-// exponentially distributed. The zero value means never. As text it is "off", or the two means,
-// such as "2s/500ms". Its fields are these means, Every and For.
+// Often specifies how often a fault occurs and how long it lasts. Its Every field is the mean
+// interval and its For field is the mean duration, and both quantities are exponentially
+// distributed. The zero value means never. The text form is "off" or the two means, such as
+// "2s/500ms".
 type Often = swarm.Often
 
-// Repeat returns a nemesis that repeats one kind of fault. With the probability lingering, a
-// fault never ends. Each name has its own random numbers, so removing one nemesis doesn't change
-// the others.
+// Repeat returns a nemesis that injects one kind of fault repeatedly. The lingering argument is the
+// probability that a fault never ends. The name selects an independent random stream, so removing
+// one nemesis doesn't change the faults of the others.
 func Repeat(name string, often Often, lingering float64, fault func(r *rand.Rand, span sim.Span) sim.Fault) Nemesis {
 	return swarm.Repeat(name, often, lingering, fault)
 }
 
-// DrawSwarm returns the random configuration of a seed.
+// DrawSwarm generates the swarm's configuration for a seed.
 func DrawSwarm(seed uint64) Swarm {
 	return swarm.DrawSwarm(seed)
 }
 
-// Theme names a profile of the swarm: settings and faults that some bugs need together. Random
-// fields seldom combine in that way. For example, a stale read under a lease needs clocks that
-// differ as much as allowed, a leader that is cut off, and a client that asks it at that time.
+// Theme is the name of a swarm fault profile: a combination of settings and faults that certain
+// bugs require, and that independent random choices would rarely produce. For example, a stale read
+// under a lease requires the maximum allowed clock drift, an isolated leader, and a client that
+// contacts that leader at the right time.
 type Theme = swarm.Theme
 
-// The profiles. docs/reference/swarm.md gives the reason for each.
+// The fault profiles. See docs/reference/swarm.md for the purpose of each.
 const (
 	NoTheme   = swarm.NoTheme
 	Leases    = swarm.Leases

@@ -15,13 +15,15 @@ func namedSwarm() Scenario {
 	}.withKind(swarmKind{draw: drawingSwarm(swarm.DrawProfiled)}))
 }
 
-// SwarmScenario is the scenario swarm: random faults and a random cluster in each run. The fields
-// and settings in set replace random values.
+// SwarmScenario returns the built-in swarm scenario, in which each seed generates a random cluster
+// and random faults. The set argument maps the names of swarm fields or settings to fixed values,
+// which override the random choices.
 func SwarmScenario(set map[string]string) (Scenario, error) {
 	return namedSwarm().With(settingsOf(set)...)
 }
 
-// drawingSwarm returns how to draw a run of the swarm, given how to draw its fields and its profile.
+// drawingSwarm returns a function that generates the swarm's scenario for a seed, using drawFields
+// to choose the configuration and fault profile.
 func drawingSwarm(drawFields func(seed uint64) Swarm) func(uint64, swarm.FieldValues, legacyDefaults) (Scenario, error) {
 	return func(seed uint64, specified swarm.FieldValues, legacy legacyDefaults) (Scenario, error) {
 		set, err := fieldsFor(&Swarm{}, specified, commandAliases)
@@ -36,7 +38,7 @@ func drawingSwarm(drawFields func(seed uint64) Swarm) func(uint64, swarm.FieldVa
 	}
 }
 
-// swarmPromises lists the situations that a batch of runs must reach.
+// swarmPromises lists the swarm's coverage goals for each protocol.
 var swarmPromises = map[string][]string{
 	"raft": {
 		string(raft.MarkSplitVote),

@@ -12,7 +12,7 @@ import (
 	"quorumlab/internal/text/shell"
 )
 
-// seedCommand is the command line that runs one seed of a group of subtests.
+// seedCommand returns the go test command that reruns a single seed of the given subtest.
 func seedCommand(group string, seed uint64) string {
 	arguments := []string{testflags.Name("seed"), strconv.FormatUint(seed, 10), "-artifacts"}
 	if testflags.Schedule != "" {
@@ -21,8 +21,9 @@ func seedCommand(group string, seed uint64) string {
 	return shell.GoTest(group, arguments...)
 }
 
-// replayCommand is the command line that replays a run in a test. It names a file, because not every shell passes
-// JSON on unchanged. It contains the run itself only if no file can be written.
+// replayCommand returns the go test command that replays f in the given test. The command refers to
+// a cached file, because some shells mangle JSON arguments. It falls back to inline JSON if the
+// file cannot be written.
 func replayCommand(test string, f Replay) string {
 	path, err := cacheReplay(f)
 	if err != nil {
@@ -31,8 +32,8 @@ func replayCommand(test string, f Replay) string {
 	return shell.GoTest(test, testflags.Name("schedule"), shell.File(path), "-artifacts")
 }
 
-// cacheReplay writes a run into the user's cache folder. Its content decides its name, so a test that
-// fails again adds no file.
+// cacheReplay writes f to the user's cache directory and returns the path. The file name is a hash
+// of the contents, so repeating the same failure does not create more files.
 func cacheReplay(f Replay) (path string, err error) {
 	cache, err := os.UserCacheDir()
 	if err != nil {

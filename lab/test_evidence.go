@@ -10,8 +10,9 @@ import (
 	"quorumlab/sim"
 )
 
-// judge ends a test. Each protocol whose runs have passed must have enough evidence. The protocols are judged
-// together, because one schedule may have a filter for each.
+// judge verifies, at the end of a test, that the runs of each passing protocol provide enough
+// evidence. It considers all protocols together, because a schedule may contain a message filter
+// that applies to only one of them.
 func (s Scenario) judge(t *testing.T, all []*findings, replay *Replay) {
 	t.Helper()
 	options := evidence.Options{Unit: "seed", Waiver: evidence.InGo, Partial: len(all) < len(s.Protocols)}
@@ -23,7 +24,8 @@ func (s Scenario) judge(t *testing.T, all []*findings, replay *Replay) {
 		if f.failed || f.runs == 0 {
 			continue
 		}
-		// A shrunk run is kept to show that a bug stays fixed. Without the bug it may have no answer at all.
+		// Replays serve as regression tests. Once the bug is fixed, a shrunk run may complete no
+		// operations at all, so don't require evidence from it.
 		f.evidence.Waived = f.evidence.Waived || replay != nil
 		options.MayMiss = f.runs < s.Seeds || testflags.Given("seed") && !testflags.Given("seeds")
 		j := evidence.Judge(f.evidence, options)
@@ -33,7 +35,8 @@ func (s Scenario) judge(t *testing.T, all []*findings, replay *Replay) {
 	}
 }
 
-// reportJudgement fails a test without enough evidence, and otherwise logs what it did.
+// reportJudgement fails the test if the evidence is insufficient. Otherwise, it logs a summary of
+// what the test covered.
 func reportJudgement(t testing.TB, prefix string, j evidence.Judgement) {
 	t.Helper()
 	if j.Passes() {
@@ -43,7 +46,8 @@ func reportJudgement(t testing.TB, prefix string, j evidence.Judgement) {
 	}
 }
 
-// validatePromises returns an error if no protocol of a test has the user's Promises.
+// validatePromises returns an error if the user's coverage goals apply to none of the protocols
+// under test.
 func (s Scenario) validatePromises() error {
 	promises := s.userPromises()
 	if len(promises) == 0 || slices.ContainsFunc(s.Protocols, func(p Protocol) bool { return promises[p.Name] != nil }) {
@@ -52,8 +56,9 @@ func (s Scenario) validatePromises() error {
 	return fmt.Errorf("the Promises are for %q, which this test does not run; use the name %q", sortedKeys(promises)[0], s.Protocols[0].Name)
 }
 
-// withRareMessages returns the protocol with the types of messages that it sends under other faults than those
-// of the scenario. A filter for one of those misses by chance, and is not misspelled.
+// withRareMessages returns a copy of p that lists the message types it can send, including types
+// that the scenario's own faults may never trigger. This distinguishes a filter for a rare message
+// type from a filter with a misspelled type name.
 func (p Protocol) withRareMessages(s Scenario, seed uint64) Protocol {
 	if s.Vary != nil || p.rareMessages != nil || p.Programs != nil {
 		return p

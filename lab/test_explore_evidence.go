@@ -13,7 +13,7 @@ import (
 	"quorumlab/internal/text/shell"
 )
 
-// validateExplored returns an error for a field that an exploration can't use.
+// validateExplored returns an error if the scenario sets a field that Explore does not support.
 func (s Scenario) validateExplored() error {
 	const why = "has no effect, because an exploration has its own clients and no time: leave it out, or use Test"
 	switch {
@@ -30,7 +30,8 @@ func (s Scenario) validateExplored() error {
 	}
 	for _, setting := range slices.Concat(s.edits.settings(), settingsOf(s.Set)) {
 		name, value, _ := cutSetting(setting)
-		// An exploration does nothing that is switched off, but it keeps the options of the protocols.
+		// An exploration can honour settings that disable something, but it always uses the
+		// protocols' default options.
 		if protocolAliases[name] != nil || name != "servers" && !slices.Contains([]string{"off", "0", "0s", "false"}, value) {
 			return fmt.Errorf("%q in Set has no effect, because an exploration can only switch faults off: leave it out, or use Test", name)
 		}
@@ -38,7 +39,8 @@ func (s Scenario) validateExplored() error {
 	return nil
 }
 
-// checkWholeRun makes a run without faults. Unlike a schedule, it has an end, at which CheckAll can be called.
+// checkWholeRun performs a normal, fault-free run. Unlike an explored schedule, the run has a
+// well-defined end at which CheckAll can be called.
 func (s Scenario) checkWholeRun(t *testing.T, p Protocol) {
 	t.Helper()
 	for _, field := range []string{"Clients", "Duration", "Settle"} {
@@ -57,7 +59,7 @@ func (s Scenario) checkWholeRun(t *testing.T, p Protocol) {
 	}
 }
 
-// wholeRun returns the scenario for checkWholeRun.
+// wholeRun returns the fault-free scenario that checkWholeRun runs.
 func (s Scenario) wholeRun() Scenario {
 	run := Scenario{
 		Name:       exploreName,
@@ -75,7 +77,8 @@ func (s Scenario) wholeRun() Scenario {
 	return run.WithDefaults()
 }
 
-// exploredOperation returns the counts for a command that was sent, or else answered.
+// exploredOperation returns the evidence counts to add when a command is sent or, if answered is
+// set, when it completes.
 func exploredOperation(command *Invocation, answered bool) evidence.Operations {
 	writes, reads := oneIf(!command.ReadOnly), oneIf(command.ReadOnly)
 	if answered {
@@ -84,10 +87,12 @@ func exploredOperation(command *Invocation, answered bool) evidence.Operations {
 	return evidence.Operations{Called: 1, Writes: writes, Reads: reads}
 }
 
-// judgeExplored ends an exploration that has found no violation.
+// judgeExplored verifies that an exploration that found no violation provides enough evidence to
+// pass.
 func (s Scenario) judgeExplored(t *testing.T, p Protocol, tried string, operations evidence.Operations) {
 	t.Helper()
-	// A single schedule is run to see that a bug is fixed, and may have no answer without it.
+	// Users rerun a single schedule with -seed to confirm a fix. Once the bug is fixed, that
+	// schedule may complete no operations, so don't require evidence from it.
 	e := evidence.Evidence{Runs: 1, Operations: operations, Waived: s.AllowNoEvidence || testflags.Given("seed")}
 	for _, name := range p.invariantNames() {
 		if !s.outsideOnly && (s.only == "" || strings.EqualFold(name, s.only)) {

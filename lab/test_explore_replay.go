@@ -14,20 +14,21 @@ import (
 	"quorumlab/sim"
 )
 
-// counterexample is a schedule that fails.
+// counterexample is an explored schedule that violates a check.
 type counterexample struct {
 	scenario Scenario
 	protocol Protocol
 	servers  int
-	seed     uint64 // chooses the commands
+	seed     uint64 // determines the clients' commands
 	explore.Report
-	changes []string // what each step has changed on the servers
+	changes []string // changes to the servers' state, by step
 }
 
-// stepTimes explains the times in a replayed schedule.
+// stepTimes explains the artificial timestamps in a replayed schedule to the reader of the report.
 const stepTimes = "Step 1 begins after 10 ms, step 2 after 20 ms, and so on."
 
-// result describes the failure like that of any other run, so that it gets the same files.
+// result converts the counterexample into a Result, so that it produces the same report and
+// artifacts as any other failing run.
 func (c *counterexample) result(command string) *Result {
 	r := &Result{
 		Protocol: c.protocol, Seed: c.seed, Verdict: linearizability.VerdictViolation,
@@ -43,7 +44,8 @@ func (c *counterexample) result(command string) *Result {
 	w := c.replay(o)
 	c.changes = o.changes()
 	r.stack = stackOf(c.Failure)
-	if r.Failure.Invariant != linearizable { // the other checks end the schedule in the call that breaks them
+	// Every check except linearizability stops the schedule in the handler call that violates it.
+	if r.Failure.Invariant != linearizable {
 		r.noticedAt = r.Length
 	}
 	r.Operations = w.operations()
@@ -62,12 +64,12 @@ func (c *counterexample) result(command string) *Result {
 	return r
 }
 
-// outline collects what a result needs.
+// outline is a watcher that collects the data for a Result while a counterexample is replayed.
 type outline struct {
 	result  *Result
 	world   observed
 	leaders leaderLog
-	after   [][]node.Status // of each server, after each step; the first is the start
+	after   [][]node.Status // server statuses after each step; after[0] is the initial state
 }
 
 func (o *outline) begin(w observed, _ func(node.ID) string) { o.world = w }
@@ -81,7 +83,8 @@ func (o *outline) afterCall(id node.ID, h node.Handler) {
 	o.after[len(o.after)-1][id-1] = narrator.StatusOf(h)
 }
 
-// changes describes what each step has changed, as far as the servers describe themselves.
+// changes describes how each step changed the servers' state, based on the status that the servers
+// report.
 func (o *outline) changes() []string {
 	all := make([]string, len(o.after))
 	for step := 1; step < len(o.after); step++ {
@@ -110,12 +113,12 @@ func (o *outline) Observe(e *sim.Event) {
 
 func (c *counterexample) repeat(w watcher) { c.replay(w) }
 
-// replay repeats the schedule under a watcher.
+// replay reruns the schedule and passes its events to w.
 func (c *counterexample) replay(w watcher) *replayed {
 	machines := &machineTap{}
 	s, p := c.scenario, c.protocol
 	machines.tap(&s.Workload, &p)
-	s.guard = nil // it has passed before
+	s.guard = nil // the schedule has already run within the guard's limits
 	shown := &replayed{watcher: w, handlers: make([]node.Handler, c.servers)}
 	w.begin(shown, machines.describe)
 	system := s.smallCluster(p, c.servers, c.seed)
@@ -135,7 +138,7 @@ func (c *counterexample) replay(w watcher) *replayed {
 	return shown
 }
 
-// replayed is the world of a schedule that is repeated.
+// replayed presents a replayed schedule to a watcher as if it were a simulated world.
 type replayed struct {
 	watcher  watcher
 	run      *exploredRun
@@ -162,7 +165,7 @@ func (r *replayed) Observe(e *sim.Event) {
 	r.watcher.Observe(e)
 }
 
-// operations returns what clients saw, in the order of their calls.
+// operations returns the client operations, ordered by call time.
 func (r *replayed) operations() (all []Operation) {
 	for i, o := range r.run.history {
 		if o.Call == 0 {
@@ -187,7 +190,8 @@ func (r *replayed) Handler(id node.ID) node.Handler { return r.handlers[id-1] }
 // ClockError implements observed.
 func (r *replayed) ClockError(node.ID) time.Duration { return 0 }
 
-// Affected implements observed. A crash affects a machine, and a partition its links to the others.
+// Affected implements observed. A crash affects a single machine, and a partition affects the links
+// between the isolated server and all other servers.
 func (r *replayed) Affected(f sim.Fault) (machines []node.ID, links [][2]node.ID) {
 	side := sim.TraitsOf(f).Cuts
 	if side == "" {

@@ -10,13 +10,17 @@ import (
 	"quorumlab/internal/testing/testflags"
 )
 
-// drawTogether makes the figure of one seed on several protocols, see draw.
+// drawTogether renders the figure that compares multiple protocols on the same seed. It is nil
+// unless package report is imported.
 var drawTogether func(runs []*Result) []Artifact
 
-// DrawTogetherWith is [DrawWith] for the figure in which [Test] shows one seed on all its protocols.
+// DrawTogetherWith registers the function that renders the figure in which [Test] compares all its
+// protocols on the same seed. It is exported for Quorumlab's own packages. Users should import
+// package report instead of calling it.
 func DrawTogetherWith(f func(runs []*Result) []Artifact) { drawTogether = f }
 
-// writeJointFigure draws the runs that the protocols of a test have made of one seed. It logs the path of the PNG file.
+// writeJointFigure writes a figure that compares the given runs, which use the same seed with
+// different protocols, and logs the path of the PNG file.
 func writeJointFigure(t *testing.T, runs []*Result) {
 	t.Helper()
 	if drawTogether == nil || len(runs) == 0 {

@@ -13,27 +13,32 @@ import (
 	"quorumlab/linearizability"
 )
 
-// handlerWatch makes the runs of a test, and notices what no single run shows about a queue's handlers. All protocols
-// and seeds of the test share it.
+// handlerWatch executes a test's runs and detects problems with consumer handlers that no single
+// run reveals, such as state that leaks between runs. It is shared by all protocols and seeds of
+// the test.
 type handlerWatch struct {
-	test *testing.T // the user's own, which a handler may fail; nil without handlers
+	// test is the user's test, which a handler might fail directly. It is nil if there are no
+	// handlers.
+	test *testing.T
 
-	differs atomic.Bool // a run was not the same when it was repeated
-	// These count the failing seeds.
+	differs atomic.Bool // whether repeating a run produced a different result
+	// Number of seeds that fail only with a pause, and number that fail for other reasons.
 	failsByPause, failsOtherwise atomic.Int64
 
 	mu       sync.Mutex
 	suspects []suspect
 }
 
-// suspect is a run during which something else than a seed has failed the test.
+// suspect is a run during which the user's test was marked as failed, possibly by a handler that
+// called t.Error.
 type suspect struct {
 	seed     uint64
-	replay   *Replay // nil for the seed's first run
+	replay   *Replay // nil for the seed's initial run
 	returned bool
 }
 
-// watchHandlers ends a test whose handlers keep something in a variable.
+// watchHandlers creates the test's handlerWatch. It fails the test immediately if a consumer
+// handler keeps state in a variable that outlives a run.
 func (s Scenario) watchHandlers(t *testing.T, seed uint64) *handlerWatch {
 	t.Helper()
 	if s.hasPrograms() || s.Workload.Driver == nil || s.draft(seed).handlerMachines() == nil {
@@ -46,13 +51,15 @@ func (s Scenario) watchHandlers(t *testing.T, seed uint64) *handlerWatch {
 	return w
 }
 
-// requireNoState makes a run twice, before any other. Only the first run of a test finds the variables of a handler
-// empty: later ones would repeat exactly, and tell false stories. A Go map would not even survive parallel seeds.
-// The run has a redelivery, because a handler may read its variables only then.
+// requireNoState performs the same run twice and returns an error if the results differ. It must
+// precede all other runs, because only the first run sees a handler's variables in their initial
+// state. Later runs could be repeatable but produce misleading reports, and parallel seeds would
+// crash on a shared map. The run includes a redelivery, because a handler may read its variables
+// only in that case.
 func (w *handlerWatch) requireNoState(s Scenario, p Protocol, seed uint64) (err error) {
 	planned, invalid := resolve(s, p, seed)
 	if invalid != nil {
-		return nil // the seed reports it
+		return nil // the seed's own subtest will report the error
 	}
 	faults := planned.schedule
 	if s.triesCrashPoints(seed) {
@@ -74,7 +81,8 @@ func (w *handlerWatch) requireNoState(s Scenario, p Protocol, seed uint64) (err 
 	return err
 }
 
-// simulateSeed makes all runs of a seed, or of a replay. It returns the first that doesn't pass, or else the first.
+// simulateSeed performs all the runs for a seed or a replay, including the crash point search. It
+// returns the first run that does not pass, or the initial run if they all pass.
 func (w *handlerWatch) simulateSeed(s Scenario, p Protocol, seed uint64, replay *Replay) (r *Result) {
 	if replay != nil {
 		r = w.replayInTest(s, *replay, p)
@@ -102,7 +110,8 @@ func (w *handlerWatch) simulateSeed(s Scenario, p Protocol, seed uint64, replay 
 	return r
 }
 
-// repeatsExactly repeats a run with handlers, unless a failure has cut it short.
+// repeatsExactly repeats a run that has consumer handlers, and reports whether the result is
+// identical. It returns true without checking if a failure ended the run early.
 func (r *Result) repeatsExactly() bool {
 	ranToItsEnd := r.Verdict == linearizability.VerdictOK || r.Failure.Judge == Expected
 	return !ranToItsEnd || r.unchecked().simulateHandlers(r.plan.schedule).equals(handledRun{r.Fingerprint, r.Messages.Journal})
@@ -113,7 +122,9 @@ func (w *handlerWatch) simulateReplay(f Replay, s Scenario, p Protocol) (r *Resu
 	return r
 }
 
-// watching makes a run, and records it if the test fails meanwhile. With require, the run doesn't return.
+// watching calls simulate, and records the run as a suspect if the user's test fails in the
+// meantime. The check is deferred because simulate never returns if a handler calls t.FailNow, as
+// testify's require package does.
 func (w *handlerWatch) watching(run suspect, simulate func()) {
 	if w != nil && w.test != nil && !w.test.Failed() {
 		defer func() {
@@ -128,13 +139,14 @@ func (w *handlerWatch) watching(run suspect, simulate func()) {
 	run.returned = true
 }
 
-// reject returns the result of a run that was not the same when it was repeated.
+// reject records that run r was not repeatable, and returns an error result in its place.
 func (w *handlerWatch) reject(r *Result) *Result {
 	w.differs.Store(true)
 	return r.plan.invalidResult(effects.ErrOutsideState)
 }
 
-// report adds what the failures of a test have in common. It reports whether a handler has failed the test itself.
+// report adds diagnostics that span all seeds, such as failures that occur only with pauses. It
+// returns true if a handler failed the user's test directly.
 func (w *handlerWatch) report(someSeedFailed bool) (failedByHandler bool) {
 	t := w.test
 	if t == nil {
@@ -147,7 +159,7 @@ func (w *handlerWatch) report(someSeedFailed bool) (failedByHandler bool) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	for _, run := range w.suspects {
-		if someSeedFailed && run.returned { // that seed may have failed the test
+		if someSeedFailed && run.returned { // the failing seed, not a handler, may have failed the test
 			continue
 		}
 		failedByHandler = true

@@ -10,15 +10,16 @@ import (
 	"quorumlab/node"
 )
 
-// All runs of a process share its memory. When it is full, the guard ends all of them, and can't tell
-// which has filled it. So each is repeated alone. The memory is free again after a run, and the other
-// seeds go on.
+// All runs in a process share one heap. When the heap exceeds the limit, the guard aborts every
+// active run, because it cannot tell which run is responsible. Each aborted run is then repeated in
+// isolation. Its memory is released afterwards, so the remaining seeds can continue.
 
-// sharedMemory is locked for reading by runs that share the process, and for writing by one that is alone.
+// sharedMemory is read-locked by runs that execute concurrently, and write-locked by a run that
+// must execute in isolation.
 var sharedMemory sync.RWMutex
 
-// guardedSeed makes the runs of a seed under a guard. If the error means that no more runs can be made,
-// it gives the test up.
+// guardedSeed calls run under a guard, and retries it in isolation if it exceeds the memory limit.
+// If the error makes further runs impossible, guardedSeed aborts the test.
 func (f *findings) guardedSeed(s Scenario, l limits, seed uint64, run func(s Scenario)) error {
 	under := func(lock sync.Locker) error {
 		lock.Lock()
@@ -48,14 +49,16 @@ func fillsMemory(err error) bool {
 	return ok && v.Invariant == memoryIsBounded
 }
 
-// staysFull reports whether the memory is full without any run, as when handlers fill a global variable.
+// staysFull reports whether the heap exceeds the limit even when no run is active, as happens when
+// handlers accumulate data in a global variable.
 func staysFull(limit uint64) bool {
 	sharedMemory.Lock()
 	defer sharedMemory.Unlock()
 	return watchdog.HeapExceeds(limit)
 }
 
-// reportMemory fails a test in which the memory was full, if no seed has failed for that.
+// reportMemory fails the test if the memory limit was reached but no seed reached it again in
+// isolation.
 func (f *findings) reportMemory(t *testing.T) {
 	t.Helper()
 	if len(f.suspects) > 0 && f.filled.Load() == 0 {

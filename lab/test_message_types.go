@@ -10,16 +10,17 @@ import (
 	"quorumlab/sim"
 )
 
-// WithMessages returns the protocol with the names of the messages between its servers, and with their
-// purposes if its handlers list them (see [node.PurposeLister]). It watches two runs in which a leader
-// is cut off and servers crash. The result depends only on the protocol and on the scenario's servers
-// and workload.
+// WithMessages returns a copy of p that lists the types of message that its servers exchange, along
+// with their purposes if the handlers implement [node.PurposeLister]. It discovers the types by
+// observing two runs in which the leader is isolated and servers crash. The result depends only on
+// the protocol and on the scenario's cluster size and workload.
 func (p Protocol) WithMessages(s Scenario) Protocol {
-	p, _ = p.withMessages(s) // a failure shows again in the test itself
+	p, _ = p.withMessages(s) // the test itself will report the same error
 	return p
 }
 
-// withMessages is WithMessages, but returns an error if a handler does not return or lists wrong names.
+// withMessages is like WithMessages, but returns an error if a handler hangs or lists malformed
+// type names.
 func (p Protocol) withMessages(s Scenario) (Protocol, error) {
 	if p.Messages != nil {
 		return p, nil
@@ -41,7 +42,7 @@ func (p Protocol) withMessages(s Scenario) (Protocol, error) {
 			}
 		})
 		err := probe.guarded(testLimits(), func(s Scenario) {
-			// A failing run shows some of them too.
+			// Ignore failures, because a failing run still reveals some message types.
 			_, _ = Measure(s, p, seed, func(w *sim.World) {
 				world = w
 				w.Observe(noteTypes)
@@ -54,7 +55,7 @@ func (p Protocol) withMessages(s Scenario) (Protocol, error) {
 	var err error
 	for _, types := range p.purposes {
 		for _, name := range strings.Split(types, "+") {
-			found[name] = true // it may be too rare to have been sent
+			found[name] = true // include types too rare to have been observed
 			if strings.ContainsAny(name, unfiltered+",") {
 				err = fmt.Errorf("MessagePurposes returns %q; write the names of types without their package, joined by +, such as Prepare+Accept", types)
 			}
@@ -70,7 +71,8 @@ const (
 	probeLength = 4 * time.Second
 )
 
-// probeFaults makes servers send as many types of messages as possible.
+// probeFaults returns a fault schedule designed to make the servers send as many message types as
+// possible.
 func probeFaults(r *rand.Rand, servers int) sim.Schedule {
 	const ms = time.Millisecond
 	schedule := sim.Schedule{

@@ -15,12 +15,13 @@ import (
 	"quorumlab/lab/internal/swarm"
 )
 
-// A test tells each kind of failure once, and at most one for each protocol. The others get a line and a command.
+// A test prints a full report only once for each kind of failure, and at most once for each
+// protocol. Other failures are summarised with a headline and a command that reproduces them.
 
-// report fails the test of a protocol if seeds have found a violation.
+// report fails the protocol's subtest if any seed found a violation.
 func (pt *protocolTest) report(t *testing.T) {
 	t.Helper()
-	if len(pt.failures) == 0 || pt.givenUp.Load() { // the handlers must not be called again then
+	if len(pt.failures) == 0 || pt.givenUp.Load() { // after an abort, it isn't safe to call the handlers again
 		return
 	}
 	first := pt.failures[0]
@@ -39,10 +40,11 @@ func (pt *protocolTest) report(t *testing.T) {
 	t.Error(strings.Join(parts[:min(len(parts), maxKinds)], "\n"))
 }
 
-// maxKinds limits the kinds of failure that a test names for a protocol. One bug often breaks many checks.
+// maxKinds is the maximum number of failure kinds to report for each protocol. A single bug often
+// violates many checks.
 const maxKinds = 3
 
-// mention describes a failure without its story.
+// mention returns a short summary of a failure, without the timeline.
 func (pt *protocolTest) mention(r *Result) string {
 	how := "in another way"
 	switch {
@@ -55,7 +57,8 @@ func (pt *protocolTest) mention(r *Result) string {
 	return fmt.Sprintf(text, pt.countSeeds(r.Failure), how, r.Seed, r.headline(), r.Command())
 }
 
-// countSeeds says how many fail a check, as in "2 of 100 seeds fail".
+// countSeeds returns a phrase that states how many seeds failed with class c, such as "2 of 100
+// seeds fail".
 func (pt *protocolTest) countSeeds(c Class) string {
 	switch failed := pt.counts[c]; {
 	case pt.runs == 1:
@@ -71,7 +74,7 @@ func (pt *protocolTest) countSeeds(c Class) string {
 	}
 }
 
-// fullReport returns the full report of the first kind of failure.
+// fullReport returns the full report for the highest-priority failure, and writes its artifacts.
 func (pt *protocolTest) fullReport(t *testing.T) string {
 	t.Helper()
 	var a account
@@ -91,7 +94,8 @@ func (pt *protocolTest) fullReport(t *testing.T) string {
 	return a.String()
 }
 
-// explain returns the report, the failing seed that it is based on, and the run that it tells.
+// explain builds the failure report, shrinking the run first if appropriate. It also returns the
+// original failing run and the run that the report describes.
 func (pt *protocolTest) explain(t *testing.T, s Scenario) (a account, original, shown *Result, err error) {
 	original = pt.failures[0]
 	if !pt.shrinks(original) {
@@ -105,7 +109,9 @@ func (pt *protocolTest) explain(t *testing.T, s Scenario) (a account, original, 
 	if err != nil {
 		return a, original, nil, err
 	}
-	if original.followsMessages() { // the report has this long text already
+	// Keep the violation text out of the replay, because it is long and already appears in the
+	// report.
+	if original.followsMessages() {
 		small.Best.Violation = ""
 	}
 	s.command = replayCommand(pt.root, small.Best)
@@ -121,15 +127,17 @@ func (pt *protocolTest) explain(t *testing.T, s Scenario) (a account, original, 
 	return a, original, shown, nil
 }
 
-// shrinks reports whether the story should be that of a smaller run. That would have other times than
-// those that an expectation about time has seen, and it has to keep the faults anyway.
+// shrinks reports whether r should be shrunk before it is reported. Violations of timing
+// expectations are not shrunk, because the smaller run would have different latencies and would
+// have to keep its faults anyway.
 func (pt *protocolTest) shrinks(r *Result) bool {
 	broken := r.brokenExpectations()
 	isAboutTime := r.Failure.Judge == Expected && len(broken) > 0 && broken[0].isTimed()
 	return testflags.Shrink && testflags.Debug == "" && pt.replay == nil && !isAboutTime
 }
 
-// introduce says how many seeds fail, and which run the story tells.
+// introduce returns the line that states how many seeds failed and which run the timeline
+// describes.
 func (pt *protocolTest) introduce(r *Result, size string) string {
 	run := fmt.Sprintf("In seed %d%s:", r.Seed, size)
 	switch {
@@ -146,7 +154,7 @@ func describeSize(r *Result) string {
 	if len(r.Faults) > 0 {
 		faults = names.Count(len(r.Faults), "fault")
 	}
-	if r.hasCustomTimeline() { // its servers don't matter
+	if r.hasCustomTimeline() { // the number of servers is irrelevant to a message's timeline
 		return ", shrunk to " + faults
 	}
 	return fmt.Sprintf(", shrunk to %s and %s", names.Count(r.Scenario.Servers, "server"), faults)
@@ -166,7 +174,9 @@ func describeControl(r *Result, name string, passes bool) string {
 	return sentence(name + " fails " + same + " too")
 }
 
-// compareWithControl says whether our own protocol does better in a run of a user's.
+// compareWithControl replays a failing run of a user's protocol on a built-in protocol, and returns
+// a sentence that states whether the built-in protocol passes. It returns nil if the comparison
+// does not apply.
 func (pt *protocolTest) compareWithControl(s Scenario, r *Result) []string {
 	if pt.protocol.isBuiltIn() || pt.protocol.Programs != nil || r.blamesHandler() {
 		return nil
@@ -183,14 +193,16 @@ func (pt *protocolTest) compareWithControl(s Scenario, r *Result) []string {
 	return []string{describeControl(r, control.name, passes)}
 }
 
-// compareSettings says if a replay doesn't have the settings that the test has now. A cure by a setting would seem to fail.
+// compareSettings returns a warning if the replay's settings differ from the test's current
+// settings. Without the warning, a user who fixed the failure by changing a setting would think
+// that the fix didn't work.
 func (pt *protocolTest) compareSettings() []string {
 	if pt.replay == nil {
 		return nil
 	}
 	written := pt.scenario.asWritten().recordingSet()
 	now, saved := written.edits.settings(), pt.replay.set
-	if c := pt.replay.Config; c != nil { // the swarm's settings are among its fields
+	if c := pt.replay.Config; c != nil { // a swarm stores its settings as configuration fields
 		now, saved = written.edits.missingIn(c), nil
 	}
 	if slices.Equal(slices.Sorted(slices.Values(now)), slices.Sorted(slices.Values(saved))) || pt.replay.Config == nil && saved == nil {
@@ -200,7 +212,7 @@ func (pt *protocolTest) compareSettings() []string {
 	return []string{fmt.Sprintf(text, cmp.Or(strings.Join(now, ", "), "none"))}
 }
 
-// missingIn returns the settings that the configuration of a swarm's run doesn't have.
+// missingIn returns the settings in e that are not reflected in the swarm configuration c.
 func (e *edits) missingIn(c swarm.Configuration) (missing []string) {
 	for _, e := range e.list {
 		fields, err := fieldsFor(c, swarm.FieldValues{e.name: e.value}, commandAliases)
@@ -211,7 +223,8 @@ func (e *edits) missingIn(c swarm.Configuration) (missing []string) {
 	return missing
 }
 
-// writeFiles writes those of a failing seed, and of its smaller run in a folder of their own.
+// writeFiles writes the artifacts of the original failing run if -artifacts is set. The shrunk
+// run's artifacts go in a subdirectory.
 func (pt *protocolTest) writeFiles(t *testing.T, original, shown *Result) {
 	t.Helper()
 	if !testflags.Artifacts() {

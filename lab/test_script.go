@@ -13,7 +13,7 @@ import (
 	"quorumlab/sim"
 )
 
-// T is what a [Script] needs of a test.
+// T is the subset of [testing.TB] that a [Script] uses.
 type T interface {
 	Helper()
 	Errorf(format string, arguments ...any)
@@ -21,59 +21,64 @@ type T interface {
 	Cleanup(func())
 }
 
-// Script is a cluster that a test controls line by line: put a value, crash the leader, read the
-// value, restart the server. Virtual time passes only in calls that wait: for an answer, for a
-// leader, or for a given time.
+// Script is a simulated cluster that a test controls one step at a time: for example, write a
+// value, crash the leader, read the value back, and restart the server. Virtual time advances only
+// during calls that wait, whether for a response, a leader or a fixed duration.
 //
-//   - Requests: Put, Get, Do, Read and Start. Each uses a new client that tries every server for up
-//     to two seconds. [Script.Client] returns a client that keeps its session, or that asks only
-//     some servers.
-//   - A message queue: Queue, Exchange and Log, see [NewQueueScript].
-//   - Faults: Crash and Restart, Pause and Resume, Cut, Partition, CutOneWay and Reconnect, and Begin
-//     for all other faults of package sim. Heal ends them all.
-//   - Servers: Leader and WaitForLeader, State, Applied and WaitForSameState, TransferLeadership,
+// Its methods fall into four groups:
+//
+//   - Requests: Put, Get, Do, Read and Start. Each call uses a new client, which tries all servers
+//     for up to two seconds. Use [Script.Client] to create a client that keeps its session or
+//     contacts only certain servers.
+//   - Message queues: Queue, Exchange and Log. See [NewQueueScript].
+//   - Faults: Crash and Restart; Pause and Resume; Cut, Partition, CutOneWay and Reconnect; and
+//     Begin for any other fault in package sim. Heal ends all of them.
+//   - Servers: Leader, WaitForLeader, State, Applied, WaitForSameState, TransferLeadership and
 //     ChangeMembership.
 //
-// At the end of the test, a client reads what was written and not read, and the checkers examine the run.
-// They report a failure as [Test] does. A fault that can't hit anything fails the test too, and so does a handler that does not
-// return. With -artifacts, the run is written to files, see [Result.WriteArtifacts].
+// When the test ends, a client reads back any writes that the script has not read, and the checkers
+// examine the whole run. Failures are reported in the same format as for [Test]. The test also
+// fails if a fault cannot take effect or a handler never returns. With -artifacts, the run is
+// written to files; see [Result.WriteArtifacts].
 type Script struct {
 	t        T
-	plan     *plan // without what records the state machines
+	plan     *plan // the plan without the wrappers that record state machines
 	sim      *simulation
 	servers  []node.ID
 	clients  []*ScriptClient
-	changes  uint64 // of the membership
+	changes  uint64 // number of membership changes requested
 	replicas map[node.ID]*replica
 	booting  node.ID
-	requests map[int]*Request // by index in the history
-	// transcript records what clients of a message queue saw. It is nil for other state machines.
+	requests map[int]*Request // keyed by index in the history
+	// transcript records the requests and responses of message queue clients. It is nil if the
+	// servers replicate a different state machine.
 	transcript *mqjudge.Transcript
 	queues     []*ScriptQueue // see reviewQueues
-	raw        bool           // the workload's model may not know some commands
+	raw        bool           // whether the script sent commands that the workload's model may not understand
 
 	keepsTime, hasTimekeeper bool // see timekeeper
 
 	faults     []scriptFault
-	outages    []*outage   // faults that can end for some machines only
-	ends       []func()    // end the other faults
-	untargeted []sim.Fault // were not begun, because they have no machines
+	outages    []*outage   // active faults that can be ended for individual machines
+	ends       []func()    // functions that end the faults started by Begin
+	untargeted []sim.Fault // faults that were skipped because they matched no machines
 
-	endings []ending // the calls of Restart, Resume and Reconnect
+	endings []ending // calls to Restart, Resume and Reconnect
 
 	journal []func(*Script) // see act
-	steps   []string        // what the script did
-	notes   []string        // for the evidence
-	unread  bool            // the final reads got no answer
-	own     int             // the operations of the script itself, before those reads
-	drained *drainer        // has emptied the queues at the end, or is nil
-	sum     *scriptEvidence // of RunScript, or nil
+	steps   []string        // descriptions of the script's steps
+	notes   []string        // notes to include in the evidence summary
+	unread  bool            // whether the final reads received no response
+	own     int             // number of operations issued before the final reads
+	drained *drainer        // client that drained the queues at the end, or nil
+	sum     *scriptEvidence // evidence accumulated by RunScript, or nil
 	limits  limits
-	hangs   bool // a handler did not return, so the simulation can't be used any more
+	hangs   bool // whether a handler has hung, which makes the simulation unusable
 }
 
-// NewScript makes a cluster of servers that replicate a key-value store. All messages and syncs take a
-// millisecond, so every run is the same. [Scenario.Script] has more options.
+// NewScript creates a cluster of the given size that replicates a key-value store using protocol p.
+// Every message and disk sync takes 1 ms, and the run is the same each time. For more options, use
+// [Scenario.Script].
 func NewScript(t T, p Protocol, servers int) *Script {
 	t.Helper()
 	if servers < 1 {
@@ -82,7 +87,8 @@ func NewScript(t T, p Protocol, servers int) *Script {
 	return Scenario{Protocols: []Protocol{p}, Servers: servers}.Script(t)
 }
 
-// startScript makes the cluster of a test, with the faults and declarations of its scenario.
+// startScript creates and starts a script's cluster, with the scenario's faults and queue
+// declarations.
 func (s Scenario) startScript(t T, p Protocol, seed uint64) *Script {
 	t.Helper()
 	defer failOnPanic(t)
@@ -102,12 +108,12 @@ func (s Scenario) startScript(t T, p Protocol, seed uint64) *Script {
 	return script
 }
 
-// placeholderScript is for a T that continues after Fatalf.
+// placeholderScript returns a valid script to use after a fatal error, in case t.Fatalf returns.
 func placeholderScript(t T) *Script {
 	return Scenario{harness: harness{purpose: forScript}}.startScript(t, Raft, 1)
 }
 
-// scheduled returns the faults of the scenario that the script can have.
+// scheduled returns the scenario's faults that a script supports, and records each as a step.
 func (s *Script) scheduled() sim.Schedule {
 	s.t.Helper()
 	faults := slices.DeleteFunc(slices.Clone(s.plan.schedule), func(f sim.Fault) bool { return s.skipsFault(f) || !s.accepts(f) })
@@ -117,7 +123,8 @@ func (s *Script) scheduled() sim.Schedule {
 	return faults
 }
 
-// skipsFault reports whether a fault of the scenario needs clients that only other entry points have, and notes that.
+// skipsFault reports whether a scenario fault must be skipped because it depends on clients that a
+// script doesn't have. If so, it records a note for the user.
 func (s *Script) skipsFault(f sim.Fault) bool {
 	valid := func(clients int) bool { return sim.Schedule{f}.ValidateFor(len(s.servers), clients) == nil }
 	traits := sim.TraitsOf(f)
@@ -128,7 +135,8 @@ func (s *Script) skipsFault(f sim.Fault) bool {
 	return true
 }
 
-// plannedEnd returns until when the scenario's Duration and Faults need the run to go on.
+// plannedEnd returns the time until which the run must continue to cover the scenario's Duration
+// and scheduled faults.
 func (s *Script) plannedEnd() time.Duration {
 	soon := slices.DeleteFunc(slices.Clone(s.sim.planned), schedules.BeginsAfter(maxFinalWait))
 	return max(s.plan.Duration, min(schedules.LastChange(soon), maxFinalWait))
@@ -143,7 +151,8 @@ func (p *plan) newScript(t T) *Script {
 	}
 }
 
-// start sets up the cluster as in any other run, with the script as its driver. A repetition has a tapped plan.
+// start sets up the simulation with the script as its driver. When a script is replayed, p is a
+// tapped copy of the script's plan.
 func (s *Script) start(p *plan, faults sim.Schedule) {
 	s.sim = s.withRecordedMachines(*p).newSimulation()
 	s.sim.start(scriptDriver{s}, faults)
@@ -153,11 +162,12 @@ func (s *Script) start(p *plan, faults sim.Schedule) {
 	}
 }
 
-// pass lets time pass. It ends the test if a handler does not return.
+// pass calls what, which advances the simulation, under a guard. It fails the test if a handler
+// never returns.
 func (s *Script) pass(what func()) {
 	s.t.Helper()
 	if s.hangs {
-		return // this T continues after Fatalf
+		return // reachable only if t.Fatalf returned
 	}
 	err := s.plan.scenario.guarded(s.limits, func(under Scenario) {
 		s.sim.guard = under.guard
@@ -170,7 +180,7 @@ func (s *Script) pass(what func()) {
 	}
 }
 
-// Wait lets time pass.
+// Wait advances virtual time by d.
 func (s *Script) Wait(d time.Duration) {
 	s.t.Helper()
 	s.startTimekeeper()
@@ -179,7 +189,8 @@ func (s *Script) Wait(d time.Duration) {
 	}
 }
 
-// waitUntil lets time pass until a condition holds, up to a limit, and reports whether it holds.
+// waitUntil advances virtual time until the condition holds or limit has elapsed, and reports
+// whether the condition holds.
 func (s *Script) waitUntil(limit time.Duration, holds func() bool) bool {
 	s.t.Helper()
 	end := s.Now() + limit
@@ -187,7 +198,7 @@ func (s *Script) waitUntil(limit time.Duration, holds func() bool) bool {
 	return !s.hangs && holds()
 }
 
-// Now is the virtual time.
+// Now returns the current virtual time.
 func (s *Script) Now() time.Duration { return s.sim.world.Now() }
 
 // note records a step of the script for the failure report.
@@ -195,57 +206,59 @@ func (s *Script) note(at time.Duration, format string, arguments ...any) {
 	s.steps = append(s.steps, fmt.Sprintf("%-12v %s", at, visible(fmt.Sprintf(format, arguments...))))
 }
 
-// Put writes a value. The test fails if no server answers.
+// Put writes a value. It fails the test if no server responds.
 func (s *Script) Put(key, value string) {
 	s.t.Helper()
 	s.Client().Put(key, value)
 }
 
-// TryPut writes a value and reports whether a server acknowledged it. If not, the value may still have
-// been written.
+// TryPut is like Put, but reports whether the write was acknowledged instead of failing the test.
+// An unacknowledged write may still take effect.
 func (s *Script) TryPut(key, value string) bool {
 	s.t.Helper()
 	return s.Client().TryPut(key, value)
 }
 
-// Get reads a value. A missing value is empty. The test fails if no server answers.
+// Get returns the value of a key, or "" if the key doesn't exist. It fails the test if no server
+// responds.
 func (s *Script) Get(key string) string {
 	s.t.Helper()
 	return s.Client().Get(key)
 }
 
-// TryGet reads a value and reports whether a server answered. A missing value is empty.
+// TryGet is like Get, but reports whether a server responded instead of failing the test.
 func (s *Script) TryGet(key string) (value string, ok bool) {
 	s.t.Helper()
 	return s.Client().TryGet(key)
 }
 
-// Do applies a command to the state machine and returns the answer. The test fails if no server
-// answers.
+// Do submits a command to the replicated state machine and returns the response. It fails the test
+// if no server responds.
 func (s *Script) Do(command []byte) []byte {
 	s.t.Helper()
 	return s.Client().Do(command)
 }
 
-// Read sends a read-only command and returns the answer. The test fails if no server answers.
+// Read sends a read-only command and returns the response. It fails the test if no server responds.
 func (s *Script) Read(query []byte) []byte {
 	s.t.Helper()
 	return s.Client().Read(query)
 }
 
-// Start sends a command and does not wait for the answer.
+// Start sends a command without waiting for the response. Call [Request.Wait] to wait for it.
 func (s *Script) Start(command []byte) *Request {
 	s.t.Helper()
 	return s.Client().Start(command)
 }
 
-// Asker is a [Script] or one of its clients.
+// Asker is the interface that [Ask] and [Tell] use to send commands. It is implemented by [Script]
+// and [ScriptClient].
 type Asker interface {
 	Do(command []byte) []byte
 	Read(query []byte) []byte
 }
 
-// Ask sends a command to a message queue and returns the result, for example
+// Ask sends a command to a message queue and returns the decoded result. For example:
 //
 //	received, err := lab.Ask(script, mq.Receive{Queue: "work", Consumer: 1, Max: 1})
 func Ask[R any, C interface {
@@ -255,7 +268,7 @@ func Ask[R any, C interface {
 	return c.Result(ask(a, c))
 }
 
-// Tell is [Ask] for commands without a result, such as mq.Acknowledge.
+// Tell is like [Ask], but for commands that return only an error, such as mq.Acknowledge.
 func Tell[C interface {
 	mq.Command
 	Result(answer []byte) error

@@ -14,16 +14,17 @@ import (
 	"quorumlab/sim"
 )
 
-// scriptEvidence adds up the runs of a script on one protocol.
+// scriptEvidence accumulates the evidence from all runs of a script on one protocol.
 type scriptEvidence struct {
 	mu sync.Mutex
 	evidence.Evidence
-	// mustRespond means that the final reads failed although no fault was left. The script's own requests
-	// are different: Put and Get fail the test at once, and TryPut and TryGet may expect no answer.
+	// mustRespond is set if the final reads failed even though no fault was active. The script's
+	// own requests don't affect it: Put and Get fail the test immediately, and callers of TryPut
+	// and TryGet may expect no response.
 	mustRespond bool
 }
 
-// add adds a run without a violation.
+// add records the evidence from a passing run.
 func (sum *scriptEvidence) add(s *Script, r *Result) {
 	sum.mu.Lock()
 	defer sum.mu.Unlock()
@@ -32,7 +33,8 @@ func (sum *scriptEvidence) add(s *Script, r *Result) {
 	sum.mustRespond = sum.mustRespond || s.unread && s.endsHealthy(r) && !safetyOnly
 }
 
-// endsHealthy reports whether no fault can excuse an outage at the end of the script.
+// endsHealthy reports whether the cluster should be available at the end of the script, because no
+// remaining fault would justify an outage.
 func (s *Script) endsHealthy(r *Result) bool {
 	if len(r.Faults) == 0 {
 		return true
@@ -42,7 +44,8 @@ func (s *Script) endsHealthy(r *Result) bool {
 	return !expectsOutage && len(last.Healthy) == len(s.servers) && !r.isExcusedAtEnd()
 }
 
-// judge fails a test without enough evidence, and otherwise says what it did.
+// judge fails the test if the evidence is insufficient. Otherwise, it prints a summary in verbose
+// mode.
 func (sum *scriptEvidence) judge(t T, prefix string, options evidence.Options) {
 	t.Helper()
 	options.Waiver = evidence.InGo
@@ -57,14 +60,14 @@ func (sum *scriptEvidence) judge(t T, prefix string, options evidence.Options) {
 	}
 }
 
-// printVerbose prints a text with go test -v.
+// printVerbose prints text to the test's output if go test is running with -v.
 func printVerbose(t T, text string) {
 	if t, ok := t.(*testing.T); ok && testing.Verbose() && text != "" {
 		fmt.Fprintln(t.Output(), text)
 	}
 }
 
-// faultRecords says what each fault of the script and of its scenario did.
+// faultRecords returns a record of the effect of each fault in the script and its scenario.
 func (s *Script) faultRecords(r *Result, hits []scriptHit) (all []evidence.Fault) {
 	uses := make(map[string]int)
 	builtIn := setOf(s.plan.namedFaults)
@@ -75,7 +78,7 @@ func (s *Script) faultRecords(r *Result, hits []scriptHit) (all []evidence.Fault
 		record.Listed = !builtIn[f]
 		record.Name = visible(schedules.WithoutTimes(f))
 		uses[record.Name]++
-		if n := uses[record.Name]; n > 1 && !builtIn[f] { // each step must do its own job
+		if n := uses[record.Name]; n > 1 && !builtIn[f] { // number repeated faults, because each must take effect
 			record.Name += fmt.Sprintf(" (number %d)", n)
 		}
 		record.Planned = 1
@@ -104,13 +107,14 @@ func (s *Script) faultRecords(r *Result, hits []scriptHit) (all []evidence.Fault
 	return all
 }
 
-// scriptHit says what a fault has done.
+// scriptHit records the effect of a fault in a script.
 type scriptHit struct {
 	sim.Hit
-	written sim.Fault // as the script has it; nil for a fault of the scenario
+	written sim.Fault // the fault as written in the script; nil if it came from the scenario
 }
 
-// hits returns what the faults did. The rest of an outage that has ended for some machines is no new fault.
+// hits returns the effects of all faults. If an outage was ended for only some machines, its
+// continuation is not counted as a separate fault.
 func (s *Script) hits() (all []scriptHit) {
 	p := s.sim.plan.protocol
 	filters := slices.ContainsFunc(s.schedule(), func(f sim.Fault) bool { return typesOf(f) != "" })
@@ -134,11 +138,12 @@ func (s *Script) hits() (all []scriptHit) {
 	return all
 }
 
-// finalTries is how often a final read is tried at least. Fewer unanswered reads are no evidence.
+// finalTries is the minimum number of attempts for each final read. Fewer failed attempts would not
+// be convincing evidence of an outage.
 const finalTries = 3
 
-// readAtEnd reads what the script has written and not read, because only a read shows a lost write.
-// It reports whether all reads were answered.
+// readAtEnd reads back the data that the script wrote but did not read, because only a read can
+// reveal a lost write. It reports whether all the reads completed.
 func (s *Script) readAtEnd() bool {
 	s.t.Helper()
 	reads := s.finalReads()
@@ -154,8 +159,8 @@ func (s *Script) readAtEnd() bool {
 	return true
 }
 
-// retryUntilRecovered repeats a request after the end of the script, until the cluster has had time to recover. It
-// returns nil if there was no answer.
+// retryUntilRecovered retries a request after the script has ended, until it succeeds or the
+// cluster has had enough time to recover. It returns nil if the request never succeeds.
 func (c *ScriptClient) retryUntilRecovered(i Invocation) *Request {
 	s := c.script
 	s.t.Helper()
@@ -170,14 +175,15 @@ func (c *ScriptClient) retryUntilRecovered(i Invocation) *Request {
 			s.note(s.sim.recorder.operations[r.index].Called, "after the script: %s", r.text())
 			return r
 		}
-		if s.runUntil(r.giveUpAt) != nil { // a refusal comes at once
+		if s.runUntil(r.giveUpAt) != nil { // back off, because a rejection returns immediately
 			break
 		}
 	}
 	return nil
 }
 
-// finalReads returns a read for each key that was not read after both its last confirmed write and the last fault.
+// finalReads returns a read for each written key that has not been read since both its last
+// acknowledged write and the start of the last fault.
 func (s *Script) finalReads() (reads []Invocation) {
 	w := s.sim.plan.Workload
 	isStore := s.replicatesStore() || !s.raw
@@ -211,7 +217,8 @@ func (s *Script) replicatesStore() bool {
 	return is
 }
 
-// keyOf returns the key in a command of [rsm.KeyValue], which follows the operation and its own length.
+// keyOf extracts the key from an [rsm.KeyValue] command. The key follows a one-byte operation code
+// and a varint length.
 func keyOf(command []byte) string {
 	arguments := command[min(1, len(command)):]
 	length, n := binary.Uvarint(arguments)

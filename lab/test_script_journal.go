@@ -7,31 +7,33 @@ import (
 	"quorumlab/sim"
 )
 
-// Pages and traces repeat a run to see its events. A test's function can't be called again, so a script
-// keeps a journal of everything that it does to the simulation.
+// HTML reports and traces are produced by repeating a run and observing its events. A test function
+// cannot be called a second time, so a script records every action that it applies to the
+// simulation in a journal, which can be replayed.
 
-// act changes the simulation. The action must use only the script that it gets, because a repetition has
-// another one.
+// act applies an action to the simulation and records it in the journal. The action must use only
+// the Script that is passed to it, because a replay uses a different instance.
 func (s *Script) act(action func(s *Script)) {
 	s.journal = append(s.journal, action)
 	action(s)
 }
 
-// act is [Script.act] for a client.
+// act is like [Script.act], but passes the client to the action.
 func (c *ScriptClient) act(action func(c *ScriptClient)) {
 	index := c.number - 1
 	c.script.act(func(s *Script) { action(s.clients[index]) })
 }
 
-// runUntil lets time pass, and returns the failure that has ended the simulation, if any.
+// runUntil advances virtual time to end. It returns the failure that stopped the simulation, if
+// any.
 func (s *Script) runUntil(end time.Duration) (failure error) {
 	s.t.Helper()
 	s.pass(func() { failure = s.sim.world.Run(end) })
-	s.journal = append(s.journal, func(s *Script) { _ = s.sim.world.Run(end) }) // the result has the failure
+	s.journal = append(s.journal, func(s *Script) { _ = s.sim.world.Run(end) }) // the result already records any failure
 	return failure
 }
 
-// stepWhile handles events while a condition holds.
+// stepWhile processes events for as long as the condition holds.
 func (s *Script) stepWhile(holds func() bool) {
 	s.t.Helper()
 	steps := 0
@@ -47,7 +49,7 @@ func (s *Script) stepWhile(holds func() bool) {
 	})
 }
 
-// repeat repeats the run under a watcher.
+// repeat replays the journal in a new simulation and passes its events to w.
 func (s *Script) repeat(w watcher) {
 	machines := &machineTap{}
 	again := s.plan.newScript(s.t)
@@ -62,7 +64,8 @@ func (s *Script) repeat(w watcher) {
 	}
 }
 
-// addTimes gives faults the times that they have in the schedule, where a page looks them up.
+// addTimes sets the time span of each scripted fault in begun to the span that it has in the final
+// schedule, so that the HTML report can match the two.
 func (s *Script) addTimes(begun []Affected) {
 	own := s.faults
 	for i := range begun {
@@ -73,17 +76,17 @@ func (s *Script) addTimes(begun []Affected) {
 	}
 }
 
-// scriptFault is a fault that a script has begun.
+// scriptFault is a fault that a script has injected.
 type scriptFault struct {
 	fault        sim.Fault
 	span         sim.Span
-	written      sim.Fault // with the roles that the script has named
-	missedLeader bool      // it is aimed at the leader, and there was none
-	isRest       bool      // it continues an outage that has ended for other machines
-	end          func()    // nil once it has ended
+	written      sim.Fault // the fault as written, before its roles were resolved
+	missedLeader bool      // whether it targeted the leader when there was no leader
+	isRest       bool      // whether it continues an outage that has ended for other machines
+	end          func()    // ends the fault; nil after the fault has ended
 }
 
-// inject begins a fault in the simulation, and returns a function that ends it.
+// inject starts a fault in the simulation, and returns a function that ends it.
 func (s *Script) inject(f sim.Fault, isRest bool) (end func()) {
 	index := len(s.faults)
 	s.act(func(s *Script) {
@@ -100,10 +103,11 @@ func (f *scriptFault) endAt(now time.Duration) {
 	}
 	f.end()
 	f.end = nil
-	f.span.End = max(sim.Duration(now), f.span.Start+1) // a span can't be empty
+	f.span.End = max(sim.Duration(now), f.span.Start+1) // a span must not be empty
 }
 
-// schedule returns all faults so far, with the times at which they happened.
+// schedule returns the scenario's faults, followed by the faults that the script has injected so
+// far with their actual time spans.
 func (s *Script) schedule() (all sim.Schedule) {
 	all = append(all, s.sim.planned...)
 	for _, f := range s.faults {

@@ -7,14 +7,16 @@ import (
 	"quorumlab/mq"
 )
 
-// ScriptLog is a log in a [Script], with one producer.
+// ScriptLog is a handle to a partitioned log in a [Script]. It appends records through its own
+// producer client.
 type ScriptLog struct {
 	name       string
 	partitions uint32
 	producer   *ScriptClient
 }
 
-// Log declares a log, as [Script.Queue] declares a queue.
+// Log declares a partitioned log and returns a handle to it. Options and repeated calls work as
+// they do for [Script.Queue].
 func (s *Script) Log(name string, options ...mq.LogOptions) *ScriptLog {
 	s.t.Helper()
 	producer := s.queueClient()
@@ -27,23 +29,25 @@ func (s *Script) Log(name string, options ...mq.LogOptions) *ScriptLog {
 	return &ScriptLog{name: name, partitions: max(1, s.topology().Logs[name].Partitions), producer: producer}
 }
 
-// Append adds a record to the partition of its key.
+// Append appends a record to the partition selected by its key. It fails the test if the request
+// fails.
 func (l *ScriptLog) Append(key, text string) {
 	l.producer.script.t.Helper()
 	record := mq.Record{Key: key, Body: []byte(text)}
 	l.producer.must(mq.Append{Log: l.name, Partition: mq.Partition(key, l.partitions), Records: []mq.Record{record}})
 }
 
-// ScriptMember is a member of a consumer group in a [Script]. It sends no heartbeats, so the group removes
-// it if it is silent for mq.DefaultSessionTimeout.
+// ScriptMember is a member of a consumer group in a [Script]. It sends no heartbeats, so the group
+// removes it if it is idle for mq.DefaultSessionTimeout.
 type ScriptMember struct {
 	log, group string
 	client     *ScriptClient
 	generation uint64
-	positions  map[uint32]uint64 // the next offset in each of its partitions
+	positions  map[uint32]uint64 // next offset to read in each assigned partition
 }
 
-// Join adds a new member to a group, which then assigns its partitions again.
+// Join adds a new member to the consumer group, which triggers a rebalance of the group's
+// partitions.
 func (l *ScriptLog) Join(group string) *ScriptMember {
 	s := l.producer.script
 	s.t.Helper()
@@ -52,7 +56,8 @@ func (l *ScriptLog) Join(group string) *ScriptMember {
 	return m
 }
 
-// join learns the member's partitions. In a new generation, it continues at the committed offsets.
+// join fetches the member's partition assignment. If the group's generation has changed, it resets
+// the member's positions to the committed offsets.
 func (m *ScriptMember) join() {
 	m.client.script.t.Helper()
 	joined := mustQuery(m.client, mq.Join{Log: m.log, Group: m.group, Member: m.client.consumerID()})
@@ -66,8 +71,8 @@ func (m *ScriptMember) join() {
 	}
 }
 
-// Poll returns the texts of the new records in the member's partitions. After a change of the group,
-// these are all records since the last commit. It skips records that retention has removed.
+// Poll returns the bodies of the new records in the member's partitions. After a rebalance, it
+// starts again from the last committed offsets. Records that retention has deleted are skipped.
 func (m *ScriptMember) Poll() (texts []string) {
 	m.client.script.t.Helper()
 	m.join()
@@ -96,7 +101,8 @@ func (m *ScriptMember) fetch(partition uint32) mq.Fetched {
 	return mustQuery(m.client, mq.Fetch{Log: m.log, Partition: partition, Offset: m.positions[partition], Max: mq.MaxBatch})
 }
 
-// Commit tells the group that the member has processed all records that it has polled.
+// Commit commits the offsets of all records that the member has polled. It fails the test if the
+// request fails.
 func (m *ScriptMember) Commit() {
 	s := m.client.script
 	s.t.Helper()
@@ -105,7 +111,8 @@ func (m *ScriptMember) Commit() {
 	}
 }
 
-// TryCommit is Commit with an error, such as mq.ErrStaleGeneration or [ErrNoAnswer].
+// TryCommit is like Commit, but returns an error instead of failing the test. Possible errors
+// include mq.ErrStaleGeneration and [ErrNoAnswer].
 func (m *ScriptMember) TryCommit() error {
 	m.client.script.t.Helper()
 	for _, partition := range slices.Sorted(maps.Keys(m.positions)) {

@@ -13,15 +13,15 @@ import (
 	"quorumlab/mq"
 )
 
-// NewQueueScript is [NewScript] for a message queue:
+// NewQueueScript is like [NewScript], but the cluster replicates a message queue:
 //
 //	cluster := lab.NewQueueScript(t, lab.Paxos, 3)
 //	orders := cluster.Queue("orders")
 //	orders.Publish("book")
 //	orders.Receive().Acknowledge()
 //
-// See also [Script.Exchange] and [Script.Log]. For [Scenario.Script] and [Scenario.RunScript], set the
-// Workload to Messaging{}.Workload().
+// See also [Script.Exchange] and [Script.Log]. To use a queue with [Scenario.Script] or
+// [Scenario.RunScript], set the scenario's Workload to Messaging{}.Workload().
 func NewQueueScript(t T, p Protocol, servers int) *Script {
 	t.Helper()
 	if servers < 1 {
@@ -32,8 +32,8 @@ func NewQueueScript(t T, p Protocol, servers int) *Script {
 	return s
 }
 
-// RunScript runs a script on Raft and Paxos, see [Scenario.RunScript]. It declares the queues first, and any other
-// name of a queue fails the test.
+// RunScript declares the queues and then runs a script on Raft and Paxos; see [Scenario.RunScript].
+// Referring to an undeclared queue fails the test.
 func (q Queues) RunScript(t *testing.T, play func(t *testing.T, cluster *Script)) {
 	t.Helper()
 	if err := q.validate(); err != nil {
@@ -42,21 +42,25 @@ func (q Queues) RunScript(t *testing.T, play func(t *testing.T, cluster *Script)
 	Scenario{Workload: Messaging{Declarations: q.declarations(), HashEvery: 1}.Workload()}.RunScript(t, play)
 }
 
-// ErrNoAnswer is the error of a script's request that no server has answered. It may still take effect.
+// ErrNoAnswer indicates that no server responded to a script's request. The request may still take
+// effect.
 var ErrNoAnswer = errors.New("no server answered")
 
-// ScriptQueue is a queue in a [Script], with one producer and one consumer. Its methods fail the test if
-// they are refused or get no answer, unless their name begins with Try.
+// ScriptQueue is a handle to a queue in a [Script], with its own producer and consumer clients. Its
+// methods fail the test if a request is rejected or receives no response, except for the Try
+// methods, which return an error.
 type ScriptQueue struct {
 	name     string
 	producer *ScriptClient
-	consumer *ScriptClient // nil until it receives
+	consumer *ScriptClient // nil until the first receive
 }
 
-// Queue declares a queue, with at most one value of options. Calling it again with only the name gives
-// the queue another producer and consumer.
+// Queue declares a queue and returns a handle to it. Pass at most one options value. Calling Queue
+// again with only the name returns a new handle to the same queue, with a separate producer and
+// consumer.
 //
-// After [Queues.RunScript], or if the scenario has Declarations, a name without options must be one of them.
+// If the script was started by [Queues.RunScript], or the scenario has Declarations, a call without
+// options must name a queue that is already declared.
 func (s *Script) Queue(name string, options ...mq.QueueOptions) *ScriptQueue {
 	s.t.Helper()
 	q := &ScriptQueue{name: name, producer: s.queueClient()}
@@ -73,7 +77,8 @@ func (s *Script) Queue(name string, options ...mq.QueueOptions) *ScriptQueue {
 	return q
 }
 
-// isNew reports whether a queue or log has to be declared. The test fails if the name looks misspelled.
+// isNew reports whether a queue or log still needs to be declared. If the scenario has
+// Declarations, an unknown name is probably a typo, so isNew fails the test.
 func (s *Script) isNew(kind, name string, known []string) bool {
 	s.t.Helper()
 	if slices.Contains(known, name) {
@@ -85,22 +90,24 @@ func (s *Script) isNew(kind, name string, known []string) bool {
 	return true
 }
 
-// Publish publishes a message, and waits for the confirmation.
+// Publish publishes a message and waits for the publisher confirm.
 //
-// For a queue with the contract mq.EffectivelyOnce, the producer numbers its messages. If it publishes the same
-// text again after [ErrNoAnswer], the queue stores that only once.
+// If the queue's contract is mq.EffectivelyOnce, the producer attaches sequence numbers, so
+// publishing the same text again after [ErrNoAnswer] stores the message only once.
 func (q *ScriptQueue) Publish(text string) {
 	q.producer.script.t.Helper()
 	q.producer.mustPublish(publication("", q.name, text))
 }
 
-// TryPublish is Publish with an error, such as mq.ErrQueueFull or [ErrNoAnswer].
+// TryPublish is like Publish, but returns an error instead of failing the test. Possible errors
+// include mq.ErrQueueFull and [ErrNoAnswer].
 func (q *ScriptQueue) TryPublish(text string) error {
 	q.producer.script.t.Helper()
 	return q.producer.publish(publication("", q.name, text))
 }
 
-// Receive takes the first message that is ready. The test fails if there is none.
+// Receive returns the first message that is ready for delivery. It fails the test if no message is
+// ready.
 func (q *ScriptQueue) Receive() *ScriptMessage {
 	s := q.producer.script
 	s.t.Helper()
@@ -115,7 +122,8 @@ func (q *ScriptQueue) Receive() *ScriptMessage {
 	return &ScriptMessage{queue: q}
 }
 
-// TryReceive is Receive with an error. If no message is ready, both results are nil.
+// TryReceive is like Receive, but returns an error instead of failing the test. If no message is
+// ready, it returns nil, nil.
 func (q *ScriptQueue) TryReceive() (*ScriptMessage, error) {
 	s := q.producer.script
 	s.t.Helper()
@@ -123,7 +131,7 @@ func (q *ScriptQueue) TryReceive() (*ScriptMessage, error) {
 		q.consumer = s.Client()
 	}
 	answer, err := q.consumer.try(mq.Receive{Queue: q.name, Consumer: q.consumer.consumerID(), Max: 1})
-	received, _ := mq.Receive{}.Result(answer) // try has returned its error
+	received, _ := mq.Receive{}.Result(answer) // try has already returned the same error
 	if err != nil || len(received.Deliveries) == 0 {
 		return nil, err
 	}
@@ -131,25 +139,27 @@ func (q *ScriptQueue) TryReceive() (*ScriptMessage, error) {
 	return &ScriptMessage{Text: string(d.Body), Key: d.Key, Attempt: int(d.Attempt), Death: d.Death, queue: q, leases: []mq.Lease{d.Lease}}, nil
 }
 
-// ScriptMessage is a message that a script has received. The consumer holds it until its lease ends.
+// ScriptMessage is a message that a script has received. The consumer holds the message until it is
+// acknowledged, returned or rejected, or until its lease expires.
 type ScriptMessage struct {
 	Text    string
-	Key     string    // the routing key
-	Attempt int       // 1 for the first delivery
-	Death   *mq.Death // why it is a dead letter, or nil
+	Key     string    // routing key
+	Attempt int       // delivery attempt, starting at 1
+	Death   *mq.Death // why the message was dead-lettered, or nil if it wasn't
 
 	queue  *ScriptQueue
-	leases []mq.Lease // one
+	leases []mq.Lease // always has exactly one element
 }
 
-// Acknowledge removes the message from its queue.
+// Acknowledge acknowledges the message, which removes it from the queue.
 func (m *ScriptMessage) Acknowledge() {
 	c := m.queue.consumer
 	c.script.t.Helper()
 	c.must(mq.Acknowledge{Queue: m.queue.name, Consumer: c.consumerID(), Leases: m.leases})
 }
 
-// TryAcknowledge is Acknowledge with an error, such as mq.ErrLeaseExpired or [ErrNoAnswer].
+// TryAcknowledge is like Acknowledge, but returns an error instead of failing the test. Possible
+// errors include mq.ErrLeaseExpired and [ErrNoAnswer].
 func (m *ScriptMessage) TryAcknowledge() error {
 	c := m.queue.consumer
 	c.script.t.Helper()
@@ -157,38 +167,40 @@ func (m *ScriptMessage) TryAcknowledge() error {
 	return err
 }
 
-// Return puts the message back into its old place.
+// Return requeues the message at its original position.
 func (m *ScriptMessage) Return() {
 	c := m.queue.consumer
 	c.script.t.Helper()
 	c.must(mq.Return{Queue: m.queue.name, Consumer: c.consumerID(), Leases: m.leases})
 }
 
-// Reject makes the message a dead letter. A queue without DeadLetters discards it.
+// Reject dead-letters the message. If the queue has no dead-letter destination, the message is
+// discarded.
 func (m *ScriptMessage) Reject() {
 	c := m.queue.consumer
 	c.script.t.Helper()
 	if err := c.script.validateDeadLetterExchange(m.queue.name); err != nil {
-		c.script.queues = nil // reviewQueues would repeat the error
+		c.script.queues = nil // prevent reviewQueues from reporting the same error
 		c.script.t.Fatalf("reject %s: %v", describeBody([]byte(m.Text)), err)
 	}
 	c.must(mq.Reject{Queue: m.queue.name, Consumer: c.consumerID(), Leases: m.leases})
 }
 
-// Extend lets the lease end after the given time from now.
+// Extend renews the message's lease so that it expires after the given duration, measured from now.
 func (m *ScriptMessage) Extend(lease time.Duration) {
 	c := m.queue.consumer
 	c.script.t.Helper()
 	c.must(mq.Extend{Queue: m.queue.name, Consumer: c.consumerID(), Leases: m.leases, Timeout: lease})
 }
 
-// ScriptExchange is an exchange in a [Script], with one producer.
+// ScriptExchange is a handle to an exchange in a [Script]. It publishes through its own producer
+// client.
 type ScriptExchange struct {
 	name     string
 	producer *ScriptClient
 }
 
-// Exchange declares an exchange, such as mq.Topic.
+// Exchange declares an exchange of the given type, such as mq.Topic, and returns a handle to it.
 func (s *Script) Exchange(name string, kind mq.ExchangeType) *ScriptExchange {
 	s.t.Helper()
 	x := &ScriptExchange{name: name, producer: s.queueClient()}
@@ -197,7 +209,7 @@ func (s *Script) Exchange(name string, kind mq.ExchangeType) *ScriptExchange {
 	return x
 }
 
-// Bind routes messages to a queue if their key matches a pattern.
+// Bind binds q to the exchange, so that q receives the messages whose routing key matches pattern.
 func (e *ScriptExchange) Bind(q *ScriptQueue, pattern string) {
 	e.producer.script.t.Helper()
 	e.producer.must(mq.Bind{Exchange: e.name, Queue: q.name, Pattern: pattern})

@@ -11,22 +11,24 @@ import (
 	"quorumlab/sim"
 )
 
-// drainer empties the queues and reads the logs after a script. Only then do the checkers know what is lost.
+// drainer empties the queues and reads the logs after a script ends, so that the checkers can
+// determine whether any message was lost.
 type drainer struct {
 	client  *ScriptClient
 	audit   mqjudge.Audit
 	drained bool
-	err     error // the first one; nothing is sent after it
+	err     error // first error; no more commands are sent after an error
 }
 
 const (
-	// drainRounds leaves room for leases that end, and for the dead letters that follow from them.
+	// drainRounds is the maximum number of draining rounds. Multiple rounds are needed because
+	// leases must expire first, which may in turn produce dead letters.
 	drainRounds = 6
-	// maxLeaseWait is how long a round waits for leases to end.
+	// maxLeaseWait is the maximum time that a round waits for leases to expire.
 	maxLeaseWait = 5 * time.Minute
 )
 
-// drain reads everything that the script has left in the queues and logs.
+// drain consumes all messages and records that remain in the queues and logs.
 func (s *Script) drain() *drainer {
 	s.t.Helper()
 	d := &drainer{client: s.Client()}
@@ -44,7 +46,8 @@ func (s *Script) drain() *drainer {
 	return d
 }
 
-// declareAgain is for a service that has lost a whole queue. The empty queue shows which messages are gone.
+// declareAgain repeats the script's declarations after the service has lost an entire queue. The
+// recreated queue is empty, which lets the checker report the missing messages.
 func (d *drainer) declareAgain() {
 	d.err = nil
 	for _, declaration := range d.client.script.declarations() {
@@ -65,18 +68,21 @@ func (d *drainer) send(command mq.Command) (answer []byte) {
 	return r.answer
 }
 
-// drainQuery returns the zero result after an error.
+// drainQuery sends a query and returns its decoded result, or the zero value after an error.
 func drainQuery[R any](d *drainer, query queueQuery[R]) R {
-	result, _ := query.Result(d.send(query)) // send has kept the error
+	result, _ := query.Result(d.send(query)) // send has stored the error in d.err
 	return result
 }
 
-// round counts the messages, and removes those that are ready. If there were none, it reads the logs.
+// round records the statistics of each queue and consumes the messages that are ready. If all
+// queues were already empty, it reads the logs.
 func (d *drainer) round() {
 	s := d.client.script
 	topology := s.topology()
 	d.audit = mqjudge.Audit{Begun: s.Now(), Queues: make(map[string]mq.QueueStatistics), Logs: make(map[string]mq.LogState)}
-	d.send(mq.Batch{}) // what is due expires now, and not between two counts
+	// Trigger any pending expirations now, so that they don't happen between two statistics
+	// queries.
+	d.send(mq.Batch{})
 	empty := true
 	var lease time.Duration
 	for _, name := range sortedKeys(topology.Queues) {
@@ -102,7 +108,7 @@ func (d *drainer) round() {
 	}
 }
 
-// receive receives and acknowledges some messages of a queue.
+// receive receives and acknowledges up to count messages from a queue.
 func (d *drainer) receive(queue string, count int) {
 	consumer := d.client.consumerID()
 	for count > 0 {
@@ -121,7 +127,7 @@ func (d *drainer) receive(queue string, count int) {
 	}
 }
 
-// read reads all records of a log.
+// read fetches every record in every partition of a log.
 func (d *drainer) read(log string) {
 	d.audit.Logs[log] = drainQuery(d, mq.DescribeLog{Log: log})
 	for partition, r := range d.audit.Logs[log].Partitions {
@@ -135,7 +141,8 @@ func (d *drainer) read(log string) {
 	}
 }
 
-// checkQueue checks what clients of a message queue saw. The drainer is nil if the run has failed before.
+// checkQueue runs the history checks for a message queue. The drainer d is nil if the run failed
+// before the queues could be drained.
 func (s *Script) checkQueue(r *Result, d *drainer) {
 	c := mqjudge.Case{Transcript: s.transcript, Topology: s.topology(), End: s.Now(), Checker: r.checker(), OrdersLeases: true, Seeks: true, RepeatsValues: true}
 	c.ClocksFail = slices.ContainsFunc(r.Faults, func(f sim.Fault) bool { return sim.TraitsOf(f).Affects == sim.PartClock })

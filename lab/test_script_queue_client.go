@@ -14,7 +14,8 @@ import (
 
 const notAQueue = "the servers of this script replicate no message queue: use NewQueueScript, or set the Workload to lab.Messaging{}.Workload()"
 
-// scriptMessaging returns what the workload was made from, if that was a Messaging.
+// scriptMessaging returns the Messaging value from which the workload was built, or the zero value
+// for any other workload.
 func (p *plan) scriptMessaging() Messaging {
 	if p.Workload.Driver == nil {
 		return Messaging{}
@@ -26,7 +27,7 @@ func (p *plan) scriptMessaging() Messaging {
 	return Messaging{}
 }
 
-// declare makes the declarations of the scenario.
+// declare sends the scenario's queue, log and exchange declarations to the cluster.
 func (s *Script) declare() {
 	s.t.Helper()
 	declarations := s.plan.scriptMessaging().Declarations
@@ -39,7 +40,7 @@ func (s *Script) declare() {
 	}
 }
 
-// declarations returns those that may have taken effect.
+// declarations returns the declarations that succeeded or whose outcome is unknown.
 func (s *Script) declarations() (all []mq.Command) {
 	if s.transcript == nil {
 		return nil
@@ -57,7 +58,8 @@ func (s *Script) declarations() (all []mq.Command) {
 
 func (s *Script) topology() mqjudge.Topology { return mqjudge.NewTopology(s.declarations()) }
 
-// queueClient makes the client of a queue, an exchange or a log.
+// queueClient creates a client for a queue, exchange or log. It fails the test if the cluster
+// doesn't replicate a message queue.
 func (s *Script) queueClient() *ScriptClient {
 	s.t.Helper()
 	if s.transcript == nil {
@@ -69,7 +71,8 @@ func (s *Script) queueClient() *ScriptClient {
 
 func (c *ScriptClient) consumerID() mq.ConsumerID { return mq.ConsumerID(c.number) }
 
-// responseError returns the error in the answer to any command, or nil.
+// responseError decodes the error in the response to any queue command. It returns nil if the
+// command succeeded.
 func responseError(answer []byte) error {
 	if len(answer) > 0 && answer[0] == 0 {
 		return nil
@@ -77,7 +80,7 @@ func responseError(answer []byte) error {
 	return mq.Acknowledge{}.Result(answer) // all commands encode errors in the same way
 }
 
-// try sends a command to the queue, and waits for the answer.
+// try sends a queue command and waits for the response.
 func (c *ScriptClient) try(command mq.Command) (answer []byte, err error) {
 	c.script.t.Helper()
 	r := c.startRaw(mq.Encode(command), command.ReadOnly())
@@ -87,7 +90,7 @@ func (c *ScriptClient) try(command mq.Command) (answer []byte, err error) {
 	return r.answer, responseError(r.answer)
 }
 
-// must is try for a command that has to succeed.
+// must is like try, but fails the test on error.
 func (c *ScriptClient) must(command mq.Command) []byte {
 	s := c.script
 	s.t.Helper()
@@ -103,11 +106,14 @@ func (s *Script) requireSuccess(command mq.Command, err error) {
 	}
 }
 
-// scriptProducers is added to the numbers of clients, to leave the small producer IDs to [Ask].
+// scriptProducers is the offset added to a client's number to form its producer ID. It leaves small
+// IDs free for commands that users send with [Ask].
 const scriptProducers = 1 << 32
 
-// publish publishes a message, with a number if a queue may need one. A message without an answer leaves its
-// number to the next one. So the queue recognizes a repetition, and refuses another message if it has the first.
+// publish publishes a message, attaching a sequence number if a destination queue may require one.
+// If no response arrives, the next message reuses the number, so that the queue can deduplicate a
+// retry. If the queue stored the first message and the next message differs, the queue rejects it,
+// and publish retries with a new number.
 func (c *ScriptClient) publish(p mq.Publish) error {
 	c.script.t.Helper()
 	if !c.script.needsNumber(p) {
@@ -132,7 +138,7 @@ func (c *ScriptClient) mustPublish(p mq.Publish) {
 	c.script.requireSuccess(p, c.publish(p))
 }
 
-// needsNumber reports whether a message may reach a queue that takes only numbered ones.
+// needsNumber reports whether the message may be routed to a queue that requires sequence numbers.
 func (s *Script) needsNumber(p mq.Publish) bool {
 	for name, o := range s.topology().Queues {
 		if o.Contract == mq.EffectivelyOnce && (p.Exchange != "" || p.Key == name) {
@@ -142,21 +148,22 @@ func (s *Script) needsNumber(p mq.Publish) bool {
 	return false
 }
 
-// queueQuery is a command whose answer has a result.
+// queueQuery is a queue command that returns a result of type R.
 type queueQuery[R any] interface {
 	mq.Command
 	Result(answer []byte) (R, error)
 }
 
-// mustQuery is must with the result.
+// mustQuery is like ScriptClient.must, but returns the decoded result.
 func mustQuery[R any](c *ScriptClient, query queueQuery[R]) R {
 	c.script.t.Helper()
-	result, _ := query.Result(c.must(query)) // must has reported the error
+	result, _ := query.Result(c.must(query)) // must has already reported any error
 	return result
 }
 
-// timekeeper is a client that sends empty commands. The queue's time advances only between two commands of
-// one leader, so without them no lease would end while a script waits after a crash.
+// timekeeper is a client that periodically sends empty commands. The queue's clock advances only
+// between consecutive commands from the same leader, so without this client, leases would never
+// expire while a script waits after a crash.
 type timekeeper struct {
 	workload.Idle
 	env     node.Env
@@ -168,7 +175,7 @@ const (
 	tickTimer    = sessionTimer + 1
 )
 
-// startTimekeeper adds the timekeeper when a script of a queue first waits.
+// startTimekeeper adds the timekeeper client the first time that a queue script calls Wait.
 func (s *Script) startTimekeeper() {
 	if !s.keepsTime || s.hasTimekeeper {
 		return
@@ -177,7 +184,7 @@ func (s *Script) startTimekeeper() {
 	s.act(func(s *Script) {
 		times := s.plan.times
 		config := mq.ClientConfig{Servers: s.servers, TryTimeout: times.try, Pause: times.pause}
-		s.clients = append(s.clients, nil) // it takes a number
+		s.clients = append(s.clients, nil) // reserve the timekeeper's client number
 		s.sim.world.AddClient(func(env node.Env) node.Handler {
 			return &timekeeper{env: env, session: mq.NewSession(env, config, sessionTimer)}
 		})
@@ -205,18 +212,20 @@ func (t *timekeeper) Timeout(timer node.Timer) {
 	}
 }
 
-// transcriber is a driver that records what its clients saw.
+// transcriber is implemented by drivers that record their clients' requests and responses.
 type transcriber interface {
 	Transcript() (*mqjudge.Transcript, []Role)
 }
 
-// addFigure gives the repetition of a script the driver that draws the queue.
+// addFigure installs the driver that draws the queue diagram in again, which is a replay of the
+// script.
 func (s *Script) addFigure(again *Script) {
 	declared := s.declarations()
 	if len(declared) == 0 {
 		return
 	}
-	// The picture begins to move at the last declaration in the list, and a script declares at any time.
+	// The diagram starts animating at the last declaration in the list. A script can declare queues
+	// at any time, so repeat its first declaration at the end.
 	declared = append(declared, declared[0])
 	ctx := workload.Context{Servers: s.servers, Loads: make([]Load, len(s.clients)), Now: again.Now}
 	driver := Messaging{Declarations: declared}.Workload().Driver(ctx)

@@ -8,7 +8,8 @@ import (
 	"quorumlab/mq"
 )
 
-// reviewQueues looks for mistakes in the script that no answer shows.
+// reviewQueues looks for mistakes in the script that the queue itself would not report, such as a
+// misspelled queue name.
 func (s *Script) reviewQueues() {
 	s.t.Helper()
 	options := s.topology().Queues
@@ -30,7 +31,7 @@ func (s *Script) reviewQueues() {
 	}
 }
 
-// commandsOf returns the commands of one type that a script has sent, unless they were refused.
+// commandsOf returns the commands of type C that the script has sent, excluding rejected commands.
 func commandsOf[C mq.Command](s *Script) (all []C) {
 	for _, a := range s.transcript.Asked {
 		if c, ok := a.Command.(C); ok && (a.End == 0 || responseError(a.Answer) == nil) {
@@ -40,7 +41,8 @@ func commandsOf[C mq.Command](s *Script) (all []C) {
 	return all
 }
 
-// misspelledQueue returns a hint if no message could have reached a queue, and another has a similar name.
+// misspelledQueue returns a hint if no message could have reached the named queue and another queue
+// has a similar name. Otherwise, it returns "".
 func (s *Script) misspelledQueue(name string) string {
 	queues := s.topology().Queues
 	var others []string
@@ -61,8 +63,8 @@ func (s *Script) misspelledQueue(name string) string {
 	return fmt.Sprintf("Nothing was published to queue %q, and it has no binding; %s", name, similar)
 }
 
-// validateDeadLetterExchange returns an error if the dead letters of a queue would go to a name that is not
-// declared. The queue itself would discard them, as RabbitMQ does.
+// validateDeadLetterExchange returns an error if the queue routes its dead letters to an undeclared
+// queue or exchange. Like RabbitMQ, the service would silently discard them.
 func (s *Script) validateDeadLetterExchange(queue string) error {
 	queues := s.topology().Queues
 	var option string
@@ -83,7 +85,8 @@ func (s *Script) validateDeadLetterExchange(queue string) error {
 	return nil
 }
 
-// requireNoLostDeadLetters fails the test if a queue has needed a new exchange for its dead letters before.
+// requireNoLostDeadLetters fails the test if a queue discarded dead letters because this exchange
+// was declared too late.
 func (e *ScriptExchange) requireNoLostDeadLetters() {
 	s := e.producer.script
 	s.t.Helper()

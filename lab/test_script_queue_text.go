@@ -10,9 +10,9 @@ import (
 	"quorumlab/mq/reference"
 )
 
-// queueText describes a request to a queue, and its answer.
+// queueText describes a queue request and its response.
 func (r *Request) queueText() string {
-	command, _ := mq.Decode(r.request.Command) // start has checked it
+	command, _ := mq.Decode(r.request.Command) // already validated by ScriptClient.start
 	answer := "no answer"
 	if r.Answered() {
 		answer = describeResponse(command, r.answer)
@@ -20,7 +20,7 @@ func (r *Request) queueText() string {
 	return fmt.Sprintf("C%d: %s → %s", r.client.number, r.client.script.describeCommand(command), answer)
 }
 
-// describeCommand returns a command in words.
+// describeCommand returns a human-readable description of a queue command.
 func (s *Script) describeCommand(command mq.Command) string {
 	switch c := command.(type) {
 	case mq.DeclareQueue:
@@ -69,7 +69,7 @@ func (s *Script) describeCommand(command mq.Command) string {
 	return reference.Text(command)
 }
 
-// describeResponse returns the answer to a command in words.
+// describeResponse returns a human-readable description of the response to a queue command.
 func describeResponse(command mq.Command, answer []byte) string {
 	if err := responseError(answer); err != nil {
 		return "refused: " + err.Error()
@@ -98,7 +98,7 @@ func describeResponse(command mq.Command, answer []byte) string {
 		return fmt.Sprintf("%s in generation %d", describeEach(result.Partitions, partition), result.Generation)
 	case mq.LogState:
 		return describeEach(result.Partitions, func(r mq.Range) string { return fmt.Sprintf("%d to %d", r.Start, r.End) })
-	case []any: // of a batch
+	case []any: // results of a batch
 		if len(result) == 0 {
 			return "ok"
 		}
@@ -108,12 +108,13 @@ func describeResponse(command mq.Command, answer []byte) string {
 	}
 }
 
-// describeLeases names the messages that some leases are for.
+// describeLeases describes the messages to which the leases belong, using their bodies if they are
+// known.
 func (s *Script) describeLeases(queue string, leases []mq.Lease) string {
 	return describeEach(leases, func(l mq.Lease) string {
 		for _, a := range slices.Backward(s.transcript.Asked) {
 			if c, ok := a.Command.(mq.Receive); ok && c.Queue == queue {
-				received, _ := c.Result(a.Answer) // a refusal has no deliveries
+				received, _ := c.Result(a.Answer) // a rejected request has no deliveries
 				if i := slices.IndexFunc(received.Deliveries, func(d mq.Delivery) bool { return d.Lease == l }); i >= 0 {
 					return describeBody(received.Deliveries[i].Body)
 				}
@@ -146,8 +147,9 @@ func describeOptions(options any) string {
 	return ""
 }
 
-// describeQueueOptions names the Overflow too. That has no method String, because it would change the
-// refusals in saved runs.
+// describeQueueOptions is like describeOptions, but prints the Overflow option by name. The
+// option's type has no String method, because adding one would change the error responses in saved
+// runs.
 func describeQueueOptions(o mq.QueueOptions) string {
 	return strings.Replace(describeOptions(o), fmt.Sprint("overflow ", mq.RejectPublish), "overflow RejectPublish", 1)
 }

@@ -13,22 +13,29 @@ import (
 	"quorumlab/internal/testing/testflags"
 )
 
-// Script makes the cluster of a scenario, for a test that controls it line by line. It uses these
-// fields:
+// Script creates the scenario's cluster and returns a [Script] that controls it one step at a time.
+// It uses the following fields:
 //
-//   - Server, or else the first of the Protocols. [Scenario.RunScript] runs all.
-//   - Servers (default 3), and Spares, which ChangeMembership can make members.
-//   - Workload: Machine is the state machine that the servers replicate, by default a key-value
-//     store. Without a Model, answers are compared with those of the machine itself. With the Workload of
-//     a [Messaging], they replicate a message queue, and the script begins with its Declarations.
-//   - Settings, Set and World: by default all messages and syncs take a millisecond.
-//   - Schedule and Faults happen beside the faults of the script. The run lasts at least for Duration, and
-//     includes the faults of the first minute.
-//   - Timeout is how long a client tries a request, and Settle how long the final reads are tried.
-//   - Expect, Invariants, Guarantees, SafetyOnly, Bites and AllowNoEvidence, as in [Test].
+//   - Server is the implementation to run. If it is nil, Script runs the first of the Protocols.
+//     Use [Scenario.RunScript] to run them all.
+//   - Servers is the cluster size, which defaults to 3. Spares adds machines that ChangeMembership
+//     can turn into members.
+//   - Workload.Machine is the replicated state machine, which defaults to a key-value store. If the
+//     workload has no Model, responses are checked against the state machine itself. With a
+//     [Messaging] workload, the servers replicate a message queue, and the script starts by sending
+//     its Declarations.
+//   - Settings, Set and World configure the cluster. By default, every message and disk sync takes
+//     1 ms.
+//   - Schedule and Faults are injected in addition to the script's own faults. The run lasts at
+//     least as long as Duration, and long enough to include the faults in the first minute.
+//   - Timeout limits how long a client retries a request, and Settle limits how long the final
+//     reads are retried.
+//   - Expect, Invariants, Guarantees, SafetyOnly, Bites and AllowNoEvidence work as they do in
+//     [Test].
 //
-// A script sends all requests itself. Clients, and the other fields that would send some, leave it without a verdict,
-// unless AllowNoEvidence is set. It refuses your own Promises, which need many runs.
+// A script issues all requests itself. Setting Clients, or any other field that would generate
+// requests, leaves the test with no verdict unless AllowNoEvidence is set. Setting Promises is an
+// error, because coverage goals require many runs.
 func (s Scenario) Script(t T) *Script {
 	t.Helper()
 	defer failOnPanic(t)
@@ -49,16 +56,16 @@ func (s Scenario) Script(t T) *Script {
 	return script
 }
 
-// RunScript runs a script on each protocol of the scenario, by default on Raft and Paxos. Each is a subtest:
+// RunScript calls play in a subtest for each of the scenario's protocols, which default to Raft and
+// Paxos:
 //
 //	lab.Scenario{Servers: 5}.RunScript(t, func(t *testing.T, cluster *lab.Script) {
 //		cluster.Put("x", "1")
 //		cluster.Crash(sim.Leader)
 //	})
 //
-// With Seeds or the flag -seeds, it runs the script that many times, each with other random numbers. The
-// flag -seed chooses the first seed. [Scenario.Script]
-// explains the other fields.
+// To run the script with multiple seeds, set the Seeds field or pass the -seeds flag. The -seed
+// flag specifies the first seed. See [Scenario.Script] for the other fields.
 func (s Scenario) RunScript(t *testing.T, play func(t *testing.T, cluster *Script)) {
 	t.Helper()
 	defer failOnPanic(t)
@@ -77,13 +84,13 @@ func (s Scenario) RunScript(t *testing.T, play func(t *testing.T, cluster *Scrip
 			s.playSeeds(t, p, seeds, &all[i], play)
 		})
 	}
-	t.Cleanup(func() { // the subtests may be parallel
+	t.Cleanup(func() { // wait for the subtests, which may be parallel
 		t.Helper()
 		judgeScripts(t, all)
 	})
 }
 
-// playSeeds runs a script on one protocol, and adds up its evidence.
+// playSeeds runs the script on protocol p once for each seed, and accumulates the evidence in sum.
 func (s Scenario) playSeeds(t *testing.T, p Protocol, seeds []uint64, sum *scriptEvidence, play func(*testing.T, *Script)) {
 	t.Helper()
 	for _, seed := range seeds {
@@ -102,7 +109,9 @@ func (s Scenario) playSeeds(t *testing.T, p Protocol, seeds []uint64, sum *scrip
 	}
 }
 
-// judgeScripts judges all protocols together, because a script may have a filter for each.
+// judgeScripts verifies that the runs of each protocol provide enough evidence. It considers all
+// protocols together, because a script may contain a message filter that applies to only one of
+// them.
 func judgeScripts(t *testing.T, all []scriptEvidence) {
 	t.Helper()
 	var options evidence.Options
@@ -117,7 +126,7 @@ func judgeScripts(t *testing.T, all []scriptEvidence) {
 	}
 }
 
-// unusedByScripts says what to do instead of setting a field.
+// unusedByScripts maps each Scenario field that scripts ignore to advice on what to do instead.
 var unusedByScripts = map[string]string{
 	"Clients":        "Send requests with Put, Get or Start.",
 	"Roam":           "Choose the servers with Script.Client.",
@@ -128,7 +137,8 @@ var unusedByScripts = map[string]string{
 	"Vary":           "Set the fields themselves.",
 }
 
-// withoutUnscripted returns a written scenario without what a script can't use, and a note for each such thing.
+// withoutUnscripted returns a copy of s with Vary and any settings that scripts do not support
+// removed. It also returns a note for each field or setting that the script will ignore.
 func (s Scenario) withoutUnscripted() (_ Scenario, notes []string) {
 	note := func(what, advice string) {
 		notes = append(notes, what+" had no effect on the script. Leave it out. "+advice)
@@ -165,7 +175,7 @@ func (s Scenario) withoutUnscripted() (_ Scenario, notes []string) {
 	return s, notes
 }
 
-// forScript returns the scenario with everything that a script needs.
+// forScript validates the scenario and returns a copy with the defaults for scripts filled in.
 func (s Scenario) forScript() (Scenario, error) {
 	if err := s.validateScriptFields(); err != nil {
 		return s, err
@@ -189,7 +199,8 @@ func (s Scenario) forScript() (Scenario, error) {
 	return s, cmp.Or(s.invalid, s.validateOnly(s.Protocols))
 }
 
-// scriptSeeds returns the seeds that the flags choose, or else those of the scenario.
+// scriptSeeds returns the seeds on which to run a script. Command-line flags take precedence over
+// Seeds and World.Seed.
 func (s Scenario) scriptSeeds() ([]uint64, error) {
 	seeds, err := testflags.Chosen(max(s.Seeds, 1))
 	if first := s.applyAssignments().World.Seed; first > 0 && !testflags.Given("seed") {
@@ -200,7 +211,7 @@ func (s Scenario) scriptSeeds() ([]uint64, error) {
 	return seeds, err
 }
 
-// validateScriptFields returns an error for the first field that a script refuses.
+// validateScriptFields returns an error for the first field that is invalid in a script.
 func (s Scenario) validateScriptFields() error {
 	if len(s.userPromises()) > 0 {
 		return errors.New("a script doesn't check Promises: leave them out, and look at Result.Marks in Bites")

@@ -11,7 +11,8 @@ import (
 	"quorumlab/sim"
 )
 
-// replica is the state machine of a server since it last booted.
+// replica holds a server's state machine and the commands that it has applied since the server last
+// booted.
 type replica struct {
 	machine rsm.StateMachine
 	applied [][]byte
@@ -23,7 +24,7 @@ type recordingMachine struct {
 	replica *replica
 }
 
-// recordingStamper is a recordingMachine whose commands depend on time.
+// recordingStamper is a recordingMachine for state machines that implement rsm.Stamper.
 type recordingStamper struct {
 	recordingMachine
 	rsm.Stamper
@@ -43,7 +44,8 @@ func (m recordingMachine) SnapshotPieces() [][]byte {
 	return [][]byte{m.Snapshot()}
 }
 
-// withRecordedMachines returns a plan whose servers tell the script about their state machines.
+// withRecordedMachines returns a copy of p whose servers register their state machines in
+// s.replicas.
 func (s *Script) withRecordedMachines(p plan) *plan {
 	inner, server := p.Workload.Machine, p.protocol.Server
 	p.Workload.Machine = func() rsm.StateMachine {
@@ -61,10 +63,10 @@ func (s *Script) withRecordedMachines(p plan) *plan {
 	return &p
 }
 
-// recording wraps the state machine of the server that boots.
+// recording wraps the state machine of the booting server, so that applied commands are recorded.
 func (s *Script) recording(m rsm.StateMachine) rsm.StateMachine {
 	if m == nil {
-		return nil // the server has its own
+		return nil // the server creates its own state machine
 	}
 	recording := recordingMachine{m, s.replicas[s.booting]}
 	if stamper, ok := m.(rsm.Stamper); ok {
@@ -73,20 +75,22 @@ func (s *Script) recording(m rsm.StateMachine) rsm.StateMachine {
 	return recording
 }
 
-// Leader is the server that considers itself leader, or zero. If there are several, it is the one with
-// the highest term.
+// Leader returns the server that currently claims leadership, or zero if there is none. If multiple
+// servers claim it, Leader returns the server with the highest term.
 func (s *Script) Leader() node.ID { return s.sim.world.Leader() }
 
-// Followers are the servers that are up and are not the leader.
+// Followers returns the running servers other than the leader.
 func (s *Script) Followers() []node.ID {
 	return slices.DeleteFunc(slices.Clone(s.servers), func(id node.ID) bool { return id == s.Leader() || s.sim.world.Handler(id) == nil })
 }
 
-// leaderWithin is how long a script waits for a leader, or for a leader to do something.
+// leaderWithin is the timeout for waiting on an election, an administrative request or replica
+// convergence.
 const leaderWithin = 10 * time.Second
 
-// WaitForLeader lets time pass until a server other than the given ones is leader, and returns it. The
-// test fails after ten seconds. Servers must implement [node.Leader].
+// WaitForLeader advances virtual time until a server that is not listed in except is the leader,
+// and returns that server. It fails the test if this takes more than ten seconds. The servers must
+// implement [node.Leader].
 func (s *Script) WaitForLeader(except ...node.ID) node.ID {
 	s.t.Helper()
 	leads := func() bool { return s.Leader() != 0 && !slices.Contains(except, s.Leader()) }
@@ -96,8 +100,9 @@ func (s *Script) WaitForLeader(except ...node.ID) node.ID {
 	return s.Leader()
 }
 
-// State describes the state machine of a server, with its String method if it has one. For a server
-// that made its own state machine, it describes the server. It is empty while the server is down.
+// State returns a description of a server's state machine, using its String method if it has one.
+// If the server created its own state machine, State describes the server instead. It returns ""
+// while the server is down.
 func (s *Script) State(server node.ID) string {
 	h := s.sim.world.Handler(server)
 	if h == nil {
@@ -113,8 +118,8 @@ func (s *Script) State(server node.ID) string {
 	return fmt.Sprintf("%q", r.machine.Snapshot())
 }
 
-// Applied returns the commands that a server has applied since it booted, in order. It doesn't include
-// commands from a snapshot.
+// Applied returns the commands that a server has applied since it last booted, in order. Commands
+// that were restored from a snapshot are not included.
 func (s *Script) Applied(server node.ID) [][]byte {
 	if r := s.replicas[server]; r != nil && s.sim.world.Handler(server) != nil {
 		return slices.Clone(r.applied)
@@ -122,8 +127,8 @@ func (s *Script) Applied(server node.ID) [][]byte {
 	return nil
 }
 
-// WaitForSameState lets time pass until the given servers, by default all, have the same state. The
-// test fails after ten seconds.
+// WaitForSameState advances virtual time until the given servers, or all servers if none are given,
+// are running and have the same state. It fails the test if this takes more than ten seconds.
 func (s *Script) WaitForSameState(servers ...node.ID) {
 	s.t.Helper()
 	if len(servers) == 0 {
@@ -143,16 +148,16 @@ func (s *Script) WaitForSameState(servers ...node.ID) {
 	s.t.Fatalf("the servers do not have the same state (at %v)", s.Now())
 }
 
-// TransferLeadership makes another server the leader, and waits until it is. The test fails after ten
-// seconds.
+// TransferLeadership transfers leadership to the given server and waits for the transfer to
+// complete. It fails the test if this takes more than ten seconds.
 func (s *Script) TransferLeadership(to node.ID) {
 	s.t.Helper()
 	s.note(s.Now(), "transfer leadership to %s", sim.Name(to))
 	s.administer(rsm.TransferLeadership{To: to}, func(*ScriptClient) bool { return s.Leader() == to })
 }
 
-// ChangeMembership makes the given servers the members, and waits until they are. The test fails after
-// ten seconds.
+// ChangeMembership changes the cluster's membership to the given servers and waits for the change
+// to complete. It fails the test if this takes more than ten seconds.
 func (s *Script) ChangeMembership(servers ...node.ID) {
 	s.t.Helper()
 	s.note(s.Now(), "change the members to %s", sim.Machines(servers...))
@@ -160,7 +165,7 @@ func (s *Script) ChangeMembership(servers ...node.ID) {
 	s.administer(rsm.ChangeMembership{ID: s.changes, Servers: servers}, func(c *ScriptClient) bool { return c.adminDone })
 }
 
-// administer sends an administrative request to all servers until it is done.
+// administer repeatedly sends an administrative request to all servers until done returns true.
 func (s *Script) administer(admin node.Message, done func(c *ScriptClient) bool) {
 	s.t.Helper()
 	c := s.Client()
@@ -171,7 +176,8 @@ func (s *Script) administer(admin node.Message, done func(c *ScriptClient) bool)
 	c.act(func(c *ScriptClient) { c.admin = nil })
 }
 
-// sendToAll asks all servers, because only the leader acts.
+// sendToAll broadcasts the pending administrative request, because only the leader acts on it and
+// the client doesn't know which server that is.
 func (c *ScriptClient) sendToAll() {
 	for _, server := range c.servers {
 		c.env.Send(server, c.admin)

@@ -20,36 +20,37 @@ import (
 // series is a sequence of seeds that a test runs.
 type series struct {
 	seeds iter.Seq[uint64]
-	// listed seeds each get a subtest, and some are repeated to prove that they are deterministic. Other
-	// seeds get a subtest only if they fail.
+	// listed is set for the test's main seeds. Each of them runs as a subtest, and some are
+	// repeated to check determinism. Other seeds become subtests only if they fail.
 	listed     bool
-	skipsBites bool                   // the user's Bites are not written for these runs
-	isEnough   func(seedOutcome) bool // ends the series after a seed; it may be nil
+	skipsBites bool                   // whether to skip the user's Bites function
+	isEnough   func(seedOutcome) bool // reports whether to stop after this seed; may be nil
 
-	excludes func(seed uint64) bool // reports whether -run or -skip excludes a seed; nil excludes none
-	deadline time.Time              // when the series ends, even if every seed is excluded; zero means never
+	excludes func(seed uint64) bool // reports whether -run or -skip excludes a seed; may be nil
+	deadline time.Time              // ends the series even if every seed is excluded; zero means no deadline
 }
 
 func (s series) expired() bool { return !s.deadline.IsZero() && !time.Now().Before(s.deadline) }
 
-// seedOutcome is what a seed has shown.
+// seedOutcome is the result of running one seed.
 type seedOutcome struct {
-	result   *Result // nil if the run is invalid, or did not end
-	problems []error // all but a violation
+	result   *Result // nil if the run was invalid or did not finish
+	problems []error // errors other than a violation
 }
 
 func (o seedOutcome) fails() bool {
 	return len(o.problems) > 0 || o.result != nil && o.result.Violation != ""
 }
 
-// holdsForEverySeed reports whether further seeds would only repeat the problem.
+// holdsForEverySeed reports whether the problem is independent of the seed, so that running more
+// seeds would only repeat it.
 func (o seedOutcome) holdsForEverySeed() bool {
 	problems := errors.Join(o.problems...)
 	_, unchecked := errors.AsType[uncheckedRules](problems)
 	return unchecked || errors.Is(problems, effects.ErrOutsideState)
 }
 
-// testSeries runs seeds, and reports them as subtests.
+// testSeries runs the seeds in s and reports them as subtests of t.
 func (pt *protocolTest) testSeries(t *testing.T, s series) {
 	t.Helper()
 	workers := flag.Lookup("test.parallel").Value.(flag.Getter).Get().(int)
@@ -61,7 +62,7 @@ func (pt *protocolTest) testSeries(t *testing.T, s series) {
 	pt.runSeries(t, s, workers, func(seed uint64, outcome func() seedOutcome) (selected bool) {
 		t.Helper()
 		if pt.subtests >= reportedSeeds && !selects && (pt.explained || len(outcome().problems) == 0) {
-			return true // it is only counted
+			return true // count the seed without creating a subtest
 		}
 		if pt.hasOneSeed(s) && !selects && !outcome().fails() {
 			pt.reportSeed(t, seed, outcome())
@@ -79,7 +80,8 @@ func (pt *protocolTest) testSeries(t *testing.T, s series) {
 	}
 }
 
-// hasOneSeed reports whether the scenario itself asks for a single seed. If that passes, a subtest would add nothing.
+// hasOneSeed reports whether the scenario itself, rather than a flag, specifies a single seed. In
+// that case, a passing seed doesn't need a subtest.
 func (pt *protocolTest) hasOneSeed(s series) bool {
 	return s.listed && pt.scenario.Seeds == 1 && pt.replay == nil && !testflags.Given("seed") && !testflags.Given("seeds")
 }
@@ -90,7 +92,8 @@ func (pt *protocolTest) runSeries(t T, s series, workers int, subtest func(seed 
 	t.Helper()
 	next, stop := iter.Pull2(parallel.Ahead(workers, s.seeds, func(seed uint64) seedOutcome { return pt.runSeed(s, seed) }))
 	defer stop()
-	for { // with range, Helper would not hide the iterator
+	// Use a pull iterator, because t.Helper cannot hide the stack frames of a range-over-func loop.
+	for {
 		seed, outcome, more := next()
 		if !more {
 			return
@@ -122,7 +125,7 @@ func (pt *protocolTest) runSeries(t T, s series, workers int, subtest func(seed 
 	}
 }
 
-// seedsBetween includes both.
+// seedsBetween returns an iterator over the seeds from first to last, inclusive.
 func seedsBetween(first, last uint64) iter.Seq[uint64] {
 	return func(yield func(uint64) bool) {
 		for seed := first; seed <= last && yield(seed); seed++ {
@@ -132,7 +135,8 @@ func seedsBetween(first, last uint64) iter.Seq[uint64] {
 
 var errNotRun = errors.New("it was not run, because another seed has ended the test")
 
-// runSeed makes the runs of one seed.
+// runSeed performs all the runs for one seed, including the determinism check if the seed is
+// selected for it.
 func (pt *protocolTest) runSeed(among series, seed uint64) (o seedOutcome) {
 	if among.excludes != nil && among.excludes(seed) {
 		return seedOutcome{}
@@ -165,7 +169,8 @@ func (pt *protocolTest) runSeed(among series, seed uint64) (o seedOutcome) {
 	return o
 }
 
-// simulate returns the result of a seed, or why it has none.
+// simulate runs a seed under a guard. It returns an error if the run is invalid or could not
+// finish.
 func (pt *protocolTest) simulate(s Scenario, among series, seed uint64) (r *Result, err error) {
 	p := pt.protocol
 	if pt.givenUp.Load() {
@@ -185,7 +190,7 @@ func (pt *protocolTest) simulate(s Scenario, among series, seed uint64) (r *Resu
 	return r, r.Err
 }
 
-// explainNoVerdict is for a run whose checkers could not decide.
+// explainNoVerdict returns an error that explains why the checkers could not reach a verdict.
 func (r *Result) explainNoVerdict() error {
 	switch {
 	case r.checks.Notes[evidence.UnfinishedClients] > 0:
@@ -198,7 +203,7 @@ func (r *Result) explainNoVerdict() error {
 	return fmt.Errorf("no verdict within %v; use fewer or slower clients, or several keys, which are checked separately", historyTimeout)
 }
 
-// reportSeed is the subtest of a seed.
+// reportSeed reports a seed's outcome to t. It is normally the body of the seed's subtest.
 func (pt *protocolTest) reportSeed(t *testing.T, seed uint64, o seedOutcome) {
 	t.Helper()
 	defer failOnPanic(t)
@@ -209,7 +214,7 @@ func (pt *protocolTest) reportSeed(t *testing.T, seed uint64, o seedOutcome) {
 		writeArtifacts(t, r)
 		pt.drawn = cmp.Or(pt.drawn, r)
 	case r.Violation != "":
-		t.Fail() // the test of the protocol tells the story
+		t.Fail() // the protocol's subtest prints the failure report
 	}
 	pt.subtests += oneIf(o.fails())
 	pt.explained = pt.explained || len(o.problems) > 0
@@ -218,10 +223,11 @@ func (pt *protocolTest) reportSeed(t *testing.T, seed uint64, o seedOutcome) {
 	}
 }
 
-// reportedSeeds is the number of failing seeds after which further ones get no subtest.
+// reportedSeeds is the number of failing seeds after which Test stops creating subtests.
 const reportedSeeds = 3
 
-// bitesInTest calls the scenario's Bites, unless they weren't written for this run.
+// bitesInTest calls the scenario's Bites function, except on short runs, for which the function was
+// not written.
 func (r *Result) bitesInTest() error {
 	if r.isShortRun() {
 		return nil

@@ -9,14 +9,16 @@ import (
 )
 
 const (
-	// enoughFailures ends a search before its time is over.
+	// enoughFailures is the number of failing seeds that ends a -for search early.
 	enoughFailures = 10
-	// reportTime is what a test needs to report a failure after a search.
+	// reportTime is the time reserved for shrinking and reporting a failure after a -for search.
 	reportTime = time.Minute
 )
 
-// requireTime ends a test if go test would stop it before some protocols have had the time of -for. All tests of
-// a package share one timeout. A search that was cut short would pass without having done what the user asked for.
+// requireTime fails the test immediately if the go test timeout would expire before the given
+// number of protocols have each run for the -for duration. All tests in a package share that
+// timeout. Shortening the search instead would let the test pass without doing what the user
+// requested.
 func requireTime(t *testing.T, protocols int) {
 	t.Helper()
 	deadline, limited := t.Deadline()
@@ -24,7 +26,7 @@ func requireTime(t *testing.T, protocols int) {
 		return
 	}
 	if testflags.CurrentFilter().Restricts(t.Name()) {
-		protocols = 1 // -run or -skip may exclude all the others
+		protocols = 1 // -run or -skip may exclude all the other protocols
 	}
 	left := time.Until(deadline)
 	if testflags.For > (left-reportTime)/time.Duration(protocols) {
@@ -32,7 +34,7 @@ func requireTime(t *testing.T, protocols int) {
 	}
 }
 
-// testFor runs seeds for the given time.
+// testFor runs consecutive seeds, starting at first, for the given wall-clock time.
 func (pt *protocolTest) testFor(t *testing.T, first uint64, length time.Duration) {
 	t.Helper()
 	if testflags.FailFast() && t.Failed() {
@@ -46,7 +48,7 @@ func (pt *protocolTest) testFor(t *testing.T, first uint64, length time.Duration
 	t.Logf("-for: %d further seeds passed and %d failed in %v", search.passed, search.failed, time.Since(search.began).Round(time.Second))
 }
 
-// timedSearch counts the seeds of -for.
+// timedSearch counts the seeds that pass and fail during a -for search.
 type timedSearch struct {
 	began          time.Time
 	length         time.Duration
