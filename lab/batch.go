@@ -41,7 +41,7 @@ func (b Batch) Validate() error {
 	case b.Count < 1:
 		return fmt.Errorf("seeds: %d is not positive", b.Count)
 	case b.Count > maxSeeds:
-		return fmt.Errorf("seeds: %d are more than %d; run them in several batches", b.Count, maxSeeds)
+		return fmt.Errorf("seeds: %d exceeds the maximum of %d; split them into multiple sweeps", b.Count, maxSeeds)
 	case b.Shards < 0 || b.Shard < 0 || b.Shard > b.Shards || b.Shards > 0 && b.Shard == 0:
 		return fmt.Errorf("shard: %d/%d is not between 1/%d and %d/%d", b.Shard, b.Shards, b.Shards, b.Shards, b.Shards)
 	}
@@ -140,7 +140,7 @@ func ReadResults(path string, s Scenario, p Protocol) (*Sweep, error) {
 	}
 	seeds := slices.Sorted(maps.Keys(kept.seeds))
 	if len(seeds) == 0 {
-		return nil, fmt.Errorf("%s: the file has no results", path)
+		return nil, fmt.Errorf("%s: the file contains no results", path)
 	}
 	sweep := newSweep(s, p, seeds[0], len(seeds))
 	for _, seed := range seeds {

@@ -17,7 +17,7 @@ func (s Summary) evidence() evidence.Evidence {
 	e := evidence.Evidence{Protocol: s.Protocol, Runs: 1}
 	e.Called = s.Operations.OK + s.Operations.Failed + s.Operations.Unknown
 	e.Answered = s.Operations.OK
-	e.AddNote("Results of releases before 0.5 don't say what their faults hit, or which checks ran.")
+	e.AddNote("Results from releases before 0.5 don't record which faults took effect or which checks ran.")
 	return e
 }
 
@@ -29,7 +29,7 @@ func (r *Result) checkedForBites(s Scenario) *Result {
 	}
 	if err := r.bites(); err != nil {
 		r.Verdict = linearizability.VerdictUnknown
-		r.Err = fmt.Errorf("the run does not test what the scenario is for: %w", err)
+		r.Err = fmt.Errorf("the run did not exercise the scenario's intended behaviour: %w", err)
 	}
 	return r
 }
@@ -39,11 +39,11 @@ func (r *Result) checkedForBites(s Scenario) *Result {
 // them.
 func judgePromises(j *evidence.Judgement, promised []string, marks map[string]int, required bool) {
 	for _, mark := range promised {
-		missed := fmt.Sprintf("No seed has reached %q, which is in Promises.", mark)
+		missed := fmt.Sprintf("No seed reached the coverage goal %q.", mark)
 		switch {
 		case marks[mark] > 0:
 		case required:
-			j.Missing = append(j.Missing, missed+" Run more seeds, change the faults, or remove it there.")
+			j.Missing = append(j.Missing, missed+" Run more seeds, change the faults, or remove the goal from Promises.")
 		default:
 			j.Notes = append(j.Notes, missed)
 		}

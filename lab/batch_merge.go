@@ -75,7 +75,7 @@ func MergeResults(paths ...string) ([]*Merged, error) {
 	// An empty file normally belongs to a shard that is reported as missing. If no shard is
 	// missing, the file may be the only trace of a different sweep, so don't ignore it.
 	if len(empty) > 0 && !incomplete {
-		return nil, fmt.Errorf("%s: not a file of results: it is empty; run its command again, or leave it out", empty[0])
+		return nil, fmt.Errorf("%s: the results file is empty; rerun the command that wrote it, or omit the file", empty[0])
 	}
 	return sweeps, nil
 }

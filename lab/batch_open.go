@@ -227,7 +227,7 @@ func readOpen(path string) (open []OpenFailure, err error) {
 			return nil, fmt.Errorf("%s: line %d: %w", path, number, err)
 		}
 		if o.Scenario == "" || o.Verdict == "" || o.Runs == 0 {
-			return nil, fmt.Errorf("%s: line %d: not an open failure: the fields scenario, verdict and runs are needed", path, number)
+			return nil, fmt.Errorf("%s: line %d: invalid open failure: the scenario, verdict and runs fields are required", path, number)
 		}
 		open = append(open, o)
 	}
@@ -292,16 +292,16 @@ const resolvedConfidence = 0.99
 // more seeds are needed to raise it.
 func (o OpenFailure) Progress() string {
 	if o.Clean == 0 {
-		return fmt.Sprintf("%s: %d of %d seeds failed before. To find out whether it is fixed, run many seeds that include seed %d. They count only if none of them fails",
+		return fmt.Sprintf("%s: %d of %d seeds failed previously. To confirm a fix, run many seeds, including seed %d. A sweep counts only if all its seeds pass",
 			o.Kind(), o.Times, o.Runs, o.Seed)
 	}
 	confidence, more := o.Fixed(o.Clean)
-	text := fmt.Sprintf("%s: %d of %d seeds failed before, and none of %d since. It is fixed with %s %% confidence", o.Kind(), o.Times, o.Runs, o.Clean, formatConfidence(confidence))
+	text := fmt.Sprintf("%s: %d of %d seeds failed previously, and %d have passed since. The failure is fixed with %s %% confidence", o.Kind(), o.Times, o.Runs, o.Clean, formatConfidence(confidence))
 	switch remaining := o.CleanFor(resolvedConfidence) - o.Clean; {
 	case more > 0:
-		return fmt.Sprintf("%s. From seed %d on, %d more seeds give 95 %%, and %d give 99 %%", text, o.Highest+1, more, remaining)
+		return fmt.Sprintf("%s. Starting at seed %d, run %d more seeds to reach 95 %%, or %d to reach 99 %%", text, o.Highest+1, more, remaining)
 	case remaining > 0:
-		return fmt.Sprintf("%s. From seed %d on, %d more seeds give 99 %%", text, o.Highest+1, remaining)
+		return fmt.Sprintf("%s. Starting at seed %d, run %d more seeds to reach 99 %%", text, o.Highest+1, remaining)
 	}
 	return text
 }

@@ -29,7 +29,7 @@ func (b Batch) plan() batchPlan {
 
 func (p batchPlan) validate() error {
 	if p.Count < 1 || p.Count > maxSeeds || !(shard.Shard{Number: p.Shard, Count: p.Shards}).Valid() {
-		return errors.New("plan: its seeds or shards are out of range")
+		return errors.New("plan: the seed count or shard number is out of range")
 	}
 	return nil
 }

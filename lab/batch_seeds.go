@@ -27,7 +27,7 @@ func encodeSeeds(seeds []uint64) string {
 	return base64.StdEncoding.EncodeToString(packed.Bytes())
 }
 
-var errNoSeeds = errors.New("not a list of seeds")
+var errNoSeeds = errors.New("invalid list of seeds")
 
 // decodeSeeds is the inverse of encodeSeeds. The empty string decodes to an empty list.
 func decodeSeeds(text string) (seeds []uint64, err error) {

@@ -14,7 +14,7 @@ func (s Scenario) ForStudy() (Scenario, error) {
 		return s, nil
 	}
 	if s.userPromises() != nil {
-		return s, errors.New("a study doesn't check Promises; use lab.Test, or measure a mark with MeasureFunc")
+		return s, errors.New("studies do not support Promises; use lab.Test, or count a coverage point with MeasureFunc")
 	}
 	s.purpose = forStudy
 	if s.Server != nil {

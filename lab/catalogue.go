@@ -31,7 +31,7 @@ func base(name, title, story string) Scenario {
 
 func steady() Scenario {
 	s := base("steady", "Nothing goes wrong",
-		`One server leads and the others follow. Every operation costs the client two round trips: its own to the leader, and the leader's to a majority. Watch the latency stay constant and the leader stay the same.`)
+		`One server is the leader, and the others follow it. Every operation takes two round trips: one from the client to the leader, and one from the leader to a majority. Notice that the latency stays constant and the leader never changes.`)
 	s.Faults = func(*rand.Rand, int) sim.Schedule { return nil }
 	s.Workload = KeyValueWorkload(16, true)
 	s.Duration = 6 * time.Second
@@ -46,7 +46,7 @@ func steady() Scenario {
 
 func leaderCrash() Scenario {
 	s := base("leader-crash", "The leader crashes twice",
-		`The leader loses its memory, and whatever it had not synced to disk. No other server knows at once: clients wait until a follower's election timeout ends and it becomes leader. Compare the longest gap with the election timeout. Everything acknowledged before the crash is still there afterwards.`)
+		`When the leader crashes, it loses its memory and any data that it had not synced to disk. The other servers don't notice immediately, so clients must wait until a follower's election timeout expires and a new leader is elected. Compare the longest response gap with the election timeout. Every write that was acknowledged before the crash survives.`)
 	s.Workload = KeyValueWorkload(16, true)
 	s.Faults = func(r *rand.Rand, servers int) sim.Schedule {
 		first, second := randomTimeAfter(r, 2*time.Second), randomTimeAfter(r, 5*time.Second)
@@ -65,8 +65,8 @@ func leaderCrash() Scenario {
 }
 
 func minorityPartition() Scenario {
-	s := base("minority-partition", "A random minority is cut off, then the leader with a minority",
-		`A minority cannot agree on anything, so a leader in it must not answer. The majority goes on under a new leader. Clients reach both sides. Watch how many operations clients had to repeat because the first server could not answer, and what the old leader does when the network heals.`)
+	s := base("minority-partition", "A random minority is partitioned, then a minority with the leader",
+		`A minority cannot commit anything, so a leader on the minority side must not respond. The majority elects a new leader and continues. Clients can reach both sides. Watch how many operations the clients have to retry on another server, and what the old leader does when the partition heals.`)
 	s.Faults = func(r *rand.Rand, servers int) sim.Schedule {
 		first, second := randomTimeAfter(r, 2*time.Second), randomTimeAfter(r, 5*time.Second)
 		return sim.Schedule{
@@ -85,7 +85,7 @@ func minorityPartition() Scenario {
 
 func majorityPartition() Scenario {
 	s := base("majority-partition", "Clients can reach only a minority until the network heals",
-		`The clients and the leader's minority are on one side, the majority on the other. The majority elects a new leader, but no client can reach it. The old leader cannot commit anything, so the only safe thing is not to answer. Watch operations end as unknown, not as failed, because their requests are in a log. The service comes back by itself when the network heals.`)
+		`The clients, the leader and a minority of the servers are partitioned from the majority. The majority elects a new leader, but no client can reach it. The old leader cannot commit anything, so its only safe option is not to respond. Notice that operations end with an unknown outcome rather than a failure, because the requests are already in a log. The service recovers automatically when the partition heals.`)
 	s.Faults = func(r *rand.Rand, servers int) sim.Schedule {
 		start := randomTimeAfter(r, 2*time.Second)
 		return sim.Schedule{sim.Partition{
@@ -96,8 +96,8 @@ func majorityPartition() Scenario {
 	s.Bites = func(r *Result) error {
 		return errors.Join(
 			atLeast("messages dropped", r.Stats.MessagesDropped, 1),
-			atLeast("operations of unknown outcome", r.outcomes().Unknown, 1),
-			atLeast("milliseconds without an answer", int(r.longestGapFrom(0)/time.Millisecond), 3900),
+			atLeast("operations with an unknown outcome", r.outcomes().Unknown, 1),
+			atLeast("longest response gap in milliseconds", int(r.longestGapFrom(0)/time.Millisecond), 3900),
 		)
 	}
 	return s
@@ -105,7 +105,7 @@ func majorityPartition() Scenario {
 
 func deafLeader() Scenario {
 	s := base("deaf-leader", "An old leader can send messages but not receive any",
-		`The leader is cut off, and the others elect another. Then it can send again but not receive, so it never learns about the new leader and still acts as leader. CheckQuorum, which would make it step down, is off. Now the new leader crashes. Watch the others elect a third leader although they keep receiving heartbeats from the old one: they ignore heartbeats of an old term or ballot. Question: would they notice the problem if they had not elected another leader before?`)
+		`The leader is isolated, and the other servers elect a new one. The old leader then regains the ability to send but not to receive, so it never learns that it has been replaced. CheckQuorum, which would make it step down, is disabled. Next, the new leader crashes. Watch the other servers elect a third leader even though the first is still sending heartbeats: they ignore heartbeats from an old term or ballot. Question: would they notice the problem if they had not already elected a second leader?`)
 	s.Settings.NoCheckQuorum = true
 	s.Faults = func(r *rand.Rand, servers int) sim.Schedule {
 		start := randomTimeAfter(r, 2*time.Second)
@@ -127,8 +127,8 @@ func deafLeader() Scenario {
 }
 
 func lossy() Scenario {
-	s := base("lossy", "A bad network: loss, duplicates, reordering",
-		`One message in ten is lost, one in ten arrives twice, and one in ten is late, in both directions and for clients too. No command may be applied twice, and nothing acknowledged may be lost. Watch the slowest operations (p95 and p99): their messages were lost, so the clients had to send them again.`)
+	s := base("lossy", "An unreliable network: loss, duplication and reordering",
+		`On every link, including those to clients, one message in ten is lost, one in ten is duplicated, and one in ten is delayed. No command may be applied twice, and no acknowledged write may be lost. Watch the tail latencies (p95 and p99): these operations lost a message, so their clients had to retry.`)
 	s.Faults = func(r *rand.Rand, servers int) sim.Schedule {
 		return sim.Schedule{sim.Disturbance{
 			Span: sim.Between(time.Second, 8*time.Second),
@@ -146,7 +146,7 @@ func lossy() Scenario {
 
 func rollingRestart() Scenario {
 	s := base("rolling-restart", "Every server restarts, one at a time",
-		`This is how a cluster is upgraded: each server in turn stops for half a second and starts again from its disk. A majority is always up, so clients should only notice when the leader restarts. The clients increment a counter, so a number that is missing or returned twice would be a bug.`)
+		`This is how a cluster is upgraded: each server in turn stops for half a second and then recovers from its disk. A majority is always running, so clients should notice only the leader's restart. The clients increment a counter, so a skipped or repeated value would indicate a bug.`)
 	s.Workload = CounterWorkload()
 	s.Faults = func(r *rand.Rand, servers int) sim.Schedule {
 		var schedule sim.Schedule
@@ -177,14 +177,14 @@ func randomTimeAfter(r *rand.Rand, around time.Duration) time.Duration {
 
 func atLeast(what string, got, want int) error {
 	if got < want {
-		return fmt.Errorf("%s: %d, but the scenario promises at least %d", what, got, want)
+		return fmt.Errorf("%s: got %d, want at least %d", what, got, want)
 	}
 	return nil
 }
 
 func atMost(what string, got, want int) error {
 	if got > want {
-		return fmt.Errorf("%s: %d, but the scenario promises at most %d", what, got, want)
+		return fmt.Errorf("%s: got %d, want at most %d", what, got, want)
 	}
 	return nil
 }
@@ -192,8 +192,8 @@ func atMost(what string, got, want int) error {
 // Playground returns a fault-free scenario for interactive use in the player. Its messages are slow
 // enough to follow, and its client sends a request only when the user triggers one.
 func Playground() Scenario {
-	s := base("playground", "A quiet cluster to play with",
-		`Five servers elect a leader, and then nothing happens until you do something: send a request, crash the leader, or cut a link.`)
+	s := base("playground", "An idle cluster to experiment with",
+		`Five servers elect a leader, and then wait for you to act. Try sending a request, crashing the leader, or cutting a network link.`)
 	s.World = sim.Config{
 		Network: sim.Network{Latency: sim.LogNormal(10*time.Millisecond, 0.2)},
 		Disk:    sim.DiskTiming{Sync: sim.LogNormal(2*time.Millisecond, 0.2)},
@@ -224,7 +224,7 @@ func Playground() Scenario {
 func Sandbox() Scenario {
 	s := Playground()
 	s.Name, s.Title = "sandbox", "Five servers, and you decide what happens"
-	s.Story = `The protocol is that of the paper, without PreVote, CheckQuorum or pipelining. The client sends only your requests.`
+	s.Story = `The protocol runs as described in its paper, without PreVote, CheckQuorum or pipelining. The client sends a request only when you tell it to.`
 	s.Settings = Settings{NoPreVote: true, NoCheckQuorum: true, Plain: true}
 	s.World = sim.Config{
 		Network: sim.Network{Latency: sim.Uniform(10*time.Millisecond, 14*time.Millisecond)},
@@ -253,7 +253,7 @@ func sandboxWithOneServer() Scenario {
 	s.Name = "sandbox-single"
 	s.Title = "One client and one server"
 	s.Servers = 1
-	s.Story = `Send a request, and then crash the server. No other server can answer in its place.`
+	s.Story = `Send a request, and then crash the server. There is no other server to take over.`
 	return s
 }
 
@@ -261,7 +261,7 @@ func sandboxWithOneServer() Scenario {
 func sandboxWithReads() Scenario {
 	s := Sandbox()
 	s.Name = "sandbox-reads"
-	s.Title = "Three servers, and a client that writes and reads in turn"
+	s.Title = "Three servers and a client that alternates writes and reads"
 	s.Servers = 3
 	s.Story = `Your first request writes x, the second reads it, the third writes it again, and so on.`
 	s.Workload.Client = func() Operations {

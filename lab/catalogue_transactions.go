@@ -20,7 +20,7 @@ import (
 // list-append.
 func Transactions() Scenario {
 	s := base("transactions", "Transactions while leaders crash",
-		`Each transaction reads lists and appends to them. It is one command in the log, so all its steps happen at once, on every server.`)
+		`Each transaction reads lists and appends to them. A transaction is a single command in the log, so every server applies all its steps atomically.`)
 	s.Workload = TransactionWorkload(4)
 	s.Clients = slices.Repeat([]Load{{Sessions: 1, Think: 30 * time.Millisecond}}, 3)
 	s.Faults = func(r *rand.Rand, _ int) sim.Schedule {

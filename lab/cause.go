@@ -91,7 +91,7 @@ func FindCause(ctx context.Context, f Replay, base Scenario, p Protocol, runs in
 	case r.Failure == (Class{}):
 		return nil, errors.New("the run does not fail")
 	case f.Failure != (Class{}) && r.Failure != f.Failure:
-		return nil, fmt.Errorf("the run fails as %v, not as %v", r.Failure, f.Failure)
+		return nil, fmt.Errorf("the run fails with %v, but the replay expects %v", r.Failure, f.Failure)
 	}
 	s := &causeSearch{alternatives: alternativesOf(r, base), ctx: ctx, timeline: timelineOf(r), left: runs, riseThreshold: minRise, known: -1}
 	s.each = min(max(runs/25, minRunsPerPoint), maxRunsPerPoint)

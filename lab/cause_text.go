@@ -15,14 +15,14 @@ import (
 func (c *Cause) When() string {
 	switch c.Finding {
 	case FailsAnyway:
-		return "at no particular moment: most runs fail, whatever happens"
+		return "at no specific time: most runs fail regardless of what happens"
 	case NoJump:
-		return "at no particular moment: the failure rate rises slowly, fastest " + c.moment()
+		return "at no specific time: the failure rate rises gradually, most steeply " + c.moment()
 	case HardlyAgain:
 		return "only at the very end, " + c.moment()
 	}
 	if c.Also != nil {
-		return fmt.Sprintf("%s. The failure rate also jumps, from %.0f %% to %.0f %%, %s", c.moment(), c.Also.Before.percent(), c.Also.After.percent(), c.Also.moment())
+		return fmt.Sprintf("%s. The failure rate also jumps from %.0f %% to %.0f %% %s", c.moment(), c.Also.Before.percent(), c.Also.After.percent(), c.Also.moment())
 	}
 	return c.moment()
 }
@@ -46,9 +46,9 @@ func roundedUp(at time.Duration) time.Duration {
 // Rates returns a phrase that compares the failure rates before and after the jump.
 func (c *Cause) Rates() string {
 	if c.Finding == FailsAnyway {
-		return fmt.Sprintf("%s, even with other random numbers from the beginning on, and as few faults as possible", c.Before.share())
+		return fmt.Sprintf("%s, even with different random numbers from the start and as few faults as possible", c.Before.share())
 	}
-	text := fmt.Sprintf("%s just before this moment, ", c.Before.share())
+	text := fmt.Sprintf("%s just before this point, ", c.Before.share())
 	if c.After.Runs == 0 {
 		return text + "100 % after it"
 	}
@@ -197,9 +197,9 @@ func describeCause(e *sim.Event) string {
 	case sim.Dropped:
 		return fmt.Sprintf("%s from %s to %s is lost", MessageName(e.Message), sim.Name(e.Machine), sim.Name(e.Peer))
 	case sim.Expired:
-		return fmt.Sprintf("%s of %s expires", cmp.Or(e.TimerName, "a timer"), sim.Name(e.Machine))
+		return fmt.Sprintf("%s expires on %s", cmp.Or(e.TimerName, "a timer"), sim.Name(e.Machine))
 	case sim.Synced:
-		return fmt.Sprintf("a sync of %s ends", sim.Name(e.Machine))
+		return fmt.Sprintf("a sync completes on %s", sim.Name(e.Machine))
 	}
 	return sim.Name(e.Machine) + " " + strings.TrimPrefix(brief(*e, nil), "! ")
 }

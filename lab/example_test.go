@@ -39,8 +39,8 @@ func ExampleScenario() {
 		Schedule: sim.Schedule{sim.Crash{Span: sim.Between(time.Second, 2*time.Second), Target: sim.Leader}},
 	}
 	result := lab.Run(scenario, lab.Paxos, 1)
-	fmt.Println(result.Verdict, "with", result.LeaderChanges(), "change of the leader")
-	// Output: ok with 1 change of the leader
+	fmt.Println(result.Verdict, "with", result.LeaderChanges(), "leader change")
+	// Output: ok with 1 leader change
 }
 
 // After the leader crashes, the cluster responds again within one second, but not within 50 ms.
@@ -62,7 +62,7 @@ func ExampleExpectation() {
 func ExampleCheck() {
 	oneLeader := lab.Check("only one leader", func(t *lab.CheckT, r *lab.Result) {
 		if len(r.Leaders) != 1 {
-			t.Errorf("there were %d", len(r.Leaders))
+			t.Errorf("got %d leaders, want 1", len(r.Leaders))
 		}
 	})
 	scenario := lab.Scenario{Duration: 2 * time.Second, Expect: []lab.Expectation{oneLeader}}

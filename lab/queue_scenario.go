@@ -91,7 +91,7 @@ type handledConsumer struct {
 func (c handledConsumer) clientRole(number int, queues Queues) (clientRole, error) {
 	client, err := c.Consumer.clientRole(number, queues)
 	if c.role == nil {
-		return client, errors.New("the handler is nil; give Handle a function")
+		return client, errors.New("the handler is nil; pass a function to Handle")
 	}
 	client.role = c.role
 	return client, err
@@ -123,7 +123,7 @@ func (q Queues) Scenario(clients ...QueueClient) Scenario {
 	s.Workload = m.Workload()
 	s.invalid = cmp.Or(s.invalid, q.validate(), q.validateForScenario())
 	if s.invalid == nil && !s.draft(0).hasWorkQueue() {
-		s.invalid = errors.New("the scenario of the Queues needs a Producer and a Consumer")
+		s.invalid = errors.New("Queues.Scenario needs at least one Producer and one Consumer")
 	}
 	return s
 }
@@ -145,7 +145,7 @@ func (q Queues) validate() error {
 			return err
 		}
 		if q.getsOwnDeadLetters(name) {
-			return fmt.Errorf("DeadLetters of queue %q: its dead letters would return to it; remove the DeadLetters of one queue", name)
+			return fmt.Errorf("DeadLetters of queue %q: dead letters would loop back to this queue; remove DeadLetters from one queue in the cycle", name)
 		}
 	}
 	return nil
@@ -167,7 +167,7 @@ func validateQueueTimes(queue string, o mq.QueueOptions) error {
 	times := map[string]time.Duration{"Lease": o.Lease, "TTL": o.TTL, "Expires": o.Expires}
 	for _, field := range sortedKeys(times) {
 		if d := times[field]; d > 0 && d < time.Microsecond {
-			return fmt.Errorf("the %s of queue %q is %v; want a time with a unit, such as 30*time.Second", field, queue, d)
+			return fmt.Errorf("the %s of queue %q is %v; want a duration with a unit, such as 30*time.Second", field, queue, d)
 		}
 	}
 	return nil
@@ -180,23 +180,23 @@ const maxScenarioLease = 5 * time.Minute
 // validateForScenario returns an error for queue options that a Producer and Consumer cannot
 // exercise.
 func (q Queues) validateForScenario() error {
-	const noSubscription = "the consumers of a scenario don't subscribe, so it would have no effect; leave it out"
+	const noSubscription = "has no effect, because a scenario's consumers don't subscribe; remove the option"
 	for _, name := range sortedKeys(q) {
 		var option, advice string
 		switch o := q[name]; {
 		case o.Lease > maxScenarioLease:
 			option = "Lease"
-			advice = fmt.Sprintf("%v is too long, because a run waits until its leases end; want at most %v", o.Lease, maxScenarioLease)
+			advice = fmt.Sprintf("%v is too long, because a run waits for its leases to expire; want at most %v", o.Lease, maxScenarioLease)
 		case o.DeadLetterExchange != "":
-			option, advice = "DeadLetterExchange", "a scenario has no exchanges; name a queue in DeadLetters, or write a script"
+			option, advice = "DeadLetterExchange", "scenarios do not support exchanges; name a queue in DeadLetters, or use a script"
 		case o.SingleActive:
-			option, advice = "SingleActive", noSubscription+", and use one Consumer"
+			option, advice = "SingleActive", noSubscription+" and use a single Consumer"
 		case o.AutoDelete:
 			option, advice = "AutoDelete", noSubscription
 		case o.Expires > 0:
-			option, advice = "Expires", "a scenario can't check a queue that is deleted; use TTL to let messages expire"
+			option, advice = "Expires", "a scenario cannot check a queue that is deleted; use TTL to expire messages instead"
 		case o.Owner != 0:
-			option, advice = "Owner", "a scenario has no gateways; leave it out"
+			option, advice = "Owner", "scenarios do not support gateways; remove the option"
 		default:
 			continue
 		}
@@ -265,7 +265,7 @@ func (p Producer) clientRole(number int, queues Queues) (c clientRole, err error
 	case !(p.Rate > 0 && p.Rate <= 10_000):
 		err = fmt.Errorf("the Producer's Rate is %v; want more than 0 and at most 10000 messages per second", p.Rate)
 	case !(p.Poison >= 0 && p.Poison <= 1):
-		err = fmt.Errorf("the Producer's Poison is %v; want a share from 0 to 1, such as 0.01", p.Poison)
+		err = fmt.Errorf("the Producer's Poison is %v; want a fraction between 0 and 1, such as 0.01", p.Poison)
 	default:
 		err = validateTime("the Producer's Reconnect", p.Reconnect)
 	}
@@ -294,7 +294,7 @@ func (c Consumer) receiver() Receiver {
 // numbers that lack a unit.
 func validateTime(field string, d time.Duration) error {
 	if d != 0 && (d < time.Microsecond || d > time.Hour) {
-		return fmt.Errorf("%s is %v; want a time from 1µs to 1h, such as 50*time.Millisecond", field, d)
+		return fmt.Errorf("%s is %v; want a duration between 1µs and 1h, such as 50*time.Millisecond", field, d)
 	}
 	return nil
 }

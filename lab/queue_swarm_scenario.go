@@ -6,7 +6,7 @@ func queueSwarm() Scenario {
 	return named(Scenario{
 		Name:  queueSwarmName,
 		Title: "A message queue with random faults, queues and clients",
-		Story: `The seed chooses the faults and how often they happen, as in swarm. It also chooses the queues with their delivery contracts, leases, limits and dead letters, the logs with their consumer groups, and the exchanges. Clients crash, are cut off or are paused for longer than their leases. They return, postpone, reject and forget messages, and extend leases. Queues are purged, deleted and declared again, and bindings are removed. Gateways take locks and messages, and expire. Then a quorum is healed, and clients must receive every confirmed message that is left.`,
+		Story: `As in the swarm scenario, the seed determines the kinds and frequency of faults. It also configures the queues (delivery guarantees, leases, limits and dead-lettering), the logs and their consumer groups, and the exchanges. Clients crash, are partitioned, or pause until their leases expire. They also return, postpone, reject and abandon messages, and extend leases. Queues are purged, deleted and redeclared, and bindings are removed. Gateways acquire locks and messages, and then expire. Finally, a quorum is healed, and the clients must receive every confirmed message that remains.`,
 	}.withKind(swarmKind{draw: drawQueueRun}))
 }
 

@@ -81,7 +81,7 @@ func (r *Result) Annotations() []linearizability.Annotation {
 	}
 	for _, l := range r.Leaders {
 		all = append(all, linearizability.Annotation{
-			Lane: LeadersLane, Description: fmt.Sprintf("%s leads term %d", names.Of(l.Leader), l.Term), Start: r.judgeTime(l.At),
+			Lane: LeadersLane, Description: fmt.Sprintf("%s is the leader for term %d", names.Of(l.Leader), l.Term), Start: r.judgeTime(l.At),
 		})
 	}
 	return all

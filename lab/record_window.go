@@ -69,7 +69,7 @@ func (r *Result) Stretch(w Window, times []time.Duration, limit int) Stretch {
 		high = low + limit
 		s.Start, s.End = times[low], times[high-1]
 		if w.Length > 0 {
-			s.Note = fmt.Sprintf("Of the %d events between the times asked for, %d are shown; ", all, limit)
+			s.Note = fmt.Sprintf("The requested window contains %d events, of which %d are shown; ", all, limit)
 		}
 	}
 	s.First, s.Last = uint64(low+1), uint64(high)
@@ -92,7 +92,7 @@ func (r *Result) WindowNote(s Stretch, all int) string {
 	if shown == all {
 		return ""
 	}
-	return fmt.Sprintf("this is a window of %d of the run's %d events, from %v to %v of %v.",
+	return fmt.Sprintf("this view covers %d of the run's %d events, from %v to %v in a run of %v.",
 		shown, all, s.Start.Round(time.Microsecond), s.End.Round(time.Microsecond), r.Length.Round(time.Microsecond))
 }
 

@@ -33,7 +33,7 @@ var draw func(r *Result, w Window) []Artifact
 
 // errNoDrawing tells the user how to enable HTML reports and figures. Rendering lives in a separate
 // package so that tests don't have to depend on fonts and plotting code.
-var errNoDrawing = errors.New(`pages and pictures need package report: add import _ "quorumlab/report" to your test or program`)
+var errNoDrawing = errors.New(`HTML reports and figures require package report; add import _ "quorumlab/report" to your test or program`)
 
 // DrawWith registers the function that renders the HTML report and the figures for a run. Package
 // report calls it during initialisation. If no function is registered, results are written only as
@@ -193,7 +193,7 @@ const lastEvents = 300
 func (r *Result) writeLastEvents(path string) error {
 	var b strings.Builder
 	b.WriteString(r.Account() + "\n" + r.Details())
-	fmt.Fprintf(&b, "\nThe last %d events, one by one:\n", lastEvents)
+	fmt.Fprintf(&b, "\nLast %d events:\n", lastEvents)
 	for _, e := range r.lastEvents(lastEvents) {
 		fmt.Fprintln(&b, r.Protocol.hosts().Event(&e))
 	}

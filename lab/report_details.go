@@ -25,18 +25,18 @@ func (r *Result) Details() string {
 		}
 	}
 	if r.Violation != "" {
-		part(fmt.Sprintf("The check that fails (%v):", r.Failure), r.Violation)
+		part(fmt.Sprintf("Failed check (%v):", r.Failure), r.Violation)
 	}
-	part("Where in the source, the innermost call first:", strings.Join(r.PanicCalls(), "\n"))
+	part("Stack trace (innermost call first):", strings.Join(r.PanicCalls(), "\n"))
 	if r.Report.Verdict == linearizability.VerdictViolation {
-		part("Which answer is wrong:", r.Report.Explain().String())
-		part("What clients saw, which no order of the operations explains:", r.Report.String())
+		part("Incorrect response:", r.Report.Explain().String())
+		part("Client operations that cannot be linearized:", r.Report.String())
 	}
 	size := []string{names.Count(r.Scenario.Servers, "server"), names.Count(len(r.Scenario.Clients), "client"), names.Count(len(r.Operations), "operation")}
 	part(fmt.Sprintf("Run: %s on %s, seed %d, %s. Configuration:", r.Scenario.Name, r.Protocol.Name, r.Seed, strings.Join(size, ", ")), r.Configuration())
 	part("Faults:", cmp.Or(strings.Join(r.describeFaults(), "\n"), "none"))
-	part("The servers at the end:", strings.Join(r.States, "\n"))
-	part("The last events before the failure:", spaceTime(r.lastEvents(reportedEvents), r.Protocol.hosts()))
+	part("Final server states:", strings.Join(r.States, "\n"))
+	part("Last events before the failure:", spaceTime(r.lastEvents(reportedEvents), r.Protocol.hosts()))
 	return b.String()
 }
 
@@ -138,7 +138,7 @@ func describeLoad(l Load) string {
 		parts = append(parts, fmt.Sprintf("a think time of %v", l.Think))
 	}
 	if l.Rate > 0 {
-		parts = append(parts, fmt.Sprintf("a rate of %g a second", l.Rate))
+		parts = append(parts, fmt.Sprintf("a rate of %g per second", l.Rate))
 	}
 	return strings.Join(parts, " and ")
 }

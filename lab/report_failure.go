@@ -63,7 +63,7 @@ func (r *Result) account() account {
 	}
 	// The reader wrote the client programs, so a timeline of the broker's internals would not help.
 	if r.followsMessages() {
-		a.facts = append(a.facts, "The faults:\n"+indent(cmp.Or(strings.Join(r.describeFaults(), "\n"), "none")))
+		a.facts = append(a.facts, "Faults:\n"+indent(cmp.Or(strings.Join(r.describeFaults(), "\n"), "none")))
 	} else if a.story.Lines == nil {
 		a.story = r.story()
 	}
@@ -112,22 +112,22 @@ func (r *Result) describeWrongResponse() string {
 	// The explanation is based on a reduced history, so the alternative responses that it suggests
 	// may not be valid in the full history.
 	case why.OfCore && len(r.operationsInViolation()) > 0:
-		return linearizable + ": no order explains that " + describeResponses(r.operationsInViolation())
+		return linearizable + ": no sequential order explains these results: " + describeResponses(r.operationsInViolation())
 	case wrong == nil || why.OfCore || why.Unseen || why.Failed.Outcome != 0 || len(why.Because) == 0:
 		return linearizable + ": " + lowerFirst(why.String())
 	}
 	client := sim.Name(workload.ClientID(wrong.Machine))
-	return fmt.Sprintf("%s: %s got the answer %s to %s, but %s would have been correct", linearizable, client, wrong.Answer(), describeOperation(wrong), why.Instead[0])
+	return fmt.Sprintf("%s: %s received %s in response to %s, but %s would have been correct", linearizable, client, wrong.Answer(), describeOperation(wrong), why.Instead[0])
 }
 
 func describeResponses(operations []*Operation) string {
 	var all []string
 	for _, o := range operations {
-		answer := "no answer"
+		answer := "no response"
 		if o.Outcome != linearizability.OutcomeUnknown {
 			answer = fmt.Sprintf("%.60s", o.Answer())
 		}
-		all = append(all, fmt.Sprintf("%s got %s to %s", sim.Name(workload.ClientID(o.Machine)), answer, describeOperation(o)))
+		all = append(all, fmt.Sprintf("%s received %s for %s", sim.Name(workload.ClientID(o.Machine)), answer, describeOperation(o)))
 	}
 	return strings.Join(all, ", and ")
 }
@@ -147,10 +147,10 @@ func (r *Result) facts(story narrator.Story) []string {
 	const shownCalls = 3
 	var all []string
 	if calls := r.PanicCalls(); len(calls) > 0 && (r.raisedAt() != "" || !r.Protocol.isBuiltIn()) && r.Failure.Invariant != wellFormedResponse {
-		all = append(all, "Where in the source, the innermost call first:\n"+indent(strings.Join(calls[:min(len(calls), shownCalls)], "\n")))
+		all = append(all, "Stack trace (innermost call first):\n"+indent(strings.Join(calls[:min(len(calls), shownCalls)], "\n")))
 	}
 	if r.Failure.Judge == Live && story.Logs == "" && !r.followsMessages() {
-		all = append(all, fmt.Sprintf("The servers at %.3f s:\n%s", r.Length.Seconds(), indent(strings.Join(r.States, "\n"))))
+		all = append(all, fmt.Sprintf("Server states at %.3f s:\n%s", r.Length.Seconds(), indent(strings.Join(r.States, "\n"))))
 	}
 	return append(all, strings.TrimSpace(r.overload()), r.plan.describeProbes(), r.adviseOnQuorumCheck(story), r.adviseOnMethods(story))
 }
@@ -163,8 +163,8 @@ func (r *Result) adviseOnQuorumCheck(story narrator.Story) string {
 	if r.Failure != livenessFailure || !isDisturbed || !hasLeader || !swarm.IsConfiguration(r.plan.Config) || r.plan.Settings.NoCheckQuorum {
 		return ""
 	}
-	return "A server that is still faulty can reach the others. Raft needs CheckQuorum and PreVote to recover then.\n" +
-		`If your protocol doesn't promise that, add "check-quorum": "off" to the scenario's Set.`
+	return "A server that is still faulty can disrupt the others. Raft needs CheckQuorum and PreVote to recover from this.\n" +
+		`If your protocol doesn't guarantee such recovery, add "check-quorum": "off" to the scenario's Set.`
 }
 
 // adviseOnMethods returns a hint that names the methods that a user's leader-based protocol should
@@ -174,7 +174,7 @@ func (r *Result) adviseOnMethods(story narrator.Story) string {
 	if story.Lacks == "" || p.isBuiltIn() || p.Programs != nil || r.driverServers || p.Promises().NoLeader || r.Scenario.Servers == 1 {
 		return ""
 	}
-	return fmt.Sprintf("For a fuller story, give your server %s. See go doc quorumlab/node Status.", story.Lacks)
+	return fmt.Sprintf("For a more detailed timeline, implement %s on your server. See go doc quorumlab/node Status.", story.Lacks)
 }
 
 // sentence capitalises text and ends it with a full stop.
@@ -206,7 +206,7 @@ func abridged(lines []string) (all []string) {
 	const first, last = 9, 3
 	lines = slices.DeleteFunc(slices.Clone(lines), func(line string) bool { return strings.TrimSpace(line) == "" })
 	if leftOut := len(lines) - first - last; leftOut > 1 {
-		lines = slices.Replace(lines, first, len(lines)-last, fmt.Sprintf("(%d lines left out)", leftOut))
+		lines = slices.Replace(lines, first, len(lines)-last, fmt.Sprintf("(%d lines omitted)", leftOut))
 	}
 	for _, line := range lines {
 		all = append(all, indent(line))
@@ -218,7 +218,7 @@ func abridged(lines []string) (all []string) {
 func lastLines(lines []string) []string {
 	const maxLines = 20
 	if earlier := len(lines) - maxLines; earlier > 0 {
-		return append([]string{fmt.Sprintf("(%s before)", names.Count(earlier, "step"))}, lines[earlier:]...)
+		return append([]string{fmt.Sprintf("(%s omitted)", names.Count(earlier, "earlier step"))}, lines[earlier:]...)
 	}
 	return lines
 }

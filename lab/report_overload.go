@@ -46,10 +46,10 @@ func (r *Result) overload() string {
 	for i := range syncs {
 		name := r.Protocol.hosts().Of(node.ID(i + 1))
 		if syncs[i].count >= manySyncs {
-			fmt.Fprintf(&b, "%s is overloaded at %v: %d syncs are under way, which its disk completes one after another.\n", name, syncs[i].at, syncs[i].count)
+			fmt.Fprintf(&b, "%s is overloaded at %v: %d syncs are pending, and its disk completes them one at a time.\n", name, syncs[i].at, syncs[i].count)
 		}
 		if events[i].count >= manyEvents {
-			fmt.Fprintf(&b, "%s is overloaded at %v: %d messages and timers wait in its inbox.\n", name, events[i].at, events[i].count)
+			fmt.Fprintf(&b, "%s is overloaded at %v: %d messages and timers are waiting in its inbox.\n", name, events[i].at, events[i].count)
 		}
 	}
 	return b.String()

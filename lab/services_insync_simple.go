@@ -14,7 +14,7 @@ func insyncSimple() Scenario {
 	topic := insyncload.Topic{Partitions: 1, Acks: insync.AcksAll, MinInSync: 2}
 	return Scenario{
 		Name: "insync-simple", Title: "One producer, a log with in-sync replicas and a consumer group",
-		Story: `The producer C2 sends 100 records a second with acks=all. The leader confirms a record when both followers have fetched it. Only then may the consumer C3 read it, which works on it for 5 ms on average. C1 is the controller. Question: what changes for the producer with acks=1, and what changes for the consumer?`,
+		Story: `The producer, C2, sends 100 records per second with acks=all. The leader acknowledges a record once both followers have fetched it. Only then can the consumer, C3, read the record, which takes 5 ms on average to process. C1 is the controller. Question: with acks=1, what changes for the producer, and what changes for the consumer?`,
 
 		Servers:  3,
 		World:    localNetwork(),

@@ -40,7 +40,7 @@ func parseChoices(files []choiceFile) (choices []sim.Choice, err error) {
 		}
 		for _, servers := range file.Servers {
 			if _, named := servers.Machines(); !named && servers != "" {
-				return nil, fmt.Errorf("roles: fault %d: servers: %.40q are no names; want a list such as S1+S2", i+1, servers)
+				return nil, fmt.Errorf("roles: fault %d: servers: invalid value %.40q; want server names such as S1+S2", i+1, servers)
 			}
 		}
 		choices = append(choices, sim.Choice{Fault: f, Servers: file.Servers})

@@ -70,9 +70,9 @@ func (s Scenario) checkWorks(p Protocol, seed uint64) (err error) {
 	case r.Violation != "":
 		return errors.New(r.Violation)
 	case len(r.Operations) > 0 && r.outcomes().OK == 0:
-		return errors.New("no operation was answered")
+		return errors.New("no operation completed")
 	case !involved:
-		return fmt.Errorf("no server sends a message to %s", sim.Name(last))
+		return fmt.Errorf("no server sent a message to %s", sim.Name(last))
 	}
 	return nil
 }

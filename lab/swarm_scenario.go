@@ -10,7 +10,7 @@ func namedSwarm() Scenario {
 	return named(Scenario{
 		Name:     swarmName,
 		Title:    swarmTitle,
-		Story:    `The seed chooses the faults and how often they happen, the size of the cluster, and the speed and quality of its network. In the first phase everything may fail, and only safety is checked. Then a random quorum is healed while the other servers stay broken, and the service must recover.`,
+		Story:    `The seed determines the kinds and frequency of faults, the cluster size, and the network's latency and reliability. In the first phase, anything may fail, and only safety is checked. Then a random quorum is healed while the other servers remain faulty, and the service must recover.`,
 		Promises: swarmPromises,
 	}.withKind(swarmKind{draw: drawingSwarm(swarm.DrawProfiled)}))
 }

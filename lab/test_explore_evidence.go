@@ -15,25 +15,25 @@ import (
 
 // validateExplored returns an error if the scenario sets a field that Explore does not support.
 func (s Scenario) validateExplored() error {
-	const why = "has no effect, because an exploration has its own clients and no time: leave it out, or use Test"
+	const why = "is not supported, because Explore uses its own clients and does not simulate time; remove it or use Test"
 	switch {
 	case s.userBites() != nil:
-		return fmt.Errorf("the function Bites %s", why)
+		return fmt.Errorf("the Bites field %s", why)
 	case len(s.Expect) > 0:
-		return fmt.Errorf("the field Expect %s", why)
+		return fmt.Errorf("the Expect field %s", why)
 	case s.Schedule != nil:
-		return fmt.Errorf("the field Schedule %s", why)
+		return fmt.Errorf("the Schedule field %s", why)
 	case s.userPromises() != nil:
-		return fmt.Errorf("the field Promises %s", why)
+		return fmt.Errorf("the Promises field %s", why)
 	case s.Vary != nil && !s.hasFields():
-		return fmt.Errorf("the function Vary %s", why)
+		return fmt.Errorf("the Vary field %s", why)
 	}
 	for _, setting := range slices.Concat(s.edits.settings(), settingsOf(s.Set)) {
 		name, value, _ := cutSetting(setting)
 		// An exploration can honour settings that disable something, but it always uses the
 		// protocols' default options.
 		if protocolAliases[name] != nil || name != "servers" && !slices.Contains([]string{"off", "0", "0s", "false"}, value) {
-			return fmt.Errorf("%q in Set has no effect, because an exploration can only switch faults off: leave it out, or use Test", name)
+			return fmt.Errorf("%q in Set is not supported, because Explore can only disable faults; remove it or use Test", name)
 		}
 	}
 	return nil
@@ -45,7 +45,7 @@ func (s Scenario) checkWholeRun(t *testing.T, p Protocol) {
 	t.Helper()
 	for _, field := range []string{"Clients", "Duration", "Settle"} {
 		if s.has(field) {
-			t.Logf("note: %s had no effect on the schedules, only on one more run without faults.", field)
+			t.Logf("note: %s applies only to the final fault-free run, not to the explored schedules.", field)
 		}
 	}
 	var r *Result

@@ -25,7 +25,7 @@ type counterexample struct {
 }
 
 // stepTimes explains the artificial timestamps in a replayed schedule to the reader of the report.
-const stepTimes = "Step 1 begins after 10 ms, step 2 after 20 ms, and so on."
+const stepTimes = "Times are artificial: step 1 is shown at 10 ms, step 2 at 20 ms, and so on."
 
 // result converts the counterexample into a Result, so that it produces the same report and
 // artifacts as any other failing run.

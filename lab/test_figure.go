@@ -41,7 +41,7 @@ func writeJointFigure(t *testing.T, runs []*Result) {
 			t.Fatal(err)
 		}
 		if strings.HasSuffix(path, ".png") {
-			t.Logf("The figure of seed %d: %s", runs[0].Seed, path)
+			t.Logf("Latency plot for seed %d: %s", runs[0].Seed, path)
 		}
 	}
 }

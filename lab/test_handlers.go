@@ -154,7 +154,7 @@ func (w *handlerWatch) report(someSeedFailed bool) (failedByHandler bool) {
 	}
 	t.Helper()
 	if w.failsByPause.Load() > 0 && w.failsOtherwise.Load() == 0 && !w.differs.Load() {
-		t.Error("The test passes with crashes. It fails only if a consumer pauses for longer than its lease, as in a long garbage collection.")
+		t.Error("The handlers tolerate crashes. The test fails only if a consumer pauses until its lease expires, as in a long garbage collection.")
 	}
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -163,9 +163,9 @@ func (w *handlerWatch) report(someSeedFailed bool) (failedByHandler bool) {
 			continue
 		}
 		failedByHandler = true
-		const advice = "In a handler, use panic instead of assert, require or t.Error. A panic gets a full report."
+		const advice = "In a handler, call panic instead of assert, require or t.Error, because a panic produces a full failure report."
 		if run.replay == nil {
-			t.Errorf("seed %d: the test failed during this seed. %s\n%s", run.seed, advice, seedCommand(t.Name(), run.seed))
+			t.Errorf("seed %d: the test failed while this seed was running. %s\n%s", run.seed, advice, seedCommand(t.Name(), run.seed))
 			continue
 		}
 		faults := fmt.Sprint(run.replay.Schedule)

@@ -63,7 +63,7 @@ func (f *findings) reportMemory(t *testing.T) {
 	t.Helper()
 	if len(f.suspects) > 0 && f.filled.Load() == 0 {
 		slices.Sort(f.suspects)
-		t.Errorf("%s: the memory was full during the seeds %v, but not when each ran again alone: the implementation depends on something outside the run, or it needs fewer runs at a time (-parallel)",
+		t.Errorf("%s: the memory limit was exceeded while running seeds %v, but not when each was rerun alone; either the implementation depends on state outside the run, or it needs a lower -parallel value",
 			memoryIsBounded, slices.Compact(f.suspects))
 	}
 }

@@ -57,7 +57,7 @@ func (p Protocol) withMessages(s Scenario) (Protocol, error) {
 		for _, name := range strings.Split(types, "+") {
 			found[name] = true // include types too rare to have been observed
 			if strings.ContainsAny(name, unfiltered+",") {
-				err = fmt.Errorf("MessagePurposes returns %q; write the names of types without their package, joined by +, such as Prepare+Accept", types)
+				err = fmt.Errorf("MessagePurposes returned %q; want unqualified type names joined by +, such as Prepare+Accept", types)
 			}
 		}
 	}

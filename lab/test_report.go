@@ -46,7 +46,7 @@ const maxKinds = 3
 
 // mention returns a short summary of a failure, without the timeline.
 func (pt *protocolTest) mention(r *Result) string {
-	how := "in another way"
+	how := "in a different way"
 	switch {
 	case pt.reported[r.Failure]:
 		how = "in the same way"
@@ -82,11 +82,11 @@ func (pt *protocolTest) fullReport(t *testing.T) string {
 	var err error
 	stopped := pt.scenario.guarded(testLimits(), func(s Scenario) { a, original, shown, err = pt.explain(t, s) })
 	if stopped != nil {
-		return fmt.Sprintf("%s\nRepeating it has failed: %v", pt.mention(pt.failures[0]), stopped)
+		return fmt.Sprintf("%s\nThe run could not be repeated: %v", pt.mention(pt.failures[0]), stopped)
 	}
 	if err != nil {
-		const text = "%s\nSeed %d passes when it is run again. The implementation depends on something outside the run, such as the " +
-			"real time, its own random numbers, the order of a map, or state that another run left behind (%v)"
+		const text = "%s\nSeed %d passes when it is rerun, so the implementation is not deterministic. Look for uses of the wall clock, " +
+			"other sources of randomness, map iteration order, or state left over from another run (%v)"
 		return fmt.Sprintf(text, original.headline(), original.Seed, err)
 	}
 	pt.reported[shown.Failure] = true
@@ -117,7 +117,7 @@ func (pt *protocolTest) explain(t *testing.T, s Scenario) (a account, original, 
 	s.command = replayCommand(pt.root, small.Best)
 	shown = small.Best.Run(s, pt.protocol)
 	if shown.Violation == "" {
-		return a, original, nil, errors.New("its smallest run passes")
+		return a, original, nil, errors.New("the shrunk run passes")
 	}
 	a = shown.account()
 	a.where = pt.introduce(original, describeSize(shown))
@@ -150,7 +150,7 @@ func (pt *protocolTest) introduce(r *Result, size string) string {
 }
 
 func describeSize(r *Result) string {
-	faults := "no fault"
+	faults := "no faults"
 	if len(r.Faults) > 0 {
 		faults = names.Count(len(r.Faults), "fault")
 	}
@@ -161,17 +161,17 @@ func describeSize(r *Result) string {
 }
 
 func describeControl(r *Result, name string, passes bool) string {
-	same := "the same faults"
+	same := "with the same faults"
 	if len(r.Faults) == 0 {
 		same = "the same run"
 	}
 	if name != withoutBug {
-		name = "our " + name
+		name = "the built-in " + name
 	}
 	if passes {
 		return sentence(name + " passes " + same)
 	}
-	return sentence(name + " fails " + same + " too")
+	return sentence(name + " also fails " + same)
 }
 
 // compareWithControl replays a failing run of a user's protocol on a built-in protocol, and returns
@@ -208,7 +208,7 @@ func (pt *protocolTest) compareSettings() []string {
 	if slices.Equal(slices.Sorted(slices.Values(now)), slices.Sorted(slices.Values(saved))) || pt.replay.Config == nil && saved == nil {
 		return nil
 	}
-	const text = "The replay keeps its own settings, and not those that the test has now (%s). To try those, leave out -schedule."
+	const text = "The replay uses its saved settings, not the test's current settings (%s). To use the current settings, remove -schedule."
 	return []string{fmt.Sprintf(text, cmp.Or(strings.Join(now, ", "), "none"))}
 }
 
@@ -244,7 +244,7 @@ func (pt *protocolTest) writeFiles(t *testing.T, original, shown *Result) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		t.Logf("The smallest run: %s", toOpen(written))
+		t.Logf("Shrunk run: %s", toOpen(written))
 	}
 	if _, err := shown.WriteTraces(dir); err != nil {
 		t.Fatal(err)

@@ -82,7 +82,7 @@ type Script struct {
 func NewScript(t T, p Protocol, servers int) *Script {
 	t.Helper()
 	if servers < 1 {
-		t.Fatalf("servers: %d is not 1 or more", servers)
+		t.Fatalf("servers: %d is not positive", servers)
 	}
 	return Scenario{Protocols: []Protocol{p}, Servers: servers}.Script(t)
 }
@@ -95,7 +95,7 @@ func (s Scenario) startScript(t T, p Protocol, seed uint64) *Script {
 	s, notes := s.withoutUnscripted()
 	planned, err := resolve(s, p, seed)
 	if invalid := planned.World.Validate(); invalid != nil {
-		err = fmt.Errorf("in World: %w", invalid)
+		err = fmt.Errorf("invalid World: %w", invalid)
 	}
 	if err != nil {
 		t.Fatalf("%v", err)
@@ -131,7 +131,7 @@ func (s *Script) skipsFault(f sim.Fault) bool {
 	if !valid(math.MaxInt16) || valid(0) && traits.Successor == "" && traits.Members == "" {
 		return false
 	}
-	s.notes = append(s.notes, fmt.Sprintf("The fault %q was left out, because a script has only its own clients. Leave it out.", f))
+	s.notes = append(s.notes, fmt.Sprintf("The fault %q was skipped, because it needs clients that a script doesn't have. Remove it.", f))
 	return true
 }
 

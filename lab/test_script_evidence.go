@@ -92,16 +92,16 @@ func (s *Script) faultRecords(r *Result, hits []scriptHit) (all []evidence.Fault
 	for _, h := range hits {
 		record := r.withIntendedEffect(h.Hit, recordOf(h.Hit))
 		if h.written != nil && r.missedLeader(h.Hit) {
-			record.Miss = "No server was leader when it began, so it hit a random one. Call WaitForLeader before it, or name a server."
+			record.Miss = "There was no leader when the fault began, so it affected a random server. Call WaitForLeader first, or name a server."
 		}
 		add(cmp.Or(h.written, h.Fault), record)
 	}
 	for _, f := range s.untargeted {
-		add(f, evidence.Fault{Obstacle: evidence.InSchedule, Why: "One of its targets has no machine. Choose other targets."})
+		add(f, evidence.Fault{Obstacle: evidence.InSchedule, Why: "One of its targets matches no machines. Choose different targets."})
 	}
 	for _, f := range s.sim.planned {
 		if start, _ := f.Window(); start > r.Length {
-			add(f, evidence.Fault{Obstacle: evidence.InSchedule, Why: "It begins after the end of the script. Call Wait, or set a Duration."})
+			add(f, evidence.Fault{Obstacle: evidence.InSchedule, Why: "It is scheduled after the end of the script. Call Wait, or set a Duration."})
 		}
 	}
 	return all

@@ -107,7 +107,7 @@ func (m *ScriptMember) Commit() {
 	s := m.client.script
 	s.t.Helper()
 	if err := m.TryCommit(); err != nil {
-		s.t.Fatalf("commit of group %s: %v (at %v)", m.group, err, s.Now())
+		s.t.Fatalf("commit offsets for group %s: %v (at %v)", m.group, err, s.Now())
 	}
 }
 

@@ -25,7 +25,7 @@ import (
 func NewQueueScript(t T, p Protocol, servers int) *Script {
 	t.Helper()
 	if servers < 1 {
-		t.Fatalf("servers: %d is not 1 or more", servers)
+		t.Fatalf("servers: %d is not positive", servers)
 	}
 	s := Scenario{Protocols: []Protocol{p}, Servers: servers, Workload: Messaging{HashEvery: 1}.Workload()}.Script(t)
 	s.keepsTime = true
@@ -85,7 +85,7 @@ func (s *Script) isNew(kind, name string, known []string) bool {
 		return false
 	}
 	if len(s.plan.scriptMessaging().Declarations) > 0 {
-		s.t.Fatalf("the %s %q is not among the Declarations; %s", kind, name, names.Suggest(name, known))
+		s.t.Fatalf("%s %q is not declared in the scenario; %s", kind, name, names.Suggest(name, known))
 	}
 	return true
 }

@@ -174,7 +174,7 @@ func (s *Script) checkQueue(r *Result, d *drainer) {
 		r.plan.Workload.Promises = nil
 		r.Scenario.Workload.Promises = nil
 		if len(found.Notes) == 0 {
-			r.checks.AddNote("The search for an order of the operations took too long, so linearizability was not checked.")
+			r.checks.AddNote("Linearizability was not checked, because the search for a valid order took too long.")
 		}
 	}
 }

@@ -12,7 +12,7 @@ import (
 	"quorumlab/scenarios/mqjudge"
 )
 
-const notAQueue = "the servers of this script replicate no message queue: use NewQueueScript, or set the Workload to lab.Messaging{}.Workload()"
+const notAQueue = "this script's cluster does not run a message queue; use NewQueueScript, or set Workload to lab.Messaging{}.Workload()"
 
 // scriptMessaging returns the Messaging value from which the workload was built, or the zero value
 // for any other workload.

@@ -26,7 +26,7 @@ func (s *Script) reviewQueues() {
 			s.notes = append(s.notes, hint)
 		}
 		if o := options[q.name]; (o.SingleActive || o.AutoDelete) && len(commandsOf[mq.Subscribe](s)) == 0 {
-			s.notes = append(s.notes, fmt.Sprintf("SingleActive and AutoDelete have no effect on queue %q, because its consumers don't subscribe. Leave them out.", q.name))
+			s.notes = append(s.notes, fmt.Sprintf("SingleActive and AutoDelete have no effect on queue %q, because its consumers don't subscribe. Remove these options.", q.name))
 		}
 	}
 }
@@ -100,7 +100,7 @@ func (e *ScriptExchange) requireNoLostDeadLetters() {
 			continue
 		}
 		if lost := mustQuery(e.producer, mq.Statistics{Queue: name}).Discarded; lost > 0 {
-			s.t.Fatalf("DeadLetterExchange of queue %q: the queue has discarded %s, because the exchange %q was not declared yet; declare it earlier",
+			s.t.Fatalf("DeadLetterExchange of queue %q: the queue discarded %s because exchange %q did not exist yet; declare the exchange earlier",
 				name, names.Count(int(lost), "dead letter"), e.name)
 		}
 	}

@@ -13,7 +13,7 @@ import (
 // queueText describes a queue request and its response.
 func (r *Request) queueText() string {
 	command, _ := mq.Decode(r.request.Command) // already validated by ScriptClient.start
-	answer := "no answer"
+	answer := "no response"
 	if r.Answered() {
 		answer = describeResponse(command, r.answer)
 	}
@@ -45,7 +45,7 @@ func (s *Script) describeCommand(command mq.Command) string {
 	case mq.Reject:
 		return "reject " + s.describeLeases(c.Queue, c.Leases)
 	case mq.Extend:
-		return fmt.Sprintf("extend the lease of %s to %v", s.describeLeases(c.Queue, c.Leases), c.Timeout)
+		return fmt.Sprintf("extend the lease on %s to %v", s.describeLeases(c.Queue, c.Leases), c.Timeout)
 	case mq.Statistics:
 		return "count the messages in " + c.Queue
 	case mq.Append:
@@ -57,10 +57,10 @@ func (s *Script) describeCommand(command mq.Command) string {
 	case mq.Commit:
 		return fmt.Sprintf("commit offset %d of %s/%d", c.Offset, c.Log, c.Partition)
 	case mq.DescribeLog:
-		return "look up the offsets of " + c.Log
+		return "get the offsets of " + c.Log
 	case mq.Batch:
 		if len(c.Commands()) == 0 {
-			return "advance the queue's time"
+			return "advance the queue's clock"
 		}
 		return "in one batch, " + describeEach(c.Commands(), s.describeCommand)
 	case mq.Leave:
@@ -72,7 +72,7 @@ func (s *Script) describeCommand(command mq.Command) string {
 // describeResponse returns a human-readable description of the response to a queue command.
 func describeResponse(command mq.Command, answer []byte) string {
 	if err := responseError(answer); err != nil {
-		return "refused: " + err.Error()
+		return "rejected: " + err.Error()
 	}
 	switch result := reference.Result(command, answer).(type) {
 	case nil, mq.Declared, mq.Extended:
@@ -82,7 +82,7 @@ func describeResponse(command mq.Command, answer []byte) string {
 			return "already stored"
 		}
 		if result.Copies == 0 {
-			return "reached no queue"
+			return "not routed to any queue"
 		}
 		return "stored in " + names.Count(int(result.Copies), "queue")
 	case mq.Received:

@@ -47,10 +47,10 @@ func (s Scenario) Script(t T) *Script {
 	}
 	script := s.startScript(t, s.Protocols[0], seeds[0])
 	if len(s.Protocols) > 1 {
-		script.notes = append(script.notes, fmt.Sprintf("The script ran only on %s. Use RunScript to run it on all Protocols.", s.Protocols[0].Name))
+		script.notes = append(script.notes, fmt.Sprintf("The script ran only on %s. Use RunScript to run it on every protocol in Protocols.", s.Protocols[0].Name))
 	}
 	if s.Seeds > 1 {
-		script.notes = append(script.notes, "Seeds had no effect. Use RunScript to run the script several times.")
+		script.notes = append(script.notes, "Seeds had no effect. Use RunScript to run the script with multiple seeds.")
 	}
 	t.Cleanup(script.check)
 	return script
@@ -129,19 +129,19 @@ func judgeScripts(t *testing.T, all []scriptEvidence) {
 // unusedByScripts maps each Scenario field that scripts ignore to advice on what to do instead.
 var unusedByScripts = map[string]string{
 	"Clients":        "Send requests with Put, Get or Start.",
-	"Roam":           "Choose the servers with Script.Client.",
+	"Roam":           "Use Script.Client to choose which servers to contact.",
 	"Transfers":      "Call TransferLeadership.",
 	"TransfersUntil": "Call TransferLeadership.",
 	"Changes":        "Call ChangeMembership.",
-	"Due":            "Call Put or Get when an answer is due.",
-	"Vary":           "Set the fields themselves.",
+	"Due":            "Call Put or Get when the cluster must be available.",
+	"Vary":           "Set the scenario's fields directly.",
 }
 
 // withoutUnscripted returns a copy of s with Vary and any settings that scripts do not support
 // removed. It also returns a note for each field or setting that the script will ignore.
 func (s Scenario) withoutUnscripted() (_ Scenario, notes []string) {
 	note := func(what, advice string) {
-		notes = append(notes, what+" had no effect on the script. Leave it out. "+advice)
+		notes = append(notes, what+" had no effect on the script and should be removed. "+advice)
 	}
 	for _, e := range s.edits.list {
 		_, err := parseChange(e.name, e.value)
@@ -149,9 +149,9 @@ func (s Scenario) withoutUnscripted() (_ Scenario, notes []string) {
 		case e.isAssignment():
 			continue
 		case err != nil:
-			note(fmt.Sprintf("%q in Set", e.name), "It is a field of the swarm.")
+			note(fmt.Sprintf("%q in Set", e.name), "It applies only to the swarm.")
 		case e.name == "retries", e.name == "client-backoff":
-			note("The setting "+e.name, "Its clients ask until their Timeout.")
+			note("The setting "+e.name, "Script clients retry until their Timeout expires.")
 		case settingsTable[i].needs == needsCommands:
 			note("The setting "+e.name, unusedByScripts["Clients"])
 		default:
@@ -168,9 +168,9 @@ func (s Scenario) withoutUnscripted() (_ Scenario, notes []string) {
 	s.Vary = nil
 	switch d := s.draft(0); {
 	case all.Workload.Driver != nil && !d.replicatesQueue():
-		note("The Workload's Driver and its checks", "Send requests with Do or Read.")
+		note("The Workload's Driver, including its checks,", "Send requests with Do or Read.")
 	case len(d.scriptMessaging().Roles) > 0:
-		note("The Roles", "Call Queue or Log.")
+		note("Messaging.Roles", "Call Queue or Log.")
 	}
 	return s, notes
 }
@@ -183,7 +183,7 @@ func (s Scenario) forScript() (Scenario, error) {
 	s.Protocols = slices.Clone(s.Protocols)
 	for i, p := range s.Protocols {
 		if p.Server == nil {
-			return s, fmt.Errorf("the protocol %q has no Server", p.Name)
+			return s, fmt.Errorf("protocol %q has no Server", p.Name)
 		}
 		s.Protocols[i] = s.extended(p)
 	}
@@ -191,7 +191,7 @@ func (s Scenario) forScript() (Scenario, error) {
 		s.Protocols = append([]Protocol{s.implementation()}, s.Protocols...)
 	}
 	if len(s.Protocols) == 0 {
-		return s, errors.New("the scenario has no Server and no Protocols: set one of them")
+		return s, errors.New("the scenario has neither Server nor Protocols; set one of them")
 	}
 	s.Name = cmp.Or(s.Name, "script")
 	s.purpose = forScript
@@ -214,7 +214,7 @@ func (s Scenario) scriptSeeds() ([]uint64, error) {
 // validateScriptFields returns an error for the first field that is invalid in a script.
 func (s Scenario) validateScriptFields() error {
 	if len(s.userPromises()) > 0 {
-		return errors.New("a script doesn't check Promises: leave them out, and look at Result.Marks in Bites")
+		return errors.New("scripts do not support Promises; remove the field, and check Result.Marks in a Bites function instead")
 	}
 	for _, field := range []string{"Servers", "Spares", "Seeds", "Duration", "Settle", "Timeout"} {
 		if value := reflect.ValueOf(s).FieldByName(field); value.Int() < 0 {
@@ -222,7 +222,7 @@ func (s Scenario) validateScriptFields() error {
 		}
 	}
 	if w := s.Workload; w.Machine == nil && !isEmptyWorkload(w) && s.Server == nil {
-		return errors.New("the Workload has no Machine, which Protocols replicate")
+		return errors.New("the Workload has no Machine for the Protocols to replicate")
 	}
 	return nil
 }

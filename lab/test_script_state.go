@@ -145,7 +145,7 @@ func (s *Script) WaitForSameState(servers ...node.ID) {
 	for _, id := range servers {
 		s.t.Errorf("%s after %v: %s", sim.Name(id), leaderWithin, s.State(id))
 	}
-	s.t.Fatalf("the servers do not have the same state (at %v)", s.Now())
+	s.t.Fatalf("the servers did not converge to the same state (at %v)", s.Now())
 }
 
 // TransferLeadership transfers leadership to the given server and waits for the transfer to
@@ -160,7 +160,7 @@ func (s *Script) TransferLeadership(to node.ID) {
 // to complete. It fails the test if this takes more than ten seconds.
 func (s *Script) ChangeMembership(servers ...node.ID) {
 	s.t.Helper()
-	s.note(s.Now(), "change the members to %s", sim.Machines(servers...))
+	s.note(s.Now(), "change the membership to %s", sim.Machines(servers...))
 	s.changes++
 	s.administer(rsm.ChangeMembership{ID: s.changes, Servers: servers}, func(c *ScriptClient) bool { return c.adminDone })
 }
@@ -171,7 +171,7 @@ func (s *Script) administer(admin node.Message, done func(c *ScriptClient) bool)
 	c := s.Client()
 	c.act(func(c *ScriptClient) { c.admin = admin })
 	if !s.waitUntil(leaderWithin, func() bool { return done(c) }) && !s.hangs {
-		s.t.Fatalf("%v was not done within %v (at %v)", admin, leaderWithin, s.Now())
+		s.t.Fatalf("%v did not complete within %v (at %v)", admin, leaderWithin, s.Now())
 	}
 	c.act(func(c *ScriptClient) { c.admin = nil })
 }

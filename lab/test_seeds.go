@@ -76,7 +76,7 @@ func (pt *protocolTest) testSeries(t *testing.T, s series) {
 		return selected
 	})
 	if why := pt.whyStopped(); why != "" {
-		t.Logf("Further seeds were not run, because %s.", why)
+		t.Logf("Skipped the remaining seeds: %s.", why)
 	}
 }
 
@@ -133,7 +133,7 @@ func seedsBetween(first, last uint64) iter.Seq[uint64] {
 	}
 }
 
-var errNotRun = errors.New("it was not run, because another seed has ended the test")
+var errNotRun = errors.New("skipped, because another seed aborted the test")
 
 // runSeed performs all the runs for one seed, including the determinism check if the seed is
 // selected for it.
@@ -153,7 +153,7 @@ func (pt *protocolTest) runSeed(among series, seed uint64) (o seedOutcome) {
 		o.problems = append(o.problems, r.explainNoVerdict())
 	case r.Verdict == linearizability.VerdictOK && !among.skipsBites:
 		if err := r.bitesInTest(); err != nil {
-			o.problems = append(o.problems, fmt.Errorf("the run does not test what the scenario is for: %w", err))
+			o.problems = append(o.problems, fmt.Errorf("the run did not exercise the scenario's intended behaviour: %w", err))
 		}
 	}
 	isOnlySeed := testflags.Given("seed") && !testflags.Given("seeds")
@@ -198,9 +198,9 @@ func (r *Result) explainNoVerdict() error {
 	case r.uncheckedQueue != "":
 		return errors.New("no verdict. " + r.uncheckedQueue)
 	case r.Scenario.Workload.Driver != nil:
-		return errors.New("no verdict: the workload's driver could not check everything, so its Findings are not Complete")
+		return errors.New("no verdict: the workload's driver could not finish its checks (Findings.Complete is false)")
 	}
-	return fmt.Errorf("no verdict within %v; use fewer or slower clients, or several keys, which are checked separately", historyTimeout)
+	return fmt.Errorf("no verdict: the linearizability check timed out after %v; use fewer or slower clients, or more keys, which are checked separately", historyTimeout)
 }
 
 // reportSeed reports a seed's outcome to t. It is normally the body of the seed's subtest.

@@ -30,7 +30,7 @@ func requireTime(t *testing.T, protocols int) {
 	}
 	left := time.Until(deadline)
 	if testflags.For > (left-reportTime)/time.Duration(protocols) {
-		t.Fatalf("-for: each protocol needs %v, and a report %v, but go test stops in %v; add -timeout 0", testflags.For, reportTime, left.Round(time.Second))
+		t.Fatalf("-for: the test needs %v per protocol plus %v for reporting, but go test will time out in %v; add -timeout 0", testflags.For, reportTime, left.Round(time.Second))
 	}
 }
 
@@ -45,7 +45,7 @@ func (pt *protocolTest) testFor(t *testing.T, first uint64, length time.Duration
 	}
 	search := timedSearch{began: time.Now(), length: length}
 	pt.testSeries(t, search.series(first))
-	t.Logf("-for: %d further seeds passed and %d failed in %v", search.passed, search.failed, time.Since(search.began).Round(time.Second))
+	t.Logf("-for: %d additional seeds passed and %d failed in %v", search.passed, search.failed, time.Since(search.began).Round(time.Second))
 }
 
 // timedSearch counts the seeds that pass and fail during a -for search.
