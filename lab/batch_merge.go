@@ -194,8 +194,9 @@ func (m *Merged) finish() {
 	for i := range m.Kinds {
 		m.Kinds[i].Rate = RateOf(m.Kinds[i].Times, m.tested())
 	}
+	category := func(k FailureKind) string { return cmp.Or(string(k.Judge), k.Verdict) }
 	slices.SortStableFunc(m.Kinds, func(a, b FailureKind) int {
-		return cmp.Or(cmp.Compare(b.Times, a.Times), cmp.Compare(a.String(), b.String()))
+		return cmp.Or(cmp.Compare(b.Times, a.Times), cmp.Compare(category(a), category(b)), cmp.Compare(a.Invariant, b.Invariant))
 	})
 	m.Failing = m.FailureRate()
 	slices.Sort(m.Differing)

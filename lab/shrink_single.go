@@ -1,6 +1,8 @@
 package lab
 
 import (
+	"cmp"
+	"fmt"
 	"math"
 	"reflect"
 	"slices"
@@ -164,7 +166,6 @@ func (s *shrinker) nameMessages() bool {
 // scattered throughout the run.
 func (s *shrinker) groupsOfMessages() {
 	whole := s.best
-	groupOf := func(f sim.Fault) string { return schedules.WithField(f, "Nth", 0).Label() }
 	groups := make(map[string]bool)
 	loose, pinned := s.removableFaults()
 	for _, f := range loose {
@@ -177,6 +178,20 @@ func (s *shrinker) groupsOfMessages() {
 			return whole.with(slices.DeleteFunc(slices.Clone(loose), isRemoved), pinned)
 		})
 	})
+}
+
+// groupOf returns the key by which groupsOfMessages groups and sorts a fault. The order affects the
+// result of shrinking, so the key is built from the fault's fields and not from display text, which
+// may be reworded. Single-message faults have the same key as in release 0.7.
+func groupOf(f sim.Fault) string {
+	if namesMessage(f) {
+		field := func(name string) string { return reflect.ValueOf(f).FieldByName(name).String() }
+		return fmt.Sprintf("%s from %s to %s %s", cmp.Or(field("Types"), "message"), field("From"), field("To"), field("Is"))
+	}
+	if target := cmp.Or(sim.TraitsOf(f).Cuts, sim.TargetOf(f)); target != "" {
+		return string(target) + " " + f.Kind()
+	}
+	return f.Kind()
 }
 
 // roundMessage simplifies the single-message fault at index i, by turning it into a loss or
