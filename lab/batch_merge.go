@@ -82,9 +82,9 @@ func MergeResults(paths ...string) ([]*Merged, error) {
 
 // isEmptyFile reports whether a results file is empty or was truncated within its first line.
 func isEmptyFile(path string) bool {
-	const longestHead = 1 << 16
+	const maxHeadBytes = 1 << 16
 	info, err := os.Stat(path)
-	if err != nil || !info.Mode().IsRegular() || info.Size() > longestHead {
+	if err != nil || !info.Mode().IsRegular() || info.Size() > maxHeadBytes {
 		return false
 	}
 	text, err := os.ReadFile(path)
