@@ -30,9 +30,9 @@ func init() {
 	if !testing.Testing() {
 		return // register the flags only in test binaries
 	}
-	flag.BoolVar(&gradeEnabled, "grade", false, "grade what you have written")
-	flag.StringVar(&pages, "grade.pages", "", "write pages with counterexamples to `DIR` (default: out, in the folder of the project)")
-	flag.StringVar(&results, "grade.results", "", "write the result of each part to `FILE`, as lines of JSON")
+	flag.BoolVar(&gradeEnabled, "grade", false, "grade your solution")
+	flag.StringVar(&pages, "grade.pages", "", "write HTML failure reports to `DIR` (default: out in the module root)")
+	flag.StringVar(&results, "grade.results", "", "write each part's result to `FILE` as JSON Lines")
 	// The student's package is initialized before the flags are parsed, and could exit during
 	// initialization, so we look for -grade in os.Args and start the supervisor now.
 	if slices.ContainsFunc(os.Args[1:], gradeFlag.MatchString) {

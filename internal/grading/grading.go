@@ -109,7 +109,7 @@ type grader struct {
 func (g *grader) mark(p Part) Mark {
 	m := Mark{Part: p}
 	if g.stopped {
-		m.Wrong = "not tried, because an earlier part was stopped"
+		m.Wrong = "not tried, because an earlier part exceeded its time or memory limit"
 		m.notTried = true
 		return m
 	}
@@ -117,9 +117,9 @@ func (g *grader) mark(p Part) Mark {
 		switch before, graded := g.marks[need]; {
 		case graded && before.Wrong == "":
 		case before.Half && p.Simple != nil:
-			m.Wrong = fmt.Sprintf("only the simple cases are tried before %s is done", need)
+			m.Wrong = fmt.Sprintf("only the simple cases are tried until part %q passes", need)
 		default:
-			m.Wrong = fmt.Sprintf("not tried before %s is done", need)
+			m.Wrong = fmt.Sprintf("not tried until part %q passes", need)
 			m.notTried = true
 			return m
 		}
@@ -191,7 +191,7 @@ func (r Report) String() string {
 	var b strings.Builder
 	earned, total := r.Points()
 	fmt.Fprintf(&b, "%d of %d points\n\n", earned, total)
-	rows := table.New("PART", "POINTS", "WHAT IS ASKED")
+	rows := table.New("PART", "POINTS", "TASK")
 	for _, m := range r {
 		rows.Add(m.Part.Name, fmt.Sprintf("%d of %d", m.Points(), m.Part.Points), m.Part.Asks)
 	}
@@ -201,7 +201,7 @@ func (r Report) String() string {
 			fmt.Fprintf(&b, "\n%s: %s\n", m.Part.Name, indented(m.Wrong))
 		}
 		if m.Page != "" {
-			fmt.Fprintf(&b, "  To see it, open %s\n", m.Page)
+			fmt.Fprintf(&b, "  For details, open %s\n", m.Page)
 		}
 	}
 	return b.String() + r.warnings()
@@ -247,7 +247,7 @@ type Result struct {
 func Test(t *testing.T, parts []Part) {
 	t.Helper()
 	if !gradeEnabled {
-		t.Skip("add -grade to grade what you have written")
+		t.Skip("pass -grade to grade your solution")
 	}
 	var lines io.Writer = io.Discard
 	if results != "" {

@@ -147,7 +147,7 @@ func TestGaps(t *testing.T) {
 	}
 	if strings.Contains(string(source), "// GAP") {
 		if earned, most := grading.Grade(parts(New, 1000)).Points(); earned >= most/2 {
-			t.Errorf("%d of %d points", earned, most)
+			t.Errorf("the skeleton earns %d of %d points; want less than half", earned, most)
 		}
 	}
 }
@@ -250,7 +250,7 @@ func TestWrongAnswers(t *testing.T) {
 			all := parts(student(c.prepare, c.accept), 10_000)
 			i := slices.IndexFunc(all, func(p grading.Part) bool { return p.Name == c.part })
 			report := grading.Grade([]grading.Part{all[0], all[i]})
-			if report[0].Wrong != "" || !strings.Contains(report[1].Wrong, "two values are chosen") {
+			if report[0].Wrong != "" || !strings.Contains(report[1].Wrong, "two values were chosen") {
 				t.Error(report)
 			}
 		})

@@ -37,7 +37,7 @@ func parts(make maker, states int) []grading.Part {
 				r = explore.Search(s, explore.Bounds{States: states})
 			}
 			if r.Failure != nil {
-				return fmt.Errorf("%w, after these steps:\n%s", r.Failure, strings.Join(r.Schedule, "\n"))
+				return fmt.Errorf("%w; the run consists of these steps:\n%s", r.Failure, strings.Join(r.Schedule, "\n"))
 			}
 			return nil
 		}
@@ -45,17 +45,17 @@ func parts(make maker, states int) []grading.Part {
 	slow := system(make, 2, 1, 2)
 	slow.SlowDisks = true
 	return []grading.Part{
-		{Name: "answers", Points: 20, Asks: "A proposer without competitors has its value chosen.",
+		{Name: "answers", Points: 20, Asks: "A single proposer gets its value chosen.",
 			Try: func() error { return chooses(make) }},
-		{Name: "refuses", Points: 10, Needs: []string{"answers"}, Asks: "Requests with an old number are refused with a Nack, which contains the number to beat.",
+		{Name: "refuses", Points: 10, Needs: []string{"answers"}, Asks: "A request with a stale number is rejected with a Nack that contains the promised number.",
 			Try: func() error { return refuses(make) }},
-		{Name: "two-proposers", Points: 30, Needs: []string{"answers"}, Asks: "Two proposers, with one attempt each, choose at most one value.",
+		{Name: "two-proposers", Points: 30, Needs: []string{"answers"}, Asks: "At most one value is chosen when two proposers make one attempt each.",
 			Try: search(system(make, 2, 3, 0))},
-		{Name: "another-attempt", Points: 15, Needs: []string{"answers"}, Asks: "The same with three proposers.",
+		{Name: "another-attempt", Points: 15, Needs: []string{"answers"}, Asks: "At most one value is chosen with three proposers.",
 			Try: search(system(make, 3, 3, 0))},
-		{Name: "crash", Points: 15, Needs: []string{"answers"}, Asks: "Two proposers and a single acceptor: the same if machines crash and restart.",
+		{Name: "crash", Points: 15, Needs: []string{"answers"}, Asks: "At most one value is chosen with two proposers, one acceptor, and crashes.",
 			Try: search(system(make, 2, 1, 2))},
-		{Name: "slow-disk", Points: 10, Needs: []string{"answers"}, Asks: "The same if writing to the disk also takes time.",
+		{Name: "slow-disk", Points: 10, Needs: []string{"answers"}, Asks: "At most one value is chosen when machines can also crash during a disk write.",
 			Try: search(slow)},
 	}
 }
@@ -113,7 +113,7 @@ func (c *chosen) Sent(l explore.Letter) error {
 			c.seen()
 		}
 	case c.proposal.Value != m.Proposal.Value:
-		return fmt.Errorf("two values are chosen, %s by %s and %s by %s", c.proposal, c.voters(c.proposal), m.Proposal, c.voters(m.Proposal))
+		return fmt.Errorf("two values were chosen: %s, accepted by %s, and %s, accepted by %s", c.proposal, c.voters(c.proposal), m.Proposal, c.voters(m.Proposal))
 	}
 	return nil
 }
@@ -149,7 +149,7 @@ func chooses(make maker) error {
 		steps += r.Depth
 	}
 	if !seen.Load() {
-		return fmt.Errorf("no value is chosen in any of 20 runs, with %d steps in total", steps)
+		return fmt.Errorf("no value was chosen in any of 20 runs (%d steps in total)", steps)
 	}
 	return nil
 }
@@ -172,7 +172,7 @@ func refuses(make maker) error {
 			return r.Failure
 		}
 		if !seen.Load() {
-			return fmt.Errorf("after Prepare(2.1), the acceptor never refuses %v", old)
+			return fmt.Errorf("after receiving Prepare(2.1), the acceptor never rejects %v with the expected Nack", old)
 		}
 	}
 	return nil

@@ -18,7 +18,7 @@ func TestGap(t *testing.T) {
 	}
 	if strings.Contains(string(source), "// GAP") {
 		if earned, _ := grading.Grade(parts(Index)).Points(); earned > 0 {
-			t.Errorf("%d points", earned)
+			t.Errorf("the skeleton earns %d points; want 0", earned)
 		}
 	}
 }
@@ -125,7 +125,7 @@ func TestFlaws(t *testing.T) {
 				}
 			}
 			if got := strings.Join(lost, " "); got != c.lost {
-				t.Errorf("loses %q instead of %q", got, c.lost)
+				t.Errorf("failed parts: got %q, want %q", got, c.lost)
 			}
 		})
 	}

@@ -55,7 +55,7 @@ func leaders(do func(l Leader, log []uint64) error) error {
 						Term: 3, Commit: uint64(commit), Last: uint64(len(log)), Match: match,
 						TermOf: func(index uint64) uint64 {
 							if index <= uint64(commit) || index > uint64(len(log)) {
-								panic(fmt.Sprintf("TermOf(%d): it is there for indexes from %d to %d", index, commit+1, len(log)))
+								panic(fmt.Sprintf("TermOf(%d): index out of range; want %d to %d", index, commit+1, len(log)))
 							}
 							return log[index-1]
 						},
@@ -87,7 +87,7 @@ func matches(members, entries int) [][]uint64 {
 }
 
 func describe(l Leader, log []uint64) string {
-	return fmt.Sprintf("a leader with Term %d, Commit %d and Match %v, whose entries have the terms %v", l.Term, l.Commit, l.Match, log)
+	return fmt.Sprintf("with Term=%d, Commit=%d, Match=%v and log terms %v", l.Term, l.Commit, l.Match, log)
 }
 
 // tooLittle returns an error if rule produces a commit index that is too low for some leader. If
@@ -99,7 +99,7 @@ func tooLittle(rule func(Leader) uint64, ownOnly bool) error {
 			return nil
 		}
 		if got, want := rule(l), reference(l); got < want {
-			return fmt.Errorf("%s,\nhas the new commit index %d; want %d", describe(l, log), got, want)
+			return fmt.Errorf("%s,\nIndex returned %d; want %d", describe(l, log), got, want)
 		}
 		return nil
 	})
@@ -118,9 +118,9 @@ func tooMuch(rule func(Leader) uint64) error {
 		}
 		switch {
 		case got < l.Commit:
-			return fmt.Errorf("%s,\nhas the new commit index %d: it must not go back", describe(l, log), got)
+			return fmt.Errorf("%s,\nIndex returned %d, but the commit index must never decrease", describe(l, log), got)
 		case got > l.Commit && holders <= len(l.Match)/2:
-			return fmt.Errorf("%s,\nhas the new commit index %d, but only %d of %d members store that entry", describe(l, log), got, holders, len(l.Match))
+			return fmt.Errorf("%s,\nIndex returned %d, but that entry is stored on only %d of %d members", describe(l, log), got, holders, len(l.Match))
 		}
 		return nil
 	})
@@ -136,6 +136,6 @@ func tooEarly(rule func(Leader) uint64) error {
 		if got <= reference(l) || got > l.Last || log[got-1] != 1 || slices.Contains(log, 2) || slices.Min(l.Match) >= got {
 			return nil
 		}
-		return fmt.Errorf("%s,\nhas the new commit index %d, but a member with an entry of term 2 can still be elected and replace that entry", describe(l, log), got)
+		return fmt.Errorf("%s,\nIndex returned %d, but a member with an entry from term 2 could still be elected and overwrite that entry", describe(l, log), got)
 	})
 }

@@ -10,7 +10,7 @@ import (
 func TestGrade(t *testing.T) {
 	grading.Test(t, append(parts(Index), grading.Part{
 		Name: "real", Points: 20, Unlimited: true, Needs: []string{"majority", "no-less", "no-more", "figure-8"},
-		Asks: "The real Raft passes the conformance suite with this rule.",
+		Asks: "Quorumlab's Raft passes the conformance suite when it uses your rule.",
 		Try: func() error {
 			return withOverlay("test", "./scenarios/conformance", "-count=1", "-run", "TestOurProtocolsConform/raft")
 		},
@@ -22,13 +22,13 @@ func TestGrade(t *testing.T) {
 func parts(rule func(Leader) uint64) []grading.Part {
 	rule = repeated(rule)
 	return []grading.Part{
-		{Name: "majority", Points: 20, Asks: "Entries that a majority stores are committed, if all entries are of the leader's term.",
+		{Name: "majority", Points: 20, Asks: "If all entries are from the current term, those stored on a majority are committed.",
 			Try: func() error { return tooLittle(rule, true) }},
-		{Name: "no-less", Points: 15, Needs: []string{"majority"}, Asks: "Entries of earlier terms are committed together with one of the leader's own.",
+		{Name: "no-less", Points: 15, Needs: []string{"majority"}, Asks: "Entries from earlier terms are committed along with an entry from the current term.",
 			Try: func() error { return tooLittle(rule, false) }},
-		{Name: "no-more", Points: 15, Needs: []string{"majority"}, Asks: "The commit index never goes back, and never passes what a majority stores.",
+		{Name: "no-more", Points: 15, Needs: []string{"majority"}, Asks: "The commit index never decreases, and only covers entries stored on a majority.",
 			Try: func() error { return tooMuch(rule) }},
-		{Name: "figure-8", Points: 30, Needs: []string{"majority"}, Asks: "Committed entries stay committed, in every order of elections and messages.",
+		{Name: "figure-8", Points: 30, Needs: []string{"majority"}, Asks: "Committed entries are never lost, in any interleaving of elections and messages.",
 			Try: func() error {
 				if _, err := search(rule, 3, 4, 2, 9); err != nil {
 					return err

@@ -49,7 +49,7 @@ func (m model) moves(terms uint64, entries int) (all []move) {
 		for _, voters := range m.voters(i) {
 			if m.newest() < terms {
 				all = append(all, move{func() string {
-					return fmt.Sprintf("S%d is elected by %s for term %d", i+1, names(voters), m.newest()+1)
+					return fmt.Sprintf("S%d is elected leader for term %d with votes from %s", i+1, m.newest()+1, names(voters))
 				}, func(m *model) { m.elect(i, voters) }})
 			}
 		}
@@ -58,13 +58,13 @@ func (m model) moves(terms uint64, entries int) (all []move) {
 		}
 		if len(s.log) < entries {
 			all = append(all, move{func() string {
-				return fmt.Sprintf("S%d appends a command: entry %d of term %d", i+1, len(s.log)+1, s.term)
+				return fmt.Sprintf("S%d appends entry %d (term %d)", i+1, len(s.log)+1, s.term)
 			}, func(m *model) { m.append(i) }})
 		}
 		for j := range m.servers {
 			if next := m.common(i, j); j != i && m.servers[j].term <= s.term && next < len(s.log) {
 				all = append(all, move{func() string {
-					return fmt.Sprintf("S%d copies entry %d of term %d to S%d", i+1, next+1, s.log[next], j+1)
+					return fmt.Sprintf("S%d replicates entry %d (term %d) to S%d", i+1, next+1, s.log[next], j+1)
 				}, func(m *model) { m.copy(i, j) }})
 			}
 		}
@@ -161,9 +161,9 @@ func (m *model) decide(leader int, rule func(Leader) uint64) error {
 	})
 	switch {
 	case commit < s.commit:
-		return fmt.Errorf("the commit index of S%d goes back from %d to %d", leader+1, s.commit, commit)
+		return fmt.Errorf("S%d's commit index decreases from %d to %d", leader+1, s.commit, commit)
 	case commit > uint64(len(s.log)):
-		return fmt.Errorf("the commit index of S%d is %d, but its log ends with %d", leader+1, commit, len(s.log))
+		return fmt.Errorf("S%d's commit index is %d, but its last log index is %d", leader+1, commit, len(s.log))
 	}
 	s.commit = commit
 	for index := range commit {
@@ -172,7 +172,7 @@ func (m *model) decide(leader int, rule func(Leader) uint64) error {
 			m.committed = append(m.committed, term)
 		}
 		if m.committed[index] != term {
-			return fmt.Errorf("State Machine Safety: S%d commits entry %d of term %d, but the one of term %d was already committed", leader+1, index+1, term, m.committed[index])
+			return fmt.Errorf("State Machine Safety: S%d commits entry %d from term %d, but an entry from term %d was already committed at that index", leader+1, index+1, term, m.committed[index])
 		}
 	}
 	return nil
@@ -184,7 +184,7 @@ func (m model) complete() error {
 	for i, s := range m.servers {
 		for index, term := range m.committed {
 			if s.leads && s.term == m.newest() && (index >= len(s.log) || s.log[index] != term) {
-				return fmt.Errorf("Leader Completeness: S%d is leader of term %d without the committed entry %d of term %d", i+1, s.term, index+1, term)
+				return fmt.Errorf("Leader Completeness: S%d is the leader in term %d, but is missing committed entry %d (term %d)", i+1, s.term, index+1, term)
 			}
 		}
 	}
@@ -239,7 +239,7 @@ func search(rule func(Leader) uint64, servers int, terms uint64, entries, depth 
 					for _, s := range append(n.steps, move) {
 						steps.WriteString(s.text() + "\n")
 					}
-					text := fmt.Sprintf("these steps break it:\n%s%v", steps.String(), broken)
+					text := fmt.Sprintf("the following steps lead to a violation:\n%s%v", steps.String(), broken)
 					return len(seen), &grading.Counterexample{Text: text, Summary: broken.Error()}
 				}
 				if key := m.key(); !seen[key] {

@@ -25,7 +25,7 @@ func TestGaps(t *testing.T) {
 	}
 	if strings.Contains(string(source), "// GAP") {
 		if earned, _ := grading.Grade(parts(exercise, 300)).Points(); earned > 0 {
-			t.Errorf("%d points", earned)
+			t.Errorf("the skeleton earns %d points; want 0", earned)
 		}
 	}
 }
@@ -157,12 +157,12 @@ func TestFlaws(t *testing.T) {
 				if m.Wrong != "" && first == "" {
 					first = m.Part.Name
 					if strings.Count(m.Wrong, "\n") > 9 {
-						t.Error("too long:", m.Wrong)
+						t.Error("the failure report is too long:", m.Wrong)
 					}
 				}
 			}
 			if first != part {
-				t.Errorf("%q reveals it, not %q", first, part)
+				t.Errorf("first failed part: got %q, want %q", first, part)
 			}
 		})
 	}

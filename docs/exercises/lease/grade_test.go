@@ -29,15 +29,15 @@ func parts(make maker, stories int) []grading.Part {
 		return grading.Part{Name: name, Points: points, Asks: asks, Needs: needs, Try: func() error { return s.compare(make, stories) }}
 	}
 	return []grading.Part{
-		part("order", 15, "One consumer gets the messages in order, each once, and acknowledges them.",
+		part("order", 15, "A single consumer receives each message once, in order, and acknowledges it.",
 			setting{[]kind{publish, receive, acknowledge}, 1, often}),
-		part("exclusive", 20, "No consumer receives a message that another one holds.",
+		part("exclusive", 20, "A leased message is not delivered to another consumer.",
 			setting{[]kind{publish, receive, receive, acknowledge}, 3, often}, "order"),
-		part("expiry", 25, "When its lease ends, a message is delivered again, from its old place.",
+		part("expiry", 25, "When its lease expires, a message is redelivered from its original position.",
 			setting{[]kind{publish, receive, receive, acknowledge, wait}, 3, often}, "exclusive"),
-		part("late", 25, "Only the holder of a lease can acknowledge the message, and only while the lease lasts.",
+		part("late", 25, "Only the lease holder can acknowledge a message, and only before the lease expires.",
 			setting{[]kind{publish, receive, receive, meddle, wait}, 2, often}, "expiry"),
-		part("limit", 15, "A message is given up after the maximum number of deliveries.",
+		part("limit", 15, "A message is dead-lettered after the maximum number of deliveries.",
 			setting{[]kind{publish, receive, receive, acknowledge, meddle, wait, wait}, 2, 2}, "expiry"),
 	}
 }

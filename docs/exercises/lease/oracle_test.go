@@ -78,13 +78,13 @@ func sameError(got, want error) error {
 	case want == nil && got == nil:
 		return nil
 	case want == nil:
-		return fmt.Errorf("it is refused (%v), though the lease is valid", got)
+		return fmt.Errorf("Acknowledge returned %q; want nil, because the lease is valid", got)
 	case !errors.As(want, &code):
-		return fmt.Errorf("the queue of Quorumlab returns %w", want)
+		return fmt.Errorf("the reference queue returned an unexpected error: %w", want)
 	case got == nil:
-		return fmt.Errorf("it is accepted; want %q", code)
+		return fmt.Errorf("Acknowledge returned nil; want %q", code)
 	case !errors.Is(got, code):
-		return fmt.Errorf("it is refused with %q; want %q", got, code)
+		return fmt.Errorf("Acknowledge returned %q; want %q", got, code)
 	}
 	return nil
 }

@@ -114,10 +114,10 @@ func (s setting) tell(q queue, dead func() []string, story []step) (at int, told
 			q.Publish(now, body)
 		case receive:
 			d, ok := want.Receive(now, st.consumer)
-			say("consumer %d receives", st.consumer)
+			say("consumer %d calls Receive", st.consumer)
 			got, gotOK := q.Receive(now, st.consumer)
 			if gotOK != ok || ok && got != d {
-				err = fmt.Errorf("it gets %s; want %s", describe(got, gotOK), describe(d, ok))
+				err = fmt.Errorf("Receive returned %s; want %s", describe(got, gotOK), describe(d, ok))
 			}
 			if ok {
 				past = append(past, given{d, st.consumer})
@@ -143,7 +143,7 @@ func (s setting) tell(q queue, dead func() []string, story []step) (at int, told
 			err = sameError(q.Acknowledge(now, d.to, d.Number, d.Attempt), wanted)
 		}
 		if got, wanted := dead(), want.dead(); err == nil && !slices.Equal(got, wanted) {
-			err = fmt.Errorf("the queue has given up %v; want %v", got, wanted)
+			err = fmt.Errorf("Dead is %v; want %v", got, wanted)
 		}
 		if err != nil {
 			return at, told, err
@@ -181,7 +181,7 @@ func (s setting) compare(fresh func(lease time.Duration, limit uint32) (queue, f
 			}
 		}
 		_, told, err := tell(story)
-		text := fmt.Sprintf("these steps show it:\n%s\n%v", strings.Join(told, "\n"), err)
+		text := fmt.Sprintf("the following steps reproduce the failure:\n%s\n%v", strings.Join(told, "\n"), err)
 		return &grading.Counterexample{Text: text, Summary: fmt.Sprint(err)}
 	}
 	return nil

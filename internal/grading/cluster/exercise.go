@@ -70,24 +70,24 @@ func (e *Exercise) explain(f, effect *failedRun) string {
 	r := report{summary: description, rule: e.rule(f.rule)}
 	r.timeline, r.logs = e.narrate(f.run)
 	if r.timeline == "" {
-		r.timeline = fmt.Sprintf("Nothing happens on any of %d servers.\n", f.run.Scenario.Servers)
+		r.timeline = fmt.Sprintf("None of the %d servers does anything.\n", f.run.Scenario.Servers)
 	}
 	if o, ok := unanswered(f.run); ok {
-		r.details += fmt.Sprintf("The operation: %s.\n", describeCall(o))
+		r.details += fmt.Sprintf("Operation without a response: %s.\n", describeCall(o))
 	}
 	if calls := f.run.PanicCalls(); len(calls) > 0 {
-		r.details += fmt.Sprintf("It is raised in %s\n", calls[0])
+		r.details += fmt.Sprintf("The panic occurred in %s\n", calls[0])
 	}
 	isSymptom := effect != nil && effect.rule == f.rule
 	// drop the last line, to which the simulator appends the time
 	switch lastStep := details[:strings.LastIndex(details, "\n")+1]; {
 	case details != "" && f.run.Failure.Judge == lab.Live:
-		r.details += fmt.Sprintf("The servers at the end:\n  %s\n", strings.ReplaceAll(details, "\n", "\n  "))
+		r.details += fmt.Sprintf("Final server states:\n  %s\n", strings.ReplaceAll(details, "\n", "\n  "))
 		r.logs = nil
 	case lastStep != "" && isSymptom:
-		r.details += "The last step:\n" + lastStep
+		r.details += "Last step:\n" + lastStep
 	case lastStep != "":
-		r.details += "The wrong step:\n" + lastStep
+		r.details += "Incorrect step:\n" + lastStep
 	}
 	if effect != nil && !isSymptom && effect.rule != steps.Panic {
 		r.consequence, _, _ = strings.Cut(effect.description, "\n")
@@ -119,7 +119,7 @@ func (e *Exercise) first(stage string, newServer Maker, seeds int, w watching) (
 			return 0, ""
 		}
 	}
-	panic("there is no stage " + stage)
+	panic("unknown stage " + stage)
 }
 
 // FirstLoss returns the first stage in which a server is found to lose points, the violated

@@ -34,12 +34,12 @@ func listSteps(s steer.Story) string {
 	for i := 0; i < len(lines); i++ {
 		// Keep the last repetition, because it shows the state that the sequence reached.
 		if folded := slices.Index(repeats[i:], false) - 1; folded >= minFolded {
-			fmt.Fprintf(&b, "     (%d more steps like these)\n", folded)
+			fmt.Fprintf(&b, "     (%d similar steps omitted)\n", folded)
 			i += folded
 		}
 		mark := ""
 		if lines[i].number == s.Step {
-			mark = "   <- the wrong step"
+			mark = "   <- incorrect step"
 		}
 		fmt.Fprintf(&b, "%3d. %s%s\n", lines[i].number, lines[i].text(), mark)
 	}

@@ -80,13 +80,13 @@ func (s *Stage) majoritySuffices(r *lab.Result) *failure {
 	var problem string
 	switch {
 	case s.Leader && start == outageStart && !slices.ContainsFunc(r.Leaders, elected):
-		problem = "elect no leader"
+		problem = "did not elect a leader"
 	case s.Clients >= Answered && starved(false):
-		problem = "answer no write"
+		problem = "did not complete any writes"
 	case s.Clients >= Answered && starved(true):
-		problem = "answer no read"
+		problem = "did not complete any reads"
 	default:
 		return nil
 	}
-	return &failure{majoritySuffices, fmt.Sprintf("%s: one of %d servers stops for %v, and the others %s", majoritySuffices, r.Scenario.Servers, outageEnd-start, problem)}
+	return &failure{majoritySuffices, fmt.Sprintf("%s: while one of the %d servers was paused for %v, the others %s", majoritySuffices, r.Scenario.Servers, outageEnd-start, problem)}
 }

@@ -27,7 +27,7 @@ func (r report) String() string {
 		fmt.Fprintln(&b, r.timeline)
 	}
 	if slices.ContainsFunc(r.logs, func(l steps.Log) bool { return l.String() != "" }) {
-		fmt.Fprintln(&b, "The logs at the end. Each entry has its term or ballot, and a * if it is committed:")
+		fmt.Fprintln(&b, "Final logs (term or ballot in parentheses; * marks committed entries):")
 		for _, l := range r.logs {
 			fmt.Fprintln(&b, strings.TrimRight(fmt.Sprintf("  %s  %-23s %v", steps.Name(l.Server), l.Role, l), " "))
 		}
@@ -35,13 +35,13 @@ func (r report) String() string {
 	}
 	b.WriteString(r.details)
 	if r.rule.Text != "" {
-		fmt.Fprintf(&b, "The rule: %s.\n", r.rule.Text)
+		fmt.Fprintf(&b, "Rule: %s.\n", r.rule.Text)
 	}
 	if r.consequence != "" {
-		fmt.Fprintf(&b, "What it leads to: %s.\n", strings.TrimSuffix(r.consequence, "."))
+		fmt.Fprintf(&b, "Resulting violation: %s.\n", strings.TrimSuffix(r.consequence, "."))
 	}
 	if r.rule.Hint != "" {
-		fmt.Fprintf(&b, "Where to look: %s\n", r.rule.Hint)
+		fmt.Fprintf(&b, "Hint: %s\n", r.rule.Hint)
 	}
 	return b.String()
 }

@@ -30,13 +30,13 @@ const (
 )
 
 var commonRules = map[string]Rule{
-	steps.Panic: {Text: "a server never panics"},
+	steps.Panic: {Text: "a server must never panic"},
 	steer.OldAnswer: {
-		Text: "a message can arrive at any later time, so a server never gives two questions the same number, not even after a restart",
-		Hint: "What tells this answer from a new one? A counter starts again after a crash, unless it is saved, or begins at a random number.",
+		Text: "messages can be delayed indefinitely, so a server must never reuse a request ID, even after a restart",
+		Hint: "How does the server distinguish this stale reply from a current one? A counter resets after a crash unless it is persisted or starts from a random value.",
 	},
-	majoritySuffices:   {Text: "the service works as long as a majority of the servers does", Hint: "Two of three servers are a majority. Does a server count itself?"},
-	messagesWithoutEnd: {Hint: "Which message is answered with another one that is answered in turn?"},
+	majoritySuffices:   {Text: "the service must remain available as long as a majority of the servers is up", Hint: "Two out of three servers form a majority. Does each server count itself?"},
+	messagesWithoutEnd: {Hint: "Look for two message handlers that keep replying to each other."},
 }
 
 // Judge checks a protocol's invariants during one run.
@@ -117,11 +117,11 @@ func (c *checker) Check(id node.ID, h node.Handler) error {
 func (c *checker) checkGuarantees(id node.ID, h node.Handler) error {
 	reporter, ok := h.(node.StatusReporter)
 	if !ok {
-		return Broken("Status", "%T has no method Status; keep the embedded paper.State of the skeleton", h)
+		return Broken("Status", "%T has no Status method; keep the paper.State field that the skeleton embeds", h)
 	}
 	c.calls++
 	if c.calls > maxCalls && !c.long {
-		return Broken(messagesWithoutEnd, "after %d events, messages still cause ever more messages", maxCalls)
+		return Broken(messagesWithoutEnd, "the servers are still sending messages in a loop after %d events", maxCalls)
 	}
 	s := c.server(id)
 	if s.Handler != h {
@@ -158,9 +158,9 @@ func (c *checker) apply(name string, before []string, command string) {
 	case n == len(c.applied):
 		c.applied = append(c.applied, command)
 	case n > len(c.applied):
-		c.misapply = Broken(StateMachineSafety, "%s has applied %d commands, and the other servers only %d", name, n, len(c.applied))
+		c.misapply = Broken(StateMachineSafety, "%s has applied %d commands, but the other servers have applied only %d", name, n, len(c.applied))
 	default:
-		c.misapply = Broken(StateMachineSafety, "command %d that %s applies is %s, and on another server it was %s", n+1, name, command, c.applied[n])
+		c.misapply = Broken(StateMachineSafety, "%s applies %s as command %d, but another server applied %s at that position", name, command, n+1, c.applied[n])
 	}
 }
 
@@ -168,7 +168,7 @@ func (c *checker) apply(name string, before []string, command string) {
 func (c *checker) CheckAll() error {
 	leads := func(s *Server) bool { return s.Now.Role == node.LeaderRole }
 	if c.stage.Leader && !slices.ContainsFunc(c.servers, leads) {
-		return Broken(LeaderIsElected, "there is no leader at the end, long after the last fault")
+		return Broken(LeaderIsElected, "there is no leader at the end of the run, long after the last fault")
 	}
 	return c.judge.CheckEnd(c.servers)
 }

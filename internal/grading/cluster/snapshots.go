@@ -27,6 +27,6 @@ func (c *checker) checkCompaction(s *Server) error {
 	if c.long || every == 0 || s.Now.Applied+1 <= s.Now.First+2*uint64(every) {
 		return nil
 	}
-	return Broken(LogIsCompacted, "%s has applied entry %d, but its log still begins with entry %d; it should take a snapshot after every %d entries, or at a size of its own, up to %d entries or 1 MiB",
+	return Broken(LogIsCompacted, "%s has applied entry %d, but its log still starts at entry %d; it should take a snapshot every %d entries, or at a custom threshold of at most %d entries or 1 MiB",
 		s.Name, s.Now.Applied, s.Now.First, every, steer.LargestLimit)
 }

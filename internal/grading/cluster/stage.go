@@ -144,7 +144,7 @@ func blamable(guarantee string) watching {
 func (e *Exercise) protocol(s *Stage, newServer Maker, w watching) lab.Protocol {
 	checkers := new(sync.Map)
 	return lab.Protocol{
-		Name: "student", Family: "Your " + e.Protocol, Title: "what you have written",
+		Name: "student", Family: "Your " + e.Protocol, Title: "your solution",
 		Server: func(servers []node.ID, machine func() rsm.StateMachine, settings lab.Settings) node.Factory {
 			c := newChecker(s, w)
 			boot := c.factory(newServer, servers, machine, settings.SnapshotEvery)
@@ -184,7 +184,7 @@ func (r *runChecker) Check(id node.ID, h node.Handler) error {
 // CheckAll implements lab.Invariants.
 func (r *runChecker) CheckAll() error {
 	if r.checker == nil {
-		return Broken(ServiceResumes, "every server calls Exit whenever it starts")
+		return Broken(ServiceResumes, "every server calls Exit as soon as it starts")
 	}
 	return r.checker.CheckAll()
 }
@@ -222,11 +222,11 @@ func leaderStays(r *lab.Result) *failure {
 		last = max(last, end)
 	}
 	if len(r.Leaders) == 0 {
-		return &failure{LeaderIsElected, fmt.Sprintf("no server has become leader within %v", r.Length)}
+		return &failure{LeaderIsElected, fmt.Sprintf("no leader was elected within %v", r.Length)}
 	}
 	newest := r.Leaders[len(r.Leaders)-1]
 	if newest.At > last+Settle {
-		return &failure{LeaderLasts, fmt.Sprintf("%s becomes leader at %v, though the network and all servers have worked since %v", sim.Name(newest.Leader), newest.At.Round(time.Millisecond), last)}
+		return &failure{LeaderLasts, fmt.Sprintf("%s becomes leader at %v, although there have been no faults since %v", sim.Name(newest.Leader), newest.At.Round(time.Millisecond), last)}
 	}
 	return nil
 }

@@ -67,9 +67,9 @@ func watched(run func()) error {
 	ending, err := watchdog.Run(run, 20*time.Millisecond, steer.Progress, func(_ uint64, idle time.Duration) error {
 		switch {
 		case idle > grading.CallLimit:
-			return fmt.Errorf("stopped: a call of your code doesn't end%s", stack.InCode(watchdog.Stacks()))
+			return fmt.Errorf("stopped: a call to your code did not return%s", stack.InCode(watchdog.Stacks()))
 		case watchdog.HeapExceeds(maxMemory):
-			return fmt.Errorf("stopped: your code uses more than %d GiB of memory%s", maxMemory>>30, stack.InCode(watchdog.Stacks()))
+			return fmt.Errorf("stopped: your code used more than %d GiB of memory%s", maxMemory>>30, stack.InCode(watchdog.Stacks()))
 		}
 		return nil
 	})

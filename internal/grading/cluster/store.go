@@ -66,7 +66,7 @@ func (s *store) Snapshot() []byte { return []byte("store " + strings.Join(s.appl
 func (s *store) Restore(snapshot []byte) error {
 	words := strings.Fields(string(snapshot))
 	if len(words) == 0 || words[0] != "store" {
-		return fmt.Errorf("%.40q is not what Snapshot returned", snapshot)
+		return fmt.Errorf("invalid snapshot %.40q; pass the data that Snapshot returned", snapshot)
 	}
 	s.applied = words[1:]
 	clear(s.values)

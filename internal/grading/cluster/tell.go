@@ -59,14 +59,14 @@ func (e *Exercise) narrate(r *lab.Result) (string, []steps.Log) {
 		}
 	}
 	if first > 0 {
-		fmt.Fprintf(&b, "     (%d earlier steps)\n", first)
+		fmt.Fprintf(&b, "     (%d earlier steps omitted)\n", first)
 	}
 	all = all[first:]
 	for i, s := range all[:min(len(all), maxSteps)] {
 		fmt.Fprintf(&b, "%3d. %7.1f ms  %s\n", i+1, float64(s.at)/float64(time.Millisecond), s.text)
 	}
 	if later := len(all) - maxSteps; later > 0 {
-		fmt.Fprintf(&b, "     (%d later steps)\n", later)
+		fmt.Fprintf(&b, "     (%d later steps omitted)\n", later)
 	}
 	return b.String(), t.logs(up.Entries[:entry])
 }
@@ -78,7 +78,7 @@ func (n *narrator) logs(changes []lab.EntryChange) []steps.Log {
 		v := s.View
 		logs[i] = steps.Log{Server: node.ID(i + 1), Role: "down"}
 		if v.Up && v.First > 0 {
-			logs[i] = steps.Log{Server: node.ID(i + 1), Role: v.Role + " of " + v.Term, First: v.First, Committed: v.Committed, Entries: make([]node.LogEntry, v.Last+1-v.First)}
+			logs[i] = steps.Log{Server: node.ID(i + 1), Role: v.Role + " in " + v.Term, First: v.First, Committed: v.Committed, Entries: make([]node.LogEntry, v.Last+1-v.First)}
 		}
 	}
 	for _, c := range changes {
@@ -145,10 +145,10 @@ func (n *narrator) event(i int, e *sim.Event, states []lab.ServerState, entries 
 	call, always := "", i >= n.tail
 	switch e.Kind {
 	case sim.FaultBegan:
-		n.addStep(e, "Fault: %s", n.faultLabel(e.Note.(sim.Fault)))
+		n.addStep(e, "Fault begins: %s", n.faultLabel(e.Note.(sim.Fault)))
 		return
 	case sim.FaultEnded:
-		n.addStep(e, "End of the fault: %s", n.faultLabel(e.Note.(sim.Fault)))
+		n.addStep(e, "Fault ends: %s", n.faultLabel(e.Note.(sim.Fault)))
 		return
 	case sim.Sent:
 		if promise := n.promises(name, sim.Name(e.Peer), e.Message); promise != "" {
@@ -164,7 +164,7 @@ func (n *narrator) event(i int, e *sim.Event, states []lab.ServerState, entries 
 		// on each link instead.
 		if link := linkOf(e); !n.losing[link] && int(max(e.Machine, e.Peer)) <= len(n.servers) && e.Reason == sim.Cut {
 			n.losing[link] = true
-			n.addStep(e, "The link between %s and %s is cut: %s is lost", sim.Name(link[0]), sim.Name(link[1]), lab.MessageName(e.Message))
+			n.addStep(e, "%s is partitioned from %s, so %s is dropped", sim.Name(link[0]), sim.Name(link[1]), lab.MessageName(e.Message))
 		}
 		return
 	case sim.Crashed:
@@ -212,7 +212,7 @@ func describeDelivery(e *sim.Event) string {
 	if e.Duplicate {
 		again = " a second time"
 	}
-	return fmt.Sprintf("%s gets %s from %s%s", sim.Name(e.Machine), steps.Message(e.Message), sim.Name(e.Peer), again)
+	return fmt.Sprintf("%s receives %s from %s%s", sim.Name(e.Machine), steps.Message(e.Message), sim.Name(e.Peer), again)
 }
 
 // faultLabel returns the label of a fault, followed by the servers or links that it affected.
@@ -249,19 +249,19 @@ func (n *narrator) changes(now lab.ServerState, entries []lab.EntryChange) (all 
 	if !v.Up {
 		return nil
 	}
-	role := v.Role + " of " + v.Term
+	role := v.Role + " in " + v.Term
 	switch {
 	case v.Kind != before.Kind && before.Up:
 		all = append(all, "becomes "+role)
 	case v.Kind == node.CandidateRole && v.Reign != before.Reign:
 		all = append(all, "becomes "+role+" again")
 	case v.Reign != before.Reign && v.Reign > 0:
-		all = append(all, "moves to "+v.Term)
+		all = append(all, "advances to "+v.Term)
 	case !before.Up && v.Reign > 0:
 		all = append(all, "is in "+v.Term)
 	}
 	if before.Up && v.Last < before.Last && v.First == before.First {
-		all = append(all, fmt.Sprintf("removes the entries after %d", v.Last))
+		all = append(all, fmt.Sprintf("truncates its log after entry %d", v.Last))
 	}
 	for _, e := range entries {
 		if e.Server == now.Server && e.Entry.Mark > 0 && e.Place > before.Committed {
@@ -270,7 +270,7 @@ func (n *narrator) changes(now lab.ServerState, entries []lab.EntryChange) (all 
 		}
 	}
 	if v.First > before.First && before.Up && before.First > 0 {
-		all = append(all, fmt.Sprintf("has a snapshot up to entry %d", v.First-1))
+		all = append(all, fmt.Sprintf("now has a snapshot through entry %d", v.First-1))
 	}
 	if v.Committed > before.Committed && before.Up {
 		all = append(all, fmt.Sprintf(n.exercise.Committed, v.Committed))
@@ -295,11 +295,11 @@ func operations(r *lab.Result) (steps []step) {
 		switch {
 		case o.Outcome != linearizability.OutcomeOK:
 		case write:
-			steps = append(steps, step{o.Ended, fmt.Sprintf("%s is told that %s=%v is written", client, o.Key, w.Value)})
+			steps = append(steps, step{o.Ended, fmt.Sprintf("%s's write %s=%v is acknowledged", client, o.Key, w.Value)})
 		case o.Output == nil:
-			steps = append(steps, step{o.Ended, fmt.Sprintf("%s gets the answer that %s has no value", client, o.Key)})
+			steps = append(steps, step{o.Ended, fmt.Sprintf("%s's read of %s returns no value", client, o.Key)})
 		default:
-			steps = append(steps, step{o.Ended, fmt.Sprintf("%s gets the answer %s=%v", client, o.Key, o.Output)})
+			steps = append(steps, step{o.Ended, fmt.Sprintf("%s's read returns %s=%v", client, o.Key, o.Output)})
 		}
 	}
 	return steps

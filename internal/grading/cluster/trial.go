@@ -67,7 +67,7 @@ func (t *trial) trySimple() error {
 		return err
 	}
 	description, _, _ := strings.Cut(f.description, "\n")
-	return fmt.Errorf("a simple case fails, but fix the earlier stage first: %s", description)
+	return fmt.Errorf("a simple case also fails (fix the earlier stage first): %s", description)
 }
 
 func (t *trial) adaptStage() error {
@@ -112,7 +112,7 @@ func (t *trial) counterexample(text string, write func(page string) error) *grad
 		err = outfile.Save(page, write)
 	}
 	if err != nil {
-		shown.Text += fmt.Sprintf("There is no page: %v\n", err)
+		shown.Text += fmt.Sprintf("Could not write the HTML report: %v\n", err)
 		return shown
 	}
 	shown.Page = page
@@ -169,7 +169,7 @@ func (t *trial) warn() (text string) {
 	return t.explain(f, nil) + warningFooter
 }
 
-const warningFooter = "This step cost no points, because no run broke a guarantee after it. Make sure that you know why it is correct.\n"
+const warningFooter = "This step deviates from the paper, but it cost no points because it did not lead to a violation in any run. Make sure that you understand why it is safe.\n"
 
 // explainSteered returns the failure report for a steered run. It attributes the failure to the
 // first step that deviates from the paper, if there is one.
@@ -178,7 +178,7 @@ func (t *trial) explainSteered(s steer.Story) string {
 	t.reported[first.Invariant] = true
 	r := report{summary: first.Error(), timeline: listSteps(s), logs: s.Logs, rule: t.rule(first.Invariant)}
 	if s.StepText != "" {
-		r.details = "The wrong step:\n" + s.StepText
+		r.details = "Incorrect step:\n" + s.StepText
 	}
 	if s.Broken != nil && s.Broken.Invariant != first.Invariant {
 		r.consequence = s.Broken.Error()

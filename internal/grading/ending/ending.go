@@ -127,14 +127,14 @@ func (t Trace) Explain() string {
 	cause, called := strings.CutPrefix(cause, callPrefix)
 	lines := t.lines()
 	if len(lines) == 0 {
-		return fmt.Sprintf("the program ends, and the grader can't find the line: %.300s", cause)
+		return fmt.Sprintf("the process terminated, but the grader could not determine where: %.300s", cause)
 	}
-	text := fmt.Sprintf("your code ends the program (in %s): %.300s", lines[0], cause)
+	text := fmt.Sprintf("your code terminated the process (in %s): %.300s", lines[0], cause)
 	if callers := lines[1:]; len(callers) > 0 {
-		text += "\nThat line is called from " + strings.Join(callers[:min(len(callers), maxCallers)], ", from ") + "."
+		text += "\nCalled from " + strings.Join(callers[:min(len(callers), maxCallers)], ", ") + "."
 	}
 	if called {
-		text += "\nThe grader runs in the same program. Handle the error, or use panic or log.Panic, which the grader can catch."
+		text += "\nThe grader runs in the same process as your code. Handle the error instead, or use panic or log.Panic, from which the grader can recover."
 	}
 	return text
 }

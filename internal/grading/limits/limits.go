@@ -49,11 +49,11 @@ func Try(p Part) (err error, abandoned bool) {
 		case p.Unlimited:
 			return nil
 		case idle > p.Call:
-			return fmt.Errorf("stopped: a call of your code doesn't end%s", stack.InCode(watchdog.Stacks()))
+			return fmt.Errorf("stopped: a call to your code did not return%s", stack.InCode(watchdog.Stacks()))
 		case watchdog.HeapExceeds(MostMemory):
-			return fmt.Errorf("stopped: your code uses more than %d GiB of memory", MostMemory>>30)
+			return fmt.Errorf("stopped: your code used more than %d GiB of memory", MostMemory>>30)
 		case cputime.Total()-began > maxCPU:
-			return fmt.Errorf("stopped: your code doesn't end, after %v of CPU time%s", maxCPU, stack.InCode(watchdog.Stacks()))
+			return fmt.Errorf("stopped: your code was still running after %v of CPU time%s", maxCPU, stack.InCode(watchdog.Stacks()))
 		}
 		return nil
 	})
@@ -63,7 +63,7 @@ func Try(p Part) (err error, abandoned bool) {
 	case ending.Panic != nil:
 		return stack.Panicked(ending.Panic, ending.Stack), false
 	case !ending.Returned:
-		return fmt.Errorf("a call ended its goroutine%s, as t.FailNow and runtime.Goexit do", stack.InCode(lastStack)), false
+		return fmt.Errorf("your code ended its goroutine%s, for example by calling t.FailNow or runtime.Goexit", stack.InCode(lastStack)), false
 	}
 	return wrong, false
 }

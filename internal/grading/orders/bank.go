@@ -40,7 +40,7 @@ func (b *bank) Receive(from node.ID, message node.Message) {
 	switch {
 	case c.operation == charged:
 		paid := o != nil && len(o.keys) > 0
-		b.run.addStep(c.step(), "%s asks the bank whether order %d is charged. The answer is %v.", sim.Name(from), c.order.ID, paid)
+		b.run.addStep(c.step(), "%s calls Charged for order %d, and the bank returns %v.", sim.Name(from), c.order.ID, paid)
 		b.env.Send(from, answer{charged: paid})
 	case o == nil || o.Order != c.order:
 		b.run.failUnknownOrder(sim.Name(from), c.order)
@@ -50,7 +50,7 @@ func (b *bank) Receive(from node.ID, message node.Message) {
 		timer := node.Timer(from - workload.ClientID(0))
 		b.working[timer] = c
 		b.env.SetTimer(timer, slowCharge)
-		b.run.addStep(c.step(), "%s calls Charge for order %d, for which the bank needs %v.", sim.Name(from), o.ID, slowCharge)
+		b.run.addStep(c.step(), "%s calls Charge for order %d, which the bank takes %v to process.", sim.Name(from), o.ID, slowCharge)
 	default:
 		b.answer(c)
 	}
@@ -76,15 +76,15 @@ func (b *bank) answer(c request) {
 
 func (b *bank) charge(c request) error {
 	r, o, step := b.run, b.run.orderWith(c.order.ID), c.step()
-	subject := "The Charge of " + sim.Name(c.from)
+	subject := sim.Name(c.from) + "'s Charge"
 	if c.late {
-		subject = "The held-up Charge of " + sim.Name(c.from)
+		subject = sim.Name(c.from) + "'s delayed Charge"
 	}
 	if first := b.keys[c.key]; first != nil {
 		if first != o {
 			o.collidedWith = first
 		}
-		r.addStep(step, "%s for order %d has %s. The bank knows this key, and takes nothing.", subject, o.ID, describeKey(c.key))
+		r.addStep(step, "%s for order %d uses %s. The bank has already seen this key, so it charges nothing.", subject, o.ID, describeKey(c.key))
 		return nil
 	}
 	if o.kind.is(poisoned) {
@@ -97,7 +97,7 @@ func (b *bank) charge(c request) error {
 	}
 	o.keys = append(o.keys, c.key)
 	step.Kind = picture.Processed
-	r.addStep(step, "%s for order %d has %s. The bank takes %d cents from %s.", subject, o.ID, describeKey(c.key), o.Cents, o.Customer)
+	r.addStep(step, "%s for order %d uses %s. The bank collects %d cents from %s.", subject, o.ID, describeKey(c.key), o.Cents, o.Customer)
 	r.checkChargedOnce(o)
 	return nil
 }
@@ -110,5 +110,5 @@ func describeKey(key string) string {
 	if key == "" {
 		return "no key"
 	}
-	return fmt.Sprintf("the key %.60q", key)
+	return fmt.Sprintf("key %.60q", key)
 }

@@ -42,7 +42,7 @@ func (m *machine) Start() {
 	restarts := len(m.run.calls[m.number]) > 0
 	m.program = m.run.boot(m.number)
 	if restarts {
-		m.run.addStep(picture.Via("", "", m.name), "%s starts again, with empty memory.", m.name)
+		m.run.addStep(picture.Via("", "", m.name), "%s restarts and has lost its in-memory state.", m.name)
 	}
 	m.resume(answer{})
 }
@@ -88,7 +88,7 @@ func (m *machine) begin() {
 	length := m.maxLease + 4*lease // long enough for the other consumer to process the order
 	m.paused = true
 	m.env.SetTimer(pauseTimer, length)
-	m.run.addStep(picture.Via("", "", m.name), "%s is paused for %v, right before it calls %s.", m.name, length, m.call.operation)
+	m.run.addStep(picture.Via("", "", m.name), "%s is paused for %v, just before it calls %s.", m.name, length, m.call.operation)
 }
 
 // send sends the request for the current call, unless a fault drops it.
@@ -110,7 +110,7 @@ func (m *machine) send() {
 		m.env.SetTimer(timeoutTimer, m.run.timeout())
 		return
 	case lateRequest:
-		m.run.addStep(step, "%s calls %s for order %d, but the request is held up in the network.", m.name, c.operation, c.order.ID)
+		m.run.addStep(step, "%s calls %s for order %d, but the request is delayed in the network.", m.name, c.operation, c.order.ID)
 		m.env.SetTimer(timeoutTimer, m.run.timeout())
 		c.late = true
 	}
@@ -134,8 +134,8 @@ func (m *machine) Receive(_ node.ID, message node.Message) {
 	}
 	if m.faultKind == lostAnswer {
 		_, box := serverOf(m.call.operation)
-		step := picture.Via(picture.Dropped, label(m.call.order), box, m.name).As("answer")
-		m.run.addStep(step, "The answer to this %s is lost on its way to %s.", m.call.operation, m.name)
+		step := picture.Via(picture.Dropped, label(m.call.order), box, m.name).As("response")
+		m.run.addStep(step, "The %s response is lost on its way to %s.", m.call.operation, m.name)
 		m.env.SetTimer(timeoutTimer, m.run.timeout())
 		return
 	}
@@ -164,12 +164,12 @@ func (m *machine) Timeout(t node.Timer) {
 		m.begin()
 	case pauseTimer:
 		m.paused = false
-		m.run.addStep(picture.Via("", "", m.name), "%s continues, and doesn't know that it was paused.", m.name)
+		m.run.addStep(picture.Via("", "", m.name), "%s resumes, unaware that it was paused.", m.name)
 		m.send()
 	case outboxTimer:
 		m.useOutbox()
 	case timeoutTimer:
-		m.run.addStep(picture.Via("", label(m.call.order), m.name), "%s gets ErrTimeout from %s.", m.name, m.call.operation)
+		m.run.addStep(picture.Via("", label(m.call.order), m.name), "%s's %s call returns ErrTimeout.", m.name, m.call.operation)
 		m.resume(answer{err: shop.ErrTimeout})
 	}
 }

@@ -53,7 +53,7 @@ func (r *run) Narrate(b *picture.Board) picture.Narrator {
 	parts := []picture.Part{
 		picture.Box{ID: producer, Machine: producer, Title: "Producer " + producer, Note: "outbox", Shape: picture.Process, Column: producerColumn, Empty: "empty"},
 		picture.Box{ID: queueBox, Title: ordersQueue, Note: "queue", Shape: picture.Queue, Column: queueColumn, Empty: "empty"},
-		picture.Box{ID: deadBox, Title: deadQueue, Note: "dead letters", Shape: picture.Queue, Column: queueColumn, Order: 1, Empty: "empty"},
+		picture.Box{ID: deadBox, Title: deadQueue, Note: "dead-letter queue", Shape: picture.Queue, Column: queueColumn, Order: 1, Empty: "empty"},
 		picture.Box{ID: bankBox, Title: "Bank", Note: "charges", Shape: picture.Process, Column: bankColumn, Empty: "none"},
 		picture.Link{From: producer, To: queueBox},
 		picture.Link{From: queueBox, To: deadBox, Dashed: true},
@@ -61,7 +61,7 @@ func (r *run) Narrate(b *picture.Board) picture.Narrator {
 	for number := producerNumber + 1; number < len(r.machines); number++ {
 		name := sim.Name(workload.ClientID(number))
 		parts = append(parts,
-			picture.Box{ID: name, Machine: name, Title: "Consumer " + name, Shape: picture.Process, Column: consumerColumn, Order: number, Empty: "waits"},
+			picture.Box{ID: name, Machine: name, Title: "Consumer " + name, Shape: picture.Process, Column: consumerColumn, Order: number, Empty: "idle"},
 			picture.Link{From: queueBox, To: name},
 			picture.Link{From: name, To: bankBox},
 		)

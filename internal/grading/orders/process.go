@@ -81,7 +81,7 @@ func (p *process) runBubble() {
 	defer close(p.ended)
 	defer func() {
 		if recover() != nil { // synctest panics if all goroutines are deadlocked
-			p.post(call{operation: misuse, reason: "waits for something that can never happen"})
+			p.post(call{operation: misuse, reason: "is deadlocked"})
 		}
 	}()
 	synctest.Test(p.t, func(*testing.T) {
@@ -102,7 +102,7 @@ var newYear = time.Date(2001, time.January, 1, 0, 0, 0, 0, time.Local)
 
 func (p *process) runMain() {
 	defer func() {
-		reason := "returns from its function"
+		reason := "returns from its main function"
 		if value := recover(); value != nil {
 			reason = fmt.Sprintf("panics%s: %.200s", stack.InCode(debug.Stack()), fmt.Sprint(value))
 		} else if !p.isKilled() && ending.InGoexit() {
@@ -119,7 +119,7 @@ func (p *process) runMain() {
 // do sends a call to the simulator and blocks until the response arrives.
 func (p *process) do(c call) answer {
 	if entry := goroutineEntry(); entry != p.entry && entry != 0 {
-		p.post(call{operation: misuse, reason: fmt.Sprintf("calls %s in a goroutine of its own%s", c.operation, stack.InCode(debug.Stack()))})
+		p.post(call{operation: misuse, reason: fmt.Sprintf("calls %s from a separate goroutine%s", c.operation, stack.InCode(debug.Stack()))})
 		runtime.Goexit()
 	}
 	c.slept = time.Since(p.resumed)

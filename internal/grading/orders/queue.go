@@ -103,7 +103,7 @@ func (q *queue) recordExpiries() {
 		if m.Leased && m.Deadline <= q.state.Now() {
 			o := q.orderIn(m.Body.Bytes())
 			step := picture.Via(picture.Expired, label(o), queueBox)
-			q.run.addStep(step, "The lease of %s runs out, so the queue takes order %d back.", sim.Name(node.ID(m.Holder)), o.ID)
+			q.run.addStep(step, "%s's lease expires, so order %d becomes available again.", sim.Name(node.ID(m.Holder)), o.ID)
 		}
 	}
 }
@@ -135,14 +135,14 @@ func (q *queue) settle(from node.ID, c call) (err error) {
 	case reject:
 		command := mq.Reject{Queue: ordersQueue, Consumer: consumer, Leases: leases}
 		err = command.Result(q.apply(command))
-		step.Kind, effect = picture.DeadLettered, "moves the message to the dead letters"
+		step.Kind, effect = picture.DeadLettered, "moves the message to the dead-letter queue"
 	case extend:
 		command := mq.Extend{Queue: ordersQueue, Consumer: consumer, Leases: leases, Timeout: c.lease}
 		_, err = command.Result(q.apply(command))
-		effect = "sets the lease to end in " + c.lease.String()
+		effect = "sets the lease to expire in " + c.lease.String()
 	}
 	if refusal, ok := err.(*mq.Error); ok {
-		step.Kind, effect = picture.Dropped, "refuses it: "+refusal.Code.Error()
+		step.Kind, effect = picture.Dropped, "returns an error: "+refusal.Code.Error()
 	}
 	q.run.addStep(step, "%s calls %s for order %d, and the queue %s.", name, c.operation, id, effect)
 	return err

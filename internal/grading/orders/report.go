@@ -35,11 +35,11 @@ func (s stage) report(failed *run) error {
 	fmt.Fprintf(&b, "%s: %s.\n\n", failed.failure.rule, failed.failure.summary)
 	switch {
 	case failed.failure.endless:
-		fmt.Fprintf(&b, "The run begins like this:\n%s\n", formatSteps(steps[:min(len(steps), firstSteps)]))
+		fmt.Fprintf(&b, "The first steps of the run:\n%s\n", formatSteps(steps[:min(len(steps), firstSteps)]))
 	case len(steps) > 0:
 		fmt.Fprintln(&b, formatSteps(steps))
 	}
-	fmt.Fprintf(&b, "Where to look: %s\n", failed.failure.hint)
+	fmt.Fprintf(&b, "Hint: %s\n", failed.failure.hint)
 
 	page, err := grading.Page("orders-" + s.name + ".html")
 	if err == nil {
@@ -47,7 +47,7 @@ func (s stage) report(failed *run) error {
 		err = outfile.Save(page, func(page string) error { return result.WriteReport(page, lab.Window{}) })
 	}
 	if err != nil {
-		return fmt.Errorf("%sThere is no page: %w", b.String(), err)
+		return fmt.Errorf("%sCould not write the HTML report: %w", b.String(), err)
 	}
 	return &grading.Counterexample{Text: b.String(), Page: page}
 }
@@ -70,7 +70,7 @@ func formatSteps(steps []picture.Step) string {
 		case omitted < 5 || i < firstSteps || i >= firstSteps+omitted:
 			fmt.Fprintf(&b, "%10.2f s  %s\n", step.At.Seconds(), step.Text)
 		case i == firstSteps:
-			fmt.Fprintf(&b, "%12s  (%d more steps)\n", "", omitted)
+			fmt.Fprintf(&b, "%12s  (%d steps omitted)\n", "", omitted)
 		}
 	}
 	return b.String()
@@ -104,7 +104,7 @@ func (s stage) runInLab(failed *run, steps []picture.Step) *lab.Result {
 	protocol := lab.Protocol{
 		Name:     "student",
 		Family:   "Your producer and consumer",
-		Title:    "what you have written",
+		Title:    "your solution",
 		Forgets:  true,
 		Recorded: true,
 	}

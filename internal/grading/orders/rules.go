@@ -20,11 +20,11 @@ const (
 
 // promises lists the exercise's guarantees for display in the player.
 var promises = []node.Invariant{
-	{Name: atMostOnce, Text: "The bank never takes the money for an order twice."},
-	{Name: atLeastOnce, Text: "The bank takes the money for every order that it doesn't decline."},
-	{Name: onlyOrders, Text: "Each charge is for an order from the outbox, unchanged."},
-	{Name: deadLetters, Text: "An order becomes a dead letter if the bank declines it, and only then."},
-	{Name: workEnds, Text: "In the end the outbox and the queue are empty, and all machines wait for work."},
+	{Name: atMostOnce, Text: "The bank never charges an order twice."},
+	{Name: atLeastOnce, Text: "The bank eventually charges every order that it does not decline."},
+	{Name: onlyOrders, Text: "Every charge is for an unmodified order from the outbox."},
+	{Name: deadLetters, Text: "An order is dead-lettered if and only if the bank declines it."},
+	{Name: workEnds, Text: "Eventually, the outbox and the queue are empty and all machines are idle."},
 }
 
 // failure describes the violation of a rule.
@@ -48,7 +48,7 @@ func (r *run) checkChargedOnce(o *order) {
 	if len(o.keys) < 2 {
 		return
 	}
-	const hint = "Only the bank can tell for certain that a charge is a repetition. What is the same in every charge of an order, on every consumer?"
+	const hint = "Only the bank can reliably detect a duplicate charge. Which value could serve as an idempotency key that is the same for every charge of an order, on every consumer?"
 	if o.keys[0] == o.keys[1] {
 		r.fail(atMostOnce, hint, "order %d is charged twice, both times without a key", o.ID)
 		return
@@ -66,17 +66,17 @@ func (r *run) checkNothingLost() {
 		}
 		switch {
 		case !o.stored:
-			r.fail(atLeastOnce, "An order is safe in the queue only when Publish has returned nil. Until then, the outbox has to keep it.",
-				"order %d is lost: it was removed from the outbox, but the queue has never stored it", o.ID)
+			r.fail(atLeastOnce, "An order is safely stored in the queue only after Publish returns nil. Until then, it must remain in the outbox.",
+				"order %d is lost: it was removed from the outbox, but the queue never stored it", o.ID)
 		case o.collidedWith != nil:
-			r.fail(atLeastOnce, "Two orders must never have the same key. Customers can order the same thing twice, and 21 followed by 1500 is the same text as 211 followed by 500.",
-				"order %d is never charged: its charge had the same key as that of order %d", o.ID, o.collidedWith.ID)
+			r.fail(atLeastOnce, "Different orders must never share an idempotency key. A customer can place identical orders, and concatenating fields is ambiguous: \"21\"+\"1500\" equals \"211\"+\"500\".",
+				"order %d is never charged, because it used the same idempotency key as order %d", o.ID, o.collidedWith.ID)
 		case o.kind.is(poisoned):
-			r.fail(deadLetters, "Ack deletes a message without a trace. Reject keeps it for a person to look at.",
-				"order %d is lost: the bank declines it, but it was acknowledged and is not among the dead letters", o.ID)
+			r.fail(deadLetters, "Ack deletes a message permanently. Reject moves it to the dead-letter queue for manual inspection.",
+				"order %d is lost: the bank declines it, but it was acknowledged instead of being dead-lettered", o.ID)
 		default:
-			r.fail(atLeastOnce, "After Ack, the queue never delivers the message again. What does the consumer have to know before it calls Ack?",
-				"order %d is lost: it was acknowledged, but the bank has not charged it", o.ID)
+			r.fail(atLeastOnce, "After Ack, the queue never redelivers the message. What must the consumer be sure of before it calls Ack?",
+				"order %d is lost: it was acknowledged, but never charged", o.ID)
 		}
 	}
 }
@@ -87,17 +87,17 @@ func (r *run) checkEnd() {
 	for _, o := range r.orders {
 		switch {
 		case !o.kind.is(poisoned) && r.queue.has(deadQueue, o):
-			r.fail(deadLetters, "Only ErrDeclined shows that an order is bad. A good order can time out, or be delivered, any number of times.",
-				"order %d is a dead letter, although the bank has not declined it", o.ID)
+			r.fail(deadLetters, "Only ErrDeclined indicates that an order is invalid. A valid order can time out or be redelivered any number of times.",
+				"order %d was dead-lettered, although the bank did not decline it", o.ID)
 		case !o.removed && !o.stored && len(o.keys) == 0:
-			r.fail(atLeastOnce, "Next returns an order only once. The producer has to publish it until the queue confirms it, however long that takes.",
-				"order %d is never charged: it stays in the outbox, and the queue never gets it", o.ID)
+			r.fail(atLeastOnce, "Next returns each order only once per restart. The producer must retry Publish until it succeeds, however long that takes.",
+				"order %d is never charged: it remains in the outbox and never reaches the queue", o.ID)
 		case !o.removed:
-			r.fail(workEnds, "Remove an order from the outbox once the queue has confirmed it.", "order %d stays in the outbox for ever", o.ID)
+			r.fail(workEnds, "Remove each order from the outbox after Publish succeeds.", "order %d remains in the outbox forever", o.ID)
 		case r.queue.has(ordersQueue, o):
-			r.fail(workEnds, "A consumer has to go on calling Receive.", "order %d stays in the queue for ever", o.ID)
+			r.fail(workEnds, "Each consumer must keep calling Receive.", "order %d remains in the queue forever", o.ID)
 		case !o.stored:
-			r.fail(workEnds, "The producer has to publish each order.", "order %d has not gone through the queue", o.ID)
+			r.fail(workEnds, "The producer must publish every order.", "order %d never passed through the queue", o.ID)
 		}
 	}
 }
@@ -116,32 +116,32 @@ func (r *run) failEndless(m *machine) {
 func (r *run) explainEndless(m *machine) (summary, hint string) {
 	for _, other := range r.machines[producerNumber:] {
 		if calls := r.calls[other.number]; repeats(calls, exit) {
-			return fmt.Sprintf("each time that %s starts, it %s", other.name, calls[len(calls)-1].reason),
-				"Produce and Consume are loops. They wait in Next and Receive when there is nothing to do."
+			return fmt.Sprintf("every time %s starts, it %s", other.name, calls[len(calls)-1].reason),
+				"Produce and Consume must loop forever. They block in Next and Receive when there is no work."
 		}
 	}
 	calls := r.calls[m.number]
 	last := calls[len(calls)-1]
 	if repeats(calls, last.operation) && last.operation != receive {
-		return fmt.Sprintf("%s calls %s for order %d again and again", m.name, last.operation, last.order.ID),
-			"Another try can help after ErrTimeout. Every other error stays the same, however often you try."
+		return fmt.Sprintf("%s keeps calling %s for order %d forever", m.name, last.operation, last.order.ID),
+			"Retry only after ErrTimeout. All other errors are permanent, so retrying cannot help."
 	}
 	for _, o := range r.orders {
 		if !r.queue.has(ordersQueue, o) {
 			continue
 		}
-		summary = fmt.Sprintf("order %d is delivered again and again", o.ID)
+		summary = fmt.Sprintf("order %d is redelivered forever", o.ID)
 		switch o.kind {
 		case poisoned:
-			return summary, "The bank will never accept this order. Reject takes it out of the queue."
+			return summary, "The bank will never accept this order. Use Reject to remove it from the queue."
 		case slow:
-			return summary, "The bank takes longer than the lease, so each Ack comes too late. The consumer can ask for more time."
+			return summary, "The charge takes longer than the lease, so every Ack arrives too late. The consumer can extend its lease."
 		case slow | poisoned:
-			return summary, "The bank takes longer than the lease to decline this order, so each Reject comes too late. The consumer can ask for more time."
+			return summary, "The bank takes longer than the lease to decline this order, so every Reject arrives too late. The consumer can extend its lease."
 		}
-		return summary, "A message stays in the queue until a consumer acknowledges it. That includes a copy of an order that is already charged."
+		return summary, "A message remains in the queue until a consumer acknowledges it, even if it is a duplicate of an order that has already been charged."
 	}
-	return fmt.Sprintf("%s never stops making calls", m.name), "When all orders are done, the machines have to wait in Next and Receive."
+	return fmt.Sprintf("%s never stops making calls", m.name), "Once all orders have been processed, the machines must block in Next and Receive."
 }
 
 // repeats reports whether the last ten calls were all calls to op.
@@ -156,10 +156,10 @@ func repeats(calls []call, op operation) bool {
 }
 
 func (r *run) failUnknownOrder(machine string, o shop.Order) {
-	r.fail(onlyOrders, "Pass each order on as it is.", "%s charges %.200s, which is not an order from the outbox", machine, fmt.Sprintf("%+v", o))
+	r.fail(onlyOrders, "Pass each order along without modifying it.", "%s charges %.200s, which is not an order from the outbox", machine, fmt.Sprintf("%+v", o))
 }
 
 func (r *run) failMisuse(m *machine) {
-	r.fail(oneGoroutine, "Make all calls in Produce and Consume themselves, one after the other. Your code may be correct, but the grader can try every fault only if the calls have a fixed order. It runs the two consumers for you.",
+	r.fail(oneGoroutine, "Make all calls sequentially, from the goroutine that runs Produce or Consume. Concurrent code may be correct, but the grader needs a deterministic call order to try every fault. It runs the two consumers for you.",
 		"%s %s", m.name, m.call.reason)
 }

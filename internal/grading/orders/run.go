@@ -168,7 +168,7 @@ func (r *run) simulate() {
 		}
 	}
 	if err := w.Run(0); err != nil {
-		panic(fmt.Sprint("the grader has failed: ", err))
+		panic(fmt.Sprint("internal error in the grader: ", err))
 	}
 	r.checkEnd()
 }

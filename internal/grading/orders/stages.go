@@ -43,27 +43,27 @@ var (
 var stages = []stage{
 	{
 		name: "delivery", points: 10, consumers: 1,
-		description: "Every order goes through the queue and is charged once, while nothing fails.",
+		description: "Pass every order through the queue and charge it exactly once, without faults.",
 	},
 	{
 		name: "lost-publishes", points: 15, consumers: 1, faultSpecs: lostPublishes,
-		description: "The same if a publish doesn't reach the queue.",
+		description: "Remain correct when Publish requests are lost.",
 	},
 	{
 		name: "lost-confirmations", points: 20, consumers: 1, faultSpecs: lostConfirmations,
-		description: "The same if any request or answer is lost.",
+		description: "Remain correct when any request or response is lost.",
 	},
 	{
 		name: "crashes", points: 20, consumers: 2, faultSpecs: crashes,
-		description: "The same with two consumers, if they or the producer crash.",
+		description: "Remain correct with two consumers, when the producer or a consumer crashes.",
 	},
 	{
 		name: "slow-consumer", points: 20, consumers: 2, faultSpecs: delays, specials: []orderKind{slow},
-		description: "The same if a consumer or the bank takes longer than the lease.",
+		description: "Remain correct when a consumer or the bank takes longer than the lease.",
 	},
 	{
 		name: "poison", points: 15, consumers: 2, faultSpecs: delays, specials: []orderKind{poisoned, slow, slow | poisoned},
-		description: "An order that the bank declines becomes a dead letter, and no other order does.",
+		description: "Dead-letter the orders that the bank declines, and no others.",
 	},
 }
 
@@ -119,7 +119,7 @@ func (s stage) trySimple(code *student, before stage) error {
 	if failed == nil {
 		return nil
 	}
-	return fmt.Errorf("a simple case fails, but fix the earlier stage first: %s: %s", failed.failure.rule, failed.failure.summary)
+	return fmt.Errorf("a simple case also fails (fix the earlier stage first): %s: %s", failed.failure.rule, failed.failure.summary)
 }
 
 // checkSource rejects mutable package-level variables in the stages that have crashes and multiple

@@ -45,9 +45,9 @@ func checkVariables(source fs.FS) error {
 		return nil
 	}
 	at := positions.Position(v.Pos())
-	text := fmt.Sprintf("%s: the package-level variable %s (%s:%d) could carry something through a crash, or to another machine.\n",
+	text := fmt.Sprintf("%s: the package-level variable %s (%s:%d) could preserve state across a crash or share it between machines.\n",
 		ownMemory, v.Name, at.Filename, at.Line)
-	text += "Hint: Make it a constant, or declare it in Produce or Consume. Only the outbox, the queue and the bank remember anything after a crash.\n"
+	text += "Hint: Make it a constant, or declare it inside Produce or Consume. Only the outbox, the queue and the bank keep their state after a crash.\n"
 	return &grading.Counterexample{Text: text}
 }
 

@@ -36,12 +36,12 @@ func (c *checker) Check(s *cluster.Server) error {
 	now := s.Now
 	if s.Elected {
 		if other := c.leaders[now.Term]; other != "" && other != s.Name {
-			return cluster.Broken(oneLeader, "%s and %s both lead ballot %d", other, s.Name, now.Term)
+			return cluster.Broken(oneLeader, "%s and %s both became leader with ballot %d", other, s.Name, now.Term)
 		}
 		c.leaders[now.Term] = s.Name
 	}
 	if now.Applied > now.Committed {
-		return cluster.Broken(cluster.StateMachineSafety, "%s has applied instance %d, but knows the chosen values only up to %d", s.Name, now.Applied, now.Committed)
+		return cluster.Broken(cluster.StateMachineSafety, "%s has applied instance %d, but has only learned the chosen values up to instance %d", s.Name, now.Applied, now.Committed)
 	}
 	c.compacted = max(c.compacted, now.First-1)
 	return c.checkLog(s)
@@ -109,7 +109,7 @@ func (c *checker) accepted(name string, instance uint64, e node.LogEntry, learne
 	chosen, known := c.chosen[instance]
 	text := cluster.TextOf(e)
 	if learned && known && e.Text != chosen.Text {
-		return cluster.Broken(oneValue, "%s learns that %s is chosen in instance %d, but another server has learned %s", name, text, instance, cluster.TextOf(chosen))
+		return cluster.Broken(oneValue, "%s learns that %s is chosen in instance %d, but another server learned %s", name, text, instance, cluster.TextOf(chosen))
 	}
 	if !known && instance <= c.compacted {
 		// A server may accept, learn and compact a value within one call, so we cannot count the
@@ -119,7 +119,7 @@ func (c *checker) accepted(name string, instance uint64, e node.LogEntry, learne
 	at := proposal{instance, e.Term}
 	if e.Term > 0 {
 		if known && e.Term > chosen.Term && e.Text != chosen.Text {
-			return cluster.Broken(chosenStays, "%s accepts %s with ballot %d in instance %d, where %s was chosen with ballot %d", name, text, e.Term, instance, cluster.TextOf(chosen), chosen.Term)
+			return cluster.Broken(chosenStays, "%s accepts %s with ballot %d in instance %d, although %s was already chosen with ballot %d", name, text, e.Term, instance, cluster.TextOf(chosen), chosen.Term)
 		}
 		if _, seen := c.values[at]; !seen {
 			c.values[at], c.acceptors[at] = e.Text, make(map[string]bool)
@@ -130,7 +130,7 @@ func (c *checker) accepted(name string, instance uint64, e node.LogEntry, learne
 		if other := c.values[at]; other == e.Text {
 			c.acceptors[at][name] = true
 		} else if count, _ := c.maxAcceptors(instance, e.Text); count <= len(c.logs)/2 {
-			return cluster.Broken(oneValuePerBallot, "in instance %d, ballot %d has the value %s on %s, and had %s on another server", instance, e.Term, text, name, cluster.TextOf(node.LogEntry{Text: other}))
+			return cluster.Broken(oneValuePerBallot, "in instance %d, ballot %d has two values: %s on %s, and %s on another server", instance, e.Term, text, name, cluster.TextOf(node.LogEntry{Text: other}))
 		}
 	}
 	if learned && !known {
@@ -140,11 +140,11 @@ func (c *checker) accepted(name string, instance uint64, e node.LogEntry, learne
 		}
 		c.chosen[instance] = e
 		if count <= len(c.logs)/2 {
-			return cluster.Broken(chosenByMajority, "%s believes that %s is chosen in instance %d, but only %d of %d servers have accepted this value with the same ballot", name, text, instance, count, len(c.logs))
+			return cluster.Broken(chosenByMajority, "%s treats %s as chosen in instance %d, but only %d of %d servers have accepted this value with the same ballot", name, text, instance, count, len(c.logs))
 		}
 		for _, other := range c.proposals[instance] {
 			if other.ballot > e.Term && c.values[other] != e.Text {
-				return cluster.Broken(chosenStays, "%s learns that %s is chosen in instance %d, but a server has accepted another value with a higher ballot", name, text, instance)
+				return cluster.Broken(chosenStays, "%s learns that %s is chosen in instance %d, but a server has accepted a different value with a higher ballot", name, text, instance)
 			}
 		}
 	}
@@ -169,7 +169,7 @@ func (c *checker) maxAcceptors(instance uint64, value string) (count int, ballot
 // CheckEnd implements cluster.Judge.
 func (c *checker) CheckEnd([]*cluster.Server) error {
 	if len(c.chosen) == 0 && c.compacted == 0 {
-		return cluster.Broken(valueIsChosen, "no server knows a chosen value at the end, long after the last fault")
+		return cluster.Broken(valueIsChosen, "no server has learned a chosen value by the end of the run, long after the last fault")
 	}
 	return nil
 }

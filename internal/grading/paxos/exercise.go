@@ -14,37 +14,37 @@ import (
 // Exercise defines the Paxos exercise in docs/exercises/paxos. Grading each stage takes a few
 // seconds of CPU time.
 var Exercise = &cluster.Exercise{
-	Name: "paxos", Protocol: "Paxos", Wrote: "accepts %[2]s in instance %[1]d (ballot %[3]d)", Committed: "knows the chosen values up to instance %d",
+	Name: "paxos", Protocol: "Paxos", Wrote: "accepts %[2]s in instance %[1]d (ballot %[3]d)", Committed: "has learned the chosen values up to instance %d",
 	Rules: rules, Promises: promises,
 	Stages: []*cluster.Stage{
 		{
 			Name: "one-value", Points: 25, Seeds: 800, Steered: 400, Clients: cluster.Unanswered,
 			Judge: newChecker, Steps: watch(stepChecks{}),
-			Asks:   "The servers choose one of the values that clients ask for, and never two.",
+			Asks:   "Choose exactly one of the values that clients propose.",
 			Faults: cluster.NetFaults, Plots: []cluster.Plot{cluster.LateMessages, cluster.Figure8, latePromises}, Simple: cluster.LeaderCutOff,
 		},
 		{
 			Name: "log", Points: 25, Seeds: 800, Steered: 500, Clients: cluster.Answered, MayLag: true,
 			Judge: newChecker, Steps: watch(stepChecks{}),
-			Asks:   "They choose a value for each instance, apply them in order, and answer the clients.",
+			Asks:   "Choose a value for each instance, apply the values in order, and respond to clients.",
 			Faults: cluster.NetFaults, Plots: []cluster.Plot{cluster.LateMessages, cluster.Figure8, latePromises}, Simple: cluster.LeaderCutOff,
 		},
 		{
 			Name: "leader", Points: 20, Seeds: 800, Steered: 600, Clients: cluster.Answered, Leader: true,
 			Judge: newChecker, Steps: watch(stepChecks{leader: true}),
-			Asks:   "One server leads as long as it works, and the others catch up with it.",
+			Asks:   "Keep a stable leader as long as it is healthy, and let lagging servers catch up.",
 			Faults: cluster.NetFaults, Plots: []cluster.Plot{cluster.Figure8}, Simple: cluster.LeaderCutOff,
 		},
 		{
 			Name: "persistence", Points: 15, Seeds: 800, Steered: 600, Restarts: true, Clients: cluster.Answered, Leader: true,
 			Judge: newChecker, Steps: watch(stepChecks{leader: true, disk: true}),
-			Asks:   "The same if servers crash and restart.",
+			Asks:   "Remain correct when servers crash and restart.",
 			Faults: allFaults, Plots: []cluster.Plot{messages.VotesForgotten, promisesForgotten}, Simple: cluster.AllRestart,
 		},
 		{
 			Name: "snapshots", Points: 15, Seeds: 800, Steered: 1000, Restarts: true, Clients: cluster.Answered, Leader: true, Snapshots: snapshotEvery,
 			Judge: newChecker, Steps: watch(stepChecks{leader: true, disk: true}),
-			Asks:   "The same with logs that are replaced by snapshots.",
+			Asks:   "Remain correct when logs are compacted into snapshots.",
 			Faults: allFaults, Plots: []cluster.Plot{messages.VotesForgotten, messages.SnapshotsForgotten}, Simple: cluster.AllRestart,
 		},
 	},
@@ -79,15 +79,15 @@ func promisesForgotten(r *rand.Rand) sim.Schedule {
 func promises() func(from, to string, m node.Message) string {
 	return func(from, to string, m node.Message) string {
 		if nack, ok := m.(paper.Nack); ok {
-			return fmt.Sprintf("%s refuses %s, because it has promised ballot %d", from, to, nack.Promised)
+			return fmt.Sprintf("%s sends a Nack to %s, because it has promised ballot %d", from, to, nack.Promised)
 		}
 		p, ok := m.(paper.Promise)
 		if !ok {
 			return ""
 		}
-		text := fmt.Sprintf("%s promises %s to accept nothing below ballot %d", from, to, p.Ballot)
+		text := fmt.Sprintf("%s promises %s not to accept any ballot below %d", from, to, p.Ballot)
 		for _, a := range p.Accepted {
-			text += fmt.Sprintf(", and reports %s of ballot %d in instance %d", cluster.TextOf(node.LogEntry{Text: string(a.Value.Command)}), a.Ballot, a.Instance)
+			text += fmt.Sprintf(", and reports accepting %s with ballot %d in instance %d", cluster.TextOf(node.LogEntry{Text: string(a.Value.Command)}), a.Ballot, a.Instance)
 		}
 		return text
 	}

@@ -58,11 +58,11 @@ func (m majorities) accepted(s *cluster.Server, instance uint64, e node.LogEntry
 	}
 	chosen := cluster.TextOf(t.chosen.LogEntry)
 	if majority && v.Text != t.chosen.Text {
-		return cluster.Broken(oneValue, "in instance %d, a majority has accepted %s with ballot %d, and a majority %s with ballot %d", instance, chosen, t.chosen.Term, cluster.TextOf(e), e.Term)
+		return cluster.Broken(oneValue, "in instance %d, one majority accepted %s with ballot %d, and another accepted %s with ballot %d", instance, chosen, t.chosen.Term, cluster.TextOf(e), e.Term)
 	}
 	for _, other := range t.votes {
 		if other.Term > t.chosen.Term && other.Text != t.chosen.Text {
-			return cluster.Broken(chosenStays, "in instance %d, a majority has accepted %s with ballot %d, but ballot %d has the value %s", instance, chosen, t.chosen.Term, other.Term, cluster.TextOf(other.LogEntry))
+			return cluster.Broken(chosenStays, "in instance %d, a majority accepted %s with ballot %d, but the higher ballot %d has the value %s", instance, chosen, t.chosen.Term, other.Term, cluster.TextOf(other.LogEntry))
 		}
 	}
 	return nil

@@ -28,89 +28,89 @@ const (
 // Simple (2001).
 var rules = map[string]cluster.Rule{
 	ownBallots: {
-		Text: "each proposer has its own ballots, gives a ballot one value, and begins phase 1 with a higher ballot than any that it has used (§2.5)",
-		Hint: "Does the ballot contain the server's ID? Is it saved before the Prepare leaves?",
+		Text: "proposers use disjoint sets of ballots, propose one value per ballot, and begin phase 1 with a higher ballot than any they have used before (§2.5)",
+		Hint: "Does the ballot include the server's ID? Is the ballot persisted before Prepare is sent?",
 	},
 	promising: {
-		Text: "an acceptor answers a Prepare with a promise to accept no lower ballot, and with the highest-numbered proposal that it has accepted (§2.2, phase 1b)",
+		Text: "an acceptor responds to Prepare with a promise not to accept any lower ballot, and with the highest-numbered proposal that it has accepted (§2.2, phase 1b)",
 	},
 	choosingValues: {
-		Text: "with the promises of a majority, a proposer takes the value of the highest-numbered proposal that they report, and any value only if there is none (§2.2, phase 2a)",
-		Hint: "Count each server once, and only promises for the current ballot. Of their reports for this instance, take the one with the highest ballot.",
+		Text: "once it has promises from a majority, a proposer must use the value of the highest-numbered proposal that they report, or any value if they report none (§2.2, phase 2a)",
+		Hint: "Count only promises for the current ballot, and count each server once. Among the proposals that they report for this instance, use the one with the highest ballot.",
 	},
 	keepingPromises: {
-		Text: "an acceptor accepts a proposal unless it has answered a higher ballot, and remembers it (§2.2, phase 2b)",
-		Hint: "Accepting a ballot also promises it, even if its Prepare was lost.",
+		Text: "an acceptor accepts and records a proposal unless it has already promised a higher ballot (§2.2, phase 2b)",
+		Hint: "Accepting a proposal implies a promise for its ballot, even if the Prepare message was lost.",
 	},
 	learning: {
-		Text: "a server learns a value only when a majority has accepted it, and applies the instances in order (§2.3, §3)",
-		Hint: "The chosen value may differ from the one that this server has accepted. Chosen can arrive out of order, or never.",
+		Text: "a server learns a value only after a majority has accepted it, and applies instances in order (§2.3, §3)",
+		Hint: "The chosen value may differ from the value that this server accepted. Chosen messages can be reordered or lost.",
 	},
 	announcing: {
-		Text: "if followers learn from heartbeats, a leader learns chosen values only by counting the answers to its own ballot (lesson 7)",
-		Hint: "A leader that gets Chosen or Snapshot from another server has to ignore it, or stop leading first. This holds even where it has proposed nothing yet.",
+		Text: "if followers infer chosen values from heartbeats, the leader must learn values only by counting Accepted replies for its own ballot (lesson 7)",
+		Hint: "A leader that receives Chosen or Snapshot from another server must either ignore the message or step down first. This applies even to instances in which it has not proposed anything yet.",
 	},
 	stableStorage: {
-		Text: "an acceptor records its answer in stable storage before it sends it (§2.5)",
-		Hint: "Call s.Persist before you send, and s.Load at the start.",
+		Text: "an acceptor records its intended response in stable storage before sending it (§2.5)",
+		Hint: "Call s.Persist before sending, and call s.Load in Start.",
 	},
 	timers: {
-		Text: "a proposer tries again after a timeout, but not while a leader works (§2.4, §3)",
-		Hint: "A timer doesn't start again by itself. A heartbeat starts the attempt timer again, and a leader stops its own.",
+		Text: "a proposer retries after a timeout, but not while there is a healthy leader (§2.4, §3)",
+		Hint: "Timers do not repeat. A follower should reset its attempt timer on each heartbeat, and a leader should stop its attempt timer.",
 	},
 	oneValue: {
-		Text: `"only a single value is chosen" (§2.1), in each instance`,
-		Hint: "How many acceptors have to accept a proposal (§2.2)? Which answers count, and for which ballot and instance?",
+		Text: `in each instance, "only a single value is chosen" (§2.1)`,
+		Hint: "How many acceptors must accept a proposal (§2.2)? Does the proposer count only replies for the right ballot and instance?",
 	},
 	chosenByMajority: {
 		Text: "a value is chosen when a majority of the acceptors has accepted the same proposal (§2.2)",
-		Hint: "Which answers does a proposer count? Is one that comes late for this ballot, or for an earlier one?",
+		Hint: "Which replies does the proposer count? Could a delayed reply belong to an earlier ballot?",
 	},
 	chosenStays: {
 		Text: `"if a proposal with value v is chosen, then every higher-numbered proposal issued by any proposer has value v" (§2.2)`,
-		Hint: "Which of the reported values must a proposer take? What does an acceptor report, and what does it refuse after a promise? What must it remember after a crash?",
+		Hint: "Which of the reported values must a proposer use? What must an acceptor report in a promise, and what must it reject afterwards? Which state must survive a crash?",
 	},
 	oneValuePerBallot: {
-		Text: `"different proposers choose their numbers from disjoint sets of numbers" (§2.5), and a proposer never uses one for two values`,
-		Hint: "Can two servers choose the same ballot? Can a server use one again, for example after a crash? Does a late promise change what it proposes?",
+		Text: `"different proposers choose their numbers from disjoint sets of numbers" (§2.5), and a proposer never uses the same number for two values`,
+		Hint: "Can two servers choose the same ballot? Can a server reuse a ballot, for example after a crash? Can a delayed promise change the value that it proposes?",
 	},
 	oneLeader: {
 		Text: `"different proposers choose their numbers from disjoint sets of numbers" (§2.5)`,
 		Hint: "Can two servers choose the same ballot?",
 	},
 	valueIsChosen: {
-		Text: "a value is chosen as soon as a majority of the servers works and is connected (§2.4)",
-		Hint: "Is there another attempt if messages are lost? Does its ballot beat those that others have promised? Do two proposers interrupt each other for ever?",
+		Text: "a value must eventually be chosen once a majority of the servers is up and connected (§2.4)",
+		Hint: "Does the proposer retry if messages are lost? Is its new ballot higher than the ballots that acceptors have promised? Can two proposers preempt each other forever?",
 	},
 	cluster.LeftBehind: {
-		Text: "a server that works and is connected learns what was chosen (§2.3)",
-		Hint: "How does a server notice that it lacks values? Does it ask for them, and who answers?",
+		Text: "a server that is up and connected must eventually learn every chosen value (§2.3)",
+		Hint: "How does a server detect that it is missing values? Does it request them, and does another server respond?",
 	},
 	cluster.StateMachineSafety: {
 		Text: "all servers apply the same commands in the same order (§3)",
-		Hint: "Does a server apply an instance only after all earlier ones, and only when its value is chosen?",
+		Hint: "Does each server apply an instance only after its value is chosen and all earlier instances have been applied?",
 	},
 	cluster.LeaderLasts: {
-		Text: "a server begins phase 1 only if it hears from no leader (§3)",
-		Hint: "Does a heartbeat start the attempt timer again? Does the leader stop its own?",
+		Text: "a server begins phase 1 only if it has not heard from a leader (§3)",
+		Hint: "Does a heartbeat reset the attempt timer? Does the leader stop its own attempt timer?",
 	},
 	cluster.LeaderIsElected: {
-		Text: "a server that hears from no leader tries to become one, by phase 1 for all instances (§3)",
-		Hint: "Is Role set, after phase 1 too? Is the attempt timer always set again, with a new random time?",
+		Text: "a server that does not hear from a leader tries to become leader by running phase 1 for all instances (§3)",
+		Hint: "Is Role updated when phase 1 completes? Is the attempt timer always reset, with a new random timeout?",
 	},
 	cluster.LogIsCompacted: {
-		Text: "a snapshot replaces all instances up to the last one that it includes",
+		Text: "a snapshot replaces the log entries for all the instances that it covers",
 	},
 	cluster.Linearizability: {
-		Text: "a read returns the newest value written before it, and every command takes effect once (§3)",
-		Hint: "Is every command applied once, in order, and only when it is chosen? Do the snapshots have everything that this needs?",
+		Text: "a read returns the most recently written value, and every command takes effect exactly once (§3)",
+		Hint: "Is each command applied once, in order, and only after it is chosen? Do snapshots contain all the necessary state?",
 	},
 	cluster.AppliedOnce: {
-		Text: "a client repeats a command if it gets no answer, and the command must still take effect only once",
-		Hint: "Does s.Machine get every chosen value, in order? Do snapshots contain the clients' sessions (s.Machine.Snapshot), and are they restored?",
+		Text: "a client retries a command if it receives no response, but the command must take effect only once",
+		Hint: "Is every chosen value applied to s.Machine, in order? Do snapshots include the client sessions (s.Machine.Snapshot), and are they restored?",
 	},
 	cluster.ServiceResumes: {
-		Text: "clients are answered as long as a majority of the servers works and is connected (§3)",
-		Hint: "What happens to a command if another value is chosen in its instance? Are lost messages repeated? Are empty instances filled?",
+		Text: "the cluster must respond to clients as long as a majority of the servers is up and connected (§3)",
+		Hint: "What happens to a command if a different value is chosen in its instance? Are lost messages retransmitted? Are holes in the log filled?",
 	},
 }

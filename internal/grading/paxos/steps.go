@@ -78,7 +78,7 @@ func (*phases) Copy(s *paper.State) paper.State {
 func (*phases) Describe(s paper.State) string {
 	var log []string
 	if first := s.Log[0].Instance; first > 0 {
-		log = append(log, fmt.Sprintf("snapshot up to %d", first))
+		log = append(log, fmt.Sprintf("snapshot through %d", first))
 	}
 	for _, e := range s.Log[1:] {
 		switch {
@@ -88,7 +88,7 @@ func (*phases) Describe(s paper.State) string {
 			log = append(log, fmt.Sprintf("%d: %s (ballot %d)", e.Instance, steps.Command(e.Value), e.Ballot))
 		}
 	}
-	return fmt.Sprintf("%s, Promised %d, own Ballot %d, Applied %d, accepted %s", steps.Role(s.Role), s.Promised, s.Ballot, s.Applied, steps.List(log))
+	return fmt.Sprintf("%s with Promised=%d, Ballot=%d, Applied=%d, Log=%s", steps.Role(s.Role), s.Promised, s.Ballot, s.Applied, steps.List(log))
 }
 
 // Check implements steps.Rules.
@@ -100,7 +100,7 @@ func (p *phases) Check(s *step) {
 	if s.Boots {
 		p.checkRestart(s)
 	} else if s.After.Promised < s.Before.Promised {
-		s.Unsafe(keepingPromises, "lowers Promised from %d to %d", s.Before.Promised, s.After.Promised)
+		s.Unsafe(keepingPromises, "decreases Promised from %d to %d", s.Before.Promised, s.After.Promised)
 	}
 	switch m := s.Message.(type) {
 	case paper.Prepare:
@@ -132,7 +132,7 @@ func (p *phases) Check(s *step) {
 			p.checkProposal(s, m.Proposal)
 		case paper.Chosen:
 			if !p.chosen[choiceOf(m.Proposal)] {
-				s.Unsafe(chosenByMajority, "says that %s is chosen in instance %d, but only %d of %d servers have accepted it with ballot %d",
+				s.Unsafe(chosenByMajority, "announces that %s is chosen in instance %d, but only %d of %d servers have accepted it with ballot %d",
 					steps.Command(m.Value), m.Instance, len(p.acceptors[proposal{m.Instance, m.Ballot}]), len(s.After.Servers), m.Ballot)
 			}
 		}
@@ -165,7 +165,7 @@ func (p *phases) checkRestart(s *step) {
 		})
 	}
 	if len(s.Saves) > 0 && !slices.ContainsFunc(s.Saves, loaded) {
-		s.Unsafe(stableStorage, "starts without the state that it had saved: %s", p.Describe(s.Saves[0]))
+		s.Unsafe(stableStorage, "restarts without the state that it had persisted: %s", p.Describe(s.Saves[0]))
 	}
 }
 
@@ -178,11 +178,11 @@ func (p *phases) checkTimers(s *step) {
 	heard, hasHeard := p.heard[s.Server]
 	switch {
 	case len(s.Timers) == 0 && (p.leader || prepares):
-		s.Stalls(timers, "has no timer running, so it does nothing more if messages are lost")
+		s.Stalls(timers, "has no timer running, so it will never retry if messages are lost")
 	case !p.leader || !prepares || !s.Expired:
 	case s.Before.Role == node.LeaderRole:
-		s.Stalls(timers, "leads, and interrupts itself with another phase 1")
+		s.Stalls(timers, "is already the leader, but preempts itself by restarting phase 1")
 	case hasHeard && ran && set < heard && s.At-heard < paper.MinPause:
-		s.Stalls(timers, "begins phase 1 only %v after the leader's heartbeat; it didn't set the timer again then", (s.At - heard).Round(time.Millisecond))
+		s.Stalls(timers, "begins phase 1 only %v after the leader's heartbeat, because it did not reset its attempt timer", (s.At - heard).Round(time.Millisecond))
 	}
 }

@@ -18,9 +18,9 @@ func (p *phases) checkBallot(s *step, m paper.Prepare, saved paper.State) {
 	}
 	switch _, used := p.proposed[proposal{m.Instance, m.Ballot}]; {
 	case owner != 0 && owner != s.Server:
-		s.Unsafe(ownBallots, "uses ballot %d, which %s has used too", m.Ballot, steps.Name(owner))
+		s.Unsafe(ownBallots, "uses ballot %d, which %s has already used", m.Ballot, steps.Name(owner))
 	case used && s.Before.Ballot != m.Ballot:
-		s.Unsafe(ownBallots, "uses ballot %d again, with which it has already proposed a value; the highest ballot that it has saved is %d", m.Ballot, saved.Promised)
+		s.Unsafe(ownBallots, "reuses ballot %d, with which it has already proposed a value; its highest persisted ballot is %d", m.Ballot, saved.Promised)
 	}
 }
 
@@ -38,19 +38,19 @@ func (p *phases) checkPrepare(s *step, m paper.Prepare) {
 	}
 	switch {
 	case promise.Ballot != m.Ballot:
-		s.Unsafe(promising, "is asked for ballot %d, and answers for ballot %d", m.Ballot, promise.Ballot)
+		s.Unsafe(promising, "receives a Prepare for ballot %d, but replies with a Promise for ballot %d", m.Ballot, promise.Ballot)
 	case s.After.Promised < m.Ballot && holds.instance == 0:
 		s.Unsafe(promising, "promises ballot %d, but leaves Promised at %d", m.Ballot, s.After.Promised)
 	case p.disk && saved.Promised < m.Ballot:
-		s.Unsafe(stableStorage, "promises ballot %d before it has saved the promise", m.Ballot)
+		s.Unsafe(stableStorage, "promises ballot %d before persisting the promise", m.Ballot)
 	case m.Instance <= s.Before.Log[0].Instance && !sendsSnapshot:
-		s.Unsafe(promising, "promises for instance %d, but can't report its value, which is only in the snapshot", m.Instance)
+		s.Unsafe(promising, "sends a promise for instance %d, but cannot report its value, which has been compacted into the snapshot", m.Instance)
 	}
 	p.promised[holds] = max(p.promised[holds], m.Ballot)
 	for _, e := range s.Before.Log[1:] {
 		asked := e.Instance == m.Instance || e.Instance > m.Instance && p.leaders
 		if reported := reportOf(promise, e.Instance); asked && e.Ballot > 0 && (reported.Ballot == 0 || !bytes.Equal(reported.Value.Command, e.Value.Command) || !e.Chosen && reported.Ballot != e.Ballot) {
-			s.Unsafe(promising, "doesn't report that it has accepted %s with ballot %d in instance %d", steps.Command(e.Value), e.Ballot, e.Instance)
+			s.Unsafe(promising, "omits from its promise that it accepted %s with ballot %d in instance %d", steps.Command(e.Value), e.Ballot, e.Instance)
 		}
 	}
 }
@@ -70,7 +70,7 @@ func (p *phases) checkProposal(s *step, m paper.Proposal) {
 	at, value := proposal{m.Instance, m.Ballot}, steps.Command(m.Value)
 	if old, repeated := p.proposed[at]; repeated {
 		if !bytes.Equal(old.Value.Command, m.Value.Command) {
-			s.Unsafe(ownBallots, "proposes %s in instance %d with ballot %d, which already has the value %s", value, m.Instance, m.Ballot, steps.Command(old.Value))
+			s.Unsafe(ownBallots, "proposes %s in instance %d with ballot %d, which was already used to propose %s", value, m.Instance, m.Ballot, steps.Command(old.Value))
 		}
 		return
 	}
@@ -89,9 +89,9 @@ func (p *phases) checkProposal(s *step, m paper.Proposal) {
 	majority := len(s.After.Servers)/2 + 1
 	if len(reports) < majority {
 		if earlier := p.miscounted[m.Ballot]; earlier != nil {
-			s.Blame(earlier, choosingValues, "counts a promise for ballot %d as one for ballot %d", earlier.Message.(paper.Promise).Ballot, m.Ballot)
+			s.Blame(earlier, choosingValues, "counts a promise for ballot %d towards ballot %d", earlier.Message.(paper.Promise).Ballot, m.Ballot)
 		}
-		s.Unsafe(choosingValues, "proposes with ballot %d, for which it has the promises of %d of %d servers", m.Ballot, len(reports), len(s.After.Servers))
+		s.Unsafe(choosingValues, "proposes a value with ballot %d, but has promises from only %d of %d servers", m.Ballot, len(reports), len(s.After.Servers))
 		return
 	}
 	// The proposer may use any majority of the promises. After sorting by ballot, every report from
@@ -114,15 +114,15 @@ func (p *phases) checkAccept(s *step, m paper.Accept) {
 	switch promised := max(p.promised[scope{acceptor: s.Server}], p.promised[scope{s.Server, m.Instance}]); {
 	case settled(s.Before, m.Instance):
 	case m.Ballot < promised:
-		s.Unsafe(keepingPromises, "accepts a proposal of ballot %d, although it has answered ballot %d", m.Ballot, promised)
+		s.Unsafe(keepingPromises, "accepts a proposal with ballot %d, although it has promised ballot %d", m.Ballot, promised)
 	case after.Ballot < before.Ballot && !settled(s.After, m.Instance):
-		s.Unsafe(keepingPromises, "replaces its proposal of ballot %d by one of ballot %d, so it will no longer report the highest-numbered one", before.Ballot, after.Ballot)
+		s.Unsafe(keepingPromises, "replaces its accepted proposal (ballot %d) with an older one (ballot %d), so it will no longer report the highest-numbered proposal", before.Ballot, after.Ballot)
 	case replied && (reply.Ballot != m.Ballot || reply.Instance != m.Instance):
-		s.Unsafe(keepingPromises, "is asked for ballot %d in instance %d, and answers for ballot %d in instance %d", m.Ballot, m.Instance, reply.Ballot, reply.Instance)
+		s.Unsafe(keepingPromises, "receives an Accept for ballot %d in instance %d, but replies for ballot %d in instance %d", m.Ballot, m.Instance, reply.Ballot, reply.Instance)
 	case after.Ballot < m.Ballot && !settled(s.After, m.Instance):
-		s.Unsafe(keepingPromises, "says that it has accepted ballot %d in instance %d, but its log doesn't have that", m.Ballot, m.Instance)
+		s.Unsafe(keepingPromises, "claims to have accepted ballot %d in instance %d, but the proposal is not in its log", m.Ballot, m.Instance)
 	case replied && p.disk && entryOf(saved, m.Instance).Ballot < m.Ballot && !settled(saved, m.Instance):
-		s.Unsafe(stableStorage, "says that it has accepted %s before it has saved it", steps.Command(m.Value))
+		s.Unsafe(stableStorage, "sends Accepted for %s before persisting the proposal", steps.Command(m.Value))
 	}
 	p.noteAccepted(s, m.Proposal)
 }
@@ -141,9 +141,9 @@ func (p *phases) checkLearner(s *step) {
 		}
 		p.blameLeader(s, e)
 		if e.Chosen {
-			s.Unsafe(learning, "marks instance %d as chosen, but its log has %s there, which no majority has accepted", e.Instance, steps.Command(e.Value))
+			s.Unsafe(learning, "marks instance %d as chosen, but no majority has accepted %s, the value in its log", e.Instance, steps.Command(e.Value))
 		} else {
-			s.Unsafe(learning, "raises Applied to %d, but doesn't know the chosen value of instance %d", s.After.Applied, e.Instance)
+			s.Unsafe(learning, "advances Applied to %d, but has not learned the chosen value of instance %d", s.After.Applied, e.Instance)
 		}
 	}
 }
@@ -173,7 +173,7 @@ func (p *phases) noteLearnedElsewhere(s *step) {
 func (p *phases) blameLeader(s *step, e paper.Entry) {
 	for _, earlier := range p.learnedElsewhere[e.Ballot] {
 		if s.From == earlier.Server && !settled(earlier.Before, e.Instance) && settled(earlier.After, e.Instance) {
-			s.Blame(earlier, announcing, "learns from %s what another ballot has chosen in instance %d, and goes on leading ballot %d",
+			s.Blame(earlier, announcing, "learns from %s that another ballot has chosen a value in instance %d, but remains the leader with ballot %d",
 				steps.Name(earlier.From), e.Instance, e.Ballot)
 		}
 	}

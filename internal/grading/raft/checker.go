@@ -42,7 +42,7 @@ func (c *checker) Check(s *cluster.Server) error {
 		c.paper.Starting(s.ID)
 	}
 	if now := s.Now; c.log && now.Applied > now.Committed {
-		return cluster.Broken(cluster.StateMachineSafety, "%s has lastApplied %d, commitIndex %d, and a log up to %d", s.Name, now.Applied, now.Committed, now.Last)
+		return cluster.Broken(cluster.StateMachineSafety, "%s has applied an uncommitted entry: lastApplied=%d, commitIndex=%d, last log index %d", s.Name, now.Applied, now.Committed, now.Last)
 	}
 	if violations := c.paper.CheckStatus(s.ID, s.Handler, s.Now); len(violations) > 0 {
 		return toError(violations[0])
@@ -73,7 +73,7 @@ func (c *checker) checkReads(s *cluster.Server) error {
 	log := s.Handler.(node.LogReporter)
 	for index := max(s.Before.Last+1, s.Now.First); index <= s.Now.Last; index++ {
 		if text := log.LogEntry(index).Text; text != "" && !strings.Contains(text, "=") {
-			return cluster.Broken(readsStayOut, "entry %d in the log of %s is a read of %s", index, s.Name, text)
+			return cluster.Broken(readsStayOut, "entry %d in %s's log is a read of %s", index, s.Name, text)
 		}
 	}
 	return nil
@@ -92,7 +92,7 @@ func (c *checker) checkSnapshot(s *cluster.Server) error {
 	if before == 0 || included == 0 || before == included {
 		return nil
 	}
-	return cluster.Broken(logMatching, "before entry %d of term %d, %s has a snapshot that ends with term %d, and another log has an entry of term %d", first, next, s.Name, included, before)
+	return cluster.Broken(logMatching, "entry %d (term %d) in %s's log follows a snapshot with lastIncludedTerm=%d, but in another log the same entry follows an entry from term %d", first, next, s.Name, included, before)
 }
 
 // CheckEnd implements cluster.Judge.

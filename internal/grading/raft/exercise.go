@@ -18,31 +18,31 @@ var Exercise = &cluster.Exercise{
 			Name: "election", Points: 20, Seeds: 3000, Steered: 30, Leader: true,
 			Faults: cluster.NetFaults, Simple: cluster.LeaderCutOff,
 			Judge: newJudge(checks{}), Steps: watch(checks{}),
-			Asks: "The servers elect a leader, never two in a term, and keep it while it works.",
+			Asks: "Elect a leader, at most one per term, and keep it as long as it is healthy.",
 		},
 		{
 			Name: "replication", Points: 30, Seeds: 1500, Steered: 700, Leader: true, Clients: cluster.Answered,
 			Judge: newJudge(checks{log: true}), Steps: watch(checks{log: true}),
-			Asks:   "Clients read and write, and the logs stay the same, whatever the network does.",
+			Asks:   "Serve reads and writes, and keep the logs consistent despite network faults.",
 			Faults: cluster.NetFaults, Plots: []cluster.Plot{cluster.Figure8}, Simple: cluster.LeaderCutOff,
 		},
 		{
 			Name: "persistence", Points: 20, Seeds: 1500, Steered: 400, Restarts: true, Leader: true, Clients: cluster.Answered,
 			Judge: newJudge(checks{log: true, disk: true}), Steps: watch(checks{log: true, disk: true}),
-			Asks:   "The same if servers crash and restart.",
+			Asks:   "Remain correct when servers crash and restart.",
 			Faults: allFaults, Plots: []cluster.Plot{messages.VotesForgotten}, Simple: cluster.AllRestart,
 		},
 		{
 			Name: "snapshots", Points: 15, Seeds: 1500, Steered: 450, Restarts: true, Leader: true, Clients: cluster.Answered, Snapshots: snapshotEvery,
 			Judge: newJudge(checks{log: true, disk: true}), Steps: watch(checks{log: true, disk: true}),
-			Asks:   "The same with logs that are replaced by snapshots.",
+			Asks:   "Remain correct when logs are compacted into snapshots.",
 			Faults: allFaults, Plots: []cluster.Plot{messages.VotesForgotten, messages.SnapshotsForgotten}, Simple: cluster.AllRestart,
 			Outage: messages.SnapshotIsNeeded,
 		},
 		{
 			Name: "reads", Points: 15, Seeds: 1500, Steered: 450, Restarts: true, Leader: true, Clients: cluster.Roaming, Snapshots: snapshotEvery,
 			Judge: newJudge(checks{log: true, disk: true, reads: true}), Steps: watch(checks{log: true, disk: true, reads: true}),
-			Asks:   "Reads are answered without the log, and are never stale.",
+			Asks:   "Serve reads without appending to the log, and never return stale data.",
 			Faults: allFaults, Plots: []cluster.Plot{cluster.LeadersDeposed}, Simple: cluster.LeaderCutOff,
 		},
 	},
@@ -65,10 +65,10 @@ func promises() func(from, to string, m node.Message) string {
 			if m.VoteGranted {
 				return fmt.Sprintf("%s votes for %s in term %d", from, to, m.Term)
 			}
-			return fmt.Sprintf("%s, in term %d, refuses to vote for %s", from, m.Term, to)
+			return fmt.Sprintf("%s rejects %s's vote request (currentTerm=%d)", from, to, m.Term)
 		case paper.AppendEntriesReply:
 			if !m.Success {
-				return fmt.Sprintf("%s, in term %d, tells %s that it refuses the entries", from, m.Term, to)
+				return fmt.Sprintf("%s rejects AppendEntries from %s (currentTerm=%d)", from, to, m.Term)
 			}
 			if m.MatchIndex > acknowledged[from+to] {
 				acknowledged[from+to] = m.MatchIndex

@@ -7,56 +7,56 @@ import "quorumlab/internal/grading/cluster"
 var rules = map[string]cluster.Rule{
 	electionSafety: {
 		Text: `"at most one leader can be elected in a given term" (§5.2)`,
-		Hint: "When may a server vote? Which answers count as votes, and for which term? What must it remember after a crash?",
+		Hint: "When may a server grant its vote? Which replies count as votes, and for which term? Which state must survive a crash?",
 	},
 	leaderAppendOnly: {
 		Text: `"a leader never overwrites or deletes entries in its log; it only appends new entries" (§5.3)`,
-		Hint: "What does a server do with the entries in its log when it becomes leader?",
+		Hint: "Does a server modify its existing log entries when it becomes leader?",
 	},
 	logMatching: {
 		Text: `"if two logs contain an entry with the same index and term, then the logs are identical in all entries up through the given index" (§5.3)`,
-		Hint: "What does a follower compare before it accepts entries, and what does it do with entries that conflict?",
+		Hint: "What does a follower check before it accepts entries, and how does it handle conflicting entries?",
 	},
 	leaderCompleteness: {
 		Text: `"if a log entry is committed in a given term, then that entry will be present in the logs of the leaders for all higher-numbered terms" (§5.4)`,
-		Hint: "Which candidates may get a vote (§5.4.1)? Which entries may a leader commit by counting (§5.4.2)? What does a follower confirm, and is it still there after a crash?",
+		Hint: "Which candidates may receive a vote (§5.4.1)? Which entries may a leader commit by counting replicas (§5.4.2)? Do the entries that a follower acknowledges survive a crash?",
 	},
 	cluster.StateMachineSafety: {
 		Text: `"if a server has applied a log entry at a given index to its state machine, no other server will ever apply a different log entry for the same index" (§5.4.3)`,
-		Hint: "Up to which entry does a follower know that its log agrees with the leader's, when it sets commitIndex? What if a message is old?",
+		Hint: "When a follower advances commitIndex, up to which index is its log known to match the leader's? What happens if the message is stale?",
 	},
 	termsNeverGoBack: {
-		Text: "currentTerm only increases (Figure 2)",
+		Text: "currentTerm increases monotonically (Figure 2)",
 	},
 	cluster.LeaderLasts: {
-		Text: "a leader sends heartbeats, and a follower that hears them starts no election (§5.2)",
-		Hint: "Which messages reset the election timer? Are there always heartbeats?",
+		Text: "a leader sends periodic heartbeats, and a follower that receives them does not start an election (§5.2)",
+		Hint: "Which messages reset the election timer? Does the leader keep sending heartbeats?",
 	},
 	cluster.LeaderIsElected: {
-		Text: "a follower that hears from no leader for an election timeout starts an election (§5.2)",
-		Hint: "Is the election timer always set again, with a new random time? Is votedFor empty in a new term?",
+		Text: "a follower starts an election if it does not hear from a leader within the election timeout (§5.2)",
+		Hint: "Is the election timer always reset, with a new random timeout? Is votedFor cleared when a new term begins?",
 	},
 	cluster.LogIsCompacted: {
-		Text: "a snapshot replaces all entries up to the last one that it includes (§7)",
+		Text: "a snapshot replaces all log entries up to and including lastIncludedIndex (§7)",
 	},
 	readsStayOut: {
-		Text: "reads are answered without writing anything into the log (§8)",
+		Text: "read-only requests are handled without writing anything to the log (§8)",
 	},
 	cluster.Linearizability: {
-		Text: "a read returns the newest value written before it, and every command takes effect once (§8)",
-		Hint: "Is every command applied once, in order, and only when it is committed? Do the snapshots have everything that this needs? Does a leader that answers a read still lead, and know all committed entries?",
+		Text: "a read returns the most recently written value, and every command takes effect exactly once (§8)",
+		Hint: "Is each command applied once, in order, and only after it is committed? Do snapshots contain all the necessary state? Before serving a read, does the leader confirm that it is still the leader and that its commitIndex is up to date?",
 	},
 	cluster.AppliedOnce: {
-		Text: "a client repeats a command if it gets no answer, and the command must still take effect only once (§8)",
-		Hint: "Does s.Machine get every committed entry once, in order? Do snapshots contain the clients' sessions (s.Machine.Snapshot), and are they restored?",
+		Text: "a client retries a command if it receives no response, but the command must take effect only once (§8)",
+		Hint: "Is every committed entry applied to s.Machine once, in order? Do snapshots include the client sessions (s.Machine.Snapshot), and are they restored?",
 	},
 	cluster.LeftBehind: {
-		Text: "a leader sends the entries that a follower lacks until all followers store all entries (§5.3)",
-		Hint: "How does a leader find the entry from which a follower's log differs?",
+		Text: "a leader retries AppendEntries until all followers eventually store all log entries (§5.3)",
+		Hint: "How does the leader find the index at which a follower's log diverges from its own?",
 	},
 	cluster.ServiceResumes: {
-		Text: "clients are answered as long as a majority of the servers works and is connected (§2)",
-		Hint: "How does a leader find the entry from which a follower's log differs? Does everything that waits get an answer?",
+		Text: "the cluster must respond to clients as long as a majority of the servers is up and connected (§2)",
+		Hint: "How does the leader find the index at which a follower's log diverges from its own? Does every pending request eventually receive a response?",
 	},
 }
 

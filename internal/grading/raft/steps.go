@@ -63,18 +63,18 @@ func (*figure2) Copy(s *paper.State) paper.State {
 func (*figure2) Describe(s paper.State) string {
 	var log []string
 	if first := s.Log[0]; first.Index > 0 {
-		log = append(log, fmt.Sprintf("snapshot up to %d (term %d)", first.Index, first.Term))
+		log = append(log, fmt.Sprintf("snapshot through %d (term %d)", first.Index, first.Term))
 	}
 	for _, e := range s.Log[1:] {
 		log = append(log, fmt.Sprintf("%d: %s (term %d)", e.Index, steps.Command(e.Request), e.Term))
 	}
-	text := fmt.Sprintf("%s in term %d, votedFor %s, commitIndex %d, log %s", steps.Role(s.Role), s.CurrentTerm, steps.Name(s.VotedFor), s.CommitIndex, steps.List(log))
+	text := fmt.Sprintf("%s with currentTerm=%d, votedFor=%s, commitIndex=%d, log=%s", steps.Role(s.Role), s.CurrentTerm, steps.Name(s.VotedFor), s.CommitIndex, steps.List(log))
 	if s.Role != node.LeaderRole {
 		return text
 	}
 	for _, id := range s.Servers {
 		if next, known := s.NextIndex[id]; known && id != s.Env.ID() {
-			text += fmt.Sprintf("; %s has nextIndex %d, matchIndex %d", steps.Name(id), next, s.MatchIndex[id])
+			text += fmt.Sprintf("; nextIndex[%[1]s]=%[2]d, matchIndex[%[1]s]=%[3]d", steps.Name(id), next, s.MatchIndex[id])
 		}
 	}
 	return text
@@ -84,7 +84,7 @@ func (*figure2) Describe(s paper.State) string {
 func (f *figure2) Check(s *step) {
 	if s.Panicked {
 		if m, ok := s.Message.(paper.AppendEntries); ok && m.PrevLogIndex > s.Before.LastEntry().Index {
-			s.Unsafe(previousEntry, "has no entry at PrevLogIndex %d", m.PrevLogIndex)
+			s.Unsafe(previousEntry, "has no log entry at prevLogIndex %d", m.PrevLogIndex)
 		}
 		return
 	}
@@ -158,11 +158,11 @@ func (f *figure2) checkTerm(s *step) {
 	// §6 allows a server with a current leader to ignore RequestVote
 	case s.After.CurrentTerm < term && asksVote && s.Before.Leader != 0:
 	case s.After.CurrentTerm < term && s.After.LastEntry().Term > s.After.CurrentTerm:
-		s.Unsafe(higherTerm, "takes entries of term %d, and stays in term %d", s.After.LastEntry().Term, s.After.CurrentTerm)
+		s.Unsafe(higherTerm, "accepts entries from term %d, but leaves currentTerm at %d", s.After.LastEntry().Term, s.After.CurrentTerm)
 	case s.After.CurrentTerm < term:
-		s.Stalls(higherTerm, "gets a message of term %d, and stays in term %d", term, s.After.CurrentTerm)
+		s.Stalls(higherTerm, "receives a message from term %d, but leaves currentTerm at %d", term, s.After.CurrentTerm)
 	case s.After.Role != node.FollowerRole && s.After.CurrentTerm == term:
-		s.Unsafe(higherTerm, "moves to term %d, and stays %s", term, steps.Role(s.After.Role))
+		s.Unsafe(higherTerm, "advances to term %d, but remains a %s", term, steps.Role(s.After.Role))
 	}
 }
 
@@ -171,12 +171,12 @@ func (f *figure2) checkRestart(s *step) {
 	delete(f.heard, s.Server)
 	now := s.After
 	if now.CommitIndex > max(f.committed[s.Server], now.Log[0].Index) {
-		s.Unsafe(followerCommits, "starts with commitIndex %d, but it never learned that this entry is committed", now.CommitIndex)
+		s.Unsafe(followerCommits, "starts with commitIndex=%d, but never learned that this entry is committed", now.CommitIndex)
 	}
 	loaded := func(saved paper.State) bool {
 		return now.CurrentTerm > saved.CurrentTerm || now.CurrentTerm == saved.CurrentTerm && now.VotedFor == saved.VotedFor && contains(now, saved.LastEntry().Index, saved.LastEntry().Term)
 	}
 	if len(s.Saves) > 0 && !slices.ContainsFunc(s.Saves, loaded) {
-		s.Unsafe(persistentState, "starts without the state that it had saved: %s", f.Describe(s.Saves[0]))
+		s.Unsafe(persistentState, "restarts without the state that it had persisted: %s", f.Describe(s.Saves[0]))
 	}
 }

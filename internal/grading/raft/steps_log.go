@@ -15,13 +15,13 @@ func (f *figure2) checkSender(s *step, term uint64) (current bool) {
 	if term >= before.CurrentTerm {
 		f.heard[s.Server] = s.At
 		if after.Role == node.CandidateRole {
-			s.Stalls(followingLeaders, "hears from the leader of term %d, and stays candidate", term)
+			s.Stalls(followingLeaders, "hears from the leader of term %d, but remains a candidate", term)
 		}
 		return true
 	}
 	reply, _, _ := steps.Reply[paper.AppendEntriesReply](s)
 	if reply.Success || after.Role != before.Role || after.CommitIndex > before.CommitIndex || !contains(before, after.LastEntry().Index, after.LastEntry().Term) {
-		s.Unsafe(lowerTerm, "is in term %d, and follows the leader of term %d", before.CurrentTerm, term)
+		s.Unsafe(lowerTerm, "has currentTerm=%d, but accepts a message from the stale leader of term %d", before.CurrentTerm, term)
 	}
 	return false
 }
@@ -34,13 +34,13 @@ func (f *figure2) checkAppendEntries(s *step, m paper.AppendEntries) {
 	reply, saved, replied := steps.Reply[paper.AppendEntriesReply](s)
 	if !contains(before, m.PrevLogIndex, m.PrevLogTerm) {
 		if reply.Success || after.CommitIndex > before.CommitIndex && !f.follows(before, after.CommitIndex, m.Term) || !contains(before, after.LastEntry().Index, after.LastEntry().Term) {
-			s.Unsafe(previousEntry, "accepts AppendEntries, although its log has no entry %d of term %d", m.PrevLogIndex, m.PrevLogTerm)
+			s.Unsafe(previousEntry, "accepts AppendEntries, although its log has no entry with index %d and term %d", m.PrevLogIndex, m.PrevLogTerm)
 		}
 		return
 	}
 	if replied && !reply.Success {
 		if m.PrevLogIndex >= before.Log[0].Index {
-			s.Stalls(previousEntry, "refuses AppendEntries, although its log has entry %d of term %d", m.PrevLogIndex, m.PrevLogTerm)
+			s.Stalls(previousEntry, "rejects AppendEntries, although its log has an entry with index %d and term %d", m.PrevLogIndex, m.PrevLogTerm)
 		}
 		return
 	}
@@ -50,9 +50,9 @@ func (f *figure2) checkAppendEntries(s *step, m paper.AppendEntries) {
 		// the reply acknowledges only the follower's snapshot
 		case m.PrevLogIndex < before.Log[0].Index && e.Index > reply.MatchIndex:
 		case !contains(after, e.Index, e.Term):
-			s.Unsafe(conflictingEntries, "confirms entry %d of term %d, but its log doesn't have it", e.Index, e.Term)
+			s.Unsafe(conflictingEntries, "acknowledges entry %d (term %d), which is not in its log", e.Index, e.Term)
 		case f.disk && !contains(saved, e.Index, e.Term):
-			s.Unsafe(persistentState, "confirms entry %d before it has saved it", e.Index)
+			s.Unsafe(persistentState, "acknowledges entry %d before persisting it", e.Index)
 		}
 	}
 	match := m.PrevLogIndex + uint64(len(m.Entries))
@@ -61,10 +61,10 @@ func (f *figure2) checkAppendEntries(s *step, m paper.AppendEntries) {
 		return index <= max(match, before.CommitIndex, before.Log[0].Index) || f.follows(after, index, m.Term)
 	}
 	if !known(reply.MatchIndex) {
-		s.Unsafe(matchIndex, "says that its log matches the leader's up to entry %d, but the message shows that only up to entry %d", reply.MatchIndex, match)
+		s.Unsafe(matchIndex, "replies with matchIndex=%d, but the request only proves that the logs match up to index %d", reply.MatchIndex, match)
 	}
 	if after.CommitIndex > before.CommitIndex && (after.CommitIndex > m.LeaderCommit || !known(after.CommitIndex)) {
-		s.Unsafe(followerCommits, "sets commitIndex to %d, but LeaderCommit is %d, and the last new entry is %d", after.CommitIndex, m.LeaderCommit, match)
+		s.Unsafe(followerCommits, "sets commitIndex to %d, but leaderCommit is %d and the index of the last new entry is %d", after.CommitIndex, m.LeaderCommit, match)
 	}
 }
 
@@ -77,7 +77,7 @@ func (f *figure2) checkInstallSnapshot(s *step, m paper.InstallSnapshot) {
 	}
 	reply, saved, _ := steps.Reply[paper.AppendEntriesReply](s)
 	if reply.Success && !contains(saved, m.LastIncludedIndex, m.LastIncludedTerm) {
-		s.Stalls(persistentState, "confirms the snapshot up to entry %d before it has saved it", m.LastIncludedIndex)
+		s.Stalls(persistentState, "acknowledges the snapshot through entry %d before persisting it", m.LastIncludedIndex)
 	}
 }
 
@@ -98,7 +98,7 @@ func (f *figure2) checkRemoved(s *step) {
 		}
 	case paper.InstallSnapshot:
 		if after.Log[0].Index < before.Log[0].Index || after.LastApplied < before.LastApplied {
-			s.Unsafe(installingSnapshots, "has applied entry %d, and goes back to a snapshot up to entry %d", before.LastApplied, m.LastIncludedIndex)
+			s.Unsafe(installingSnapshots, "has applied entry %d, but reverts to an older snapshot that ends at entry %d", before.LastApplied, m.LastIncludedIndex)
 		}
 		if !contains(before, m.LastIncludedIndex, m.LastIncludedTerm) {
 			if after.Log[0].Index == m.LastIncludedIndex && len(after.Log) > 1 {
@@ -113,7 +113,7 @@ func (f *figure2) checkRemoved(s *step) {
 	}
 	for _, e := range before.Log[1:] {
 		if e.Index < removable && !contains(after, e.Index, e.Term) {
-			s.Unsafe(rule, "loses entry %d of term %d, although no entry of a leader conflicts with it", e.Index, e.Term)
+			s.Unsafe(rule, "deletes entry %d (term %d), although it does not conflict with any entry from a leader", e.Index, e.Term)
 		}
 	}
 }
@@ -156,7 +156,7 @@ func (f *figure2) countReply(s *step, m paper.AppendEntriesReply) {
 	}
 	f.rejections[link]++
 	if f.rejections[link] >= maxRejections {
-		s.Stalls(retrying, "is refused by %s for the %dth time, and leaves nextIndex at %d", steps.Name(s.From), maxRejections, next)
+		s.Stalls(retrying, "has been rejected by %s %d times in a row, but leaves nextIndex at %d", steps.Name(s.From), maxRejections, next)
 	}
 }
 
@@ -179,7 +179,7 @@ func (f *figure2) checkLeader(s *step) {
 			continue
 		}
 		if after.MatchIndex[id] > acknowledged[id] {
-			s.Unsafe(matchIndex, "has matchIndex %d for %s, but that server has confirmed only entries up to %d in this term", after.MatchIndex[id], steps.Name(id), acknowledged[id])
+			s.Unsafe(matchIndex, "has matchIndex=%d for %s, which has only acknowledged entries up to %d in this term", after.MatchIndex[id], steps.Name(id), acknowledged[id])
 		}
 		if acknowledged[id] >= after.CommitIndex {
 			holders++
@@ -190,12 +190,12 @@ func (f *figure2) checkLeader(s *step) {
 	// An entry that is stored on every server is safe to commit, regardless of its term (§5.4.2).
 	case after.CommitIndex <= before.CommitIndex || !known || holders == len(after.Servers):
 	case holders <= len(after.Servers)/2:
-		s.Unsafe(leaderCommits, "commits entry %d, but knows only of %d of %d servers that they have it", e.Index, holders, len(after.Servers))
+		s.Unsafe(leaderCommits, "commits entry %d, which is only known to be stored on %d of %d servers", e.Index, holders, len(after.Servers))
 	case e.Term != after.CurrentTerm:
-		s.Unsafe(leaderCommits, "leads term %d, and commits entry %d of term %d by counting", after.CurrentTerm, e.Index, e.Term)
+		s.Unsafe(leaderCommits, "is the leader in term %d, but commits entry %d from term %d by counting replicas", after.CurrentTerm, e.Index, e.Term)
 	}
 	if f.disk && after.CommitIndex > before.CommitIndex && known && holders == len(after.Servers)/2+1 && !contains(s.Saved, e.Index, e.Term) {
-		s.Unsafe(persistentState, "counts itself for entry %d, but hasn't saved it", e.Index)
+		s.Unsafe(persistentState, "counts itself towards the majority for entry %d before persisting that entry", e.Index)
 	}
 }
 
@@ -203,14 +203,14 @@ func (f *figure2) checkLeader(s *step) {
 // log and commitIndex.
 func checkSentEntries(s *step, m paper.AppendEntries) {
 	if !contains(s.After, m.PrevLogIndex, m.PrevLogTerm) {
-		s.Unsafe(sendingEntries, "sends PrevLogIndex %d and PrevLogTerm %d, but its log has no such entry", m.PrevLogIndex, m.PrevLogTerm)
+		s.Unsafe(sendingEntries, "sends prevLogIndex=%d and prevLogTerm=%d, but its log has no such entry", m.PrevLogIndex, m.PrevLogTerm)
 	}
 	for i, e := range m.Entries {
 		if want := m.PrevLogIndex + 1 + uint64(i); e.Index != want {
-			s.Unsafe(sendingEntries, "sends entry %d where entry %d belongs, after PrevLogIndex %d", e.Index, want, m.PrevLogIndex)
+			s.Unsafe(sendingEntries, "sends entry %d in place of entry %d, in a message with prevLogIndex=%d", e.Index, want, m.PrevLogIndex)
 		}
 	}
 	if m.LeaderCommit > s.After.CommitIndex {
-		s.Unsafe(sendingEntries, "sends LeaderCommit %d, but its commitIndex is %d", m.LeaderCommit, s.After.CommitIndex)
+		s.Unsafe(sendingEntries, "sends leaderCommit=%d, but its commitIndex is %d", m.LeaderCommit, s.After.CommitIndex)
 	}
 }

@@ -31,45 +31,45 @@ const (
 // allRules returns the explanations of both the guarantees and the per-step rules.
 func allRules() map[string]cluster.Rule {
 	all := map[string]cluster.Rule{
-		higherTerm: {Text: "a request or reply with a higher term makes a server take that term and become a follower (Figure 2, All Servers)"},
+		higherTerm: {Text: "if a request or response contains a higher term, the server adopts that term and converts to follower (Figure 2, All Servers)"},
 		lowerTerm:  {Text: `"reply false if term < currentTerm" (Figure 2, rule 1 of RequestVote and AppendEntries)`},
 		grantingVotes: {
-			Text: "a server grants its vote if votedFor is empty or the candidate, and the candidate's log is at least as up-to-date as its own (Figure 2, RequestVote, rule 2)",
-			Hint: "Of two logs, the one with the higher last term is more up-to-date. With the same last term, it is the longer one (§5.4.1).",
+			Text: "a server grants its vote if votedFor is null or candidateId, and the candidate's log is at least as up-to-date as its own (Figure 2, RequestVote, rule 2)",
+			Hint: "The log whose last entry has the higher term is more up-to-date. If the last terms are equal, the longer log is more up-to-date (§5.4.1).",
 		},
 		oneVote: {
-			Text: "votedFor is the candidate that got the vote in the current term, and no other gets it (Figure 2, State; RequestVote, rule 2)",
-			Hint: "Empty votedFor when currentTerm rises, and at no other time.",
+			Text: "a server votes for at most one candidate per term, and records that candidate in votedFor (Figure 2, State; RequestVote, rule 2)",
+			Hint: "Clear votedFor when currentTerm increases, and at no other time.",
 		},
-		startingElections: {Text: "a new candidate increments currentTerm, votes for itself, and sends its term and its last entry to all others (Figure 2, Candidates)"},
+		startingElections: {Text: "a new candidate increments currentTerm, votes for itself, and sends RequestVote with its term, lastLogIndex and lastLogTerm to all other servers (Figure 2, Candidates)"},
 		majorityOfVotes: {
-			Text: "a candidate becomes leader when it has the votes of a majority (Figure 2, Candidates)",
-			Hint: "Count each server once, only granted votes, and only those of the current term.",
+			Text: "a candidate becomes leader when it has received votes from a majority of the servers (Figure 2, Candidates)",
+			Hint: "Count only votes that were granted in the current term, and count each server once.",
 		},
-		followingLeaders: {Text: "a candidate that gets AppendEntries from a new leader becomes a follower (Figure 2, Candidates)"},
+		followingLeaders: {Text: "a candidate that receives AppendEntries from a new leader converts to follower (Figure 2, Candidates)"},
 		electionTimer: {
-			Text: "a follower becomes a candidate if the election timeout passes without AppendEntries from the current leader, and without a vote that it grants (Figure 2, Followers)",
-			Hint: "Set the timer when the server boots, hears from the current leader, grants a vote, starts an election, or stops leading, and at no other time.",
+			Text: "a follower converts to candidate if the election timeout elapses without it receiving AppendEntries from the current leader or granting a vote (Figure 2, Followers)",
+			Hint: "Reset the election timer only when the server boots, hears from the current leader, grants a vote, starts an election, or steps down as leader.",
 		},
-		heartbeats: {Text: "a leader repeats its heartbeats while it is idle (Figure 2, Leaders)", Hint: "A timer doesn't start again by itself."},
+		heartbeats: {Text: "a leader keeps sending heartbeats during idle periods (Figure 2, Leaders)", Hint: "Timers do not repeat, so set the timer again each time it expires."},
 		previousEntry: {
 			Text: "reply false if the log has no entry at prevLogIndex whose term is prevLogTerm (Figure 2, AppendEntries, rule 2)",
-			Hint: "This holds for heartbeats too. The log may be shorter than prevLogIndex.",
+			Hint: "This check also applies to heartbeats. Remember that the log may end before prevLogIndex.",
 		},
 		conflictingEntries: {
-			Text: "an entry with the same index and another term removes the old one and all that follow; entries that the log lacks are appended (Figure 2, AppendEntries, rules 3 and 4)",
-			Hint: "A message can be old. Entries that follow its last one may be newer. Delete nothing before the first conflict: these entries may be committed, even if this server doesn't know it yet.",
+			Text: "if an existing entry conflicts with a new one (same index, different term), delete it and all that follow it, then append any entries not already in the log (Figure 2, AppendEntries, rules 3 and 4)",
+			Hint: "AppendEntries may be stale, so the log can contain newer entries beyond the end of the message. Delete nothing before the first conflict: those entries may be committed, even if this server does not know it yet.",
 		},
-		followerCommits: {Text: "commitIndex starts at 0, and rises to the minimum of leaderCommit and the index of the last new entry (Figure 2, AppendEntries, rule 5)"},
-		sendingEntries:  {Text: "prevLogIndex and prevLogTerm describe the entry before the new ones, and leaderCommit is the leader's commitIndex (Figure 2, AppendEntries)"},
+		followerCommits: {Text: "commitIndex starts at 0, and advances to min(leaderCommit, index of last new entry) (Figure 2, AppendEntries, rule 5)"},
+		sendingEntries:  {Text: "prevLogIndex and prevLogTerm identify the entry immediately preceding the new entries, and leaderCommit is the leader's commitIndex (Figure 2, AppendEntries)"},
 		matchIndex: {
-			Text: "matchIndex starts at 0, and is the highest entry that is known to be replicated on a server (Figure 2, State)",
-			Hint: "A reply confirms only the message that it answers: prevLogIndex plus the number of its entries. Both logs may be longer.",
+			Text: "matchIndex starts at 0, and is the index of the highest entry known to be replicated on a server (Figure 2, State)",
+			Hint: "A reply acknowledges only the entries in its request, up to prevLogIndex + len(entries). Both logs may be longer than that.",
 		},
-		retrying:            {Text: "if AppendEntries fails because the logs differ, the leader decrements nextIndex and tries again (Figure 2, Leaders)"},
-		leaderCommits:       {Text: "a leader commits entry N if a majority has a matchIndex of at least N, and the entry is of the current term (Figure 2, Leaders; §5.4.2)"},
-		persistentState:     {Text: "currentTerm, votedFor and the log are on stable storage before a server answers (Figure 2, State)", Hint: "Call s.Persist before you send, and s.Load at the start."},
-		installingSnapshots: {Text: "a snapshot keeps the index and term of its last entry, and the entries that follow stay if the log has this entry, and only then (§7; Figure 13, rules 6 and 7)"},
+		retrying:            {Text: "if AppendEntries fails because of log inconsistency, the leader decrements nextIndex and retries (Figure 2, Leaders)"},
+		leaderCommits:       {Text: "a leader commits entry N if a majority has matchIndex ≥ N and the entry is from the current term (Figure 2, Leaders; §5.4.2)"},
+		persistentState:     {Text: "currentTerm, votedFor and the log must be updated on stable storage before the server responds (Figure 2, State)", Hint: "Call s.Persist before sending, and call s.Load in Start."},
+		installingSnapshots: {Text: "a snapshot records the index and term of its last entry; later log entries are retained if and only if the log contains a matching entry (§7; Figure 13, rules 6 and 7)"},
 	}
 	maps.Copy(all, rules)
 	return all

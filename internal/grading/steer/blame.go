@@ -28,7 +28,7 @@ func (w *world) noteStaleReply(m *machine, got *message) {
 		case sent.step < min(m.bootedIn, got.step) && sent.arrived:
 			asked[sent.kind] = true
 		case sent.step >= m.bootedIn && sent.step < len(w.actions) && asked[sent.kind] && isUnknown:
-			detail := fmt.Sprintf("%s takes %s for the answer to its %s of step %d, but it answers one from before the restart of %[1]s",
+			detail := fmt.Sprintf("%s treats %s as the reply to its %s from step %d, but it is the reply to a request that %[1]s sent before restarting",
 				steps.Name(m.id), steps.Message(got.body), sent.kind.Name(), sent.step)
 			w.staleReply = &forbiddenStep{&node.Violation{Invariant: OldAnswer, Detail: detail}, len(w.actions), w.cluster.LastStep()}
 		}

@@ -68,7 +68,7 @@ func (w *world) runRecovery() {
 	if i := slices.IndexFunc(w.machines, lags); i >= 0 && !w.ended() {
 		m := w.machines[i]
 		w.broken = &node.Violation{Invariant: LeftBehind, Detail: fmt.Sprintf(
-			"entry %d is committed, but after %v without a fault, %s has applied only the entries up to %d",
+			"entry %d is committed, but after %v without faults, %s has applied entries only up to %d",
 			committed, (w.now - began).Round(time.Millisecond), steps.Name(m.id), m.status.Applied)}
 	}
 }

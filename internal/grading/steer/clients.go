@@ -95,7 +95,7 @@ func (w *world) checkReplies() {
 		if o.request.ReadOnly && seen.position < o.known.position && w.broken == nil {
 			w.broken = &node.Violation{
 				Invariant: "Linearizability",
-				Detail:    fmt.Sprintf("%s, but before it asked, a client had been told of the newer %s", o.outcome(), o.known.command),
+				Detail:    fmt.Sprintf("%s, but a client had already observed the newer write %s before this read began", o.outcome(), o.known.command),
 			}
 		}
 		if seen.position > c.newest.position {
@@ -109,9 +109,9 @@ func (w *world) checkReplies() {
 func (o *operation) outcome() string {
 	switch {
 	case !o.request.ReadOnly:
-		return fmt.Sprintf("C%d is told that %s is written", o.request.Client, o.request.Command)
+		return fmt.Sprintf("C%d's write %s is acknowledged", o.request.Client, o.request.Command)
 	case o.result == "":
-		return fmt.Sprintf("C%d gets the answer that x has no value", o.request.Client)
+		return fmt.Sprintf("C%d's read of x returns no value", o.request.Client)
 	}
-	return fmt.Sprintf("C%d gets the answer x=%.40s", o.request.Client, o.result)
+	return fmt.Sprintf("C%d's read returns x=%.40s", o.request.Client, o.result)
 }

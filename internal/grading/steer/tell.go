@@ -175,7 +175,7 @@ func (n *narrator) addEffect(effect string) {
 
 // logOf returns the role and log of m for display in a report.
 func (n *narrator) logOf(m *machine) steps.Log {
-	log := steps.Log{Server: m.id, Role: steps.Role(m.status.Role) + " of " + m.status.TermName, First: m.status.First, Committed: m.status.Committed}
+	log := steps.Log{Server: m.id, Role: steps.Role(m.status.Role) + " in " + m.status.TermName, First: m.status.First, Committed: m.status.Committed}
 	for index := log.First; index <= m.status.Last; index++ {
 		e := n.logs[m.id][index]
 		e.Text = padding.ReplaceAllString(e.Text, "…")
@@ -189,7 +189,7 @@ func (n *narrator) expires(m *machine, t node.Timer, late bool) {
 		return
 	}
 	if late {
-		n.addMajor("All servers stand still for %v", stallLength)
+		n.addMajor("All servers stall for %v", stallLength)
 	}
 	n.addMinor("%s's %s expires", steps.Name(m.id), steps.TimerName(m.handler, t))
 }
@@ -206,7 +206,7 @@ func (n *narrator) receives(m *message, bootedIn int) {
 	if m.arrived {
 		again = " again"
 	}
-	text := fmt.Sprintf("%s gets %s from %s%s (sent in step %d)", steps.Name(m.to), steps.Message(m.body), steps.Name(m.from), again, m.step)
+	text := fmt.Sprintf("%s receives %s from %s%s (sent in step %d)", steps.Name(m.to), steps.Message(m.body), steps.Name(m.from), again, m.step)
 	if m.arrived || m.step < bootedIn || m.step < n.electedIn {
 		n.addMajor("%s", text) // the message is a duplicate or was delayed
 	} else {
@@ -218,7 +218,7 @@ func (n *narrator) requests(m *machine, o *operation) {
 	switch {
 	case n == nil:
 	case o.request.ReadOnly:
-		n.addMajor("C%d asks %s for x", o.request.Client, steps.Name(m.id))
+		n.addMajor("C%d asks %s to read x", o.request.Client, steps.Name(m.id))
 	default:
 		n.addMajor("C%d asks %s to write %s", o.request.Client, steps.Name(m.id), o.request.Command)
 	}
@@ -237,7 +237,7 @@ func (n *narrator) replies(all []*operation) {
 		case len(all) <= maxListed || i == 0 || i == len(all)-1:
 			n.addMajor("%s", o.outcome())
 		case i == 1:
-			n.addMajor("%d more clients get their answers", len(all)-2)
+			n.addMajor("%d more clients receive responses", len(all)-2)
 		}
 	}
 }
@@ -250,14 +250,14 @@ func (n *narrator) restarts(m *machine) {
 
 func (n *narrator) beginsRecovery() {
 	if n != nil {
-		n.addMajor("From now on nothing fails: every new message arrives, and every timer expires on time")
+		n.addMajor("No more faults occur: every new message is delivered, and every timer fires on time")
 		n.silent = true
 	}
 }
 
 func (n *narrator) crashesBeforeSync(m *machine) {
 	if n != nil {
-		n.addMajor("%s sends a message, crashes before its disk has finished writing, and restarts", steps.Name(m.id))
+		n.addMajor("%s sends a message, crashes before its writes are durable, and restarts", steps.Name(m.id))
 	}
 }
 
@@ -275,15 +275,15 @@ func (n *narrator) changes(m *machine, now node.Status) {
 	}
 	switch {
 	case booted:
-		all = append(all, fmt.Sprintf("is in %s, with a log up to %d", now.TermName, now.Last))
+		all = append(all, fmt.Sprintf("is in %s with last log index %d", now.TermName, now.Last))
 	case now.Role != before.Role || now.Term != before.Term && now.Role != node.FollowerRole:
-		all = append(all, fmt.Sprintf("becomes %s of %s", steps.Role(now.Role), now.TermName))
+		all = append(all, fmt.Sprintf("becomes %s in %s", steps.Role(now.Role), now.TermName))
 	case now.Term != before.Term:
-		all = append(all, "moves to "+now.TermName)
+		all = append(all, "advances to "+now.TermName)
 		onlyTerm = 1
 	}
 	if now.Last < before.Last {
-		all = append(all, fmt.Sprintf("removes the entries after %d", now.Last))
+		all = append(all, fmt.Sprintf("truncates its log after entry %d", now.Last))
 	}
 	if written := n.written(m, now); !booted {
 		all = append(all, written...)
@@ -292,7 +292,7 @@ func (n *narrator) changes(m *machine, now node.Status) {
 		all = append(all, fmt.Sprintf(n.system.Committed, now.Committed))
 	}
 	if now.First > max(before.First, 1) {
-		all = append(all, fmt.Sprintf("has a snapshot up to entry %d", now.First-1))
+		all = append(all, fmt.Sprintf("now has a snapshot through entry %d", now.First-1))
 	}
 	switch {
 	case len(all) > onlyTerm:
@@ -322,7 +322,7 @@ func (n *narrator) written(m *machine, now node.Status) (all []string) {
 	}
 	n.logs[m.id] = log
 	if len(all) > maxListed {
-		return []string{all[0], fmt.Sprintf("does the same for %d more", len(all)-2), all[len(all)-1]}
+		return []string{all[0], fmt.Sprintf("does the same for %d more entries", len(all)-2), all[len(all)-1]}
 	}
 	return all
 }

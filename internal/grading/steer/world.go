@@ -412,7 +412,7 @@ func (w *world) send(from *machine, to node.ID, body node.Message) {
 			return // drop the message
 		}
 	} else if len(w.sent) == maxMessages {
-		panic(fmt.Sprintf("one call sends more than %d messages", maxMessages))
+		panic(fmt.Sprintf("a single handler call sent more than %d messages", maxMessages))
 	}
 	for _, earlier := range slices.Backward(w.sent) {
 		if earlier.to == to {

@@ -38,10 +38,10 @@ func (w *watcher[S]) Last() string {
 	}
 	s := cmp.Or(w.last.blamed, w.last)
 	var b strings.Builder
-	line := func(label, text string) { fmt.Fprintf(&b, "  %-8s %s\n", label, text) }
+	line := func(label, text string) { fmt.Fprintf(&b, "  %-9s %s\n", label, text) }
 	before, after := w.rules.Describe(s.Before), w.rules.Describe(s.After)
 	if !s.Boots {
-		line("before:", Name(s.Server)+" is "+before)
+		line("before:", Name(s.Server)+" is a "+before)
 	}
 	switch {
 	case s.Boots:
@@ -49,9 +49,9 @@ func (w *watcher[S]) Last() string {
 	case s.Expired:
 		line("event:", "its "+TimerName(w.server, s.Timer)+" expires")
 	case s.Message != nil:
-		line("gets:", Message(s.Message)+" from "+Name(s.From))
+		line("receives:", Message(s.Message)+" from "+Name(s.From))
 	default:
-		line("event:", "its disk has finished a write")
+		line("event:", "a disk sync completes")
 	}
 	for _, sent := range s.Sent[:min(len(s.Sent), maxItems)] {
 		line("sends:", Message(sent.Message)+" to "+Name(sent.To))
@@ -60,7 +60,7 @@ func (w *watcher[S]) Last() string {
 		line("sets:", "its "+TimerName(w.server, t))
 	}
 	if after != before || s.Boots {
-		line("after:", Name(s.Server)+" is "+after)
+		line("after:", Name(s.Server)+" is a "+after)
 	}
 	return b.String()
 }
@@ -148,7 +148,7 @@ func List(items []string) string {
 // Log is a server's role and log, as shown in a failure report.
 type Log struct {
 	Server           node.ID
-	Role             string // role and term, such as "leader of term 2"
+	Role             string // role and term, such as "leader in term 2"
 	First, Committed uint64
 	Entries          []node.LogEntry // entries starting at index First
 }
@@ -163,7 +163,7 @@ func (l Log) String() string {
 	case skipped > 0:
 		items = append(items, "…")
 	case l.First > 1:
-		items = append(items, fmt.Sprintf("snapshot up to %d", l.First-1))
+		items = append(items, fmt.Sprintf("snapshot through %d", l.First-1))
 	}
 	for i := skipped; i < len(l.Entries); i++ {
 		e := l.Entries[i]

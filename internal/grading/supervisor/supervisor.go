@@ -70,7 +70,7 @@ func becomeWorker() {
 	os.Stdin, _ = os.Open(os.DevNull) // on error, os.Stdin is nil and reads simply fail
 	go func() {
 		io.Copy(io.Discard, input)
-		fmt.Fprintln(standardError, "the supervisor has ended")
+		fmt.Fprintln(standardError, "the supervisor process has exited")
 		os.Exit(1)
 	}()
 }
@@ -115,7 +115,7 @@ func supervise() (code int, err error) {
 		case trace == "" && s.rebuild(ctx):
 			continue
 		case phase == starting && trace.HasLine():
-			return 0, fmt.Errorf("0 points: before the first part, %s", trace.Explain())
+			return 0, fmt.Errorf("0 points: before grading began, %s", trace.Explain())
 		case !trace.HasLine():
 			fmt.Fprint(os.Stderr, trace) // print the trace, since this may be a bug in the grader
 		}
@@ -127,7 +127,7 @@ func supervise() (code int, err error) {
 			return 0, err
 		}
 	}
-	return 0, errors.New("your code ends the program again and again, even while it isn't called")
+	return 0, errors.New("your code keeps terminating the process, even when the grader is not calling it")
 }
 
 func (s *supervisor) runWorker(ctx context.Context) (*os.ProcessState, ending.Trace, error) {
@@ -172,7 +172,7 @@ func (s *supervisor) rebuild(ctx context.Context) bool {
 	program := filepath.Join(s.dir, "traced.exe")
 	output, err := exec.CommandContext(ctx, "go", "test", "-c", "-vet=off", "-ldflags=-w", "-overlay", overlay, "-o", program, ".").CombinedOutput()
 	if err != nil {
-		fmt.Fprintf(os.Stderr, "compiling your code again, to see where it ends: %v\n%s", err, output)
+		fmt.Fprintf(os.Stderr, "could not recompile your code to find where it exits: %v\n%s", err, output)
 		return false
 	}
 	s.program = program
