@@ -79,7 +79,7 @@ func (e *Exercise) explain(f, effect *failedRun) string {
 		r.details += fmt.Sprintf("The panic occurred in %s\n", calls[0])
 	}
 	isSymptom := effect != nil && effect.rule == f.rule
-	// drop the last line, to which the simulator appends the time
+	// Drop the last line of details, to which the simulator appends the time.
 	switch lastStep := details[:strings.LastIndex(details, "\n")+1]; {
 	case details != "" && f.run.Failure.Judge == lab.Live:
 		r.details += fmt.Sprintf("Final server states:\n  %s\n", strings.ReplaceAll(details, "\n", "\n  "))

@@ -20,7 +20,7 @@ var collisions = []func(id int) [2]shop.Order{
 	func(id int) [2]shop.Order { return pair(id, "2Go", 500, 10*id+2, "Go", 500) },
 	func(id int) [2]shop.Order { return pair(id, "Studio 4", 500, prefixed(4, id), "Studio ", 500) },
 	func(id int) [2]shop.Order { return pair(id, "Ada", 501, id+1, "Ada", 500) },
-	// the difference is a multiple of both 2^16 and one million
+	// These IDs differ by a multiple of both 2^16 and one million.
 	func(id int) [2]shop.Order { return pair(id, "Ada", 500, id+1<<16*15_625, "Ada", 500) },
 }
 

@@ -155,7 +155,7 @@ func (f *figure2) checkTerm(s *step) {
 	}
 	_, asksVote := s.Message.(paper.RequestVote)
 	switch {
-	// §6 allows a server with a current leader to ignore RequestVote
+	// A server that knows of a current leader may ignore RequestVote (§6).
 	case s.After.CurrentTerm < term && asksVote && s.Before.Leader != 0:
 	case s.After.CurrentTerm < term && s.After.LastEntry().Term > s.After.CurrentTerm:
 		s.Unsafe(higherTerm, "accepts entries from term %d, but leaves currentTerm at %d", s.After.LastEntry().Term, s.After.CurrentTerm)

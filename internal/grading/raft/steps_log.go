@@ -47,7 +47,7 @@ func (f *figure2) checkAppendEntries(s *step, m paper.AppendEntries) {
 	for _, e := range m.Entries {
 		switch {
 		case !replied:
-		// the reply acknowledges only the follower's snapshot
+		// The reply acknowledges only the follower's snapshot, not this entry.
 		case m.PrevLogIndex < before.Log[0].Index && e.Index > reply.MatchIndex:
 		case !contains(after, e.Index, e.Term):
 			s.Unsafe(conflictingEntries, "acknowledges entry %d (term %d), which is not in its log", e.Index, e.Term)

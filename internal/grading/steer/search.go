@@ -127,7 +127,7 @@ func (s *System) searchMoves(steps int) (found Result) {
 			}
 			for _, v := range w.visits {
 				switch {
-				// the step belongs to the replayed prefix and is already recorded
+				// Skip steps in the replayed prefix, which have already been recorded.
 				case v.actions <= len(plans[i].start.actions) && (suspects || v.rule == ""):
 				case v.rule == "":
 					rare.add(r, v, w.schedule)
