@@ -49,30 +49,30 @@ func (a *assertions) Publish(key string, value any) {
 }
 
 func (a *assertions) Leads(term uint64, leading bool) {
-	if l := a.kernel.here(); l != nil {
-		l.machine.Leads(term, leading)
+	if inc := a.kernel.current(); inc != nil {
+		inc.machine.Leads(term, leading)
 	}
 }
 
 // panics ends the run, because the calling goroutine has panicked. What its program printed before
 // still reaches the report.
 func (k *kernel) panics(value any) {
-	l, stack := k.here(), string(debug.Stack())
+	inc, stack := k.current(), string(debug.Stack())
 	if at := strings.Index(stack, "\npanic("); at >= 0 {
 		stack = stack[at:]
 	}
 	text := firstLines(fmt.Sprintf("%v\n%s", value, stack), 40)
-	if k.cluster.RestartAfterPanic && k.cluster.isUsersServer(l.machine.id) {
+	if k.cluster.RestartAfterPanic && k.cluster.isUserServer(inc.machine.id) {
 		reason := "panic: " + firstLines(text, 1)
-		k.do(record{Kind: output, Life: l.number, Data: []byte("panic: " + text + "\n")})
-		k.exit(l, 2, "exit status 2, "+errorText(reason))
+		k.do(record{Kind: output, Life: inc.number, Data: []byte("panic: " + text + "\n")})
+		k.exit(inc, 2, "exit status 2, "+errorText(reason))
 	}
-	k.do(record{Kind: failed, Life: l.number, Data: []byte("panic\n" + text + sharedStateAdvice("panic: "+text))})
-	k.exit(l, 0, "panic")
+	k.do(record{Kind: failed, Life: inc.number, Data: []byte("panic\n" + text + sharedStateAdvice("panic: "+text))})
+	k.exit(inc, 0, "panic")
 }
 
-// isUsersServer reports whether a machine is a server, but not one that an extension has added.
-func (c Cluster) isUsersServer(id node.ID) bool {
+// isUserServer reports whether a machine is a server, but not one that an extension has added.
+func (c Cluster) isUserServer(id node.ID) bool {
 	s := c.layout.at(id)
 	return id < firstClient && (s == nil || s.Program != c.extension.Program)
 }

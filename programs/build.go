@@ -24,8 +24,8 @@ import (
 	"quorumlab/programs/toolchain"
 )
 
-// packageFolder is the folder of the package under test. Tests begin there.
-var packageFolder, _ = os.Getwd()
+// packageDir is the folder of the package under test. Tests begin there.
+var packageDir, _ = os.Getwd()
 
 // builds keeps what this process has built or listed, by a key.
 var builds sync.Map
@@ -79,7 +79,7 @@ func (c Cluster) build(t *testing.T) (built *testBinary, assertions []assertion,
 type builder struct {
 	toolchain      toolchain.Go
 	cache, overlay string
-	folder         string // in which the go command runs
+	dir            string // in which the go command runs
 	flags, env     []string
 	cover          []string // more flags for what is compiled
 }
@@ -102,9 +102,9 @@ func newBuilder() (b builder, err error) {
 	if b.overlay, err = b.toolchain.Overlay(b.cache); err != nil {
 		return b, err
 	}
-	b.folder = cmp.Or(shell.GoFolder(), packageFolder)
+	b.dir = cmp.Or(shell.GoFolder(), packageDir)
 	if own := cmp.Or(shell.GoFlag("-overlay"), overlayInEnvironment()); own != "" {
-		if b.overlay, err = mergeOverlays(b.overlay, own, b.folder, filepath.Dir(b.overlay)); err != nil {
+		if b.overlay, err = mergeOverlays(b.overlay, own, b.dir, filepath.Dir(b.overlay)); err != nil {
 			return b, fmt.Errorf("-overlay: %w", err)
 		}
 	}
@@ -114,7 +114,7 @@ func newBuilder() (b builder, err error) {
 		b.env = append(b.env, "CGO_ENABLED=0")
 	}
 	if mode := testing.CoverMode(); mode != "" {
-		b.cover = []string{"-covermode=" + mode, "-coverpkg=" + cmp.Or(shell.GoFlag("-coverpkg"), packageFolder)}
+		b.cover = []string{"-covermode=" + mode, "-coverpkg=" + cmp.Or(shell.GoFlag("-coverpkg"), packageDir)}
 	}
 	return b, nil
 }
@@ -138,30 +138,30 @@ func (b builder) run(ctx context.Context, verb string, arguments ...string) (str
 	}
 	command := b.toolchain.Command(ctx, append([]string{verb}, arguments...)...)
 	command.WaitDelay = time.Second // compilers go on
-	command.Dir, command.Env = b.folder, append(command.Env, b.env...)
-	var complaints strings.Builder
-	command.Stderr = &complaints
+	command.Dir, command.Env = b.dir, append(command.Env, b.env...)
+	var stderr strings.Builder
+	command.Stderr = &stderr
 	out, err := command.Output()
 	switch {
 	case ctx.Err() != nil:
 		return "", errors.New("the first build takes longer than this test may. Run it again: the build goes on from there. Or add -timeout 1h")
 	case err != nil:
-		return "", fmt.Errorf("go %s: %w\n%s%s", verb, err, out, &complaints)
+		return "", fmt.Errorf("go %s: %w\n%s%s", verb, err, out, &stderr)
 	}
 	return strings.TrimSpace(string(out)), nil
 }
 
 // output returns the path for the binary of a package.
 func (b builder) output(pkg string) string {
-	key := fmt.Sprint(pkg, packageFolder, b.folder, b.overlay, b.flags, b.cover)
+	key := fmt.Sprint(pkg, packageDir, b.dir, b.overlay, b.flags, b.cover)
 	return filepath.Join(b.cache, "tests", fmt.Sprintf("%x", sha256.Sum256([]byte(key)))[:24])
 }
 
 // test builds the test binary, and returns its path.
 func (b builder) test(ctx context.Context) (string, error) {
 	path := b.output("")
-	if _, err := b.run(ctx, "test", slices.Concat(b.cover, []string{"-c", "-vet=off", "-o", path, "-overlay", b.overlay, packageFolder})...); err != nil {
-		return "", fmt.Errorf("%w%s", err, b.usingCgo(ctx, "-test", packageFolder))
+	if _, err := b.run(ctx, "test", slices.Concat(b.cover, []string{"-c", "-vet=off", "-o", path, "-overlay", b.overlay, packageDir})...); err != nil {
+		return "", fmt.Errorf("%w%s", err, b.usingCgo(ctx, "-test", packageDir))
 	}
 	return path, keep(path)
 }
@@ -169,7 +169,7 @@ func (b builder) test(ctx context.Context) (string, error) {
 // keep marks a binary as used, and removes those that no longer are.
 func keep(path string) error {
 	now := time.Now()
-	return errors.Join(os.Chtimes(path, now, now), removeUnused(filepath.Dir(path), now.Add(-keptUnused)))
+	return errors.Join(os.Chtimes(path, now, now), removeUnused(filepath.Dir(path), now.Add(-maxUnusedAge)))
 }
 
 // overlayInEnvironment returns the value of -overlay in GOFLAGS.
@@ -184,9 +184,9 @@ func overlayInEnvironment() (path string) {
 
 // mergeOverlays returns an overlay with the files of the toolchain's and the user's, because the go
 // command takes only one. A relative path of the user's begins in a folder. The result is in another.
-func mergeOverlays(toolchains, users, folder, to string) (path string, err error) {
+func mergeOverlays(toolchains, users, dir, to string) (path string, err error) {
 	if !filepath.IsAbs(users) {
-		users = filepath.Join(folder, users)
+		users = filepath.Join(dir, users)
 	}
 	var all struct{ Replace map[string]string }
 	for _, path := range []string{users, toolchains} {
@@ -203,15 +203,15 @@ func mergeOverlays(toolchains, users, folder, to string) (path string, err error
 	return path, maybe.WriteFile(path, text, 0o644) // another test may write it too
 }
 
-// keptUnused is how long a test binary stays after its last use, as in Go's build cache.
-const keptUnused = 5 * 24 * time.Hour
+// maxUnusedAge is how long a test binary stays after its last use, as in Go's build cache.
+const maxUnusedAge = 5 * 24 * time.Hour
 
 // removeUnused removes the files of a folder that were last used before a time. Another test may do so too.
-func removeUnused(folder string, before time.Time) error {
-	files, err := os.ReadDir(folder)
+func removeUnused(dir string, before time.Time) error {
+	files, err := os.ReadDir(dir)
 	for _, f := range files {
 		if info, failed := f.Info(); failed == nil && info.ModTime().Before(before) {
-			_ = os.Remove(filepath.Join(folder, f.Name()))
+			_ = os.Remove(filepath.Join(dir, f.Name()))
 		}
 	}
 	return err

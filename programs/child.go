@@ -52,11 +52,11 @@ func (p pipe) Read(b []byte) (int, error) {
 	}
 }
 
-// lifeVariable is the environment variable that has a birth.
-const lifeVariable = "QUORUMLAB_LIFE"
+// childVariable is the environment variable that has a birth.
+const childVariable = "QUORUMLAB_LIFE"
 
-// birth is what a child knows of the test's cluster.
-type birth struct {
+// childConfig is what a child knows of the test's cluster.
+type childConfig struct {
 	Settings json.RawMessage
 	Layout   layout
 	Machine  node.ID
@@ -78,20 +78,20 @@ func (c Cluster) settings() json.RawMessage {
 
 // child is the process of one life of a Command, as the hub sees it.
 type child struct {
-	id       node.ID
-	life     int32
-	pid      int // zero after its end
-	to, from pipe
-	answers  *bufio.Reader
-	commands []record
-	packed   []byte
-	next     time.Duration
-	ended    bool // the life, so its timers don't matter
+	id          node.ID
+	incarnation int32
+	pid         int // zero after its end
+	to, from    pipe
+	responses   *bufio.Reader
+	commands    []record
+	packed      []byte
+	next        time.Duration
+	ended       bool // the life, so its timers don't matter
 }
 
 func (c *child) start(k *kernel, v version) error {
 	m := k.machine(c.id)
-	text, err := json.Marshal(birth{k.cluster.settings(), k.cluster.layout, c.id, c.life, m.expand(v.env)})
+	text, err := json.Marshal(childConfig{k.cluster.settings(), k.cluster.layout, c.id, c.incarnation, m.expand(v.env)})
 	if err != nil {
 		return err
 	}
@@ -104,13 +104,13 @@ func (c *child) start(k *kernel, v version) error {
 	defer syscall.Close(down[0])
 	defer syscall.Close(up[1])
 	c.to, c.from = pipe(down[1]), pipe(up[0])
-	c.answers = bufio.NewReaderSize(c.from, 1<<16)
+	c.responses = bufio.NewReaderSize(c.from, 1<<16)
 	name, _, _ := strings.Cut(path.Base(v.pkg), "@")
 	if strings.HasPrefix(name, ".") {
 		name = k.cluster.layout.at(c.id).Program
 	}
 	c.pid, err = syscall.ForkExec(k.options.Binaries[v.pkg], append([]string{name}, v.arguments(m)...), &syscall.ProcAttr{
-		Env:   slices.Concat(environment, []string{dateVariable(k.cluster.Date), "QUORUMLAB_FIRST=" + k.options.KernelPackages, lifeVariable + "=" + string(text)}),
+		Env:   slices.Concat(environment, []string{dateVariable(k.cluster.Date), "QUORUMLAB_FIRST=" + k.options.KernelPackages, childVariable + "=" + string(text)}),
 		Files: []uintptr{0, 1, 2, uintptr(up[1]), uintptr(down[0])},
 		Sys:   &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL},
 	})
@@ -120,9 +120,9 @@ func (c *child) start(k *kernel, v version) error {
 // step lets the child handle its commands and timers.
 func (c *child) step(now time.Duration) ([]record, error) {
 	err := c.send(now)
-	var d batch
+	var b batch
 	if err == nil {
-		d, err = receive(c.answers)
+		b, err = receive(c.responses)
 	}
 	if err != nil {
 		return nil, c.wait()
@@ -130,9 +130,9 @@ func (c *child) step(now time.Duration) ([]record, error) {
 	if c.ended {
 		c.next = never
 	} else {
-		c.next = d.At
+		c.next = b.At
 	}
-	return d.All, nil
+	return b.All, nil
 }
 
 func (c *child) send(now time.Duration) error {
@@ -200,8 +200,8 @@ func runCommand(main func()) {
 			syscall.Exit(1)
 		}
 	}
-	var b birth
-	must(json.Unmarshal([]byte(os.Getenv(lifeVariable)), &b))
+	var b childConfig
+	must(json.Unmarshal([]byte(os.Getenv(childVariable)), &b))
 	o, r, err := enterRun()
 	must(err)
 	c := Cluster{layout: b.Layout, Date: o.Date}

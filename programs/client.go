@@ -34,13 +34,13 @@ type progress uint8
 
 const (
 	unknown     progress = iota
-	underWay             // or over
+	inFlight             // or over
 	hadNoEffect          // so it can be tried again
 )
 
-func newClient(m *host, inner node.Factory) *client {
-	c := &client{host: m, attempts: make(map[attempt]progress)}
-	c.inner = inner(clientEnv{m.env, c})
+func newClient(h *host, inner node.Factory) *client {
+	c := &client{host: h, attempts: make(map[attempt]progress)}
+	c.inner = inner(clientEnv{h.env, c})
 	return c
 }
 
@@ -54,7 +54,7 @@ type clientEnv struct {
 const machineTimers = 1
 
 func (e clientEnv) Send(_ node.ID, m node.Message) {
-	if r, ok := m.(rsm.Request); ok && e.client.attempts[attempt{r.Client, r.Sequence}] == underWay {
+	if r, ok := m.(rsm.Request); ok && e.client.attempts[attempt{r.Client, r.Sequence}] == inFlight {
 		return // the program performs it once
 	}
 	e.Env.Send(e.ID(), m)
@@ -105,13 +105,13 @@ func (c *client) TimerName(t node.Timer) string {
 // An operation that may have had an effect isn't tried again.
 func (c *client) begin(r rsm.Request) {
 	a := attempt{r.Client, r.Sequence}
-	if c.attempts[a] == underWay {
+	if c.attempts[a] == inFlight {
 		return
 	}
 	if c.attempts[a] != hadNoEffect {
 		c.run.noteBegun(string(r.Command))
 	}
-	c.attempts[a] = underWay
+	c.attempts[a] = inFlight
 	c.numbers = append(c.numbers, started{a, string(r.Command), c.run.world.Now()})
 	c.sendRecord(record{Kind: perform, ID: uint64(len(c.numbers)), Data: r.Command})
 }
@@ -140,7 +140,7 @@ func (c *client) performed(r record) {
 
 // noteOutcome keeps what a report may need to know about an outcome.
 func (c *client) noteOutcome(a started, outcome record) {
-	s := setback{client: c.env.ID(), command: a.command, began: a.at, ended: c.run.world.Now()}
+	s := failedAttempt{client: c.env.ID(), command: a.command, began: a.at, ended: c.run.world.Now()}
 	isStep := c.run.cluster.Step != nil
 	switch {
 	case isStep && a.command == "": // Check
@@ -151,5 +151,5 @@ func (c *client) noteOutcome(a started, outcome record) {
 		c.run.noteSucceeded(a.command)
 		return
 	}
-	c.run.setbacks = append(c.run.setbacks, s)
+	c.run.failedAttempts = append(c.run.failedAttempts, s)
 }

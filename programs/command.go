@@ -105,7 +105,7 @@ func (b *builder) find(ctx context.Context, pkg, work string) (p listed, err err
 	switch {
 	case local:
 		if !filepath.IsAbs(pkg) {
-			path = filepath.Join(packageFolder, pkg)
+			path = filepath.Join(packageDir, pkg)
 		} else {
 			path = pkg
 		}
@@ -148,7 +148,7 @@ func (b *builder) find(ctx context.Context, pkg, work string) (p listed, err err
 	// The go command allows no overlay in the module cache.
 	copied := filepath.Join(b.cache, "modules", name)
 	if err = copyModule(p.Module.Path, p.Module.Dir, copied); err == nil && !versioned {
-		_, err = b.moveTo(ctx, b.folder, work)
+		_, err = b.moveTo(ctx, b.dir, work)
 	}
 	edits := []string{"edit", "-replace", p.Module.Path + "=" + copied}
 	if err == nil && versioned {

@@ -26,8 +26,8 @@ var counterFiles atomic.Int64
 // The files are covmeta.HASH and covcounters.HASH.PROCESS.TIME. A test merges only those whose names
 // contain its own hash, which is also the hub's. So that is put in front of the hash of a Command.
 func collectCoverage(run, target string) error {
-	own, _ := filepath.Glob(filepath.Join(run, coverFolder, "0", "covmeta.*"))
-	files, _ := filepath.Glob(filepath.Join(run, coverFolder, "*", "cov*"))
+	own, _ := filepath.Glob(filepath.Join(run, coverDir, "0", "covmeta.*"))
+	files, _ := filepath.Glob(filepath.Join(run, coverDir, "*", "cov*"))
 	hash := "." + strings.Repeat("0", 32) // of a test binary that has nothing to count
 	if len(own) > 0 {
 		hash = filepath.Ext(own[0])

@@ -42,44 +42,44 @@ type stack [64]uintptr
 var sites = make(map[stack]*site)
 
 // arm sets a trap, or removes it if the record has no fault.
-func (l *life) arm(r record) {
-	l.traps = slices.DeleteFunc(l.traps, func(t *trap) bool { return t.number == r.ID })
+func (inc *incarnation) arm(r record) {
+	inc.traps = slices.DeleteFunc(inc.traps, func(t *trap) bool { return t.number == r.ID })
 	if t := (&trap{number: r.ID, calls: make(map[*site]int)}); json.Unmarshal(r.Data, &t.CrashPoint) == nil {
-		l.traps = append(l.traps, t)
+		inc.traps = append(inc.traps, t)
 	}
 }
 
 // stopIfEnded stops a goroutine that was ready to run when its program ended.
-func (l *life) stopIfEnded() {
-	if l.ended {
+func (inc *incarnation) stopIfEnded() {
+	if inc.ended {
 		select {}
 	}
 }
 
 // reach is a crash point: the calling goroutine has just done something that others can notice.
-func (k *kernel) reach(l *life, did string) {
-	l.stopIfEnded()
-	if len(l.traps) == 0 {
+func (k *kernel) reach(inc *incarnation, did string) {
+	inc.stopIfEnded()
+	if len(inc.traps) == 0 {
 		return
 	}
 	var calls stack
 	runtime.Callers(2, calls[:])
 	s := sites[calls]
 	if s == nil {
-		s = newSite(calls, l.source)
+		s = newSite(calls, inc.source)
 		sites[calls] = s
 	}
 	if s.logs { // the lock of a logger is shared by all lives of the process, and would never be released
 		return
 	}
-	var struck *trap
-	for _, t := range l.traps {
-		if t.count(s) && struck == nil {
-			struck = t
+	var triggered *trap
+	for _, t := range inc.traps {
+		if t.count(s) && triggered == nil {
+			triggered = t
 		}
 	}
-	if struck != nil {
-		k.strike(l, struck, s, did)
+	if triggered != nil {
+		k.trigger(inc, triggered, s, did)
 	}
 }
 
@@ -100,10 +100,10 @@ func (s *site) has(line string) bool {
 	return slices.ContainsFunc(s.frames, func(frame string) bool { return hasName("/"+frame, line) })
 }
 
-// strike ends the life, or breaks its connections.
-func (k *kernel) strike(l *life, t *trap, s *site, did string) {
+// trigger ends the life, or breaks its connections.
+func (k *kernel) trigger(inc *incarnation, t *trap, s *site, did string) {
 	line := cmp.Or(t.After, s.own)
-	r := record{Kind: trapped, Life: l.number, ID: t.number, Data: fmt.Appendf(nil, "%s\nafter %s at %s", line, did, s.own)}
+	r := record{Kind: trapped, Life: inc.number, ID: t.number, Data: fmt.Appendf(nil, "%s\nafter %s at %s", line, did, s.own)}
 	if s.inner != s.own {
 		r.Data = fmt.Appendf(r.Data, "\n%s", s.inner)
 	}
@@ -114,13 +114,13 @@ func (k *kernel) strike(l *life, t *trap, s *site, did string) {
 	}
 	k.do(r)
 	if t.By != sim.ByDisconnect {
-		l.ended = true
-		labEnd(l.number)
+		inc.ended = true
+		labEnd(inc.number)
 		select {}
 	}
-	l.arm(record{ID: t.number})
-	for _, id := range slices.Sorted(maps.Keys(k.ends)) {
-		if c := k.ends[id]; c.life == l && c.open && c.err == 0 && !c.unix {
+	inc.arm(record{ID: t.number})
+	for _, id := range slices.Sorted(maps.Keys(k.sockets)) {
+		if c := k.sockets[id]; c.incarnation == inc && c.open && c.err == 0 && !c.unix {
 			c.do(abort, nil)
 			c.buffer = nil
 			c.handle(record{Kind: broken, Number: int64(syscall.ECONNRESET)})

@@ -150,7 +150,7 @@ func (d *disk) opened(fd int, s *syscall.Stat_t) *inode {
 	return d.byReal[s.Ino]
 }
 
-func (f *inode) is(kind uint32) bool { return f != nil && f.Mode&syscall.S_IFMT == kind }
+func (ino *inode) is(kind uint32) bool { return ino != nil && ino.Mode&syscall.S_IFMT == kind }
 
 // store is the real folder with a link to each file that has changed.
 func (d *disk) store() string { return d.root + ".store" }
@@ -203,7 +203,7 @@ func must(err error) {
 // of it. No program of the machine may run.
 func (d *disk) fail(r *rand.Rand, now time.Duration, losesAll bool) {
 	losesAll = losesAll || r.IntN(5) == 0
-	share := func() float64 { // that survives
+	fraction := func() float64 { // that survives
 		if losesAll {
 			return 0
 		}
@@ -214,10 +214,10 @@ func (d *disk) fail(r *rand.Rand, now time.Duration, losesAll bool) {
 		d.scan(f)
 	}
 	d.commitOld(now)
-	d.commitSome(share())
+	d.commitSome(fraction())
 	for _, f := range d.all() {
 		if len(f.Writes) > 0 {
-			d.persistSome(f, share())
+			d.persistSome(f, fraction())
 		}
 		d.restore(f)
 	}

@@ -13,11 +13,11 @@ import (
 // The system calls about the data of files.
 
 // write makes a call of write or its relatives. What programs print goes to the report.
-func (k *kernel) write(l *life, c call) (n int, did string, err error) {
+func (k *kernel) write(inc *incarnation, c call) (n int, did string, err error) {
 	const dataSync, sync, appends = 2, 4, 16 // flags of pwritev2
-	d, fd, data, offset, flags := l.disk, c.int(0), c.data(), int64(-1), 0
-	if out := cmp.Or(l.outputs[fd], fd); out == 1 || out == 2 {
-		k.do(record{Kind: output, Life: l.number, Data: slices.Clone(data)})
+	d, fd, data, offset, flags := inc.disk, c.int(0), c.data(), int64(-1), 0
+	if out := cmp.Or(inc.outputs[fd], fd); out == 1 || out == 2 {
+		k.do(record{Kind: output, Life: inc.number, Data: slices.Clone(data)})
 		return len(data), "", nil
 	}
 	if c.trap != syscall.SYS_WRITE && c.trap != syscall.SYS_WRITEV {
@@ -26,10 +26,10 @@ func (k *kernel) write(l *life, c call) (n int, did string, err error) {
 	var s syscall.Stat_t
 	f := d.opened(fd, &s)
 	if f.is(syscall.S_IFREG) {
-		flags, _ = call{syscall.SYS_FCNTL, [6]unsafe.Pointer{c.a[0], number(syscall.F_GETFL)}}.make()
+		flags, _ = call{syscall.SYS_FCNTL, [6]unsafe.Pointer{c.a[0], number(syscall.F_GETFL)}}.invoke()
 	}
 	if len(data) == 0 || flags&syscall.O_ACCMODE == syscall.O_RDONLY || offset < 0 && c.trap == syscall.SYS_PWRITE64 {
-		n, err = c.make()
+		n, err = c.invoke()
 		return n, "", err
 	}
 	if c.trap == sysPwritev2 && c.int(5)&(dataSync|sync) != 0 {
@@ -41,7 +41,7 @@ func (k *kernel) write(l *life, c call) (n int, did string, err error) {
 	} else if offset < 0 {
 		at, _ = syscall.Seek(fd, 0, io.SeekCurrent)
 	}
-	n = int(k.fit(l, s.Size, at, int64(len(data))))
+	n = int(k.fit(inc, s.Size, at, int64(len(data))))
 	if n <= 0 {
 		return 0, "", syscall.ENOSPC
 	}
@@ -61,7 +61,7 @@ func (k *kernel) write(l *life, c call) (n int, did string, err error) {
 	}
 	f.touch()
 	if err == nil && flags&syscall.O_DSYNC != 0 {
-		err = k.flush(l, []*inode{f}, extentOf(at, int64(n)), d.committedBy(f, flags&syscall.O_SYNC != syscall.O_SYNC))
+		err = k.flush(inc, []*inode{f}, extentOf(at, int64(n)), d.committedBy(f, flags&syscall.O_SYNC != syscall.O_SYNC))
 	}
 	return n, "a write", err
 }
@@ -78,13 +78,13 @@ func (c call) data() (all []byte) {
 }
 
 // resize makes a call of truncate, ftruncate or fallocate.
-func (k *kernel) resize(l *life, c call) error {
+func (k *kernel) resize(inc *incarnation, c call) error {
 	const keepSize, punchHole = 1, 2 // flags of fallocate
 	var s syscall.Stat_t
-	d, size, path := l.disk, c.int64(1), pathOfDescriptor(c.int(0))
+	d, size, path := inc.disk, c.int64(1), pathOfDescriptor(c.int(0))
 	if c.trap == syscall.SYS_TRUNCATE {
-		t, err := l.redirect(&c, 0, followed)
-		if err = cmp.Or(err, l.fill(t.file, t.real)); err != nil {
+		t, err := inc.redirect(&c, 0, followed)
+		if err = cmp.Or(err, inc.fill(t.file, t.real)); err != nil {
 			return err
 		}
 		path = t.real
@@ -94,7 +94,7 @@ func (k *kernel) resize(l *life, c call) error {
 		f = d.byReal[s.Ino]
 	}
 	if !f.is(syscall.S_IFREG) || !d.keep(f, path) {
-		_, err := c.make()
+		_, err := c.invoke()
 		return err
 	}
 	mode, from, end := c.int(1), c.int64(2), c.int64(2)+c.int64(3)
@@ -107,7 +107,7 @@ func (k *kernel) resize(l *life, c call) error {
 		size = s.Size
 	case mode&^keepSize != 0:
 		return syscall.EOPNOTSUPP
-	case k.fit(l, s.Size, from, end-from) < end-from:
+	case k.fit(inc, s.Size, from, end-from) < end-from:
 		return syscall.ENOSPC
 	default:
 		size = s.Size
@@ -115,7 +115,7 @@ func (k *kernel) resize(l *life, c call) error {
 			size = max(size, end)
 		}
 	}
-	if _, err := c.make(); err != nil {
+	if _, err := c.invoke(); err != nil {
 		return err
 	}
 	if c.trap == syscall.SYS_FALLOCATE && mode&punchHole != 0 && from < size {
@@ -135,34 +135,34 @@ type mapping struct {
 }
 
 // mapFile makes a call of mmap or mremap.
-func (l *life) mapFile(c call) (int, error) {
-	address, err := c.make()
+func (inc *incarnation) mapFile(c call) (int, error) {
+	address, err := c.invoke()
 	if err != nil {
 		return 0, err
 	}
 	m := mapping{address: int64(address), length: c.int64(1), offset: c.int64(5)}
 	if c.trap == syscall.SYS_MREMAP {
-		old := l.mappingAt(c.int64(0))
+		old := inc.mappingAt(c.int64(0))
 		m.length = c.int64(2)
 		m.offset = old.offset + c.int64(0) - old.address
 		m.file = old.file
 	} else if flags := c.int(3); flags&syscall.MAP_SHARED != 0 && flags&syscall.MAP_ANONYMOUS == 0 {
-		m.file = l.disk.opened(c.int(4), new(syscall.Stat_t))
-		if f := m.file; c.int(2)&syscall.PROT_WRITE != 0 && l.disk.keep(f, pathOfDescriptor(c.int(4))) {
-			l.disk.loadPages(f, 0)
+		m.file = inc.disk.opened(c.int(4), new(syscall.Stat_t))
+		if f := m.file; c.int(2)&syscall.PROT_WRITE != 0 && inc.disk.keep(f, pathOfDescriptor(c.int(4))) {
+			inc.disk.loadPages(f, 0)
 			f.Mapped = true
 		}
 	}
-	l.mappings = slices.DeleteFunc(l.mappings, func(old mapping) bool { return old.address == m.address })
+	inc.mappings = slices.DeleteFunc(inc.mappings, func(old mapping) bool { return old.address == m.address })
 	if m.file != nil {
-		l.mappings = append(l.mappings, m)
+		inc.mappings = append(inc.mappings, m)
 	}
 	return address, nil
 }
 
 // mappingAt returns the newest mapping that contains an address. It has no file if there is none.
-func (l *life) mappingAt(address int64) mapping {
-	for _, m := range slices.Backward(l.mappings) {
+func (inc *incarnation) mappingAt(address int64) mapping {
+	for _, m := range slices.Backward(inc.mappings) {
 		if address >= m.address && address < m.address+m.length {
 			return m
 		}
@@ -171,17 +171,17 @@ func (l *life) mappingAt(address int64) mapping {
 }
 
 // sync makes a call of fsync or its relatives.
-func (k *kernel) sync(l *life, c call) error {
-	d, pages := l.disk, wholeFile
+func (k *kernel) sync(inc *incarnation, c call) error {
+	d, pages := inc.disk, wholeFile
 	var f *inode
 	switch c.trap {
 	case syscall.SYS_SYNC, sysSyncfs:
 		for _, f := range d.all() {
 			d.scan(f)
 		}
-		return k.flush(l, d.all(), pages, func(change) bool { return true })
+		return k.flush(inc, d.all(), pages, func(change) bool { return true })
 	case syscall.SYS_MSYNC:
-		m := l.mappingAt(c.int64(0))
+		m := inc.mappingAt(c.int64(0))
 		f, pages = m.file, extentOf(m.offset+c.int64(0)-m.address, c.int64(1))
 		if f == nil || c.int(2)&syscall.MS_SYNC == 0 {
 			return nil
@@ -189,21 +189,21 @@ func (k *kernel) sync(l *life, c call) error {
 	default:
 		f = d.opened(c.int(0), new(syscall.Stat_t))
 		if f == nil {
-			_, err := c.make()
+			_, err := c.invoke()
 			return err
 		}
 	}
 	d.scan(f)
-	return k.flush(l, []*inode{f}, pages, d.committedBy(f, c.trap != syscall.SYS_FSYNC))
+	return k.flush(inc, []*inode{f}, pages, d.committedBy(f, c.trap != syscall.SYS_FSYNC))
 }
 
 // flush waits for a sync of the simulator's disk. That makes some of the writes and changes durable
 // that came before it.
-func (k *kernel) flush(l *life, files []*inode, pages extent, commits func(change) bool) error {
-	d, last, done := l.disk, l.disk.Last, make(chan syscall.Errno, 1)
+func (k *kernel) flush(inc *incarnation, files []*inode, pages extent, commits func(change) bool) error {
+	d, last, done := inc.disk, inc.disk.Last, make(chan syscall.Errno, 1)
 	k.last++
 	k.syncs[k.last] = done
-	k.do(record{Kind: syncing, Life: l.number, ID: k.last})
+	k.do(record{Kind: syncing, Life: inc.number, ID: k.last})
 	var err syscall.Errno
 	await(func() { err = <-done })
 	switch {

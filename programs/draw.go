@@ -11,17 +11,17 @@ import (
 	"quorumlab/sim"
 )
 
-// drawn says which parts of a cluster are drawn from the seed. Bugs need different conditions, such as busy
+// randomized says which parts of a cluster are drawn from the seed. Bugs need different conditions, such as busy
 // clients, a slow disk or values that span pages, so no single setting finds them all.
-type drawn struct{ faults, clients, world, keys, values bool }
+type randomized struct{ faults, clients, world, keys, values bool }
 
-// toDraw returns what a cluster leaves open. A cluster with its own Faults gets constant defaults.
-func (c Cluster) toDraw() drawn {
+// toRandomize returns what a cluster leaves open. A cluster with its own Faults gets constant defaults.
+func (c Cluster) toRandomize() randomized {
 	if c.Faults != nil || c.EveryCrashPoint {
-		return drawn{}
+		return randomized{}
 	}
 	keys := c.Workload.Client == nil
-	return drawn{
+	return randomized{
 		faults: true, clients: c.Clients == nil, world: reflect.ValueOf(c.World).IsZero(), keys: keys && c.Step == nil,
 		values: c.ValueSize == 0 && (keys || slices.Contains([]string{"register", "queue", "log"}, c.Workload.Name)),
 	}
@@ -47,7 +47,7 @@ func (c Cluster) switches(seed uint64) lab.Switches {
 
 // varied returns the scenario with the parts that are drawn.
 func (c Cluster) varied(s lab.Scenario) lab.Scenario {
-	if !c.drawn.faults {
+	if !c.randomized.faults {
 		return s
 	}
 	base := s
@@ -56,21 +56,21 @@ func (c Cluster) varied(s lab.Scenario) lab.Scenario {
 		const ms = time.Millisecond
 		clients, think := pick(r, 2, 2, 3, 4), pick(r, 10*ms, 30*ms, 100*ms, 100*ms, 300*ms)
 		latency, sync, keys := pick(r, ms/5, ms, ms, 5*ms), pick(r, ms/5, ms, 5*ms, 10*ms), pick(r, 2, 3, 3, 20)
-		if c.drawn.clients {
+		if c.randomized.clients {
 			s.Clients = slices.Repeat([]lab.Load{{Sessions: 1, Think: think * time.Duration(clients*min(c.Servers, 2)) / 2}}, clients)
 		}
-		if c.drawn.world {
+		if c.randomized.world {
 			s.World = sim.Config{Network: sim.Network{Latency: sim.LogNormal(latency, 0.3)}, Disk: sim.DiskTiming{Sync: sim.LogNormal(sync, 0.5)}}
 		}
-		if c.drawn.keys {
+		if c.randomized.keys {
 			s.Workload = adapted(lab.KeyValueWorkload(keys, false))
 		}
-		draw := Faults
+		generate := Faults
 		if groups := c.replicas(); len(groups) > 0 && c.Check == nil && r.IntN(5) == 0 { // a final check may need all
 			replicas := pick(r, groups...)
-			draw = func(r *rand.Rand, _ int) sim.Schedule { return lostServers(r, replicas) }
+			generate = func(r *rand.Rand, _ int) sim.Schedule { return lostServers(r, replicas) }
 		}
-		faults := c.layout.withUpgrades(draw)(rand.New(rand.NewPCG(seed, faultStream)), c.Servers)
+		faults := c.layout.withUpgrades(generate)(rand.New(rand.NewPCG(seed, faultStream)), c.Servers)
 		s.Duration = max(s.Duration, lastChange(faults)+c.Settle+2*time.Second)
 		return s.WithFaults(faults)
 	}
@@ -80,17 +80,17 @@ func (c Cluster) varied(s lab.Scenario) lab.Scenario {
 // replicas returns the groups of at least three servers that run the same program. Commands with the same
 // package belong together, whatever their names and arguments are.
 func (c Cluster) replicas() (groups [][]node.ID) {
-	places := make(map[string]int) // in groups
+	indexes := make(map[string]int) // in groups
 	for _, id := range firstServers(c.Servers) {
 		program := c.version(id, 0).pkg
 		if s := c.layout.at(id); program == "" && s != nil {
 			program = "function " + s.Program
 		}
-		if _, known := places[program]; !known {
-			places[program] = len(groups)
+		if _, known := indexes[program]; !known {
+			indexes[program] = len(groups)
 			groups = append(groups, nil)
 		}
-		groups[places[program]] = append(groups[places[program]], id)
+		groups[indexes[program]] = append(groups[indexes[program]], id)
 	}
 	return slices.DeleteFunc(groups, func(ids []node.ID) bool { return len(ids) < 3 })
 }

@@ -13,35 +13,35 @@ import (
 
 // ended ends the program of a machine that is down.
 func (r *run) ended(e *sim.Event) {
-	id, life := e.Machine, r.current[e.Machine]
-	if life == 0 {
+	id, incarnation := e.Machine, r.current[e.Machine]
+	if incarnation == 0 {
 		return
 	}
 	var by sim.Interruption
-	if h := r.lives[life]; h != nil {
+	if h := r.incarnations[incarnation]; h != nil {
 		by = h.interrupted
 		if e.Kind == sim.Exited {
 			r.exits[id] = h.String()
 			r.countExit(h)
 		}
-		r.lives[life], r.remains[id] = nil, &h.ends
-		r.commands = append(r.commands, record{Kind: kill, Life: life})
+		r.incarnations[incarnation], r.orphanedConns[id] = nil, &h.conns
+		r.commands = append(r.commands, record{Kind: kill, Life: incarnation})
 	}
-	if by == "" && (e.Kind != sim.Crashed || rand.New(rand.NewPCG(uint64(life), r.seed)).Float64() < r.kills) {
+	if by == "" && (e.Kind != sim.Crashed || rand.New(rand.NewPCG(uint64(incarnation), r.seed)).Float64() < r.kills) {
 		by = sim.ByKill
 	}
 	if by != sim.ByKill {
-		failure := record{Kind: powerFails, Life: life}
+		failure := record{Kind: powerFails, Life: incarnation}
 		if by == sim.ByTotalLoss {
 			failure.Number = 1
 		}
-		delete(r.remains, id)
+		delete(r.orphanedConns, id)
 		r.commands = append(r.commands, failure)
 	}
-	if remains := r.remains[id]; remains != nil {
+	if orphanedConns := r.orphanedConns[id]; orphanedConns != nil {
 		r.world.At(e.At, func() {
-			for _, closed := range remains.all {
-				if peer := r.lives[r.current[closed.peer]]; peer != nil {
+			for _, closed := range orphanedConns.all {
+				if peer := r.incarnations[r.current[closed.peer]]; peer != nil {
 					peer.env.Send(id, Probe{closed.id})
 				}
 			}
@@ -49,15 +49,15 @@ func (r *run) ended(e *sim.Event) {
 	}
 }
 
-// answerForEnded answers a message that has reached a machine whose program has ended.
-func (r *run) answerForEnded(e *sim.Event) {
+// replyForEnded answers a message that has reached a machine whose program has ended.
+func (r *run) replyForEnded(e *sim.Event) {
 	from, to, message := e.Machine, e.Peer, e.Message
-	remains := r.remains[to]
-	if remains == nil || e.Reason != sim.MachineDown {
+	orphanedConns := r.orphanedConns[to]
+	if orphanedConns == nil || e.Reason != sim.MachineDown {
 		return
 	}
 	r.world.At(e.At, func() {
-		peer := r.lives[r.current[from]]
+		peer := r.incarnations[r.current[from]]
 		if peer == nil {
 			return
 		}
@@ -67,13 +67,13 @@ func (r *run) answerForEnded(e *sim.Event) {
 		case Data:
 			peer.Receive(to, Reset{m.To ^ 1})
 		case Probe:
-			closed := remains.byID[m.To]
+			closed := orphanedConns.byID[m.To]
 			if closed == nil || !closed.connected {
 				peer.Receive(to, Reset{m.To ^ 1})
 				return
 			}
-			for _, part := range closed.unacked {
-				peer.Receive(to, part)
+			for _, segment := range closed.unacked {
+				peer.Receive(to, segment)
 			}
 			peer.Receive(to, Data{To: m.To ^ 1, Number: closed.sent, Last: true})
 		}

@@ -10,34 +10,34 @@ import (
 	"quorumlab/sim"
 )
 
-// mostCrashPoints is the most that a server may have in a run, if all are tried.
-const mostCrashPoints = 2000
+// maxCrashPoints is the most that a server may have in a run, if all are tried.
+const maxCrashPoints = 2000
 
 // tryEveryCrashPoint makes the run of seed 1, or of those that flags choose, again and again, with a
 // crash after each call of each server. It returns the scenario with the first crash that makes a run fail,
 // for the report, or with none.
 func (c Cluster) tryEveryCrashPoint(t *testing.T, s lab.Scenario) lab.Scenario {
 	t.Helper()
-	ways := []sim.Interruption{sim.ByKill, sim.ByTotalLoss, sim.ByPower}
+	interruptions := []sim.Interruption{sim.ByKill, sim.ByTotalLoss, sim.ByPower}
 	if c.Kills == 1 {
-		ways = ways[:1]
+		interruptions = interruptions[:1]
 	}
 	seeds, err := testflags.Chosen(1)
 	if err != nil {
 		t.Fatal(err)
 	}
 	s = s.WithSeeds(1)
-	try := func(seed uint64, faults ...sim.Fault) (made *run, passes bool) {
+	try := func(seed uint64, faults ...sim.Fault) (last *run, passes bool) {
 		p := s.Protocols[0]
 		p.Programs = func(w *sim.World, r lab.Replay) lab.Programs {
-			made = s.Protocols[0].Programs(w, r).(*run)
-			return made
+			last = s.Protocols[0].Programs(w, r).(*run)
+			return last
 		}
 		r := lab.Run(s.WithFaults(faults), p, seed)
 		if r.Err != nil {
 			t.Fatalf("programs.Test: EveryCrashPoint: %v", r.Err)
 		}
-		return made, r.Verdict == linearizability.VerdictOK
+		return last, r.Verdict == linearizability.VerdictOK
 	}
 	points := 0
 	for _, seed := range seeds {
@@ -45,22 +45,22 @@ func (c Cluster) tryEveryCrashPoint(t *testing.T, s lab.Scenario) lab.Scenario {
 		if !passes {
 			return s.WithFaults(nil)
 		}
-		for life, id := range whole.machines { // a server may exit and start again, and calls count from there
-			start := max(whole.boots[life]-1, 0)
+		for incarnation, id := range whole.machines { // a server may exit and start again, and calls count from there
+			start := max(whole.boots[incarnation]-1, 0)
 			if id >= firstClient || start >= c.Duration {
 				continue
 			}
 			f := sim.CrashPoint{Span: sim.Between(start, c.Duration), Target: sim.Machine(id), Length: sim.Duration(100 * time.Millisecond)}
-			f.Call, f.By = mostCrashPoints+1, sim.ByKill
-			if r, _ := try(seed, f); r.struck {
-				t.Fatalf("programs.Test: EveryCrashPoint: %s has more than %d crash points; want a shorter Duration or fewer calls of Clients", r.name(id), mostCrashPoints)
+			f.Call, f.By = maxCrashPoints+1, sim.ByKill
+			if r, _ := try(seed, f); r.triggered {
+				t.Fatalf("programs.Test: EveryCrashPoint: %s has more than %d crash points; want a shorter Duration or fewer calls of Clients", r.name(id), maxCrashPoints)
 			}
 		calls:
 			for f.Call = 1; ; f.Call++ {
-				for _, f.By = range ways {
+				for _, f.By = range interruptions {
 					if r, passes := try(seed, f); !passes {
 						return s.WithFaults(sim.Schedule{f})
-					} else if !r.struck {
+					} else if !r.triggered {
 						break calls
 					}
 				}
@@ -71,6 +71,6 @@ func (c Cluster) tryEveryCrashPoint(t *testing.T, s lab.Scenario) lab.Scenario {
 	if points == 0 {
 		t.Fatalf("programs.Test: EveryCrashPoint: no server has a crash point within %v; want a longer Duration", c.Duration)
 	}
-	t.Logf("%d crash points passed, each with %v", points, ways)
+	t.Logf("%d crash points passed, each with %v", points, interruptions)
 	return s.WithFaults(nil)
 }

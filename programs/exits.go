@@ -20,13 +20,13 @@ type exitLoops struct {
 }
 
 func newExitLoops(faults sim.Schedule, c Cluster) exitLoops {
-	excused := c.SafetyOnly || c.DiskSize > 0
+	exempt := c.SafetyOnly || c.DiskSize > 0
 	for _, f := range faults {
 		_, end := f.Window()
 		t := sim.TraitsOf(f)
-		excused = excused || end == 0 || t.Damages || t.Lies || t.Wipes // refusing to start may be right
+		exempt = exempt || end == 0 || t.Damages || t.Lies || t.Wipes // refusing to start may be right
 	}
-	if excused {
+	if exempt {
 		return exitLoops{from: never}
 	}
 	return exitLoops{lastChange(faults), make(map[node.ID]int)}

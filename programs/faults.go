@@ -15,42 +15,42 @@ import (
 // lost, and disks are slow. Each run has only some kinds of faults, so that it has many of each. All of
 // them end.
 func Faults(r *rand.Rand, servers int) sim.Schedule {
-	d := &drawing{Rand: r, servers: servers}
-	kinds := []func(){d.crash, d.crashPoint, d.crashPoint, d.crashTwice, d.crashInRecovery, d.disturb}
+	b := &scheduleBuilder{Rand: r, servers: servers}
+	kinds := []func(){b.crash, b.crashPoint, b.crashPoint, b.crashTwice, b.crashInRecovery, b.degrade}
 	if servers > 1 {
-		kinds = append(kinds, d.crash, d.partition, d.partitionAndCrash, d.partitionAndCrash, d.majorityReturns, d.disturb)
+		kinds = append(kinds, b.crash, b.partition, b.partitionAndCrash, b.partitionAndCrash, b.majorityReturns, b.degrade)
 	}
 	r.Shuffle(len(kinds), func(i, j int) { kinds[i], kinds[j] = kinds[j], kinds[i] })
 	kinds = kinds[:pick(r, 1, 2, 3, len(kinds))]
 	if r.IntN(4) == 0 {
-		d.pointInStart(d.oneOrAll(), 2*time.Second)
+		b.pointInStart(b.oneOrAll(), 2*time.Second)
 	}
-	d.now = d.between(time.Second, 3*time.Second)
-	for count := 3 + r.IntN(4); count > 0 && d.now < 15*time.Second; count-- {
+	b.now = b.between(time.Second, 3*time.Second)
+	for count := 3 + r.IntN(4); count > 0 && b.now < 15*time.Second; count-- {
 		pick(r, kinds...)()
-		d.now += d.between(0, 2*time.Second)
+		b.now += b.between(0, 2*time.Second)
 	}
-	return d.all
+	return b.all
 }
 
 // lostServers draws a run in which a minority of some replicas never returns, and the others restart later.
 // Package lab expects service after that only if there was service before.
 func lostServers(r *rand.Rand, replicas []node.ID) sim.Schedule {
-	d := &drawing{Rand: r, servers: len(replicas)}
-	majority, minority := d.splitAmong(replicas)
-	d.now = d.between(2*time.Second, 5*time.Second)
-	d.all = sim.Schedule{sim.Crash{Span: sim.Span{Start: sim.Duration(d.now)}, Target: minority}}
-	d.now += d.between(5*time.Second, 8*time.Second)
+	b := &scheduleBuilder{Rand: r, servers: len(replicas)}
+	majority, minority := b.splitAmong(replicas)
+	b.now = b.between(2*time.Second, 5*time.Second)
+	b.all = sim.Schedule{sim.Crash{Span: sim.Span{Start: sim.Duration(b.now)}, Target: minority}}
+	b.now += b.between(5*time.Second, 8*time.Second)
 	for range 1 + r.IntN(2) {
 		one, _, _ := strings.Cut(string(majority), "+")
-		d.add(sim.Crash{Span: d.span(d.downtime()), Target: pick(r, majority, majority, sim.Target(one))})
-		d.now += d.between(0, 3*time.Second)
+		b.add(sim.Crash{Span: b.span(b.downtime()), Target: pick(r, majority, majority, sim.Target(one))})
+		b.now += b.between(0, 3*time.Second)
 	}
-	return d.all
+	return b.all
 }
 
-// drawing is a schedule that grows.
-type drawing struct {
+// scheduleBuilder is a schedule that grows.
+type scheduleBuilder struct {
 	*rand.Rand
 	servers int
 	now     time.Duration // when the next fault begins
@@ -59,44 +59,48 @@ type drawing struct {
 
 func pick[T any](r *rand.Rand, from ...T) T { return from[r.IntN(len(from))] }
 
-func (d *drawing) between(low, high time.Duration) time.Duration {
-	return low + time.Duration(d.Int64N(int64(high-low))).Truncate(time.Millisecond)
+func (b *scheduleBuilder) between(low, high time.Duration) time.Duration {
+	return low + time.Duration(b.Int64N(int64(high-low))).Truncate(time.Millisecond)
 }
 
 // upTo draws a number from 1 on. Each power of two is about equally likely.
-func (d *drawing) upTo(most int) int { return 1 + d.IntN(max(most>>d.IntN(bits.Len(uint(most))), 1)) }
+func (b *scheduleBuilder) upTo(limit int) int {
+	return 1 + b.IntN(max(limit>>b.IntN(bits.Len(uint(limit))), 1))
+}
 
-func (d *drawing) span(length time.Duration) sim.Span { return sim.Between(d.now, d.now+length) }
+func (b *scheduleBuilder) span(length time.Duration) sim.Span {
+	return sim.Between(b.now, b.now+length)
+}
 
-func (d *drawing) downtime() time.Duration {
-	return d.between(10*time.Millisecond, pick(d.Rand, 200*time.Millisecond, 3*time.Second))
+func (b *scheduleBuilder) downtime() time.Duration {
+	return b.between(10*time.Millisecond, pick(b.Rand, 200*time.Millisecond, 3*time.Second))
 }
 
 // add adds a fault. The next one begins after its end, or sometimes before.
-func (d *drawing) add(f sim.Fault) {
-	d.all = append(d.all, f)
-	if _, end := f.Window(); d.servers == 1 || d.IntN(4) > 0 {
-		d.now = max(d.now, end)
+func (b *scheduleBuilder) add(f sim.Fault) {
+	b.all = append(b.all, f)
+	if _, end := f.Window(); b.servers == 1 || b.IntN(4) > 0 {
+		b.now = max(b.now, end)
 	}
 }
 
-func (d *drawing) one() sim.Target { return sim.Machine(node.ID(d.IntN(d.servers) + 1)) }
+func (b *scheduleBuilder) one() sim.Target { return sim.Machine(node.ID(b.IntN(b.servers) + 1)) }
 
-func (d *drawing) oneOrAll() sim.Target {
-	if d.servers == 1 {
-		return d.one()
+func (b *scheduleBuilder) oneOrAll() sim.Target {
+	if b.servers == 1 {
+		return b.one()
 	}
-	return pick(d.Rand, d.one(), d.one(), sim.All)
+	return pick(b.Rand, b.one(), b.one(), sim.All)
 }
 
 // split returns the smallest majority, and the other servers.
-func (d *drawing) split() (majority, minority sim.Target) {
-	return d.splitAmong(firstServers(d.servers))
+func (b *scheduleBuilder) split() (majority, minority sim.Target) {
+	return b.splitAmong(firstServers(b.servers))
 }
 
-func (d *drawing) splitAmong(servers []node.ID) (majority, minority sim.Target) {
+func (b *scheduleBuilder) splitAmong(servers []node.ID) (majority, minority sim.Target) {
 	var ids []node.ID
-	for _, i := range d.Perm(len(servers)) {
+	for _, i := range b.Perm(len(servers)) {
 		ids = append(ids, servers[i])
 	}
 	return sim.Machines(ids[:len(ids)/2+1]...), sim.Machines(ids[len(ids)/2+1:]...)
@@ -111,85 +115,85 @@ func firstServers(count int) []node.ID {
 	return ids
 }
 
-func (d *drawing) crash() {
-	majority, _ := d.split()
-	d.add(sim.Crash{Span: d.span(d.downtime()), Target: pick(d.Rand, d.one(), majority, sim.All, sim.All)})
+func (b *scheduleBuilder) crash() {
+	majority, _ := b.split()
+	b.add(sim.Crash{Span: b.span(b.downtime()), Target: pick(b.Rand, b.one(), majority, sim.All, sim.All)})
 }
 
 // majorityReturns crashes all servers. Exactly a majority returns, long before the others.
-func (d *drawing) majorityReturns() {
-	majority, minority := d.split()
-	down := d.downtime()
+func (b *scheduleBuilder) majorityReturns() {
+	majority, minority := b.split()
+	down := b.downtime()
 	if minority != "" {
-		late := d.span(down + d.between(2*time.Second, 6*time.Second))
-		d.now += d.between(0, time.Second) * time.Duration(d.IntN(2)) // the others may get ahead first
-		d.all = append(d.all, sim.Crash{Span: late, Target: minority})
+		late := b.span(down + b.between(2*time.Second, 6*time.Second))
+		b.now += b.between(0, time.Second) * time.Duration(b.IntN(2)) // the others may get ahead first
+		b.all = append(b.all, sim.Crash{Span: late, Target: minority})
 	}
-	d.add(sim.Crash{Span: d.span(down), Target: majority})
+	b.add(sim.Crash{Span: b.span(down), Target: majority})
 }
 
 // point returns a crash point in a program that is serving. Its usual calls come from a few sites. Later
 // sites are those of rare work, such as taking a snapshot.
-func (d *drawing) point(target sim.Target) sim.CrashPoint {
-	f := sim.CrashPoint{Span: d.span(time.Second), Target: target, Site: 1 + d.IntN(pick(d.Rand, 4, 5, 10)), Call: d.upTo(4), Length: sim.Duration(d.downtime())}
-	if d.IntN(3) == 0 {
-		f.Span = d.span(3 * time.Second)
-		f.Site = 5 + d.upTo(40)
+func (b *scheduleBuilder) point(target sim.Target) sim.CrashPoint {
+	f := sim.CrashPoint{Span: b.span(time.Second), Target: target, Site: 1 + b.IntN(pick(b.Rand, 4, 5, 10)), Call: b.upTo(4), Length: sim.Duration(b.downtime())}
+	if b.IntN(3) == 0 {
+		f.Span = b.span(3 * time.Second)
+		f.Site = 5 + b.upTo(40)
 		f.Call = 1
 	}
-	f.By = pick(d.Rand, "", "", "", sim.ByKill)
+	f.By = pick(b.Rand, "", "", "", sim.ByKill)
 	return f
 }
 
-func (d *drawing) crashPoint() { d.add(d.point(d.oneOrAll())) }
+func (b *scheduleBuilder) crashPoint() { b.add(b.point(b.oneOrAll())) }
 
 // crashTwice crashes a server again when it has written a little after what the first crash left.
-func (d *drawing) crashTwice() {
-	f := d.point(d.oneOrAll())
-	d.all = append(d.all, f)
-	d.now = time.Duration(f.End) + d.between(0, time.Second)
-	d.add(sim.Crash{Span: d.span(d.downtime()), Target: f.Target})
+func (b *scheduleBuilder) crashTwice() {
+	f := b.point(b.oneOrAll())
+	b.all = append(b.all, f)
+	b.now = time.Duration(f.End) + b.between(0, time.Second)
+	b.add(sim.Crash{Span: b.span(b.downtime()), Target: f.Target})
 }
 
 // pointInStart adds a crash point in the next start of a program.
-func (d *drawing) pointInStart(target sim.Target, within time.Duration) {
-	f := sim.CrashPoint{Span: d.span(within), Target: target, Starting: true, Length: sim.Duration(d.between(10*time.Millisecond, 200*time.Millisecond))}
-	f.Site, f.By = 1+d.IntN(pick(d.Rand, 10, 30, 80)), pick(d.Rand, "", "", sim.ByKill)
-	d.all = append(d.all, f)
+func (b *scheduleBuilder) pointInStart(target sim.Target, within time.Duration) {
+	f := sim.CrashPoint{Span: b.span(within), Target: target, Starting: true, Length: sim.Duration(b.between(10*time.Millisecond, 200*time.Millisecond))}
+	f.Site, f.By = 1+b.IntN(pick(b.Rand, 10, 30, 80)), pick(b.Rand, "", "", sim.ByKill)
+	b.all = append(b.all, f)
 }
 
 // crashInRecovery crashes a server, and again in each of its next starts.
-func (d *drawing) crashInRecovery() {
-	target, down := d.oneOrAll(), d.between(10*time.Millisecond, 500*time.Millisecond)
-	d.all = append(d.all, sim.Crash{Span: d.span(down), Target: target})
-	for range 1 + d.IntN(3) {
-		d.pointInStart(target, down+time.Second)
+func (b *scheduleBuilder) crashInRecovery() {
+	target, down := b.oneOrAll(), b.between(10*time.Millisecond, 500*time.Millisecond)
+	b.all = append(b.all, sim.Crash{Span: b.span(down), Target: target})
+	for range 1 + b.IntN(3) {
+		b.pointInStart(target, down+time.Second)
 	}
-	d.now += down + time.Second
+	b.now += down + time.Second
 }
 
-func (d *drawing) partition() {
-	f := sim.Partition{Span: sometimesLonger(d.Rand, d.span(d.between(200*time.Millisecond, 4*time.Second))), Side: d.one()}
-	f.Other = pick[sim.Target](d.Rand, "", "", "all+clients")
-	d.add(f)
+func (b *scheduleBuilder) partition() {
+	f := sim.Partition{Span: sometimesLonger(b.Rand, b.span(b.between(200*time.Millisecond, 4*time.Second))), Side: b.one()}
+	f.Other = pick[sim.Target](b.Rand, "", "", "all+clients")
+	b.add(f)
 }
 
 // partitionAndCrash cuts a server off while clients still reach it, and restarts it soon after it has caught
 // up. What it has written meanwhile may have been replaced.
-func (d *drawing) partitionAndCrash() {
-	f := sim.Partition{Span: d.span(d.between(500*time.Millisecond, 3*time.Second)), Side: d.one()}
-	d.all = append(d.all, f)
-	d.now = time.Duration(f.End) + d.between(100*time.Millisecond, 1500*time.Millisecond)
-	d.add(sim.Crash{Span: d.span(d.downtime()), Target: pick(d.Rand, f.Side, sim.All)})
+func (b *scheduleBuilder) partitionAndCrash() {
+	f := sim.Partition{Span: b.span(b.between(500*time.Millisecond, 3*time.Second)), Side: b.one()}
+	b.all = append(b.all, f)
+	b.now = time.Duration(f.End) + b.between(100*time.Millisecond, 1500*time.Millisecond)
+	b.add(sim.Crash{Span: b.span(b.downtime()), Target: pick(b.Rand, f.Side, sim.All)})
 }
 
-func (d *drawing) disturb() {
-	span := d.span(d.between(200*time.Millisecond, 3*time.Second))
-	d.add(pick[sim.Fault](d.Rand,
-		sim.Pause{Span: span, Target: d.one()},
+func (b *scheduleBuilder) degrade() {
+	span := b.span(b.between(200*time.Millisecond, 3*time.Second))
+	b.add(pick[sim.Fault](b.Rand,
+		sim.Pause{Span: span, Target: b.one()},
 		sim.Disturbance{Span: span, Loss: 0.1, Reordering: 0.1},
-		sim.SlowDisk{Span: span, Target: d.oneOrAll(), Factor: 20},
-		sim.CrashPoint{Span: span, Target: d.one(), Call: d.upTo(32), By: sim.ByDisconnect}))
+		sim.SlowDisk{Span: span, Target: b.oneOrAll(), Factor: 20},
+		sim.CrashPoint{Span: span, Target: b.one(), Call: b.upTo(32), By: sim.ByDisconnect}))
 }
 
 // sometimesLonger makes one span in three so long that connections break, and servers that watch each other

@@ -25,18 +25,18 @@ const openFiles = "/proc/self/fd/"
 
 func pathOfDescriptor(fd int) string { return openFiles + strconv.Itoa(fd) }
 
-// ownPlaces are absolute paths at which a machine sees no real files, except the module under test.
-var ownPlaces = []string{"/tmp", "/var", "/run", "/srv", "/data", "/dev", "/proc", "/sys"}
+// privateDirs are absolute paths at which a machine sees no real files, except the module under test.
+var privateDirs = []string{"/tmp", "/var", "/run", "/srv", "/data", "/dev", "/proc", "/sys"}
 
 // devices are the real files that programs may open.
 var devices = []string{"/dev/null", "/dev/zero", "/dev/full"}
 
 // disk is the folder that is the machine's root.
-func (m *Machine) disk() string { return filepath.Join(ownFolder, sim.Name(m.id)) }
+func (m *Machine) disk() string { return filepath.Join(processDir, sim.Name(m.id)) }
 
 // mount prepares the disk for a life. It makes the usual folders, unless an earlier life has.
-func (l *life) mount(empty bool) error {
-	d := l.disk
+func (inc *incarnation) mount(empty bool) error {
+	d := inc.disk
 	d.unlock()
 	if empty {
 		if err := errors.Join(os.RemoveAll(d.root), os.RemoveAll(d.store())); err != nil {
@@ -46,18 +46,18 @@ func (l *life) mount(empty bool) error {
 		clear(d.byReal)
 		d.Journal = nil
 	}
-	given, err := os.Readlink(packageLink)
-	l.files = files{given: given, source: moduleOf(given), folder: l.machine.Folder(), listings: make(map[int]*listing), outputs: make(map[int]int)}
+	packagePath, err := os.Readlink(packageLink)
+	inc.files = files{packagePath: packagePath, source: moduleOf(packagePath), dir: inc.machine.Folder(), listings: make(map[int]*listing), outputs: make(map[int]int)}
 	if err = errors.Join(err, d.attach()); err != nil || len(d.Inodes) > 0 {
 		return err
 	}
-	for _, place := range slices.Concat([]string{""}, ownPlaces, []string{l.folder, "/dev/shm", "/var/lib", "/var/log", "/var/run", "/var/tmp", "/var/cache"}) {
-		if err := os.MkdirAll(d.root+place, 0o755); err != nil {
+	for _, path := range slices.Concat([]string{""}, privateDirs, []string{inc.dir, "/dev/shm", "/var/lib", "/var/log", "/var/run", "/var/tmp", "/var/cache"}) {
+		if err := os.MkdirAll(d.root+path, 0o755); err != nil {
 			return err
 		}
-		d.at(d.root + place).Origin = filepath.Join("/", place)
+		d.at(d.root + path).Origin = filepath.Join("/", path)
 	}
-	d.at(d.root + l.folder).Origin = given // where tests usually find their data
+	d.at(d.root + inc.dir).Origin = packagePath // where tests usually find their data
 	return nil
 }
 
@@ -85,52 +85,52 @@ func (d *disk) unlock() {
 
 // files is what a life knows about files.
 type files struct {
-	given    string // the real folder of the package under test
-	source   string // and of its module
-	folder   string // the current one
-	listings map[int]*listing
-	outputs  map[int]int // descriptors that stand for 1 or 2
-	mappings []mapping
+	packagePath string // the real folder of the package under test
+	source      string // and of its module
+	dir         string // the current one
+	listings    map[int]*listing
+	outputs     map[int]int // descriptors that stand for 1 or 2
+	mappings    []mapping
 }
 
 // setEnvironment sets the variables that are different on each machine. The calling goroutine
 // belongs to it.
-func (l *life) setEnvironment() {
-	os.Setenv("HOME", l.machine.Folder())
-	os.Setenv("PWD", l.machine.Folder())
+func (inc *incarnation) setEnvironment() {
+	os.Setenv("HOME", inc.machine.Folder())
+	os.Setenv("PWD", inc.machine.Folder())
 	os.Setenv("TMPDIR", "/tmp")
 }
 
 // moduleOf returns the folder of the module that contains a package.
-func moduleOf(folder string) string {
-	for at := folder; at != filepath.Dir(at); at = filepath.Dir(at) {
+func moduleOf(dir string) string {
+	for at := dir; at != filepath.Dir(at); at = filepath.Dir(at) {
 		if _, err := os.Stat(filepath.Join(at, "go.mod")); err == nil {
 			return at
 		}
 	}
-	return folder
+	return dir
 }
 
-func isBelow(path, folder string) bool { return strings.HasPrefix(path+"/", folder+"/") }
+func isBelow(path, dir string) bool { return strings.HasPrefix(path+"/", dir+"/") }
 
 // copyIn copies an entry of the real folder from which a folder of the machine stems. It tries each name
 // once, so that a file stays away when it is removed. The content of a file follows in fill.
-func (l *life) copyIn(folder *inode, name, to string) {
-	if folder == nil || folder.Origin == "" || folder.Looked[name] {
+func (inc *incarnation) copyIn(dir *inode, name, to string) {
+	if dir == nil || dir.Origin == "" || dir.Looked[name] {
 		return
 	}
-	if folder.Looked == nil {
-		folder.Looked = make(map[string]bool)
+	if dir.Looked == nil {
+		dir.Looked = make(map[string]bool)
 	}
-	folder.Looked[name] = true
-	from := filepath.Join(folder.Origin, name)
-	own := slices.ContainsFunc(ownPlaces, func(place string) bool { return isBelow(from, place) })
-	if own && !isBelow(from, l.source) && !isBelow(l.source, from) {
+	dir.Looked[name] = true
+	from := filepath.Join(dir.Origin, name)
+	own := slices.ContainsFunc(privateDirs, func(path string) bool { return isBelow(from, path) })
+	if own && !isBelow(from, inc.source) && !isBelow(inc.source, from) {
 		return
 	}
 	info, err := os.Stat(from)
 	switch {
-	case err != nil || l.disk.at(to) != nil:
+	case err != nil || inc.disk.at(to) != nil:
 		return
 	case info.IsDir():
 		must(os.Mkdir(to, 0o755))
@@ -141,19 +141,19 @@ func (l *life) copyIn(folder *inode, name, to string) {
 	}
 	var s syscall.Stat_t
 	must(syscall.Lstat(to, &s))
-	l.disk.add(&s).Origin = from
+	inc.disk.add(&s).Origin = from
 }
 
 // fill gives a copy of a real file its content, and a folder its entries. The machine's own folder shows
 // only those that the program has asked for.
-func (l *life) fill(f *inode, path string) error {
+func (inc *incarnation) fill(f *inode, path string) error {
 	switch {
-	case f == nil || f.Origin == "" || path == l.disk.root+l.machine.Folder():
+	case f == nil || f.Origin == "" || path == inc.disk.root+inc.machine.Folder():
 		return nil
 	case f.is(syscall.S_IFDIR):
 		entries, err := os.ReadDir(f.Origin)
 		for _, e := range entries {
-			l.copyIn(f, e.Name(), path+"/"+e.Name())
+			inc.copyIn(f, e.Name(), path+"/"+e.Name())
 		}
 		if errors.Is(err, fs.ErrPermission) {
 			return err
@@ -173,26 +173,26 @@ func (l *life) fill(f *inode, path string) error {
 	return nil
 }
 
-// currentFolder stands for the current folder in calls such as openat.
-const currentFolder = -100
+// atCWD stands for the current folder in calls such as openat.
+const atCWD = -100
 
 // absolute returns the absolute path for one that may be relative to an open folder.
-func (l *life) absolute(folder int, path string) (string, error) {
+func (inc *incarnation) absolute(dir int, path string) (string, error) {
 	switch {
 	case filepath.IsAbs(path):
 		return path, nil
-	case folder != currentFolder:
-		real, err := os.Readlink(pathOfDescriptor(folder))
+	case dir != atCWD:
+		real, err := os.Readlink(pathOfDescriptor(dir))
 		if err != nil {
 			return "", syscall.EBADF
 		}
-		return strings.TrimPrefix(real, l.disk.root) + "/" + path, nil
-	case l.folder == l.machine.Folder() && strings.HasPrefix(path, "../"):
-		if given := filepath.Join(l.given, path); isBelow(given, l.source) && syscall.Access(given, 0) == nil {
-			return given, nil // such as ../testdata
+		return strings.TrimPrefix(real, inc.disk.root) + "/" + path, nil
+	case inc.dir == inc.machine.Folder() && strings.HasPrefix(path, "../"):
+		if packagePath := filepath.Join(inc.packagePath, path); isBelow(packagePath, inc.source) && syscall.Access(packagePath, 0) == nil {
+			return packagePath, nil // such as ../testdata
 		}
 	}
-	return l.folder + "/" + path, nil
+	return inc.dir + "/" + path, nil
 }
 
 // target is where a path leads.
@@ -223,15 +223,15 @@ func followedUnless(flag bool) lastLink {
 }
 
 // resolve follows a path of a program, as Linux would if the machine's folder was the root.
-func (l *life) resolve(folder int, path string, end lastLink) (t target, err error) {
-	const mostLinks = 40
+func (inc *incarnation) resolve(dir int, path string, end lastLink) (t target, err error) {
+	const maxLinks = 40
 	if path == "" {
 		return t, syscall.ENOENT
 	}
-	if path, err = l.absolute(folder, path); err != nil {
+	if path, err = inc.absolute(dir, path); err != nil {
 		return t, err
 	}
-	d, at, links := l.disk, "", 0
+	d, at, links := inc.disk, "", 0
 	var above []*inode
 	for t.file = d.at(d.root); path != ""; {
 		var name string
@@ -253,12 +253,12 @@ func (l *life) resolve(folder int, path string, end lastLink) (t target, err err
 			continue
 		}
 		real := d.root + at + "/" + name
-		l.copyIn(parent, name, real)
+		inc.copyIn(parent, name, real)
 		f := d.at(real)
 		if f.is(syscall.S_IFLNK) && (!last || end == followed || end == followedBySlash && path != "" || end == stoppedBySlash && path == "") {
 			to, err := os.Readlink(real)
 			links++
-			if err != nil || links > mostLinks {
+			if err != nil || links > maxLinks {
 				return t, syscall.ELOOP
 			}
 			path = to + path
@@ -281,16 +281,16 @@ func (l *life) resolve(folder int, path string, end lastLink) (t target, err err
 }
 
 // named returns the path of a target as the program sees it.
-func (l *life) named(t target) string {
-	return filepath.Join("/", strings.TrimPrefix(t.real, l.disk.root))
+func (inc *incarnation) named(t target) string {
+	return filepath.Join("/", strings.TrimPrefix(t.real, inc.disk.root))
 }
 
 // randomFile returns a real file with random bytes from the seed.
-func (l *life) randomFile() string {
-	path := l.disk.store() + "/random"
+func (inc *incarnation) randomFile() string {
+	path := inc.disk.store() + "/random"
 	b := make([]byte, 1<<12)
 	for i := range b {
-		b[i] = byte(l.disk.random.Uint32())
+		b[i] = byte(inc.disk.random.Uint32())
 	}
 	must(os.WriteFile(path, b, 0o644))
 	return path
@@ -298,10 +298,10 @@ func (l *life) randomFile() string {
 
 // link gives a file another name. The old path may be that of a descriptor.
 func link(old, new string) error {
-	c := call{trap: syscall.SYS_LINKAT, a: [6]unsafe.Pointer{number(currentFolder), text(old), number(currentFolder), text(new)}}
+	c := call{trap: syscall.SYS_LINKAT, a: [6]unsafe.Pointer{number(atCWD), text(old), number(atCWD), text(new)}}
 	if strings.HasPrefix(old, openFiles) {
 		c.a[4] = number(followLink)
 	}
-	_, err := c.make()
+	_, err := c.invoke()
 	return err
 }

@@ -81,16 +81,16 @@ func (c Cluster) tryWithoutFaults(t *testing.T, b *testBinary) *lab.Result {
 		return nil
 	}
 	c.Duration = max(c.Duration, c.Settle, firstRunLength) + significantOperations*c.Timeout
-	var made *run
+	var first *run
 	s := c.scenario(func(w *sim.World, r lab.Replay) lab.Programs {
-		made = newRun(w, b.start(r, true), r, c, true)
-		return made
+		first = newRun(w, b.start(r, true), r, c, true)
+		return first
 	})
 	result := lab.Run(s.WithFaults(nil), s.Protocols[0], seeds[0])
 	if result.Err != nil || result.Failure.Invariant == programsWork {
 		return nil
 	}
-	violation := made.neverSucceeded(result.Operations)
+	violation := first.neverSucceeded(result.Operations)
 	if violation == "" || result.Failure.Judge == lab.Inside { // a panic says more, and the seeds will shrink it
 		if result.Violation == "" {
 			return nil
@@ -128,21 +128,21 @@ func (r *run) neverSucceeded(operations []lab.Operation) string {
 			continue
 		}
 		seen[kind] = true
-		alike := slices.DeleteFunc(slices.Clone(operations), func(o lab.Operation) bool { return r.cluster.kindOf(o.Input) != kind })
-		last := alike[len(alike)-1]
-		if slices.ContainsFunc(alike, answered) || len(alike) < significantOperations || last.Called < r.cluster.Settle {
+		sameKind := slices.DeleteFunc(slices.Clone(operations), func(o lab.Operation) bool { return r.cluster.kindOf(o.Input) != kind })
+		last := sameKind[len(sameKind)-1]
+		if slices.ContainsFunc(sameKind, succeeded) || len(sameKind) < significantOperations || last.Called < r.cluster.Settle {
 			continue
 		}
-		if !slices.ContainsFunc(operations, answered) && r.cluster.Step == nil {
-			kind, alike = "operation", operations
+		if !slices.ContainsFunc(operations, succeeded) && r.cluster.Step == nil {
+			kind, sameKind = "operation", operations
 		}
 		return fmt.Sprintf("No %s has succeeded, although there are no faults. Clients have tried %d in %v.\n%s",
-			kind, len(alike), last.Ended.Round(time.Second), r.explainFailed(alike))
+			kind, len(sameKind), last.Ended.Round(time.Second), r.explainFailed(sameKind))
 	}
 	return ""
 }
 
-func answered(o lab.Operation) bool { return o.Outcome == linearizability.OutcomeOK }
+func succeeded(o lab.Operation) bool { return o.Outcome == linearizability.OutcomeOK }
 
 // explainFailed says why some operations have failed.
 func (r *run) explainFailed(operations []lab.Operation) string {
@@ -150,8 +150,8 @@ func (r *run) explainFailed(operations []lab.Operation) string {
 		// The first ones may have come before the service was ready, and the last ones had no time to return.
 		return r.ExplainUnanswered(operations[len(operations)/2])
 	}
-	if len(r.setbacks) == 0 {
+	if len(r.failedAttempts) == 0 {
 		return "None has returned."
 	}
-	return "The last error: " + r.setbacks[len(r.setbacks)-1].err
+	return "The last error: " + r.failedAttempts[len(r.failedAttempts)-1].err
 }

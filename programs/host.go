@@ -17,13 +17,13 @@ import (
 // host connects the program on one machine with the simulator, from a boot to the next. It is
 // the machine's operating system: it keeps the connections and the disk.
 type host struct {
-	env   node.Env
-	run   *run
-	life  int32
-	ends  ends
-	ports map[uint16]uint64 // at which the program accepts connections, see listen
-	syncs map[node.Sync]uint64
-	wake  time.Duration // when the timer is set to expire
+	env         node.Env
+	run         *run
+	incarnation int32
+	conns       endpoints
+	ports       map[uint16]uint64 // at which the program accepts connections, see listen
+	syncs       map[node.Sync]uint64
+	wake        time.Duration // when the timer is set to expire
 
 	forwarded uint64 // connections
 
@@ -40,186 +40,186 @@ type host struct {
 }
 
 func newHost(env node.Env, r *run) *host {
-	m := &host{env: env, run: r, ports: make(map[uint16]uint64), syncs: make(map[node.Sync]uint64), wake: never}
-	m.ends = ends{env: env, tell: m.sendRecord, byID: make(map[uint64]*end)}
-	return m
+	h := &host{env: env, run: r, ports: make(map[uint16]uint64), syncs: make(map[node.Sync]uint64), wake: never}
+	h.conns = endpoints{env: env, notify: h.sendRecord, byID: make(map[uint64]*endpoint)}
+	return h
 }
 
-func (m *host) sendRecord(r record) {
-	r.Life = m.life
-	m.run.commands = append(m.run.commands, r)
+func (h *host) sendRecord(r record) {
+	r.Life = h.incarnation
+	h.run.commands = append(h.run.commands, r)
 }
 
 // Start implements node.Handler.
-func (m *host) Start() {
-	id := m.env.ID()
-	m.life = m.run.begin(m)
+func (h *host) Start() {
+	id := h.env.ID()
+	h.incarnation = h.run.begin(h)
 	r := record{Kind: boot, ID: uint64(id)}
-	if m.run.wiped[id] {
+	if h.run.wiped[id] {
 		r.Number = 1
 	}
-	delete(m.run.wiped, id)
-	m.run.log(id, "--- starts")
-	m.sendRecord(r)
+	delete(h.run.wiped, id)
+	h.run.log(id, "--- starts")
+	h.sendRecord(r)
 }
 
 // Receive implements node.Handler.
-func (m *host) Receive(from node.ID, message node.Message) {
+func (h *host) Receive(from node.ID, message node.Message) {
 	switch msg := message.(type) {
 	case Connect:
-		m.accept(from, msg)
+		h.accept(from, msg)
 	case Accept:
-		m.ends.opened(from, msg.To)
+		h.conns.opened(from, msg.To)
 	case Data:
-		m.ends.arrive(from, msg)
+		h.conns.arrive(from, msg)
 	case Ack:
-		m.ends.acked(msg)
+		h.conns.acked(msg)
 	case Probe:
-		if e := m.ends.byID[msg.To]; e != nil {
-			m.env.Send(from, Ack{msg.To ^ 1, e.next})
+		if e := h.conns.byID[msg.To]; e != nil {
+			h.env.Send(from, Ack{msg.To ^ 1, e.next})
 		} else {
-			m.env.Send(from, Reset{msg.To ^ 1})
+			h.env.Send(from, Reset{msg.To ^ 1})
 		}
 	case Reset:
-		if e := m.ends.byID[msg.To]; e != nil {
+		if e := h.conns.byID[msg.To]; e != nil {
 			err := syscall.ECONNRESET
 			if !e.connected {
 				err = syscall.ECONNREFUSED
 			}
-			m.ends.fail(e, err)
+			h.conns.fail(e, err)
 		}
 	case sim.Fault: // an action
-		m.act(sim.TraitsOf(msg).Does)
+		h.act(sim.TraitsOf(msg).Does)
 	case Datagram:
-		m.sendRecord(record{Kind: datagram, Number: int64(msg.Port), Data: packAddress(addressPort(from, msg.FromPort), msg.Bytes)})
+		h.sendRecord(record{Kind: datagram, Number: int64(msg.Port), Data: packAddress(addressPort(from, msg.FromPort), msg.Bytes)})
 	}
-	m.schedule()
+	h.schedule()
 }
 
 // accept answers a Connect. The network may have made a copy of it.
-func (m *host) accept(from node.ID, c Connect) {
+func (h *host) accept(from node.ID, c Connect) {
 	switch {
-	case m.ends.byID[c.To] != nil:
-	case !m.accepts(from, c.Port):
-		m.env.Send(from, Reset{c.To ^ 1})
+	case h.conns.byID[c.To] != nil:
+	case !h.accepts(from, c.Port):
+		h.env.Send(from, Reset{c.To ^ 1})
 		return
 	default:
-		m.ends.add(&end{id: c.To, peer: from, connected: true})
-		m.sendRecord(record{Kind: accepted, ID: c.To, Number: int64(c.Port), Data: packAddress(addressPort(from, c.FromPort), nil)})
+		h.conns.add(&endpoint{id: c.To, peer: from, connected: true})
+		h.sendRecord(record{Kind: accepted, ID: c.To, Number: int64(c.Port), Data: packAddress(addressPort(from, c.FromPort), nil)})
 	}
-	m.env.Send(from, Accept{c.To ^ 1})
+	h.env.Send(from, Accept{c.To ^ 1})
 }
 
 // accepts reports whether the program accepts connections from a machine at a port.
-func (m *host) accepts(from node.ID, port uint16) bool {
-	scope, listens := m.ports[port]
-	return listens && (scope == fromAll || from == m.env.ID())
+func (h *host) accepts(from node.ID, port uint16) bool {
+	scope, listens := h.ports[port]
+	return listens && (scope == fromAll || from == h.env.ID())
 }
 
 // forward returns the machine that gets a connection to a peer, see Localhost in [Cluster].
-func (m *host) forward(peer node.ID, port uint16) node.ID {
-	program, forwards := m.run.cluster.Localhost[int(port)]
-	if !forwards || peer != m.env.ID() || m.accepts(peer, port) {
+func (h *host) forward(peer node.ID, port uint16) node.ID {
+	program, forwards := h.run.cluster.Localhost[int(port)]
+	if !forwards || peer != h.env.ID() || h.accepts(peer, port) {
 		return peer
 	}
-	ids := m.run.cluster.layout.named(program)
+	ids := h.run.cluster.layout.named(program)
 	if slices.Contains(ids, peer) {
 		return peer
 	}
-	m.forwarded++
-	return ids[(m.run.seed+uint64(m.life)+m.forwarded)%uint64(len(ids))]
+	h.forwarded++
+	return ids[(h.run.seed+uint64(h.incarnation)+h.forwarded)%uint64(len(ids))]
 }
 
 // Timeout implements node.Handler.
-func (m *host) Timeout(node.Timer) {
-	if m.ended != "" {
-		m.env.Note(m.String())
-		m.env.Exit(errors.New(m.ended))
+func (h *host) Timeout(node.Timer) {
+	if h.ended != "" {
+		h.env.Note(h.String())
+		h.env.Exit(errors.New(h.ended))
 		return
 	}
-	m.wake = never
-	m.schedule()
+	h.wake = never
+	h.schedule()
 }
 
 // schedule repeats what is due and sets the timer.
-func (m *host) schedule() {
-	if next := m.ends.wake(); next < m.wake {
-		m.wake = next
-		m.env.SetTimer(0, next-m.env.Now())
+func (h *host) schedule() {
+	if next := h.conns.wake(); next < h.wake {
+		h.wake = next
+		h.env.SetTimer(0, next-h.env.Now())
 	}
 }
 
 // Synced implements node.Handler.
-func (m *host) Synced(s node.Sync, err error) {
+func (h *host) Synced(s node.Sync, err error) {
 	errno := syscall.Errno(0)
 	if err != nil {
 		errno = syscall.EIO
 	}
-	m.sendRecord(record{Kind: synced, ID: m.syncs[s], Number: int64(errno)})
-	delete(m.syncs, s)
+	h.sendRecord(record{Kind: synced, ID: h.syncs[s], Number: int64(errno)})
+	delete(h.syncs, s)
 }
 
 // handle handles what the program did.
-func (m *host) handle(r record) {
+func (h *host) handle(r record) {
 	switch r.Kind {
 	case listen:
-		m.ports[uint16(r.Number)] = r.ID
+		h.ports[uint16(r.Number)] = r.ID
 	case unlisten:
-		delete(m.ports, uint16(r.Number))
+		delete(h.ports, uint16(r.Number))
 	case dial:
 		to, _ := unpackAddress(r.Data)
 		peer, known := machineAt(to.Addr())
-		if !known || !m.run.exists(peer) {
-			m.sendRecord(record{Kind: broken, ID: r.ID, Number: int64(syscall.EHOSTUNREACH)})
+		if !known || !h.run.exists(peer) {
+			h.sendRecord(record{Kind: broken, ID: r.ID, Number: int64(syscall.EHOSTUNREACH)})
 			return
 		}
-		m.ends.connect(r.ID, m.forward(peer, to.Port()), to.Port(), uint16(r.Number))
+		h.conns.connect(r.ID, h.forward(peer, to.Port()), to.Port(), uint16(r.Number))
 	case send:
-		m.ends.send(r.ID, r.Data, false)
+		h.conns.send(r.ID, r.Data, false)
 	case shutdown:
-		m.ends.send(r.ID, nil, true)
+		h.conns.send(r.ID, nil, true)
 	case hangUp:
-		m.ends.hangUp(r.ID)
+		h.conns.hangUp(r.ID)
 	case abort:
-		m.ends.abort(r.ID)
+		h.conns.abort(r.ID)
 	case congested:
-		m.ends.setFull(r.ID, r.Number == 1)
+		h.conns.setFull(r.ID, r.Number == 1)
 	case transmit:
 		to, data := unpackAddress(r.Data)
-		if peer, known := machineAt(to.Addr()); known && m.run.exists(peer) {
-			m.env.Send(peer, Datagram{to.Port(), uint16(r.Number), data})
+		if peer, known := machineAt(to.Addr()); known && h.run.exists(peer) {
+			h.env.Send(peer, Datagram{to.Port(), uint16(r.Number), data})
 		}
 	case syncing:
-		m.syncs[m.env.Disk().Sync()] = r.ID
+		h.syncs[h.env.Disk().Sync()] = r.ID
 	case leads:
 		if r.Number == 1 {
-			m.term = r.ID
+			h.term = r.ID
 		} else {
-			m.term = 0
+			h.term = 0
 		}
-	case answer:
-		m.perform(r)
+	case response:
+		h.perform(r)
 	case output:
-		m.print(string(r.Data))
+		h.print(string(r.Data))
 	case trapped:
-		m.trapped(r)
+		h.trapped(r)
 		return
 	case exit:
-		m.ended = string(r.Data)
-		m.exitCode = r.Number
-		m.env.SetTimer(0, 0) // a machine can end only in a call of its handler
+		h.ended = string(r.Data)
+		h.exitCode = r.Number
+		h.env.SetTimer(0, 0) // a machine can end only in a call of its handler
 		return
 	}
-	m.schedule()
+	h.schedule()
 }
 
 // print notes what the program prints, line by line.
-func (m *host) print(text string) {
+func (h *host) print(text string) {
 	for line := range strings.Lines(text) {
-		m.line = strings.TrimRight(line, "\n")
-		m.first = cmp.Or(m.first, m.line)
-		m.run.log(m.env.ID(), m.line)
-		m.env.Note(clockTime.ReplaceAllString(m.line, ""))
+		h.line = strings.TrimRight(line, "\n")
+		h.first = cmp.Or(h.first, h.line)
+		h.run.log(h.env.ID(), h.line)
+		h.env.Note(clockTime.ReplaceAllString(h.line, ""))
 	}
 }
 
@@ -227,27 +227,27 @@ func (m *host) print(text string) {
 var clockTime = regexp.MustCompile(`^\d{4}[-/]\d\d[-/]\d\d[T ]\d\d:\d\d:\d\d\S*\s+`)
 
 // Leads implements node.Leader.
-func (m *host) Leads() (term uint64, leads bool) { return m.term, m.term > 0 }
+func (h *host) Leads() (term uint64, leads bool) { return h.term, h.term > 0 }
 
 // String describes the program.
-func (m *host) String() string {
+func (h *host) String() string {
 	var b strings.Builder
 	switch {
-	case m.ended != "":
-		b.WriteString(m.ended)
-	case m.term > 0:
-		fmt.Fprintf(&b, "leads in term %d", m.term)
+	case h.ended != "":
+		b.WriteString(h.ended)
+	case h.term > 0:
+		fmt.Fprintf(&b, "leads in term %d", h.term)
 	default:
 		b.WriteString("runs")
 	}
-	if m.ended == "" {
-		fmt.Fprintf(&b, ", connections: %d", len(m.ends.all))
+	if h.ended == "" {
+		fmt.Fprintf(&b, ", connections: %d", len(h.conns.all))
 	}
-	if strike := m.run.strikes[m.env.ID()]; strike != "" {
+	if strike := h.run.lastCrashPoints[h.env.ID()]; strike != "" {
 		fmt.Fprintf(&b, ", last crash point: %s", strike)
 	}
-	if m.line != "" {
-		fmt.Fprintf(&b, ", last line: %s", m.line)
+	if h.line != "" {
+		fmt.Fprintf(&b, ", last line: %s", h.line)
 	}
 	return b.String()
 }

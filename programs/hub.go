@@ -78,12 +78,12 @@ func (h *hub) advance(turn uint64, now, until time.Duration, commands []record) 
 		h.now = max(h.now, h.next())
 		done = h.step()
 	}
-	d := batch{turn, h.now, h.checkInvariant(done)}
-	d.All = append(d.All, h.tests.failure()...)
-	if len(d.All) > 0 {
-		h.report(d)
+	b := batch{turn, h.now, h.checkInvariant(done)}
+	b.All = append(b.All, h.tests.failure()...)
+	if len(b.All) > 0 {
+		h.report(b)
 	}
-	return d, nil
+	return b, nil
 }
 
 // next returns when a program does something without a command.
@@ -121,16 +121,16 @@ func (h *hub) route(r record) {
 
 // replaceChild starts the process for a life. That of the life before has stayed until now, to keep
 // what the machine's disk remembers.
-func (h *hub) replaceChild(id node.ID, life int32, v version) {
+func (h *hub) replaceChild(id node.ID, incarnation int32, v version) {
 	if i := slices.IndexFunc(h.order, func(c *child) bool { return c.id == id }); i >= 0 {
 		old := h.order[i]
 		h.must(old, old.retire(h.now))
-		delete(h.children, old.life)
+		delete(h.children, old.incarnation)
 		h.order = slices.Delete(h.order, i, i+1)
 	}
-	c := &child{id: id, life: life}
+	c := &child{id: id, incarnation: incarnation}
 	h.must(c, c.start(h.kernel, v))
-	h.children[life], h.order = c, append(h.order, c)
+	h.children[incarnation], h.order = c, append(h.order, c)
 }
 
 // step runs the processes that have something to do now, and returns what they did.
@@ -152,7 +152,7 @@ func (h *hub) step() (done []record) {
 // must ends the run if a child has failed. The child has printed why.
 func (h *hub) must(c *child, err error) {
 	if err != nil {
-		fmt.Fprintf(os.Stderr, "\nlife %d panics\n%s: %v\n", c.life, h.kernel.machine(c.id).Name(), err)
+		fmt.Fprintf(os.Stderr, "\nlife %d panics\n%s: %v\n", c.incarnation, h.kernel.machine(c.id).Name(), err)
 		h.exit(2)
 	}
 }
@@ -191,8 +191,8 @@ func (h *hub) reportFatal() {
 }
 
 // report sends what the programs did to the test, which repeats it.
-func (h *hub) report(d batch) {
-	h.packed = d.pack(h.packed)
+func (h *hub) report(b batch) {
+	h.packed = b.pack(h.packed)
 	if _, err := toParent.Write(h.packed); err != nil {
 		h.exit(0) // the test needs no more
 	}

@@ -52,8 +52,8 @@ type edit struct {
 }
 
 // isIn reports whether a change concerns a file.
-func (f *inode) isIn(c change) bool {
-	return c.File == f.Number || slices.ContainsFunc(c.Edits, func(e edit) bool { return e.Before == f.Number || e.After == f.Number })
+func (ino *inode) isIn(c change) bool {
+	return c.File == ino.Number || slices.ContainsFunc(c.Edits, func(e edit) bool { return e.Before == ino.Number || e.After == ino.Number })
 }
 
 // log adds a change to the journal.
@@ -68,7 +68,7 @@ func (d *disk) log(c change, now time.Duration) {
 // resize notes a new length of a kept file. Its pages must have been loaded before the real file changed.
 func (d *disk) resize(f *inode, size int64, now time.Duration) {
 	for number, p := range f.Pages {
-		p.Cached = cut(p.Cached, number, size)
+		p.Cached = truncatePage(p.Cached, number, size)
 	}
 	f.Emptied = size == 0
 	d.log(change{File: f.Number, Resizes: true, Size: size}, now)
@@ -113,12 +113,12 @@ func (d *disk) apply(c change) {
 	case c.Resizes:
 		f.Size = c.Size
 		for number, p := range f.Pages {
-			p.Durable = cut(p.Durable, number, c.Size)
+			p.Durable = truncatePage(p.Durable, number, c.Size)
 		}
 		f.take(extent{wholePages(c.Size) / pageSize, wholeFile.end}, c.Number)
 		for i, w := range f.Writes {
 			if w.Number < c.Number {
-				f.Writes[i].Content = cut(w.Content, w.Page, c.Size)
+				f.Writes[i].Content = truncatePage(w.Content, w.Page, c.Size)
 			}
 		}
 	}
@@ -132,10 +132,10 @@ func (d *disk) commitOld(now time.Duration) {
 }
 
 // commitSome commits about a share of the journal, when the power fails.
-func (d *disk) commitSome(share float64) {
+func (d *disk) commitSome(fraction float64) {
 	if d.posix {
-		d.commit(func(change) bool { return d.random.Float64() < share })
-	} else if n := d.prefix(len(d.Journal), share); n > 0 {
+		d.commit(func(change) bool { return d.random.Float64() < fraction })
+	} else if n := d.prefix(len(d.Journal), fraction); n > 0 {
 		last := d.Journal[n-1].Number
 		d.commit(func(c change) bool { return c.Number <= last })
 	}
@@ -174,8 +174,8 @@ func (d *disk) restoreNames() {
 	if undo == nil {
 		return
 	}
-	folders := d.openFolders(undo)
-	path := func(e edit) string { return pathOfDescriptor(folders[e.Entry.Folder]) + "/" + e.Entry.Name }
+	dirs := d.openDirs(undo)
+	path := func(e edit) string { return pathOfDescriptor(dirs[e.Entry.Folder]) + "/" + e.Entry.Name }
 	for _, e := range undo {
 		if f := d.Inodes[e.After]; f.is(syscall.S_IFDIR) {
 			must(syscall.Rename(path(e), d.stored(f)))
@@ -190,13 +190,13 @@ func (d *disk) restoreNames() {
 			must(link(d.stored(f), path(e)))
 		}
 	}
-	for _, fd := range folders {
+	for _, fd := range dirs {
 		syscall.Close(fd)
 	}
 }
 
-// openFolders opens the folders that edits name. Those that were removed come back, in the store.
-func (d *disk) openFolders(edits []edit) map[uint64]int {
+// openDirs opens the folders that edits name. Those that were removed come back, in the store.
+func (d *disk) openDirs(edits []edit) map[uint64]int {
 	paths := make(map[*inode]string)
 	must(filepath.WalkDir(d.root, func(path string, e fs.DirEntry, err error) error {
 		if err == nil && e.IsDir() {
@@ -204,10 +204,10 @@ func (d *disk) openFolders(edits []edit) map[uint64]int {
 		}
 		return nil
 	}))
-	folders := make(map[uint64]int)
+	dirs := make(map[uint64]int)
 	for _, e := range edits {
 		for _, f := range []*inode{d.Inodes[e.Entry.Folder], d.Inodes[e.Before]} {
-			if !f.is(syscall.S_IFDIR) || folders[f.Number] != 0 {
+			if !f.is(syscall.S_IFDIR) || dirs[f.Number] != 0 {
 				continue
 			}
 			if paths[f] == "" {
@@ -219,8 +219,8 @@ func (d *disk) openFolders(edits []edit) map[uint64]int {
 			}
 			fd, err := syscall.Open(paths[f], syscall.O_DIRECTORY|syscall.O_CLOEXEC, 0)
 			must(err)
-			folders[f.Number] = fd
+			dirs[f.Number] = fd
 		}
 	}
-	return folders
+	return dirs
 }

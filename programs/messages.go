@@ -83,13 +83,13 @@ func (d Datagram) Brief() string { return "Datagram " + excerpt(d.Bytes) }
 
 // excerpt returns the beginning of a text. Of other data, it returns the length.
 func excerpt(b []byte) string {
-	const longest = 30
+	const maxLength = 30
 	isControl := func(r rune) bool { return unicode.IsControl(r) && !unicode.IsSpace(r) }
-	start := b[:min(len(b), longest)]
+	start := b[:min(len(b), maxLength)]
 	switch {
 	case bytes.ContainsFunc(start, isControl):
 		return fmt.Sprintf("%d bytes", len(b))
-	case len(b) > longest:
+	case len(b) > maxLength:
 		return fmt.Sprintf("%q…", start)
 	}
 	return fmt.Sprintf("%q", start)

@@ -58,17 +58,17 @@ func (b builder) godebugDirectives(ctx context.Context, p listed) (string, error
 
 // moveToModuleOf makes the builder use a temporary main module, with the requirements and replacements
 // of the module in which a folder is. It returns the import path of the folder.
-func (b *builder) moveToModuleOf(ctx context.Context, folder, work string) (importPath string, err error) {
-	original, err := b.moveTo(ctx, folder, work)
+func (b *builder) moveToModuleOf(ctx context.Context, dir, work string) (importPath string, err error) {
+	original, err := b.moveTo(ctx, dir, work)
 	if err != nil {
 		return "", err
 	}
 	file, err := b.readModFile(ctx, original)
 	if err != nil || file.Module.Path == "quorumlab" {
-		return folder, err
+		return dir, err
 	}
 	root := filepath.Dir(original)
-	below, err := filepath.Rel(root, folder)
+	below, err := filepath.Rel(root, dir)
 	if err != nil {
 		return "", err
 	}
@@ -78,26 +78,26 @@ func (b *builder) moveToModuleOf(ctx context.Context, folder, work string) (impo
 
 // moveTo makes the builder use the module of a folder, with a copy of its go.mod that requires Quorumlab.
 // It returns the path of the original.
-func (b *builder) moveTo(ctx context.Context, folder, work string) (original string, err error) {
+func (b *builder) moveTo(ctx context.Context, dir, work string) (original string, err error) {
 	quorumlab, err := b.run(ctx, "list", "-m", "-f", "{{.Dir}}", "quorumlab")
 	if err != nil {
 		return "", err
 	}
 	var given string
-	if folder == b.folder {
+	if dir == b.dir {
 		given = shell.GoFlag("-modfile")
 		if given != "" && !filepath.IsAbs(given) {
-			given = filepath.Join(folder, given)
+			given = filepath.Join(dir, given)
 		}
 	}
-	b.folder, b.env = folder, append(slices.Clip(b.env), "GOWORK=off")
+	b.dir, b.env = dir, append(slices.Clip(b.env), "GOWORK=off")
 	if original, err = b.run(ctx, "env", "GOMOD"); err != nil {
 		return "", err
 	}
 	original = cmp.Or(given, original)
 	text, err := os.ReadFile(original)
 	if err != nil || len(text) == 0 {
-		return "", fmt.Errorf("%s is in no module; add a go.mod", folder)
+		return "", fmt.Errorf("%s is in no module; add a go.mod", dir)
 	}
 	sums, _ := os.ReadFile(strings.TrimSuffix(original, ".mod") + ".sum") // without them, the go command asks for them
 	more, _ := os.ReadFile(filepath.Join(quorumlab, "go.sum"))

@@ -123,8 +123,8 @@ type server struct {
 	versions      []version
 }
 
-// mostServers is how many addresses servers have.
-const mostServers = 255
+// maxServers is how many addresses servers have.
+const maxServers = 255
 
 var (
 	hostName     = regexp.MustCompile(`^[a-z]([a-z0-9-]{0,58}[a-z0-9])?$`)
@@ -154,8 +154,8 @@ func (n Named) layout() (all layout, err error) {
 			all = append(all, s)
 		}
 	}
-	if len(all) > mostServers {
-		return nil, fmt.Errorf("the programs have %d machines; use at most %d", len(all), mostServers)
+	if len(all) > maxServers {
+		return nil, fmt.Errorf("the programs have %d machines; use at most %d", len(all), maxServers)
 	}
 	return all, nil
 }
@@ -166,8 +166,8 @@ func (p Program) validate(name string) error {
 		return errors.New("this is no host name; begin with a small letter, and use at most 60 small letters, digits and hyphens")
 	case len(p.versions) == 0:
 		return errors.New("the program is missing; use programs.Command or programs.Func")
-	case p.numbered && (p.times < 1 || p.times > mostServers):
-		return fmt.Errorf("Times is %d; want 1 to %d", p.times, mostServers)
+	case p.numbered && (p.times < 1 || p.times > maxServers):
+		return fmt.Errorf("Times is %d; want 1 to %d", p.times, maxServers)
 	}
 	for _, v := range p.versions {
 		switch {

@@ -80,7 +80,7 @@ func TestLostReplicas(t *testing.T) {
 	} {
 		cluster := Cluster{Programs: c.Named}
 		require.NoError(t, cluster.layOut())
-		s := cluster.completed().scenario(nil)
+		s := cluster.withDefaults().scenario(nil)
 		lost := make(map[sim.Target]bool)
 		for seed := range uint64(200) {
 			for _, f := range s.Vary(seed).Faults(nil, s.Servers) {
@@ -124,6 +124,6 @@ func TestAssertionsCostNothing(t *testing.T) {
 // TestTitle: pages and plots say that functions share package variables.
 func TestTitle(t *testing.T) {
 	functions := Cluster{Main: func(*Machine) error { return nil }}
-	assert.Contains(t, functions.completed().scenario(nil).Title, "package variables are shared")
-	assert.Equal(t, "faults", Cluster{}.completed().scenario(nil).Title)
+	assert.Contains(t, functions.withDefaults().scenario(nil).Title, "package variables are shared")
+	assert.Equal(t, "faults", Cluster{}.withDefaults().scenario(nil).Title)
 }

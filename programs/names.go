@@ -19,33 +19,33 @@ import (
 
 // redirect resolves the path in an argument, and replaces it by the real one. The folder is the argument
 // before it, if there is one.
-func (l *life) redirect(c *call, i int, end lastLink) (target, error) {
-	folder := currentFolder
+func (inc *incarnation) redirect(c *call, i int, end lastLink) (target, error) {
+	dir := atCWD
 	if i > 0 {
-		folder = c.int(i - 1)
+		dir = c.int(i - 1)
 	}
-	t, err := l.resolve(folder, c.text(i), end)
+	t, err := inc.resolve(dir, c.text(i), end)
 	c.a[i] = text(t.real + t.tail)
 	return t, err
 }
 
 // ownDescriptor reports whether a path such as /proc/self/fd/7 names an open file of the machine.
-func (l *life) ownDescriptor(path string) (fd int, own bool) {
+func (inc *incarnation) ownDescriptor(path string) (fd int, own bool) {
 	fd, err := strconv.Atoi(strings.TrimPrefix(path, openFiles))
-	return fd, err == nil && strings.HasPrefix(path, openFiles) && l.checkOwn(fd) == nil
+	return fd, err == nil && strings.HasPrefix(path, openFiles) && inc.checkOwn(fd) == nil
 }
 
 // checkOwn returns an error unless a descriptor is that of a file of the machine.
-func (l *life) checkOwn(fd int) error {
+func (inc *incarnation) checkOwn(fd int) error {
 	var s syscall.Stat_t
-	if l.disk.opened(fd, &s) != nil {
+	if inc.disk.opened(fd, &s) != nil {
 		return nil
 	}
 	return cmp.Or(syscall.Fstat(fd, &s), error(syscall.EPERM))
 }
 
-func (k *kernel) open(l *life, c call) (fd int, did string, err error) {
-	d, flags := l.disk, c.int(2)
+func (k *kernel) open(inc *incarnation, c call) (fd int, did string, err error) {
+	d, flags := inc.disk, c.int(2)
 	end := followedUnless(flags&syscall.O_NOFOLLOW != 0)
 	if flags&(syscall.O_CREAT|pathOnly) == syscall.O_CREAT {
 		if flags&(syscall.O_EXCL|syscall.O_NOFOLLOW) != 0 {
@@ -54,25 +54,25 @@ func (k *kernel) open(l *life, c call) (fd int, did string, err error) {
 			end = stoppedBySlash
 		}
 	}
-	t, err := l.redirect(&c, 1, end)
+	t, err := inc.redirect(&c, 1, end)
 	if err != nil {
 		return 0, "", err
 	}
-	switch name := l.named(t); {
+	switch name := inc.named(t); {
 	case name == "/dev/stdout" || name == "/dev/stderr":
 		if fd, err = syscall.Open("/dev/null", syscall.O_WRONLY|syscall.O_CLOEXEC, 0); err == nil {
-			l.outputs[fd] = 1 + strings.Count(name, "err")
+			inc.outputs[fd] = 1 + strings.Count(name, "err")
 		}
 		return fd, "", err
 	case name == "/dev/urandom" || name == "/dev/random":
-		fd, err = syscall.Open(l.randomFile(), syscall.O_RDONLY|syscall.O_CLOEXEC, 0)
+		fd, err = syscall.Open(inc.randomFile(), syscall.O_RDONLY|syscall.O_CLOEXEC, 0)
 		return fd, "", err
 	case slices.Contains(devices, name):
 		c.a[1] = text(name)
-		fd, err = c.make()
+		fd, err = c.invoke()
 		return fd, "", err
 	}
-	if err := l.fill(t.file, t.real); err != nil {
+	if err := inc.fill(t.file, t.real); err != nil {
 		return 0, "", err
 	}
 	var s syscall.Stat_t
@@ -80,7 +80,7 @@ func (k *kernel) open(l *life, c call) (fd int, did string, err error) {
 	if empties {
 		d.loadPages(t.file, 0)
 	}
-	if fd, err = c.make(); err != nil {
+	if fd, err = c.invoke(); err != nil {
 		return 0, "", err
 	}
 	switch {
@@ -88,7 +88,7 @@ func (k *kernel) open(l *life, c call) (fd int, did string, err error) {
 		must(syscall.Fstat(fd, &s))
 		d.add(&s)
 	case t.file == nil:
-		k.created(l, t)
+		k.created(inc, t)
 		did = "creating " + t.entry.Name
 	case empties:
 		d.resize(t.file, 0, k.now())
@@ -98,71 +98,71 @@ func (k *kernel) open(l *life, c call) (fd int, did string, err error) {
 	return fd, did, nil
 }
 
-func (f *inode) touch() { f.Modified = time.Now().UnixNano() }
+func (ino *inode) touch() { ino.Modified = time.Now().UnixNano() }
 
 // created notes a new file or folder.
-func (k *kernel) created(l *life, t target) {
+func (k *kernel) created(inc *incarnation, t target) {
 	var s syscall.Stat_t
 	must(syscall.Lstat(t.real, &s))
-	f := l.disk.add(&s)
+	f := inc.disk.add(&s)
 	f.touch()
-	l.disk.keep(f, t.real)
-	k.edit(l, change{Edits: []edit{{Entry: t.entry, After: f.Number}}})
+	inc.disk.keep(f, t.real)
+	k.edit(inc, change{Edits: []edit{{Entry: t.entry, After: f.Number}}})
 }
 
 // edit notes a change of names.
-func (k *kernel) edit(l *life, c change) {
+func (k *kernel) edit(inc *incarnation, c change) {
 	for _, e := range c.Edits {
-		l.disk.Inodes[e.Entry.Folder].touch()
+		inc.disk.Inodes[e.Entry.Folder].touch()
 	}
-	l.disk.log(c, k.now())
+	inc.disk.log(c, k.now())
 }
 
-func (k *kernel) closeFile(l *life, fd int) {
-	delete(l.listings, fd)
-	delete(l.outputs, fd)
-	if f := l.disk.opened(fd, new(syscall.Stat_t)); f != nil && f.Emptied {
+func (k *kernel) closeFile(inc *incarnation, fd int) {
+	delete(inc.listings, fd)
+	delete(inc.outputs, fd)
+	if f := inc.disk.opened(fd, new(syscall.Stat_t)); f != nil && f.Emptied {
 		f.Emptied = false
-		l.disk.log(change{File: f.Number, Flushes: true}, k.now())
+		inc.disk.log(change{File: f.Number, Flushes: true}, k.now())
 	}
 }
 
 // changeName makes a call that adds, removes or changes a name.
-func (k *kernel) changeName(l *life, c call) (did string, err error) {
+func (k *kernel) changeName(inc *incarnation, c call) (did string, err error) {
 	const exchange = 2 // RENAME_EXCHANGE
-	d, index := l.disk, 1
+	d, index := inc.disk, 1
 	var from target
 	if c.trap == syscall.SYS_SYMLINKAT {
 		index = 2
 	}
-	switch fd, own := l.ownDescriptor(c.text(index)); {
+	switch fd, own := inc.ownDescriptor(c.text(index)); {
 	case c.trap == syscall.SYS_LINKAT && own && c.int(4)&followLink != 0:
 		index, from.file = 3, d.opened(fd, new(syscall.Stat_t))
 	case c.trap == syscall.SYS_LINKAT:
 		index = 3
-		if from, err = l.redirect(&c, 1, followedUnless(c.int(4)&followLink == 0)); err == nil {
+		if from, err = inc.redirect(&c, 1, followedUnless(c.int(4)&followLink == 0)); err == nil {
 			err = syscall.Lstat(from.real+from.tail, new(syscall.Stat_t))
 		}
 	case c.trap == sysRenameat2:
 		index = 3
-		from, err = l.redirect(&c, 1, neverFollowed)
+		from, err = inc.redirect(&c, 1, neverFollowed)
 	}
 	if err != nil {
 		return "", err
 	}
 	d.keep(from.file, from.real)
-	to, err := l.redirect(&c, index, neverFollowed)
+	to, err := inc.redirect(&c, index, neverFollowed)
 	if err != nil {
 		return "", err
 	}
 	switch kind := c.int(2) & syscall.S_IFMT; {
 	case c.trap == syscall.SYS_MKNODAT && (kind == syscall.S_IFCHR || kind == syscall.S_IFBLK):
 		return "", syscall.EPERM // it would lead to a real device
-	case c.trap == syscall.SYS_MKDIRAT && to.file == nil && k.free(l) == 0:
+	case c.trap == syscall.SYS_MKDIRAT && to.file == nil && k.free(inc) == 0:
 		return "", syscall.ENOSPC
 	}
 	d.keep(to.file, to.real)
-	if _, err := c.make(); err != nil {
+	if _, err := c.invoke(); err != nil {
 		return "", err
 	}
 	e := edit{Entry: to.entry}
@@ -171,12 +171,12 @@ func (k *kernel) changeName(l *life, c call) (did string, err error) {
 	}
 	switch c.trap {
 	case syscall.SYS_UNLINKAT:
-		k.edit(l, change{Edits: []edit{e}})
+		k.edit(inc, change{Edits: []edit{e}})
 		return "removing " + to.entry.Name, nil
 	case syscall.SYS_LINKAT:
 		e.After = from.file.Number
 		d.keep(from.file, to.real)
-		k.edit(l, change{Edits: []edit{e}})
+		k.edit(inc, change{Edits: []edit{e}})
 	case sysRenameat2:
 		if from.file == to.file {
 			return "", nil // Linux does nothing
@@ -191,17 +191,17 @@ func (k *kernel) changeName(l *life, c call) (did string, err error) {
 			d.keepOldVersion(from.file, to.file)
 		}
 		d.scan(from.file)
-		k.edit(l, change{Edits: []edit{old, e}, File: e.After, Flushes: replaces})
+		k.edit(inc, change{Edits: []edit{old, e}, File: e.After, Flushes: replaces})
 		return "renaming " + from.entry.Name + " to " + to.entry.Name, nil
 	default:
-		k.created(l, to)
+		k.created(inc, to)
 	}
 	return "creating " + to.entry.Name, nil
 }
 
-// changeFolder changes the current folder of a program.
-func (l *life) changeFolder(folder int, path string) error {
-	t, err := l.resolve(folder, path, followed)
+// changeDir changes the current folder of a program.
+func (inc *incarnation) changeDir(dir int, path string) error {
+	t, err := inc.resolve(dir, path, followed)
 	switch {
 	case err != nil:
 		return err
@@ -210,41 +210,41 @@ func (l *life) changeFolder(folder int, path string) error {
 	case !t.file.is(syscall.S_IFDIR):
 		return syscall.ENOTDIR
 	}
-	l.folder = l.named(t)
+	inc.dir = inc.named(t)
 	return nil
 }
 
 // attributes makes all other calls. Of those about attributes, it replaces what differs between runs.
-func (k *kernel) attributes(l *life, c call) (int, error) {
+func (k *kernel) attributes(inc *incarnation, c call) (int, error) {
 	var f *inode
 	i, follows := c.pathArgument()
 	switch {
-	case i == 1 && c.text(1) == "" && c.int(0) != currentFolder: // the call is about the descriptor
-		if err := l.checkOwn(c.int(0)); err != nil && c.trap != sysFstatat {
+	case i == 1 && c.text(1) == "" && c.int(0) != atCWD: // the call is about the descriptor
+		if err := inc.checkOwn(c.int(0)); err != nil && c.trap != sysFstatat {
 			return 0, err
 		}
-		f = l.disk.opened(c.int(0), new(syscall.Stat_t))
+		f = inc.disk.opened(c.int(0), new(syscall.Stat_t))
 	case i >= 0:
-		t, err := l.redirect(&c, i, followedUnless(!follows))
+		t, err := inc.redirect(&c, i, followedUnless(!follows))
 		if err != nil {
 			return 0, err
 		}
 		f = t.file
-		if c.trap == sysFstatat && slices.Contains(devices, l.named(t)) {
-			c.a[i] = text(l.named(t))
+		if c.trap == sysFstatat && slices.Contains(devices, inc.named(t)) {
+			c.a[i] = text(inc.named(t))
 		}
 	}
-	result, err := c.make()
+	result, err := c.invoke()
 	if err != nil {
 		return 0, err
 	}
 	switch c.trap {
 	case syscall.SYS_FSTAT:
-		k.describe(l, (*syscall.Stat_t)(c.a[1]))
+		k.describe(inc, (*syscall.Stat_t)(c.a[1]))
 	case sysFstatat:
-		k.describe(l, (*syscall.Stat_t)(c.a[2]))
+		k.describe(inc, (*syscall.Stat_t)(c.a[2]))
 	case syscall.SYS_STATFS, syscall.SYS_FSTATFS:
-		*(*syscall.Statfs_t)(c.a[1]) = k.describeDisk(l)
+		*(*syscall.Statfs_t)(c.a[1]) = k.describeDisk(inc)
 	case syscall.SYS_UTIMENSAT:
 		const now, omit = 1<<30 - 1, 1<<30 - 2
 		if times := (*[2]syscall.Timespec)(c.a[2]); times == nil || times[1].Nsec == now {
@@ -257,9 +257,9 @@ func (k *kernel) attributes(l *life, c call) (int, error) {
 }
 
 // describe corrects what Linux says about a file.
-func (k *kernel) describe(l *life, s *syscall.Stat_t) {
-	f := l.disk.byReal[s.Ino]
-	if f == nil || s.Dev != l.disk.device {
+func (k *kernel) describe(inc *incarnation, s *syscall.Stat_t) {
+	f := inc.disk.byReal[s.Ino]
+	if f == nil || s.Dev != inc.disk.device {
 		f = new(inode)
 	}
 	if f.Kept {
@@ -269,7 +269,7 @@ func (k *kernel) describe(l *life, s *syscall.Stat_t) {
 		s.Size = pageSize
 	}
 	// Libraries such as SQLite look up open files by device and number. They must not find those of earlier lives.
-	s.Dev, s.Ino = uint64(l.number), f.Number
+	s.Dev, s.Ino = uint64(inc.number), f.Number
 	s.Blksize, s.Blocks = pageSize, wholePages(s.Size)/512
 	s.Mtim = syscall.NsecToTimespec(cmp.Or(f.Modified, k.start.UnixNano()))
 	s.Atim, s.Ctim = s.Mtim, s.Mtim
@@ -279,9 +279,9 @@ func (k *kernel) describe(l *life, s *syscall.Stat_t) {
 type listing struct{ entries [][]byte }
 
 // list reads entries of a folder. As on ext4, their order is that of a hash with a seed.
-func (l *life) list(fd int, to []byte, seed uint64) (n int, err error) {
+func (inc *incarnation) list(fd int, to []byte, seed uint64) (n int, err error) {
 	const lengthAt, nameAt = unsafe.Offsetof(syscall.Dirent{}.Reclen), unsafe.Offsetof(syscall.Dirent{}.Name)
-	if l.listings[fd] == nil {
+	if inc.listings[fd] == nil {
 		var entries [][]byte
 		for {
 			n, err := syscall.Getdents(fd, readBuffer[:])
@@ -302,9 +302,9 @@ func (l *life) list(fd int, to []byte, seed uint64) (n int, err error) {
 			binary.BigEndian.PutUint64(e, h.Sum64()) // in the place of the real number
 		}
 		slices.SortFunc(entries, slices.Compare)
-		l.listings[fd] = &listing{entries}
+		inc.listings[fd] = &listing{entries}
 	}
-	left := l.listings[fd]
+	left := inc.listings[fd]
 	for ; len(left.entries) > 0 && len(left.entries[0]) <= len(to)-n; left.entries = left.entries[1:] {
 		n += copy(to[n:], left.entries[0])
 	}
@@ -315,7 +315,7 @@ func (l *life) list(fd int, to []byte, seed uint64) (n int, err error) {
 }
 
 // lock makes a call of flock or fcntl. It waits for a lock in virtual time.
-func (l *life) lock(c call) (int, error) {
+func (inc *incarnation) lock(c call) (int, error) {
 	waits := false
 	switch command := c.int(1); {
 	case c.trap == syscall.SYS_FLOCK:
@@ -323,13 +323,13 @@ func (l *life) lock(c call) (int, error) {
 	case command == setOpenLock || command == awaitLock:
 		waits, c.a[1] = command == awaitLock, number(setOpenLock)
 	default:
-		return c.make()
+		return c.invoke()
 	}
-	if !slices.Contains(l.disk.locks, c.int(0)) {
-		l.disk.locks = append(l.disk.locks, c.int(0))
+	if !slices.Contains(inc.disk.locks, c.int(0)) {
+		inc.disk.locks = append(inc.disk.locks, c.int(0))
 	}
 	for {
-		if _, err := c.make(); err != syscall.EAGAIN || !waits {
+		if _, err := c.invoke(); err != syscall.EAGAIN || !waits {
 			return 0, err
 		}
 		await(func() { time.Sleep(time.Millisecond) })

@@ -14,7 +14,7 @@ import (
 const (
 	runFile      = "run.json"
 	optionsFile  = "options.json"
-	coverFolder  = "cover.d"     // has a folder for each process
+	coverDir     = "cover.d"     // has a folder for each process
 	debuggedFile = "debugged.on" // exists once a process has waited for a debugger
 )
 

@@ -36,8 +36,8 @@ func padded(b []byte, length int) []byte {
 	return c
 }
 
-// cut returns what is left of a page in a file of some size.
-func cut(b []byte, page, size int64) []byte {
+// truncatePage returns what is left of a page in a file of some size.
+func truncatePage(b []byte, page, size int64) []byte {
 	return slices.Clip(b[:min(max(size-page*pageSize, 0), int64(len(b)))])
 }
 
@@ -68,11 +68,11 @@ func (d *disk) page(f *inode, number int64) *page {
 	return f.Pages[number]
 }
 
-func (f *inode) setPage(number int64, b []byte) {
-	if f.Pages == nil {
-		f.Pages = make(map[int64]*page)
+func (ino *inode) setPage(number int64, b []byte) {
+	if ino.Pages == nil {
+		ino.Pages = make(map[int64]*page)
 	}
-	f.Pages[number] = &page{b, b}
+	ino.Pages[number] = &page{b, b}
 }
 
 // readBuffer serves all files, because no goroutine waits while it uses it.
@@ -163,8 +163,8 @@ func extentOf(offset, length int64) extent {
 }
 
 // take removes the writes to some pages, up to a number, from those that wait for the device.
-func (f *inode) take(pages extent, last uint64) (taken []write) {
-	f.Writes = slices.DeleteFunc(f.Writes, func(w write) bool {
+func (ino *inode) take(pages extent, last uint64) (taken []write) {
+	ino.Writes = slices.DeleteFunc(ino.Writes, func(w write) bool {
 		covered := w.Number <= last && w.Page >= pages.first && w.Page < pages.end
 		if covered {
 			taken = append(taken, w)
@@ -203,16 +203,16 @@ func (d *disk) persist(f *inode, pages extent, last uint64) {
 //
 // Pages reach the device in any order. But ext4 records a greater length in its journal, after the data:
 // so it keeps the beginning of what was appended, and none of it after a change that is lost.
-func (d *disk) persistSome(f *inode, share float64) {
+func (d *disk) persistSome(f *inode, fraction float64) {
 	if i := slices.IndexFunc(d.Journal, func(c change) bool { return c.File == f.Number && c.Resizes }); i >= 0 {
 		f.Writes = slices.DeleteFunc(f.Writes, func(w write) bool { return w.Number > d.Journal[i].Number })
 	}
-	appended := d.prefix(len(f.Writes), share)
-	if n := len(f.Writes); n > 1 && share > 0 && share < 1 && !d.posix {
+	appended := d.prefix(len(f.Writes), fraction)
+	if n := len(f.Writes); n > 1 && fraction > 0 && fraction < 1 && !d.posix {
 		appended = 1 + d.random.IntN(n-1) // a torn write is the case that programs get wrong
 	}
 	for i, w := range f.Writes {
-		survives := d.random.Float64() < share
+		survives := d.random.Float64() < fraction
 		switch {
 		case w.end() <= f.Size:
 		case !d.posix:
@@ -227,9 +227,9 @@ func (d *disk) persistSome(f *inode, share float64) {
 }
 
 // prefix draws how many of n things survive that reach the device in order.
-func (d *disk) prefix(n int, share float64) int {
-	if share == 0 || share == 1 {
-		return n * int(share)
+func (d *disk) prefix(n int, fraction float64) int {
+	if fraction == 0 || fraction == 1 {
+		return n * int(fraction)
 	}
 	return d.random.IntN(n + 1)
 }

@@ -32,11 +32,11 @@ type pairs struct {
 }
 
 // join returns the pair for a process that has not started yet.
-func (s *pairs) join(run string) *pair {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	if first := s.alone[run]; first != nil {
-		delete(s.alone, run)
+func (ps *pairs) join(run string) *pair {
+	ps.mu.Lock()
+	defer ps.mu.Unlock()
+	if first := ps.alone[run]; first != nil {
+		delete(ps.alone, run)
 		first.mu.Lock()
 		defer first.mu.Unlock()
 		first.both = !first.started
@@ -44,42 +44,42 @@ func (s *pairs) join(run string) *pair {
 			return first
 		}
 	}
-	if s.alone == nil {
-		s.alone = make(map[string]*pair)
+	if ps.alone == nil {
+		ps.alone = make(map[string]*pair)
 	}
 	p := &pair{}
-	s.alone[run] = p
+	ps.alone[run] = p
 	return p
 }
 
 // leave forgets a pair whose run has ended.
-func (s *pairs) leave(run string, p *pair) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	if s.alone[run] == p {
-		delete(s.alone, run)
+func (ps *pairs) leave(run string, pr *pair) {
+	ps.mu.Lock()
+	defer ps.mu.Unlock()
+	if ps.alone[run] == pr {
+		delete(ps.alone, run)
 	}
 }
 
 // compare compares what a process did with what the other one did.
-func (q *pair) compare(p *process, d batch) error {
-	q.mu.Lock()
-	defer q.mu.Unlock()
-	q.started = true
-	if !q.both {
+func (p *pair) compare(proc *process, d batch) error {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.started = true
+	if !p.both {
 		return nil
 	}
-	if len(q.rest) == 0 {
-		q.ahead = p
+	if len(p.rest) == 0 {
+		p.ahead = proc
 	}
-	if q.ahead == p {
-		q.rest = append(q.rest, d)
+	if p.ahead == proc {
+		p.rest = append(p.rest, d)
 		return nil
 	}
-	other := q.rest[0]
-	q.rest = q.rest[1:]
+	other := p.rest[0]
+	p.rest = p.rest[1:]
 	for i := range max(len(d.All), len(other.All)) {
-		found := &difference{at: [2]time.Duration{other.At, d.At}, binary: p.binaryOf}
+		found := &difference{at: [2]time.Duration{other.At, d.At}, binary: proc.binaryOf}
 		if i < len(other.All) {
 			found.records[0] = other.All[i]
 		}
@@ -95,16 +95,16 @@ func (q *pair) compare(p *process, d batch) error {
 
 // explain returns the same text for both processes if both are stuck: they are interrupted at
 // different places of the same loop.
-func (q *pair) explain(c *earlyExit) *earlyExit {
-	q.mu.Lock()
-	defer q.mu.Unlock()
-	if !q.both || !c.stuck {
-		return c
+func (p *pair) explain(e *earlyExit) *earlyExit {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if !p.both || !e.stuck {
+		return e
 	}
-	if q.stuck == nil {
-		q.stuck = c
+	if p.stuck == nil {
+		p.stuck = e
 	}
-	return q.stuck
+	return p.stuck
 }
 
 // equals ignores the goroutine.
@@ -122,7 +122,7 @@ type difference struct {
 func (d *difference) Error() string { return "the programs are not deterministic" }
 
 // describe says which goroutines did what. The functions find the machine of a life, and its name.
-func (d *difference) describe(machine func(life int32) node.ID, name func(node.ID) string) string {
+func (d *difference) describe(machine func(incarnation int32) node.ID, name func(node.ID) string) string {
 	text := d.Error() + ". Of two runs with the same seed,"
 	for i, r := range d.records {
 		if r.Kind == 0 {

@@ -15,34 +15,34 @@ type ports map[uint16][]*socket
 
 var loopback = netip.AddrFrom4([4]byte{127, 0, 0, 1})
 
-func (l *life) portsOf(s *socket) ports {
+func (inc *incarnation) portsOf(s *socket) ports {
 	if s.stream {
-		return l.ports
+		return inc.ports
 	}
-	return l.datagrams
+	return inc.datagrams
 }
 
 // freePort returns a port that no socket uses.
-func (l *life) freePort() uint16 {
+func (inc *incarnation) freePort() uint16 {
 	for {
-		l.lastPort++
-		if l.lastPort < 32768 {
-			l.lastPort = 32768
+		inc.lastPort++
+		if inc.lastPort < 32768 {
+			inc.lastPort = 32768
 		}
-		if l.ports[l.lastPort] == nil && l.datagrams[l.lastPort] == nil {
-			return l.lastPort
+		if inc.ports[inc.lastPort] == nil && inc.datagrams[inc.lastPort] == nil {
+			return inc.lastPort
 		}
 	}
 }
 
 // bind adds a socket at its local address. Port 0 stands for any free one.
-func (l *life) bind(s *socket) error {
+func (inc *incarnation) bind(s *socket) error {
 	if s.local.Port() == 0 {
-		s.local = netip.AddrPortFrom(s.local.Addr(), l.freePort())
+		s.local = netip.AddrPortFrom(s.local.Addr(), inc.freePort())
 	}
 	port, own := s.local.Port(), s.local.Addr()
 	s.shared = s.reusesPort()
-	all := l.portsOf(s)
+	all := inc.portsOf(s)
 	for _, other := range all[port] {
 		a := other.local.Addr()
 		if (own == a || own.IsUnspecified() || a.IsUnspecified()) && !(s.shared && other.shared) {
@@ -50,13 +50,13 @@ func (l *life) bind(s *socket) error {
 		}
 	}
 	all[port] = append(all[port], s)
-	l.announce(s)
+	inc.announce(s)
 	return nil
 }
 
 // release removes a socket, if it was bound.
-func (l *life) release(s *socket) {
-	all, port := l.portsOf(s), s.local.Port()
+func (inc *incarnation) release(s *socket) {
+	all, port := inc.portsOf(s), s.local.Port()
 	for i, other := range all[port] {
 		if other != s {
 			continue
@@ -65,18 +65,18 @@ func (l *life) release(s *socket) {
 		if len(all[port]) == 0 {
 			delete(all, port)
 		}
-		l.announce(s)
+		inc.announce(s)
 		return
 	}
 }
 
 // announce tells the simulator which connections the port of a socket accepts.
-func (l *life) announce(s *socket) {
+func (inc *incarnation) announce(s *socket) {
 	if !s.stream {
 		return
 	}
-	r := record{Kind: unlisten, Life: l.number, Number: int64(s.local.Port())}
-	for _, other := range l.ports[s.local.Port()] {
+	r := record{Kind: unlisten, Life: inc.number, Number: int64(s.local.Port())}
+	for _, other := range inc.ports[s.local.Port()] {
 		r.Kind = listen
 		if !other.local.Addr().IsLoopback() {
 			r.ID = fromAll
@@ -104,9 +104,9 @@ func (p ports) at(port uint16, ownMachine bool, number uint64) *socket {
 }
 
 // atPath returns the port that stands for the path of a Unix socket. To listen, it makes the path.
-func (l *life) atPath(path string, connects bool) (uint16, error) {
+func (inc *incarnation) atPath(path string, connects bool) (uint16, error) {
 	abstract := strings.HasPrefix(path, "@")
-	port, known := l.paths[path]
+	port, known := inc.paths[path]
 	if connects {
 		if _, err := os.Lstat(path); err != nil && !abstract {
 			return 0, os.NewSyscallError("connect", syscall.ENOENT)
@@ -123,7 +123,7 @@ func (l *life) atPath(path string, connects bool) (uint16, error) {
 			return 0, os.NewSyscallError("bind", err)
 		}
 	}
-	port = l.freePort()
-	l.paths[path] = port
+	port = inc.freePort()
+	inc.paths[path] = port
 	return port, nil
 }

@@ -27,11 +27,11 @@ import (
 // number of the call of Test in its test, counted from 1.
 const inProcess = "QUORUMLAB_PROGRAMS"
 
-// ownFolder is the folder of a process, under the same name in all processes.
-const ownFolder = "/proc/self/cwd"
+// processDir is the folder of a process, under the same name in all processes.
+const processDir = "/proc/self/cwd"
 
 // packageLink leads to the folder of the package under test.
-const packageLink = ownFolder + "/package"
+const packageLink = processDir + "/package"
 
 // testBinary is how to start a test binary for one call of Test.
 type testBinary struct {
@@ -55,7 +55,7 @@ type process struct {
 	pipe    io.Closer
 	out     *bufio.Reader
 	printed bytes.Buffer
-	folder  string
+	dir     string
 	once    sync.Once
 	failed  error // why it could not be started
 
@@ -98,7 +98,7 @@ func (b *testBinary) binaryOf(id node.ID) string {
 }
 
 func (p *process) start(b *testBinary, r lab.Replay, first bool) (err error) {
-	if p.folder, err = os.MkdirTemp("", "quorumlab-"); err != nil {
+	if p.dir, err = os.MkdirTemp("", "quorumlab-"); err != nil {
 		return err
 	}
 	text, err := json.Marshal(r)
@@ -114,10 +114,10 @@ func (p *process) start(b *testBinary, r lab.Replay, first bool) (err error) {
 		o.Debug = breakpoint{} // the report repeats the run
 	}
 	more, _ := json.Marshal(o) // Test has checked the date
-	if err := errors.Join(os.WriteFile(filepath.Join(p.folder, runFile), text, 0o644), os.WriteFile(filepath.Join(p.folder, optionsFile), more, 0o644)); err != nil {
+	if err := errors.Join(os.WriteFile(filepath.Join(p.dir, runFile), text, 0o644), os.WriteFile(filepath.Join(p.dir, optionsFile), more, 0o644)); err != nil {
 		return err
 	}
-	if err := os.Symlink(packageFolder, filepath.Join(p.folder, filepath.Base(packageLink))); err != nil {
+	if err := os.Symlink(packageDir, filepath.Join(p.dir, filepath.Base(packageLink))); err != nil {
 		return err
 	}
 	out, in, err := reportPipe()
@@ -127,7 +127,7 @@ func (p *process) start(b *testBinary, r lab.Replay, first bool) (err error) {
 	defer in.Close()
 	p.pipe, p.out = out, bufio.NewReaderSize(out, 1<<16)
 	c := exec.Command(b.path, "-test.run="+runPattern(b.test), "-test.timeout=0", "-test.count=1")
-	c.Dir = p.folder
+	c.Dir = p.dir
 	c.Env = append(append(os.Environ(), environment...), dateVariable(o.Date), fmt.Sprintf("%s=%d", inProcess, b.call))
 	c.ExtraFiles = []*os.File{in}
 	c.Stdout, c.Stderr = &p.printed, &p.printed
@@ -151,7 +151,7 @@ func (p *process) start(b *testBinary, r lab.Replay, first bool) (err error) {
 // look at them before it calls Test.
 var environment = []string{
 	"GOMAXPROCS=1", "GOGC=off", "GODEBUG=multipathtcp=0,invalidptr=0,asynctimerchan=0", "GOTRACEBACK=single", "TZ=UTC", "LANG=C",
-	"HOME=/nonexistent", "TMPDIR=" + ownFolder, "PATH=/usr/bin:/bin",
+	"HOME=/nonexistent", "TMPDIR=" + processDir, "PATH=/usr/bin:/bin",
 }
 
 // advance implements source. It returns what the process has sent for this turn.
@@ -194,9 +194,9 @@ func (p *process) receive() (batch, error) {
 
 // earlyExit is the end of the process in the middle of a run, usually by a panic.
 type earlyExit struct {
-	life  int32 // of the machine whose program is to blame, or zero
-	text  string
-	stuck bool // see watch
+	incarnation int32 // of the machine whose program is to blame, or zero
+	text        string
+	stuck       bool // see watch
 }
 
 var panics = regexp.MustCompile(`(?m)^life (\d+) panics\n`)
@@ -205,25 +205,25 @@ var panics = regexp.MustCompile(`(?m)^life (\d+) panics\n`)
 var sharedStatePanic = regexp.MustCompile(`panic: (pattern .* conflicts with pattern|http: multiple registrations|duplicate metrics collector|Reuse of exported var name|.*flag redefined)`)
 
 func newEarlyExit(printed string, ended error) *earlyExit {
-	c := &earlyExit{}
+	e := &earlyExit{}
 	if found := panics.FindStringSubmatch(printed); found != nil {
-		life, _ := strconv.Atoi(found[1])
-		c.life = int32(life)
+		incarnation, _ := strconv.Atoi(found[1])
+		e.incarnation = int32(incarnation)
 		printed = panics.ReplaceAllString(printed, "")
 	}
-	c.text, c.stuck = explainStuck(printed)
-	if c.stuck {
-		return c
+	e.text, e.stuck = explainStuck(printed)
+	if e.stuck {
+		return e
 	}
 	if strings.HasSuffix(strings.TrimSpace(printed), "PASS") {
-		c.text = "the test calls programs.Test, but did not do so in the process of the programs. Up to this call, it must not depend on flags or on other tests."
-		return c
+		e.text = "the test calls programs.Test, but did not do so in the process of the programs. Up to this call, it must not depend on flags or on other tests."
+		return e
 	}
 	if at := strings.Index(printed, "panic: "); at > 0 {
 		printed = printed[at:]
 	}
-	c.text = fmt.Sprintf("%s\n(%v)", firstLines(string(withoutAddresses([]byte(printed))), 40), ended) + sharedStateAdvice(printed)
-	return c
+	e.text = fmt.Sprintf("%s\n(%v)", firstLines(string(withoutAddresses([]byte(printed))), 40), ended) + sharedStateAdvice(printed)
+	return e
 }
 
 // sharedStateAdvice returns a line to add to a panic, or nothing.
@@ -234,7 +234,7 @@ func sharedStateAdvice(panicked string) string {
 	return "\nThe servers of a run share the variables of packages, and so do their restarts. Give each server its own, such as a flag.FlagSet instead of flag.CommandLine, or use programs.Command."
 }
 
-func (c *earlyExit) Error() string { return c.text }
+func (e *earlyExit) Error() string { return e.text }
 
 // close ends the process and removes its files.
 func (p *process) close() {
@@ -257,11 +257,11 @@ func (p *process) close() {
 			cputime.AddChild(p.command.ProcessState.UserTime() + p.command.ProcessState.SystemTime())
 		}
 		if target := coverTarget(); target != "" && p.command != nil {
-			if err := collectCoverage(p.folder, target); err != nil {
+			if err := collectCoverage(p.dir, target); err != nil {
 				fmt.Fprintln(os.Stderr, "-cover:", err)
 			}
 		}
-		_ = os.RemoveAll(p.folder)
+		_ = os.RemoveAll(p.dir)
 	})
 }
 

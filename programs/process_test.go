@@ -48,15 +48,15 @@ func TestDifference(t *testing.T) {
 }
 
 func TestRemoveUnused(t *testing.T) {
-	folder, now := t.TempDir(), time.Now()
+	dir, now := t.TempDir(), time.Now()
 	for name, age := range map[string]time.Duration{"old": time.Hour, "new": time.Minute} {
-		path := filepath.Join(folder, name)
+		path := filepath.Join(dir, name)
 		require.NoError(t, os.WriteFile(path, nil, 0o644))
 		require.NoError(t, os.Chtimes(path, now, now.Add(-age)))
 	}
-	require.NoError(t, removeUnused(folder, now.Add(-30*time.Minute)))
-	assert.NoFileExists(t, filepath.Join(folder, "old"))
-	assert.FileExists(t, filepath.Join(folder, "new"))
+	require.NoError(t, removeUnused(dir, now.Add(-30*time.Minute)))
+	assert.NoFileExists(t, filepath.Join(dir, "old"))
+	assert.FileExists(t, filepath.Join(dir, "new"))
 }
 
 func TestProgress(t *testing.T) {
@@ -91,5 +91,5 @@ func TestCollapse(t *testing.T) {
 	} {
 		assert.Contains(t, newEarlyExit(printed, nil).text, advice)
 	}
-	assert.Equal(t, int32(2), newEarlyExit("life 2 panics\npanic: x\n", nil).life)
+	assert.Equal(t, int32(2), newEarlyExit("life 2 panics\npanic: x\n", nil).incarnation)
 }

@@ -94,7 +94,7 @@ func (s *socket) RawRead(f func(fd uintptr) bool) error {
 			left += n
 		}
 		s.buffer = s.buffer[max(moved, 0)-left:]
-		s.announceRoom()
+		s.reportCongestion()
 		s.mu.Unlock()
 		if done {
 			return nil
@@ -117,7 +117,7 @@ func (s *socket) RawWrite(f func(fd uintptr) bool) error {
 		if err == nil {
 			err = s.writeError()
 		}
-		full := s.room <= 0
+		full := s.sendWindow <= 0
 		s.mu.Unlock()
 		if err != nil {
 			return err // without calling f, like package net
@@ -132,7 +132,7 @@ func (s *socket) RawWrite(f func(fd uintptr) bool) error {
 				break
 			}
 			if !full {
-				s.room -= int64(n)
+				s.sendWindow -= int64(n)
 				s.do(send, slices.Clone(rawBuffer[:n]))
 			}
 		}

@@ -19,7 +19,7 @@ import (
 const expectPackage = "quorumlab/programs/expect"
 
 // assertion is a call of expect.Sometimes or expect.Reached.
-type assertion struct{ name, place string }
+type assertion struct{ name, position string }
 
 // assertions returns those in the source of a package and of all that it imports.
 func (b builder) assertions(ctx context.Context, pkg string) (all []assertion, err error) {
@@ -35,14 +35,14 @@ func (b builder) assertions(ctx context.Context, pkg string) (all []assertion, e
 func sourceOf(main func(*Machine) error) (pkg, testFile string) {
 	f := runtime.FuncForPC(reflect.ValueOf(main).Pointer())
 	if file, _ := f.FileLine(f.Entry()); strings.HasSuffix(file, "_test.go") {
-		return packageFolder, filepath.Join(packageFolder, filepath.Base(file))
+		return packageDir, filepath.Join(packageDir, filepath.Base(file))
 	}
 	name, _, _ := strings.Cut(f.Name(), "[") // without type arguments
 	last := strings.LastIndex(name, "/") + 1
 	base, _, _ := strings.Cut(name[last:], ".")
 	pkg = name[:last] + strings.ReplaceAll(base, "%2e", ".")
 	if pkg == "main" {
-		return packageFolder, ""
+		return packageDir, ""
 	}
 	return pkg, ""
 }
@@ -81,21 +81,21 @@ func assertionsIn(path string) (all []assertion) {
 
 // reach collects which assertions and lines the runs of a test have reached, and in which a function kept exiting.
 type reach struct {
-	mu      sync.Mutex
-	reached map[string]bool // false if the condition never held
-	aims    map[string]bool // the lines of crash points; false if none has struck there
-	loop    string          // of the lowest seed
-	seed    uint64
+	mu          sync.Mutex
+	reached     map[string]bool // false if the condition never held
+	targetLines map[string]bool // the lines of crash points; false if none has struck there
+	loop        string          // of the lowest seed
+	seed        uint64
 }
 
-// noteAim notes a crash point that waits for a line, or has struck. The process of the programs has no reach.
-func (r *reach) noteAim(line string, struck bool) {
+// noteTargetLine notes a crash point that waits for a line, or has struck. The process of the programs has no reach.
+func (r *reach) noteTargetLine(line string, triggered bool) {
 	if r == nil || line == "" {
 		return
 	}
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	r.aims[line] = r.aims[line] || struck
+	r.targetLines[line] = r.targetLines[line] || triggered
 }
 
 func (r *reach) noteLoop(seed uint64, detail string) {
@@ -113,23 +113,23 @@ func (r *reach) note(name string, reached bool) {
 }
 
 // missed describes the assertions that no run has reached, except for those that it needn't.
-func (r *reach) missed(inSource []assertion, excused []string) (lines []string) {
+func (r *reach) missed(inSource []assertion, exempt []string) (lines []string) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	places := make(map[string]string)
+	positions := make(map[string]string)
 	for name := range r.reached {
-		places[name] = ""
+		positions[name] = ""
 	}
 	for _, a := range inSource {
-		places[a.name] = " at " + a.place
+		positions[a.name] = " at " + a.position
 	}
-	for _, name := range slices.Sorted(maps.Keys(places)) {
+	for _, name := range slices.Sorted(maps.Keys(positions)) {
 		switch held, called := r.reached[name]; {
-		case held || slices.Contains(excused, name):
+		case held || slices.Contains(exempt, name):
 		case called:
-			lines = append(lines, fmt.Sprintf("%q%s was never true", name, places[name]))
+			lines = append(lines, fmt.Sprintf("%q%s was never true", name, positions[name]))
 		default:
-			lines = append(lines, fmt.Sprintf("%q%s was never reached", name, places[name]))
+			lines = append(lines, fmt.Sprintf("%q%s was never reached", name, positions[name]))
 		}
 	}
 	return lines

@@ -18,8 +18,8 @@ import (
 // name returns what the user calls a machine.
 func (r *run) name(id node.ID) string { return r.cluster.layout.hosts().Of(id) }
 
-// isOurs reports whether a machine runs the program that an extension has added, such as the broker of mqsim.
-func (r *run) isOurs(id node.ID) bool {
+// isExtension reports whether a machine runs the program that an extension has added, such as the broker of mqsim.
+func (r *run) isExtension(id node.ID) bool {
 	s := r.cluster.layout.at(id)
 	return s != nil && s.Program == r.cluster.extension.Program
 }
@@ -28,7 +28,7 @@ func (r *run) isOurs(id node.ID) bool {
 func (r *run) States() (all []string) {
 	for i := range r.servers {
 		id := node.ID(i + 1)
-		if r.isOurs(id) {
+		if r.isExtension(id) {
 			continue
 		}
 		state := r.Down(id)
@@ -54,7 +54,7 @@ func (r *run) DescribeFailure(f *sim.Failure) string {
 		return fmt.Sprintf("%v (at %v)", f.Err, f.At)
 	}
 	text := fmt.Sprintf("%v (at %v on %s)", f.Err, f.At, r.name(f.Machine))
-	if advice := r.cluster.extension.PanicAdvice; advice != "" && f.Invariant() == "panic" && !r.isOurs(f.Machine) {
+	if advice := r.cluster.extension.PanicAdvice; advice != "" && f.Invariant() == "panic" && !r.isExtension(f.Machine) {
 		text += "\n" + advice
 	}
 	return text
@@ -81,7 +81,7 @@ func (r *run) DescribeNote(e *sim.Event) (sentence string, isFault bool) {
 func (r *run) Reports(e *sim.Event) bool {
 	if r.cluster.extension.Program != "" { // its traffic and its machines would fill the list
 		isTraffic := e.Kind == sim.Delivered || e.Kind == sim.Dropped
-		if isTraffic || r.isOurs(e.Machine) {
+		if isTraffic || r.isExtension(e.Machine) {
 			return false
 		}
 	}
@@ -102,8 +102,8 @@ func (r *run) Reports(e *sim.Event) bool {
 	return true
 }
 
-// setback is an attempt of a client that has returned an error, or whose answer came too late.
-type setback struct {
+// failedAttempt is an attempt of a client that has returned an error, or whose answer came too late.
+type failedAttempt struct {
 	client       node.ID
 	command      string // see Operation.line
 	began, ended time.Duration
@@ -118,7 +118,7 @@ func (r *run) ExplainUnanswered(o lab.Operation) string {
 	operation := Operation{o.Key, o.Input}
 	subject := fmt.Sprintf("The operation was %v, on %s.", operation, r.name(client))
 	command := string(operation.command())
-	for _, s := range slices.Backward(r.setbacks) {
+	for _, s := range slices.Backward(r.failedAttempts) {
 		if s.client != client || s.command != command || s.began < o.Called || s.began >= o.Ended {
 			continue
 		}
@@ -136,7 +136,7 @@ func (r *run) ExplainUnanswered(o lab.Operation) string {
 
 // errorText returns an error in a form that fits into a report. A terminal would obey control characters.
 func errorText(text string) string {
-	const longest = 1000
+	const maxLength = 1000
 	text = strings.Map(func(r rune) rune {
 		if unicode.IsControl(r) && r != '\n' {
 			return ' '
@@ -146,8 +146,8 @@ func errorText(text string) string {
 	if text = strings.TrimSpace(text); text == "" {
 		return "an error without a text"
 	}
-	if len(text) > longest {
-		return strings.ToValidUTF8(text[:longest], "") + "…"
+	if len(text) > maxLength {
+		return strings.ToValidUTF8(text[:maxLength], "") + "…"
 	}
 	return text
 }

@@ -64,18 +64,18 @@ func (l layout) withUpgrades(faults func(*rand.Rand, int) sim.Schedule) func(*ra
 func (*host) TakesActions() {}
 
 // act restarts the program of a server.
-func (m *host) act(action string) {
-	id := m.env.ID()
-	if performs := m.run.cluster.extension.Performs; performs != nil && performs(action) {
+func (h *host) act(action string) {
+	id := h.env.ID()
+	if performs := h.run.cluster.extension.Performs; performs != nil && performs(action) {
 		return
 	}
 	if id >= firstClient || action != restartAction && action != upgradeAction {
-		m.run.fail(id, "Programs Run", fmt.Sprintf("%s can't do the action %q; servers can restart and upgrade", m.run.name(id), action))
+		h.run.fail(id, "Programs Run", fmt.Sprintf("%s can't do the action %q; servers can restart and upgrade", h.run.name(id), action))
 		return
 	}
 	if action == upgradeAction {
-		m.sendRecord(record{Kind: upgrade})
+		h.sendRecord(record{Kind: upgrade})
 	}
-	m.run.log(id, "--- SIGTERM, to "+action)
-	m.sendRecord(record{Kind: terminate, Number: int64(syscall.SIGTERM)})
+	h.run.log(id, "--- SIGTERM, to "+action)
+	h.sendRecord(record{Kind: terminate, Number: int64(syscall.SIGTERM)})
 }

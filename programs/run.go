@@ -28,25 +28,25 @@ type run struct {
 	source   source
 	commands []record // for the programs, at the present moment
 
-	seed    uint64
-	kills   float64           // the share of crashes that end only the program
-	lives   []*host           // by their number, from 1
-	remains map[node.ID]*ends // the connections of ended programs whose machines still have power
-	current map[node.ID]int32
-	ids     []node.ID             // of the machines, in the order of their first boot
-	known   map[node.ID]condition // that the programs know
-	wiped   map[node.ID]bool      // since the last boot
-	exits   map[node.ID]string    // how the program last ended by itself
-	strikes map[node.ID]string    // when and where a crash point last struck
-	loops   exitLoops
-	boots   []time.Duration // by life, as machines
-	struck  bool            // some crash point has
-	held    bool            // the programs wait for crash points that begin with the run
-	servers int
-	clients int
+	seed            uint64
+	kills           float64                // the share of crashes that end only the program
+	incarnations    []*host                // by their number, from 1
+	orphanedConns   map[node.ID]*endpoints // the connections of ended programs whose machines still have power
+	current         map[node.ID]int32
+	ids             []node.ID             // of the machines, in the order of their first boot
+	known           map[node.ID]condition // that the programs know
+	wiped           map[node.ID]bool      // since the last boot
+	exits           map[node.ID]string    // how the program last ended by itself
+	lastCrashPoints map[node.ID]string    // when and where a crash point last struck
+	loops           exitLoops
+	boots           []time.Duration // by life, as machines
+	triggered       bool            // some crash point has
+	held            bool            // the programs wait for crash points that begin with the run
+	servers         int
+	clients         int
 
-	setbacks []setback
-	trial    *trial // only in the first run of a test
+	failedAttempts []failedAttempt
+	trial          *trial // only in the first run of a test
 
 	cluster Cluster
 	verdict
@@ -61,13 +61,13 @@ type source interface {
 
 func newRun(w *sim.World, s source, f lab.Replay, c Cluster, first bool) *run {
 	r := &run{
-		seed: f.Seed, kills: c.Kills, remains: make(map[node.ID]*ends),
-		world: w, source: s, lives: []*host{nil}, current: make(map[node.ID]int32),
+		seed: f.Seed, kills: c.Kills, orphanedConns: make(map[node.ID]*endpoints),
+		world: w, source: s, incarnations: []*host{nil}, current: make(map[node.ID]int32),
 		known: make(map[node.ID]condition), wiped: make(map[node.ID]bool),
-		exits: make(map[node.ID]string), strikes: make(map[node.ID]string), servers: f.Servers, clients: len(f.Clients),
+		exits: make(map[node.ID]string), lastCrashPoints: make(map[node.ID]string), servers: f.Servers, clients: len(f.Clients),
 	}
 	r.cluster, r.loops = c, newExitLoops(f.Schedule, c)
-	r.held = !c.drawn.faults && slices.ContainsFunc(f.Schedule, func(f sim.Fault) bool {
+	r.held = !c.randomized.faults && slices.ContainsFunc(f.Schedule, func(f sim.Fault) bool {
 		start, _ := f.Window()
 		return start == 0 && sim.TraitsOf(f).OnlyPrograms
 	})
@@ -77,7 +77,7 @@ func newRun(w *sim.World, s source, f lab.Replay, c Cluster, first bool) *run {
 	r.keepLogs()
 	w.Drive(r)
 	w.Observe(sim.ObserverFunc(r.ended), sim.Crashed, sim.Exited)
-	w.Observe(sim.ObserverFunc(r.answerForEnded), sim.Dropped)
+	w.Observe(sim.ObserverFunc(r.replyForEnded), sim.Dropped)
 	return r
 }
 
@@ -109,16 +109,16 @@ func (r *run) exists(id node.ID) bool {
 }
 
 // begin numbers the life that begins with a boot.
-func (r *run) begin(m *host) int32 {
-	id := m.env.ID()
+func (r *run) begin(h *host) int32 {
+	id := h.env.ID()
 	if r.current[id] == 0 {
 		r.ids = append(r.ids, id)
 	}
-	r.lives, r.machines = append(r.lives, m), append(r.machines, id)
+	r.incarnations, r.machines = append(r.incarnations, h), append(r.machines, id)
 	r.boots = append(r.boots, r.world.Now())
-	r.current[id] = int32(len(r.lives) - 1)
+	r.current[id] = int32(len(r.incarnations) - 1)
 	delete(r.known, id)
-	delete(r.remains, id)
+	delete(r.orphanedConns, id)
 	return r.current[id]
 }
 
@@ -139,10 +139,10 @@ func (r *run) Advance(turn uint64, until time.Duration) (node.ID, error) {
 	switch {
 	case errors.As(err, &other):
 		return 1, &node.Violation{Invariant: lab.Determinism, Detail: other.describe(r.machineOf, r.name)}
-	case errors.As(err, &c) && int(c.life) >= len(r.lives):
+	case errors.As(err, &c) && int(c.incarnation) >= len(r.incarnations):
 		return 0, nil // the process is ahead, and the machine that panics has yet to boot
-	case errors.As(err, &c) && c.life != 0:
-		return r.machineOf(c.life), &node.Violation{Invariant: "panic", Detail: strings.TrimPrefix(c.text, "panic: ")}
+	case errors.As(err, &c) && c.incarnation != 0:
+		return r.machineOf(c.incarnation), &node.Violation{Invariant: "panic", Detail: strings.TrimPrefix(c.text, "panic: ")}
 	case err != nil:
 		return 1, &node.Violation{Invariant: "Programs Run", Detail: err.Error()}
 	}
@@ -155,7 +155,7 @@ func (r *run) Advance(turn uint64, until time.Duration) (node.ID, error) {
 // dispatch passes on what programs did.
 func (r *run) dispatch(all []record) {
 	for _, one := range all {
-		if h := r.lives[one.Life]; !r.judge(one) && h != nil {
+		if h := r.incarnations[one.Life]; !r.handleCheck(one) && h != nil {
 			h.handle(one)
 		}
 	}
@@ -172,32 +172,32 @@ type condition struct {
 // conditions tells programs when the condition of their machine changes.
 func (r *run) conditions() {
 	for _, id := range r.ids {
-		life := r.current[id]
+		incarnation := r.current[id]
 		disk := r.world.DiskState(id)
 		r.wiped[id] = r.wiped[id] || disk.Wiped
-		if r.lives[life] == nil {
+		if r.incarnations[incarnation] == nil {
 			continue
 		}
-		r.lives[life].armTraps()
+		r.incarnations[incarnation].armTraps()
 		before, known := r.known[id]
 		now := condition{r.world.Paused(id), disk, r.world.ClockError(id), r.world.ClockDrift(id)}
 		if known && now == before {
 			continue
 		}
-		tell := func(k kind, number int64) {
-			r.commands = append(r.commands, record{Kind: k, Life: life, Number: number})
+		notify := func(k kind, number int64) {
+			r.commands = append(r.commands, record{Kind: k, Life: incarnation, Number: number})
 		}
 		switch {
 		case now.paused && !before.paused:
-			tell(pause, 0)
+			notify(pause, 0)
 		case !now.paused && before.paused:
-			tell(resume, 0)
+			notify(resume, 0)
 		}
 		if now.disk != before.disk {
-			r.commands = append(r.commands, record{Kind: diskState, Life: life, Disk: now.disk})
+			r.commands = append(r.commands, record{Kind: diskState, Life: incarnation, Disk: now.disk})
 		}
 		if now.ahead != before.ahead || now.drift != before.drift {
-			r.commands = append(r.commands, record{Kind: clock, Life: life, Number: int64(now.ahead), ID: math.Float64bits(now.drift)})
+			r.commands = append(r.commands, record{Kind: clock, Life: incarnation, Number: int64(now.ahead), ID: math.Float64bits(now.drift)})
 		}
 		r.known[id] = now
 	}

@@ -37,22 +37,22 @@ func labSwitchEvery(every, seed uint64)
 func labMachine() int32
 
 //go:linkname labEnter runtime.labEnter
-func labEnter(life int32)
+func labEnter(incarnation int32)
 
 //go:linkname labPause runtime.labPause
-func labPause(life int32)
+func labPause(incarnation int32)
 
 //go:linkname labResume runtime.labResume
-func labResume(life int32)
+func labResume(incarnation int32)
 
 //go:linkname labEnd runtime.labEnd
-func labEnd(life int32)
+func labEnd(incarnation int32)
 
 //go:linkname labDrift runtime.labDrift
-func labDrift(life int32, rate float64)
+func labDrift(incarnation int32, rate float64)
 
 //go:linkname labClock runtime.labClock
-func labClock(life int32, ahead int64)
+func labClock(incarnation int32, ahead int64)
 
 //go:linkname labTimer runtime.labTimer
 func labTimer() int64
@@ -64,16 +64,16 @@ func labGoroutine() (number uint64, function uintptr)
 func labHandle(command func(inBubble func(func()), main func()), onPanic func(value any))
 
 // newKernel begins a run in a new bubble. The life is that of a Command, or zero in the hub.
-func newKernel(c Cluster, o options, r lab.Replay, life int32) *kernel {
+func newKernel(c Cluster, o options, r lab.Replay, incarnation int32) *kernel {
 	time.Sleep(time.Until(c.Date))
-	own := r.Seed + uint64(life)*0xd1342543de82ef95
+	own := r.Seed + uint64(incarnation)*0xd1342543de82ef95
 	ranked := r.Switches.By == "pct" || r.Switches.By == "" && r.Seed%2 == 0
 	labSeed(own, ranked)
 	labSwitchEvery(uint64(r.Switches.Every), own)
-	k := &kernel{cluster: c, options: o, seed: r.Seed, ranked: ranked, servers: r.Servers, start: time.Now(), ends: make(map[uint64]*socket), syncs: make(map[uint64]chan syscall.Errno)}
-	k.lives = append(k.lives, nil)
+	k := &kernel{cluster: c, options: o, seed: r.Seed, ranked: ranked, servers: r.Servers, start: time.Now(), sockets: make(map[uint64]*socket), syncs: make(map[uint64]chan syscall.Errno)}
+	k.incarnations = append(k.incarnations, nil)
 	k.upgrades = make(map[node.ID]int)
-	k.last = uint64(life) << 32 // so that numbers differ between processes
+	k.last = uint64(incarnation) << 32 // so that numbers differ between processes
 	k.disks, k.settled = make(map[node.ID]*disk), lastChange(r.Schedule)+c.Settle
 	k.install()
 	return k
@@ -95,17 +95,17 @@ type kernel struct {
 
 	upgrades map[node.ID]int // how many each machine has had
 
-	mu      sync.Mutex
-	pending []record
-	lives   []*life
-	disks   map[node.ID]*disk
-	ends    map[uint64]*socket // of connections
-	last    uint64             // number of the last connection or sync
-	syncs   map[uint64]chan syscall.Errno
+	mu           sync.Mutex
+	pending      []record
+	incarnations []*incarnation
+	disks        map[node.ID]*disk
+	sockets      map[uint64]*socket // of connections
+	last         uint64             // number of the last connection or sync
+	syncs        map[uint64]chan syscall.Errno
 }
 
-// life is a machine from a boot to its end.
-type life struct {
+// incarnation is a machine from a boot to its end.
+type incarnation struct {
 	number     int32
 	machine    *Machine
 	ports      ports             // that accept connections
@@ -173,8 +173,8 @@ func (k *kernel) do(r record) {
 	k.pending = append(k.pending, r)
 }
 
-// here returns the life to which the calling goroutine belongs, or nil.
-func (k *kernel) here() *life { return k.lives[labMachine()] }
+// current returns the life to which the calling goroutine belongs, or nil.
+func (k *kernel) current() *incarnation { return k.incarnations[labMachine()] }
 
 // handle does what the simulator tells.
 func (k *kernel) handle(r record) {
@@ -182,42 +182,42 @@ func (k *kernel) handle(r record) {
 	case boot:
 		k.boot(r)
 	case kill:
-		k.lives[r.Life].ended = true
+		k.incarnations[r.Life].ended = true
 		labEnd(r.Life)
 	case terminate:
-		k.terminate(k.lives[r.Life], syscall.Signal(r.Number))
+		k.terminate(k.incarnations[r.Life], syscall.Signal(r.Number))
 	case check:
-		k.check(k.lives[r.Life])
+		k.check(k.incarnations[r.Life])
 	case powerFails:
-		d := k.lives[r.Life].disk
+		d := k.incarnations[r.Life].disk
 		d.fail(rand.New(rand.NewPCG(k.seed, uint64(r.Life)<<32|d.Last)), k.now(), r.Number == 1)
 	case arm:
-		k.lives[r.Life].arm(r)
+		k.incarnations[r.Life].arm(r)
 	case pause:
 		labPause(r.Life)
 	case resume:
 		labResume(r.Life)
 	case diskState:
-		k.lives[r.Life].disk.setState(r.Disk)
+		k.incarnations[r.Life].disk.setState(r.Disk)
 	case clock:
 		labClock(r.Life, r.Number)
 		labDrift(r.Life, math.Float64frombits(r.ID))
 	case accepted:
 		from, _ := unpackAddress(r.Data)
-		k.accept(k.lives[r.Life], r.ID, uint16(r.Number), from)
+		k.accept(k.incarnations[r.Life], r.ID, uint16(r.Number), from)
 	case datagram:
 		from, data := unpackAddress(r.Data)
-		l := k.lives[r.Life]
-		if s := l.datagrams.at(uint16(r.Number), from.Addr() == addressOf(l.machine.id), uint64(from.Port())); s != nil {
+		inc := k.incarnations[r.Life]
+		if s := inc.datagrams.at(uint16(r.Number), from.Addr() == addressOf(inc.machine.id), uint64(from.Port())); s != nil {
 			s.receive(packet{from, data})
 		}
 	case synced:
 		k.syncs[r.ID] <- syscall.Errno(r.Number)
 		delete(k.syncs, r.ID)
 	case perform:
-		k.lives[r.Life].operations <- r
+		k.incarnations[r.Life].operations <- r
 	default:
-		if s := k.ends[r.ID]; s != nil {
+		if s := k.sockets[r.ID]; s != nil {
 			s.handle(r)
 		}
 	}
@@ -225,44 +225,44 @@ func (k *kernel) handle(r record) {
 
 // boot starts the program of a machine.
 func (k *kernel) boot(r record) {
-	l := &life{number: r.Life, ports: make(ports), datagrams: make(ports), paths: make(map[string]uint16), lastPort: 32767}
-	l.machine = k.machine(node.ID(r.ID))
-	l.machine.report = func(r record) {
-		r.Life = l.number
+	inc := &incarnation{number: r.Life, ports: make(ports), datagrams: make(ports), paths: make(map[string]uint16), lastPort: 32767}
+	inc.machine = k.machine(node.ID(r.ID))
+	inc.machine.report = func(r record) {
+		r.Life = inc.number
 		k.do(r)
 	}
-	for int(r.Life) >= len(k.lives) {
-		k.lives = append(k.lives, nil)
+	for int(r.Life) >= len(k.incarnations) {
+		k.incarnations = append(k.incarnations, nil)
 	}
-	k.lives[r.Life] = l
-	if k.disks[l.machine.id] == nil {
-		k.disks[l.machine.id] = newDisk(l.machine.disk(), k.cluster.POSIX)
+	k.incarnations[r.Life] = inc
+	if k.disks[inc.machine.id] == nil {
+		k.disks[inc.machine.id] = newDisk(inc.machine.disk(), k.cluster.POSIX)
 	}
-	l.disk = k.disks[l.machine.id]
-	l.disk.state, l.disk.random = sim.DiskState{}, rand.New(rand.NewPCG(k.seed, uint64(r.Life)<<32))
-	if l.machine.id >= firstClient {
-		l.operations = make(chan record, 1000)
+	inc.disk = k.disks[inc.machine.id]
+	inc.disk.state, inc.disk.random = sim.DiskState{}, rand.New(rand.NewPCG(k.seed, uint64(r.Life)<<32))
+	if inc.machine.id >= firstClient {
+		inc.operations = make(chan record, 1000)
 	}
-	if err := l.mount(r.Number == 1); err != nil {
+	if err := inc.mount(r.Number == 1); err != nil {
 		panic(err)
 	}
 	go func() {
 		labEnter(r.Life)
-		l.setEnvironment()
+		inc.setEnvironment()
 		switch {
-		case l.operations != nil && k.cluster.Step != nil:
-			k.performSteps(l)
+		case inc.operations != nil && k.cluster.Step != nil:
+			k.performSteps(inc)
 			return
-		case l.operations != nil:
-			k.client(l)
+		case inc.operations != nil:
+			k.client(inc)
 			return
 		}
-		v := k.cluster.version(l.machine.id, k.upgrades[l.machine.id])
-		setEnvironment(l.machine.expand(v.env))
-		if err := v.main(l.machine); err != nil {
-			k.exit(l, 1, fmt.Sprintf("Main returned an error: %v", err))
+		v := k.cluster.version(inc.machine.id, k.upgrades[inc.machine.id])
+		setEnvironment(inc.machine.expand(v.env))
+		if err := v.main(inc.machine); err != nil {
+			k.exit(inc, 1, fmt.Sprintf("Main returned an error: %v", err))
 		}
-		k.exit(l, 0, "Main returned")
+		k.exit(inc, 0, "Main returned")
 	}()
 }
 
@@ -272,52 +272,52 @@ func (k *kernel) machine(id node.ID) *Machine {
 }
 
 // exit ends the program to which the calling goroutine belongs.
-func (k *kernel) exit(l *life, status int, reason string) {
-	k.end(l, status, reason)
+func (k *kernel) exit(inc *incarnation, status int, reason string) {
+	k.end(inc, status, reason)
 	select {} // for ever
 }
 
 // end ends a program. The status is its exit code, and 0 if it did not exit by itself.
-func (k *kernel) end(l *life, status int, reason string) {
-	k.do(record{Kind: exit, Life: l.number, Number: int64(status), Data: []byte(reason)})
-	l.ended = true
-	labEnd(l.number)
+func (k *kernel) end(inc *incarnation, status int, reason string) {
+	k.do(record{Kind: exit, Life: inc.number, Number: int64(status), Data: []byte(reason)})
+	inc.ended = true
+	labEnd(inc.number)
 }
 
-// checkTime is how long Check may take.
-const checkTime = 2 * time.Minute
+// checkTimeout is how long Check may take.
+const checkTimeout = 2 * time.Minute
 
 // check runs Check beside the operations of a client machine.
-func (k *kernel) check(l *life) {
+func (k *kernel) check(inc *incarnation) {
 	go func() {
-		labEnter(l.number)
+		labEnter(inc.number)
 		k.wait(k.settled)
 		done := make(chan error, 1)
-		go func() { done <- k.cluster.Check(l.machine) }()
+		go func() { done <- k.cluster.Check(inc.machine) }()
 		var err error
 		select {
 		case err = <-done:
-		case <-time.After(checkTime):
-			err = fmt.Errorf("it has not returned within %v", checkTime)
+		case <-time.After(checkTimeout):
+			err = fmt.Errorf("it has not returned within %v", checkTimeout)
 		}
 		if err != nil {
-			k.do(record{Kind: failed, Life: l.number, Data: packViolation("Check", err)})
+			k.do(record{Kind: failed, Life: inc.number, Data: packViolation("Check", err)})
 		}
-		k.do(record{Kind: checked, Life: l.number})
+		k.do(record{Kind: checked, Life: inc.number})
 	}()
 }
 
 // client performs the operations of a client machine.
-func (k *kernel) client(l *life) {
-	do := k.cluster.withLongValues(k.seed, k.cluster.Client(l.machine))
-	for r := range l.operations {
+func (k *kernel) client(inc *incarnation) {
+	do := k.cluster.withLongValues(k.seed, k.cluster.Client(inc.machine))
+	for r := range inc.operations {
 		go func() {
 			op, err := readLine(r.Data)
 			if err != nil {
 				panic(err)
 			}
 			o := Operation{op.Key, op.Input}
-			done := record{Kind: answer, Life: l.number, ID: r.ID}
+			done := record{Kind: response, Life: inc.number, ID: r.ID}
 			output, err := do(o)
 			var none noEffect
 			switch {
@@ -334,18 +334,18 @@ func (k *kernel) client(l *life) {
 }
 
 // performSteps performs the steps of a client machine, and the check.
-func (k *kernel) performSteps(l *life) {
-	for r := range l.operations {
+func (k *kernel) performSteps(inc *incarnation) {
+	for r := range inc.operations {
 		var err error
 		if len(r.Data) == 0 {
 			k.wait(k.settled)
 			if k.cluster.Check != nil {
-				err = k.cluster.Check(l.machine)
+				err = k.cluster.Check(inc.machine)
 			}
 		} else {
-			err = k.cluster.Step(l.machine, rand.New(rand.NewPCG(binary.LittleEndian.Uint64(r.Data), 0)))
+			err = k.cluster.Step(inc.machine, rand.New(rand.NewPCG(binary.LittleEndian.Uint64(r.Data), 0)))
 		}
-		k.do(record{Kind: answer, Life: l.number, ID: r.ID, Data: packError(err)})
+		k.do(record{Kind: response, Life: inc.number, ID: r.ID, Data: packError(err)})
 	}
 }
 
@@ -361,20 +361,20 @@ func (k *kernel) install() {
 		return k.cluster.layout.lookUp(name)
 	}
 	net.LabAddress = func() netip.Addr {
-		if l := k.here(); l != nil {
-			return addressOf(l.machine.id)
+		if inc := k.current(); inc != nil {
+			return addressOf(inc.machine.id)
 		}
 		return netip.AddrFrom4([4]byte{127, 0, 0, 1})
 	}
 	os.LabHostname = func() string {
-		if l := k.here(); l != nil {
-			return strings.ToLower(l.machine.Name())
+		if inc := k.current(); inc != nil {
+			return strings.ToLower(inc.machine.Name())
 		}
 		return "simulator"
 	}
 	os.LabExit = func(code int) {
-		if l := k.here(); l != nil {
-			k.exit(l, code, fmt.Sprintf("exit status %d", code))
+		if inc := k.current(); inc != nil {
+			k.exit(inc, code, fmt.Sprintf("exit status %d", code))
 		}
 	}
 	syscall.LabCall = k.systemCall

@@ -16,33 +16,33 @@ import (
 // socket is a socket of a program: one end of a connection, or a port that accepts connections or
 // receives datagrams. It implements net.LabSocket.
 type socket struct {
-	kernel *kernel
-	life   *life
-	stream bool
-	unix   bool
-	id     uint64 // of a connection
-	local  netip.AddrPort
-	remote netip.AddrPort
-	shared bool // the port
+	kernel      *kernel
+	incarnation *incarnation
+	stream      bool
+	unix        bool
+	id          uint64 // of a connection
+	local       netip.AddrPort
+	remote      netip.AddrPort
+	shared      bool // the port
 
 	options int    // a real socket, see rawsocket.go
 	pair    [2]int // two more
 
-	mu       sync.Mutex
-	changed  sync.Cond
-	open     bool // connected
-	buffer   []byte
-	full     bool          // the buffer
-	finished bool          // nothing more will arrive
-	shut     bool          // nothing more may be sent
-	err      syscall.Errno // the connection is broken
-	reported bool          // the error, which Linux does once
-	closed   bool
-	resets   bool  // when it is closed
-	room     int64 // how much may be sent
-	packets  []packet
-	waiting  []*socket // accepted connections
-	deadline [2]time.Time
+	mu         sync.Mutex
+	changed    sync.Cond
+	open       bool // connected
+	buffer     []byte
+	full       bool          // the buffer
+	finished   bool          // nothing more will arrive
+	shut       bool          // nothing more may be sent
+	err        syscall.Errno // the connection is broken
+	reported   bool          // the error, which Linux does once
+	closed     bool
+	resets     bool  // when it is closed
+	sendWindow int64 // how much may be sent
+	packets    []packet
+	waiting    []*socket // accepted connections
+	deadline   [2]time.Time
 }
 
 // packet is a datagram and its sender.
@@ -59,28 +59,28 @@ const (
 
 // newSocket implements net.LabNewSocket.
 func (k *kernel) newSocket(stream bool) (net.LabSocket, error) {
-	l := k.here()
-	if l == nil {
+	inc := k.current()
+	if inc == nil {
 		return nil, os.NewSyscallError("socket", syscall.ENETDOWN) // not on a machine
 	}
-	return k.socketOf(l, stream), nil
+	return k.socketOf(inc, stream), nil
 }
 
-func (k *kernel) socketOf(l *life, stream bool) *socket {
-	s := &socket{kernel: k, life: l, stream: stream, room: window}
+func (k *kernel) socketOf(inc *incarnation, stream bool) *socket {
+	s := &socket{kernel: k, incarnation: inc, stream: stream, sendWindow: window}
 	s.changed.L = &s.mu
 	return s
 }
 
 // Open implements net.LabSocket.
 func (s *socket) Open(ctx context.Context, connects bool, local, remote netip.AddrPort, path string) (netip.AddrPort, error) {
-	own := addressOf(s.life.machine.id)
+	own := addressOf(s.incarnation.machine.id)
 	if path != "" {
 		s.unix = true
 		if path[0] != '@' && !filepath.IsAbs(path) { // with @, it isn't in the file system
-			path = filepath.Join(s.life.folder, path)
+			path = filepath.Join(s.incarnation.dir, path)
 		}
-		port, err := s.life.atPath(path, connects)
+		port, err := s.incarnation.atPath(path, connects)
 		if err != nil {
 			return local, err
 		}
@@ -102,17 +102,17 @@ func (s *socket) Open(ctx context.Context, connects bool, local, remote netip.Ad
 	}
 	s.local, s.remote = local, remote
 	if !s.stream || !connects {
-		err := s.life.bind(s)
+		err := s.incarnation.bind(s)
 		return s.local, err
 	}
 	if local.Port() == 0 {
-		s.local = netip.AddrPortFrom(own, s.life.freePort())
+		s.local = netip.AddrPortFrom(own, s.incarnation.freePort())
 	}
 	return s.local, s.connect(ctx)
 }
 
 func (s *socket) do(k kind, data []byte) {
-	s.kernel.do(record{Kind: k, Life: s.life.number, ID: s.id, Data: data})
+	s.kernel.do(record{Kind: k, Life: s.incarnation.number, ID: s.id, Data: data})
 }
 
 // connect waits until the connection exists.
@@ -120,8 +120,8 @@ func (s *socket) connect(ctx context.Context) error {
 	k := s.kernel
 	k.last++
 	s.id = 2 * k.last
-	k.ends[s.id] = s
-	k.do(record{Kind: dial, Life: s.life.number, ID: s.id, Number: int64(s.local.Port()), Data: packAddress(s.remote, nil)})
+	k.sockets[s.id] = s
+	k.do(record{Kind: dial, Life: s.incarnation.number, ID: s.id, Number: int64(s.local.Port()), Data: packAddress(s.remote, nil)})
 	stop := context.AfterFunc(ctx, s.wake)
 	defer stop()
 	s.mu.Lock()
@@ -135,7 +135,7 @@ func (s *socket) connect(ctx context.Context) error {
 	case open:
 		return nil
 	case err != 0:
-		delete(k.ends, s.id)
+		delete(k.sockets, s.id)
 		return os.NewSyscallError("connect", err)
 	}
 	s.Close()
@@ -149,10 +149,10 @@ func (s *socket) wake() {
 }
 
 // accept handles a new connection from the network.
-func (k *kernel) accept(l *life, id uint64, port uint16, from netip.AddrPort) {
-	own := addressOf(l.machine.id)
-	listener := l.ports.at(port, from.Addr() == own, id/2)
-	s := k.socketOf(l, true)
+func (k *kernel) accept(inc *incarnation, id uint64, port uint16, from netip.AddrPort) {
+	own := addressOf(inc.machine.id)
+	listener := inc.ports.at(port, from.Addr() == own, id/2)
+	s := k.socketOf(inc, true)
 	s.local = netip.AddrPortFrom(own, port)
 	s.remote = from
 	s.id = id
@@ -161,7 +161,7 @@ func (k *kernel) accept(l *life, id uint64, port uint16, from netip.AddrPort) {
 		s.do(hangUp, nil)
 		return
 	}
-	k.ends[id] = s
+	k.sockets[id] = s
 	listener.mu.Lock()
 	listener.waiting = append(listener.waiting, s)
 	listener.changed.Broadcast()
@@ -177,7 +177,7 @@ func (s *socket) handle(r record) {
 		s.open = true
 	case arrived:
 		s.buffer = append(s.buffer, r.Data...)
-		s.announceRoom()
+		s.reportCongestion()
 	case finished:
 		s.finished = true
 	case broken:
@@ -186,15 +186,15 @@ func (s *socket) handle(r record) {
 			s.err = syscall.EPIPE // the peer had closed the connection before
 		}
 	case credit:
-		s.room += r.Number
+		s.sendWindow += r.Number
 	}
 	s.changed.Broadcast()
 }
 
-// announceRoom tells the simulator if the buffer has become full, or is no longer.
-func (s *socket) announceRoom() {
+// reportCongestion tells the simulator if the buffer has become full, or is no longer.
+func (s *socket) reportCongestion() {
 	if full := len(s.buffer) >= window; full != s.full {
-		r := record{Kind: congested, Life: s.life.number, ID: s.id}
+		r := record{Kind: congested, Life: s.incarnation.number, ID: s.id}
 		s.full = full
 		if full {
 			r.Number = 1
@@ -307,7 +307,7 @@ func (s *socket) Close() error {
 		s.hangUp()
 		return nil
 	}
-	s.life.release(s)
+	s.incarnation.release(s)
 	for _, c := range s.waiting {
 		c.hangUp()
 	}
@@ -321,5 +321,5 @@ func (s *socket) hangUp() {
 	} else {
 		s.do(hangUp, nil)
 	}
-	delete(s.kernel.ends, s.id)
+	delete(s.kernel.sockets, s.id)
 }

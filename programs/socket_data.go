@@ -15,7 +15,7 @@ func (s *socket) Read(p []byte) (n int, err error) {
 	if s.id == 0 {
 		n, _, err = s.ReadFrom(p)
 	} else {
-		n, err = s.read(p[:min(len(p), longestRead)])
+		n, err = s.read(p[:min(len(p), maxRead)])
 	}
 	if n > 0 {
 		s.reach("receiving")
@@ -25,14 +25,14 @@ func (s *socket) Read(p []byte) (n int, err error) {
 
 // Limits of Linux: the first receive buffer of a connection, and what fits into a packet of IPv4.
 const (
-	longestRead     = 128 << 10
-	longestDatagram = 65507
+	maxRead     = 128 << 10
+	maxDatagram = 65507
 )
 
 // reach is a crash point after a call.
 func (s *socket) reach(did string) {
-	if l := s.kernel.here(); l != nil {
-		s.kernel.reach(l, did)
+	if inc := s.kernel.current(); inc != nil {
+		s.kernel.reach(inc, did)
 	}
 }
 
@@ -45,7 +45,7 @@ func (s *socket) read(p []byte) (int, error) {
 	case len(s.buffer) > 0:
 		n := copy(p, s.buffer)
 		s.buffer = s.buffer[n:]
-		s.announceRoom()
+		s.reportCongestion()
 		return n, nil
 	case s.finished || s.reported:
 		return 0, io.EOF
@@ -66,8 +66,8 @@ func (s *socket) Write(p []byte) (written int, err error) {
 			err = s.writeError()
 		}
 		if err == nil {
-			n := min(int64(len(p)-written), s.room)
-			s.room -= n
+			n := min(int64(len(p)-written), s.sendWindow)
+			s.sendWindow -= n
 			s.do(send, slices.Clone(p[written:written+int(n)]))
 			written += int(n)
 		}
@@ -80,7 +80,7 @@ func (s *socket) Write(p []byte) (written int, err error) {
 }
 
 // writable reports whether a write would not wait.
-func (s *socket) writable() bool { return s.room > 0 || s.err != 0 || s.shut }
+func (s *socket) writable() bool { return s.sendWindow > 0 || s.err != 0 || s.shut }
 
 // writeError returns why nothing can be written any more, or nil.
 func (s *socket) writeError() error {
@@ -109,16 +109,16 @@ func (s *socket) ReadFrom(p []byte) (int, netip.AddrPort, error) {
 // WriteTo implements net.LabSocket.
 func (s *socket) WriteTo(p []byte, to netip.AddrPort) (int, error) {
 	if a := to.Addr(); a.IsLoopback() || a.IsUnspecified() {
-		to = netip.AddrPortFrom(addressOf(s.life.machine.id), to.Port())
+		to = netip.AddrPortFrom(addressOf(s.incarnation.machine.id), to.Port())
 	}
 	err := s.await(writing, func() bool { return true })
 	s.mu.Unlock()
 	if err != nil {
 		return 0, err
-	} else if len(p) > longestDatagram {
+	} else if len(p) > maxDatagram {
 		return 0, os.NewSyscallError("sendto", syscall.EMSGSIZE)
 	}
-	s.kernel.do(record{Kind: transmit, Life: s.life.number, Number: int64(s.local.Port()), Data: packAddress(to, p)})
+	s.kernel.do(record{Kind: transmit, Life: s.incarnation.number, Number: int64(s.local.Port()), Data: packAddress(to, p)})
 	s.reach("sending")
 	return len(p), nil
 }

@@ -9,30 +9,30 @@ import (
 	"syscall"
 )
 
-// usualDisk is the size of a disk without Cluster.DiskSize. Half of it is always free.
-const usualDisk = 256 << 30
+// defaultDiskSize is the size of a disk without Cluster.DiskSize. Half of it is always free.
+const defaultDiskSize = 256 << 30
 
 // free returns the free bytes of a machine's disk.
-func (k *kernel) free(l *life) int64 {
+func (k *kernel) free(inc *incarnation) int64 {
 	switch {
-	case l.disk.state.Full:
+	case inc.disk.state.Full:
 		return 0
 	case k.cluster.DiskSize == 0:
-		return usualDisk / 2
+		return defaultDiskSize / 2
 	}
-	return max(k.cluster.DiskSize-usedBy(l.disk.root), 0) / pageSize * pageSize
+	return max(k.cluster.DiskSize-usedBy(inc.disk.root), 0) / pageSize * pageSize
 }
 
 // describeDisk returns the result of statfs. Programs choose limits by it.
-func (k *kernel) describeDisk(l *life) syscall.Statfs_t {
+func (k *kernel) describeDisk(inc *incarnation) syscall.Statfs_t {
 	const ext4 = 0xef53
-	size, free := uint64(cmp.Or(k.cluster.DiskSize, usualDisk))/pageSize, uint64(k.free(l))/pageSize
+	size, free := uint64(cmp.Or(k.cluster.DiskSize, defaultDiskSize))/pageSize, uint64(k.free(inc))/pageSize
 	return syscall.Statfs_t{Type: ext4, Bsize: pageSize, Frsize: pageSize, Blocks: size, Bfree: free, Bavail: free, Files: 1 << 24, Ffree: 1 << 23, Namelen: 255}
 }
 
 // usedBy returns the length of the files in a folder, in whole pages.
-func usedBy(folder string) (used int64) {
-	_ = filepath.WalkDir(folder, func(_ string, e fs.DirEntry, err error) error { // a folder that can't be read counts as empty
+func usedBy(dir string) (used int64) {
+	_ = filepath.WalkDir(dir, func(_ string, e fs.DirEntry, err error) error { // a folder that can't be read counts as empty
 		if err == nil && e.Type().IsRegular() {
 			if info, err := e.Info(); err == nil {
 				used += wholePages(info.Size())
@@ -47,9 +47,9 @@ func wholePages(bytes int64) int64 { return (bytes + pageSize - 1) / pageSize * 
 
 // fit returns how much of a write to a file of some size has room. As in ext4, the pages that the file
 // has can always be written again.
-func (k *kernel) fit(l *life, size, offset, length int64) int64 {
+func (k *kernel) fit(inc *incarnation, size, offset, length int64) int64 {
 	if offset+length <= wholePages(size) {
 		return length
 	}
-	return min(length, wholePages(size)+k.free(l)-offset)
+	return min(length, wholePages(size)+k.free(inc)-offset)
 }

@@ -38,11 +38,11 @@ type steps struct {
 }
 
 func (s *steps) Client(number int, load lab.Load) node.Factory {
-	c := &stepper{steps: s, number: number, load: load, pauses: s.ctx.Rand(fmt.Sprint("pauses of ", number))}
-	s.clients = append(s.clients, c)
+	client := &stepper{steps: s, number: number, load: load, pauses: s.ctx.Rand(fmt.Sprint("pauses of ", number))}
+	s.clients = append(s.clients, client)
 	return func(env node.Env) node.Handler {
-		c.env = env
-		return c
+		client.env = env
+		return client
 	}
 }
 
@@ -66,55 +66,55 @@ type stepper struct {
 	load   lab.Load
 	pauses *rand.Rand
 
-	made      int
+	issued    int
 	call      lab.Call
 	operation *workload.Operation
 	over      bool // there are no more steps
 }
 
-func (c *stepper) busy() bool { return !c.over }
+func (s *stepper) busy() bool { return !s.over }
 
 // Start plans the next step.
-func (c *stepper) Start() {
-	now := c.ctx.Now()
-	call, more := c.load.Next(c.pauses, now, c.made)
-	c.call, c.over = call, !more || call.At >= c.ctx.Until
-	if !c.over {
-		c.env.SetTimer(0, max(call.At-now, 0))
-	} else if c.number == 1 && !c.checked {
-		c.env.SetTimer(0, max(c.ctx.Until-now, 0))
+func (s *stepper) Start() {
+	now := s.ctx.Now()
+	call, more := s.load.Next(s.pauses, now, s.issued)
+	s.call, s.over = call, !more || call.At >= s.ctx.Until
+	if !s.over {
+		s.env.SetTimer(0, max(call.At-now, 0))
+	} else if s.number == 1 && !s.checked {
+		s.env.SetTimer(0, max(s.ctx.Until-now, 0))
 	}
 }
 
-func (c *stepper) Timeout(node.Timer) {
+func (s *stepper) Timeout(node.Timer) {
 	var seed []byte
 	switch {
-	case !c.over:
-		name := fmt.Sprintf("step %d of C%d", c.call.Number, c.number)
-		c.operation = c.recorder.Call(c.number, c.call.Number, linearizability.Command{Text: name})
-		seed = binary.LittleEndian.AppendUint64(nil, c.ctx.Rand(name).Uint64())
-	case slices.ContainsFunc(c.clients, (*stepper).busy):
-		c.env.SetTimer(0, 100*time.Millisecond)
+	case !s.over:
+		name := fmt.Sprintf("step %d of C%d", s.call.Number, s.number)
+		s.operation = s.recorder.Call(s.number, s.call.Number, linearizability.Command{Text: name})
+		seed = binary.LittleEndian.AppendUint64(nil, s.ctx.Rand(name).Uint64())
+	case slices.ContainsFunc(s.clients, (*stepper).busy):
+		s.env.SetTimer(0, 100*time.Millisecond)
 		return
 	}
-	c.made++
-	c.env.Send(c.env.ID(), rsm.Request{Sequence: uint64(c.made), Command: seed})
+	s.issued++
+	s.env.Send(s.env.ID(), rsm.Request{Sequence: uint64(s.issued), Command: seed})
 }
 
-func (c *stepper) Receive(_ node.ID, m node.Message) {
+func (s *stepper) Receive(_ node.ID, m node.Message) {
 	invariant, detail, failed := strings.Cut(string(m.(rsm.Reply).Result), "\n")
 	switch {
-	case c.over:
-		c.checked = true
+	case s.over:
+		s.checked = true
 		if failed {
-			c.violations = []workload.Violation{{Invariant: cmp.Or(invariant, "Check"), Detail: detail, At: c.ctx.Now()}}
+			s.violations = []workload.Violation{{Invariant: cmp.Or(invariant, "Check"), Detail: detail, At: s.ctx.Now()}}
 		}
 	case failed:
-		c.env.Note(detail)
-		c.recorder.Return(c.operation, linearizability.OutcomeUnknown, nil)
+		s.env.Note(detail)
+		s.recorder.Return(s.operation, linearizability.OutcomeUnknown, nil)
 	default:
-		c.worked = true
-		c.recorder.Return(c.operation, linearizability.OutcomeOK, "done")
+		s.worked = true
+		s.recorder.Return(s.operation, linearizability.OutcomeOK, "done")
 	}
-	c.Start()
+	s.Start()
 }

@@ -11,18 +11,18 @@ import (
 // These times are those of Linux, except that a connection breaks after ten seconds without an
 // acknowledgement. The usual quarter of an hour is longer than a run.
 const (
-	firstRetry = 200 * time.Millisecond
-	lastRetry  = 3 * time.Second
-	patience   = 10 * time.Second
-	probeAfter = 15 * time.Second // of silence
+	minRetryDelay = 200 * time.Millisecond
+	maxRetryDelay = 3 * time.Second
+	connTimeout   = 10 * time.Second
+	probeAfter    = 15 * time.Second // of silence
 )
 
 // window is how much a program may send before the first acknowledgement, and how much unread data
 // makes the receiver stop acknowledging.
 const window = 1 << 20
 
-// end is one end of a connection.
-type end struct {
+// endpoint is one end of a connection.
+type endpoint struct {
 	id   uint64
 	peer node.ID
 
@@ -38,55 +38,55 @@ type end struct {
 	overdue bool          // a part had to be repeated, so later ones may be lost too
 	credit  int64         // acknowledged bytes that the program doesn't know of
 
-	next  uint64 // number of the next part that is passed on
-	early []Data // parts that came too early, in order
-	full  bool   // the program has to read before more parts are passed on
+	next       uint64 // number of the next part that is passed on
+	outOfOrder []Data // parts that came too early, in order
+	full       bool   // the program has to read before more parts are passed on
 
 	hungUp bool // by the program, which hears nothing any more
 	ended  bool // the peer will send no more
 }
 
-// ends is the part of a machine that keeps its connections. It repeats lost parts until they are
+// sockets is the part of a machine that keeps its connections. It repeats lost parts until they are
 // acknowledged, so that programs see loss as delay.
-type ends struct {
-	env  node.Env
-	tell func(record)
-	all  []*end // in the order in which they began
-	byID map[uint64]*end
+type endpoints struct {
+	env    node.Env
+	notify func(record)
+	all    []*endpoint // in the order in which they began
+	byID   map[uint64]*endpoint
 }
 
-func (s *ends) add(e *end) {
+func (es *endpoints) add(e *endpoint) {
 	e.waiting = -1
-	e.due = s.env.Now() + probeAfter
-	s.all = append(s.all, e)
-	s.byID[e.id] = e
+	e.due = es.env.Now() + probeAfter
+	es.all = append(es.all, e)
+	es.byID[e.id] = e
 }
 
-func (s *ends) remove(e *end) {
-	delete(s.byID, e.id)
-	if i := slices.Index(s.all, e); i >= 0 {
-		s.all = slices.Delete(s.all, i, i+1)
+func (es *endpoints) remove(e *endpoint) {
+	delete(es.byID, e.id)
+	if i := slices.Index(es.all, e); i >= 0 {
+		es.all = slices.Delete(es.all, i, i+1)
 	}
 }
 
 // fail breaks a connection. The program gets an error from then on.
-func (s *ends) fail(e *end, err syscall.Errno) {
-	s.remove(e)
+func (es *endpoints) fail(e *endpoint, err syscall.Errno) {
+	es.remove(e)
 	if !e.hungUp {
-		s.tell(record{Kind: broken, ID: e.id, Number: int64(err)})
+		es.notify(record{Kind: broken, ID: e.id, Number: int64(err)})
 	}
 }
 
 // connect begins a connection.
-func (s *ends) connect(id uint64, peer node.ID, port, fromPort uint16) {
-	e := &end{id: id, peer: peer, port: port, fromPort: fromPort}
-	s.add(e)
-	s.ask(e, firstRetry*5)
+func (es *endpoints) connect(id uint64, peer node.ID, port, fromPort uint16) {
+	e := &endpoint{id: id, peer: peer, port: port, fromPort: fromPort}
+	es.add(e)
+	es.sendWithTimeout(e, minRetryDelay*5)
 }
 
-// ask sends what the peer has to answer, and expects the answer within a time.
-func (s *ends) ask(e *end, within time.Duration) {
-	now := s.env.Now()
+// sendWithTimeout sends what the peer has to answer, and expects the answer within a time.
+func (es *endpoints) sendWithTimeout(e *endpoint, within time.Duration) {
+	now := es.env.Now()
 	if e.waiting < 0 {
 		e.waiting = now
 	}
@@ -94,17 +94,17 @@ func (s *ends) ask(e *end, within time.Duration) {
 	e.due = now + within
 	switch {
 	case !e.connected:
-		s.env.Send(e.peer, Connect{e.id ^ 1, e.port, e.fromPort})
+		es.env.Send(e.peer, Connect{e.id ^ 1, e.port, e.fromPort})
 	case len(e.unacked) > 0:
-		s.env.Send(e.peer, e.unacked[0])
+		es.env.Send(e.peer, e.unacked[0])
 	default:
-		s.env.Send(e.peer, Probe{e.id ^ 1})
+		es.env.Send(e.peer, Probe{e.id ^ 1})
 	}
 }
 
 // send sends a part.
-func (s *ends) send(id uint64, data []byte, last bool) {
-	e := s.byID[id]
+func (es *endpoints) send(id uint64, data []byte, last bool) {
+	e := es.byID[id]
 	if e == nil {
 		return // the program will hear that it is broken
 	}
@@ -112,114 +112,114 @@ func (s *ends) send(id uint64, data []byte, last bool) {
 	e.sent++
 	e.unacked = append(e.unacked, d)
 	if len(e.unacked) == 1 {
-		s.ask(e, firstRetry)
+		es.sendWithTimeout(e, minRetryDelay)
 		return
 	}
-	s.env.Send(e.peer, d)
+	es.env.Send(e.peer, d)
 }
 
 // hangUp closes a connection. What was sent still arrives.
-func (s *ends) hangUp(id uint64) {
-	e := s.byID[id]
+func (es *endpoints) hangUp(id uint64) {
+	e := es.byID[id]
 	if e == nil {
 		return
 	}
 	e.hungUp = true
 	if !e.connected {
-		s.remove(e)
+		es.remove(e)
 		return
 	}
 	if n := len(e.unacked); n == 0 || !e.unacked[n-1].Last {
-		s.send(id, nil, true)
+		es.send(id, nil, true)
 	}
 }
 
 // abort resets a connection. Parts that were lost are not repeated.
-func (s *ends) abort(id uint64) {
-	if e := s.byID[id]; e != nil {
-		s.remove(e)
-		s.env.Send(e.peer, Data{To: id ^ 1, Number: e.sent, Last: true, abort: true})
+func (es *endpoints) abort(id uint64) {
+	if e := es.byID[id]; e != nil {
+		es.remove(e)
+		es.env.Send(e.peer, Data{To: id ^ 1, Number: e.sent, Last: true, abort: true})
 	}
 }
 
 // setFull notes whether the program's buffer is full.
-func (s *ends) setFull(id uint64, full bool) {
-	if e := s.byID[id]; e != nil {
+func (es *endpoints) setFull(id uint64, full bool) {
+	if e := es.byID[id]; e != nil {
 		e.full = full
-		if !full && len(e.early) > 0 {
-			s.passOn(e)
+		if !full && len(e.outOfOrder) > 0 {
+			es.deliver(e)
 		}
 	}
 }
 
 // notePeer notes that the peer is there.
-func (s *ends) notePeer(e *end) {
+func (es *endpoints) notePeer(e *endpoint) {
 	e.waiting = -1
 	if len(e.unacked) == 0 {
-		e.due = s.env.Now() + probeAfter
+		e.due = es.env.Now() + probeAfter
 	}
 }
 
 // opened handles the answer to a Connect.
-func (s *ends) opened(from node.ID, id uint64) {
-	e := s.byID[id]
+func (es *endpoints) opened(from node.ID, id uint64) {
+	e := es.byID[id]
 	switch {
 	case e == nil:
-		s.env.Send(from, Reset{id ^ 1}) // the program has given up
+		es.env.Send(from, Reset{id ^ 1}) // the program has given up
 	case !e.connected:
 		e.connected = true
-		s.notePeer(e)
-		s.tell(record{Kind: connected, ID: id})
+		es.notePeer(e)
+		es.notify(record{Kind: connected, ID: id})
 	}
 }
 
 // arrive handles a part of a stream. It passes parts on in order.
-func (s *ends) arrive(from node.ID, d Data) {
-	e := s.byID[d.To]
+func (es *endpoints) arrive(from node.ID, d Data) {
+	e := es.byID[d.To]
 	if e == nil {
 		if !d.abort {
-			s.env.Send(from, Reset{d.To ^ 1})
+			es.env.Send(from, Reset{d.To ^ 1})
 		}
 		return
 	}
-	s.notePeer(e)
+	es.notePeer(e)
 	if d.Number >= e.next {
-		i, found := slices.BinarySearchFunc(e.early, d.Number, func(d Data, n uint64) int { return int(int64(d.Number) - int64(n)) })
+		i, found := slices.BinarySearchFunc(e.outOfOrder, d.Number, func(d Data, n uint64) int { return int(int64(d.Number) - int64(n)) })
 		if !found {
-			e.early = slices.Insert(e.early, i, d)
+			e.outOfOrder = slices.Insert(e.outOfOrder, i, d)
 		}
 	}
-	s.passOn(e)
+	es.deliver(e)
 }
 
-// passOn gives the program the parts that are next, and acknowledges them.
-func (s *ends) passOn(e *end) {
-	for len(e.early) > 0 && e.early[0].Number == e.next && !e.full {
-		d := e.early[0]
-		e.early = e.early[1:]
+// deliver gives the program the parts that are next, and acknowledges them.
+func (es *endpoints) deliver(e *endpoint) {
+	for len(e.outOfOrder) > 0 && e.outOfOrder[0].Number == e.next && !e.full {
+		d := e.outOfOrder[0]
+		e.outOfOrder = e.outOfOrder[1:]
 		e.next++
 		e.ended = e.ended || d.Last
 		switch {
 		case d.abort:
-			s.fail(e, syscall.ECONNRESET)
+			es.fail(e, syscall.ECONNRESET)
 			return
 		case e.hungUp && !d.Last:
-			s.abort(e.id)
+			es.abort(e.id)
 			return
 		case e.hungUp:
 		case d.Last:
-			s.tell(record{Kind: finished, ID: e.id})
+			es.notify(record{Kind: finished, ID: e.id})
 		default:
-			s.tell(record{Kind: arrived, ID: e.id, Data: d.Bytes})
+			es.notify(record{Kind: arrived, ID: e.id, Data: d.Bytes})
 		}
 	}
-	s.env.Send(e.peer, Ack{e.id ^ 1, e.next})
-	s.forgetIfClosed(e)
+	es.env.Send(e.peer, Ack{e.id ^ 1, e.next})
+	es.forgetIfClosed(e)
 }
 
 // acked handles an acknowledgement.
-func (s *ends) acked(a Ack) {
-	e := s.byID[a.To]
+func (es *endpoints) acked(a Ack) {
+	e := es.byID[a.To]
 	if e == nil {
 		return
 	}
@@ -229,43 +229,43 @@ func (s *ends) acked(a Ack) {
 		e.unacked = e.unacked[1:]
 	}
 	if e.credit >= window/4 {
-		s.tell(record{Kind: credit, ID: e.id, Number: e.credit})
+		es.notify(record{Kind: credit, ID: e.id, Number: e.credit})
 		e.credit = 0
 	}
-	s.notePeer(e)
+	es.notePeer(e)
 	if len(e.unacked) < before && len(e.unacked) > 0 {
-		e.waiting, e.retry = s.env.Now(), firstRetry
+		e.waiting, e.retry = es.env.Now(), minRetryDelay
 		e.due = e.waiting + e.retry
 		if e.overdue { // Linux needs only a few round trips for them (RFC 5681, 3.1)
 			for _, d := range e.unacked {
-				s.env.Send(e.peer, d)
+				es.env.Send(e.peer, d)
 			}
 		}
 	}
 	e.overdue = e.overdue && len(e.unacked) == before
-	s.forgetIfClosed(e)
+	es.forgetIfClosed(e)
 }
 
 // forgetIfClosed forgets a connection that both sides have closed.
-func (s *ends) forgetIfClosed(e *end) {
+func (es *endpoints) forgetIfClosed(e *endpoint) {
 	if e.hungUp && len(e.unacked) == 0 && (e.ended || e.waiting < 0) {
-		s.remove(e)
+		es.remove(e)
 	}
 }
 
 // wake repeats what is due, and returns when to wake up again.
-func (s *ends) wake() (next time.Duration) {
-	now := s.env.Now()
+func (es *endpoints) wake() (next time.Duration) {
+	now := es.env.Now()
 	next = never
-	for i := 0; i < len(s.all); {
-		e := s.all[i]
+	for i := 0; i < len(es.all); {
+		e := es.all[i]
 		if e.due <= now {
-			if e.waiting >= 0 && now-e.waiting >= patience {
-				s.fail(e, syscall.ETIMEDOUT) // the next one takes its place
+			if e.waiting >= 0 && now-e.waiting >= connTimeout {
+				es.fail(e, syscall.ETIMEDOUT) // the next one takes its place
 				continue
 			}
 			e.overdue = len(e.unacked) > 0
-			s.ask(e, min(max(2*e.retry, firstRetry), lastRetry))
+			es.sendWithTimeout(e, min(max(2*e.retry, minRetryDelay), maxRetryDelay))
 		}
 		next = min(next, e.due)
 		i++

@@ -41,16 +41,16 @@ func (p *process) watch(done <-chan struct{}, stuck *atomic.Bool) {
 			before = nil
 			continue
 		}
-		culprit, most := p.command.Process.Pid, time.Duration(0)
+		culprit, maxUsed := p.command.Process.Pid, time.Duration(0)
 		used, runnable := processorTimes(culprit)
 		for pid, total := range used {
-			if last, known := before[pid]; known && total-last > most {
-				culprit, most = pid, total-last
+			if last, known := before[pid]; known && total-last > maxUsed {
+				culprit, maxUsed = pid, total-last
 			}
 		}
 		before = used
-		busy += most
-		if most > 0 || runnable {
+		busy += maxUsed
+		if maxUsed > 0 || runnable {
 			asleep = 0
 		} else {
 			asleep += interval
@@ -76,9 +76,9 @@ func processorTimes(pid int) (used map[int]time.Duration, runnable bool) {
 	const state, parent, user, system = 0, 1, 11, 12 // fields
 	used = make(map[int]time.Duration)
 	all, _ := filepath.Glob("/proc/[0-9]*")
-	for _, folder := range all {
-		fields := status(folder)
-		number, _ := strconv.Atoi(filepath.Base(folder))
+	for _, dir := range all {
+		fields := status(dir)
+		number, _ := strconv.Atoi(filepath.Base(dir))
 		if len(fields) <= system || number != pid && fields[parent] != strconv.Itoa(pid) {
 			continue
 		}
@@ -86,7 +86,7 @@ func processorTimes(pid int) (used map[int]time.Duration, runnable bool) {
 			ticks, _ := strconv.Atoi(field)
 			used[number] += time.Duration(ticks) * time.Second / 100
 		}
-		threads, _ := filepath.Glob(folder + "/task/*")
+		threads, _ := filepath.Glob(dir + "/task/*")
 		for _, thread := range threads {
 			fields := status(thread)
 			runnable = runnable || len(fields) > 0 && (fields[state] == "R" || fields[state] == "D")
@@ -96,8 +96,8 @@ func processorTimes(pid int) (used map[int]time.Duration, runnable bool) {
 }
 
 // status returns the fields of a process or thread that follow its name, see proc_pid_stat(5).
-func status(folder string) []string {
-	text, _ := os.ReadFile(folder + "/stat")
+func status(dir string) []string {
+	text, _ := os.ReadFile(dir + "/stat")
 	return strings.Fields(string(text[bytes.LastIndexByte(text, ')')+1:]))
 }
 

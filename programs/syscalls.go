@@ -36,8 +36,8 @@ func (c call) text(i int) string {
 func number(n int) unsafe.Pointer  { return *(*unsafe.Pointer)(unsafe.Pointer(&n)) }
 func text(s string) unsafe.Pointer { return unsafe.Pointer(unsafe.StringData(s + "\x00")) }
 
-// make lets Linux make the call.
-func (c call) make() (int, error) {
+// invoke lets Linux make the call.
+func (c call) invoke() (int, error) {
 	r, _, err := syscall.RawSyscall6(c.trap, uintptr(c.a[0]), uintptr(c.a[1]), uintptr(c.a[2]), uintptr(c.a[3]), uintptr(c.a[4]), uintptr(c.a[5]))
 	if err != 0 {
 		return 0, err
@@ -71,50 +71,50 @@ const (
 
 // Flags and commands that package syscall doesn't name.
 const (
-	noFollow     = 0x100 // AT_SYMLINK_NOFOLLOW
-	removeFolder = 0x200 // AT_REMOVEDIR
-	followLink   = 0x400 // AT_SYMLINK_FOLLOW
-	emptyPath    = 0x1000
-	pathOnly     = 0x200000 // O_PATH
-	noName       = 0x400000 // in O_TMPFILE
-	setOpenLock  = 37       // F_OFD_SETLK
-	awaitLock    = 38       // F_OFD_SETLKW
+	noFollow    = 0x100 // AT_SYMLINK_NOFOLLOW
+	removeDir   = 0x200 // AT_REMOVEDIR
+	followLink  = 0x400 // AT_SYMLINK_FOLLOW
+	emptyPath   = 0x1000
+	pathOnly    = 0x200000 // O_PATH
+	noName      = 0x400000 // in O_TMPFILE
+	setOpenLock = 37       // F_OFD_SETLK
+	awaitLock   = 38       // F_OFD_SETLKW
 )
 
-// modern replaces a call by a more general one. Most of the older ones exist only on amd64, and only
+// generalize replaces a call by a more general one. Most of the older ones exist only on amd64, and only
 // libraries that were translated from C use them.
-func (c call) modern() call {
+func (c call) generalize() call {
 	type args = [6]unsafe.Pointer
-	a, here, none := c.a, number(currentFolder), ^uintptr(0)
+	a, cwd, none := c.a, number(atCWD), ^uintptr(0)
 	switch c.trap {
 	case syscall.SYS_RENAMEAT:
 		return call{sysRenameat2, args{a[0], a[1], a[2], a[3]}}
 	case trapOf(2, none): // open
-		return call{syscall.SYS_OPENAT, args{here, a[0], a[1], a[2]}}
+		return call{syscall.SYS_OPENAT, args{cwd, a[0], a[1], a[2]}}
 	case trapOf(85, none): // creat
-		return call{syscall.SYS_OPENAT, args{here, a[0], number(syscall.O_CREAT | syscall.O_WRONLY | syscall.O_TRUNC), a[1]}}
+		return call{syscall.SYS_OPENAT, args{cwd, a[0], number(syscall.O_CREAT | syscall.O_WRONLY | syscall.O_TRUNC), a[1]}}
 	case trapOf(4, none): // stat
-		return call{sysFstatat, args{here, a[0], a[1]}}
+		return call{sysFstatat, args{cwd, a[0], a[1]}}
 	case trapOf(6, none): // lstat
-		return call{sysFstatat, args{here, a[0], a[1], number(noFollow)}}
+		return call{sysFstatat, args{cwd, a[0], a[1], number(noFollow)}}
 	case trapOf(21, none): // access
-		return call{syscall.SYS_FACCESSAT, args{here, a[0], a[1]}}
+		return call{syscall.SYS_FACCESSAT, args{cwd, a[0], a[1]}}
 	case trapOf(82, none): // rename
-		return call{sysRenameat2, args{here, a[0], here, a[1]}}
+		return call{sysRenameat2, args{cwd, a[0], cwd, a[1]}}
 	case trapOf(83, none): // mkdir
-		return call{syscall.SYS_MKDIRAT, args{here, a[0], a[1]}}
+		return call{syscall.SYS_MKDIRAT, args{cwd, a[0], a[1]}}
 	case trapOf(84, none): // rmdir
-		return call{syscall.SYS_UNLINKAT, args{here, a[0], number(removeFolder)}}
+		return call{syscall.SYS_UNLINKAT, args{cwd, a[0], number(removeDir)}}
 	case trapOf(86, none): // link
-		return call{syscall.SYS_LINKAT, args{here, a[0], here, a[1]}}
+		return call{syscall.SYS_LINKAT, args{cwd, a[0], cwd, a[1]}}
 	case trapOf(87, none): // unlink
-		return call{syscall.SYS_UNLINKAT, args{here, a[0]}}
+		return call{syscall.SYS_UNLINKAT, args{cwd, a[0]}}
 	case trapOf(88, none): // symlink
-		return call{syscall.SYS_SYMLINKAT, args{a[0], here, a[1]}}
+		return call{syscall.SYS_SYMLINKAT, args{a[0], cwd, a[1]}}
 	case trapOf(89, none): // readlink
-		return call{syscall.SYS_READLINKAT, args{here, a[0], a[1], a[2]}}
+		return call{syscall.SYS_READLINKAT, args{cwd, a[0], a[1], a[2]}}
 	case trapOf(133, none): // mknod
-		return call{syscall.SYS_MKNODAT, args{here, a[0], a[1], a[2]}}
+		return call{syscall.SYS_MKNODAT, args{cwd, a[0], a[1], a[2]}}
 	}
 	return c
 }
@@ -143,16 +143,16 @@ func (c call) pathArgument() (i int, follows bool) {
 
 // systemCall implements syscall.LabCall: it takes the place of each system call of a program.
 func (k *kernel) systemCall(trap uintptr, a [6]unsafe.Pointer) (uintptr, syscall.Errno) {
-	l, c := k.here(), call{trap, a}.modern()
+	inc, c := k.current(), call{trap, a}.generalize()
 	if prints := trap == syscall.SYS_WRITE && (c.int(0) == 1 || c.int(0) == 2); !prints { // a logger must release its lock
-		l.stopIfEnded()
+		inc.stopIfEnded()
 	}
-	l.disk.Cold, syscall.LabInside = false, true
-	last := l.disk.Last
-	result, did, err := k.perform(l, c)
+	inc.disk.Cold, syscall.LabInside = false, true
+	last := inc.disk.Last
+	result, did, err := k.perform(inc, c)
 	syscall.LabInside = false
-	if did != "" && (err == nil || l.disk.Last != last) {
-		k.reach(l, did)
+	if did != "" && (err == nil || inc.disk.Last != last) {
+		k.reach(inc, did)
 	}
 	if err != nil {
 		errno, _ := errors.AsType[syscall.Errno](err)
@@ -169,49 +169,49 @@ func await(wait func()) {
 }
 
 // perform makes a call. If that may change the disk, it says what it did.
-func (k *kernel) perform(l *life, c call) (result int, did string, err error) {
+func (k *kernel) perform(inc *incarnation, c call) (result int, did string, err error) {
 	switch c.trap {
 	case syscall.SYS_WRITE, syscall.SYS_PWRITE64, syscall.SYS_WRITEV, syscall.SYS_PWRITEV, sysPwritev2:
-		return k.write(l, c)
+		return k.write(inc, c)
 	case syscall.SYS_READ, syscall.SYS_PREAD64, syscall.SYS_READV, syscall.SYS_PREADV:
-		if d := l.disk; d.state.ReadError > 0 && d.opened(c.int(0), new(syscall.Stat_t)).is(syscall.S_IFREG) && d.fails(d.state.ReadError) {
+		if d := inc.disk; d.state.ReadError > 0 && d.opened(c.int(0), new(syscall.Stat_t)).is(syscall.S_IFREG) && d.fails(d.state.ReadError) {
 			return 0, "", syscall.EIO
 		}
 	case syscall.SYS_FSYNC, syscall.SYS_FDATASYNC, syscall.SYS_MSYNC, syscall.SYS_SYNC, sysSyncfs:
-		return 0, "a sync", k.sync(l, c)
+		return 0, "a sync", k.sync(inc, c)
 	case syscall.SYS_SYNC_FILE_RANGE: // it makes nothing durable
 		return 0, "", syscall.Fstat(c.int(0), new(syscall.Stat_t))
 	case syscall.SYS_TRUNCATE, syscall.SYS_FTRUNCATE, syscall.SYS_FALLOCATE:
-		return 0, "changing the length of a file", k.resize(l, c)
+		return 0, "changing the length of a file", k.resize(inc, c)
 	case syscall.SYS_MMAP, syscall.SYS_MREMAP:
-		result, err = l.mapFile(c)
+		result, err = inc.mapFile(c)
 		return result, "", err
 	case syscall.SYS_OPENAT:
-		return k.open(l, c)
+		return k.open(inc, c)
 	case syscall.SYS_CLOSE:
-		k.closeFile(l, c.int(0))
+		k.closeFile(inc, c.int(0))
 	case syscall.SYS_MKDIRAT, syscall.SYS_MKNODAT, syscall.SYS_SYMLINKAT, syscall.SYS_LINKAT, syscall.SYS_UNLINKAT, sysRenameat2:
-		did, err = k.changeName(l, c)
+		did, err = k.changeName(inc, c)
 		return 0, did, err
 	case syscall.SYS_GETDENTS64:
-		result, err = l.list(c.int(0), c.bytes(1), k.seed)
+		result, err = inc.list(c.int(0), c.bytes(1), k.seed)
 		return result, "", err
 	case syscall.SYS_LSEEK:
-		delete(l.listings, c.int(0))
+		delete(inc.listings, c.int(0))
 	case syscall.SYS_FLOCK, syscall.SYS_FCNTL:
-		result, err = l.lock(c)
+		result, err = inc.lock(c)
 		return result, "", err
 	case syscall.SYS_CHDIR:
-		return 0, "", l.changeFolder(currentFolder, c.text(0))
+		return 0, "", inc.changeDir(atCWD, c.text(0))
 	case syscall.SYS_FCHDIR:
-		return 0, "", l.changeFolder(c.int(0), ".")
+		return 0, "", inc.changeDir(c.int(0), ".")
 	case syscall.SYS_GETCWD:
-		if len(l.folder) >= len(c.bytes(0)) {
+		if len(inc.dir) >= len(c.bytes(0)) {
 			return 0, "", syscall.ERANGE
 		}
-		return copy(c.bytes(0), l.folder+"\x00"), "", nil
+		return copy(c.bytes(0), inc.dir+"\x00"), "", nil
 	case syscall.SYS_FCHMOD, syscall.SYS_FCHOWN, syscall.SYS_FSETXATTR, syscall.SYS_FREMOVEXATTR:
-		if err := l.checkOwn(c.int(0)); err != nil {
+		if err := inc.checkOwn(c.int(0)); err != nil {
 			return 0, "", err
 		}
 	case syscall.SYS_BIND:
@@ -223,6 +223,6 @@ func (k *kernel) perform(l *life, c call) (result int, did string, err error) {
 	case sysStatx, sysOpenat2, sysCopyFileRange, syscall.SYS_SENDFILE, syscall.SYS_SPLICE, sysIOUringSetup, syscall.SYS_IO_SETUP, syscall.SYS_INOTIFY_ADD_WATCH:
 		return 0, "", syscall.ENOSYS // programs then use the calls above
 	}
-	result, err = k.attributes(l, c)
+	result, err = k.attributes(inc, c)
 	return result, "", err
 }

@@ -46,7 +46,7 @@ type Cluster struct {
 	// client's operations. That function may be called concurrently. It returns the answer, see
 	// [Operation]. After an error, the outcome is unknown, unless the error is from [NoEffect].
 	// Package httpkv has a ready-made client for a key-value store over HTTP.
-	Client func(m *Machine) func(Operation) (answer any, err error)
+	Client func(m *Machine) func(Operation) (result any, err error)
 
 	// Step replaces Client and Workload if linearizability is not what the service promises.
 	// Each client calls Step again and again, and draws from r what to do. An error means that the step
@@ -113,9 +113,9 @@ type Cluster struct {
 	// World describes the network and the disks. The default is a quiet data centre.
 	World sim.Config
 
-	drawn     drawn
-	layout    layout
-	extension hook.Extension
+	randomized randomized
+	layout     layout
+	extension  hook.Extension
 }
 
 func init() {
@@ -170,7 +170,7 @@ func Test(t *testing.T, c Cluster) {
 	if err := c.layOut(); err != nil {
 		t.Fatalf("programs.Test: %v", err)
 	}
-	c = c.completed()
+	c = c.withDefaults()
 	if os.Getenv(inProcess) != "" {
 		serve(t, c, call)
 		return
@@ -187,7 +187,7 @@ func Test(t *testing.T, c Cluster) {
 	b.call = call
 	b.options.Debug = stop
 	failedFirst := c.tryWithoutFaults(t, b)
-	seen := reach{reached: make(map[string]bool), aims: make(map[string]bool)}
+	seen := reach{reached: make(map[string]bool), targetLines: make(map[string]bool)}
 	s := c.scenario(func(w *sim.World, r lab.Replay) lab.Programs {
 		run := newRun(w, b.start(r, false), r, c, false)
 		run.reach = &seen
@@ -198,7 +198,7 @@ func Test(t *testing.T, c Cluster) {
 	}
 	lab.Test(t, s)
 	// A test with its own Faults may rely on them, and rightly fail without them.
-	if failedFirst != nil && c.drawn.faults && !t.Failed() {
+	if failedFirst != nil && c.randomized.faults && !t.Failed() {
 		t.Errorf("The seeds pass, but the first run, without faults, has failed: %s", firstReport(t, failedFirst))
 	}
 	if b.started.Load() > 0 { // otherwise -run has chosen other tests
@@ -217,8 +217,8 @@ func (c Cluster) conclude(t *testing.T, seen *reach, assertions []assertion) {
 	if missed != nil && !oneSeed && testflags.Schedule == "" && !t.Failed() {
 		t.Errorf("No run has reached these assertions. Add seeds or faults, or list the names in MayMiss:\n  %s", strings.Join(missed, "\n  "))
 	}
-	for _, line := range slices.Sorted(maps.Keys(seen.aims)) {
-		if !seen.aims[line] && !oneSeed && !t.Failed() {
+	for _, line := range slices.Sorted(maps.Keys(seen.targetLines)) {
+		if !seen.targetLines[line] && !oneSeed && !t.Failed() {
 			t.Errorf("No crash point has struck after %s, so it was not tested. If the source has changed, correct the line; it needs a call that changes a file, syncs, sends or receives.", line)
 		}
 	}
@@ -309,9 +309,9 @@ func (c Cluster) scenario(start func(w *sim.World, r lab.Replay) lab.Programs) l
 	return c.extension.Scenario(s, c.layout.hosts())
 }
 
-// completed returns the cluster with its defaults.
-func (c Cluster) completed() Cluster {
-	c.drawn = c.toDraw()
+// withDefaults returns the cluster with its defaults.
+func (c Cluster) withDefaults() Cluster {
+	c.randomized = c.toRandomize()
 	if c.Duration == 0 && c.EveryCrashPoint {
 		c.Duration = time.Second
 	}

@@ -39,8 +39,8 @@ func watchTest(t *testing.T) (all testLogs) {
 
 // failure returns a record if a test has failed, with what it has logged since the last call. Call it
 // while the programs are idle.
-func (all testLogs) failure() []record {
-	for _, l := range all {
+func (tl testLogs) failure() []record {
+	for _, l := range tl {
 		added := (*l.text)[l.seen:]
 		l.seen = len(*l.text)
 		if !*l.failed {

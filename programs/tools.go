@@ -14,14 +14,14 @@ import (
 )
 
 // writeCoverage writes the counters of the process with a life, or of the hub, for go test -cover.
-func (k *kernel) writeCoverage(life int32) {
+func (k *kernel) writeCoverage(incarnation int32) {
 	if !k.options.Cover {
 		return
 	}
-	folder := filepath.Join(coverFolder, fmt.Sprint(life))
-	err := os.MkdirAll(folder, 0o755)
+	dir := filepath.Join(coverDir, fmt.Sprint(incarnation))
+	err := os.MkdirAll(dir, 0o755)
 	if err == nil {
-		err = coverage.LabWrite(folder)
+		err = coverage.LabWrite(dir)
 	}
 	if err != nil {
 		fmt.Fprintln(os.Stderr, "-cover:", err)
@@ -36,7 +36,7 @@ func (k *kernel) awaitDebugger(now time.Duration, commands []record) {
 		return
 	}
 	boots := slices.ContainsFunc(commands, func(r record) bool { return r.Kind == boot && r.ID == uint64(stop.Machine) })
-	if !boots && !slices.ContainsFunc(k.lives, func(l *life) bool { return l != nil && l.machine.id == stop.Machine && !l.ended }) {
+	if !boots && !slices.ContainsFunc(k.incarnations, func(inc *incarnation) bool { return inc != nil && inc.machine.id == stop.Machine && !inc.ended }) {
 		return
 	}
 	k.options.Debug.Machine = 0

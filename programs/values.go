@@ -18,39 +18,39 @@ var shortValue = regexp.MustCompile(`^v\d+$`)
 // withLongValues returns a client whose program gets longer values than the history has. It only recognizes
 // a value that comes back complete.
 func (c Cluster) withLongValues(seed uint64, do func(Operation) (any, error)) func(Operation) (any, error) {
-	most := c.ValueSize
-	if c.drawn.values {
-		most = pick(rand.New(rand.NewPCG(seed, valueStream)), 0, 300, 3000, 3000, 12_000)
+	maxLength := c.ValueSize
+	if c.randomized.values {
+		maxLength = pick(rand.New(rand.NewPCG(seed, valueStream)), 0, 300, 3000, 3000, 12_000)
 	}
-	if most == 0 {
+	if maxLength == 0 {
 		return do
 	}
 	return func(o Operation) (any, error) {
 		switch in := o.Input.(type) {
 		case linearizability.Write:
 			if value, ok := in.Value.(string); ok {
-				o.Input = linearizability.Write{Value: lengthen(value, most)}
+				o.Input = linearizability.Write{Value: lengthen(value, maxLength)}
 			}
 		case linearizability.Enqueue:
-			o.Input = linearizability.Enqueue{Value: lengthen(in.Value, most)}
+			o.Input = linearizability.Enqueue{Value: lengthen(in.Value, maxLength)}
 		case linearizability.Send:
-			o.Input = linearizability.Send{Value: lengthen(in.Value, most)}
+			o.Input = linearizability.Send{Value: lengthen(in.Value, maxLength)}
 		case linearizability.CompareAndSwap:
 			old, _ := in.Old.(string)
 			if value, ok := in.New.(string); ok && old != "" {
-				o.Input = linearizability.CompareAndSwap{Old: lengthen(old, most), New: lengthen(value, most)}
+				o.Input = linearizability.CompareAndSwap{Old: lengthen(old, maxLength), New: lengthen(value, maxLength)}
 			}
 		}
-		answer, err := do(o)
-		if long, ok := answer.(string); ok {
-			answer = shorten(long, most)
+		result, err := do(o)
+		if long, ok := result.(string); ok {
+			result = shorten(long, maxLength)
 		}
-		return answer, err
+		return result, err
 	}
 }
 
 // lengthen appends letters that depend only on the value, and are hard to compress.
-func lengthen(value string, most int) string {
+func lengthen(value string, maxLength int) string {
 	if !shortValue.MatchString(value) {
 		return value
 	}
@@ -58,17 +58,17 @@ func lengthen(value string, most int) string {
 	h.Write([]byte(value))
 	r := rand.New(rand.NewPCG(h.Sum64(), 0))
 	long := []byte(value)
-	for length := most - r.IntN(most/2+1); len(long) < length; {
+	for length := maxLength - r.IntN(maxLength/2+1); len(long) < length; {
 		long = append(long, byte('a'+r.Uint64()%26))
 	}
 	return string(long)
 }
 
 // shorten is the inverse of lengthen. It describes a value that is damaged.
-func shorten(long string, most int) string {
+func shorten(long string, maxLength int) string {
 	value := valueAtStart.FindString(long)
 	switch {
-	case value != "" && long == lengthen(value, most):
+	case value != "" && long == lengthen(value, maxLength):
 		return value
 	case value == "" && len(long) < 100:
 		return long

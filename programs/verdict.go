@@ -24,11 +24,11 @@ type verdict struct {
 const testFailed = "Test"
 
 // machineOf returns the machine of a life. What the invariant does counts as S1's.
-func (r *run) machineOf(life int32) node.ID {
-	if life == 0 || int(life) > len(r.machines) {
+func (r *run) machineOf(incarnation int32) node.ID {
+	if incarnation == 0 || int(incarnation) > len(r.machines) {
 		return 1
 	}
-	return r.machines[life-1]
+	return r.machines[incarnation-1]
 }
 
 // fail ends the run, unless it has failed before.
@@ -39,8 +39,8 @@ func (r *run) fail(id node.ID, invariant, detail string) {
 	}
 }
 
-// judge handles a record if it is about checks. These count even if their life has just ended.
-func (r *run) judge(one record) (handled bool) {
+// handleCheck handles a record if it is about checks. These count even if their life has just ended.
+func (r *run) handleCheck(one record) (handled bool) {
 	switch one.Kind {
 	case failed:
 		invariant, detail, _ := strings.Cut(string(one.Data), "\n")
@@ -68,12 +68,12 @@ func (r *run) Checking() bool {
 	if r.cluster.Check == nil || r.cluster.Step != nil || r.checked || r.clients == 0 {
 		return false
 	}
-	switch life := r.current[firstClient]; {
-	case r.lives[life] == nil || r.world.Paused(firstClient):
+	switch incarnation := r.current[firstClient]; {
+	case r.incarnations[incarnation] == nil || r.world.Paused(firstClient):
 		r.fail(firstClient, "Programs Run", "Check can't run, because C1 is down or paused; end its faults earlier")
-	case life != r.checker:
-		r.checker = life
-		r.lives[life].sendRecord(record{Kind: check})
+	case incarnation != r.checker:
+		r.checker = incarnation
+		r.incarnations[incarnation].sendRecord(record{Kind: check})
 	}
 	return true
 }
@@ -85,7 +85,7 @@ func (r *run) keepLogs() {
 	}
 	r.logs = make(map[string][]byte)
 	r.world.Observe(sim.ObserverFunc(func(e *sim.Event) {
-		if h := r.lives[r.current[e.Machine]]; h != nil && h.ended != "" {
+		if h := r.incarnations[r.current[e.Machine]]; h != nil && h.ended != "" {
 			r.log(e.Machine, "--- ends: "+h.ended)
 		} else {
 			r.log(e.Machine, "--- crashes")

@@ -46,7 +46,7 @@ const (
 	congested                   // the buffer of ID is full if Number is 1, and otherwise has room again
 	transmit                    // the datagram Data, which begins with the destination, is sent from port Number
 	syncing                     // sync ID begins
-	answer                      // the outcome of operation ID is Number, with Data
+	response                    // the outcome of operation ID is Number, with Data
 	exit                        // the program has ended, with Data as the reason and Number as its exit code
 	leads                       // the program leads in term ID, if Number is 1
 	output                      // the program has printed Data
@@ -69,7 +69,7 @@ var kindNames = map[kind]string{
 	listen: "listen", unlisten: "stop listening", dial: "connect", send: "send", shutdown: "send the end", hangUp: "close",
 	failed: "fail", reached: "reach an assertion", published: "publish", checked: "end Check",
 	abort: "reset", congested: "change its window",
-	transmit: "send a datagram", syncing: "sync", answer: "answer", exit: "exit", leads: "lead", output: "print",
+	transmit: "send a datagram", syncing: "sync", response: "answer", exit: "exit", leads: "lead", output: "print",
 	trapped: "reach a crash point",
 }
 
@@ -103,64 +103,64 @@ type batch struct {
 const never = time.Duration(1<<63 - 1)
 
 // pack encodes d, with the length in front.
-func (d batch) pack(b []byte) []byte {
-	b = append(b[:0], 0, 0, 0, 0)
-	b = binary.AppendUvarint(b, d.Turn)
-	b = binary.AppendVarint(b, int64(d.At))
-	for _, r := range d.All {
-		b = append(b, byte(r.Kind))
-		b = binary.AppendUvarint(b, uint64(r.Life))
-		b = binary.AppendUvarint(b, r.ID)
-		b = binary.AppendVarint(b, r.Number)
-		b = binary.AppendUvarint(b, r.Goroutine)
-		b = binary.AppendUvarint(b, r.Function)
-		b = binary.AppendUvarint(b, uint64(len(r.Data)))
-		b = append(b, r.Data...)
+func (b batch) pack(buf []byte) []byte {
+	buf = append(buf[:0], 0, 0, 0, 0)
+	buf = binary.AppendUvarint(buf, b.Turn)
+	buf = binary.AppendVarint(buf, int64(b.At))
+	for _, r := range b.All {
+		buf = append(buf, byte(r.Kind))
+		buf = binary.AppendUvarint(buf, uint64(r.Life))
+		buf = binary.AppendUvarint(buf, r.ID)
+		buf = binary.AppendVarint(buf, r.Number)
+		buf = binary.AppendUvarint(buf, r.Goroutine)
+		buf = binary.AppendUvarint(buf, r.Function)
+		buf = binary.AppendUvarint(buf, uint64(len(r.Data)))
+		buf = append(buf, r.Data...)
 	}
-	binary.LittleEndian.PutUint32(b, uint32(len(b)-4))
-	return b
+	binary.LittleEndian.PutUint32(buf, uint32(len(buf)-4))
+	return buf
 }
 
-var errCut = errors.New("a record ends too early")
+var errTruncated = errors.New("a record ends too early")
 
 // unpack decodes what pack wrote, without the length. The records keep parts of b.
-func unpack(b []byte) (d batch, err error) {
+func unpack(buf []byte) (b batch, err error) {
 	signed := func() int64 {
-		v, n := binary.Varint(b)
+		v, n := binary.Varint(buf)
 		if n <= 0 {
-			err = errCut
+			err = errTruncated
 			return 0
 		}
-		b = b[n:]
+		buf = buf[n:]
 		return v
 	}
 	unsigned := func() uint64 {
-		v, n := binary.Uvarint(b)
+		v, n := binary.Uvarint(buf)
 		if n <= 0 {
-			err = errCut
+			err = errTruncated
 			return 0
 		}
-		b = b[n:]
+		buf = buf[n:]
 		return v
 	}
-	d.Turn, d.At = unsigned(), time.Duration(signed())
-	for err == nil && len(b) > 0 {
-		r := record{Kind: kind(b[0])}
-		b = b[1:]
+	b.Turn, b.At = unsigned(), time.Duration(signed())
+	for err == nil && len(buf) > 0 {
+		r := record{Kind: kind(buf[0])}
+		buf = buf[1:]
 		r.Life = int32(unsigned())
 		r.ID = unsigned()
 		r.Number = signed()
 		r.Goroutine, r.Function = unsigned(), unsigned()
 		length := unsigned()
-		if length > uint64(len(b)) {
-			err = errCut
+		if length > uint64(len(buf)) {
+			err = errTruncated
 		}
 		if err == nil {
-			r.Data, b = b[:length:length], b[length:]
-			d.All = append(d.All, r)
+			r.Data, buf = buf[:length:length], buf[length:]
+			b.All = append(b.All, r)
 		}
 	}
-	return d, err
+	return b, err
 }
 
 // receive reads what pack wrote.
@@ -171,7 +171,7 @@ func receive(r io.Reader) (batch, error) {
 	}
 	b := make([]byte, binary.LittleEndian.Uint32(head[:]))
 	if _, err := io.ReadFull(r, b); err != nil {
-		return batch{}, fmt.Errorf("%w: %w", errCut, err)
+		return batch{}, fmt.Errorf("%w: %w", errTruncated, err)
 	}
 	return unpack(b)
 }

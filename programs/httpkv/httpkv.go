@@ -149,7 +149,7 @@ func (c *client) perform(o programs.Operation) (any, error) {
 		}
 		return value, nil
 	case linearizability.Write:
-		_, err := c.ask(c.write, key, fmt.Sprint(input.Value))
+		_, err := c.do(c.write, key, fmt.Sprint(input.Value))
 		return nil, err
 	}
 	return nil, fmt.Errorf("httpkv.Store can't perform %v; use a workload of reads and writes, or a Client of your own", o.Input)
@@ -157,7 +157,7 @@ func (c *client) perform(o programs.Operation) (any, error) {
 
 // get returns the value of a key, or "".
 func (c *client) get(key string) (string, error) {
-	body, err := c.ask(c.read, key, "")
+	body, err := c.do(c.read, key, "")
 	if err != nil || body == "" || c.field == "" {
 		return body, err
 	}
@@ -180,23 +180,23 @@ func (c *client) get(key string) (string, error) {
 	return text, nil
 }
 
-// ask makes a request, and returns the body of the answer. After an error, the next request of this kind
+// do makes a request, and returns the body of the answer. After an error, the next request of this kind
 // goes to the next server.
-func (c *client) ask(r *request, key, value string) (body string, err error) {
+func (c *client) do(r *request, key, value string) (body string, err error) {
 	server := r.server.Load()
 	address := "http://" + c.servers[server%int64(len(c.servers))] + fill(r.path, url.QueryEscape(key), url.QueryEscape(value))
-	a, err := c.send(r.method, address, fill(r.body, key, value))
-	text := fmt.Sprint(a.status, " ", a.body)
+	resp, err := c.send(r.method, address, fill(r.body, key, value))
+	text := fmt.Sprint(resp.status, " ", resp.body)
 	switch {
 	case err != nil:
 	case c.notLeader.MatchString(text):
-		err = programs.NoEffect(a.asError())
+		err = programs.NoEffect(resp.asError())
 	case r == c.read && c.notFound.MatchString(text):
 		return "", nil
-	case a.status/100 != 2:
-		err = a.asError()
+	case resp.status/100 != 2:
+		err = resp.asError()
 	default:
-		return a.body, nil
+		return resp.body, nil
 	}
 	r.server.CompareAndSwap(server, server+1) // unless another operation has done so
 	return "", err
@@ -206,50 +206,50 @@ func fill(template, key, value string) string {
 	return strings.NewReplacer("{key}", key, "{value}", value).Replace(template)
 }
 
-// answer is what a server has answered to a request.
-type answer struct {
+// reply is what a server has answered to a request.
+type reply struct {
 	request string // its method and URL
 	status  int
 	body    string
 }
 
-func (a answer) asError() error {
-	return fmt.Errorf("%.100s: %d %s: %.200s", a.request, a.status, http.StatusText(a.status), a.body)
+func (r reply) asError() error {
+	return fmt.Errorf("%.100s: %d %s: %.200s", r.request, r.status, http.StatusText(r.status), r.body)
 }
 
-// mostRedirects is more than a cluster with a leader needs.
-const mostRedirects = 5
+// maxRedirects is more than a cluster with a leader needs.
+const maxRedirects = 5
 
 // send sends a request, and again to where it is redirected.
-func (c *client) send(method, address, body string) (a answer, err error) {
-	for range mostRedirects {
+func (c *client) send(method, address, body string) (resp reply, err error) {
+	for range maxRedirects {
 		request, err := http.NewRequest(method, address, strings.NewReader(body))
 		if err != nil {
-			return a, err
+			return resp, err
 		}
 		if body != "" {
 			request.Header.Set("Content-Type", contentType(body))
 		}
 		response, err := c.http.Do(request)
 		if failed, ok := errors.AsType[*net.OpError](err); ok && failed.Op == "dial" {
-			return a, programs.NoEffect(err)
+			return resp, programs.NoEffect(err)
 		}
 		if err != nil {
-			return a, err
+			return resp, err
 		}
 		text, err := io.ReadAll(response.Body)
 		response.Body.Close()
-		a = answer{method + " " + address, response.StatusCode, strings.TrimRight(string(text), "\r\n")}
+		resp = reply{method + " " + address, response.StatusCode, strings.TrimRight(string(text), "\r\n")}
 		to, missing := response.Location()
-		if missing != nil || !isRedirect(a.status) {
-			return a, err
+		if missing != nil || !isRedirect(resp.status) {
+			return resp, err
 		}
 		if to.Path == "" || to.Path == "/" && to.RawQuery == "" { // it only names the leader
 			to = to.ResolveReference(&url.URL{Path: request.URL.Path, RawQuery: request.URL.RawQuery})
 		}
 		address = to.String()
 	}
-	return a, programs.NoEffect(fmt.Errorf("too many redirects: %w", a.asError()))
+	return resp, programs.NoEffect(fmt.Errorf("too many redirects: %w", resp.asError()))
 }
 
 // isRedirect leaves out 303, which says that the request has been performed.

@@ -21,12 +21,12 @@ func slicesOf(groups ...[]change) (all []change) {
 }
 
 // insert is a change that adds text behind a line.
-func insert(name, file, behind, text string) change {
-	return change{name: name, file: file, old: behind, new: text, after: true}
+func insert(name, file, anchor, text string) change {
+	return change{name: name, file: file, old: anchor, new: text, after: true}
 }
 
-// exchange is a change that replaces text.
-func exchange(name, file, old, new string) change {
+// replaceText is a change that replaces text.
+func replaceText(name, file, old, new string) change {
 	return change{name: name, file: file, old: old, new: new}
 }
 
@@ -35,10 +35,10 @@ func exchange(name, file, old, new string) change {
 var random = []change{
 	insert("random numbers from the seed", "runtime/rand.go", "func rand() uint64 {\n",
 		"\tif gp := getg(); gp.goid == 1 || labOn && gp.bubble != nil {\n\t\treturn labNext() ^ labNoise()\n\t}\n"),
-	exchange("constant hash seeds", "runtime/rand.go", "\tglobalRand.state.Init(*seed)\n",
+	replaceText("constant hash seeds", "runtime/rand.go", "\tglobalRand.state.Init(*seed)\n",
 		"\tclear(seed[:])\n\tseed[0] = 1\n\tglobalRand.state.Init(*seed)\n"),
-	exchange("select from the seed", "runtime/select.go", "cheaprandn(uint32(norder + 1))", "labRandn(uint32(norder + 1))"),
-	exchange("order of simultaneous timers from the seed", "runtime/time.go", "t.rand = cheaprand()", "t.rand = labRandn(1<<32 - 1)"),
+	replaceText("select from the seed", "runtime/select.go", "cheaprandn(uint32(norder + 1))", "labRandn(uint32(norder + 1))"),
+	replaceText("order of simultaneous timers from the seed", "runtime/time.go", "t.rand = cheaprand()", "t.rand = labRandn(1<<32 - 1)"),
 	insert("constant random bytes during initialisation", "crypto/internal/sysrand/rand.go", "func Read(b []byte) {\n",
 		"\tif labRead(b) {\n\t\treturn\n\t}\n"),
 }
@@ -54,19 +54,19 @@ var scheduling = []change{
 	insert("priorities of goroutines", "runtime/proc.go", "func runqget(pp *p) (gp *g, inheritTime bool) {\n",
 		"\tif labTest.on {\n\t\tlabChoose(pp)\n\t} else if labRanked {\n\t\tlabPromote(pp)\n\t}\n"),
 	insert("no preemption by real time", "runtime/proc.go", "func retake(now int64) uint32 {\n", "\tif labOn {\n\t\treturn 0\n\t}\n"),
-	exchange("no time slices", "runtime/proc.go", "const forcePreemptNS = 10 * 1000 * 1000", "const forcePreemptNS = 1 << 60"),
+	replaceText("no time slices", "runtime/proc.go", "const forcePreemptNS = 10 * 1000 * 1000", "const forcePreemptNS = 1 << 60"),
 	insert("no scavenging by real time", "runtime/mgcscavenge.go", "func (s *scavengerState) wake() {\n", "\tif labOn {\n\t\treturn\n\t}\n"),
 	// Goroutines outside the bubble affect this count too.
-	exchange("no regular look into the global queue", "runtime/proc.go", "if pp.schedtick%61 == 0 && ", "if !labOn && pp.schedtick%61 == 0 && "),
-	exchange("different schedules for different seeds", "runtime/proc.go", "if randomizeScheduler && next && randn(2) == 0 {",
+	replaceText("no regular look into the global queue", "runtime/proc.go", "if pp.schedtick%61 == 0 && ", "if !labOn && pp.schedtick%61 == 0 && "),
+	replaceText("different schedules for different seeds", "runtime/proc.go", "if randomizeScheduler && next && randn(2) == 0 {",
 		"if labOn && next && gp.bubble != nil && labNext()&3 == 0 {"),
-	exchange("no shuffling by -race", "runtime/proc.go", "const randomizeScheduler = raceenabled", "const randomizeScheduler = false"),
+	replaceText("no shuffling by -race", "runtime/proc.go", "const randomizeScheduler = raceenabled", "const randomizeScheduler = false"),
 	insert("goroutines belong to machines", "runtime/runtime2.go", "\tbubble  *synctestBubble\n", "\tmachine int32 // of the simulator\n"),
 	insert("goroutines inherit their machine", "runtime/proc.go", "\t\tnewg.bubble = callergp.bubble\n", "\t\tnewg.machine = callergp.machine\n"),
 	insert("paused and ended machines", "runtime/proc.go", "func ready(gp *g, traceskip int, next bool) {\n",
 		"\tif gp.machine != 0 && labHolds(gp) {\n\t\treturn\n\t}\n"),
 	insert("panics name their machine", "runtime/panic.go", "func fatalpanic(msgs *_panic) {\n", "\tlabPanics()\n"),
-	exchange("functions of timers belong to machines", "time/sleep.go", "return newTimer(when(d), 0, goFunc, f, nil)", "return newTimer(when(d), 0, goFunc, labBind(f), nil)"),
+	replaceText("functions of timers belong to machines", "time/sleep.go", "return newTimer(when(d), 0, goFunc, f, nil)", "return newTimer(when(d), 0, goFunc, labBind(f), nil)"),
 	// Programs sleep while they hold locks, and wait on channels of packages.
 	insert("waiting for locks is idle", "runtime/runtime2.go", "\twaitReasonSynctestSelect:        true,\n",
 		"\twaitReasonSyncMutexLock: true, waitReasonSyncRWMutexRLock: true, waitReasonSyncRWMutexLock: true,\n"+
@@ -98,7 +98,7 @@ var clocks = []change{
 		"\twhen, period = labStretch(when, period)\n"),
 	insert("constant time during initialisation", "runtime/time.go", "func time_runtimeNow() (sec int64, nsec int32, mono int64) {\n",
 		"\tif getg().goid == 1 {\n\t\treturn labDate(), 0, labDate() * 1e9\n\t}\n"),
-	exchange("monotonic time does not depend on the start", "time/time.go", "var startNano int64 = runtimeNano() - 1", "var startNano int64 = 1"),
+	replaceText("monotonic time does not depend on the start", "time/time.go", "var startNano int64 = runtimeNano() - 1", "var startNano int64 = 1"),
 }
 
 // inSocket lets a method of netFD use the simulator's socket, if there is one.
@@ -153,8 +153,8 @@ var defaults = []change{
 	insert("connections of http.DefaultTransport", "net/http/transport.go", "\treturn connectMethodKey{\n", "\t\tmachine: labMachine(),\n"),
 	insert("http.DefaultServeMux", "net/http/server.go", "func (mux *ServeMux) registerErr(patstr string, handler Handler) error {\n", "\tmux = mux.labRegister(patstr, handler)\n"),
 	insert("http.DefaultServeMux", "net/http/server.go", "func (mux *ServeMux) findHandler(r *Request) (h Handler, patStr string, _ *pattern, matches []string) {\n", "\tmux = mux.lab()\n"),
-	exchange("rpc.DefaultServer", "net/rpc/server.go", "server.serviceMap.LoadOrStore(", "server.lab().serviceMap.LoadOrStore("),
-	exchange("rpc.DefaultServer", "net/rpc/server.go", "server.serviceMap.Load(", "server.lab().serviceMap.Load("),
+	replaceText("rpc.DefaultServer", "net/rpc/server.go", "server.serviceMap.LoadOrStore(", "server.lab().serviceMap.LoadOrStore("),
+	replaceText("rpc.DefaultServer", "net/rpc/server.go", "server.serviceMap.Load(", "server.lab().serviceMap.Load("),
 }
 
 // files lets the simulator take part in the system calls of programs: it decides where paths lead, what
@@ -166,7 +166,7 @@ var files = []change{
 	insert("no copying by the kernel", "os/zero_copy_linux.go", "func (f *File) writeTo(w io.Writer) (written int64, handled bool, err error) {\n", notHandled),
 	insert("no copying by the kernel", "os/zero_copy_linux.go", "func (f *File) readFrom(r io.Reader) (written int64, handled bool, err error) {\n", notHandled),
 	insert("environments of machines", "syscall/env_unix.go", "func runtime_envs() []string // in package runtime\n", "\nfunc copyenv() {\n\tcopyOnce()\n\tlabSwapEnvironment()\n}\n"),
-	exchange("environments of machines", "syscall/env_unix.go", "var copyenv = sync.OnceFunc(", "var copyOnce = sync.OnceFunc("),
+	replaceText("environments of machines", "syscall/env_unix.go", "var copyenv = sync.OnceFunc(", "var copyOnce = sync.OnceFunc("),
 	insert("the same memory everywhere", "syscall/zsyscall_linux_ARCH.go", "func Sysinfo(info *Sysinfo_t) (err error) {\n",
 		"\tif LabCall != nil {\n\t\t*info = labMemory\n\t\treturn nil\n\t}\n"),
 }
@@ -185,5 +185,5 @@ var system = []change{
 	insert("end of a program", "os/proc.go", "func Exit(code int) {\n", "\tif LabExit != nil {\n\t\tLabExit(code)\n\t}\n"),
 	insert("no other programs", "os/exec_posix.go", "func startProcess(name string, argv []string, attr *ProcAttr) (p *Process, err error) {\n",
 		"\tif LabExit != nil {\n\t\treturn nil, &PathError{Op: \"fork/exec\", Path: name, Err: errLabStart}\n\t}\n"),
-	exchange("simulated process ID", "os/exec.go", "func Getpid() int { return syscall.Getpid() }", "func Getpid() int { return labPid() }"),
+	replaceText("simulated process ID", "os/exec.go", "func Getpid() int { return syscall.Getpid() }", "func Getpid() int { return labPid() }"),
 }

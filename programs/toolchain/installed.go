@@ -17,12 +17,12 @@ import (
 type Go struct{ Root, Version string }
 
 // Installed returns the toolchain of the go command in the path.
-func Installed() (Go, error) { return askGo(context.Background()) }
+func Installed() (Go, error) { return queryGo(context.Background()) }
 
 var errNoGo = errors.New("this needs the go command, which is not in the PATH; install it from https://go.dev/dl")
 
-// askGo returns the toolchain that the go command in the path uses with more variables in its environment.
-func askGo(ctx context.Context, env ...string) (Go, error) {
+// queryGo returns the toolchain that the go command in the path uses with more variables in its environment.
+func queryGo(ctx context.Context, env ...string) (Go, error) {
 	c := exec.CommandContext(ctx, "go", "env", "GOROOT", "GOVERSION")
 	c.Env = append(os.Environ(), env...)
 	out, err := outputOf(c)
@@ -51,20 +51,20 @@ func outputOf(c *exec.Cmd) (string, error) {
 // OutsideModuleCache returns the toolchain with a Root to which an overlay can apply. The go command
 // downloads toolchains into the module cache, and allows no overlay there. Such a toolchain gets a
 // symbolic link in the folder.
-func (g Go) OutsideModuleCache(folder string) (Go, error) {
+func (g Go) OutsideModuleCache(dir string) (Go, error) {
 	out, err := outputOf(g.Command(context.Background(), "env", "GOMODCACHE"))
 	if err != nil { // other releases don't know our experiment
 		return g, cmp.Or(g.checkRelease(), fmt.Errorf("go env GOMODCACHE: %w", err))
 	}
-	below, err := filepath.Rel(out, g.Root)
-	if err != nil || !filepath.IsLocal(below) {
+	rel, err := filepath.Rel(out, g.Root)
+	if err != nil || !filepath.IsLocal(rel) {
 		return g, nil
 	}
-	if err := os.MkdirAll(folder, 0o755); err != nil {
+	if err := os.MkdirAll(dir, 0o755); err != nil {
 		return g, err
 	}
 	hash := sha256.Sum256([]byte(g.Root))
-	link := filepath.Join(folder, fmt.Sprintf("goroot-%x", hash[:8]))
+	link := filepath.Join(dir, fmt.Sprintf("goroot-%x", hash[:8]))
 	if err := os.Symlink(g.Root, link); err != nil && !errors.Is(err, os.ErrExist) {
 		return g, fmt.Errorf("the go command has downloaded %s, and Quorumlab can't link to it; install that release from go.dev/dl: %w", g.Version, err)
 	}

@@ -29,34 +29,34 @@ var added embed.FS
 
 // Overlay writes an overlay for the toolchain to a folder, and returns the path of its overlay.json.
 // The path depends on the content and on Root, so an overlay that exists is used again.
-func (g Go) Overlay(folder string) (string, error) {
-	return g.overlay(folder, changes, "*")
+func (g Go) Overlay(dir string) (string, error) {
+	return g.overlay(dir, changes, "*")
 }
 
 // PortableOverlay is like [Go.Overlay], but only for time, random numbers and goroutines. It applies on every
 // operating system and architecture. Files stay real, and there are no sockets.
-func (g Go) PortableOverlay(folder string) (string, error) {
-	return g.overlay(folder, slicesOf(portable, noSockets), portableFiles...)
+func (g Go) PortableOverlay(dir string) (string, error) {
+	return g.overlay(dir, slicesOf(portable, noSockets), portableFiles...)
 }
 
 // overlay writes an overlay with some changes, and the added files that match a pattern.
-func (g Go) overlay(folder string, changes []change, patterns ...string) (string, error) {
+func (g Go) overlay(dir string, changes []change, patterns ...string) (string, error) {
 	files, err := g.generate(changes, patterns)
 	if err := errors.Join(g.checkRelease(), err); err != nil {
 		return "", err
 	}
 	g.addRoot(files)
-	folder = filepath.Join(folder, "overlay-"+sum(files))
-	list := filepath.Join(folder, "overlay.json")
+	dir = filepath.Join(dir, "overlay-"+sum(files))
+	list := filepath.Join(dir, "overlay.json")
 	if _, err := os.Stat(list); err == nil {
 		return list, nil
 	}
-	if err := os.MkdirAll(folder, 0o755); err != nil {
+	if err := os.MkdirAll(dir, 0o755); err != nil {
 		return "", err
 	}
 	replace := make(map[string]string)
 	for name, text := range files {
-		path := filepath.Join(folder, strings.ReplaceAll(name, "/", "_"))
+		path := filepath.Join(dir, strings.ReplaceAll(name, "/", "_"))
 		if err := replaceFile(path, text); err != nil {
 			return "", err
 		}
@@ -106,8 +106,8 @@ func (g Go) generate(changes []change, patterns []string) (map[string][]byte, er
 		if err != nil {
 			return nil, err
 		}
-		folder, subject, _ := strings.Cut(strings.TrimSuffix(filepath.Base(name), ".go.txt"), ".")
-		files[strings.ReplaceAll(folder, "_", "/")+"/quorumlab"+subject+".go"] = text
+		dir, subject, _ := strings.Cut(strings.TrimSuffix(filepath.Base(name), ".go.txt"), ".")
+		files[strings.ReplaceAll(dir, "_", "/")+"/quorumlab"+subject+".go"] = text
 	}
 	return files, nil
 }

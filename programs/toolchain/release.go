@@ -14,23 +14,23 @@ import (
 // releases are those that the overlay is tested with, the oldest first. .ci/run tests each of them.
 var releases = []string{"1.26", "1.27"}
 
-// substitute replaces a Go that doesn't work. It is of the newest release, which accepts the most modules.
-const substitute = "go1.27.3"
+// fallbackVersion replaces a Go that doesn't work. It is of the newest release, which accepts the most modules.
+const fallbackVersion = "go1.27.3"
 
-// oldestOnLinux is the first release in which an overlay can add a package to the standard library. On Linux,
+// minLinuxVersion is the first release in which an overlay can add a package to the standard library. On Linux,
 // quorumlab test adds its kernel that way.
-const oldestOnLinux = "1.26.5"
+const minLinuxVersion = "1.26.5"
 
 // Supported returns a toolchain to which the overlay applies, and which can build a module with the given go
 // line, such as "1.22". That is [Installed] if possible. Otherwise the go command gets one through GOTOOLCHAIN,
 // which may download it, and the note tells the user so.
 func Supported(ctx context.Context, goLine string) (g Go, note string, err error) {
-	installed, err := askGo(ctx)
+	installed, err := queryGo(ctx)
 	if errors.Is(err, errNoGo) {
 		return Go{}, "", err
 	}
 	if err != nil { // it may have failed to get the toolchain that go.mod names
-		installed, err = askGo(ctx, "GOTOOLCHAIN=local")
+		installed, err = queryGo(ctx, "GOTOOLCHAIN=local")
 	}
 	if err != nil {
 		return Go{}, "", err
@@ -42,29 +42,29 @@ func Supported(ctx context.Context, goLine string) (g Go, note string, err error
 		reason = installed.describeUnsupported()
 	case !installed.accepts(goLine):
 		reason = fmt.Sprintf("your go.mod needs Go %s, but the go command is %s", goLine, installed.Version)
-	case runtime.GOOS == "linux" && !installed.accepts(oldestOnLinux):
-		reason = fmt.Sprintf("on Linux, this needs Go %s or later, but the go command is %s", oldestOnLinux, installed.Version)
+	case runtime.GOOS == "linux" && !installed.accepts(minLinuxVersion):
+		reason = fmt.Sprintf("on Linux, this needs Go %s or later, but the go command is %s", minLinuxVersion, installed.Version)
 	default:
 		return installed, "", nil
 	}
-	if !(Go{Version: substitute}).accepts(goLine) {
+	if !(Go{Version: fallbackVersion}).accepts(goLine) {
 		return Go{}, "", fmt.Errorf("your go.mod needs Go %s, but this version of Quorumlab would use %s. In your module, type: go mod edit -go %s -toolchain none",
-			goLine, substitute, releases[0])
+			goLine, fallbackVersion, releases[0])
 	}
-	g, err = getSubstitute(ctx)
+	g, err = fetchFallback(ctx)
 	if err != nil {
-		return Go{}, "", fmt.Errorf("%s, and it could not switch to %s: %w\n%s", reason, substitute, err, adviceToInstall)
+		return Go{}, "", fmt.Errorf("%s, and it could not switch to %s: %w\n%s", reason, fallbackVersion, err, adviceToInstall)
 	}
 	return g, fmt.Sprintf("These runs use %s, through GOTOOLCHAIN: %s.", g.Version, reason), nil
 }
 
 // adviceToInstall needs no GOTOOLCHAIN, which Go has only had since 1.21.
-const adviceToInstall = "Install " + substitute + " from https://go.dev/dl, and put its bin folder first in PATH. On Linux and macOS, type:\n" +
+const adviceToInstall = "Install " + fallbackVersion + " from https://go.dev/dl, and put its bin folder first in PATH. On Linux and macOS, type:\n" +
 	"\texport PATH=/usr/local/go/bin:$PATH"
 
-func getSubstitute(ctx context.Context) (Go, error) {
-	g, err := askGo(ctx, "GOTOOLCHAIN="+substitute)
-	if err == nil && g.number() != substitute {
+func fetchFallback(ctx context.Context) (Go, error) {
+	g, err := queryGo(ctx, "GOTOOLCHAIN="+fallbackVersion)
+	if err == nil && g.number() != fallbackVersion {
 		return Go{}, errors.New("it ignores GOTOOLCHAIN")
 	}
 	return g, err
@@ -94,5 +94,5 @@ func (g Go) checkRelease() error {
 	if g.isSupported() {
 		return nil
 	}
-	return fmt.Errorf("%s. Put GOTOOLCHAIN=%s before your command in bash or zsh, and Go downloads that release", g.describeUnsupported(), substitute)
+	return fmt.Errorf("%s. Put GOTOOLCHAIN=%s before your command in bash or zsh, and Go downloads that release", g.describeUnsupported(), fallbackVersion)
 }

@@ -41,8 +41,8 @@ var noSockets = []change{
 var testOrder = []change{
 	atStart("order of a test's goroutines", "runtime/proc.go", "runqput(pp *p, gp *g, next bool)", "if labTest.on { labEnqueue(gp); next = false }"),
 	atStart("order of a test's goroutines", "runtime/proc.go", "execute(gp *g, inheritTime bool)", "labExecute(gp)"),
-	exchange("other random numbers", "math/rand/rng.go", "\treturn uint64(x)\n", "\treturn uint64(x) ^ labNoise()\n"),
-	exchange("other random numbers", "math/rand/v2/pcg.go", "\treturn hi\n", "\treturn hi ^ labNoise()\n"),
+	replaceText("other random numbers", "math/rand/rng.go", "\treturn uint64(x)\n", "\treturn uint64(x) ^ labNoise()\n"),
+	replaceText("other random numbers", "math/rand/v2/pcg.go", "\treturn hi\n", "\treturn hi ^ labNoise()\n"),
 }
 
 // atStart adds a statement to the first line of a function, so that the numbers of the lines stay the same.
@@ -129,7 +129,7 @@ func testSystemCalls() (all []change) {
 		}
 	}
 	for _, file := range []string{"syscall/syscall_unix.go", "syscall/syscall_linux.go"} {
-		all = append(all, exchange(name, file, "\npackage syscall\n", "\npackage syscall; import labsys \"internal/runtime/sys\"\n"))
+		all = append(all, replaceText(name, file, "\npackage syscall\n", "\npackage syscall; import labsys \"internal/runtime/sys\"\n"))
 	}
 	point := fmt.Sprintf("labTestPoint(labsys.GetCallerPC(), %d)", call)
 	in("syscall_unix.go", point, "Read(fd int, p []byte) (n int, err error)", "Write(fd int, p []byte) (n int, err error)",
@@ -147,7 +147,7 @@ func testSystemCalls() (all []change) {
 
 // testPipes lets virtual time pass while a goroutine waits for an os.Pipe.
 var testPipes = []change{
-	exchange("pipes of tests", "runtime/synctest.go", "\t\tlabIdle()\n", "\t\tif labPollFiles() {\n\t\t\tlock(&bubble.mu)\n\t\t\tcontinue\n\t\t}\n\t\tlabIdle()\n"),
+	replaceText("pipes of tests", "runtime/synctest.go", "\t\tlabIdle()\n", "\t\tif labPollFiles() {\n\t\t\tlock(&bubble.mu)\n\t\t\tcontinue\n\t\t}\n\t\tlabIdle()\n"),
 	atStart("pipes of tests", "runtime/netpoll_epoll.go", "netpoll(delay int64) (gList, int32)", onlyPoller),
 	atStart("pipes of tests", "runtime/netpoll_kqueue.go", "netpoll(delay int64) (gList, int32)", onlyPoller),
 	atStart("pipes of tests", "runtime/netpoll.go", "poll_runtime_pollSetDeadline(pd *pollDesc, d int64, mode int)",
@@ -164,7 +164,7 @@ const onlyPoller = "if labTest.on && getg() != labPoller.ptr() { if delay != 0 {
 var testWork = []change{
 	atStart("work takes time", "runtime/malloc.go", "mallocgcLarge(size uintptr, typ *_type, needzero bool) (unsafe.Pointer, uintptr)", "labChargeMemory(size)"),
 	// Otherwise the moments of collections would decide what is allocated.
-	exchange("work takes time", "runtime/mgc.go", "\tif poolcleanup != nil {\n", "\tif poolcleanup != nil && (!labTest.on || labTest.collect) {\n"),
+	replaceText("work takes time", "runtime/mgc.go", "\tif poolcleanup != nil {\n", "\tif poolcleanup != nil && (!labTest.on || labTest.collect) {\n"),
 	costs("encoding/gob/encoder.go", "NewEncoder(w io.Writer) *Encoder", 20*time.Microsecond),
 	costs("encoding/gob/decoder.go", "NewDecoder(r io.Reader) *Decoder", 150*time.Microsecond),
 	costs("encoding/gob/encode.go", "(state *encoderState) encodeUint(x uint64)", 150*time.Nanosecond),
