@@ -4,7 +4,7 @@ package quorumlab
 
 import "embed"
 
-// Source has everything that the command is built from. The command builds it with planted bugs.
+// Source contains the source code of the quorumlab command, which recompiles it with planted bugs.
 //
 //go:embed [^.]*.go
 //go:embed cmd/play/[^.]*.go
@@ -500,7 +500,7 @@ import "embed"
 //go:embed transactions/[^.]*.go
 var Source embed.FS
 
-// Exercises has the folder docs/exercises, with which the command grades.
+// Exercises contains the docs/exercises directory, which the quorumlab command uses for grading.
 //
 //go:embed docs/exercises/README.md
 //go:embed docs/exercises/acceptor/README.md
@@ -529,7 +529,7 @@ var Source embed.FS
 //go:embed docs/exercises/raft/paper/[^.]*.go
 var Exercises embed.FS
 
-// Docs has the manual and the course. The command makes a site of them, and of the pages in Exercises.
+// Docs contains the manual and the course. Together with the pages in Exercises, they form the site.
 //
 //go:embed docs/README.md
 //go:embed docs/course/01-one-message.md

@@ -17,7 +17,7 @@ import (
 
 func main() {
 	if len(os.Args) != 2 {
-		log.Fatal("type go run .ci/goroot.go FOLDER")
+		log.Fatal("usage: go run .ci/goroot.go DIR")
 	}
 	installed, err := toolchain.Installed()
 	if err != nil {

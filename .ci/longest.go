@@ -96,7 +96,7 @@ func (r *report) endPackage(end event) {
 
 func printLongest(what string, ends []event) {
 	slices.SortStableFunc(ends, func(a, b event) int { return cmp.Compare(b.Elapsed, a.Elapsed) })
-	fmt.Printf("\nThe longest %s:\n", what)
+	fmt.Printf("\nSlowest %s:\n", what)
 	for _, e := range ends[:min(shown, len(ends))] {
 		fmt.Printf("%7.1f s  %s %s\n", e.Elapsed, e.Package, e.Test)
 	}

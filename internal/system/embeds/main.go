@@ -31,7 +31,7 @@ type variable struct {
 var variables = []variable{
 	{
 		name:    "Source",
-		comment: "has everything that the command is built from. The command builds it with planted bugs.",
+		comment: "contains the source code of the quorumlab command, which recompiles it with planted bugs.",
 		roots: []string{
 			"go.mod", "go.sum", "source.go",
 			"cmd", "host", "internal", "lab", "linearizability", "mq", "node", "paxos", "play", "plots",
@@ -42,12 +42,12 @@ var variables = []variable{
 	},
 	{
 		name:    "Exercises",
-		comment: "has the folder docs/exercises, with which the command grades.",
+		comment: "contains the docs/exercises directory, which the quorumlab command uses for grading.",
 		roots:   []string{"docs/exercises"},
 	},
 	{
 		name:    "Docs",
-		comment: "has the manual and the course. The command makes a site of them, and of the pages in Exercises.",
+		comment: "contains the manual and the course. Together with the pages in Exercises, they form the site.",
 		roots:   []string{"docs"},
 		except:  []string{"docs/exercises", "docs/jobs", "docs/nightly"},
 	},
@@ -69,7 +69,7 @@ func main() {
 	log.SetFlags(0)
 	text, err := generate(os.DirFS("."))
 	if err != nil {
-		log.Fatalf("%v; run \"go generate .\" in the root of the module", err)
+		log.Fatalf("%v; run \"go generate .\" in the module root", err)
 	}
 	if err := os.WriteFile("source_files.go", []byte(text), 0o644); err != nil {
 		log.Fatal(err)

@@ -23,7 +23,7 @@ func SaveFolder(path string, write func(path string) error) error {
 		}
 		backup := backupName(path, number)
 		if err := os.Rename(path, backup); err != nil {
-			return fmt.Errorf("cannot keep a copy of %s: %w", path, err)
+			return fmt.Errorf("cannot back up %s: %w", path, err)
 		}
 		announce(path, backup)
 	}

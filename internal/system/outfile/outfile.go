@@ -83,7 +83,7 @@ func preserve(path string) (backup string, err error) {
 	case err != nil:
 		return "", err
 	case info.IsDir():
-		return "", fmt.Errorf("cannot write %s, because a folder has that name; rename the folder", path)
+		return "", fmt.Errorf("cannot write %s: a directory with that name exists; rename the directory", path)
 	case info.Mode().Perm()&0o200 == 0: // the user made it read-only
 	case isRecorded(path, checksum):
 		return "", nil
@@ -95,7 +95,7 @@ func preserve(path string) (backup string, err error) {
 func moveAside(path string) (string, error) {
 	backup, err := reserveName(path)
 	if err != nil {
-		return "", fmt.Errorf("cannot keep a copy of %s: %w", path, err)
+		return "", fmt.Errorf("cannot back up %s: %w", path, err)
 	}
 	err = os.Rename(path, backup)
 	if err == nil {
@@ -105,7 +105,7 @@ func moveAside(path string) (string, error) {
 	if errors.Is(err, fs.ErrNotExist) {
 		return "", nil // another process moved the file first
 	}
-	return "", fmt.Errorf("cannot keep a copy of %s: %w", path, err)
+	return "", fmt.Errorf("cannot back up %s: %w", path, err)
 }
 
 // reserveName creates an empty file with an unused backup name, such as index.old-1.html. It keeps
@@ -143,5 +143,5 @@ func moveBack(backup, path string) error {
 // announce tells the user that a file was renamed. It writes to standard error, because standard
 // output may be JSON.
 func announce(path, backup string) {
-	fmt.Fprintf(os.Stderr, "quorumlab: %q may have your own work, so it is kept as %q\n", filepath.ToSlash(path), filepath.ToSlash(backup))
+	fmt.Fprintf(os.Stderr, "quorumlab: %q may contain your changes, so it was renamed to %q\n", filepath.ToSlash(path), filepath.ToSlash(backup))
 }

@@ -25,7 +25,7 @@ type Journal struct {
 }
 
 // ErrLocked indicates that another process is already writing to the results file.
-var ErrLocked = errors.New("another process is writing to it; wait until it ends, or use a new file")
+var ErrLocked = errors.New("another process is writing to this file; wait for it to finish, or use a different file")
 
 // OpenJournal opens or creates a results file and locks it. It passes each existing line to read,
 // as [ReadLines] does, and read should return an error if the file belongs to a different command.
@@ -36,7 +36,7 @@ func OpenJournal(path string, header any, read func(line []byte) error) (*Journa
 		return nil, err
 	}
 	if info, err := os.Stat(path); err == nil && !info.Mode().IsRegular() { // reading could block forever
-		return nil, errors.New("it is not a regular file")
+		return nil, errors.New("not a regular file")
 	}
 	file, err := os.OpenFile(path, os.O_CREATE|os.O_RDWR|os.O_APPEND, 0o644)
 	if err != nil {
@@ -77,7 +77,7 @@ func (j *Journal) readSaved(read func(line []byte) error) (err error) {
 		return err
 	}
 	if !bytes.HasPrefix(j.header, bytes.TrimPrefix(partial, byteOrderMark)) {
-		return errors.New("line 1: not a file of results of this command; use a new file")
+		return errors.New("line 1: not a results file for this command; use a different file")
 	}
 	return nil
 }

@@ -14,11 +14,11 @@ type Missing struct {
 func (m Missing) String() string {
 	switch {
 	case m.Timed:
-		return m.Shard + " has not run for its whole time"
+		return m.Shard + " did not run for its full duration"
 	case m.Seeds > 0:
-		return fmt.Sprintf("%s lacks %d of its seeds", m.Shard, m.Seeds)
+		return fmt.Sprintf("%s is missing %d of its seeds", m.Shard, m.Seeds)
 	case m.Runs > 0:
-		return fmt.Sprintf("%s lacks %d of its runs", m.Shard, m.Runs)
+		return fmt.Sprintf("%s is missing %d of its runs", m.Shard, m.Runs)
 	}
-	return m.Shard + " lacks its results"
+	return m.Shard + " has no results"
 }

@@ -81,7 +81,7 @@ func (f Files) Read(paths []string, format string, add func(Results) error) erro
 		}
 	}
 	if !found {
-		return errors.New("all files are empty; run their commands again")
+		return errors.New("all results files are empty; rerun the commands that wrote them")
 	}
 	return nil
 }

@@ -44,8 +44,8 @@ func fromScheduler(count int, getenv func(string) string) (Shard, error) {
 			return s.shard(count, getenv)
 		}
 	}
-	return Shard{}, errors.New("auto works only in a Slurm array, a Kubernetes Indexed Job or a parallel job of GitLab; " +
-		"elsewhere, type the number of the part, as in 1/4")
+	return Shard{}, errors.New("auto requires a Slurm job array, a Kubernetes Indexed Job or a GitLab parallel job; " +
+		"otherwise, specify the shard number, such as 1/4")
 }
 
 func (s scheduler) shard(count int, getenv func(string) string) (Shard, error) {
@@ -53,12 +53,12 @@ func (s scheduler) shard(count int, getenv func(string) string) (Shard, error) {
 		count, _ = strconv.Atoi(getenv(s.count))
 	}
 	if count < 1 {
-		return Shard{}, errors.New("auto needs the number of parts here; type for example auto/8")
+		return Shard{}, errors.New("cannot determine the number of shards; specify it, such as auto/8")
 	}
 	index, err := strconv.Atoi(getenv(s.index))
 	found := Shard{Number: s.number(index, count), Count: count}
 	if err != nil || !found.Valid() {
-		return Shard{}, fmt.Errorf("%s is %q, but there are %d parts; start the job with %s",
+		return Shard{}, fmt.Errorf("%s is %q, which is out of range for %d shards; start the job with %s",
 			s.index, getenv(s.index), count, fmt.Sprintf(s.setting, count))
 	}
 	return found, nil

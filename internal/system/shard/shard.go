@@ -19,7 +19,7 @@ type Shard struct {
 const maxShards = 1_000_000
 
 // Usage is the help text for the --shard flag.
-const Usage = "run only part `I/N`; with auto/N, take I from Slurm, Kubernetes or GitLab"
+const Usage = "run only shard `I/N`; auto/N takes I from Slurm, Kubernetes or GitLab"
 
 func (s Shard) String() string { return fmt.Sprintf("%d/%d", s.Number, s.Count) }
 
@@ -32,7 +32,7 @@ func Parse(text string, getenv func(name string) string) (Shard, error) {
 	numberText, countText, hasCount := strings.Cut(text, "/")
 	count, err := strconv.Atoi(countText)
 	if hasCount && (err != nil || count < 1 || count > maxShards) {
-		return Shard{}, fmt.Errorf("%q is not of the form i/n, with n from 1 to %d", text, maxShards)
+		return Shard{}, fmt.Errorf("invalid shard %q; want I/N, with N between 1 and %d", text, maxShards)
 	}
 	if numberText == "auto" {
 		return fromScheduler(count, getenv)
@@ -40,7 +40,7 @@ func Parse(text string, getenv func(name string) string) (Shard, error) {
 	number, err := strconv.Atoi(numberText)
 	s := Shard{Number: number, Count: count}
 	if err != nil || !s.Valid() {
-		return Shard{}, fmt.Errorf("%q is not of the form i/n, with i from 1 to n, or auto/n", text)
+		return Shard{}, fmt.Errorf("invalid shard %q; want I/N, with I between 1 and N, or auto/N", text)
 	}
 	return s, nil
 }

@@ -76,14 +76,14 @@ func Excerpt(shown, printed string) (string, error) {
 			rest = rest[1:]
 		}
 		if len(rest) == 0 || shape(rest[0]) != shape(line) {
-			return "", fmt.Errorf("the output has no line like %q at this place", line)
+			return "", fmt.Errorf("the output has no line matching %q at this position", line)
 		}
 		excerpt.WriteString(rest[0] + "\n")
 		rest = rest[1:]
 		skipping = false
 	}
 	if !skipping && len(rest) > 0 {
-		return "", fmt.Errorf("the output goes on with %q; show that, or end with …", rest[0])
+		return "", fmt.Errorf("the output continues with %q; include that line, or end the excerpt with …", rest[0])
 	}
 	return excerpt.String(), nil
 }

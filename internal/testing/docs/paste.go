@@ -42,7 +42,7 @@ const recorder = "{ printf '%s\\001' \"$@\"; printf '\\002'; } >>.arguments\n"
 func Paste(t testing.TB, shell, dir string, lines []string) (arguments [][]string) {
 	t.Helper()
 	if _, err := exec.LookPath(shell); err != nil || runtime.GOOS == "windows" {
-		t.Skipf("needs %s on Linux or macOS", shell)
+		t.Skipf("requires %s on Linux or macOS", shell)
 	}
 	if err := os.WriteFile(filepath.Join(dir, "recorder"), []byte(recorder), 0o644); err != nil {
 		t.Fatal(err)

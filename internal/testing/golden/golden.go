@@ -11,7 +11,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-var update = flag.Bool("update", false, "write golden files instead of comparing with them")
+var update = flag.Bool("update", false, "update golden files instead of comparing against them")
 
 // Check fails the test unless the contents of testdata/name.golden equal got. If the -update flag
 // is set, it writes the file instead.
@@ -24,6 +24,6 @@ func Check(t testing.TB, name, got string) {
 		return
 	}
 	want, err := os.ReadFile(file)
-	require.NoError(t, err, "go test -update writes it")
-	require.Equal(t, string(want), got, "not what %s says; go test -update changes it", file)
+	require.NoError(t, err, "run go test -update to create the golden file")
+	require.Equal(t, string(want), got, "output differs from %s; run go test -update to accept it", file)
 }

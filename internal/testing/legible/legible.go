@@ -41,7 +41,7 @@ func Problems(svg []byte) (problems []string, err error) {
 	}
 	for i, l := range f.labels {
 		if !f.page.contains(l.box) {
-			problems = append(problems, fmt.Sprintf("%q leaves the page", l.text))
+			problems = append(problems, fmt.Sprintf("%q extends beyond the page", l.text))
 		}
 		for _, other := range f.labels[:i] {
 			if l.overlaps(other.box) {
@@ -49,7 +49,7 @@ func Problems(svg []byte) (problems []string, err error) {
 			}
 		}
 		if f.leavesBox(l) {
-			problems = append(problems, fmt.Sprintf("%q leaves its box", l.text))
+			problems = append(problems, fmt.Sprintf("%q does not fit inside its box", l.text))
 		}
 	}
 	return problems, nil
@@ -147,7 +147,7 @@ func read(svg []byte) (*figure, error) {
 		token, err := decoder.Token()
 		switch {
 		case errors.Is(err, io.EOF) && len(f.labels) == 0:
-			return nil, errors.New("the picture has no text")
+			return nil, errors.New("the figure contains no text")
 		case errors.Is(err, io.EOF):
 			return f, nil
 		case err != nil:
@@ -198,7 +198,7 @@ func (f *figure) addText(decoder *xml.Decoder, element xml.StartElement, m matri
 	}
 	n := numbers(attribute(element, "x") + " " + attribute(element, "y") + " " + fontSize.FindString(attribute(element, "style")))
 	if len(n) != 3 {
-		return fmt.Errorf("%q has no place or no size", text)
+		return fmt.Errorf("label %q has no position or font size", text)
 	}
 	x, baseline, size := n[0], n[1], n[2]
 	face := plot.DefaultTextHandler.Cache().Lookup(font.Font{Typeface: "Liberation", Variant: "Sans"}, font.Length(size))

@@ -32,19 +32,19 @@ func init() {
 	if !testing.Testing() {
 		return // commands define their own flags
 	}
-	flag.Uint64Var(&Seed, prefix+"seed", 0, "first `seed` to run; without -seeds the only one")
-	flag.IntVar(&Seeds, prefix+"seeds", 0, "`number` of seeds to run of each scenario (default: what the test says; fewer with -short)")
-	flag.DurationVar(&For, prefix+"for", 0, "run further seeds of each scenario for this `time`, such as 10m; add -timeout 0")
-	flag.StringVar(&Schedule, prefix+"schedule", "", "`file` with a fault schedule, or with a whole run to replay, instead of random faults")
-	flag.StringVar(&Results, prefix+"results", "", "`file` to which the summary of each seed is added, for quorumlab merge")
-	flag.BoolVar(&Shrink, prefix+"shrink", true, "shrink a failing run")
-	flag.StringVar(&Debug, prefix+"debug", "", "`machine` of package programs that waits for a debugger, such as db2 or S1@3.5s")
+	flag.Uint64Var(&Seed, prefix+"seed", 0, "first `seed` to run; without -seeds, run only this seed")
+	flag.IntVar(&Seeds, prefix+"seeds", 0, "`number` of seeds to run for each scenario (default: set by the test, and reduced by -short)")
+	flag.DurationVar(&For, prefix+"for", 0, "keep running seeds of each scenario for this `duration`, such as 10m; use with -timeout 0")
+	flag.StringVar(&Schedule, prefix+"schedule", "", "use the fault schedule or replay in `file` instead of random faults")
+	flag.StringVar(&Results, prefix+"results", "", "append a summary of each seed to `file`, for use with quorumlab merge")
+	flag.BoolVar(&Shrink, prefix+"shrink", true, "shrink failing runs")
+	flag.StringVar(&Debug, prefix+"debug", "", "make this `machine` wait for a debugger, such as db2 or S1@3.5s (package programs only)")
 
 	// The package under test defines its flags after this init function runs, so we cannot check
 	// for conflicts yet. Instead, we insert a flag at the start of the command line that registers
 	// the short names when flag.Parse reaches it.
 	const short = prefix + "short"
-	flag.BoolFunc(short, "add the short names: -seed for -quorumlab.seed, and so on", func(string) error {
+	flag.BoolFunc(short, "register short flag names, such as -seed for -quorumlab.seed", func(string) error {
 		os.Args = slices.DeleteFunc(slices.Clone(os.Args), func(a string) bool { return a == "-"+short })
 		addShortNames()
 		return nil
@@ -117,7 +117,7 @@ func Slow() bool { return os.Getenv("QUORUMLAB_SLOW") != "" }
 func OnlySlow(t testing.TB) {
 	t.Helper()
 	if !Slow() {
-		t.Skip("only with QUORUMLAB_SLOW=1")
+		t.Skip("slow test; set QUORUMLAB_SLOW=1 to run it")
 	}
 }
 
@@ -126,7 +126,7 @@ func OnlySlow(t testing.TB) {
 func OnlyNightly(t testing.TB) {
 	t.Helper()
 	if os.Getenv("QUORUMLAB_SLOW") != "all" {
-		t.Skip("only with QUORUMLAB_SLOW=all")
+		t.Skip("nightly test; set QUORUMLAB_SLOW=all to run it")
 	}
 }
 

@@ -58,7 +58,7 @@ func (c Counts) Text(percent int, value string) string {
 	case !c.Enough(percent):
 		return "-"
 	case rank(c.All(), float64(percent)/100) > c.Answered:
-		return "no answer"
+		return "no response"
 	}
 	return value
 }

@@ -78,5 +78,5 @@ type UnknownOperation struct {
 }
 
 func (e UnknownOperation) Error() string {
-	return fmt.Sprintf("op: %q is not one of %s", e.Name, strings.Join(e.Known, ", "))
+	return fmt.Sprintf("op: unknown operation %q; want one of %s", e.Name, strings.Join(e.Known, ", "))
 }

@@ -10,7 +10,7 @@ import (
 )
 
 // ErrMistyped is wrapped by errors about a value with the wrong JSON type.
-var ErrMistyped = errors.New("does not fit")
+var ErrMistyped = errors.New("is not allowed here")
 
 // offsetError annotates an error with a byte offset in the file.
 type offsetError struct {

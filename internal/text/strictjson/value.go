@@ -76,7 +76,7 @@ func (v Value) Members() ([]Member, error) {
 	for i := 0; i < len(parts); i += 2 {
 		m := Member{parts[i].unquote(), parts[i].At, parts[i+1]}
 		if seen[m.Name] {
-			return nil, Errorf(m.At, "%s: given twice", m.Name)
+			return nil, Errorf(m.At, "%s: duplicate key", m.Name)
 		}
 		seen[m.Name] = true
 		members = append(members, m)
@@ -166,7 +166,7 @@ func (v Value) CheckSurrogates() error {
 		case !utf16.IsSurrogate(r):
 			at++ // skip the escaped character
 		case utf16.DecodeRune(r, unit(at+escape)) == utf8.RuneError:
-			return fmt.Errorf("%s is only half of a surrogate pair", v.Text[at:at+escape])
+			return fmt.Errorf("%s is an unpaired UTF-16 surrogate", v.Text[at:at+escape])
 		default:
 			at += 2*escape - 1
 		}

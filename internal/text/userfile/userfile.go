@@ -30,7 +30,7 @@ func Check(text []byte) error {
 	case !utf8.Valid(text):
 		return errors.New("not valid UTF-8; save the file as UTF-8")
 	case bytes.IndexByte(text, 0) >= 0:
-		return errors.New("contains zero bytes; save the file as UTF-8")
+		return errors.New("contains NUL bytes; save the file as UTF-8")
 	}
 	return nil
 }
@@ -43,7 +43,7 @@ func ReadAll(r io.Reader, maxBytes int) ([]byte, error) {
 		return nil, err
 	}
 	if len(text) > maxBytes {
-		return nil, fmt.Errorf("larger than %d bytes", maxBytes)
+		return nil, fmt.Errorf("file is larger than %d bytes", maxBytes)
 	}
 	if err := CheckLines(text); err != nil {
 		return nil, err

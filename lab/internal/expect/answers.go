@@ -25,13 +25,13 @@ func (r Request) String() string {
 	if r.Key != "" {
 		what += " on " + r.Key
 	}
-	return fmt.Sprintf("%s asked for %s at %s", sim.Name(r.Client), what, timestamp(r.Called))
+	return fmt.Sprintf("%s issued %s at %s", sim.Name(r.Client), what, timestamp(r.Called))
 }
 
 // AnswersWithin checks that every request issued during span receives a response within limit.
 func (r *Run) AnswersWithin(span sim.Span, limit time.Duration) Outcome {
 	start, end := Window(span, r.Duration)
-	outcome := untested("No client made a request in that span. Choose a longer span, or add a client with a Rate.")
+	outcome := untested("No client issued a request during that span. Use a longer span, or add a client with a Rate.")
 	for _, q := range r.Requests {
 		if q.Called < start || q.Called >= end {
 			continue
@@ -47,7 +47,7 @@ func (r *Run) AnswersWithin(span sim.Span, limit time.Duration) Outcome {
 		return endsTooEarly
 	}
 	if q := r.stuck(start, min(start+limit, end)); q != nil && q.Ended > start+limit && outcome.Status == Met {
-		late := broken(start+limit, "%v and still waited at %s", q, rounded(start+limit))
+		late := broken(start+limit, "%v and was still waiting at %s", q, rounded(start+limit))
 		return r.withFirstElection(late, start).about(q.Client, q.Called)
 	}
 	return outcome
@@ -89,17 +89,17 @@ func (r *Run) checkLatency(q Request, limit time.Duration) Outcome {
 	case r.crashed(q.Client, q.Called, min(due, q.Ended)):
 		return Outcome{Status: Untested}
 	case completed:
-		return broken(due, "%v and waited %s", q, rounded(q.Ended-q.Called))
+		return broken(due, "%v and waited %s for a response", q, rounded(q.Ended-q.Called))
 	case q.Outcome == linearizability.OutcomeFailed:
-		return broken(min(due, q.Ended), "%v and was refused", q)
+		return broken(min(due, q.Ended), "%v and the request was rejected", q)
 	case q.Ended >= due:
-		return broken(due, "%v and got no answer", q)
+		return broken(due, "%v and received no response", q)
 	}
-	advice := "Let it try for longer"
+	advice := "Let it retry for longer"
 	if r.Timeout > 0 {
-		advice = fmt.Sprintf("Scenario.Timeout is %s. Set a longer Timeout", Time(r.Timeout))
+		advice = fmt.Sprintf("Scenario.Timeout is %s. Increase the Timeout", Time(r.Timeout))
 	}
-	return Outcome{Status: Undecided, Text: "A client gave up before that time was over. " + advice + ", or expect an earlier answer."}
+	return Outcome{Status: Undecided, Text: "A client gave up before the time limit was reached. " + advice + ", or lower the expected response time."}
 }
 
 func (r *Recorder) crashed(id node.ID, from, to time.Duration) bool {

@@ -74,7 +74,7 @@ func Window(span sim.Span, duration time.Duration) (start, end time.Duration) {
 	return start, end
 }
 
-var endsTooEarly = untested("The run ends too early. Set a longer Duration.")
+var endsTooEarly = untested("The run ends too early. Increase Duration.")
 
 // Time formats a time or duration, such as "1.31 s" or "500 ms". The format must not change,
 // because it is part of the text that identifies an expectation in replay files.

@@ -72,12 +72,12 @@ func (l *leaderLog) between(start, end time.Duration) (states []leaders) {
 func (r *Run) withFirstElection(o Outcome, at time.Duration) Outcome {
 	first := slices.IndexFunc(r.leaders.states, func(l leaders) bool { return len(l.all) > 0 })
 	if first >= 0 && at < r.leaders.states[first].since {
-		o.Text += fmt.Sprintf(". The first election ended only at %s, so let the span begin later", rounded(r.leaders.states[first].since))
+		o.Text += fmt.Sprintf(". The first leader was not elected until %s, so start the span later", rounded(r.leaders.states[first].since))
 	}
 	return o
 }
 
-var needsLeads = untested("The servers don't say whether they lead. Give them the method Leads of node.Leader.")
+var needsLeads = untested("The servers do not report whether they are the leader. Implement node.Leader.")
 
 // LeaderCount checks that exactly want of the target servers are leaders at all times during span.
 func (r *Run) LeaderCount(span sim.Span, target sim.Target, want int) Outcome {
@@ -96,9 +96,9 @@ func (r *Run) LeaderCount(span sim.Span, target sim.Target, want int) Outcome {
 		switch at := state.since; len(leading) {
 		case want:
 		case 0:
-			none := broken(at, "there was none among %s at %s", list(servers), timestamp(at))
+			none := broken(at, "there was no leader among %s at %s", list(servers), timestamp(at))
 			if target == sim.Leader {
-				none.Text += fmt.Sprintf(". Here sim.Leader means the earlier leader, %s. For its successor, use sim.Followers", list(servers))
+				none.Text += fmt.Sprintf(". Here, sim.Leader refers to the previous leader, %s. To select its successor, use sim.Followers", list(servers))
 				return none
 			}
 			return r.withFirstElection(none, at)

@@ -67,11 +67,11 @@ func (r *Run) CaughtUp(earlier, by time.Duration, target sim.Target) Outcome {
 	case servers == nil:
 		return untested("%s", whyNone)
 	case !r.anyResponseBy(earlier):
-		return untested("No request was answered by %s, so there was nothing to catch up with. Choose a later time.", rounded(earlier))
+		return untested("No request had completed by %s, so there was nothing to catch up on. Use a later time.", rounded(earlier))
 	case goal.applied == 0 && !r.anyWriteBy(earlier):
-		return untested("No write was confirmed by %s, so there was nothing to catch up with. Let the clients write.", rounded(earlier))
+		return untested("No write had been acknowledged by %s, so there was nothing to catch up on. Use a workload that includes writes.", rounded(earlier))
 	case goal.applied == 0:
-		return untested("The servers don't say what they have applied. Report Applied in the method Status of node.StatusReporter.")
+		return untested("The servers do not report their applied index. Implement node.StatusReporter and set Status.Applied.")
 	}
 	for _, server := range r.samples[by].servers {
 		switch {
@@ -79,7 +79,7 @@ func (r *Run) CaughtUp(earlier, by time.Duration, target sim.Target) Outcome {
 		case !server.up:
 			return broken(by, "%s was down", sim.Name(server.id))
 		case server.applied < goal.applied:
-			const behind = "%s had applied the log only up to entry %d, and %s had reached entry %d by %s"
+			const behind = "%s had applied entries only up to index %d, whereas %s had reached index %d by %s"
 			return broken(by, behind, sim.Name(server.id), server.applied, sim.Name(goal.id), goal.applied, rounded(earlier))
 		}
 	}

@@ -77,20 +77,20 @@ func (r *Recorder) resolve(target sim.Target, start, end time.Duration) (servers
 func (r *Recorder) whyNone(part sim.Target, end time.Duration) string {
 	switch {
 	case slices.Contains(roles, part):
-		return fmt.Sprintf("No fault has chosen servers for the role %q by then. %s", part, r.adviceOnRoles(end))
+		return fmt.Sprintf("No fault had selected servers for the %q role by that time. %s", part, r.adviceOnRoles(end))
 	case schedules.HasReference(part):
-		return fmt.Sprintf("No fault %s has hit a server. Name a fault of the Schedule in sim.HitBy.", part)
+		return fmt.Sprintf("The fault %s did not affect any server. Pass a fault from the Schedule to sim.HitBy.", part)
 	}
-	return fmt.Sprintf("No server is in the region %q. Name one that the setting regions has.", part)
+	return fmt.Sprintf("Region %q contains no servers. Use a region that is listed in the regions setting.", part)
 }
 
 // adviceOnRoles suggests an alternative to a role that no fault has targeted before the given time.
 func (r *Recorder) adviceOnRoles(end time.Duration) string {
 	hitsLeader := func(c choice) bool { return c.role == sim.Leader && !c.implied && c.at < end }
 	if slices.ContainsFunc(r.choices, hitsLeader) {
-		return "A fault has chosen the leader. Use sim.Leader for that server, and sim.Followers for all others."
+		return "A fault targeted the leader. Use sim.Leader for that server, and sim.Followers for the others."
 	}
-	return "Use the target of a fault, or names such as S1+S2."
+	return "Use the same target as a fault, or server names such as S1+S2."
 }
 
 // resolveRole returns the servers chosen for role by the last fault before the span or, failing

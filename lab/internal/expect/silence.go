@@ -72,7 +72,7 @@ func (r *Run) NoAnswersFrom(span sim.Span, target sim.Target) Outcome {
 	}
 	for _, x := range r.wire.responses {
 		if concerns(x) {
-			return broken(x.at, "%s answered %s at %s", sim.Name(x.server), r.Describe(x.command), timestamp(x.at)).about(x.client, x.called)
+			return broken(x.at, "%s responded to %s at %s", sim.Name(x.server), r.Describe(x.command), timestamp(x.at)).about(x.client, x.called)
 		}
 	}
 	notContacted := slices.DeleteFunc(slices.Clone(servers), func(id node.ID) bool {
@@ -84,11 +84,11 @@ func (r *Run) NoAnswersFrom(span sim.Span, target sim.Target) Outcome {
 	case servers == nil:
 		return untested("%s", whyNone)
 	case end-start < r.AnswerTime, end < r.StartTime && !r.anyResponseBy(end):
-		return untested("Even a healthy cluster may not answer so soon. Choose a longer or later span.")
+		return untested("Even a healthy cluster might not respond that quickly. Use a longer or later span.")
 	case len(notContacted) > 0:
-		return untested("No client sent a new rsm.Request to %s in that span. Let a client ask each of these servers.", list(notContacted))
+		return untested("No client sent a new rsm.Request to %s during that span. Make sure that clients contact each of these servers.", list(notContacted))
 	case !slices.ContainsFunc(r.wire.requests, func(x exchange) bool { return concerns(x) && !r.wire.lost[x.message] }):
-		return untested("No request reached these servers in that span. Don't cut them off from the clients.")
+		return untested("No request reached these servers during that span. Do not partition them from the clients.")
 	}
 	return Outcome{}
 }

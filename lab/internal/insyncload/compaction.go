@@ -18,7 +18,7 @@ func (n *groupNarrator) compact() {
 		n.compactPartition(p, n.playground.coordinator.assignment.Committed[i])
 	}
 	if len(n.compacted) == before {
-		n.board.Say(picture.Step{Text: "Compaction finds nothing to remove. Publish a key twice, and let the group commit the first record."})
+		n.board.Say(picture.Step{Text: "Compaction finds nothing to remove. Publish two records with the same key, and wait for the group to commit the first."})
 	}
 }
 
@@ -42,6 +42,6 @@ func (n *groupNarrator) compactPartition(p *shownPartition, committed int64) {
 			}
 		}
 		n.board.Say(picture.Via(picture.Dropped, value, p.box).Says(
-			"Compaction removes %s, because %s is a later record with the key “%s”. Offset %d stays empty.", value, later[next], n.keys[value], offset))
+			"Compaction removes %s, because %s is a newer record with key “%s”. Offset %d is left empty.", value, later[next], n.keys[value], offset))
 	}
 }

@@ -98,10 +98,10 @@ func (c *coordinator) Receive(from node.ID, m node.Message) {
 			if c.onCommitted != nil {
 				c.onCommitted(m)
 			}
-			c.env.Note(step.Says("%s commits offset %d, so the group won't read %s again.", name, m.Offset, m.Value))
+			c.env.Note(step.Says("%s commits offset %d, so the group will not read %s again.", name, m.Offset, m.Value))
 		} else {
 			step.Kind = picture.Dropped
-			c.env.Note(step.Says("The commit of %s is refused, because the group has gone on without it.", name))
+			c.env.Note(step.Says("The coordinator rejects the commit from %s, because the group has rebalanced without it.", name))
 		}
 	}
 }
@@ -112,7 +112,7 @@ func (c *coordinator) Timeout(t node.Timer) {
 		if c.env.Now()-c.heard[id] > c.session {
 			delete(c.heard, id)
 			c.rebalance()
-			c.env.Note(picture.Via("", "", sim.Name(id)).Says("%s has been silent for %v, so the coordinator removes it from the group.", sim.Name(id), c.session))
+			c.env.Note(picture.Via("", "", sim.Name(id)).Says("%s has sent no heartbeat for %v, so the coordinator removes it from the group.", sim.Name(id), c.session))
 		}
 	}
 }
@@ -136,7 +136,7 @@ func (c *coordinator) assign() {
 		c.Owners[i] = members[i%len(members)]
 		shares = append(shares, fmt.Sprintf("partition %d to %s", i, sim.Name(c.Owners[i])))
 	}
-	c.env.Note(picture.Step{}.Says("The group gives %s, from the committed offsets on.", strings.Join(shares, " and ")))
+	c.env.Note(picture.Step{}.Says("The coordinator assigns %s. Reading resumes from the committed offsets.", strings.Join(shares, " and ")))
 }
 
 func (c *coordinator) leaders() (all leaders) {

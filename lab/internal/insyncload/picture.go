@@ -44,7 +44,7 @@ func (d *Driver) Narrate(b *picture.Board) picture.Narrator {
 		if id := workload.ClientID(number); number <= 1+d.Producers {
 			n.showProducer(id)
 		} else {
-			b.Machine(id, consumerBox(id, "in no group"))
+			b.Machine(id, consumerBox(id, "no group"))
 			b.Show("link "+sim.Name(id), picture.Link{From: partitionBox(0), To: sim.Name(id)})
 		}
 	}
@@ -73,7 +73,7 @@ func partitionBox(partition int) string { return fmt.Sprint("partition ", partit
 func (p *shownPartition) row(id node.ID) string { return p.box + " on " + sim.Name(id) }
 
 func consumerBox(id node.ID, note string) picture.Box {
-	return picture.Box{Title: "Consumer " + sim.Name(id), Note: note, Shape: picture.Process, Column: 2, Empty: "waits"}
+	return picture.Box{Title: "Consumer " + sim.Name(id), Note: note, Shape: picture.Process, Column: 2, Empty: "waiting"}
 }
 
 func names(ids []node.ID) string {
@@ -129,7 +129,7 @@ func (n *narrator) Observe(e *sim.Event) {
 		step := picture.Via(picture.Published, m.Value, name, p.row(e.Peer))
 		n.board.Show(held, picture.Item{Box: name, Message: m.Value, Note: "sending"})
 		if first && inPlayground {
-			n.board.Say(step.Says("%s sends %s to %s, which it has chosen by the hash of the key “%s”.", name, m.Value, p.box, n.keys[m.Value]))
+			n.board.Say(step.Says("%s sends %s to %s, chosen by hashing the key “%s”.", name, m.Value, p.box, n.keys[m.Value]))
 		} else if first {
 			n.board.Say(step.Says("%s sends %s to %s.", name, m.Value, sim.Name(e.Peer)))
 		}
@@ -139,11 +139,11 @@ func (n *narrator) Observe(e *sim.Event) {
 		case sent || m.Attempt != requested.Attempt:
 		case m.Status == insync.OK:
 			n.board.Show(held)
-			n.board.Say(step.As("confirm").Says("%s gets the confirmation that %s has offset %d.", name, requested.Value, m.Offset))
+			n.board.Say(step.As("confirm").Says("%s receives confirmation that %s is stored at offset %d.", name, requested.Value, m.Offset))
 		case m.Status == insync.TooFew:
 			step.Kind = picture.Dropped
 			n.board.Show(held)
-			n.board.Say(step.As("refusal").Says("%s refuses %s, because too few replicas are in sync.", sim.Name(e.Peer), requested.Value))
+			n.board.Say(step.As("rejected").Says("%s rejects %s, because too few replicas are in sync.", sim.Name(e.Peer), requested.Value))
 		}
 	case insync.Poll:
 		if sent {
@@ -156,7 +156,7 @@ func (n *narrator) Observe(e *sim.Event) {
 				offset := requested.Offset + int64(i)
 				n.board.Show("position "+name, picture.Mark{Box: p.box, Place: offset + 1, Label: name})
 				n.board.Show("read by "+name, picture.Item{Box: name, Message: value, Note: fmt.Sprint("offset ", offset)})
-				n.board.Say(picture.Via(picture.Delivered, value, p.row(e.Peer), name).Says("%s reads %s at offset %d, and the log keeps it.", name, value, offset))
+				n.board.Say(picture.Via(picture.Delivered, value, p.row(e.Peer), name).Says("%s reads %s at offset %d. The record remains in the log.", name, value, offset))
 			}
 		}
 	}
@@ -236,7 +236,7 @@ func (n *narrator) decided(i int, now insync.Partition) {
 	case now.Leader != 0 && now.Epoch != before.Epoch:
 		n.board.Say(step.Says("The controller makes %s the leader of %s.", sim.Name(now.Leader), p.box))
 	case now.Leader != before.Leader:
-		n.board.Say(step.Says("The controller takes the leadership of %s from %s.", p.box, sim.Name(before.Leader)))
+		n.board.Say(step.Says("The controller removes %s as the leader of %s.", sim.Name(before.Leader), p.box))
 	case names(now.InSync) != names(before.InSync):
 		n.board.Say(step.Says("The in-sync replicas of %s are now %s.", p.box, names(now.InSync)))
 	}

@@ -38,11 +38,11 @@ var (
 // PlaygroundPromises lists the main invariants of package insync, which are checked for every
 // partition.
 var PlaygroundPromises = []node.Invariant{
-	{Name: "Committed Records Stay", Text: "A record below the high watermark keeps its offset."},
+	{Name: "Committed Records Stay", Text: "A record below the high watermark is never removed or replaced."},
 	{Name: "Leaders Hold What Is Committed", Text: "A new leader has every committed record."},
-	{Name: "Acknowledged Records Are on the Minimum", Text: "A record is confirmed only when enough replicas have it."},
+	{Name: "Acknowledged Records Are on the Minimum", Text: "A record is confirmed only after the minimum number of replicas have stored it."},
 	{Name: "Consumers Read What Is Committed", Text: "No consumer reads beyond the high watermark."},
-	{Name: "A Numbered Record Is Stored Once", Text: "A record that a producer repeats is not stored again."},
+	{Name: "A Numbered Record Is Stored Once", Text: "A record that a producer retries is not stored twice."},
 }
 
 // playground is the driver for the log-playground scenario. It holds the state that survives a

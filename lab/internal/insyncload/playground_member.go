@@ -72,10 +72,10 @@ func (m *member) Receive(from node.ID, message node.Message) {
 	case verb == joinVerb && !m.members[id]:
 		m.members[id] = true
 		m.Start()
-		m.env.Note(picture.Via("", "", name).Says("%s joins the group, so the members give up their partitions.", name))
+		m.env.Note(picture.Via("", "", name).Says("%s joins the group, so all members give up their partitions for a rebalance.", name))
 	case verb == loseVerb && m.members[id]:
 		m.loses[id] = true
-		m.env.Note(picture.Via("", "", name).Says("The next commit of %s will be lost.", name))
+		m.env.Note(picture.Via("", "", name).Says("The next commit from %s will be lost.", name))
 	}
 	switch message := message.(type) {
 	case assignment:
@@ -104,7 +104,7 @@ func (m *member) polled(from node.ID, partition int, p insync.Polled) {
 	m.env.SetTimer(workTimer, min(workTime, max(m.Until-m.Now(), 0)))
 	step := picture.Via(picture.Delivered, m.job.Value, partitionBox(partition)+" on "+sim.Name(from), name)
 	step.Partition = partitionBox(partition)
-	m.env.Note(step.Says("%s reads %s at offset %d, and the log keeps it.", name, m.job.Value, offset))
+	m.env.Note(step.Says("%s reads %s at offset %d. The record remains in the log.", name, m.job.Value, offset))
 }
 
 func (m *member) finish() {
@@ -119,5 +119,5 @@ func (m *member) finish() {
 		return
 	}
 	m.loses[id] = false
-	m.env.Note(picture.Via(picture.Dropped, job.Value, sim.Name(id), partitionBox(job.Partition)).As("commit").Says("The commit is lost, so only %s knows that %s is done.", sim.Name(id), job.Value))
+	m.env.Note(picture.Via(picture.Dropped, job.Value, sim.Name(id), partitionBox(job.Partition)).As("commit").Says("The commit is lost, so only %s knows that %s has been processed.", sim.Name(id), job.Value))
 }

@@ -16,11 +16,11 @@ const (
 )
 
 var topicPromises = []node.Invariant{
-	{Name: lostRecord, Text: "A confirmed record stays: with acks=1 as long as its leader, and with acks=all as long as an in-sync replica has it."},
+	{Name: lostRecord, Text: "A confirmed record is not lost unless its leader changes (acks=1) or all in-sync replicas lose it (acks=all)."},
 	{Name: skippedRecord, Text: "The group processes every committed record."},
-	{Name: "inconsistent-offsets", Text: "All consumers read the same record at an offset."},
-	{Name: "duplicate", Text: "With acks=all, a record that the producer repeats is stored once."},
-	{Name: "unexpected", Text: "Consumers get only records that were sent."},
+	{Name: "inconsistent-offsets", Text: "All consumers read the same record at a given offset."},
+	{Name: "duplicate", Text: "With acks=all, a record that the producer retries is stored only once."},
+	{Name: "unexpected", Text: "Consumers receive only records that were sent."},
 }
 
 // Check implements workload.Driver.
@@ -37,7 +37,7 @@ func (d *topicDriver) Check(end workload.End) workload.Findings {
 	}
 	return workload.Findings{
 		Operations: operations, Violations: d.violations, Complete: done,
-		Unfinished: fmt.Sprintf("at %v, long after service was due, some records are not confirmed or not processed", d.Now()),
+		Unfinished: fmt.Sprintf("some records had still not been confirmed or processed at %v, long after the liveness deadline", d.Now()),
 	}
 }
 
@@ -67,7 +67,7 @@ func (d *topicDriver) checkHistory(operations []workload.Operation) {
 			return e.Name != "unexpected" && forgetful[op.Key] || e.Name == "duplicate" && d.Acks != insync.AcksAll
 		})
 		if len(shown) > 0 && d.consumers > 0 {
-			d.violate(e.Name, "%d operations, such as %v on %s", len(shown), shown[0], shown[0].Key)
+			d.violate(e.Name, "%d operations are affected, such as %v on %s", len(shown), shown[0], shown[0].Key)
 		}
 	}
 }
@@ -83,10 +83,10 @@ func (d *topicDriver) checkRecords(partition int, log insync.Replica, done bool)
 		switch {
 		case r.partition != partition:
 		case !stored && d.mustStay(r, log.Epoch):
-			d.violate(lostRecord, "%s was confirmed at %v, but %s doesn't have it", r.Value, r.Confirmed, partitionBox(partition))
+			d.violate(lostRecord, "%s was confirmed at %v, but is missing from %s", r.Value, r.Confirmed, partitionBox(partition))
 			return
 		case stored && offset < log.High && r.Deliveries == 0 && done && d.consumers > 0:
-			d.violate(skippedRecord, "the group has committed all of %s, but never processed %s, at offset %d", partitionBox(partition), r.Value, offset)
+			d.violate(skippedRecord, "the group committed all of %s, but never processed %s at offset %d", partitionBox(partition), r.Value, offset)
 			return
 		}
 	}

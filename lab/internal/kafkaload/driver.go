@@ -52,10 +52,10 @@ func newWorkload(role func(*client) (step func())) workload.Workload {
 		},
 		Drain: 2 * time.Minute,
 		Promises: []node.Invariant{
-			{Name: "lost-write", Text: "Consumers get every committed record."},
-			{Name: "duplicate", Text: "A record is stored once, and copied once."},
-			{Name: "poll-skip", Text: "A consumer skips no committed record."},
-			{Name: "aborted-read", Text: "With read_committed, consumers get no record of an aborted transaction."},
+			{Name: "lost-write", Text: "Consumers receive every committed record."},
+			{Name: "duplicate", Text: "Each record is stored once and copied once."},
+			{Name: "poll-skip", Text: "A consumer never skips a committed record."},
+			{Name: "aborted-read", Text: "With read_committed, consumers never receive records from an aborted transaction."},
 		},
 		Reference: func() workload.Reference { return newReference() },
 		HashEvery: 16,
@@ -136,13 +136,13 @@ func (d *driver) Check(workload.End) workload.Findings {
 	}
 	report := promise.Kafka(h)
 	found := workload.Findings{
-		Operations: d.recorder.Operations(), Unfinished: "the topics could not be copied and read to their ends",
+		Operations: d.recorder.Operations(), Unfinished: "the topics could not be fully copied and read",
 		// A run with no records is still complete, because the reference implementation has checked
 		// every response.
 		Complete: d.audited && (report.Verdict == linearizability.VerdictOK || report.Counts[0].Number == 0),
 	}
 	for _, a := range report.Anomalies {
-		found.Violations = append(found.Violations, workload.Violation{Invariant: a.Name, Detail: a.Text + " Times are in ms."})
+		found.Violations = append(found.Violations, workload.Violation{Invariant: a.Name, Detail: a.Text + " Times are in milliseconds."})
 	}
 	return found
 }

@@ -58,7 +58,7 @@ func (r *reference) Apply(command, response []byte) error {
 func (r *reference) Read(command, response []byte) error {
 	response, err := mq.Topics{}.Result(response)
 	if err != nil {
-		return fmt.Errorf("%s was refused: %w", r.Describe(command), err)
+		return fmt.Errorf("%s was rejected: %w", r.Describe(command), err)
 	}
 	switch c := decode(command).(type) {
 	case topics.CreateTopic:
@@ -114,7 +114,7 @@ func (r *reference) Read(command, response []byte) error {
 	case topics.Compact:
 		return r.compact(c, response)
 	}
-	return fmt.Errorf("the reference doesn't know the command %s", r.Describe(command))
+	return fmt.Errorf("the reference implementation does not support the command %s", r.Describe(command))
 }
 
 // Describe implements workload.Reference.
@@ -138,7 +138,7 @@ func compare[C topics.Command[R], R any](c C, response []byte, right func(c C, g
 	}
 	wrong := difference.Describe(got, right(c, got), describeField)
 	if wrong != "" {
-		return fmt.Errorf("%s was answered with %s", describe(c), wrong)
+		return fmt.Errorf("%s returned %s", describe(c), wrong)
 	}
 	return nil
 }

@@ -57,7 +57,7 @@ func (r *reference) compact(c topics.Compact, response []byte) error {
 	}
 	l := r.log(c.Partition)
 	if l == nil || l.id != c.TopicID || !l.hasPolicy("compact") {
-		return fmt.Errorf("%s was done, but it is not for a compacted topic", describe(c))
+		return fmt.Errorf("%s succeeded, but does not refer to a compacted topic", describe(c))
 	}
 	if err := l.compact(r.now(), c); err != nil {
 		return fmt.Errorf("%s %w", describe(c), err)
@@ -71,7 +71,7 @@ func (l *log) compact(now time.Duration, c topics.Compact) error {
 	for _, change := range c.Changes {
 		i := slices.IndexFunc(l.entries, func(e *entry) bool { return e.offset == change.Offset })
 		if i < 0 {
-			return fmt.Errorf("changes offset %d, where no batch begins", change.Offset)
+			return fmt.Errorf("modifies offset %d, which is not the start of a batch", change.Offset)
 		}
 		if l.entries[i].end <= l.lowestStart {
 			continue // retention has already deleted the batch
@@ -91,13 +91,13 @@ func (l *log) compact(now time.Duration, c topics.Compact) error {
 func (l *log) change(now time.Duration, stable int64, e *entry, rest topics.Batch) error {
 	switch {
 	case e.end >= stable:
-		return errors.New("changes the last stable batch, or a later one")
+		return errors.New("modifies the last stable batch or a later batch")
 	case now-e.at < l.duration("min.compaction.lag.ms"):
-		return errors.New("changes a batch that is younger than min.compaction.lag.ms")
+		return errors.New("modifies a batch that is newer than min.compaction.lag.ms")
 	case len(rest) > 0 && (e.batch == nil || !rest.Intact() || rest.End() != e.end || rest.Producer() != e.producer):
-		return errors.New("writes a batch with a wrong header")
+		return errors.New("writes a batch with an incorrect header")
 	case e.batch == nil && !l.mayDropMarker(now, e):
-		return errors.New("drops a marker too early")
+		return errors.New("removes a transaction marker too early")
 	}
 	remaining := map[int64]topics.Record{}
 	if len(rest) > 0 {
@@ -107,12 +107,12 @@ func (l *log) change(now time.Duration, stable int64, e *entry, rest topics.Batc
 		record, remains := remaining[k.offset]
 		switch {
 		case remains && k.dropped:
-			return fmt.Errorf("brings back record %d", k.offset)
+			return fmt.Errorf("restores record %d, which was already removed", k.offset)
 		case remains && (!bytes.Equal(record.Key, k.Key) || !bytes.Equal(record.Value, k.Value)):
-			return fmt.Errorf("changes record %d", k.offset)
+			return fmt.Errorf("modifies record %d", k.offset)
 		case remains || k.dropped:
 		case !l.mayDrop(now, stable, k):
-			return fmt.Errorf("drops record %d, which a consumer still needs", k.offset)
+			return fmt.Errorf("removes record %d, which consumers may still need", k.offset)
 		default:
 			k.dropped = true
 			k.droppedAt = now
@@ -175,11 +175,11 @@ func (l *log) checkClean(end, expired int64) error {
 		case !l.present(k) || k.offset >= end || k.Key == nil:
 			continue
 		case k.aborted():
-			return fmt.Errorf("leaves the aborted record %d", k.offset)
+			return fmt.Errorf("does not remove aborted record %d", k.offset)
 		case seen[string(k.Key)]:
-			return fmt.Errorf("leaves two records with the key %q", k.Key)
+			return fmt.Errorf("leaves two records with key %q", k.Key)
 		case k.Value == nil && k.offset < expired:
-			return fmt.Errorf("leaves the expired tombstone %d", k.offset)
+			return fmt.Errorf("does not remove expired tombstone %d", k.offset)
 		}
 		seen[string(k.Key)] = true
 	}

@@ -15,19 +15,19 @@ import (
 func (r *Run) Excuse(p sim.Period) string {
 	switch {
 	case p.Disturbed && p.Slowed == nil:
-		return "a fault still disturbs running machines. Let it end, or set Due."
+		return "a fault is still affecting running machines. Give the fault an end time, or set Due."
 	case p.ClientDown && r.OwnClients:
-		return "a client is down, and the others may need it. Let the fault end."
+		return "a client is still down, and other clients may depend on it. Give the fault an end time."
 	case p.ClocksCaughtUp > 0 && r.deadlineIn(p) >= r.Duration:
-		return "a clock that was set back has not caught up in time. Set a longer duration, or Due."
+		return "a clock that was set back has not caught up yet. Increase the duration, or set Due."
 	case !r.HasQuorum(p):
-		return "too few servers are healthy. Let a fault end."
+		return "too few servers are healthy. Give one of the faults an end time."
 	case r.NeedsUnknown:
-		return "a fault never ends, and this service doesn't say which servers it needs. Let the fault end."
+		return "a fault never ends, and the service does not declare which servers it needs. Give the fault an end time."
 	case r.mayLackQuorum(p):
-		return "a fault never ends, and the members may have changed. Let the fault end, or set Due."
+		return "a fault never ends, and the membership may have changed. Give the fault an end time, or set Due."
 	case r.hasLostData(p):
-		return "a server has lost data, and may need one that is gone. Let the faults end, or set Due."
+		return "a server has lost data, and may need an unavailable server in order to recover. Give the faults an end time, or set Due."
 	}
 	return ""
 }

@@ -68,7 +68,7 @@ func (r *Run) periodsToCheck(due bool) []sim.Period {
 // checkEnd determines whether the service had recovered by the end of a run in which no outage was
 // found.
 func (r *Run) checkEnd(from time.Duration, due bool) Finding {
-	const unchecked = "Liveness was not checked at the end, because "
+	const unchecked = "Liveness was not checked at the end of the run, because "
 	if !due {
 		last := r.lastPeriod()
 		if excuse := r.Excuse(last); excuse != "" {
@@ -80,7 +80,7 @@ func (r *Run) checkEnd(from time.Duration, due bool) Finding {
 	case r.AnsweredBetween(from, r.Length), due && (r.EndedCalm || r.OwnClients):
 		return r.checkRejections(from)
 	case r.NeedsLateCalls:
-		return Finding{Doubt: unchecked + "the clients stop too soon after the last fault. Set a longer duration."}
+		return Finding{Doubt: unchecked + "the clients stop too soon after the last fault. Increase the duration."}
 	}
 	return Finding{}
 }
@@ -92,10 +92,10 @@ func (r *Run) checkRejections(from time.Duration) Finding {
 		switch first := r.firstFinalRejection(from, kind); {
 		case first == nil || r.OwnClients:
 		case r.ForbidsRefusal:
-			outage := r.outage(first, "all %ss called after %v, when service was due, were refused", kind, from)
+			outage := r.outage(first, "all %ss issued after the liveness deadline of %v were rejected", kind, from)
 			return Finding{Others: []Outage{*outage}}
 		default:
-			return Finding{Doubt: fmt.Sprintf("All %ss were refused at the end, so service may not have resumed.", kind)}
+			return Finding{Doubt: fmt.Sprintf("All %ss were rejected at the end of the run, so the service may not have recovered.", kind)}
 		}
 	}
 	return Finding{Resumed: true}

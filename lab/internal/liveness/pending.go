@@ -26,11 +26,11 @@ func (r *Run) pendingFrom(due time.Duration) *Outage {
 		case !isCompleted(o) && o.Ended >= due && !r.needsResponse(o):
 		case o.Called < due:
 			if isUnknown(o) && o.Ended >= due+2*r.Timeout {
-				const text = "an operation called at %v still had no answer at %v, though its client kept asking and service was due from %v on"
+				const text = "an operation issued at %v still had no response at %v, although its client kept retrying and the liveness deadline was %v"
 				return r.outage(o, text, o.Called, o.Ended, due)
 			}
 		case isUnknown(o) && !(allowsUnlucky && r.AnsweredBetween(o.Called, o.Ended)):
-			const text = "an operation called at %v was not answered within %v, though service was due from %v on"
+			const text = "an operation issued at %v received no response within %v, although the service should have been available from %v"
 			return r.outage(o, text, o.Called, r.Timeout, due)
 		case isRejected(o):
 			called++
@@ -40,7 +40,7 @@ func (r *Run) pendingFrom(due time.Duration) *Outage {
 		}
 	}
 	if rejected == called && called >= SignificantCalls {
-		return r.outage(nil, "all %d operations called after %v, when service was due, were refused", called, due)
+		return r.outage(nil, "all %d operations issued after the liveness deadline of %v were rejected", called, due)
 	}
 	return nil
 }
@@ -56,7 +56,7 @@ func (r *Run) pendingIn(p sim.Period) *Outage {
 	if o == nil {
 		return nil
 	}
-	const text = "an operation called at %v did not succeed, nor did any later %s until %v, though %s had been healthy since %v"
+	const text = "an operation issued at %v did not succeed, nor did any later %s up to %v, although %s had been healthy since %v"
 	outage := r.outage(o, text, o.Called, kind, p.Until, sim.Machines(Core(p)...), p.From)
 	outage.Until = p.Until
 	outage.MayBeSlow = r.mayBeSlowIn(p)
@@ -182,7 +182,7 @@ func (r *Run) pendingWithoutLostServers() *Outage {
 	if !shown || len(called) < 2 {
 		return nil
 	}
-	return r.outage(called[0], "no operation was answered from %v on, though the same servers had served without the others until %v", due, next)
+	return r.outage(called[0], "no operation succeeded after %v, although the remaining servers had been working without the failed ones until %v", due, next)
 }
 
 // AnsweredBetween reports whether any operation succeeded in the interval (after, until].

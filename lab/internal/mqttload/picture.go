@@ -45,8 +45,8 @@ func (d *driver) Narrate(b *picture.Board) picture.Narrator {
 func newNarrator(d *driver, b *picture.Board, p *playground) *narrator {
 	n := &narrator{driver: d, board: b, playground: p, payloads: make(map[flow]string), stored: make(map[node.ID]map[flow]bool), shown: make(map[string]int)}
 	b.Ladder = true
-	b.Machine(workload.ClientID(1), picture.Box{Title: "Publisher C1", Shape: picture.Process, Empty: "stores nothing"})
-	b.Machine(d.Servers[0], picture.Box{Title: "Broker S1", Note: "topic “" + topic + "”", Shape: picture.Process, Column: 1, Empty: "stores nothing"})
+	b.Machine(workload.ClientID(1), picture.Box{Title: "Publisher C1", Shape: picture.Process, Empty: "nothing stored"})
+	b.Machine(d.Servers[0], picture.Box{Title: "Broker S1", Note: "topic “" + topic + "”", Shape: picture.Process, Column: 1, Empty: "nothing stored"})
 	n.showClients()
 	return n
 }
@@ -56,7 +56,7 @@ func (n *narrator) showClients() {
 	for number := 2; number <= len(n.Loads); number++ {
 		if s, subscribed := n.subscriptions[number]; subscribed {
 			id := workload.ClientID(number)
-			n.board.Machine(id, picture.Box{Title: "Subscriber " + sim.Name(id), Note: fmt.Sprint("QoS ", s.level), Shape: picture.Process, Column: 2, Empty: "stores nothing"})
+			n.board.Machine(id, picture.Box{Title: "Subscriber " + sim.Name(id), Note: fmt.Sprint("QoS ", s.level), Shape: picture.Process, Column: 2, Empty: "nothing stored"})
 			parts = append(parts, picture.Link{From: "S1", To: sim.Name(id)})
 		}
 	}
@@ -105,7 +105,7 @@ func (n *narrator) store(id node.ID, f flow, what, until string) (before bool) {
 	}
 	n.stored[id][f] = true
 	if id != f.client {
-		until += " of " + sim.Name(f.client)
+		until += " from " + sim.Name(f.client)
 	}
 	n.board.Show(group, picture.Item{Box: sim.Name(id), Message: n.payloads[f], Place: int64(f.packet), Note: what + " until " + until})
 	return before
@@ -142,10 +142,10 @@ func (n *narrator) Observe(e *sim.Event) {
 	switch {
 	case lost && publishes && p.QoS == 0:
 		step.Kind = picture.Lost
-		n.board.Say(step.Says("The connection breaks, and the PUBLISH doesn't reach %s. With QoS 0 there is no copy of %s to send again.", step.To(), p.Payload))
+		n.board.Say(step.Says("The connection drops before the PUBLISH reaches %s. With QoS 0, there is no copy of %s to resend.", step.To(), p.Payload))
 	case lost:
 		step.Kind = picture.Dropped
-		n.board.Say(step.Says("The connection breaks, and the %s for %s doesn't reach %s.", name, step.Message, step.To()))
+		n.board.Say(step.Says("The connection drops before the %s for %s reaches %s.", name, step.Message, step.To()))
 	case e.Kind == sim.Delivered:
 		n.board.Say(n.arrived(e.Machine, f, e.Message, step))
 	case publishes && !p.Dup:
@@ -163,7 +163,7 @@ func (n *narrator) reconnect(client node.ID, repeated picture.Step, packet strin
 	}
 	n.reconnected = append(n.reconnected, client)
 	step := picture.Via("", repeated.Message, sim.Name(client), sim.Name(n.Servers[0])).As("new connection")
-	n.board.Say(step.Says("%s connects again and resumes its session. Only now may %s repeat the %s.", sim.Name(client), repeated.From(), packet))
+	n.board.Say(step.Says("%s reconnects and resumes its session. Only now may %s resend the %s.", sim.Name(client), repeated.From(), packet))
 }
 
 // sent narrates the first transmission of a PUBLISH, by either the publisher or the broker.
@@ -174,9 +174,9 @@ func (n *narrator) sent(id node.ID, f flow, p mqtt.Publish) {
 		n.store(id, f, "copy", map[mqtt.QoS]string{1: "PUBACK", 2: "PUBREC"}[p.QoS])
 	}
 	if name := sim.Name(id); id == f.client {
-		n.board.Say(picture.Via(picture.Published, p.Payload, name).Says("%s publishes %s to the topic “%s” with QoS %d, and %s.", name, p.Payload, topic, p.QoS, copied))
+		n.board.Say(picture.Via(picture.Published, p.Payload, name).Says("%s publishes %s to topic “%s” with QoS %d, and %s.", name, p.Payload, topic, p.QoS, copied))
 	} else {
-		n.board.Say(picture.Via(picture.Stored, p.Payload, name).Says("%s passes %s on to %s with QoS %d, and %s.", name, p.Payload, sim.Name(f.client), p.QoS, copied))
+		n.board.Say(picture.Via(picture.Stored, p.Payload, name).Says("%s forwards %s to %s with QoS %d, and %s.", name, p.Payload, sim.Name(f.client), p.QoS, copied))
 	}
 }
 
@@ -187,35 +187,35 @@ func (n *narrator) arrived(id node.ID, f flow, m node.Message, step picture.Step
 	switch m := m.(type) {
 	case mqtt.Publish:
 		if m.QoS == 2 && n.store(id, f, "ID", "PUBREL") {
-			return step.Says("%s recognises the packet ID of %s, so it only repeats its PUBREC.", name, m.Payload)
+			return step.Says("%s recognises the packet ID of %s as a duplicate, so it only resends PUBREC.", name, m.Payload)
 		}
 		if id == f.client {
 			step.Kind = picture.Delivered
 		}
 		switch {
 		case m.QoS == 0:
-			return step.Says("%s gets %s, and sends no answer.", name, m.Payload)
+			return step.Says("%s receives %s and sends no acknowledgement.", name, m.Payload)
 		case m.QoS == 1 && m.Dup:
-			return step.Says("%s gets %s in a repeated PUBLISH, and can't tell whether it had it before.", name, m.Payload)
+			return step.Says("%s receives %s in a retransmitted PUBLISH, and cannot tell whether it is a duplicate.", name, m.Payload)
 		case m.QoS == 1:
-			return step.Says("%s gets %s, and answers with PUBACK.", name, m.Payload)
+			return step.Says("%s receives %s and responds with PUBACK.", name, m.Payload)
 		}
-		return step.Says("%s gets %s, remembers its packet ID, and answers with PUBREC.", name, m.Payload)
+		return step.Says("%s receives %s, stores its packet ID, and responds with PUBREC.", name, m.Payload)
 	case mqtt.Pubrec:
 		if n.stored[id][f] {
 			n.store(id, f, "ID", "PUBCOMP")
-			return step.Says("%s gets PUBREC, so it keeps only the packet ID of %s, and answers with PUBREL.", name, step.Message)
+			return step.Says("%s receives PUBREC, so it keeps only the packet ID of %s and responds with PUBREL.", name, step.Message)
 		}
 	case mqtt.Pubrel:
 		n.store(id, f, "", "")
-		return step.Says("PUBREL says that %s won't come again, so %s forgets the packet ID and answers with PUBCOMP.", step.Message, name)
+		return step.Says("PUBREL confirms that %s will not be resent, so %s releases the packet ID and responds with PUBCOMP.", step.Message, name)
 	default:
 		if n.store(id, f, "", "") {
 			step.Kind = picture.Acknowledged
-			return step.Says("%s gets %s and forgets %s, which ends this handshake.", name, step.Label, step.Message)
+			return step.Says("%s receives %s and discards its state for %s, which completes the handshake.", name, step.Label, step.Message)
 		}
 	}
-	return step.Says("%s gets another %s for %s, whose handshake is over.", name, step.Label, step.Message)
+	return step.Says("%s receives another %s for %s, whose handshake is already complete.", name, step.Label, step.Message)
 }
 
 // Look implements picture.Narrator.

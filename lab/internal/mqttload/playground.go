@@ -93,7 +93,7 @@ func (s session) Receive(from node.ID, m node.Message) {
 	case verb == subscribeVerb && !subscribed:
 		p.subscriptions[number] = subscription{level(values[0]), len(p.order)}
 		p.broker.Subscribe(id, level(values[0]))
-		s.env.Note(step.Says("%s subscribes, and will get messages with QoS %s at most.", sim.Name(id), values[0]))
+		s.env.Note(step.Says("%s subscribes with a maximum QoS of %s.", sim.Name(id), values[0]))
 	case verb == loseVerb:
 		p.losing[loss{id, values[0]}] = true
 		s.env.Note(step.Says("The next %s between %s and the broker will be lost.", values[0], sim.Name(id)))

@@ -16,7 +16,7 @@ func ReadFraction(text string) (spelled string, percent float64, err error) {
 		fraction /= 100
 	}
 	if err != nil || !(fraction >= 0 && fraction <= 1) {
-		return "", 0, fmt.Errorf("%.40q does not fit; want a fraction from 0 to 1, or a percentage such as 5%%", text)
+		return "", 0, fmt.Errorf("invalid value %.40q; want a fraction between 0 and 1, or a percentage such as 5%%", text)
 	}
 	const parts = 1e12 // round away floating-point error, so that 0.07 and 7% are equal
 	count := math.Round(math.Abs(fraction) * parts)
@@ -31,5 +31,5 @@ func ReadSwitch(text string) (on bool, err error) {
 	case "off", "false":
 		return false, nil
 	}
-	return false, fmt.Errorf("%.40q does not fit; want on or off", text)
+	return false, fmt.Errorf("invalid value %.40q; want on or off", text)
 }

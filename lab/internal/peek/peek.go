@@ -27,7 +27,7 @@ func State(h node.Handler) string {
 		text = fields(reflect.Indirect(reflect.ValueOf(h)))
 	}
 	if text == "" {
-		return fmt.Sprintf("unknown; write a method String for %T", h)
+		return fmt.Sprintf("unknown; add a String method to %T", h)
 	}
 	if utf8.RuneCountInString(text) > StateRunes {
 		text = string([]rune(text)[:StateRunes]) + "..."

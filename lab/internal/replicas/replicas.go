@@ -58,10 +58,10 @@ func (c *Checker) compare(commands uint64, o outcome, command []byte) {
 	case commands == uint64(len(c.after))+1:
 		c.after = append(c.after, o)
 	case commands > uint64(len(c.after)):
-		c.violation = &node.Violation{Invariant: StateEquality, Detail: fmt.Sprintf("a replica has applied %d commands, and the others %d", commands, len(c.after))}
+		c.violation = &node.Violation{Invariant: StateEquality, Detail: fmt.Sprintf("one replica has applied %d commands, but the others have applied only %d", commands, len(c.after))}
 	case c.after[commands-1] != o && c.violation == nil:
 		c.violation = &node.Violation{Invariant: StateEquality, Detail: fmt.Sprintf(
-			"two replicas differ after %d commands: %s; here it is %s", commands, o.differsIn(c.after[commands-1]), c.reference.Describe(command))}
+			"two replicas diverged after %d commands: %s; the last command on this replica was %s", commands, o.differsIn(c.after[commands-1]), c.reference.Describe(command))}
 	}
 }
 
@@ -69,11 +69,11 @@ func (c *Checker) compare(commands uint64, o outcome, command []byte) {
 func (o outcome) differsIn(other outcome) string {
 	switch {
 	case o.last != other.last:
-		return "the last command differs"
+		return "they applied different commands"
 	case o.result != other.result:
-		return "the last command got a different answer"
+		return "the same command returned different results"
 	}
-	return "the last command and its answer are equal, but the states differ, or differed before"
+	return "the last command and its result match, but their current or earlier states differ"
 }
 
 // recordWrongResult records a RightAnswer violation if wrong is not nil and there is no earlier
@@ -169,7 +169,7 @@ func (m *comparedMachine) Restore(snapshot []byte) error {
 func (m *comparedMachine) restore(snapshot blob.List, inner func(blob.List) error) error {
 	rest, ok := snapshot.Cut(func(b []byte) (int, bool) { return len(b) - comparedPrefix, len(b) >= comparedPrefix })
 	if !ok {
-		return errors.New("snapshot: ends in the middle")
+		return errors.New("snapshot: unexpected end of data")
 	}
 	if err := inner(rest); err != nil {
 		return err
@@ -201,7 +201,7 @@ func (m storedMachine) RestoreBlobs(snapshot blob.List) error {
 	err := m.restore(snapshot, m.inner.RestoreBlobs)
 	// report it here, because the server would treat it as corruption and repair it from its peers
 	if err != nil && m.replicas.violation == nil {
-		m.replicas.violation = &node.Violation{Invariant: StateEquality, Detail: "a replica can't restore a snapshot: " + err.Error()}
+		m.replicas.violation = &node.Violation{Invariant: StateEquality, Detail: "a replica cannot restore a snapshot: " + err.Error()}
 	}
 	return err
 }

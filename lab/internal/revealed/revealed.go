@@ -96,7 +96,7 @@ func (c *Checker) AfterCall(id node.ID, h node.Handler) {
 		isFirst := c.Broken == nil
 		c.violate(ReplicasAgree, "%s", c.explain(c.differs[0], c.differs[1]))
 		if _, hasLeader := h.(node.Leader); isFirst && !hasLeader {
-			c.Broken.Detail += "\nIf this protocol promises no common order, set NoLeader in its Guarantees."
+			c.Broken.Detail += "\nIf this protocol does not guarantee a total order, set NoLeader in its Guarantees."
 		}
 		c.differs = nil
 	}
@@ -107,7 +107,7 @@ func (c *Checker) AfterCall(id node.ID, h node.Handler) {
 		}
 	}
 	if d, ok := h.(node.DamageReporter); ok && !c.mayForget && d.Damaged() && !c.world.DiskDamaged(id) {
-		c.violate(DamageHasACause, "%s has lost what its disk held, and no fault has damaged that disk", sim.Name(id))
+		c.violate(DamageHasACause, "%s reports lost or corrupt data on its disk, but no fault has corrupted that disk", sim.Name(id))
 	}
 }
 
@@ -117,11 +117,11 @@ func (c *Checker) explain(first, second step) string {
 	if one == other {
 		other += ", after a restart,"
 	}
-	applied := fmt.Sprintf("%s has applied %s as write number %d", one, c.describe([]byte(first.command)), first.writes)
+	applied := fmt.Sprintf("%s applied %s as write number %d", one, c.describe([]byte(first.command)), first.writes)
 	if first.command == second.command {
-		return fmt.Sprintf("%s, and %s got a different result for it", applied, other)
+		return fmt.Sprintf("%s, but %s got a different result for the same command", applied, other)
 	}
-	return fmt.Sprintf("%s, but %s has applied %s", applied, other, c.describe([]byte(second.command)))
+	return fmt.Sprintf("%s, but %s applied %s", applied, other, c.describe([]byte(second.command)))
 }
 
 // describerOf returns a function that formats a command for display, using m's DescribeCommand
@@ -149,7 +149,7 @@ func (c *Checker) checkTerm(id node.ID, h node.Handler) {
 		return
 	}
 	if other := cmp.Or(c.leaders[term], id); other != id {
-		c.violate(OneLeaderPerTerm, "%s and %s both lead in term %d", sim.Name(other), sim.Name(id), term)
+		c.violate(OneLeaderPerTerm, "%s and %s were both leader in term %d", sim.Name(other), sim.Name(id), term)
 	}
 	c.leaders[term] = id
 }

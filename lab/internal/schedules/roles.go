@@ -49,7 +49,7 @@ func ValidateReferences(schedule sim.Schedule, others ...sim.Target) error {
 		for part := range target.Parts() {
 			meant := slices.DeleteFunc(slices.Clone(schedule), func(f sim.Fault) bool { return sim.HitBy(f) != part })
 			if meant = slices.Compact(meant); len(meant) > 1 {
-				const ambiguous = "sim.HitBy can't tell the faults %q and %q apart, because both are %s; let one of them begin a millisecond later"
+				const ambiguous = "sim.HitBy cannot distinguish the faults %q and %q, because both match %s; start one of them a millisecond later"
 				return fmt.Errorf(ambiguous, meant[0], meant[1], part)
 			}
 		}

@@ -63,7 +63,7 @@ func (c *Checker) checkChange(now time.Duration, leader node.Status) {
 	}
 	length, rounds := change.measure(now, c.pace.Retry)
 	if length >= changeRetries*c.pace.Retry && rounds >= changeRounds {
-		c.violate(changeStarves, change.from, "%s was asked to make %s the members, and they keep up with it; it has not completed the change",
+		c.violate(changeStarves, change.from, "%s was asked to change the membership to %s, and those servers have caught up, but the change did not complete",
 			sim.Name(c.leader), sim.Machines(change.request.Servers...))
 	}
 }

@@ -223,7 +223,7 @@ func (c *Checker) checkFollower(now time.Duration, id node.ID, applied, committe
 		l.restarts++
 	}
 	if length, rounds := l.measure(now, c.pace.Retry); length >= followerRetries*c.pace.Retry && rounds >= followerRounds {
-		c.violate(followerStarves, l.from, "%s has applied the log up to entry %d, and the leader %s has committed entry %d; %[1]s has made no progress",
+		c.violate(followerStarves, l.from, "%s has applied entries up to index %d, and the leader %s has committed index %d, but %[1]s made no progress",
 			sim.Name(id), applied, sim.Name(c.leader), committed)
 	}
 }
@@ -266,7 +266,7 @@ func (c *Checker) violate(invariant string, from time.Duration, format string, d
 	if c.Broken == nil {
 		c.At = c.world.Now()
 		c.Broken = &node.Violation{Invariant: invariant, Detail: fmt.Sprintf(format, details...) + fmt.Sprintf(
-			" from %v to %v, although no message between them was lost", from.Round(time.Millisecond), c.world.Now().Round(time.Millisecond))}
+			" between %v and %v, although no messages between the servers were lost", from.Round(time.Millisecond), c.world.Now().Round(time.Millisecond))}
 	}
 }
 

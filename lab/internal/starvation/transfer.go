@@ -122,12 +122,12 @@ func (c *Checker) checkTransfer(now time.Duration) {
 	switch {
 	case !a.hadTime || a.from >= now:
 	case !a.isCandidate:
-		c.violate(transferStarves, a.from, "%s was asked to transfer the leadership to %s, which has caught up; %[2]s has not run for election",
+		c.violate(transferStarves, a.from, "%s was asked to transfer leadership to %s, which is up to date, but %[2]s did not start an election",
 			sim.Name(a.leader), sim.Name(a.to))
 	default:
 		t.lost++
 		if t.lost >= lostTransfers {
-			c.violate(transferStarves, a.from, "%d transfers in a row have failed; in the last, %s was to follow %s, and has not won the election",
+			c.violate(transferStarves, a.from, "%d consecutive leadership transfers failed; in the last one, %s was to replace %s, but did not win the election",
 				t.lost, sim.Name(a.to), sim.Name(a.leader))
 		}
 	}

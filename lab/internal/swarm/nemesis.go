@@ -57,7 +57,7 @@ func (o *Often) UnmarshalText(text []byte) error {
 		parsed.For, err = time.ParseDuration(length)
 	}
 	if err != nil || parsed.Every <= 0 || parsed.For <= 0 {
-		return fmt.Errorf(`%q is neither "off" nor two times, between faults and of each, such as 2s/500ms`, text)
+		return fmt.Errorf(`invalid value %q; want "off", or a mean interval and mean duration such as 2s/500ms`, text)
 	}
 	*o = parsed
 	return nil
