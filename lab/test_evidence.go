@@ -20,6 +20,7 @@ func (s Scenario) judge(t *testing.T, all []*findings, replay *Replay) {
 		options.Others = append(options.Others, f.evidence)
 		options.Partial = options.Partial || f.failed || f.runs == 0
 	}
+	var passed []evidence.Passed
 	for _, f := range all {
 		if f.failed || f.runs == 0 {
 			continue
@@ -31,18 +32,14 @@ func (s Scenario) judge(t *testing.T, all []*findings, replay *Replay) {
 		j := evidence.Judge(f.evidence, options)
 		required := f.runs >= EnoughRuns || !options.MayMiss && !f.evidence.Waived
 		judgePromises(&j, s.userPromises()[f.evidence.Protocol], f.marks, required)
-		reportJudgement(t, f.evidence.Protocol+": ", j)
+		if j.Passes() {
+			passed = append(passed, evidence.Passed{Evidence: f.evidence, Judgement: j})
+		} else {
+			t.Errorf("%s: %v", f.evidence.Protocol, j)
+		}
 	}
-}
-
-// reportJudgement fails the test if the evidence is insufficient. Otherwise, it logs a summary of
-// what the test covered.
-func reportJudgement(t testing.TB, prefix string, j evidence.Judgement) {
-	t.Helper()
-	if j.Passes() {
-		t.Logf("%s%v", prefix, j)
-	} else {
-		t.Errorf("%s%v", prefix, j)
+	if len(passed) > 0 {
+		fmt.Fprintln(t.Output(), evidence.Report(passed, options.Unit))
 	}
 }
 

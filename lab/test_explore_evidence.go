@@ -99,5 +99,10 @@ func (s Scenario) judgeExplored(t *testing.T, p Protocol, tried string, operatio
 			e.AddInvariant(name)
 		}
 	}
-	reportJudgement(t, "no violation in "+tried+": ", evidence.Judge(e, evidence.Options{Waiver: evidence.InGo}))
+	e.Protocol = "no violation in " + tried
+	if j := evidence.Judge(e, evidence.Options{Waiver: evidence.InGo}); j.Passes() {
+		fmt.Fprintln(t.Output(), evidence.Report([]evidence.Passed{{Evidence: e, Judgement: j}}, ""))
+	} else {
+		t.Errorf("%s: %v", e.Protocol, j)
+	}
 }

@@ -44,20 +44,24 @@ func (s *Script) endsHealthy(r *Result) bool {
 	return !expectsOutage && len(last.Healthy) == len(s.servers) && !r.isExcusedAtEnd()
 }
 
-// judge fails the test if the evidence is insufficient. Otherwise, it prints a summary in verbose
-// mode.
-func (sum *scriptEvidence) judge(t T, prefix string, options evidence.Options) {
+// judgeScriptEvidence fails the test for each protocol whose evidence is insufficient. In verbose
+// mode, it prints a summary of the other protocols.
+func judgeScriptEvidence(t T, all []*scriptEvidence, options evidence.Options) {
 	t.Helper()
 	options.Waiver = evidence.InGo
-	options.OutageExpected = !sum.mustRespond
-	if sum.Runs > 1 {
+	if slices.ContainsFunc(all, func(sum *scriptEvidence) bool { return sum.Runs > 1 }) {
 		options.Unit = "seed"
 	}
-	if j := evidence.Judge(sum.Evidence, options); j.Passes() {
-		printVerbose(t, prefix+j.String())
-	} else {
-		t.Errorf("%s%v", prefix, j)
+	var passed []evidence.Passed
+	for _, sum := range all {
+		options.OutageExpected = !sum.mustRespond
+		if j := evidence.Judge(sum.Evidence, options); j.Passes() {
+			passed = append(passed, evidence.Passed{Evidence: sum.Evidence, Judgement: j})
+		} else {
+			t.Errorf("%s: %v", sum.Protocol, j)
+		}
 	}
+	printVerbose(t, evidence.Report(passed, options.Unit))
 }
 
 // printVerbose prints text to the test's output if go test is running with -v.

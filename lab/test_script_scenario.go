@@ -119,11 +119,13 @@ func judgeScripts(t *testing.T, all []scriptEvidence) {
 		options.Others = append(options.Others, all[i].Evidence)
 		options.Partial = options.Partial || all[i].Runs == 0
 	}
+	var ran []*scriptEvidence
 	for i := range all {
-		if sum := &all[i]; sum.Runs > 0 {
-			sum.judge(t, sum.Protocol+": ", options)
+		if all[i].Runs > 0 {
+			ran = append(ran, &all[i])
 		}
 	}
+	judgeScriptEvidence(t, ran, options)
 }
 
 // unusedByScripts maps each Scenario field that scripts ignore to advice on what to do instead.

@@ -45,44 +45,70 @@ func (e Evidence) describeHits(unit string) (parts []string) {
 		parts = append(parts, e.describeHit(ServerCrashed, "some", other+"server", "crashed", unit))
 		other = "other "
 	}
-	var kinds []string
-	total := 0
-	for _, kind := range slices.Sorted(maps.Keys(e.Hits)) {
-		if kind != LeaderCrashed && kind != ServerCrashed {
-			kinds = append(kinds, e.describeHit(kind, "the", kind+" fault", "took effect", unit))
-			total += e.Hits[kind]
-		}
-	}
+	kinds := e.otherKinds()
 	if len(kinds) > maxKindsShown {
-		return append(parts, fmt.Sprintf("%s of %d kinds took effect", count(total, other+"fault"), len(kinds)))
+		return append(parts, fmt.Sprintf("%s of %d kinds took effect", count(e.otherHits(), other+"fault"), len(kinds)))
 	}
-	return append(parts, kinds...)
+	for _, kind := range kinds {
+		parts = append(parts, e.describeHit(kind, "the", kind+" fault", "took effect", unit))
+	}
+	return parts
+}
+
+// otherKinds returns the kinds of fault that took effect, except for server crashes.
+func (e Evidence) otherKinds() []string {
+	return slices.DeleteFunc(slices.Sorted(maps.Keys(e.Hits)), func(kind string) bool {
+		return kind == LeaderCrashed || kind == ServerCrashed
+	})
+}
+
+// otherHits returns how many faults took effect, except for server crashes.
+func (e Evidence) otherHits() (total int) {
+	for _, kind := range e.otherKinds() {
+		total += e.Hits[kind]
+	}
+	return total
+}
+
+// missedSomeRuns reports whether the user's faults of one kind took effect in some runs but not all.
+func (e Evidence) missedSomeRuns(kind string) bool {
+	hasListed := slices.ContainsFunc(e.Faults, func(f Fault) bool { return f.Listed })
+	return hasListed && 0 < e.HitRuns[kind] && e.HitRuns[kind] < e.Runs
 }
 
 // describeHit describes how often a fault took effect, as in "6 leaders crashed". If the user's
 // faults took effect in only some runs, it counts the runs instead, as in "the leader crashed in 2
 // of 3 seeds".
 func (e Evidence) describeHit(key, article, noun, verb, unit string) string {
-	hasListed := slices.ContainsFunc(e.Faults, func(f Fault) bool { return f.Listed })
-	if runs := e.HitRuns[key]; hasListed && 0 < runs && runs < e.Runs {
-		return fmt.Sprintf("%s %s %s in %s of %s", article, noun, verb, grouped(runs), count(e.Runs, cmp.Or(unit, "seed")))
+	if e.missedSomeRuns(key) {
+		return fmt.Sprintf("%s %s %s in %s of %s", article, noun, verb, grouped(e.HitRuns[key]), count(e.Runs, cmp.Or(unit, "seed")))
 	}
 	return count(e.Hits[key], noun) + " " + verb
 }
 
 func (e Evidence) describeResponses() string {
-	checkers := slices.Sorted(maps.Keys(e.Linearizable))
-	if len(checkers) == 0 {
+	if len(e.Linearizable) == 0 {
 		return count(e.Answered, "operation") + " completed"
 	}
-	total := 0
+	return fmt.Sprintf("%s linearizable (%s)", count(e.linearizableOperations(), "operation"), e.describeCheckers())
+}
+
+func (e Evidence) linearizableOperations() (total int) {
+	for _, n := range e.Linearizable {
+		total += n
+	}
+	return total
+}
+
+// describeCheckers names the linearizability checkers, with their shares if there is more than one.
+func (e Evidence) describeCheckers() string {
+	checkers := slices.Sorted(maps.Keys(e.Linearizable))
 	for i, checker := range checkers {
-		total += e.Linearizable[checker]
 		if len(checkers) > 1 {
 			checkers[i] = checker + ": " + grouped(e.Linearizable[checker])
 		}
 	}
-	return fmt.Sprintf("%s linearizable (%s)", count(total, "operation"), strings.Join(checkers, "; "))
+	return strings.Join(checkers, "; ")
 }
 
 func (e Evidence) describeService() string {

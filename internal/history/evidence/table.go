@@ -1,0 +1,202 @@
+package evidence
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+
+	"quorumlab/internal/text/table"
+	"quorumlab/internal/text/wrap"
+)
+
+// Width is the maximum length of a line in a test's summary. Together with the indentation that go
+// test adds, a line fits into 100 columns.
+const Width = 96
+
+// compare returns the summaries of multiple protocols as a table with one row per protocol. If the
+// table would be wider than [Width], its remaining columns continue in a second table. The unit is
+// as in [Options].
+func compare(all []Evidence, unit string) string {
+	var b strings.Builder
+	columns := slices.DeleteFunc(summaryColumns(all, unit), func(c column) bool {
+		return !c.always && !slices.ContainsFunc(all, func(e Evidence) bool { return c.cell(e) != "0" })
+	})
+	for len(columns) > 0 {
+		n := len(columns)
+		for n > 1 && widestLine(format(all, columns[:n])) > Width {
+			n--
+		}
+		b.WriteString(format(all, columns[:n]))
+		columns = columns[n:]
+	}
+	b.WriteString(strings.Join(wrap.Lines(footnote(all), Width), "\n"))
+	return strings.TrimRight(b.String(), "\n")
+}
+
+// column is one figure of the summary.
+type column struct {
+	heading [2]string
+	cell    func(Evidence) string
+	always  bool // whether the column is shown even if it is zero for all protocols
+}
+
+func counter(upper, lower string, value func(Evidence) int) column {
+	return column{heading: [2]string{upper, lower}, cell: func(e Evidence) string { return grouped(value(e)) }}
+}
+
+func summaryColumns(all []Evidence, unit string) (columns []column) {
+	if unit != "" {
+		columns = append(columns, counter("", unit+"s", func(e Evidence) int { return e.Runs }))
+	}
+	columns = append(columns, faultColumns(all, unit)...)
+	completed := counter("operations", "completed", func(e Evidence) int {
+		if len(e.Linearizable) > 0 {
+			return 0
+		}
+		return e.Answered
+	})
+	completed.always = !slices.ContainsFunc(all, func(e Evidence) bool { return len(e.Linearizable) > 0 })
+	return append(columns,
+		completed,
+		counter("operations", "linearizable", Evidence.linearizableOperations),
+		counter("writes", "read back", func(e Evidence) int { return e.WritesRead }),
+		counter("invariants", "held", func(e Evidence) int { return len(e.Invariants) }),
+		counter("expectations", "met", Evidence.expectationsMet),
+		serviceColumn(all),
+	)
+}
+
+func faultColumns(all []Evidence, unit string) []column {
+	hits := func(key, upper, lower string) column {
+		return column{heading: [2]string{upper, lower}, cell: func(e Evidence) string {
+			if e.missedSomeRuns(key) {
+				return fmt.Sprintf("in %s of %s", grouped(e.HitRuns[key]), count(e.Runs, cmp.Or(unit, "seed")))
+			}
+			return grouped(e.Hits[key])
+		}}
+	}
+	servers := "servers"
+	if slices.ContainsFunc(all, func(e Evidence) bool { return e.Hits[LeaderCrashed] > 0 }) {
+		servers = "others"
+	}
+	columns := []column{hits(LeaderCrashed, "leaders", "crashed"), hits(ServerCrashed, servers, "crashed")}
+	var kinds []string
+	for _, e := range all {
+		kinds = append(kinds, e.otherKinds()...)
+	}
+	slices.Sort(kinds)
+	kinds = slices.Compact(kinds)
+	if len(kinds) <= maxKindsShown {
+		for _, kind := range kinds {
+			columns = append(columns, hits(kind, kind, "faults"))
+		}
+		return columns
+	}
+	return append(columns,
+		counter("other", "faults", Evidence.otherHits),
+		counter("fault", "kinds", func(e Evidence) int { return len(e.otherKinds()) }),
+	)
+}
+
+func serviceColumn(all []Evidence) column {
+	c := column{heading: [2]string{"service", "available"}}
+	if slices.ContainsFunc(all, func(e Evidence) bool { return len(e.Hits) > 0 }) {
+		c.heading[1] = "resumed"
+	}
+	c.cell = func(e Evidence) string {
+		switch e.Resumed {
+		case 0:
+			return "0"
+		case e.Runs:
+			return "yes"
+		}
+		return count(e.Resumed, "run")
+	}
+	return c
+}
+
+func format(all []Evidence, columns []column) string {
+	t := &table.Table{Rows: [][]string{{""}, {""}}}
+	for _, e := range all {
+		t.Rows = append(t.Rows, []string{e.Protocol})
+	}
+	for _, c := range columns {
+		cells := c.heading[:]
+		for _, e := range all {
+			cells = append(cells, c.cell(e))
+		}
+		for i, cell := range cells {
+			t.Rows[i] = append(t.Rows[i], cell)
+		}
+	}
+	var b strings.Builder
+	_ = t.WriteText(&b) // writing to a strings.Builder cannot fail
+	return b.String()
+}
+
+func widestLine(text string) (width int) {
+	for line := range strings.SplitSeq(text, "\n") {
+		width = max(width, len([]rune(line)))
+	}
+	return width
+}
+
+// footnote names the checkers, and explains the columns that count faults.
+func footnote(all []Evidence) string {
+	var sentences, checkers []string
+	if slices.ContainsFunc(all, func(e Evidence) bool { return len(e.Hits) > 0 }) {
+		sentences = append(sentences, "Only faults that took effect are counted.")
+	}
+	checked := slices.DeleteFunc(slices.Clone(all), func(e Evidence) bool { return len(e.Linearizable) == 0 })
+	same := true
+	for _, e := range checked {
+		checkers = append(checkers, fmt.Sprintf("%s (%s)", e.Protocol, e.describeCheckers()))
+		same = same && e.describeCheckers() == checked[0].describeCheckers()
+	}
+	if len(checked) > 0 && same {
+		checkers = []string{checked[0].describeCheckers()}
+	}
+	if len(checked) > 0 {
+		sentences = append(sentences, "Checkers: "+strings.Join(checkers, ", ")+".")
+	}
+	return strings.Join(sentences, " ")
+}
+
+// Passed is the evidence of one protocol that has passed a test, and the judgement on it.
+type Passed struct {
+	Evidence
+	Judgement
+}
+
+// Report returns the summary of a passing test, followed by the notes on each protocol. A single
+// protocol is summarised in a sentence, and multiple protocols in a table.
+func Report(passed []Passed, unit string) string {
+	var lines []string
+	var all []Evidence
+	for _, p := range passed {
+		all = append(all, p.Evidence)
+	}
+	if len(passed) == 1 {
+		lines = hanging(passed[0].Protocol + ": " + passed[0].Summary)
+	} else if len(passed) > 1 {
+		lines = []string{compare(all, unit)}
+	}
+	for _, p := range passed {
+		for _, note := range p.Judgement.Notes {
+			if len(passed) > 1 {
+				lines = append(lines, hanging(p.Protocol+": note: "+note)...)
+			} else {
+				lines = append(lines, hanging("note: "+note)...)
+			}
+		}
+	}
+	return strings.Join(lines, "\n")
+}
+
+// hanging wraps text to [Width], and indents all lines but the first.
+func hanging(text string) []string {
+	lines := wrap.Indented(text, "  ", Width)
+	lines[0] = strings.TrimPrefix(lines[0], "  ")
+	return lines
+}
