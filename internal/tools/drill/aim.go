@@ -70,7 +70,7 @@ func (d *drill) awaitBacklog(ctx context.Context) error {
 		if d.work.confirmedSince(since, isBacklog) {
 			return ""
 		}
-		return "there is no new one in " + backlogQueue
+		return "no new message was confirmed in " + backlogQueue
 	})
 }
 

@@ -67,7 +67,7 @@ func order(machines []*machine.Machine, o machine.Order, peers ...string) ([]mac
 			statuses[i], errs[i] = m.Do(o, peers...)
 			if statuses[i].Ended != "" {
 				lines := strings.Split(string(bytes.TrimSpace(output(m))), "\n")
-				errs[i] = fmt.Errorf("%s has ended by itself (%s), and its output ends with %.400q", m.Name, statuses[i].Ended, strings.Join(lines[max(0, len(lines)-3):], " / "))
+				errs[i] = fmt.Errorf("%s exited unexpectedly (%s); its last output was %.400q", m.Name, statuses[i].Ended, strings.Join(lines[max(0, len(lines)-3):], " / "))
 				if statuses[i].Succeeded {
 					errs[i] = fmt.Errorf("%w; its command must stay in the foreground", errs[i])
 				}
@@ -112,7 +112,7 @@ func (c *cluster) begin(s step) (forgotten machine.Forgotten, doubt string, err 
 		near, err1 := cut(targets, others)
 		far, err2 := cut(others, targets)
 		if near+far == 0 {
-			doubt = fmt.Sprintf("the partition may have cut nothing, because no message had passed between %s and the others; send them through the ports of the description, not compressed or encrypted", s.target())
+			doubt = fmt.Sprintf("the partition may have had no effect, because no messages were seen between %s and the other servers; make the servers communicate over the ports in the description, without compression or encryption", s.target())
 		}
 		return forgotten, doubt, cmp.Or(err1, err2)
 	}
@@ -125,7 +125,7 @@ func (c *cluster) begin(s step) (forgotten machine.Forgotten, doubt string, err 
 		writes += status.Writes
 	}
 	if s.kind == power && writes == 0 {
-		doubt = "the power failure was only a kill, because no server had written a message to {{data}}; store them there, not compressed or encrypted"
+		doubt = "the power failure acted only as a kill, because no server had written a message to {{data}}; make the servers store messages there, without compression or encryption"
 	}
 	return forgotten, doubt, cmp.Or(err, failed)
 }

@@ -38,7 +38,7 @@ func (d *drill) explainCoverage() {
 	r.LossBound = lossBound(r.Confirmed)
 	r.NotTested = d.notTested()
 	r.Sentences = append(r.Sentences, fmt.Sprintf(
-		"A random loss of less than 1 message in %d could have gone unnoticed (95 %% confidence).", int(1/r.LossBound)))
+		"A random loss rate below 1 in %d messages could have gone undetected (95 %% confidence).", int(1/r.LossBound)))
 	var counts []string
 	for _, k := range kinds {
 		if n := d.count(k); n > 0 {
@@ -46,7 +46,7 @@ func (d *drill) explainCoverage() {
 		}
 	}
 	if counts != nil {
-		r.Sentences = append(r.Sentences, "A fault may also cause a loss only now and then. The drill had "+strings.Join(counts, ", ")+".")
+		r.Sentences = append(r.Sentences, "A fault may also lose messages only occasionally. This drill injected "+strings.Join(counts, ", ")+".")
 	}
 	r.Sentences = append(r.Sentences, "Not tested: "+strings.Join(r.NotTested, "; ")+".")
 }
@@ -67,10 +67,10 @@ func (d *drill) notTested() (flaws []string) {
 		return slices.ContainsFunc(d.result.Faults, func(f Fault) bool { return f.Kind == k.name && f.affectsAll })
 	}
 	if !affectedAll(power) {
-		flaws = append(flaws, "a late or missing sync of a file or folder, which needs a power failure of all servers")
+		flaws = append(flaws, "late or missing file and directory syncs (requires a power failure on all servers)")
 	}
 	if !affectedAll(power) && !affectedAll(kill) {
-		flaws = append(flaws, "messages that are only in memory, which needs a kill of all servers")
+		flaws = append(flaws, "messages held only in memory (requires killing all servers)")
 	}
 	if d.count(pause) == 0 {
 		flaws = append(flaws, "pauses")
@@ -78,5 +78,5 @@ func (d *drill) notTested() (flaws []string) {
 	if d.count(partition) == 0 && d.Broker.Servers > 1 {
 		flaws = append(flaws, "partitions")
 	}
-	return append(flaws, "torn writes", "full or damaged disks", "large messages")
+	return append(flaws, "torn writes", "full or corrupt disks", "large messages")
 }

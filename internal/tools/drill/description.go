@@ -88,11 +88,11 @@ func Load(broker string, settings map[string]string) (*Description, error) {
 		choices := d.Settings[name]
 		switch {
 		case len(d.Settings) == 0:
-			return nil, fmt.Errorf("--set: %s has no settings; leave this out", broker)
+			return nil, fmt.Errorf("--set: %s has no settings; remove the flag", broker)
 		case choices == nil:
-			return nil, fmt.Errorf("--set: %q is unknown; %s", name, names.Suggest(name, slices.Sorted(maps.Keys(d.Settings))))
+			return nil, fmt.Errorf("--set: unknown setting %q; %s", name, names.Suggest(name, slices.Sorted(maps.Keys(d.Settings))))
 		case !slices.Contains(choices, value):
-			return nil, fmt.Errorf("--set %s: %q is unknown; %s", name, value, names.Suggest(value, choices))
+			return nil, fmt.Errorf("--set %s: unknown value %q; %s", name, value, names.Suggest(value, choices))
 		}
 		d.Settings[name] = []string{value}
 	}
@@ -102,7 +102,7 @@ func Load(broker string, settings map[string]string) (*Description, error) {
 func parse(text []byte) (*Description, error) {
 	if bytes.Count(text, []byte("["))+bytes.Count(text, []byte("{"))+bytes.Count(text, []byte(".")) > 5000 {
 		// Brackets and dots can nest, so limit their number to bound the parser's depth.
-		return nil, errors.New("it has more than 5000 brackets and dots; move long configurations to files of their own")
+		return nil, errors.New("the file contains more than 5000 brackets and dots; move long configurations to separate files")
 	}
 	d := &Description{Servers: 1, Timeout: 2 * time.Minute, Patience: defaultPatience}
 	read, err := toml.Decode(strings.ReplaceAll(string(text), "\r\n", "\n"), d)
@@ -112,7 +112,7 @@ func parse(text []byte) (*Description, error) {
 		return nil, errors.New(strings.TrimPrefix(err.Error(), "toml: "))
 	}
 	if rest := read.Undecoded(); len(rest) > 0 && err == nil {
-		return nil, fmt.Errorf("the field %q is unknown; %s", rest[0].String(), names.Suggest(rest[0].String(), fields))
+		return nil, fmt.Errorf("unknown field %q; %s", rest[0].String(), names.Suggest(rest[0].String(), fields))
 	}
 	return d, d.validate()
 }
@@ -124,35 +124,35 @@ func (d *Description) validate() error {
 	case err != nil:
 		return fmt.Errorf("ready: %w", err)
 	case d.Servers < 1 || d.Servers > 9:
-		return fmt.Errorf("servers: want 1 to 9, not %d", d.Servers)
+		return fmt.Errorf("servers: invalid value %d; want 1 to 9", d.Servers)
 	case len(d.Command) == 0:
 		return errors.New(`command: want a program and its arguments as a list, such as ["broker", "--data", "{{data}}"]`)
 	case len(d.Ports) == 0 || len(ports) > 20 || len(slices.Compact(ports)) < len(ports):
-		return errors.New(`ports: want 1 to 20 different names, such as ["client", "peer"]`)
+		return errors.New(`ports: want 1 to 20 distinct names, such as ["client", "peer"]`)
 	case !slices.Contains(d.Ports, d.Client.Port):
 		return fmt.Errorf("client.port: want one of the names in ports, %q", d.Ports)
 	case len(d.Helper.Ports) > 0 && len(d.Helper.Command) == 0:
 		return errors.New("helper.command: missing; want a program and its arguments")
 	case d.Timeout < time.Second || d.Timeout > time.Hour:
-		return errors.New(`timeout: want "1s" to "1h"`)
+		return errors.New(`timeout: want a duration between "1s" and "1h"`)
 	case d.Patience < time.Second || d.Patience > time.Hour:
-		return errors.New(`patience: want "1s" to "1h"`)
+		return errors.New(`patience: want a duration between "1s" and "1h"`)
 	}
 	for name := range d.Files {
 		if !filepath.IsLocal(name) || slices.Contains([]string{".", "log", "data", "data-disk"}, strings.Split(filepath.ToSlash(filepath.Clean(name)), "/")[0]) {
-			return fmt.Errorf("files: %q: want a name within {{dir}}, other than log and data", name)
+			return fmt.Errorf("files: invalid name %q; want a path within {{dir}}, other than log and data", name)
 		}
 	}
 	for name, choices := range d.Settings {
 		if len(choices) == 0 {
-			return fmt.Errorf("settings.%s: want its choices, with the default first", name)
+			return fmt.Errorf("settings.%s: want a list of allowed values, with the default first", name)
 		}
 	}
 	for name, value := range d.Client.Arguments {
 		switch value.(type) {
 		case string, int64, bool:
 		default:
-			return fmt.Errorf("client.arguments.%s: want a text, a whole number, true or false; put a name with dots in quotes", name)
+			return fmt.Errorf("client.arguments.%s: want a string, an integer or a boolean; quote the name if it contains dots", name)
 		}
 	}
 	return nil

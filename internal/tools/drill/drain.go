@@ -46,7 +46,7 @@ func (d *drill) returnMessages(ctx context.Context) error {
 		if returning.Load() {
 			return ""
 		}
-		return "no new message has arrived in " + liveQueue
+		return "no new message was delivered from " + liveQueue
 	})
 }
 

@@ -81,7 +81,7 @@ func Run(ctx context.Context, c Config) (*Result, error) {
 	}
 	temporary, _ := filepath.Abs(os.TempDir()) // The servers run in different working directories.
 	if len(temporary) > 69 && can.Isolation != machine.Shared {
-		return nil, errors.New("TMPDIR is too long for the sockets of a drill; want at most 69 bytes, such as /tmp")
+		return nil, errors.New("TMPDIR is too long for the drill's Unix sockets; want a path of at most 69 bytes, such as /tmp")
 	}
 	root, err := os.MkdirTemp(temporary, "quorumlab-drill-")
 	if err != nil {
@@ -130,7 +130,7 @@ func (d *drill) plan(missing map[*kind]error) (unsupported, err error) {
 		chosen = slices.DeleteFunc(chosen, func(k *kind) bool {
 			skip := d.Faults == nil && missing[k] != nil
 			if skip {
-				d.result.Skipped = append(d.result.Skipped, fmt.Sprintf("The fault %s was left out: %v.", k.name, missing[k]))
+				d.result.Skipped = append(d.result.Skipped, fmt.Sprintf("Skipped %s faults: %v.", k.name, missing[k]))
 			}
 			return skip
 		})
@@ -140,11 +140,11 @@ func (d *drill) plan(missing map[*kind]error) (unsupported, err error) {
 		return nil, fmt.Errorf("--schedule: %w", err)
 	}
 	if d.Schedule != nil && d.steps[len(d.steps)-1].end > Longest {
-		return nil, fmt.Errorf("--schedule: want faults that end within %v", Longest)
+		return nil, fmt.Errorf("--schedule: all faults must end within %v", Longest)
 	}
 	for _, k := range kinds {
 		if d.has(k) && missing[k] != nil {
-			return fmt.Errorf("this system doesn't allow the fault %s: %w", k.name, missing[k]), nil
+			return fmt.Errorf("this system does not support %s faults: %w", k.name, missing[k]), nil
 		}
 	}
 	return nil, nil
@@ -164,14 +164,14 @@ func (d *drill) run(ctx context.Context) error {
 		err = d.await(ctx, d.cluster.notReady)
 	}
 	if err != nil {
-		return fmt.Errorf("the cluster never came up: %w", err)
+		return fmt.Errorf("the cluster did not start: %w", err)
 	}
 	w.began = time.Now()
 	defer background(ctx, w.publish)()
 	d.stopLive = w.consume(ctx, liveQueue, 0)
 	defer func() { d.stopLive() }()
 	if _, err := d.catchUp(ctx); err != nil {
-		return fmt.Errorf("the cluster never came up: %w", err)
+		return fmt.Errorf("the cluster did not start: %w", err)
 	}
 	// Sync the files created during the first start, because on a real machine they would have
 	// become durable long ago.
@@ -190,7 +190,7 @@ func (d *drill) run(ctx context.Context) error {
 	}
 	d.topUp(ctx, at)
 	if err := d.drain(ctx); err != nil {
-		return fmt.Errorf("the queues could not be emptied: %w", err)
+		return fmt.Errorf("the queues could not be drained: %w", err)
 	}
 	d.drained = true
 	return nil
@@ -221,7 +221,7 @@ func (d *drill) inject(ctx context.Context, s step, delay time.Duration) error {
 	began := w.now()
 	if err = sleep(ctx, s.end-s.start); err == nil {
 		if d.hadNoEffect(s, began) {
-			d.result.Reason = fmt.Sprintf("%v had no effect, because messages were still confirmed there; command must start the broker itself", f)
+			d.result.Reason = fmt.Sprintf("%v had no effect, because messages were still being confirmed there; the description's command must start the broker process directly", f)
 		}
 		err = d.cluster.end(s)
 	}
@@ -274,7 +274,7 @@ func (d *drill) await(ctx context.Context, pending func() string) error {
 		if reason := pending(); reason == "" {
 			return nil
 		} else if left <= 0 {
-			return fmt.Errorf("after the timeout of %v, %s", d.Broker.Timeout, reason)
+			return fmt.Errorf("timed out after %v: %s", d.Broker.Timeout, reason)
 		}
 		if err := sleep(ctx, poll); err != nil {
 			return err

@@ -30,9 +30,9 @@ var (
 		func(s sim.Span, t sim.Target) sim.Fault { return sim.CrashPoint{Span: s, Target: t, By: sim.ByKill} }}
 	pause = &kind{"pause", "pause", "paused", machine.Pause, machine.Resume, 14 * time.Second,
 		func(s sim.Span, t sim.Target) sim.Fault { return sim.Pause{Span: s, Target: t} }}
-	partition = &kind{"partition", "isolation", "cut off", machine.Cut, machine.Cut, 14 * time.Second,
+	partition = &kind{"partition", "isolation", "isolated", machine.Cut, machine.Cut, 14 * time.Second,
 		func(s sim.Span, t sim.Target) sim.Fault { return sim.Partition{Span: s, Side: t} }}
-	power = &kind{"power", "power failure", "cut the power of", machine.CutPower, machine.Start, 4 * time.Second,
+	power = &kind{"power", "power failure", "cut power to", machine.CutPower, machine.Start, 4 * time.Second,
 		func(s sim.Span, t sim.Target) sim.Fault { return sim.Crash{Span: s, Target: t} }}
 
 	kinds = []*kind{kill, pause, partition, power}
@@ -60,10 +60,10 @@ func (s step) target() sim.Target { return sim.Machines(s.servers...) }
 func kindsNamed(chosen []string, servers int) ([]*kind, error) {
 	for _, name := range chosen {
 		if !slices.Contains(Faults(), name) {
-			return nil, fmt.Errorf("--faults: %q is unknown; %s", name, names.Suggest(name, Faults()))
+			return nil, fmt.Errorf("--faults: unknown fault %q; %s", name, names.Suggest(name, Faults()))
 		}
 		if name == partition.name && servers == 1 {
-			return nil, errors.New("--faults: a partition needs several servers; leave it out")
+			return nil, errors.New("--faults: partition requires more than one server")
 		}
 	}
 	return slices.DeleteFunc(slices.Clone(kinds), func(k *kind) bool {
@@ -101,7 +101,7 @@ func generateSchedule(chosen []*kind, servers int, length time.Duration, random 
 // the schedule exactly.
 func stepsOf(schedule sim.Schedule, servers int, random *rand.Rand) (steps []step, err error) {
 	if len(schedule) == 0 {
-		return nil, errors.New("it has no faults")
+		return nil, errors.New("the schedule contains no faults")
 	}
 	if err := schedule.ValidateFor(servers, 0); err != nil {
 		return nil, err
@@ -112,7 +112,7 @@ func stepsOf(schedule sim.Schedule, servers int, random *rand.Rand) (steps []ste
 		target := cmp.Or(sim.TraitsOf(f).Cuts, sim.TargetOf(f))
 		i := slices.IndexFunc(kinds, func(k *kind) bool { return k.fault(sim.Between(s.start, s.end), target) == f })
 		if i < 0 || s.end <= s.start {
-			return nil, fmt.Errorf(`%v: want a crash, a pause, a partition with only a side, or a crash-point with only "by":"kill", and with an end`, f)
+			return nil, fmt.Errorf(`%v: unsupported fault; want a crash, a pause, a partition with only "side", or a crash-point with only "by":"kill", each with an end time`, f)
 		}
 		s.kind = kinds[i]
 		if named, only := target.Machines(); only {
@@ -125,14 +125,14 @@ func stepsOf(schedule sim.Schedule, servers int, random *rand.Rand) (steps []ste
 		slices.Sort(s.servers)
 		s.servers = slices.Compact(s.servers)
 		if len(s.servers) == 0 || s.kind == partition && len(s.servers) == servers {
-			return nil, fmt.Errorf("%v: this affects nothing, or a drill can't tell which servers it means; name them, as in S1+S2", f)
+			return nil, fmt.Errorf("%v: the target is empty or cannot be resolved in a drill; name the servers explicitly, as in S1+S2", f)
 		}
 		steps = append(steps, s)
 	}
 	slices.SortFunc(steps, func(a, b step) int { return cmp.Compare(a.start, b.start) })
 	for i, s := range steps[1:] {
 		if s.start < steps[i].end {
-			return nil, fmt.Errorf("the faults at %v and %v overlap; a drill has one at a time", steps[i].start, s.start)
+			return nil, fmt.Errorf("the faults at %v and %v overlap; a drill injects only one fault at a time", steps[i].start, s.start)
 		}
 	}
 	return steps, nil

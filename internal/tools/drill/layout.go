@@ -63,7 +63,7 @@ func newLayout(d *Description, base machine.Config) (*layout, error) {
 	}
 	l.protocolName, l.advice = l.fill("client.protocol", d.Client.Protocol, 1), l.fill("advice", d.Advice, 1)
 	if _, known := client.Protocols[l.protocolName]; !known {
-		l.fail(fmt.Errorf("client.protocol: %q is unknown; want amqp, mqtt or kafka", l.protocolName))
+		l.fail(fmt.Errorf("client.protocol: unknown protocol %q; want amqp, mqtt or kafka", l.protocolName))
 	}
 	l.endpoint = client.Endpoint{Servers: d.Servers, Arguments: maps.Clone(d.Client.Arguments),
 		User: l.fill("client.user", d.Client.User, 1), Password: l.fill("client.password", d.Client.Password, 1)}
@@ -82,7 +82,7 @@ func newLayout(d *Description, base machine.Config) (*layout, error) {
 		l.add(0, "helper.command", d.Helper.Command)
 	}
 	if !l.listens { // The server would use its default port, which a real broker may be using.
-		l.fail(fmt.Errorf("client.port: the servers are not told this port; put {{port %q}} into command, files or env", d.Client.Port))
+		l.fail(fmt.Errorf("client.port: this port is never passed to the servers; use {{port %q}} in command, files or env", d.Client.Port))
 	}
 	if l.err != nil {
 		return nil, fmt.Errorf("%s: %w", d.name, l.err)
@@ -111,7 +111,7 @@ func (l *layout) choosePort(p port) {
 		l.ports[p], l.base.Ports[number] = number, machineName(p.server)
 		return
 	}
-	l.fail(errors.New("no port of 127.0.0.1 is free"))
+	l.fail(errors.New("no free port on 127.0.0.1"))
 }
 
 func (l *layout) add(server int, field string, command []string) {
@@ -144,7 +144,7 @@ func (l *layout) find(program string) string {
 			return path
 		}
 	}
-	l.fail(fmt.Errorf("the program %q is not installed, or not in PATH; to install it: %s", program, cmp.Or(l.Install, "see its manual")))
+	l.fail(fmt.Errorf("program %q is not installed or not in PATH; to install it: %s", program, cmp.Or(l.Install, "see its manual")))
 	return program
 }
 
@@ -174,7 +174,7 @@ func (l *layout) fill(field, text string, server int) string {
 		err = t.Execute(&filled, struct{}{})
 	}
 	if err != nil {
-		l.fail(fmt.Errorf("%s; drill --help lists the placeholders", strings.TrimPrefix(err.Error(), "template: ")))
+		l.fail(fmt.Errorf("%s; see drill --help for the template functions", strings.TrimPrefix(err.Error(), "template: ")))
 	}
 	return filled.String()
 }

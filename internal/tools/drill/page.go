@@ -17,18 +17,18 @@ import (
 )
 
 var page = template.Must(template.New("drill").Parse(`<main>
-<h1>A drill of {{.Broker}}, seed {{.Seed}}</h1>
+<h1>Drill of {{.Broker}}, seed {{.Seed}}</h1>
 {{range $i, $s := .Sentences}}<p>{{if $i}}{{$s}}{{else}}<strong>{{$s}}</strong>{{end}}</p>
 {{end}}{{range $title, $data := .Pictures}}<img src="{{$data}}" alt="{{$title}}">
 {{end}}<table>
-<tr><th>fault<th>servers<th>from (s)<th>to (s)<th>unsynced writes dropped<th>changes of names dropped<th>messages lost<th>repeated
+<tr><th>fault<th>servers<th>start (s)<th>end (s)<th>unsynced writes dropped<th>directory changes dropped<th>messages lost<th>duplicates
 {{range .Faults}}<tr><td>{{.Kind}}<td>{{.Servers}}<td>{{printf "%.1f" .Start}}<td>{{printf "%.1f" .End}}<td>{{.Forgotten}}<td>{{.ForgottenNames}}<td>{{.Lost}}<td>{{.Repeated}}
 {{end}}</table>
-{{with .Losses}}<details><summary>Each lost message</summary><table>
-<tr><th>message<th>queue<th>sent to<th>confirmed at (s)<th>missing
+{{with .Losses}}<details><summary>Lost messages</summary><table>
+<tr><th>message<th>queue<th>sent to<th>confirmed at (s)<th>when lost
 {{range .}}<tr><td>{{.Value}}<td>{{.Key}}<td>S{{.Server}}<td>{{printf "%.3f" .Confirmed}}<td>{{.When}}
 {{end}}</table></details>
-{{end}}<p>The pictures show the publishers. {{if .Losses}}Each lost message is a cross in the first picture, and counts as failed in the second. {{end}}After a kill or power failure, the servers start again at the end of the band. The same seed gives the same faults, but a real run can't be repeated exactly.</p>
+{{end}}<p>The figures show publish operations. {{if .Losses}}Lost messages are marked with a cross in the first figure, and counted as failed in the second. {{end}}After a kill or power failure, the servers restart at the end of the shaded band. The same seed injects the same faults, but real runs are not deterministic.</p>
 </main>`))
 
 // write saves the report, the history, the fault schedule and the server logs.

@@ -116,7 +116,7 @@ func (d *drill) checkOffsets() (sentences []string) {
 	for _, a := range promise.Kafka(h).Anomalies {
 		if a.Name == "inconsistent-offsets" || a.Name == "nonmonotonic-send" {
 			when := d.after(d.faultsBefore(time.Duration(max(h[a.Operations[0]].Call, h[a.Operations[1]].Call))))
-			sentences = append(sentences, when+", the offsets were wrong. "+a.Text)
+			sentences = append(sentences, when+", the log's offsets were inconsistent. "+a.Text)
 		}
 	}
 	return sentences
@@ -129,13 +129,13 @@ func (d *drill) computeVerdict(failure error) error {
 	if err != nil {
 		return err
 	}
-	missing, unchecked := len(total.Lost), "The order of messages was not checked."
+	missing, unchecked := len(total.Lost), "Message order was not checked."
 	if !d.drained {
 		total.Lost = nil // The missing messages may still be in the queue.
 	}
 	if d.work.protocol.IsLog {
 		d.broken = d.checkOffsets()
-		unchecked = "The model kafka checked that offsets keep their records and each publisher's order. Consumer groups and transactions were not checked."
+		unchecked = "The kafka model checked that the record at each offset never changes, and that each publisher's records stay in order. Consumer groups and transactions were not checked."
 	}
 	r := &d.result
 	r.Confirmed, r.Unconfirmed = total.Acknowledged, total.Attempted-total.Acknowledged
@@ -148,17 +148,17 @@ func (d *drill) computeVerdict(failure error) error {
 	case r.Confirmed == 0:
 		r.Reason = "no message was confirmed"
 	case d.hasRules() && d.checked == 0:
-		r.Reason = cmp.Or(r.Reason, "the queues with priorities, expiry and a length limit could never be filled and read")
+		r.Reason = cmp.Or(r.Reason, "the queues that test priorities, expiry and length limits could not be filled and read")
 	}
-	summary := fmt.Sprintf("none of %s was lost in %s", names.Count(r.Confirmed, "confirmed message"), names.Count(len(r.Faults), "fault"))
+	summary := fmt.Sprintf("none of %s was lost across %s", names.Count(r.Confirmed, "confirmed message"), names.Count(len(r.Faults), "fault"))
 	r.Outcome = linearizability.VerdictViolation
 	switch {
 	case r.Lost > 0:
-		summary = fmt.Sprintf("%s lost %d of %s; the drill waited %.0f s for a late delivery", r.Broker, r.Lost, names.Count(r.Confirmed, "confirmed message"), r.Waited)
+		summary = fmt.Sprintf("%s lost %d of %s; the drill waited %.0f s for late deliveries", r.Broker, r.Lost, names.Count(r.Confirmed, "confirmed message"), r.Waited)
 	case r.Unexpected > 0:
-		summary = r.Broker + " delivered something that was never sent"
+		summary = r.Broker + " delivered a message that was never sent"
 	case len(d.broken) > 0:
-		summary = r.Broker + " broke the rules of a queue or log"
+		summary = r.Broker + " violated a queue or log guarantee"
 	case r.Reason != "":
 		r.Outcome, summary = linearizability.VerdictUnknown, r.Reason
 	default:
@@ -176,15 +176,15 @@ func (d *drill) computeVerdict(failure error) error {
 		}
 	}
 	if r.Unexpected > 0 {
-		say(true, "The consumers got %s that no client had sent, such as %s in %s.", names.Count(r.Unexpected, "message"), total.Unexpected[0].Value, total.Unexpected[0].Key)
+		say(true, "The consumers received %s that no client had sent, such as %s in %s.", names.Count(r.Unexpected, "message"), total.Unexpected[0].Value, total.Unexpected[0].Key)
 	}
-	say(!d.drained && missing > 0, "%s had not arrived when the drill ended. Whether the broker had lost them was not checked.", names.Count(missing, "confirmed message"))
-	say(r.Unconfirmed > 0, "The publishers got no confirmation for %s. The broker may keep or drop those.", names.Count(r.Unconfirmed, "message"))
+	say(!d.drained && missing > 0, "%s had not been delivered when the drill ended, so message loss could not be checked.", names.Count(missing, "confirmed message"))
+	say(r.Unconfirmed > 0, "The publishers received no confirmation for %s. The broker is allowed to keep or drop unconfirmed messages.", names.Count(r.Unconfirmed, "message"))
 	say(d.checked > 0 && d.broken == nil, "Priorities, expiry and length limits held across %s.", names.Count(d.checked, "fault"))
-	say(d.drained, "The model total-queue checked the history for lost and made-up messages. %s", unchecked)
-	say(r.Lost > 0, "A message counts as lost when newer ones have overtaken it for %g s. If the broker can need longer to deliver it, raise patience in its description.", d.patience().Seconds())
+	say(d.drained, "The total-queue model checked the history for lost and unexpected messages. %s", unchecked)
+	say(r.Lost > 0, "A message is considered lost if newer messages keep arriving without it for %g s. If the broker can take longer to deliver a message, increase patience in its description.", d.patience().Seconds())
 	say(d.work.advice == "" && slices.ContainsFunc(r.Faults, func(f Fault) bool { return f.Lost > 0 && f.Forgotten+f.ForgottenNames > 0 }),
-		"The drill's disk ignores sync and syncfs. If the broker uses those instead of fsync, a real disk would keep more.")
+		"The drill's simulated disk ignores sync and syncfs. If the broker uses them instead of fsync, a real disk would retain more data.")
 	say(r.Lost > 0 && d.work.advice != "", "%s", strings.TrimSpace(d.work.advice))
 	if r.Outcome == linearizability.VerdictViolation {
 		say(failure != nil, "The drill is incomplete: %v.", failure)
@@ -234,11 +234,11 @@ func (d *drill) explainLosses(lost []linearizability.Message) (sentences []strin
 		if len(group) == 0 {
 			continue
 		}
-		when := "Without a further fault"
+		when := "With no subsequent fault"
 		if i%2 == 1 {
 			when, faults[i/2].Lost = "After "+faults[i/2].String(), len(group)
 		} else if i/2 < len(faults) {
-			when = "Already before " + faults[i/2].String()
+			when = "Before " + faults[i/2].String()
 		}
 		sentences = append(sentences, d.explainLoss(when, group))
 	}
@@ -257,7 +257,7 @@ func (d *drill) explainLoss(when string, group []*message) string {
 	}
 	first, last := group[0], group[len(group)-1]
 	if first == last {
-		return fmt.Sprintf("%s, the broker had lost 1 message that it had confirmed at %.2f s. It is %q in %s.", when, first.completed.Seconds(), first.Value, first.Key)
+		return fmt.Sprintf("%s, the broker had lost 1 message that it had confirmed at %.2f s: %q in %s.", when, first.completed.Seconds(), first.Value, first.Key)
 	}
 	return fmt.Sprintf("%s, the broker had lost %s that it had confirmed between %.2f and %.2f s. The first is %q in %s.",
 		when, names.Count(len(group), "message"), first.completed.Seconds(), last.completed.Seconds(), first.Value, first.Key)
@@ -282,7 +282,7 @@ func (d *drill) explainRepetitions(repeated []linearizability.Message) (sentence
 			d.result.Faults[i-1].Repeated = n
 		}
 		if n > 0 {
-			sentences = append(sentences, fmt.Sprintf("%s, the broker repeated %s, which at-least-once delivery allows.", d.after(i), names.Count(n, "message")))
+			sentences = append(sentences, fmt.Sprintf("%s, the broker duplicated %s, which at-least-once delivery allows.", d.after(i), names.Count(n, "message")))
 		}
 	}
 	return sentences

@@ -139,9 +139,9 @@ func (w *workload) stalled(since time.Duration) string {
 	if publisher < 0 {
 		return ""
 	}
-	reason := fmt.Sprintf("no new message has passed from %s through %s", machineName(publisher/len(queues)+1), queues[publisher%len(queues)])
+	reason := fmt.Sprintf("no new message published to %s was delivered from %s", machineName(publisher/len(queues)+1), queues[publisher%len(queues)])
 	if err := w.lastError.Load(); err != nil {
-		reason += fmt.Sprintf(", and the last error of a client was %.300q", (*err).Error())
+		reason += fmt.Sprintf("; the last client error was %.300q", (*err).Error())
 	}
 	return reason
 }

@@ -25,7 +25,7 @@ func (s solution) compileErrors(output string) string {
 		if _, own := s.files[file]; own {
 			about = append(about, fmt.Sprintf("%s:%s: %s", file, position, text))
 		} else {
-			missing = append(missing, "your code doesn't fit the grader: "+text+"; keep the names and types of the exercise")
+			missing = append(missing, "your code does not match what the grader expects: "+text+"; do not change the exercise's names or types")
 		}
 	}
 	if len(about) == 0 {
@@ -35,7 +35,7 @@ func (s solution) compileErrors(output string) string {
 		return output
 	}
 	if len(s.others) > 0 {
-		about = append(about, fmt.Sprintf("These files were left out, because they don't begin with package %s: %s", s.exercise, strings.Join(s.others, ", ")))
+		about = append(about, fmt.Sprintf("These files were ignored because they are not in package %s: %s", s.exercise, strings.Join(s.others, ", ")))
 	}
 	return s.renameFile(strings.Join(about, "\n"))
 }

@@ -87,7 +87,7 @@ func chooseDir(exercise string, found []string, dirs map[string]map[string][]byt
 		case name == plain:
 			note = fmt.Sprintf("graded %s instead of %s", found[0], other)
 		default:
-			return "", "", fmt.Errorf("several folders have package %s: %s; remove all but one", exercise, strings.Join(found, ", "))
+			return "", "", fmt.Errorf("multiple directories contain package %s: %s; remove all but one", exercise, strings.Join(found, ", "))
 		}
 	}
 	return found[0], note, nil

@@ -62,7 +62,7 @@ func (g *goFiles) add(files fs.FS, from, to string, depth int) error {
 		case isGo(base) && !strings.HasSuffix(base, "_test.go"):
 			err = g.addFile(files, name, as)
 		case strings.Contains(".tar.gz.tgz.rar.7z.", path.Ext(base)+".") && path.Ext(base) != "":
-			g.unreadArchives = append(g.unreadArchives, as+" is no zip file; unpack it first")
+			g.unreadArchives = append(g.unreadArchives, as+" is not a zip file; extract it first")
 		}
 		if err != nil {
 			return fmt.Errorf("%s: %w", path.Base(as), err)
@@ -84,7 +84,7 @@ func (g *goFiles) addFile(files fs.FS, name, as string) error {
 	g.bytes = g.bytes + len(text)
 	g.count = g.count + 1
 	if g.bytes > maxSubmittedBytes || g.count > maxSubmittedFiles {
-		return fmt.Errorf("there are more than %d Go files, or %d MiB", maxSubmittedFiles, maxSubmittedBytes>>20)
+		return fmt.Errorf("the submission exceeds the limit of %d Go files or %d MiB", maxSubmittedFiles, maxSubmittedBytes>>20)
 	}
 	dir := path.Dir(as)
 	if g.dirs[dir] == nil {
@@ -98,7 +98,7 @@ func (g *goFiles) addFile(files fs.FS, name, as string) error {
 // overwrite other files.
 func (g *goFiles) addArchive(files fs.FS, name, as string, depth int) error {
 	if depth == maxArchiveDepth {
-		return fmt.Errorf("is inside %d other zip files", maxArchiveDepth)
+		return fmt.Errorf("nested inside %d other zip files", maxArchiveDepth)
 	}
 	file, err := files.Open(name)
 	if err != nil {
@@ -111,7 +111,7 @@ func (g *goFiles) addArchive(files fs.FS, name, as string, depth int) error {
 	}
 	g.archiveBytes += len(content)
 	if g.archiveBytes > maxArchiveBytes {
-		return fmt.Errorf("the zip files have more than %d MiB", maxArchiveBytes>>20)
+		return fmt.Errorf("the zip files exceed the limit of %d MiB", maxArchiveBytes>>20)
 	}
 	archive, err := openZip(bytes.NewReader(content), int64(len(content)))
 	if err != nil { // not fatal, because the archive may be a report that accompanies the solution
@@ -128,7 +128,7 @@ func openZip(r io.ReaderAt, size int64) (fs.FS, error) {
 	}
 	for _, f := range archive.File {
 		if f.Flags&1 != 0 {
-			return nil, errors.New("has a password")
+			return nil, errors.New("the zip file is password-protected")
 		}
 		// Some Windows programs use backslashes as separators and encode names in code page 437.
 		f.Name = strings.ReplaceAll(f.Name, `\`, "/")
@@ -155,7 +155,7 @@ func openDir(name string) (files fs.FS, closer io.Closer, err error) {
 	case isZip(name):
 		files, err = openZip(file, info.Size())
 	default:
-		err = fmt.Errorf("%s is a file; want a folder or a zip file with the submissions of all students", name)
+		err = fmt.Errorf("%s is not a directory or zip file; want a directory or zip file that contains all the submissions", name)
 	}
 	if err != nil {
 		file.Close()

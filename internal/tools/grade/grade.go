@@ -151,7 +151,7 @@ func (g *grader) prepare(ctx context.Context) error {
 			if ctx.Err() != nil {
 				return cli.ErrInterrupted
 			}
-			return fmt.Errorf("the exercise %s does not compile as it is: %w\n%s", exercise, err, output)
+			return fmt.Errorf("the unmodified %s exercise does not compile: %w\n%s", exercise, err, output)
 		}
 	}
 	return nil
@@ -235,7 +235,7 @@ func (g *grader) gradeSolution(ctx context.Context, student string, work solutio
 	if output, err := g.build(ctx, work.exercise); err != nil {
 		row.result, row.why = "does not compile", work.compileErrors(output)
 		if ctx.Err() != nil {
-			row.why = fmt.Sprintf("the compiler was stopped after %v", g.Timeout)
+			row.why = fmt.Sprintf("compilation timed out after %v", g.Timeout)
 		}
 		return []tableRow{row}, row.explain(pages)
 	}
@@ -261,13 +261,13 @@ func (g *grader) gradeSolution(ctx context.Context, student string, work solutio
 		rows[i].why = work.renameFile(rows[i].text())
 	}
 	if !complete {
-		row.result, row.why = "stopped", "the program ended before it was graded: "+work.renameFile(cli.HowEnded(failed, out.String()))
+		row.result, row.why = "stopped", "the program exited before grading finished: "+work.renameFile(cli.HowEnded(failed, out.String()))
 		// printed by the test's supervisor process
 		if _, cause, explained := strings.Cut(out.String(), "0 points: "); explained {
 			row.why = work.renameFile(cause)
 		}
 		if ctx.Err() != nil {
-			row.why = fmt.Sprintf("the program was stopped after %v", g.Timeout)
+			row.why = fmt.Sprintf("the program timed out after %v", g.Timeout)
 		}
 		rows = append(rows, row)
 	}

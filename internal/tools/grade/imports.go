@@ -33,11 +33,11 @@ func (s solution) checkImports() error {
 			ours, _ := strings.CutPrefix(path, "quorumlab/")
 			switch allowed := importable[s.exercise]; {
 			case path == "quorumlab" || ours != path && !slices.Contains(allowed, ours):
-				return fmt.Errorf("%s imports %s; of Quorumlab, a solution may import only %s", cmp.Or(s.name, name), path, strings.Join(allowed, ", "))
+				return fmt.Errorf("%s imports %s; the only Quorumlab packages that a submission may import are %s", cmp.Or(s.name, name), path, strings.Join(allowed, ", "))
 			case ours == "paxos/synod" && uses(file, spec, isAcceptor):
-				return fmt.Errorf("%s uses the acceptor of %s, which is the solution", cmp.Or(s.name, name), path)
+				return fmt.Errorf("%s uses the acceptor from %s, which is the reference solution", cmp.Or(s.name, name), path)
 			case path == "quorumlab/mq" && uses(file, spec, isMoreThanError):
-				return fmt.Errorf("%s may use only the errors of %s, because its queue is the solution", cmp.Or(s.name, name), path)
+				return fmt.Errorf("%s may use only the errors from %s, because that package's queue is the reference solution", cmp.Or(s.name, name), path)
 			}
 		}
 	}

@@ -47,7 +47,7 @@ func (s *submission) keepOnly(exercise string) {
 	other := s.work[0].exercise
 	s.work = slices.DeleteFunc(s.work, func(w solution) bool { return w.exercise != exercise })
 	if len(s.work) == 0 {
-		s.problem = fmt.Sprintf("has a solution of the exercise %s, but none of %s", other, exercise)
+		s.problem = fmt.Sprintf("the submission contains the %s exercise, but not %s", other, exercise)
 	}
 }
 
@@ -65,7 +65,7 @@ type solution struct {
 func readSubmissions(dir string, written ...string) ([]submission, error) {
 	files, closer, err := openDir(dir)
 	if err != nil {
-		return nil, fmt.Errorf("FOLDER: %w", err)
+		return nil, fmt.Errorf("cannot read the submissions: %w", err)
 	}
 	defer closer.Close()
 	list := func(subdir string) ([]fs.DirEntry, error) {
@@ -82,10 +82,10 @@ func readSubmissions(dir string, written ...string) ([]submission, error) {
 		entries, err = list(top)
 	}
 	if err != nil {
-		return nil, fmt.Errorf("FOLDER: %w", err)
+		return nil, fmt.Errorf("cannot read the submissions: %w", err)
 	}
 	if len(entries) == 0 {
-		return nil, fmt.Errorf("FOLDER: %s is empty; want a folder, Go file or zip file for each student", dir)
+		return nil, fmt.Errorf("%s is empty; want a directory, Go file or zip file for each student", dir)
 	}
 	uploads := make(map[string][]upload)
 	for _, e := range entries {
@@ -110,7 +110,7 @@ func readSubmissions(dir string, written ...string) ([]submission, error) {
 func readSubmission(dir string) (submission, error) {
 	files, closer, err := openDir(dir)
 	if err != nil {
-		return submission{}, fmt.Errorf("FOLDER: %w", err)
+		return submission{}, fmt.Errorf("cannot read the submission: %w", err)
 	}
 	defer closer.Close()
 	s := submission{student: "submission"}
@@ -172,11 +172,11 @@ func readSolutions(files fs.FS, uploads []upload) (all []solution, err error) {
 		return nil, errors.New(unknownPackages(g.dirs))
 	case len(all) > 1:
 		if all = slices.DeleteFunc(all, solution.untouched); len(all) == 0 {
-			return nil, errors.New("has several exercises, but none is changed")
+			return nil, errors.New("the submission contains multiple exercises, but all are unmodified")
 		}
 	}
 	for _, why := range g.unreadArchives {
-		all[0].notes = append(all[0].notes, "not read: "+why)
+		all[0].notes = append(all[0].notes, "skipped: "+why)
 	}
 	return all, nil
 }
@@ -228,16 +228,16 @@ func packages(files map[string][]byte) (all []string) {
 // unknownPackages returns a message that explains why none of the files is a solution to any
 // exercise.
 func unknownPackages(dirs map[string]map[string][]byte) string {
-	want := "want a Go file that begins with package " + exerciseNames()
+	want := "want a Go file in package " + exerciseNames()
 	for _, dir := range slices.Sorted(maps.Keys(dirs)) {
 		names := slices.Sorted(maps.Keys(dirs[dir]))
 		if len(names) == 0 {
 			continue
 		}
 		if p := packageOf(names[0], dirs[dir][names[0]]); p != "" {
-			return fmt.Sprintf("%s begins with package %s; %s", names[0], p, want)
+			return fmt.Sprintf("%s is in package %s; %s", names[0], p, want)
 		}
-		return fmt.Sprintf("%s has no package; %s", names[0], want)
+		return fmt.Sprintf("%s has no package clause; %s", names[0], want)
 	}
-	return "has no Go file; " + want
+	return "the submission contains no Go files; " + want
 }

@@ -81,7 +81,7 @@ func consumeAMQP(ctx context.Context, e Endpoint, deliver Deliver) error {
 			return nil
 		case d, open := <-deliveries:
 			if !open {
-				return errors.New("the broker has ended a subscription")
+				return errors.New("the broker cancelled the subscription")
 			}
 			acknowledge := deliver(string(d.Body), NoOffset)
 			if acknowledge {

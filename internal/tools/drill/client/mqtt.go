@@ -91,7 +91,7 @@ func consumeMQTT(ctx context.Context, e Endpoint, deliver Deliver) error {
 	defer c.Disconnect(1000)
 	subscription := c.Subscribe(e.Queue, 1, nil)
 	if err := await(ctx, subscription); err != nil || subscription.(*mqtt.SubscribeToken).Result()[e.Queue] != 1 {
-		return cmp.Or(err, errors.New("the broker refused a subscription with QoS 1"))
+		return cmp.Or(err, errors.New("the broker rejected a QoS 1 subscription"))
 	}
 	select {
 	case err := <-lost:

@@ -8,7 +8,7 @@ import "errors"
 // on 32-bit systems.
 type disk struct{}
 
-var errNoDisk = errors.New("it needs Linux with 64 bits")
+var errNoDisk = errors.New("requires 64-bit Linux")
 
 func newDisk(Config) (*disk, error)         { return nil, errNoDisk }
 func (*disk) losePower() (Forgotten, error) { return Forgotten{}, errNoDisk }

@@ -139,7 +139,7 @@ func (m *Machine) roundTrip(payload any) (s Status, err error) {
 	defer time.AfterFunc(2*time.Minute, func() { _ = m.keeper.Process.Kill() }).Stop()
 	if json.NewEncoder(m.orders).Encode(payload) != nil || m.responses.Decode(&s) != nil {
 		m.Close()
-		return s, fmt.Errorf("the process that keeps %s has ended: %v %s", m.Name, m.keeper.ProcessState, &m.stderr)
+		return s, fmt.Errorf("the supervisor process for %s exited: %v %s", m.Name, m.keeper.ProcessState, &m.stderr)
 	}
 	if s.Error != "" {
 		return s, errors.New(s.Error)
@@ -162,16 +162,16 @@ type Abilities struct {
 
 // Probe detects which faults this system supports by starting trial machines.
 func Probe() Abilities {
-	a := Abilities{Pause: errNoPause, Partition: errors.New("it needs Linux")}
+	a := Abilities{Pause: errNoPause, Partition: errors.New("requires Linux")}
 	for _, isolation := range isolations {
 		if err := try(Config{Isolation: isolation}); err != nil {
-			a.Partition = fmt.Errorf("it needs user namespaces or root, and this system refuses them (%w); "+
-				"see the sysctl settings user.max_user_namespaces and kernel.apparmor_restrict_unprivileged_userns, or the options of your container", err)
+			a.Partition = fmt.Errorf("requires user namespaces or root, but this system denied access (%w); "+
+				"check the user.max_user_namespaces and kernel.apparmor_restrict_unprivileged_userns sysctls, or your container's options", err)
 			continue
 		}
 		a.Isolation, a.Partition = isolation, nil
 		if err := try(Config{Isolation: isolation, Forgetful: true, Command: []string{"/bin/sh", "-c", "echo >file"}}); err != nil {
-			a.Power = fmt.Errorf("it needs FUSE, with access to /dev/fuse (%w)", err)
+			a.Power = fmt.Errorf("requires FUSE and access to /dev/fuse (%w)", err)
 		}
 		return a
 	}
@@ -203,7 +203,7 @@ func try(c Config) (err error) {
 		s, err = m.Do(CutPower)
 	}
 	if err == nil && s.Forgotten.Writes == 0 {
-		return errors.New("a write has bypassed the file system")
+		return errors.New("a write bypassed the FUSE file system")
 	}
 	return err
 }

@@ -40,7 +40,7 @@ func enter(i Isolation) error {
 		return unix.Prctl(unix.PR_SET_CHILD_SUBREAPER, 1, 0, 0, 0)
 	}
 	if os.Getpid() != 1 {
-		return fmt.Errorf("%s is only for drills", Command)
+		return fmt.Errorf("%s is for internal use by drills", Command)
 	}
 	if err := unix.Mount("", "/", "", unix.MS_REC|unix.MS_PRIVATE, ""); err != nil {
 		return fmt.Errorf("mount: %w", err)

@@ -9,7 +9,7 @@ import (
 	"syscall"
 )
 
-var errNoPause = errors.New("it needs Unix")
+var errNoPause = errors.New("requires Unix")
 
 func keeperAttributes(Isolation) *syscall.SysProcAttr { return nil }
 func serverAttributes() *syscall.SysProcAttr          { return nil }

@@ -27,7 +27,7 @@ func (c Config) Dial(ctx context.Context, port int) (net.Conn, error) {
 	var d net.Dialer
 	switch {
 	case c.Ports[port] == "":
-		return nil, fmt.Errorf("the port %d is not one of the drill", port)
+		return nil, fmt.Errorf("port %d does not belong to the drill", port)
 	case c.Isolation == Shared:
 		return d.DialContext(ctx, "tcp", loopback(port))
 	}
