@@ -12,58 +12,61 @@ import (
 	"quorumlab/node"
 )
 
-// client performs operations on one node, one at a time.
+// client is a simulated Maelstrom client. It sends operations to a single node, one at a time.
 type client struct {
 	workload.Idle
 	*driver
 	env       node.Env
 	number    int
-	server    int // index of its node
-	process   int // in the history; it changes after an unknown outcome, as in Jepsen
-	processes int // that it has had before
+	server    int // index of the node that this client talks to
+	process   int // Jepsen process ID in the history; replaced after an unknown outcome
+	processes int // number of times that the process ID has been replaced
 	plan      []operation
-	skips     bool // it leaves out operations for which it was too busy
+	skips     bool // drop planned operations whose time passed while the client was busy
 
-	expired   func() // what to do when the timer expires
+	expired   func() // callback to run when the timer expires
 	waiting   *request
-	abandoned map[int64]*request // after their timeouts, by msg_id
+	abandoned map[int64]*request // requests that timed out, by msg_id
 	requests  int64
 	finishing bool
 	done      bool
-	consumer  consumer // of kafka
+	consumer  consumer // consumer positions for the kafka workload
 }
 
-// request is a request of a client.
+// request is a client request and the state needed to handle its reply.
 type request struct {
 	*message
 	id   int64
 	sent time.Duration
-	// record puts a reply into the history. After a timeout, it is called again with the late reply.
+	// record adds a reply to the history. If the request times out and the reply arrives later,
+	// record is called a second time.
 	record func(reply)
-	// then continues the client.
+	// then is the client's continuation, called when the request completes or times out.
 	then func(reply)
 
-	timedOutAt time.Duration // zero unless it has timed out
-	stray      *message      // the first that came meanwhile, and answered no request
+	timedOutAt time.Duration // when the request timed out, or zero
+	stray      *message      // first message received while waiting that matched no request
 	lateReply  *message
 	malformed  *finding
-	answer     string // see reply.text
+	answer     string // copy of reply.text
 }
 
-// reply is the result of a request.
+// reply is the result of a request, which may be a timeout.
 type reply struct {
 	*request
 	outcome linearizability.Outcome
-	value   json.RawMessage // see workloadSpec.replies
-	code    int64           // of an error
-	text    string          // the body, or why there is none
+	value   json.RawMessage // the reply's payload field; see workloadSpec.replies
+	code    int64           // error code, if the reply is an error
+	text    string          // the reply's body, or a description of the timeout
 	late    bool
 }
 
 const (
-	// firstCall leaves the nodes time to start, see also Options.delay.
+	// firstCall is the earliest time of a client operation, which gives the nodes time to start.
+	// See also Options.delay.
 	firstCall = 100 * time.Millisecond
-	// recovery is the time between the end of all faults and the final reads, as in Maelstrom.
+	// recovery is the delay between the end of all faults and the final reads. It matches
+	// Maelstrom's delay.
 	recovery = 10 * time.Second
 )
 
@@ -76,7 +79,8 @@ func (c *client) after(d time.Duration, do func()) {
 	c.env.SetTimer(0, d)
 }
 
-// next waits for the time of the next operation, and performs it.
+// next schedules the client's next planned operation. When the plan is exhausted, it schedules the
+// final reads, if the workload has any.
 func (c *client) next() {
 	const maxLateness = 100 * time.Millisecond
 	for c.skips && len(c.plan) > 0 && c.plan[0].at < c.Now()-maxLateness {
@@ -98,8 +102,9 @@ func (c *client) next() {
 	}
 }
 
-// whenStarted delays the first operation until all nodes have answered their setup, as in Maelstrom.
-// Nodes rely on that, for example when each resets a shared counter in init.
+// whenStarted calls do, but delays the run's first operation until all nodes have completed their
+// setup, as Maelstrom does. Nodes may rely on this, for example if each node resets a shared
+// counter while handling init.
 func (c *client) whenStarted(do func()) {
 	if len(c.calls) == 0 && c.cluster.isStarting() {
 		c.after(10*time.Millisecond, func() { c.whenStarted(do) })
@@ -108,13 +113,13 @@ func (c *client) whenStarted(do func()) {
 	}
 }
 
-// perform performs an operation that is one request.
+// perform executes an operation that consists of a single request.
 func (c *client) perform(op operation) {
 	call := c.begin(op)
 	c.send(op.f, op.body, func(r reply) { c.record(call, r) }, func(reply) { c.next() })
 }
 
-// record ends an operation that is one request.
+// record adds the result of a single-request operation to the history.
 func (c *client) record(call *call, r reply) {
 	switch {
 	case r.outcome == linearizability.OutcomeOK:
@@ -123,7 +128,7 @@ func (c *client) record(call *call, r reply) {
 		call.unavailable = true
 		call.ignored = "Maelstrom ignores a read that returns error 20, although that error says that the key doesn't exist."
 	case call.f == "read":
-		r.outcome = linearizability.OutcomeFailed // it has changed nothing
+		r.outcome = linearizability.OutcomeFailed // a read has no effect, so treat it as a definite failure
 	case r.outcome == linearizability.OutcomeFailed && c.spec.ignoresErrors:
 		call.ignored = "In this workload, Maelstrom assumes that a request with a definite error may have happened."
 	}
@@ -134,7 +139,8 @@ func (c *client) record(call *call, r reply) {
 	}
 }
 
-// send sends a request, see [request] for the functions. Record may be nil.
+// send sends a request to the client's node. The record and then callbacks are described in
+// [request]; record may be nil.
 func (c *client) send(kind string, arguments object, record, then func(reply)) {
 	c.requests++
 	body := object{"type": kind, "msg_id": c.requests}
@@ -145,7 +151,7 @@ func (c *client) send(kind string, arguments object, record, then func(reply)) {
 	c.after(c.timeout(), c.onTimeout)
 }
 
-// timeout returns how long a client waits for a reply, as in Maelstrom.
+// timeout returns how long a client waits for a reply. The values match Maelstrom's.
 func (o *Options) timeout() time.Duration {
 	if o.Workload == "lin-kv" {
 		return max(time.Second, 10*o.latency())
@@ -191,10 +197,11 @@ func (c *client) Receive(_ node.ID, received node.Message) {
 	}
 }
 
-// recordLate records a reply that came after the timeout. It is a promise like any other: a node's own
-// timeout is often as long as the client's, and the code that handles it is rarely tested.
+// recordLate records a reply that arrived after the client timed out. A late reply is as binding as
+// any other, and is worth checking: a node's internal timeout is often as long as the client's, and
+// the code that handles it is rarely tested.
 func (c *client) recordLate(r reply) {
-	// The final reads need not show a write that is acknowledged after they have begun.
+	// The final reads are not required to include a write that is acknowledged after they start.
 	missesFinalReads := c.spec.final != nil && r.outcome == linearizability.OutcomeOK && c.Now() >= c.Until+recovery
 	if r.record != nil && r.outcome != linearizability.OutcomeUnknown && !missesFinalReads {
 		r.late = true
@@ -202,7 +209,7 @@ func (c *client) recordLate(r reply) {
 	}
 }
 
-// read interprets the reply to a request.
+// read validates and decodes the reply to a request.
 func (c *client) read(q *request, m *message, body fields) reply {
 	r := reply{request: q, outcome: linearizability.OutcomeUnknown, text: string(m.body)}
 	if m.kind == "error" {

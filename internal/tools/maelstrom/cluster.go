@@ -16,30 +16,30 @@ import (
 	"quorumlab/sim"
 )
 
-// cluster connects the programs of one run with its world. It implements [lab.Programs].
+// cluster connects the node processes of one run to the simulator. It implements [lab.Programs].
 type cluster struct {
 	*Options
 	directory
 	ctx       context.Context
 	world     *sim.World
 	runner    process.Runner
-	processes []process.Process // of each node, or nil
+	processes []process.Process // one per node; nil while the node is down
 	boots     uint64
 	delivered int
-	started   time.Duration   // when the last node answered its setup
-	failure   *node.Violation // of a node; it ends the run
+	started   time.Duration   // when the last node completed its setup
+	failure   *node.Violation // node failure that ends the run, if any
 	progress  *progress
 
 	records   bool
 	recording []recordedStep
-	printed   hash.Hash64 // everything on standard output, with its node and time
-	bytes     int         // that programs have printed
+	printed   hash.Hash64 // hash of all standard output, with the node and time of each write
+	bytes     int         // total number of bytes printed by all nodes
 	traffic   traffic
 }
 
-// directory says which machine has which name.
+// directory maps Maelstrom names, such as n1 and c2, to simulated machines.
 type directory struct {
-	names   []string // of the nodes; a shrunk run may have fewer than the options
+	names   []string // node names; a shrunk run may have fewer nodes than the options specify
 	clients int
 }
 
@@ -47,7 +47,7 @@ func (d directory) isNode(id node.ID) bool   { return int(id) <= len(d.names) }
 func (d directory) isClient(id node.ID) bool { return !d.isNode(id) && id != d.services() }
 func (d directory) services() node.ID        { return workload.ClientID(d.clients + 1) }
 
-// machine returns the machine with a name, or zero.
+// machine returns the ID of the machine with the given name, or zero if there is none.
 func (d directory) machine(name string) node.ID {
 	if n, is := clientNumber(name); is && n >= 1 && n <= d.clients {
 		return workload.ClientID(n)
@@ -57,14 +57,14 @@ func (d directory) machine(name string) node.ID {
 	return node.ID(slices.Index(d.names, name) + 1)
 }
 
-// recordedStep is a step of a node's program.
+// recordedStep records the output of one step of a node's process.
 type recordedStep struct {
-	node int // index
+	node int // index of the node
 	at   time.Duration
 	process.Step
 }
 
-// hop is the latency of every message without --latency. Maelstrom's own overhead is about as long.
+// hop is the message latency when --latency is not set. It approximates Maelstrom's own overhead.
 const hop = 250 * time.Microsecond
 
 func newCluster(ctx context.Context, o *Options, w *sim.World, r lab.Replay, runner process.Runner) *cluster {
@@ -75,7 +75,8 @@ func newCluster(ctx context.Context, o *Options, w *sim.World, r lab.Replay, run
 	latency := map[string]sim.Distribution{
 		"constant": sim.Constant(o.latency()), "uniform": sim.Uniform(0, 2*o.latency()), "exponential": sim.Exponential(o.latency()),
 	}[o.LatencyDist]
-	// As in Maelstrom, clients are beside their nodes, and faults affect only the links between nodes.
+	// As in Maelstrom, clients are co-located with their nodes, and faults affect only the links
+	// between nodes.
 	w.Wire(func(from, to node.ID) (wiring sim.Wiring) {
 		wiring.Reliable = !c.isNode(from) || !c.isNode(to)
 		if o.Latency > 0 && !c.isClient(from) && !c.isClient(to) {
@@ -84,7 +85,7 @@ func newCluster(ctx context.Context, o *Options, w *sim.World, r lab.Replay, run
 		return wiring
 	})
 	if slices.ContainsFunc(r.Schedule, func(f sim.Fault) bool { _, end := f.Window(); return end == 0 || end > r.Duration }) {
-		// Otherwise even correct nodes would fail the final reads.
+		// Heal all faults before the final reads, which even correct nodes would otherwise fail.
 		w.At(r.Duration, func() { w.Begin(sim.Heal{Instant: sim.At(r.Duration), Target: sim.All}) })
 	}
 	w.Observe(sim.ObserverFunc(func(e *sim.Event) { c.kill(e.Machine) }), sim.Crashed)
@@ -102,7 +103,7 @@ func (c *cluster) Client(env node.Env, inner node.Factory) node.Handler {
 	return h
 }
 
-// isStarting reports whether a node has not answered its setup yet.
+// isStarting reports whether any node has not yet completed its setup.
 func (c *cluster) isStarting() bool {
 	for i := range c.names {
 		if n, is := c.world.Handler(node.ID(i + 1)).(*nodeHandler); is && len(n.setup) > 0 {
@@ -131,10 +132,10 @@ func (c *cluster) kill(id node.ID) {
 	}
 }
 
-// maxPrinted limits the memory of a run.
+// maxPrinted limits the total output of a run, in bytes, to bound memory use.
 const maxPrinted = 1 << 30
 
-// step runs the program of a node, and records what it does.
+// step passes input to a node's process, runs the process until it blocks, and records its output.
 func (c *cluster) step(index int, input []byte) process.Step {
 	now := c.world.Now()
 	c.progress.now.Store(int64(now))
@@ -154,7 +155,7 @@ func (c *cluster) step(index int, input []byte) process.Step {
 	return s
 }
 
-// stderrOf returns what a node has written to its standard error before a time.
+// stderrOf returns everything that the named node wrote to standard error before the given time.
 func (c *cluster) stderrOf(name string, before time.Duration) (log []byte) {
 	for _, s := range c.recording {
 		if c.names[s.node] == name && s.at < before {
@@ -164,8 +165,8 @@ func (c *cluster) stderrOf(name string, before time.Duration) (log []byte) {
 	return log
 }
 
-// playback is a runner whose programs do what those of an earlier run did. The simulator is
-// deterministic, so it asks for the same steps in the same order.
+// playback is a process.Runner that replays the steps recorded in an earlier run. This works
+// because the simulator is deterministic, and so requests the same steps in the same order.
 type playback struct{ recording []recordedStep }
 
 func (p *playback) Start(uint64) process.Process { return p }
@@ -177,7 +178,8 @@ func (p *playback) Step(time.Duration, []byte) process.Step {
 	return s
 }
 
-// difference describes the first output in which two runs of a seed differ, or returns nothing.
+// difference describes the first output that differs between two runs of the same seed. It returns
+// "" if the runs are identical.
 func (c *cluster) difference(other *cluster) string {
 	printed := func(recording []recordedStep) []recordedStep {
 		return slices.DeleteFunc(slices.Clone(recording), func(s recordedStep) bool { return len(s.Stdout) == 0 })

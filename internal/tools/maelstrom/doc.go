@@ -1,13 +1,15 @@
-// Package maelstrom runs nodes that were written for Maelstrom (github.com/jepsen-io/maelstrom) in the
-// simulator. It does the work of the command maelstrom test, and errors name its flags.
+// Package maelstrom runs nodes written for Maelstrom (github.com/jepsen-io/maelstrom) in the
+// simulator. It implements the "quorumlab maelstrom test" command, and its error messages refer to
+// that command's flags.
 //
-// A node is a handler that passes JSON lines to a program (node.go, package process). The clients and
-// Maelstrom's services are a plug-in of lab (driver.go, client.go, workloads*.go, services.go). They
-// write a history in Jepsen's format (history.go). Package check decides whether it keeps the workload's
-// promise, and verdict*.go add what Maelstrom checks besides. maelstrom_test.go compares all that with
-// Maelstrom.
+// Each node is a simulator handler that exchanges JSON lines with an external process (node.go and
+// package process). The clients and Maelstrom's built-in services are implemented as a lab workload
+// (driver.go, client.go, workloads*.go and services.go), which records a history in Jepsen's format
+// (history.go). Package check verifies that history against the workload's consistency model, and
+// verdict*.go implement Maelstrom's additional checks. The tests in maelstrom_test.go compare this
+// behaviour with Maelstrom's.
 //
-// A run records what its programs print (cluster.go). Reports repeat runs several times, and they
-// play this recording, so they are fast, and also work for a run in real time. test.go runs the
-// seeds, compares repeated runs and shrinks a failure.
+// Each run records the output of its processes (cluster.go). Generating a report repeats the run
+// multiple times from that recording, which is fast and also works for real-time runs. The code in
+// test.go runs the seeds, compares repeated runs to detect nondeterminism, and shrinks failures.
 package maelstrom

@@ -10,31 +10,31 @@ import (
 	"quorumlab/node"
 )
 
-// driver makes the clients and the services of a run, and keeps their history.
+// driver creates the clients and services for a run, and records their history.
 type driver struct {
 	*Options
 	workload.Context
 	spec     *workloadSpec
 	nodes    []string
-	plan     []operation // of all clients
+	plan     []operation // planned operations of all clients
 	all      []*client
 	services *services
 	recorder *workload.Recorder
-	cluster  *cluster // nil without clients
+	cluster  *cluster // nil if the run has no clients
 
 	lastTime     int64
 	calls        []*call
-	tallies      map[string]*tally // by type of request
-	malformed    []*finding        // the first of each type of request
-	wrong        *finding          // the first, see anotherTransaction
-	firstTimeout *request          // the first
-	logs         logs              // of kafka
-	writes       map[int][]*call   // of lin-kv, by key: those whose outcome may still be unknown
+	tallies      map[string]*tally // keyed by request type
+	malformed    []*finding        // first malformed reply for each request type
+	wrong        *finding          // first reply with the wrong transaction; see anotherTransaction
+	firstTimeout *request          // first request that timed out
+	logs         logs              // state for the kafka workload
+	writes       map[int][]*call   // lin-kv writes whose outcome may still be unknown, by key
 
-	// Check sets these.
+	// The remaining fields are set by Check.
 	checked   *check.Result
-	findings  []*finding // the first is the violation of the run
-	rest      string     // what holds apart from the findings
+	findings  []*finding // the first is reported as the run's violation
+	rest      string     // the guarantee that holds, apart from the findings
 	undecided string
 	warnings  []string
 }
@@ -44,8 +44,8 @@ func newDriver(o *Options, ctx workload.Context) *driver {
 		Options: o, Context: ctx, spec: workloads[o.Workload], nodes: o.Nodes[:len(ctx.Servers)], recorder: workload.NewRecorder(ctx),
 		tallies: make(map[string]*tally), logs: newLogs(), writes: make(map[int][]*call),
 	}
-	// The plan depends only on the options and the seed, so an operation stays the same when shrinking
-	// removes others.
+	// The plan depends only on the options and the seed, so each operation stays the same when
+	// shrinking removes other operations.
 	r := ctx.Rand("operations")
 	generate, clients := d.spec.generator(o, r), o.clients()
 	for at := firstCall.Seconds(); o.Rate > 0; {
@@ -88,7 +88,8 @@ func (d *driver) Client(number int, load workload.Load) node.Factory {
 	}
 }
 
-// Auditor makes the machine with the services. Unlike a client, it stays in every shrunk run.
+// Auditor creates the machine that hosts Maelstrom's services. Unlike a client, this machine is
+// never removed by shrinking.
 func (d *driver) Auditor(env node.Env) node.Handler {
 	d.services = newServices(d.Rand("services"))
 	d.services.env = env
@@ -96,12 +97,14 @@ func (d *driver) Auditor(env node.Env) node.Handler {
 	return d.services
 }
 
-// Done keeps a short run going while nodes start, so that it reports one that never does.
+// Done reports whether all clients have finished and all nodes have started. Waiting for the nodes
+// ensures that even a short run detects a node that never starts.
 func (d *driver) Done() bool {
 	return (d.cluster == nil || !d.cluster.isStarting()) && !slices.ContainsFunc(d.all, func(c *client) bool { return !c.done })
 }
 
-// isShrunk reports whether the clients make only chosen operations of the plan.
+// isShrunk reports whether this is a shrunk run, in which clients perform only selected operations
+// from the plan.
 func (d *driver) isShrunk() bool {
 	return !slices.ContainsFunc(d.all, func(c *client) bool { return c.skips })
 }

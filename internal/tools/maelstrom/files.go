@@ -15,14 +15,15 @@ import (
 	"quorumlab/internal/tools/maelstrom/process"
 	"quorumlab/lab"
 	"quorumlab/lab/workload"
-	_ "quorumlab/report" // draws the page
+	_ "quorumlab/report" // registers the HTML report renderer
 )
 
 func shrunkDir(dir string) string  { return filepath.Join(dir, "shrunk") }
 func reportFile(dir string) string { return filepath.Join(dir, "report.html") }
 func replayFile(dir string) string { return filepath.Join(shrunkDir(dir), "replay.json") }
 
-// writeFiles writes a new folder WORKLOAD/NUMBER, and points the link "latest" to it, as Maelstrom does.
+// writeFiles saves the results in a new directory named WORKLOAD/NUMBER. Like Maelstrom, it points
+// a symbolic link named "latest" at that directory.
 func (t *test) writeFiles(report *Report, shown, shrunk *run) (err error) {
 	if report.Folder, err = newRunDir(filepath.Join(t.Out, t.Workload)); err != nil {
 		return err
@@ -37,11 +38,13 @@ func (t *test) writeFiles(report *Report, shown, shrunk *run) (err error) {
 		err = errors.Join(t.writeRun(shrunkDir(report.Folder), shrunk, report.againShrunk()), shrunk.Freeze().WriteFile(replayFile(report.Folder)))
 	}
 	latest := filepath.Join(t.Out, "latest")
-	_ = outfile.Link(filepath.Join(t.Workload, filepath.Base(report.Folder)), latest) // not all systems have links
+	// some systems do not support symbolic links
+	_ = outfile.Link(filepath.Join(t.Workload, filepath.Base(report.Folder)), latest)
 	return err
 }
 
-// newRunDir makes the folder with the next number.
+// newRunDir creates a subdirectory of parent, named with the next unused number, and returns its
+// path.
 func newRunDir(parent string) (string, error) {
 	if err := os.MkdirAll(parent, 0o755); err != nil {
 		return "", err
@@ -55,7 +58,7 @@ func newRunDir(parent string) (string, error) {
 	}
 }
 
-// writeRun writes the logs, the history and the page of a run.
+// writeRun writes a run's node logs, history and HTML report to dir.
 func (t *test) writeRun(dir string, r *run, command string) error {
 	err := os.MkdirAll(filepath.Join(dir, "node-logs"), 0o755)
 	for _, name := range r.cluster.names {
@@ -77,7 +80,7 @@ func (t *test) writeRun(dir string, r *run, command string) error {
 	var window lab.Window
 	if f := r.driver.violation(); f != nil {
 		window.At = f.focus
-		recorded.Violation = strings.Replace(r.Violation, f.listing, "", 1) // the page has the history
+		recorded.Violation = strings.Replace(r.Violation, f.listing, "", 1) // the report already shows the history
 	}
 	return recorded.WriteReport(reportFile(dir), window)
 }

@@ -11,26 +11,28 @@ import (
 	"quorumlab/linearizability"
 )
 
-// call is an operation in the history.
+// call records one client operation in the history.
 type call struct {
 	operation
 	recorded *workload.Operation
 	node     string
 	process  int
-	request  *request // the first one that it needed, or nil
+	request  *request // the operation's request, or nil if it needed none
 
-	time, endTime int64 // in the history; endTime is zero until it has ended
-	result        any   // counts only if it has succeeded
+	time, endTime int64 // timestamps in the history; endTime is zero until the call ends
+	result        any   // meaningful only if the operation succeeded
 	answer        string
-	// ignored says why Maelstrom's checker doesn't get the result, if it doesn't.
+	// ignored explains why Maelstrom's checker would not see this result. It is empty if the
+	// checker would see it.
 	ignored string
-	// unavailable means that Maelstrom doesn't count it as a success, whatever its outcome.
+	// unavailable reports whether Maelstrom's availability check would treat the operation as
+	// unsuccessful, regardless of its outcome.
 	unavailable bool
 
-	line, endLine int // see [driver.events]
+	line, endLine int // line numbers in the history, set by [driver.events]
 }
 
-// begin records the call of an operation.
+// begin records the invocation of an operation.
 func (c *client) begin(op operation) *call {
 	text := op.f
 	if op.value != nil {
@@ -46,12 +48,13 @@ func (c *client) begin(op operation) *call {
 	return call
 }
 
-// end records the result of an operation. A late reply replaces the result of the timeout.
+// end records the result of an operation. A late reply overwrites the result that was recorded at
+// the timeout.
 func (c *client) end(call *call, r reply, result any) {
 	if r.late {
 		call.unavailable = true
 		call.ignored = "Maelstrom ignores a reply that comes after the client's timeout, unless it is only slightly late."
-		if call.recorded.Outcome == linearizability.OutcomeFailed { // its process has continued meanwhile
+		if call.recorded.Outcome == linearizability.OutcomeFailed { // the original process has moved on to other operations
 			call.process = c.newProcess()
 		}
 	} else if r.outcome == linearizability.OutcomeUnknown {
@@ -64,7 +67,7 @@ func (c *client) end(call *call, r reply, result any) {
 	c.recorder.Return(call.recorded, r.outcome, call.answer)
 }
 
-// processStep separates the processes of one client.
+// processStep is the difference between successive Jepsen process IDs of the same client.
 const processStep = 1000
 
 func (c *client) newProcess() int {
@@ -72,7 +75,8 @@ func (c *client) newProcess() int {
 	return c.number + c.processes*processStep
 }
 
-// tick returns the time of a new event. No two are equal, because the order of simultaneous events counts.
+// tick returns a timestamp for a new history event. Timestamps are unique, so that they preserve
+// the order of simultaneous events.
 func (d *driver) tick() int64 {
 	d.lastTime = max(int64(d.Now()), d.lastTime+1)
 	return d.lastTime
@@ -89,13 +93,13 @@ func (c *call) String() string {
 		c.line, c.recorded.Called.Seconds(), c.recorded.Ended.Seconds(), clientName(c.client), c.node, what, cmp.Or(c.answer, "needs no request"))
 }
 
-// event is a line of the history: the call of an operation, or its end.
+// event is one line of the history: either the invocation or the completion of an operation.
 type event struct {
 	*call
 	at int64
 }
 
-// events returns the lines of the history, and gives each call the numbers of its lines.
+// events returns the history's events in time order, and stores the line numbers in each call.
 func (d *driver) events() []event {
 	var all []event
 	for _, c := range d.calls {
@@ -115,7 +119,7 @@ func (d *driver) events() []event {
 	return all
 }
 
-// entry is what a history says about an operation.
+// entry contains the details of an operation's result that appear in a history.
 type entry struct {
 	process int
 	outcome linearizability.Outcome
@@ -123,14 +127,16 @@ type entry struct {
 	marks   object
 }
 
-// view chooses what a history says. All views have the same operations in the same lines.
+// view determines how each operation's result appears in a history. Every view produces the same
+// operations on the same lines.
 type view func(*call) entry
 
 func asObserved(c *call) entry { return entry{c.process, c.recorded.Outcome, c.result, c.marks} }
 
-// withoutIgnored leaves out the results that Maelstrom's checker doesn't get for one of some reasons.
+// withoutIgnored returns a view that hides the results that Maelstrom's checker would ignore for
+// any of the given reasons.
 func (v view) withoutIgnored(reasons []string) view {
-	const unusedProcesses = 1 << 30 // far above the limit on operations, and an int on every system
+	const unusedProcesses = 1 << 30 // far above the operation limit, yet fits in a 32-bit int
 	return func(c *call) entry {
 		switch {
 		case !slices.Contains(reasons, c.ignored):
@@ -142,14 +148,14 @@ func (v view) withoutIgnored(reasons []string) view {
 	}
 }
 
-// withoutMarks doesn't say which reads are final.
+// withoutMarks is like v, but omits markers such as the flag that identifies final reads.
 func (v view) withoutMarks(c *call) entry {
 	e := v(c)
 	e.marks = nil
 	return e
 }
 
-// history returns the history in Jepsen's format, as JSON Lines.
+// history encodes the history in Jepsen's format, as JSON Lines.
 func (d *driver) history(v view) []byte {
 	var lines bytes.Buffer
 	for _, e := range d.events() {
@@ -175,7 +181,7 @@ func (d *driver) history(v view) []byte {
 	return lines.Bytes()
 }
 
-// Counts counts operations by outcome.
+// Counts holds the number of operations with each outcome.
 type Counts struct {
 	OK      int `json:"ok"`
 	Failed  int `json:"failed"`
@@ -187,7 +193,7 @@ func (c Counts) all() int { return c.OK + c.Failed + c.Unknown }
 func (d *driver) counts() (n Counts) {
 	for _, c := range d.calls {
 		switch {
-		case c.f == "crash": // of a client
+		case c.f == "crash": // a client crash is not a real operation
 		case c.succeeded():
 			n.OK++
 		case c.recorded.Outcome == linearizability.OutcomeFailed:

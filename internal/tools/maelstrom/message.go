@@ -13,39 +13,40 @@ import (
 	"unicode/utf8"
 )
 
-// message is a line of Maelstrom's protocol.
+// message is one message in Maelstrom's protocol, which is encoded as a line of JSON.
 type message struct {
 	src, dest string
-	body      json.RawMessage // a compact object
-	kind      string          // its field type
+	body      json.RawMessage // a JSON object without whitespace
+	kind      string          // the body's "type" field
 	isReply   bool
 }
 
-// object is a JSON object to be written, and fields is one that was read. Unlike a struct, a map tells
-// "Type" from "type", as Maelstrom does.
+// object is a JSON object to be encoded, and fields is a decoded JSON object. We use maps rather
+// than structs so that keys are case-sensitive, as they are in Maelstrom.
 type (
 	object = map[string]any
 	fields = map[string]json.RawMessage
 )
 
-// newMessage returns a request or a reply, so its body has more than a type.
+// newMessage returns a request or reply. The body must contain "type" and at least one other field.
 func newMessage(src, dest string, body object) *message {
 	_, isReply := body["in_reply_to"]
 	m := &message{src: src, dest: dest, kind: body["type"].(string), isReply: isReply}
 	rest := maps.Clone(body)
-	delete(rest, "type") // people look for it first
+	delete(rest, "type") // encode the type first, for readability
 	m.body = fmt.Appendf(nil, `{"type":%q,%s`, m.kind, encode(rest)[1:])
 	return m
 }
 
-// parseMessage reads a line that a node has printed. An error completes "printed a line that".
+// parseMessage parses a line printed by a node. The text of any error completes the sentence "n1
+// printed a line that ...".
 func parseMessage(line []byte) (*message, error) {
 	if len(line) == 0 {
 		return nil, errors.New("is empty. Maelstrom stops reading a node's output there. Print only one newline after each message")
 	}
 	var compact bytes.Buffer
 	if json.Compact(&compact, line) != nil || !utf8.Valid(line) {
-		if bytes.HasPrefix(line, []byte("{")) { // an indented message, two of them, or a printed dictionary
+		if bytes.HasPrefix(line, []byte("{")) { // probably an indented message, two messages, or a printed dictionary
 			return nil, errors.New("is not one JSON object. Encode each message with a JSON library, without indentation, and print it with its newline in one call")
 		}
 		return nil, errors.New("is not JSON. Standard output is only for messages, one on each line. Print everything else to standard error")
@@ -74,8 +75,9 @@ func parseMessage(line []byte) (*message, error) {
 
 func (m *message) fields() fields { return fieldsOf(m.body) }
 
-// fieldsOf splits valid, compact JSON into its fields. It returns nil if that is no object. Every message
-// passes through here, and json.Unmarshal would check it again, which costs as much as the rest of its way.
+// fieldsOf splits a valid, compact JSON object into its fields. It returns nil if the value is not
+// an object. Every message passes through this function, so it avoids json.Unmarshal, whose
+// redundant validation would double the cost of handling a message.
 func fieldsOf(compact json.RawMessage) fields {
 	if len(compact) == 0 || compact[0] != '{' {
 		return nil
@@ -90,7 +92,8 @@ func fieldsOf(compact json.RawMessage) fields {
 	return all
 }
 
-// cutValue returns the first value of a part of an object, and what follows its colon or comma.
+// cutValue splits the contents of a JSON object at the first top-level colon or comma, and returns
+// the text before and after that separator.
 func cutValue(part json.RawMessage) (value, rest json.RawMessage) {
 	depth, quoted := 0, false
 	for i := 0; i < len(part); i++ {
@@ -111,7 +114,7 @@ func cutValue(part json.RawMessage) (value, rest json.RawMessage) {
 	return slices.Clip(part), nil
 }
 
-// line returns the message as a node reads it.
+// line encodes the message as a line of input for a node.
 func (m *message) line(id int) []byte {
 	head := `{"id":` + strconv.Itoa(id) + `,"src":"` + m.src + `","dest":"` + m.dest + `","body":`
 	return slices.Concat([]byte(head), m.body, []byte("}\n"))
@@ -126,7 +129,8 @@ func (m *message) Refuses() bool    { return m.kind == "error" }
 func (m *message) Size() int        { return len(m.body) }
 func (m *message) Explain() string  { return fmt.Sprintf("%s (%s → %s)", m.TypeName(), m.src, m.dest) }
 
-// encode returns a value of this package as JSON.
+// encode returns value as JSON. It panics on error, so use it only for values created by this
+// package.
 func encode(value any) json.RawMessage {
 	encoded, err := json.Marshal(value)
 	if err != nil {
@@ -135,7 +139,7 @@ func encode(value any) json.RawMessage {
 	return encoded
 }
 
-// text returns a JSON string, or nothing if the value is none.
+// text decodes a JSON string. It returns "" if value is not a string.
 func text(value json.RawMessage) string {
 	if len(value) >= 2 && value[0] == '"' && bytes.IndexByte(value, '\\') < 0 {
 		return string(value[1 : len(value)-1])
@@ -155,16 +159,17 @@ func integer(value json.RawMessage) int64 {
 	return n
 }
 
-// canonical returns the same text for equal values, whatever the order of their keys.
+// canonical returns a canonical encoding of value, so that equal values compare equal regardless of
+// their key order.
 func canonical(value json.RawMessage) string {
 	var decoded any
 	decoder := json.NewDecoder(bytes.NewReader(value))
 	decoder.UseNumber()
-	_ = decoder.Decode(&decoded) // a missing value is null
+	_ = decoder.Decode(&decoded) // treat a missing value as null
 	return string(encode(decoded))
 }
 
-// excerpt shortens a text for an error message.
+// excerpt truncates s to maxLen bytes for use in an error message.
 func excerpt[T ~string | ~[]byte](s T, maxLen int) string {
 	if len(s) <= maxLen {
 		return string(s)
@@ -172,7 +177,7 @@ func excerpt[T ~string | ~[]byte](s T, maxLen int) string {
 	return strings.ToValidUTF8(string(s[:maxLen]), "") + "…"
 }
 
-// clientNumber returns 7 for c7.
+// clientNumber parses a client name such as "c7", and reports whether the name is valid.
 func clientNumber(name string) (int, bool) {
 	digits, found := strings.CutPrefix(name, "c")
 	if !found {
@@ -184,15 +189,15 @@ func clientNumber(name string) (int, bool) {
 
 func clientName(number int) string { return "c" + strconv.Itoa(number) }
 
-// The error codes of Maelstrom's protocol that this package sends or tells apart.
+// Maelstrom error codes that this package sends or handles specially.
 const (
 	notSupported       = 10
 	keyDoesNotExist    = 20
 	preconditionFailed = 22
 )
 
-// isDefinite reports whether an error code says that the operation has not happened, and never will.
-// Timeout (0), crash (13) and a node's own codes don't.
+// isDefinite reports whether an error code guarantees that the operation did not take effect and
+// never will. Timeout (0), crash (13) and custom error codes are indefinite.
 func isDefinite(code int64) bool {
 	return slices.Contains([]int64{1, notSupported, 11, 12, 14, keyDoesNotExist, 21, preconditionFailed, 30}, code)
 }

@@ -1,6 +1,7 @@
 package maelstrom
 
-// The simulator calls the nodes S1, S2 and so on. Users only see and type their own names.
+// targetField matches the fields of a schedule file that name machines. The simulator calls the
+// nodes S1, S2 and so on, whereas users refer to them by their Maelstrom names.
 
 import (
 	"regexp"
@@ -13,7 +14,8 @@ import (
 
 var targetField = regexp.MustCompile(`("(?:target|side|other|from|to)"\s*:\s*")([^"]*)`)
 
-// withServerNames replaces the names of nodes in the targets of a schedule file. S1 is still the first node.
+// withServerNames translates the node names in a schedule file's targets to simulator names.
+// Simulator names are also accepted, with S1 as the first node.
 func (o *Options) withServerNames(file string) string {
 	return targetField.ReplaceAllStringFunc(file, func(field string) string {
 		parts := targetField.FindStringSubmatch(field)
@@ -27,13 +29,14 @@ func (o *Options) withServerNames(file string) string {
 	})
 }
 
-// labelledDriver tells package report what the page of a run shows.
+// labelledDriver extends driver with the labels and statistics that package report displays for a
+// run.
 type labelledDriver struct {
 	*driver
 	service, figures string
 }
 
-// ClientNames returns the names of the clients, and of the services that the run has used.
+// ClientNames returns the client names, and the names of the services that the run used.
 func (d labelledDriver) ClientNames() (clients []string, service string) {
 	for i := range d.Loads {
 		clients = append(clients, clientName(i+1))
@@ -41,5 +44,5 @@ func (d labelledDriver) ClientNames() (clients []string, service string) {
 	return clients, d.service
 }
 
-// Figures returns what the terminal says about the run.
+// Figures returns the run's statistics, as they are printed on the terminal.
 func (d labelledDriver) Figures() string { return d.figures }

@@ -16,7 +16,8 @@ import (
 	"quorumlab/sim"
 )
 
-// nemeses has the values of --nemesis. Each draws a fault for a cluster of n nodes.
+// nemeses maps each --nemesis value to a function that generates a random fault for a cluster of n
+// nodes.
 var nemeses = map[string]func(r *rand.Rand, during sim.Span, n int) sim.Fault{
 	"partition": func(r *rand.Rand, during sim.Span, n int) sim.Fault {
 		return sim.Partition{Span: during, Side: randomNodes(r, n, 1, n/3, n/2)}
@@ -27,7 +28,7 @@ var nemeses = map[string]func(r *rand.Rand, during sim.Span, n int) sim.Fault{
 	"pause": func(r *rand.Rand, during sim.Span, n int) sim.Fault {
 		return sim.Pause{Span: during, Target: randomNodes(r, n, 1, (n-1)/2, n/2+1, n)}
 	},
-	// Maelstrom has none of the following.
+	// The remaining nemeses do not exist in Maelstrom.
 	"one-way": func(r *rand.Rand, during sim.Span, n int) sim.Fault {
 		return sim.Partition{Span: during, Side: randomNodes(r, n, 1, n/2, n-1), Direction: sim.Outward}
 	},
@@ -47,7 +48,8 @@ var nemeses = map[string]func(r *rand.Rand, during sim.Span, n int) sim.Fault{
 	},
 }
 
-// randomFault draws one fault of a nemesis. As in Jepsen, one partition in four is a ring.
+// randomFault generates one fault for the named nemesis. As in Jepsen, one in four partitions is a
+// majorities ring.
 func randomFault(nemesis string, r *rand.Rand, during sim.Span, n int) sim.Schedule {
 	if nemesis == "partition" && n >= 3 && r.IntN(4) == 0 {
 		return majoritiesRing(r, during, n)
@@ -55,8 +57,9 @@ func randomFault(nemesis string, r *rand.Rand, during sim.Span, n int) sim.Sched
 	return sim.Schedule{nemeses[nemesis](r, during, n)}
 }
 
-// majoritiesRing lets each node hear another majority. With three nodes, the simulator's ring would cut
-// nothing. In Jepsen's, each of them hears only one of the others.
+// majoritiesRing returns a partition in which each node sees a different majority. The simulator's
+// ring shape would not cut any links in a three-node cluster, so in that case we follow Jepsen and
+// let each node hear only one of the other two.
 func majoritiesRing(r *rand.Rand, during sim.Span, n int) (cuts sim.Schedule) {
 	if n > 3 {
 		return sim.Schedule{sim.Shape{Span: during, Name: sim.MajoritiesRing}}
@@ -69,7 +72,8 @@ func majoritiesRing(r *rand.Rand, during sim.Span, n int) (cuts sim.Schedule) {
 	return cuts
 }
 
-// randomNodes chooses one of the sizes, and so many of n nodes.
+// randomNodes picks one of the sizes at random, and returns a random subset of that size from the n
+// nodes. The subset always contains at least one node.
 func randomNodes(r *rand.Rand, n int, sizes ...int) sim.Target {
 	var chosen []node.ID
 	for _, i := range r.Perm(n)[:max(sizes[r.IntN(len(sizes))], 1)] {
@@ -79,8 +83,8 @@ func randomNodes(r *rand.Rand, n int, sizes ...int) sim.Target {
 	return sim.Machines(chosen...)
 }
 
-// faults draws the faults of a run. As in Jepsen, each nemesis begins and ends faults in turn, at
-// random intervals. Unlike there, even a short run gets one.
+// faults generates the fault schedule for a run. As in Jepsen, each nemesis alternately starts and
+// ends a fault at random intervals. Unlike in Jepsen, even a short run includes a fault.
 func (o *Options) faults(r *rand.Rand, nodes int) (all sim.Schedule) {
 	interval, limit := seconds(o.NemesisInterval), seconds(o.TimeLimit)
 	upTo := func(limit time.Duration) time.Duration {
@@ -101,14 +105,14 @@ func (o *Options) faults(r *rand.Rand, nodes int) (all sim.Schedule) {
 	return all
 }
 
-// readSchedule reads the file of --schedule.
+// readSchedule reads and validates the file named by --schedule.
 func (o *Options) readSchedule() (sim.Schedule, error) {
 	file, err := os.Open(o.Schedule)
 	if err != nil {
 		return nil, err
 	}
 	defer file.Close()
-	const maxBytes = 16 << 20 // as in the simulator
+	const maxBytes = 16 << 20 // the same limit as in package sim
 	content, err := userfile.ReadAll(file, maxBytes)
 	if err != nil {
 		return nil, fmt.Errorf("%s: %w", o.Schedule, err)
@@ -123,7 +127,8 @@ func (o *Options) readSchedule() (sim.Schedule, error) {
 	return schedule, nil
 }
 
-// validateFaults refuses the faults that would silently do nothing to a node.
+// validateFaults returns an error for any fault that would silently have no effect on Maelstrom
+// nodes.
 func validateFaults(schedule sim.Schedule, nodes int, limit time.Duration) error {
 	for _, f := range schedule {
 		traits := sim.TraitsOf(f)

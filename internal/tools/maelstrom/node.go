@@ -13,8 +13,9 @@ import (
 	"quorumlab/node"
 )
 
-// nodeHandler connects a program with the simulator. It sends init and topology itself, also after a
-// restart, and holds requests back until they are answered.
+// nodeHandler is the simulator handler for one node process. It sends the init and topology setup
+// requests after every start or restart, and holds back other requests until the node has replied
+// to them.
 type nodeHandler struct {
 	workload.Idle
 	*cluster
@@ -22,13 +23,13 @@ type nodeHandler struct {
 	index int
 	name  string
 
-	setup   []object // the requests that are not answered yet
-	setupID int      // the msg_id of the first of them
-	waited  int      // seconds, for its answer
+	setup   []object // setup requests that have not been answered yet
+	setupID int      // msg_id of the current setup request
+	waited  int      // seconds spent waiting for the current setup reply
 	held    []*message
-	last    *message // that the program got
-	partial []byte   // of standard output: a line without its end
-	stderr  []byte   // the end of it
+	last    *message // last message delivered to the process
+	partial []byte   // incomplete last line of standard output
+	stderr  []byte   // tail of standard error
 }
 
 const (
@@ -39,15 +40,17 @@ const (
 
 const (
 	setupClient = "c0"
-	// bootSpread keeps nodes from starting at the same instant. They would seed their random numbers
-	// from the same time, and their timers would stay in step.
+	// bootSpread is the period over which node start times are spread. Nodes that started
+	// simultaneously would seed their random number generators with the same time, and their timers
+	// would fire in lockstep.
 	bootSpread = 20 * time.Millisecond
 )
 
-// setupSeconds says how long a node may take for each request of the setup, as in Maelstrom.
+// setupSeconds is the timeout, in seconds, for each setup request. The values match Maelstrom's.
 var setupSeconds = map[any]int{"init": 10, "topology": 5}
 
-// The invariants that a node can break without any client. noVerdict ends a run that can't continue.
+// Invariants that a node can violate without any client activity. noVerdict is a pseudo-invariant
+// that ends a run that cannot continue.
 const (
 	keepsRunning = "Node Keeps Running"
 	waits        = "Node Waits"
@@ -62,7 +65,8 @@ func (n *nodeHandler) TimerName(t node.Timer) string {
 
 func (n *nodeHandler) String() string { return "runs" }
 
-// Insight keeps the player from showing a role of consensus.
+// Insight reports a generic role, so that the player does not label the node with a consensus role
+// such as follower.
 func (n *nodeHandler) Insight() node.Insight { return node.Insight{Role: "node", Synced: true} }
 
 func (n *nodeHandler) Start() {
@@ -81,14 +85,14 @@ func (n *nodeHandler) Timeout(t node.Timer) {
 		n.run(n.nextSetupRequest())
 	case wakeTimer:
 		n.run(nil)
-	case setupTimer: // It counts seconds, so that a pause is only one of them.
+	case setupTimer: // Count one-second ticks, so that a long pause costs only one tick.
 		n.waited++
 		if n.waited == setupSeconds[n.setup[0]["type"]] {
 			n.failSetup()
 			return
 		}
 		n.env.SetTimer(setupTimer, time.Second)
-		if n.setupID == 1 { // nodes may need each other before they answer init
+		if n.setupID == 1 { // nodes may need to talk to each other before they reply to init
 			n.run(n.release(func(m *message) bool { return slices.Contains(n.names, m.src) }))
 		}
 	}
@@ -110,7 +114,8 @@ func (n *nodeHandler) input(m *message) []byte {
 	return m.line(n.delivered)
 }
 
-// nextSetupRequest returns the next request of the setup or, after the last one, all that were held back.
+// nextSetupRequest returns the next setup request as input for the process. Once setup is complete,
+// it returns all the messages that were held back instead.
 func (n *nodeHandler) nextSetupRequest() []byte {
 	if len(n.setup) == 0 {
 		n.env.StopTimer(setupTimer)
@@ -138,7 +143,8 @@ func (n *nodeHandler) release(chosen func(*message) bool) (input []byte) {
 	return input
 }
 
-// run lets the program run, and sends what it prints.
+// run passes input to the process, runs the process until it blocks, and sends the messages that it
+// prints.
 func (n *nodeHandler) run(input []byte) {
 	for first := true; n.failure == nil && (first || len(input) > 0); first = false {
 		s := n.step(n.index, input)
@@ -174,7 +180,8 @@ func (n *nodeHandler) keepStderr(text []byte) {
 	}
 }
 
-// send sends a line of the program. If it answers the setup, send returns the next input.
+// send parses and routes one line of the process's output. If the line is a setup reply, send
+// returns the next input for the process.
 func (n *nodeHandler) send(line []byte) (input []byte) {
 	if n.failure != nil {
 		return nil
@@ -182,7 +189,7 @@ func (n *nodeHandler) send(line []byte) (input []byte) {
 	m, err := parseMessage(line)
 	switch {
 	case err != nil:
-	case n.machine(m.src) == 0: // any name will do, because nodes may forward a message unchanged
+	case n.machine(m.src) == 0: // accept any known name, because a node may forward a message unchanged
 		err = fmt.Errorf(`has the "src" %q. Set it to the node_id of the init message`, excerpt(m.src, 40))
 	case m.dest == setupClient:
 		return n.handleSetupReply(m)
@@ -200,17 +207,18 @@ func (n *nodeHandler) send(line []byte) (input []byte) {
 	return nil
 }
 
-// handleSetupReply handles a message for the client of the setup.
+// handleSetupReply validates a message addressed to the setup client, and returns the next input
+// for the process.
 func (n *nodeHandler) handleSetupReply(m *message) (input []byte) {
 	if len(n.setup) == 0 || m.isReply && integer(m.fields()["in_reply_to"]) < int64(n.setupID) {
-		return nil // a second answer
+		return nil // ignore duplicate replies
 	}
 	n.env.Note(m)
 	if want := fmt.Sprint(n.setup[0]["type"], "_ok"); m.kind != want || integer(m.fields()["in_reply_to"]) != int64(n.setupID) {
 		n.fail(answersSetup, "answered %s with\n  %s\nThe body must be\n  {\"type\":%q,\"in_reply_to\":%d}", n.setup[0]["type"], excerpt(m.body, 300), want, n.setupID)
 		return nil
 	}
-	if n.setup[0]["type"] == "topology" { // Maelstrom has no schema for init_ok
+	if n.setup[0]["type"] == "topology" { // Maelstrom does not validate the schema of init_ok
 		if problem := problemOf(m.fields(), &message{kind: "topology"}, field{}); problem != "" {
 			n.fail(answersSetup, "answered topology with\n  %s\nIt has %s. A reply has this form:\n  %s", excerpt(m.body, 300), problem, formOf("topology", int64(n.setupID), field{}))
 			return nil
@@ -245,7 +253,8 @@ func (n *nodeHandler) failProgram(err error) {
 	}
 }
 
-// fail ends the run. The text follows the name of the node.
+// fail ends the run with a violation of the given invariant. The formatted text completes a
+// sentence whose subject is the node's name.
 func (n *nodeHandler) fail(invariant, format string, arguments ...any) {
 	if n.failure != nil {
 		return
@@ -257,10 +266,12 @@ func (n *nodeHandler) fail(invariant, format string, arguments ...any) {
 	n.failure = &node.Violation{Invariant: invariant, Detail: detail + endOfLog(n.name, n.stderr)}
 }
 
-// maxShownLog is the most bytes of a node's standard error that a message shows.
+// maxShownLog is the maximum number of bytes of a node's standard error to include in a failure
+// report.
 const maxShownLog = 2000
 
-// endOfLog returns the last lines of a node's standard error, to follow a message.
+// endOfLog formats the last lines of a node's standard error for appending to a failure report. It
+// returns "" if the log is empty.
 func endOfLog(name string, log []byte) string {
 	text := strings.TrimSpace(string(log[max(len(log)-maxShownLog, 0):]))
 	if text == "" {
@@ -270,7 +281,7 @@ func endOfLog(name string, log []byte) string {
 	return "\nThe end of the standard error of " + name + ":\n  " + strings.Join(lines[max(len(lines)-20, 0):], "\n  ")
 }
 
-// nodeInvariants ends a run when a node has failed.
+// nodeInvariants is a lab.Invariants that ends the run as soon as a node fails.
 type nodeInvariants struct{}
 
 func (nodeInvariants) CheckAll() error { return nil }

@@ -16,13 +16,14 @@ import (
 	"quorumlab/transactions"
 )
 
-// Options are the flags of the command. Begin with [Defaults].
+// Options holds the flags of the "maelstrom test" command. Start from the value returned by
+// [Defaults].
 type Options struct {
 	Workload          string
 	Bin               string
 	Args              []string
 	Nodes             []string
-	Concurrency       string  // a number, or a multiple of the nodes such as 2n
+	Concurrency       string  // number of clients, or a multiple of the node count such as "2n"
 	TimeLimit         float64 // seconds
 	Rate              float64
 	Latency           float64 // milliseconds
@@ -30,39 +31,45 @@ type Options struct {
 	Nemesis           []string
 	NemesisInterval   float64 // seconds
 	Topology          string
-	Availability      string // empty, total, or a fraction
+	Availability      string // empty, "total", or a fraction
 	ConsistencyModels []string
 	KeyCount          int
 	MaxTxnLength      int
 	MaxWritesPerKey   int
 
-	// Log gets what the following three ask for, from the first seed.
+	// Log receives the output enabled by LogStderr, LogNetSend and LogNetRecv. Only the first seed
+	// is logged.
 	Log                               io.Writer
 	LogStderr, LogNetSend, LogNetRecv bool
 
 	Seed     uint64
 	Seeds    int
-	Schedule string // a file with faults
-	Replay   string // a file with a shrunk run
+	Schedule string // path of a fault schedule to inject, or empty
+	Replay   string // path of a shrunk run to replay, or empty
 	RealTime bool
-	Shrink   time.Duration // how long to search for a smaller failure
-	// StepLimit is the CPU time after which a node that doesn't wait is in an endless loop.
+	Shrink   time.Duration // time limit for shrinking a failure
+	// StepLimit is the CPU time after which a node that has not blocked is assumed to be in an
+	// infinite loop.
 	StepLimit time.Duration
-	Out       string // folder for the files; empty means none
-	// Command returns the command line of the test with more flags: --seed or --replay.
+	Out       string // output directory; if empty, no files are written
+	// Command returns the command line that repeats this test, with additional flags such as --seed
+	// or --replay.
 	Command func(flags ...string) string
-	// Working says what is being done, until done is called. The details change meanwhile.
+	// Working displays the current activity until done is called. The details may change in the
+	// meantime.
 	Working func(what string, details ...fmt.Stringer) (done func())
 
-	// delay is how much later than usual the operations and faults begin, because the nodes start slowly.
+	// delay postpones all operations and faults to allow for nodes that start slowly.
 	delay time.Duration
-	// onlyStarts ends a run when the nodes have started.
+	// onlyStarts ends the run as soon as all nodes have started.
 	onlyStarts bool
-	// releasedMix draws the operations as release 0.3 did. Its replay files have only their numbers.
+	// releasedMix selects the operation generators of release 0.3. Replay files from that release
+	// need them, because replay files identify operations only by number.
 	releasedMix bool
 }
 
-// Defaults returns the defaults, which are Maelstrom's where it has the option.
+// Defaults returns the default options. Options that also exist in Maelstrom have the same defaults
+// as there.
 func Defaults() Options {
 	return Options{
 		Workload: "lin-kv", Nodes: []string{"n1", "n2", "n3", "n4", "n5"}, Concurrency: "1n", TimeLimit: 60, Rate: 5,
@@ -73,7 +80,8 @@ func Defaults() Options {
 	}
 }
 
-// The limits of a test, far above those of the guide and the challenges.
+// Limits on the size of a test. They are far above anything in the Maelstrom guide or the Gossip
+// Glomers challenges.
 const (
 	maxNodes      = 100
 	maxClients    = 500
@@ -81,7 +89,8 @@ const (
 	maxFaults     = 10_000
 )
 
-// NodeNames returns the names that --node-count gives.
+// NodeNames returns the names n0, n1, ... for the --node-count flag. It returns an error if count
+// is out of range.
 func NodeNames(count int) ([]string, error) {
 	if err := between("node-count", count, 1, maxNodes); err != nil {
 		return nil, err
@@ -93,13 +102,13 @@ func NodeNames(count int) ([]string, error) {
 	return nodes, nil
 }
 
-// Workloads returns the values of --workload.
+// Workloads returns the valid values of the --workload flag.
 func Workloads() []string { return slices.Sorted(maps.Keys(workloads)) }
 
-// Nemeses returns the values of --nemesis.
+// Nemeses returns the valid values of the --nemesis flag.
 func Nemeses() []string { return slices.Sorted(maps.Keys(nemeses)) }
 
-// Topologies returns the values of --topology.
+// Topologies returns the valid values of the --topology flag.
 func Topologies() []string { return slices.Sorted(maps.Keys(topologies)) }
 
 func (o *Options) validate() error {
@@ -173,7 +182,7 @@ func between[T int | float64](flag string, value, low, high T) error {
 	return fmt.Errorf("--%s: %v is not between %v and %v", flag, value, low, high)
 }
 
-// clients returns the number of clients, or zero if the option is invalid.
+// clients returns the number of clients, or zero if Concurrency is invalid.
 func (o *Options) clients() int {
 	digits, each := strings.CutSuffix(o.Concurrency, "n")
 	n, err := strconv.ParseInt(digits, 10, 16)
@@ -186,7 +195,8 @@ func (o *Options) clients() int {
 	return int(n)
 }
 
-// availability returns the fraction of operations that must succeed, or -1 if the option is invalid.
+// availability returns the fraction of operations that must succeed, or -1 if Availability is
+// invalid.
 func (o *Options) availability() float64 {
 	if o.Availability == "total" {
 		return 1

@@ -17,12 +17,12 @@ import (
 	"quorumlab/internal/tools/maelstrom/process"
 )
 
-// program is the program of the nodes, with the way to run it.
+// program describes the node executable and how to run it.
 type program struct {
 	command  process.Command
-	module   *process.Module // if it is a .wasm file
-	realTime string          // why it runs in real time, or empty
-	// runner returns the runner for one run.
+	module   *process.Module // non-nil for a .wasm file
+	realTime string          // why the nodes run in real time, or empty for virtual time
+	// runner returns the process.Runner to use for one run.
 	runner func() process.Runner
 }
 
@@ -34,7 +34,8 @@ func findProgram(ctx context.Context, o *Options) (*program, error) {
 	p := &program{command: process.Command{Context: ctx, Path: path, Env: environment(), StepLimit: o.StepLimit}}
 	p.runner = p.nativeRunner
 	for _, argument := range o.Args {
-		if info, err := os.Stat(argument); err == nil && info.Mode().IsRegular() && strings.ContainsAny(argument, "./") { // nodes run in another folder
+		// nodes run in a different working directory
+		if info, err := os.Stat(argument); err == nil && info.Mode().IsRegular() && strings.ContainsAny(argument, "./") {
 			argument, _ = filepath.Abs(argument)
 		}
 		p.command.Args = append(p.command.Args, argument)
@@ -60,7 +61,8 @@ func (p *program) isTraced() bool { return p.module == nil && p.realTime == "" }
 
 func isModule(path string) bool { return strings.EqualFold(filepath.Ext(path), ".wasm") }
 
-// findFile returns the absolute path of a program in the current folder, or else in the PATH.
+// findFile returns the absolute path of the named program, searching the current directory first
+// and then PATH.
 func findFile(name string) (string, error) {
 	if name == "" {
 		return "", errors.New("missing; want the program of a node, such as ./node.py")
@@ -84,12 +86,12 @@ func findFile(name string) (string, error) {
 	return path, checkInterpreter(name)
 }
 
-// checkInterpreter explains the mistakes in the first line of a script, for which the system only says
-// "exec format error" or "no such file".
+// checkInterpreter diagnoses mistakes in a script's shebang line, which the operating system
+// reports only as "exec format error" or "no such file".
 func checkInterpreter(name string) error {
 	file, err := os.Open(name)
 	if err != nil {
-		return nil // it may still be executable
+		return nil // an unreadable file may still be executable
 	}
 	defer file.Close()
 	start, _ := io.ReadAll(io.LimitReader(file, 256))
@@ -109,7 +111,8 @@ func checkInterpreter(name string) error {
 	return nil
 }
 
-// environment returns the user's variables, without what would make two runs differ.
+// environment returns the user's environment variables, adjusted to remove sources of
+// nondeterminism between runs.
 func environment() []string {
 	env := slices.DeleteFunc(os.Environ(), func(variable string) bool {
 		name, _, _ := strings.Cut(variable, "=")
@@ -119,19 +122,19 @@ func environment() []string {
 	return append(env, "PYTHONDONTWRITEBYTECODE=1", "JAVA_TOOL_OPTIONS="+strings.TrimSpace(os.Getenv("JAVA_TOOL_OPTIONS")+" -XX:-UsePerfData"))
 }
 
-// nativeRunner returns a runner whose nodes share an empty folder. So files survive the nemesis kill, but
-// don't reach another run.
+// nativeRunner returns a runner whose nodes share a new, empty working directory. Files therefore
+// survive the kill nemesis, but do not carry over to other runs.
 func (p *program) nativeRunner() process.Runner {
 	c := p.command
-	c.Dir = filepath.Join(os.TempDir(), "maelstrom-"+rand.Text()) // of the same length in every run
-	_ = os.Mkdir(c.Dir, 0o700)                                    // otherwise the start of a node fails, and says so
+	c.Dir = filepath.Join(os.TempDir(), "maelstrom-"+rand.Text()) // the name has the same length in every run
+	_ = os.Mkdir(c.Dir, 0o700)                                    // any error is reported when a node fails to start
 	if p.realTime != "" {
 		return tempDirRunner{process.NewRealTime(c), c.Dir}
 	}
 	return tempDirRunner{process.NewTraced(c), c.Dir}
 }
 
-// tempDirRunner is a runner that removes its folder at the end.
+// tempDirRunner is a process.Runner that removes its working directory when it is closed.
 type tempDirRunner struct {
 	process.Runner
 	dir string

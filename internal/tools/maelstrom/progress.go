@@ -8,14 +8,15 @@ import (
 	"quorumlab/lab"
 )
 
-// progress says how far a run has come. Another goroutine shows it.
+// progress tracks how far a run has advanced. It is read concurrently by the goroutine that
+// displays it.
 type progress struct {
-	prefix   string        // names the seed, if the test has several
-	length   time.Duration // without the final reads
-	traced   bool          // whether --real-time would run it in another way
-	now      atomic.Int64  // virtual time
+	prefix   string        // identifies the seed, if the test runs more than one
+	length   time.Duration // duration of the run, excluding the final reads
+	traced   bool          // the nodes run under ptrace, so --real-time is an alternative
+	now      atomic.Int64  // current virtual time
 	messages atomic.Int64
-	began    atomic.Pointer[time.Time] // when all nodes had started
+	began    atomic.Pointer[time.Time] // wall-clock time at which all nodes had started
 }
 
 func (t *test) newProgress(r lab.Replay) *progress {
@@ -26,8 +27,8 @@ func (t *test) newProgress(r lab.Replay) *progress {
 	return p
 }
 
-// isSlow reports whether the run has taken over twice as long as it would in real time. The start of the
-// programs doesn't count, because --real-time needs it too.
+// isSlow reports whether the run has taken more than twice as long as it would in real time.
+// Process startup is excluded, because it takes just as long with --real-time.
 func (p *progress) isSlow() bool {
 	const margin = 5 * time.Second
 	began := p.began.Load()
@@ -42,7 +43,7 @@ func (p *progress) String() string {
 	return text
 }
 
-// interruption describes a run that the user has stopped.
+// interruption describes a run that the user interrupted.
 func interruption(at time.Duration, p *progress) string {
 	text := fmt.Sprintf("The test was interrupted at %s, after %d messages.", clock(at), p.messages.Load())
 	if p.isSlow() {
@@ -51,7 +52,7 @@ func interruption(at time.Duration, p *progress) string {
 	return text
 }
 
-// latestProgress shows the run that has begun last.
+// latestProgress displays the progress of the most recently started run.
 type latestProgress struct{ atomic.Pointer[progress] }
 
 func (l *latestProgress) String() string {

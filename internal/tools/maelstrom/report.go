@@ -13,23 +13,24 @@ import (
 	"quorumlab/linearizability"
 )
 
-// Report is the result of a test, as --json prints it. Fields may be added, but are never renamed.
+// Report is the result of a test, as printed by "maelstrom test --json". For compatibility, fields
+// may be added but never renamed.
 type Report struct {
 	Workload string `json:"workload"`
 	Bin      string `json:"bin"`
-	// Summary is that of the first seed with the worst verdict.
+	// Summary describes the lowest seed that has the worst verdict.
 	Summary
 	RealTime string       `json:"realTime,omitempty"` // why the test ran in real time
 	Seeds    []SeedResult `json:"seeds"`
 	Shrunk   *Summary     `json:"shrunk,omitempty"`
 	Folder   string       `json:"folder,omitempty"`
 
-	command func(flags ...string) string // see Options
+	command func(flags ...string) string // see Options.Command
 	replay  string
 	hasPage bool
 }
 
-// SeedResult is the verdict on one seed.
+// SeedResult is the verdict for one seed.
 type SeedResult struct {
 	Seed        uint64 `json:"seed"`
 	Verdict     string `json:"verdict"`
@@ -41,16 +42,18 @@ type SeedResult struct {
 type Summary struct {
 	Seed        uint64 `json:"seed"`
 	Verdict     string `json:"verdict"`             // "ok", "violation" or "unknown"
-	Invariant   string `json:"invariant,omitempty"` // that is broken
-	Problem     string `json:"problem,omitempty"`   // what is wrong, or why there is no verdict
-	Warning     string `json:"warning,omitempty"`   // a mistake that breaks no promise
-	Differs     string `json:"differs,omitempty"`   // how two runs of this seed or of another one differed
-	Checked     string `json:"checked,omitempty"`   // the promise, such as "linearizable"
+	Invariant   string `json:"invariant,omitempty"` // name of the violated invariant
+	Problem     string `json:"problem,omitempty"`   // description of the violation, or why there is no verdict
+	Warning     string `json:"warning,omitempty"`   // a problem that does not violate any guarantee
+	Differs     string `json:"differs,omitempty"`   // how two runs of the same seed differed, for any seed in the test
+	Checked     string `json:"checked,omitempty"`   // the guarantee that was checked, such as "linearizable"
 	Unexamined  string `json:"unexamined,omitempty"`
 	Fingerprint string `json:"fingerprint"`
-	// Stricter says why Maelstrom may pass a run with this violation. It is empty if Maelstrom has the rule.
+	// Stricter explains why Maelstrom might pass a run with this violation. It is empty if
+	// Maelstrom enforces the same rule.
 	Stricter string `json:"stricter,omitempty"`
-	// Others are the further violations of the run, and Rest is the promise that holds apart from all of them.
+	// Others lists any additional violations in the run. Rest is the guarantee that still holds if
+	// all the violations are set aside.
 	Others []Finding `json:"others,omitempty"`
 	Rest   string    `json:"rest,omitempty"`
 
@@ -58,24 +61,26 @@ type Summary struct {
 	VirtualSeconds float64       `json:"virtualSeconds"`
 	Operations     Counts        `json:"operations"`
 	LatencyMs      lab.LatencyMs `json:"latencyMs"`
-	// StableLatenciesMs says how long values took to be in every read, by quantile as in Maelstrom.
+	// StableLatenciesMs contains quantiles of the time, in milliseconds, until a value appeared in
+	// every read, as reported by Maelstrom.
 	StableLatenciesMs map[string]float64 `json:"stableLatenciesMs,omitempty"`
 	Messages          Messages           `json:"messages"`
 	Faults            []string           `json:"faults"`
 
 	Outcome linearizability.Verdict `json:"-"`
 	traffic traffic
-	latency string // the percentiles that have enough operations
+	latency string // formatted percentiles, omitting any with too few operations
 }
 
-// Finding is a violation, with the fields of [Summary].
+// Finding describes a violation. Its fields have the same meaning as in [Summary].
 type Finding struct {
 	Invariant string `json:"invariant"`
 	Problem   string `json:"problem"`
 	Stricter  string `json:"stricter,omitempty"`
 }
 
-// Messages counts messages as Maelstrom does. Those with services count as between servers.
+// Messages contains message counts, computed as in Maelstrom. Messages to and from services are
+// counted as server messages.
 type Messages struct {
 	Clients      int     `json:"clients"`
 	Servers      int     `json:"servers"`
@@ -124,7 +129,8 @@ func (t *test) summary(r *run) Summary {
 	return s
 }
 
-// describeLatency lists the percentiles for which a run has enough operations.
+// describeLatency formats the latency percentiles, omitting any for which there are too few
+// operations.
 func describeLatency(s lab.Summary) string {
 	var known []string
 	for _, p := range []struct {
@@ -138,7 +144,8 @@ func describeLatency(s lab.Summary) string {
 	return cmp.Or(strings.Join(known, ", "), "too few operations")
 }
 
-// withoutClientCrashes leaves out the crashes of clients. They have no answer, because they are no requests.
+// withoutClientCrashes returns a copy of the result without the client crash pseudo-operations,
+// which are not requests and never receive a response.
 func (r *run) withoutClientCrashes() *lab.Result {
 	result := *r.Result
 	result.Operations = slices.DeleteFunc(slices.Clone(r.Operations), func(o lab.Operation) bool {
@@ -147,7 +154,7 @@ func (r *run) withoutClientCrashes() *lab.Result {
 	return &result
 }
 
-// warnings returns the mistakes that break no promise.
+// warnings returns the problems in the run that do not violate any guarantee.
 func (r *run) warnings() []string {
 	if !r.differs.exists() {
 		return r.driver.warnings
@@ -161,7 +168,7 @@ func (r *run) warnings() []string {
 		"\nBoth runs were checked, but a failure can't be shrunk.")
 }
 
-// Text returns the report for people. Paint colours a verdict.
+// Text returns the human-readable report. The paint function adds colour to the verdict.
 func (r *Report) Text(paint func(verdict string) string) string {
 	var b textBuilder
 	fmt.Fprintf(&b, "%s with %s on %s, seed %d: %s\n", r.Workload, printable(r.Bin), names.Count(r.Nodes, "node"), r.Seed, paint(r.Verdict))
@@ -188,7 +195,7 @@ func (r *Report) Text(paint func(verdict string) string) string {
 	return b.String()
 }
 
-// pageText returns what the page of a run says besides its violation.
+// pageText returns the text that the run's HTML report shows in addition to the main violation.
 func (s Summary) pageText() string {
 	var b textBuilder
 	s.writeFigures(&b)
@@ -242,7 +249,8 @@ func (r *Report) writeSeeds(b *textBuilder) {
 	}
 }
 
-// describeShrinking says how much smaller the run became, if at all.
+// describeShrinking returns a sentence that states how much smaller shrinking made the run, if at
+// all.
 func (r *Report) describeShrinking() string {
 	s := r.Shrunk
 	nodes := names.Count(s.Nodes, "node")
@@ -262,7 +270,7 @@ func (r *Report) writeShrunk(b *textBuilder) {
 	fmt.Fprintf(b, "\n%s\n", r.describeShrinking())
 	b.faults(s.Faults)
 	fmt.Fprintf(b, "\n%s: %s\n", s.Invariant, strings.Replace(s.Problem, " of history.jsonl ", " of shrunk/history.jsonl ", 1))
-	b.stricter(r.Stricter) // of the whole run, which is what Maelstrom would see
+	b.stricter(r.Stricter) // use the original run, which is what Maelstrom would see
 	if t := s.traffic; len(t.first) > 0 && len(t.first) <= maxShownEvents {
 		fmt.Fprintf(b, "The messages of this run:\n%s\n", printable(strings.Join(t.first, "\n")))
 	} else if len(t.lost) > 0 {
@@ -315,14 +323,15 @@ func (b *textBuilder) stricter(reason string) {
 func (b *textBuilder) faults(all []string) {
 	const maxShown = 6
 	for _, f := range all[:min(len(all), maxShown)] {
-		b.field("fault", "%s", strings.ReplaceAll(f, "the other servers", "the other nodes")) // Maelstrom's word
+		b.field("fault", "%s", strings.ReplaceAll(f, "the other servers", "the other nodes")) // use Maelstrom's term
 	}
 	if len(all) > maxShown {
 		b.field("", "and %d more; --json prints all", len(all)-maxShown)
 	}
 }
 
-// printable replaces the characters of a node's output that would control a terminal.
+// printable replaces control characters other than newline and tab, so that a node's output is safe
+// to print on a terminal.
 func printable(text string) string {
 	return strings.Map(func(r rune) rune {
 		if unicode.IsControl(r) && r != '\n' && r != '\t' {

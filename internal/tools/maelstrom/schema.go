@@ -1,7 +1,7 @@
 package maelstrom
 
-// The forms that Maelstrom's schemas allow. They refuse unknown fields. They accept null for a list,
-// but not for an object or a number.
+// This file validates replies against Maelstrom's schemas. The schemas reject unknown fields, and
+// accept null in place of a list but not in place of an object or number.
 
 import (
 	"encoding/json"
@@ -10,7 +10,7 @@ import (
 	"slices"
 )
 
-// field describes the one field of a reply that says something. The zero value means that there is none.
+// field describes the payload field of a reply. The zero value means that the reply has no payload.
 type field struct {
 	name, example string
 	valid         func(value json.RawMessage) bool
@@ -18,12 +18,12 @@ type field struct {
 
 func anything(json.RawMessage) bool { return true }
 
-// isWholeNumber is [isInteger] without a limit.
+// isWholeNumber is like [isInteger], but accepts integers of any size.
 func isWholeNumber(value json.RawMessage) bool {
 	return len(value) > 0 && !slices.ContainsFunc(value, func(b byte) bool { return b != '-' && (b < '0' || b > '9') })
 }
 
-// kindOf returns the type of a JSON value.
+// kindOf returns the name of a JSON value's type.
 func kindOf(value json.RawMessage) string {
 	switch value[0] {
 	case '{':
@@ -44,7 +44,7 @@ func isList(value json.RawMessage) bool { return kindOf(value) == "list" || kind
 
 func isOffset(value json.RawMessage) bool { return isInteger(value) && integer(value) >= 0 }
 
-// listOf returns a test for a list whose elements all pass another test.
+// listOf returns a predicate that accepts a list if all of its elements satisfy valid.
 func listOf(valid func(json.RawMessage) bool) func(json.RawMessage) bool {
 	return func(value json.RawMessage) bool {
 		var elements []json.RawMessage
@@ -52,7 +52,7 @@ func listOf(valid func(json.RawMessage) bool) func(json.RawMessage) bool {
 	}
 }
 
-// objectOf is [listOf] for the values of an object.
+// objectOf is like [listOf], but for the values of an object.
 func objectOf(valid func(json.RawMessage) bool) func(json.RawMessage) bool {
 	return func(value json.RawMessage) bool {
 		var members fields
@@ -64,13 +64,14 @@ func allValid(values []json.RawMessage, valid func(json.RawMessage) bool) bool {
 	return !slices.ContainsFunc(values, func(value json.RawMessage) bool { return !valid(value) })
 }
 
-// isRecord accepts the pair of an offset and a message.
+// isRecord reports whether value is an [offset, message] pair.
 func isRecord(value json.RawMessage) bool {
 	var pair []json.RawMessage
 	return json.Unmarshal(value, &pair) == nil && len(pair) == 2 && isOffset(pair[0])
 }
 
-// stepOf returns a test for a step of a transaction: a write of that name, or a read of such a value.
+// stepOf returns a predicate for one step of a transaction. The step must be either a write with
+// the given function name, or a read whose result satisfies isValue.
 func stepOf(write string, isValue func(json.RawMessage) bool) func(json.RawMessage) bool {
 	return func(value json.RawMessage) bool {
 		var step []json.RawMessage
@@ -81,10 +82,12 @@ func stepOf(write string, isValue func(json.RawMessage) bool) func(json.RawMessa
 	}
 }
 
-// anotherTransaction is the one problem that makes a reply a wrong result, not just an unknown one.
+// anotherTransaction is the problem reported for a reply whose steps do not match the request. It
+// is the only schema problem that is always a violation, rather than just an unknown outcome.
 const anotherTransaction = "other steps than the request"
 
-// problemOf says why the body of a reply doesn't count, or returns nothing. It completes "a reply has".
+// problemOf validates the body of a reply. It returns "" if the body is valid, and otherwise a
+// phrase that completes the sentence "the reply has ...".
 func problemOf(body fields, request *message, want field) string {
 	value, has := body[want.name]
 	id, hasID := body["msg_id"]
@@ -111,7 +114,7 @@ func problemOf(body fields, request *message, want field) string {
 	return ""
 }
 
-// otherField returns the first field of an object, by name, that is not among some.
+// otherField returns the alphabetically first field name in all that is not in allowed.
 func otherField(all fields, allowed ...string) (first string, found bool) {
 	for name := range all {
 		if !slices.Contains(allowed, name) && (!found || name < first) {
@@ -121,7 +124,8 @@ func otherField(all fields, allowed ...string) (first string, found bool) {
 	return first, found
 }
 
-// completesTransaction reports whether well-formed steps are those of the request, with results for the reads.
+// completesTransaction reports whether the steps in a reply match the steps in the request,
+// ignoring the results of reads.
 func completesTransaction(value, request json.RawMessage) bool {
 	var asked, steps [][3]json.RawMessage
 	return json.Unmarshal(request, &asked) == nil && json.Unmarshal(value, &steps) == nil &&
@@ -130,7 +134,7 @@ func completesTransaction(value, request json.RawMessage) bool {
 		})
 }
 
-// formOf returns an example of the reply to a request.
+// formOf returns an example of a valid reply to the given type of request.
 func formOf(kind string, id int64, want field) string {
 	example := fmt.Sprintf(`{"type":"%s_ok","in_reply_to":%d`, kind, id)
 	if want.name != "" {

@@ -14,33 +14,34 @@ import (
 
 var serviceNames = []string{"lin-kv", "seq-kv", "lww-kv", "lin-tso"}
 
-// services is the machine with the services that Maelstrom offers to nodes.
+// services is the simulated machine that hosts Maelstrom's built-in services, such as lin-kv.
 type services struct {
 	workload.Idle
 	directory
 	env       node.Env
 	random    *rand.Rand
 	seed      uint64
-	last      time.Duration // of a request
+	last      time.Duration // time of the most recent request
 	lin       map[string]string
 	seq       sequentialStore
 	lww       map[string]*[lwwReplicas]version
 	timestamp int
 
-	used      []string // the names of those that got a request
-	responses []answer // of seq-kv and lww-kv
+	used      []string // names of the services that have received a request
+	responses []answer // responses from seq-kv and lww-kv
 }
 
-// answer is an answer of a service that may be stale.
+// answer records a response from a service that is allowed to return stale data.
 type answer struct {
 	at        time.Duration
 	to        node.ID
 	request   *message
 	key       string
-	got, want json.RawMessage // the reply, and the one for the newest value; nil if they are equal
+	got, want json.RawMessage // the actual and up-to-date replies; nil if they are the same
 }
 
-// version is a value of a key, as canonical JSON. The empty text means that the key doesn't exist.
+// version is one version of a key's value, as canonical JSON. An empty value means that the key
+// does not exist.
 type version struct {
 	number int
 	value  string
@@ -58,7 +59,9 @@ func (s *services) Receive(from node.ID, received node.Message) {
 	if !is {
 		return
 	}
-	if now := s.env.Now(); now != s.last { // so its luck stays the same when shrinking removes other requests
+	// Reseed from the current time, so that a request's random choices stay the same when shrinking
+	// removes other requests.
+	if now := s.env.Now(); now != s.last {
 		s.last, s.random = now, rand.New(rand.NewPCG(s.seed, uint64(now)))
 	}
 	request := m.fields()
@@ -77,12 +80,13 @@ func (s *services) Receive(from node.ID, received node.Message) {
 		s.responses = append(s.responses, a)
 	}
 	reply["in_reply_to"] = request["msg_id"]
-	if m.kind != "error" { // two sides could answer errors for ever
+	if m.kind != "error" { // never reply to an error, which could start an endless exchange
 		s.env.Send(s.machine(m.src), newMessage(m.dest, m.src, reply))
 	}
 }
 
-// newest returns the newest value of a key, if the service may answer with an older one.
+// newest returns the latest value of a key. The isWeak result reports whether the service is
+// allowed to return an older value.
 func (s *services) newest(service, key string) (value string, isWeak bool) {
 	switch {
 	case service == "seq-kv":
@@ -93,8 +97,9 @@ func (s *services) newest(service, key string) (value string, isWeak bool) {
 	return "", false
 }
 
-// staleResponseDuring describes a stale answer on which one of some operations may rest, to follow a
-// sentence. An answer doesn't count if the node asked about the key again before the operation ended.
+// staleResponseDuring describes a stale service response that may have affected one of the calls,
+// for appending to a failure report. It ignores a response if the node queried the same key again
+// before the call ended.
 func (s *services) staleResponseDuring(calls []*call) string {
 	for _, c := range slices.Backward(calls) {
 		askedAgain := make(map[[2]string]bool)
@@ -141,7 +146,7 @@ func errorBody(code int, text string) object {
 	return object{"type": "error", "code": code, "text": text}
 }
 
-// applyToKey returns the reply to a request, and the new value of its key.
+// applyToKey applies a request to a key's current value, and returns the reply and the new value.
 func applyToKey(request fields, value string) (reply object, next string) {
 	switch kind := text(request["type"]); {
 	case kind == "write":
@@ -158,20 +163,22 @@ func applyToKey(request fields, value string) (reply object, next string) {
 	return object{"type": "cas_ok"}, canonical(request["to"])
 }
 
-// isTrue reports whether Clojure takes a value for true.
+// isTrue reports whether value is truthy in Clojure.
 func isTrue(value json.RawMessage) bool {
 	return !slices.Contains([]string{"", "null", "false"}, string(value))
 }
 
-// sequentialStore is sequentially consistent, and no more. A request that changes nothing may see an
-// old state, but none before the last one that its client has seen.
+// sequentialStore implements seq-kv, which is sequentially consistent but not linearizable. A
+// request that changes nothing may observe a stale state, but never a state older than one that the
+// same client has already observed.
 type sequentialStore struct {
 	changes  int
 	versions map[string][]version
-	seen     map[string]int // by client: a number of changes
+	seen     map[string]int // number of changes that each client has observed
 }
 
-// staleChanges is how many changes a state of seq-kv may be behind, as in Maelstrom.
+// staleChanges is the maximum number of changes by which a seq-kv read may lag. It matches
+// Maelstrom's limit.
 const staleChanges = 31
 
 func (s *sequentialStore) apply(random *rand.Rand, client, key string, request fields) object {
@@ -199,20 +206,21 @@ func (s *sequentialStore) valueAfter(key string, changes int) (value string) {
 
 const lwwReplicas = 2
 
-// applyToReplica is lww-kv. A request goes to any replica. Before it, one replica may hear from another,
-// and keeps the later version. So reads are stale and go back in time, and writes get lost.
+// applyToReplica implements lww-kv. Each request goes to a random replica. Before each request, one
+// replica may receive another replica's version and keep the later of the two. As a result, reads
+// can be stale or go back in time, and writes can be lost.
 func (s *services) applyToReplica(key string, request fields) object {
 	if s.lww[key] == nil {
 		s.lww[key] = new([lwwReplicas]version)
 	}
-	delete(request, "create_if_not_exists") // Maelstrom's lww-kv doesn't know it
+	delete(request, "create_if_not_exists") // Maelstrom's lww-kv does not support this option
 	replicas := s.lww[key]
 	if from, to := s.random.IntN(lwwReplicas), s.random.IntN(lwwReplicas); replicas[from].number > replicas[to].number {
 		replicas[to] = replicas[from]
 	}
 	i := s.random.IntN(lwwReplicas)
 	reply, next := applyToKey(request, replicas[i].value)
-	if next != replicas[i].value || reply["type"] == "write_ok" { // a Lamport clock, whose ties the replica breaks
+	if next != replicas[i].value || reply["type"] == "write_ok" { // Lamport clock, with ties broken by replica index
 		replicas[i] = version{(replicas[i].number/lwwReplicas+1)*lwwReplicas + i, next}
 	}
 	return reply

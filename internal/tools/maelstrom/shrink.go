@@ -10,13 +10,15 @@ import (
 	"quorumlab/linearizability"
 )
 
-// shrink returns a smaller run with the same failure, or nil.
+// shrink returns a smaller run with the same failure as r. It returns nil if shrinking is disabled,
+// inapplicable or unsuccessful.
 func (t *test) shrink(r *run) *run {
 	switch invariant := r.Failure.Invariant; {
 	case t.Shrink == 0 || t.ctx.Err() != nil || t.program.realTime != "" || t.replay != nil || r.differs.exists() || r.verdict() != linearizability.VerdictViolation,
 		r.wasStopped() || t.Rate == 0 || len(r.Operations) == 0 || invariant == answersSetup,
-		slices.Contains(r.driver.malformed, r.driver.violation()),                      // one reply says it all
-		invariant == answersRequests || invariant == available && t.availability() < 1: // a short run could fail by bad luck
+		// the malformed reply is enough evidence
+		slices.Contains(r.driver.malformed, r.driver.violation()),
+		invariant == answersRequests || invariant == available && t.availability() < 1: // a short run could fail by chance
 		return nil
 	}
 	defer t.Working("looking for a smaller run that fails too")()
@@ -33,10 +35,11 @@ func (t *test) shrink(r *run) *run {
 	return small
 }
 
-// guess gives the shrinker a head start, because it can afford only some dozen runs. It tries the
-// operations that the checker has named, then also those shortly before them.
+// guess returns a starting point for the shrinker, which can afford only a few dozen runs. It first
+// tries only the operations that the checker identified, and then adds the operations shortly
+// before them.
 func (t *test) guess(ctx context.Context, r *run) lab.Replay {
-	witnesses := r.driver.calls[len(r.driver.calls)-1:] // if a node has failed
+	witnesses := r.driver.calls[len(r.driver.calls)-1:] // the default, used if a node failed
 	if f := r.driver.violation(); f != nil && len(f.witnesses) > 0 {
 		witnesses = f.witnesses
 	}

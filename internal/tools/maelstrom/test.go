@@ -21,18 +21,18 @@ import (
 	"quorumlab/sim"
 )
 
-// test is one call of [Test].
+// test holds the state of one call to [Test].
 type test struct {
-	*Options // without the logs, which only one run writes
+	*Options // with logging disabled, because only one run writes logs
 	logs     logFlags
 	ctx      context.Context
 	program  *program
-	schedule sim.Schedule // of --schedule
-	replay   *lab.Replay  // of --replay
+	schedule sim.Schedule // faults from --schedule
+	replay   *lab.Replay  // run from --replay
 	latest   latestProgress
 }
 
-// logFlags are the flags that ask for logs.
+// logFlags holds the flags that enable logging.
 type logFlags struct{ stderr, netSend, netRecv bool }
 
 func (o *Options) setLogs(l logFlags) {
@@ -41,28 +41,30 @@ func (o *Options) setLogs(l logFlags) {
 	o.LogNetRecv = l.netRecv
 }
 
-// run is a run that has ended.
+// run holds the results of a completed run.
 type run struct {
 	*lab.Result
 	driver  *driver
 	cluster *cluster
 	twice   bool
-	differs difference // of this seed, or else of another seed of the test
+	differs difference // nondeterminism found in this seed, or else in another seed of the test
 }
 
-// difference shows that a program is not deterministic. Its zero value shows nothing.
+// difference is evidence that a program is nondeterministic. The zero value means that no
+// difference was found.
 type difference struct {
 	seed uint64
-	text string // the first output in which the two runs of the seed differ
+	text string // the first output that differs between the two runs of the seed
 }
 
 func (d difference) exists() bool { return d.text != "" }
 
-// protocolName is the protocol in reports and replay files.
+// protocolName is the protocol name used in reports and replay files.
 const protocolName = "maelstrom"
 
-// Test runs the seeds. The error is for bad options, files that can't be written, and an interrupt.
-// After an interrupt there may be a report too, on what has run until then.
+// Test runs the seeds specified by o and returns a report. It returns an error if the options are
+// invalid, a file cannot be written, or ctx is cancelled. After cancellation, it may also return a
+// report on the runs so far.
 func Test(ctx context.Context, o Options) (*Report, error) {
 	t, err := newTest(ctx, o)
 	if err != nil {
@@ -75,7 +77,7 @@ func Test(ctx context.Context, o Options) (*Report, error) {
 	return t.execute()
 }
 
-// newTest returns a test without a program.
+// newTest validates the options and returns a test. The caller must set the test's program.
 func newTest(ctx context.Context, o Options) (t *test, err error) {
 	if err := o.validate(); err != nil {
 		return nil, err
@@ -106,7 +108,7 @@ func (t *test) execute() (*Report, error) {
 	switch {
 	case shown != nil && shown.Err != nil:
 		return nil, shown.Err
-	case shown == nil || t.ctx.Err() != nil && report.Outcome == linearizability.VerdictOK: // between two runs
+	case shown == nil || t.ctx.Err() != nil && report.Outcome == linearizability.VerdictOK: // interrupted between runs
 		return nil, t.ctx.Err()
 	case report.Outcome == linearizability.VerdictUnknown:
 		interrupted = t.ctx.Err()
@@ -136,10 +138,12 @@ func (t *test) readReplay() error {
 	return validateFaults(r.Schedule, r.Servers, 2*time.Hour)
 }
 
-// secondMix marks the workloads whose operations are drawn in another way than in release 0.3.
+// secondMix is the scenario name suffix for workloads whose operation generator has changed since
+// release 0.3.
 const secondMix = ", mix 2"
 
-// scenarioName has the options that decide which operations a replay file means.
+// scenarioName returns a name that encodes every option that affects the operation plan. A replay
+// file is valid only for a test with the same name.
 func (o *Options) scenarioName() string {
 	name := fmt.Sprintf("%s, %d nodes, %d clients, rate %g, %g s", o.Workload, len(o.Nodes), o.clients(), o.Rate, o.TimeLimit)
 	if defaults := Defaults(); o.KeyCount != defaults.KeyCount || o.MaxTxnLength != defaults.MaxTxnLength || o.MaxWritesPerKey != defaults.MaxWritesPerKey {
@@ -151,7 +155,7 @@ func (o *Options) scenarioName() string {
 	return name
 }
 
-// scenario returns the scenario of the test. If a run is given, it gets the driver.
+// scenario returns the test's scenario. If r is not nil, the scenario stores its driver in r.
 func (t *test) scenario(r *run) lab.Scenario {
 	s := lab.Scenario{
 		Name: t.scenarioName(), Title: fmt.Sprintf("%s with %s", t.Workload, t.Bin), Servers: len(t.Nodes), Duration: t.delay + seconds(t.TimeLimit),
@@ -166,13 +170,15 @@ func (t *test) scenario(r *run) lab.Scenario {
 			return d
 		}},
 	}
-	// With Vary, the shrinker tries no other seeds. They would have other operations, and runs are costly.
+	// Setting Vary stops the shrinker from trying other seeds, which would generate different
+	// operations and waste expensive runs.
 	fixed := s
 	s.Vary = func(uint64) lab.Scenario { return fixed }
 	return s
 }
 
-// protocol returns the nodes as a protocol. If a run is given, it gets the cluster, with a recording.
+// protocol wraps the node processes as a lab.Protocol. If r is not nil, the protocol stores its
+// cluster in r and enables recording.
 func (t *test) protocol(o *Options, runner func() process.Runner, r *run) lab.Protocol {
 	return lab.Protocol{
 		Name: protocolName, Family: "Nodes", Title: t.Bin, Hosts: t.Nodes,
@@ -190,7 +196,7 @@ func (t *test) protocol(o *Options, runner func() process.Runner, r *run) lab.Pr
 	}
 }
 
-// run runs a seed, or a replay if one is given.
+// run runs the given seed, or the given replay if it is not nil.
 func (t *test) run(o *Options, seed uint64, replay *lab.Replay) *run {
 	r := &run{}
 	s, p := t.scenario(r), t.protocol(o, t.program.runner, r)
@@ -200,16 +206,17 @@ func (t *test) run(o *Options, seed uint64, replay *lab.Replay) *run {
 		r.Result = lab.Run(s, p, seed)
 	}
 	if r.cluster != nil {
-		r.Fingerprint = r.cluster.printed.Sum64() // the simulator's own leaves out the content of messages
+		r.Fingerprint = r.cluster.printed.Sum64() // the simulator's fingerprint does not cover message contents
 	}
 	return r
 }
 
-// measureStart starts the nodes once, and returns by how much they miss the usual time of the first call.
-// Maelstrom starts its clock when they have answered, so a slow start must not use up the time limit.
-// The seed is always the same, so that a run doesn't depend on the seeds before it.
+// measureStart starts the nodes once, and returns how long the workload must be delayed to wait for
+// them. Maelstrom starts its clock only after setup, so a slow start must not consume the time
+// limit. The measurement uses a fixed seed, so that a run does not depend on which other seeds the
+// test includes.
 func (t *test) measureStart() time.Duration {
-	if t.replay != nil || t.program.realTime != "" { // a run in real time stands still until a program prints
+	if t.replay != nil || t.program.realTime != "" { // a real-time run already waits for each process's first output
 		return 0
 	}
 	o := *t.Options
@@ -224,21 +231,23 @@ func (t *test) measureStart() time.Duration {
 	return r.cluster.started.Truncate(firstCall)
 }
 
-// repeatEvery is the interval of the seeds that run twice, beginning with the first.
+// repeatEvery is the interval between seeds that are run twice to detect nondeterminism, starting
+// with the first seed.
 const repeatEvery = 10
 
-// runSeeds runs all seeds, and returns the one to show: the first with the worst verdict.
+// runSeeds runs all the seeds. It also returns the run to display, which is the lowest seed with
+// the worst verdict.
 func (t *test) runSeeds() (report *Report, shown *run) {
 	defer t.Working("running", &t.latest)()
 	t.delay = t.measureStart()
 	report = &Report{Workload: t.Workload, Bin: shell.Line(append([]string{t.Bin}, t.Args...)...), RealTime: t.program.realTime, Seeds: make([]SeedResult, t.Seeds), command: t.Command, replay: t.Replay}
 	workers := runtime.GOMAXPROCS(0)
 	if t.program.realTime != "" {
-		workers = 1 // runs would slow each other down
+		workers = 1 // parallel runs would distort each other's timing
 	}
 	var mu sync.Mutex
 	differences := make([]difference, t.Seeds)
-	_ = parallel.For(t.ctx, workers, t.Seeds, func(i int) error { // the caller looks at the context
+	_ = parallel.For(t.ctx, workers, t.Seeds, func(i int) error { // the caller checks for cancellation
 		r := t.runSeed(i)
 		mu.Lock()
 		defer mu.Unlock()
@@ -253,9 +262,10 @@ func (t *test) runSeeds() (report *Report, shown *run) {
 		}
 		return nil
 	}, nil)
-	report.Seeds = slices.DeleteFunc(report.Seeds, func(s SeedResult) bool { return s.Verdict == "" }) // after an interrupt
+	// drop seeds that an interrupt prevented from running
+	report.Seeds = slices.DeleteFunc(report.Seeds, func(s SeedResult) bool { return s.Verdict == "" })
 	if shown != nil && shown.Err == nil {
-		// Most seeds run only once, but none is repeatable if the program is not deterministic.
+		// Most seeds run only once, but if any seed shows nondeterminism, no run is reproducible.
 		shown.differs = cmp.Or(shown.differs, cmp.Or(differences...))
 		report.Summary = t.summary(shown)
 	}
@@ -264,7 +274,8 @@ func (t *test) runSeeds() (report *Report, shown *run) {
 
 var severity = map[linearizability.Verdict]int{linearizability.VerdictUnknown: 1, linearizability.VerdictViolation: 2}
 
-// runSeed runs the seed with an index, and maybe once more to see whether the program is deterministic.
+// runSeed runs the seed at index i. Some seeds are run twice to check that the program is
+// deterministic.
 func (t *test) runSeed(i int) *run {
 	o, seed := t.Options, t.Seed+uint64(i)
 	if i == 0 {
@@ -278,7 +289,8 @@ func (t *test) runSeed(i int) *run {
 	return worseOf(both[0], both[1])
 }
 
-// worseOf compares two runs of a seed, and returns the one with the worse verdict, or else the first.
+// worseOf compares two runs of the same seed, and returns the run with the worse verdict, or the
+// first run if the verdicts are equal. It records any difference between the runs.
 func worseOf(first, second *run) *run {
 	if first.Err != nil {
 		return first
@@ -300,7 +312,8 @@ func worseOf(first, second *run) *run {
 	return worse
 }
 
-// wasStopped reports whether a limit in real time may have ended the run.
+// wasStopped reports whether the run may have been ended by a real-time limit, which is not
+// reproducible.
 func (r *run) wasStopped() bool {
 	return r.Failure.Invariant == waits || r.Failure.Invariant == noVerdict
 }
@@ -312,7 +325,7 @@ func (r *run) verdict() linearizability.Verdict {
 	return r.Verdict
 }
 
-// problem says what is wrong, or why there is no verdict.
+// problem describes the run's violation, or the reason why it has no verdict.
 func (r *run) problem() string {
 	switch {
 	case r.cluster.failure != nil:

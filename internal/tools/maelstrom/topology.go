@@ -2,8 +2,9 @@ package maelstrom
 
 import "math"
 
-// topologies has the values of --topology. Each returns the neighbours of node i of n in Maelstrom's
-// order. Numbers that are no other node are left out later.
+// topologies maps each --topology value to a function that returns the neighbours of node i in a
+// cluster of n nodes, in Maelstrom's order. The caller filters out i itself and any out-of-range
+// indexes.
 var topologies = map[string]func(i, n int) []int{
 	"line": func(i, _ int) []int { return []int{i - 1, i + 1} },
 	"grid": func(i, n int) []int {
@@ -39,7 +40,7 @@ func tree(children int) func(i, n int) []int {
 // topology returns the neighbours of each node.
 func topology(name string, nodes []string) map[string][]string {
 	all := make(map[string][]string)
-	if name == "line" && len(nodes) == 1 { // as in Maelstrom
+	if name == "line" && len(nodes) == 1 { // Maelstrom returns an empty map in this case
 		return all
 	}
 	for i, node := range nodes {

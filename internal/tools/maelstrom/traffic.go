@@ -8,25 +8,27 @@ import (
 	"quorumlab/sim"
 )
 
-// traffic is what is known about the messages of a run.
+// traffic collects statistics and samples of the messages in a run.
 type traffic struct {
-	clients, servers int // messages with a client, and all others
+	clients, servers int // number of messages to or from clients, and of all other messages
 
-	second   time.Duration // of virtual time, in which
-	inSecond int           // so many were sent
+	second   time.Duration // the current second of virtual time
+	inSecond int           // number of messages sent during that second
 
-	// first has the first events since a client first called, and lost the first lost messages.
+	// first lists the first deliveries and losses after the first client request, and lost lists
+	// the first lost messages.
 	first, lost []string
 	drops       []drop
 }
 
-// drop is a lost message.
+// drop records a message that the network lost.
 type drop struct {
 	at time.Duration
 	*message
 }
 
-// firstLossOf returns when a message with a number in it was first lost from a time on, or zero.
+// firstLossOf returns the time of the first lost message, at or after from, whose body contains the
+// given number. It returns zero if there is no such message.
 func (t *traffic) firstLossOf(number string, from time.Duration) time.Duration {
 	contains := regexp.MustCompile(`[\[:,"]` + number + `[\]},"]`)
 	for _, d := range t.drops {
@@ -39,7 +41,7 @@ func (t *traffic) firstLossOf(number string, from time.Duration) time.Duration {
 
 var messageIDs = regexp.MustCompile(`"(msg_id|in_reply_to)":\d+`)
 
-// maxShownEvents is the most messages that the explanation of a failure lists.
+// maxShownEvents is the maximum number of messages or operations listed in a failure report.
 const maxShownEvents = 24
 
 func (c *cluster) observe(e *sim.Event) {
@@ -88,8 +90,8 @@ func (c *cluster) log(at time.Duration, text string) {
 	fmt.Fprintf(c.Log, "%9.4fs  %s\n", at.Seconds(), printable(text))
 }
 
-// storm returns an error if there are more messages than even a flood to all nodes needs. Such a run
-// would never end.
+// storm returns an error if the message rate is higher than even flooding to all nodes would
+// require. Such a run would never finish.
 func (c *cluster) storm() error {
 	n := float64(len(c.names))
 	if limit := 50_000 + int(4*c.Rate*n*n); c.traffic.inSecond > limit {

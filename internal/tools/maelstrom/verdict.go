@@ -8,17 +8,19 @@ import (
 	"quorumlab/lab/workload"
 )
 
-// finding is a rule that the nodes have broken.
+// finding is a violation found in a run, together with its evidence.
 type finding struct {
 	workload.Violation
-	// stricter says why Maelstrom may pass the nodes all the same. It is empty if Maelstrom has the rule.
+	// stricter explains why Maelstrom might pass the run despite this violation. It is empty if
+	// Maelstrom enforces the same rule.
 	stricter  string
-	witnesses []*call       // the operations that show it
-	listing   string        // of the witnesses, at the end of Detail
-	focus     time.Duration // of the messages that show it; zero means Violation.At
+	witnesses []*call       // operations that demonstrate the violation
+	listing   string        // formatted witnesses, which are also the suffix of Detail
+	focus     time.Duration // time to show in the diagram; zero means Violation.At
 }
 
-// The invariants besides the promise of each workload, and those of node.go.
+// Names of the invariants other than each workload's main guarantee and the node invariants in
+// node.go.
 const (
 	wellFormedReply = "Well-Formed Reply"
 	answersRequests = "Requests Succeed"
@@ -28,7 +30,7 @@ const (
 	commitsSucceed  = "Commits Succeed"
 )
 
-// Check runs all checks, so that one violation doesn't hide the others.
+// Check runs every check, even after one fails, so that one violation does not hide others.
 func (d *driver) Check(end workload.End) workload.Findings {
 	found := workload.Findings{Operations: d.recorder.Operations()}
 	if end.Failed {
@@ -43,13 +45,14 @@ func (d *driver) Check(end workload.End) workload.Findings {
 	d.add(d.wrong)
 	d.add(d.checkCommittedOffsets())
 	d.add(d.logs.rejectedCommit)
-	// The few requests of a shrunk run may all fail, and that must not displace what it was shrunk for.
+	// A shrunk run has so few requests that they may all fail. That must not mask the violation for
+	// which the run was shrunk.
 	if !d.isShrunk() || len(d.findings) == 0 {
 		d.add(cmp.Or(d.checkRequests(end.Faults), d.checkAvailability(end.Faults)))
 	}
 	d.warn(end.Faults)
 
-	// What Maelstrom reports too comes first.
+	// List first the violations that Maelstrom would also report.
 	slices.SortStableFunc(d.findings, func(a, b *finding) int { return min(len(a.stricter), 1) - min(len(b.stricter), 1) })
 	for _, f := range d.findings {
 		found.Violations = append(found.Violations, f.Violation)
@@ -64,7 +67,7 @@ func (d *driver) add(f *finding) {
 	}
 }
 
-// violation returns the finding that the run reports, or nil.
+// violation returns the run's main finding, or nil if there are no findings.
 func (d *driver) violation() *finding {
 	if len(d.findings) == 0 {
 		return nil
@@ -72,7 +75,8 @@ func (d *driver) violation() *finding {
 	return d.findings[0]
 }
 
-// show ends a finding with the operations that show it, and sets its time.
+// show appends the operations that demonstrate the violation to f's details, and sets f's time to
+// the end of the last of them.
 func (f *finding) show(witnesses ...*call) *finding {
 	f.witnesses = witnesses
 	if len(witnesses) > 0 {

@@ -1,6 +1,7 @@
 package maelstrom
 
-// The checks of kafka's committed offsets. Jepsen's histories don't have them, so check can't do this.
+// This file checks committed offsets in the kafka workload. Package check cannot do so, because
+// Jepsen histories do not record commits.
 
 import (
 	"cmp"
@@ -10,11 +11,11 @@ import (
 	"quorumlab/linearizability"
 )
 
-// logs is what the clients of kafka have seen, by key.
+// logs records what the clients have observed for each key in the kafka workload.
 type logs struct {
-	sends   map[string][]sentRecord // that were acknowledged
-	highest map[string]int64        // of their offsets
-	// committed is the first offset that no client has asked to commit.
+	sends   map[string][]sentRecord // acknowledged sends
+	highest map[string]int64        // highest acknowledged offset
+	// committed holds, for each key, the lowest offset that no client has asked to commit.
 	committed map[string]int64
 
 	jumps          []jump
@@ -26,10 +27,11 @@ type sentRecord struct {
 	send   *call
 }
 
-// jump is a range of offsets that a node has declared committed, although no client had committed them.
+// jump is a range of offsets that a node reported as committed, although no client had committed
+// them.
 type jump struct {
 	key      string
-	from, to int64 // a consumer begins at to
+	from, to int64 // the consumer resumes at offset to
 	assign   *call
 }
 
@@ -42,15 +44,16 @@ func (l *logs) noteSend(key string, offset int64, send *call) {
 	l.highest[key] = max(l.highest[key], offset)
 }
 
-// noteListed notes an offset of list_committed_offsets_ok.
+// noteListed records an offset returned in a list_committed_offsets_ok reply.
 func (l *logs) noteListed(key string, offset int64, assign *call) {
 	if offset > l.committed[key] {
 		l.jumps = append(l.jumps, jump{key, l.committed[key], offset, assign})
 	}
 }
 
-// checkCommittedOffsets checks that no consumer begins after a record that none has committed. Offsets may
-// be sparse, so a jump is harmless unless the log has a record in it, at any time.
+// checkCommittedOffsets checks that no consumer resumes beyond a record that was never committed.
+// Offsets may be sparse, so a jump is harmless unless the skipped range contains a record at some
+// point in the run.
 func (d *driver) checkCommittedOffsets() *finding {
 	for _, j := range d.logs.jumps {
 		for _, r := range d.logs.sends[j.key] {
@@ -69,13 +72,14 @@ func (d *driver) checkCommittedOffsets() *finding {
 	return nil
 }
 
-// noteCommit notes the result of the commit that follows a poll. In Maelstrom, the two are one operation.
-// After a definite error, its history lacks the records of the poll, and the next poll seems to skip them.
+// noteCommit records the result of the commit that follows a poll. Maelstrom treats the poll and
+// commit as one operation. If the commit fails with a definite error, Maelstrom's history omits the
+// polled records, and the next poll appears to skip them.
 func (c *client) noteCommit(poll *call, keys []string, r reply) {
 	if r.outcome != linearizability.OutcomeOK {
 		poll.unavailable, poll.request = true, r.request
 	}
-	if r.outcome == linearizability.OutcomeUnknown { // Maelstrom replaces the client
+	if r.outcome == linearizability.OutcomeUnknown { // Maelstrom replaces the client after an unknown outcome
 		for _, p := range c.consumer {
 			p.committed, p.rejected = false, nil
 		}

@@ -1,6 +1,6 @@
 package maelstrom
 
-// The check of a workload's promise.
+// This file checks the history against the workload's consistency guarantee.
 
 import (
 	"bytes"
@@ -19,10 +19,11 @@ import (
 	"quorumlab/linearizability"
 )
 
-// checkHistory gives the history to the command check, so that it has the same verdict on the file.
+// checkHistory checks the history with package check, so that "quorumlab check" reaches the same
+// verdict on the saved history file.
 func (d *driver) checkHistory() {
 	placeholder, withNulls := d.checkNewKeys()
-	defer d.add(placeholder) // a violation of the promise matters more
+	defer d.add(placeholder) // add this last, because a consistency violation is more important
 	var held []string
 	for _, level := range d.levels() {
 		r, err := d.check(withNulls, level)
@@ -47,7 +48,7 @@ func (d *driver) checkHistory() {
 	d.rest = strings.Join(held, " and ")
 }
 
-// levels returns the values of check's flag --consistency.
+// levels returns the consistency levels to check, as values of check's --consistency flag.
 func (o *Options) levels() []string {
 	if strings.HasPrefix(o.Workload, "txn-") {
 		return o.ConsistencyModels
@@ -62,11 +63,12 @@ func (d *driver) check(v view, level string) (*check.Result, error) {
 	})
 }
 
-// placeholders are what programs return for a missing key by default. No client writes them.
+// placeholders lists the default values that programs commonly return for a missing key. No client
+// ever writes these values.
 var placeholders = []string{"0", "-1", `""`, "false"}
 
-// checkNewKeys looks for transactions that read a placeholder from a register. It also returns a view
-// in which they have read null, so that this mistake doesn't hide others.
+// checkNewKeys finds transactions that read a placeholder value instead of null. It also returns a
+// view in which those reads return null, so that this mistake does not hide other violations.
 func (d *driver) checkNewKeys() (*finding, view) {
 	if d.Workload != "txn-rw-register" {
 		return nil, asObserved
@@ -76,7 +78,7 @@ func (d *driver) checkNewKeys() (*finding, view) {
 	for _, c := range d.calls {
 		var steps [][3]json.RawMessage
 		if result, is := c.result.(json.RawMessage); is {
-			_ = json.Unmarshal(result, &steps) // it fits
+			_ = json.Unmarshal(result, &steps) // the reply has already been validated
 		}
 		for i, step := range steps {
 			if !slices.Contains(placeholders, string(step[2])) {
@@ -100,13 +102,13 @@ func (d *driver) checkNewKeys() (*finding, view) {
 	}
 }
 
-// explain adds the findings for a history that breaks its promise.
+// explain adds the findings for a history that violates the workload's guarantee.
 func (d *driver) explain(r *check.Result, v view, level string) {
 	if len(r.Anomalies) == 0 {
 		e := cmp.Or(r.Explanation, &check.Explanation{})
 		d.add(d.describe(r, e.Text, d.callsOfCore(append(slices.Clip(r.Core), e.Failed))))
 	}
-	// One anomaly that Maelstrom knows is shown, and one that it doesn't know.
+	// Report at most two anomalies: one that Maelstrom also detects, and one that it does not.
 	for _, a := range r.Anomalies {
 		stricter := d.stricterAnomaly(a, v)
 		if !slices.ContainsFunc(d.findings, func(f *finding) bool { return (f.stricter == "") == (stricter == "") }) {
@@ -121,10 +123,11 @@ func (d *driver) explain(r *check.Result, v view, level string) {
 	}
 }
 
-// explainUnreadable handles an error of check. Clients write only small integers, so a read that check
-// can't represent, such as 3.0 for 3, has returned a value that was never written.
+// explainUnreadable handles an error from package check. Clients write only small integers, so a
+// read result that check cannot represent, such as 3.0 instead of 3, is a value that was never
+// written.
 func (d *driver) explainUnreadable(err error) {
-	problem := strings.TrimPrefix(err.Error(), "-: ") // the name of standard input
+	problem := strings.TrimPrefix(err.Error(), "-: ") // remove the file name that stands for standard input
 	calls := d.callsInLines([]int{userfile.LineOf(err)})
 	if len(calls) == 0 || !calls[0].succeeded() || calls[0].f != "read" && calls[0].f != "txn" {
 		d.undecide("The history can't be checked: " + problem)
@@ -135,7 +138,7 @@ func (d *driver) explainUnreadable(err error) {
 	d.add(f.show(calls[0]))
 }
 
-// describe returns the finding for a part of check's result.
+// describe returns a finding for one anomaly or explanation in a check result.
 func (d *driver) describe(r *check.Result, text string, witnesses []*call) *finding {
 	f := &finding{Violation: workload.Violation{Invariant: d.spec.promise, Detail: "The history is not " + r.Promise + "."}}
 	if text != "" {
@@ -162,7 +165,8 @@ func (d *driver) callsOfCore(core []json.RawMessage) []*call {
 	return slices.DeleteFunc(slices.Clone(d.calls), func(c *call) bool { return !times[c.time] })
 }
 
-// stricterAnomaly says why Maelstrom may miss an anomaly, or returns nothing.
+// stricterAnomaly explains why Maelstrom might miss an anomaly. It returns "" if Maelstrom would
+// detect the anomaly too.
 func (d *driver) stricterAnomaly(a check.Anomaly, v view) string {
 	if a.Name != "lost" {
 		return d.spec.unchecked[a.Name]
@@ -174,7 +178,8 @@ func (d *driver) stricterAnomaly(a check.Anomaly, v view) string {
 	return "Maelstrom needs a value only in the last of all reads, not in the final read of every node."
 }
 
-// checkWithoutIgnored finds out whether a violation depends on results that Maelstrom ignores.
+// checkWithoutIgnored determines whether a violation depends on results that Maelstrom ignores, and
+// if so records the reason in f.stricter.
 func (d *driver) checkWithoutIgnored(f *finding, v view, level string) {
 	var reasons []string
 	for _, c := range slices.Concat(f.witnesses, d.calls) {
@@ -199,14 +204,14 @@ func (d *driver) checkWithoutIgnored(f *finding, v view, level string) {
 	}
 }
 
-// timeOfLoss returns when a value that a set has lost should have spread, or zero for other
-// anomalies. The read that misses the value comes long after that.
+// timeOfLoss returns the time at which a lost set element should have been propagated, which is
+// usually long before the read that misses it. It returns zero for other anomalies.
 func (d *driver) timeOfLoss(a check.Anomaly, witnesses []*call) time.Duration {
 	if a.Name != "lost" || len(witnesses) == 0 {
 		return 0
 	}
 	first := witnesses[0]
-	if first.value == nil { // a read
+	if first.value == nil { // the first witness is a read
 		return first.recorded.Ended
 	}
 	return cmp.Or(d.cluster.traffic.firstLossOf(fmt.Sprint(first.value), first.recorded.Called), first.recorded.Ended)
@@ -214,7 +219,8 @@ func (d *driver) timeOfLoss(a check.Anomaly, witnesses []*call) time.Duration {
 
 var historyNumber = regexp.MustCompile(`\b([cC]lient|at) \d+\b`)
 
-// inRunTerms replaces the processes and the nanoseconds of the history in a text.
+// inRunTerms rewrites a checker's message to use client names instead of Jepsen process IDs, and
+// seconds instead of nanoseconds.
 func (d *driver) inRunTerms(text string) string {
 	return historyNumber.ReplaceAllStringFunc(text, func(words string) string {
 		word, digits, _ := strings.Cut(words, " ")

@@ -1,6 +1,7 @@
 package maelstrom
 
-// The checks that all workloads have: whether requests get replies.
+// This file contains the checks common to all workloads, which verify that requests receive valid
+// replies.
 
 import (
 	"cmp"
@@ -14,12 +15,12 @@ import (
 	"quorumlab/sim"
 )
 
-// tally counts the requests of one type.
+// tally counts the outcomes of one type of request.
 type tally struct {
 	requested, succeeded int
-	declined             int      // by lin-kv, because of the value of the key
-	example              *request // the first that was not answered
-	malformed            *finding // the first
+	declined             int      // lin-kv requests that failed because of the key's current value
+	example              *request // first request that did not succeed
+	malformed            *finding // first malformed reply
 }
 
 func (d *driver) tallyOf(kind string) *tally {
@@ -29,7 +30,7 @@ func (d *driver) tallyOf(kind string) *tally {
 	return d.tallies[kind]
 }
 
-// count notes how a request has ended.
+// count records the outcome of a request.
 func (d *driver) count(r reply) {
 	t := d.tallyOf(r.kind)
 	t.requested++
@@ -43,7 +44,8 @@ func (d *driver) count(r reply) {
 	}
 }
 
-// noteMalformed notes a reply that has the wrong form, and returns the first one like it.
+// noteMalformed records a malformed reply, and returns the finding for the first malformed reply of
+// the same kind.
 func (d *driver) noteMalformed(q *request, answer *message, problem string, want field) *finding {
 	first := &d.tallyOf(q.kind).malformed
 	if problem == anotherTransaction {
@@ -64,10 +66,12 @@ func (d *driver) noteMalformed(q *request, answer *message, problem string, want
 	return f
 }
 
-// checkRequests checks that some request of each type has succeeded, as Maelstrom does. Nodes that
-// refuse everything keep any other promise. If faults or bad luck may be the reason, the run has no verdict.
+// checkRequests checks that at least one request of each type succeeded, as Maelstrom does. Without
+// this check, nodes that reject every request would satisfy all the other guarantees. If faults or
+// chance could explain the failures, the run has no verdict.
 func (d *driver) checkRequests(faults sim.Schedule) *finding {
-	// At least one cas in six succeeds, so a correct node declines so many less than once in 100,000 runs.
+	// At least one cas in six succeeds, so the probability that a correct node rejects this many is
+	// below 1 in 100,000.
 	const badLuck = 80
 	for _, kind := range slices.Sorted(maps.Keys(d.tallies)) {
 		t := d.tallies[kind]
@@ -75,7 +79,9 @@ func (d *driver) checkRequests(faults sim.Schedule) *finding {
 		if t.succeeded > 0 || mayBeUnlucky && d.isShrunk() || t.example.malformed != nil && t.example.malformed == d.wrong {
 			continue
 		}
-		if t.malformed != nil { // As in Maelstrom, it only leaves an outcome unknown. But here it is the likely cause.
+		// As in Maelstrom, a malformed reply normally only makes the outcome unknown. Here,
+		// however, it is the likely reason why no request succeeded.
+		if t.malformed != nil {
 			return t.malformed
 		}
 		q := t.example
@@ -95,12 +101,13 @@ func (d *driver) checkRequests(faults sim.Schedule) *finding {
 
 func (d *driver) undecide(reason string) { d.undecided = cmp.Or(d.undecided, reason) }
 
-// checkAvailability checks that enough operations count as successes in Maelstrom.
+// checkAvailability checks that the fraction of successful operations, counted as in Maelstrom,
+// meets the --availability requirement.
 func (d *driver) checkAvailability(faults sim.Schedule) *finding {
 	wanted := d.availability()
 	stops := func(f sim.Fault) bool { t := sim.TraitsOf(f); return t.Stops != "" || t.Pauses }
 	if d.Workload == "echo" && !slices.ContainsFunc(faults, stops) {
-		wanted = 1 // Maelstrom's checker needs every echo, whatever --availability says
+		wanted = 1 // Maelstrom's echo checker requires every reply, regardless of --availability
 	}
 	missed := slices.DeleteFunc(slices.Clone(d.calls), func(c *call) bool { return c.f == "crash" || c.succeeded() && !c.unavailable })
 	all := d.counts().all()
@@ -110,7 +117,7 @@ func (d *driver) checkAvailability(faults sim.Schedule) *finding {
 	}
 	first := missed[0]
 	if first.request.malformed != nil && first.request.malformed == d.wrong {
-		return nil // it is a finding already
+		return nil // already reported as a finding
 	} else if first.request.malformed != nil {
 		return first.request.malformed
 	}
@@ -125,8 +132,9 @@ func (d *driver) checkAvailability(faults sim.Schedule) *finding {
 	}
 }
 
-// explainTimeout shows the likely cause of a timeout: a slow node, a wrong in_reply_to, or an exception
-// that has ended only one thread.
+// explainTimeout describes the likely cause of a request's timeout: a late reply, an incorrect
+// in_reply_to field, or an exception that killed one of the node's threads. It returns "" if the
+// request did not time out.
 func (d *driver) explainTimeout(q *request) string {
 	switch {
 	case q.timedOutAt == 0:
@@ -140,7 +148,8 @@ func (d *driver) explainTimeout(q *request) string {
 	return endOfLog(q.dest, d.cluster.stderrOf(q.dest, q.timedOutAt))
 }
 
-// warn describes the mistakes that break no promise, and that no finding mentions.
+// warn adds warnings for problems that violate no guarantee and are not already covered by a
+// finding.
 func (d *driver) warn(faults sim.Schedule) {
 	for _, f := range d.malformed {
 		if !slices.Contains(d.findings, f) {
@@ -153,7 +162,7 @@ func (d *driver) warn(faults sim.Schedule) {
 	}
 	isMaelstroms := func(f *finding) bool { return f.stricter == "" }
 	if d.undecided != "" && len(d.findings) > 0 && !slices.ContainsFunc(d.findings, isMaelstroms) {
-		d.warnings = append(d.warnings, d.undecided) // otherwise the text would suggest that Maelstrom passes the run
+		d.warnings = append(d.warnings, d.undecided) // otherwise the report would imply that Maelstrom passes the run
 	}
 	if ids := d.unsortableIDs(); ids != "" {
 		d.warnings = append(d.warnings, "Maelstrom's checker compares IDs by size, and has no verdict on "+ids+". Return only strings, or only numbers.")
@@ -163,7 +172,8 @@ func (d *driver) warn(faults sim.Schedule) {
 	}
 }
 
-// unsortableIDs names IDs of unique-ids that Clojure can't compare, or returns nothing.
+// unsortableIDs returns two IDs from the unique-ids workload that Clojure cannot compare, or "" if
+// all IDs are comparable.
 func (d *driver) unsortableIDs() string {
 	if d.Workload != "unique-ids" {
 		return ""

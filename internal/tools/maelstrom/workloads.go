@@ -9,34 +9,38 @@ import (
 
 // workloadSpec describes one of Maelstrom's workloads.
 type workloadSpec struct {
-	model   string // of package check
-	promise string // names the invariant
-	// generator returns a function that draws the operations of a run, one after another.
+	model   string // name of the model in package check
+	promise string // name of the invariant reported for a violation
+	// generator returns a function that generates the run's next random operation each time it is
+	// called.
 	generator func(o *Options, r *rand.Rand) func(client int) operation
-	// replies has, for each type of request, the one field of its reply that says something.
+	// replies maps each request type to the payload field of its reply.
 	replies map[string]field
-	// perform replaces [client.perform], for operations that are more than one request.
+	// perform, if not nil, replaces [client.perform] for workloads whose operations need custom
+	// handling, such as multiple requests.
 	perform func(c *client, op operation)
-	// final begins the final reads of a client, if the workload has any.
+	// final starts a client's final reads. It is nil if the workload has none.
 	final func(c *client)
 
-	// ignoresErrors means that Maelstrom's client takes a definite error for an unknown outcome.
+	// ignoresErrors reports whether Maelstrom's client treats a definite error as an unknown
+	// outcome.
 	ignoresErrors bool
-	// unchecked has the anomalies of package check that Maelstrom doesn't look for, each with a sentence.
+	// unchecked maps each anomaly that package check detects but Maelstrom does not to a sentence
+	// explaining the difference.
 	unchecked map[string]string
 }
 
 const unwrittenValues = "Maelstrom doesn't check that a client has written each value that is read."
 
-// operation is what a client is to do.
+// operation is a planned client operation.
 type operation struct {
-	f          string // as in Jepsen's histories, like key and value
+	f          string // f, key and value have the same meaning as in a Jepsen history
 	key, value any
-	body       object // of the request, without its type, which is f
+	body       object // request body, without the "type" field, which is taken from f
 
 	at     time.Duration
 	client int
-	number int // in the plan, from 1; zero for final reads
+	number int // position in the plan, starting at 1; zero for final reads
 	marks  object
 }
 
@@ -93,7 +97,8 @@ func counterWorkload(lowest int) *workloadSpec {
 		ignoresErrors: true,
 		unchecked:     map[string]string{"impossible-read": "Maelstrom checks only the final reads."},
 		generator: func(o *Options, r *rand.Rand) func(int) operation {
-			// Maelstrom's g-counter is its pn-counter without the negative half of the additions.
+			// Maelstrom's g-counter workload is its pn-counter workload with the negative additions
+			// filtered out.
 			readsPerAdd := 1
 			if lowest == 0 && !o.releasedMix {
 				readsPerAdd = 2
@@ -109,8 +114,8 @@ func counterWorkload(lowest int) *workloadSpec {
 	}
 }
 
-// keyPool has the keys that are in use, as in Elle: each is chosen twice as often as the one before
-// it, and is replaced after some writes.
+// keyPool holds the active keys. As in Elle, each key is chosen twice as often as the previous key,
+// and is replaced after a fixed number of writes.
 type keyPool struct {
 	r                 *rand.Rand
 	keys, writes      []int
@@ -133,7 +138,7 @@ func (p *keyPool) choose() int {
 	return i
 }
 
-// write returns a key, and a value that it has not had.
+// write chooses a key, and returns it with a value that has never been written to that key.
 func (p *keyPool) write() (key, value int) {
 	i := p.choose()
 	if p.writes[i] == p.maxWrites {

@@ -11,8 +11,9 @@ import (
 	"quorumlab/linearizability"
 )
 
-// kafkaWorkload has clients that send records, and poll the keys that are assigned to them. They commit
-// what they have polled, and begin a new key at its committed offset.
+// kafkaWorkload is the workload in which clients send records and poll their assigned keys. A
+// client commits the offsets that it has polled, and starts reading a newly assigned key at that
+// key's committed offset.
 var kafkaWorkload = &workloadSpec{
 	model: "kafka", promise: "Ordered And Lossless Log", generator: kafkaOperations, perform: (*client).performOnLog, final: (*client).readLogs,
 	replies: map[string]field{
@@ -23,16 +24,16 @@ var kafkaWorkload = &workloadSpec{
 	unchecked: map[string]string{"unexpected": unwrittenValues, "future-read": unwrittenValues},
 }
 
-// records are pairs of an offset and a value, by key.
+// records maps each key to a list of [offset, value] pairs.
 type records map[string][][]json.RawMessage
 
-// consumer has the positions of a client in the keys that are assigned to it.
+// consumer holds a client's position in each of its assigned keys.
 type consumer map[string]*position
 
 type position struct {
-	next      int64 // where the next poll begins
-	committed bool  // a poll and its commit have succeeded
-	rejected  *call // a later poll, whose commit has failed
+	next      int64 // offset at which the next poll starts
+	committed bool  // a poll and its commit have both succeeded
+	rejected  *call // a subsequent poll whose commit failed
 }
 
 func (c consumer) offsets() map[string]int64 {
@@ -47,7 +48,7 @@ func kafkaOperations(o *Options, r *rand.Rand) func(int) operation {
 	pool, assigned := newKeyPool(o, r), make(map[int]bool)
 	return func(client int) operation {
 		n := r.IntN(200)
-		pollsNoKey := n%4 == 0 && !o.releasedMix // as Maelstrom's clients do before their first assign
+		pollsNoKey := n%4 == 0 && !o.releasedMix // Maelstrom's clients also poll before their first assignment
 		switch {
 		case n == 0:
 			assigned[client] = false
@@ -101,7 +102,7 @@ func (c *client) assign(op operation) {
 			r.outcome = linearizability.OutcomeFailed
 		} else {
 			var committed map[string]int64
-			_ = json.Unmarshal(r.value, &committed) // it fits
+			_ = json.Unmarshal(r.value, &committed) // the reply has already been validated
 			old := c.consumer
 			c.consumer = consumer{}
 			for _, key := range keys {
@@ -117,12 +118,12 @@ func (c *client) assign(op operation) {
 	})
 }
 
-// poll polls, and commits what it got.
+// poll fetches records for the client's assigned keys, and then commits their offsets.
 func (c *client) poll(op operation, then func(poll *call)) {
 	call := c.begin(op)
 	c.send("poll", object{"offsets": c.consumer.offsets()}, nil, func(r reply) {
 		polled, last := records{}, make(map[string]int64)
-		_ = json.Unmarshal(r.value, &polled) // it fits, or there is none
+		_ = json.Unmarshal(r.value, &polled) // the value is either valid or absent
 		maps.DeleteFunc(polled, func(_ string, pairs [][]json.RawMessage) bool { return len(pairs) == 0 })
 		for key, pairs := range polled {
 			last[key] = integer(pairs[len(pairs)-1][0])
@@ -144,7 +145,8 @@ func (c *client) poll(op operation, then func(poll *call)) {
 	})
 }
 
-// readLogs makes one client of each node read all logs from the beginning.
+// readLogs performs the final reads, in which one client per node reads every log from the
+// beginning.
 func (c *client) readLogs() {
 	if c.number > len(c.nodes) {
 		c.next()
@@ -153,11 +155,13 @@ func (c *client) readLogs() {
 	c.readKeys(slices.Sorted(maps.Keys(c.logs.highest)), finalReadTimeout)
 }
 
-// finalReadTimeout is how long a client tries to reach the last records of some keys, as in Maelstrom.
+// finalReadTimeout is how long a client keeps polling for the last records of a batch of keys. It
+// matches Maelstrom's timeout.
 const finalReadTimeout = 10 * time.Second
 
-// readKeys reads a few keys at a time, so that no poll takes long. Polls may be stale, so it tries for a
-// while to reach the last acknowledged records. If it can't, it doesn't wait for those of the other keys.
+// readKeys reads the given logs to the end, a few keys at a time to keep each poll short. Polls may
+// be stale, so it retries until it reaches the last acknowledged records or the timeout expires.
+// After one timeout, it does not wait for the remaining keys.
 func (c *client) readKeys(keys []string, timeout time.Duration) {
 	const keysAtOnce = 8
 	if len(keys) == 0 {

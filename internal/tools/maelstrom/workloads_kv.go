@@ -9,7 +9,8 @@ import (
 	"quorumlab/linearizability"
 )
 
-// kvWorkload has clients that read, write and compare-and-set a few registers.
+// kvWorkload is the lin-kv workload, in which clients read, write and compare-and-set a few
+// registers.
 var kvWorkload = &workloadSpec{
 	model: "kv", promise: "Linearizability", generator: registerOperations, perform: (*client).performOnRegister,
 	replies: map[string]field{"read": {"value", "3", anything}},
@@ -17,15 +18,16 @@ var kvWorkload = &workloadSpec{
 
 const (
 	registerValues = 5
-	// operationsPerKey is the number of operations on the first key of a group.
+	// operationsPerKey is the number of operations on each client group's first key.
 	operationsPerKey = 30
 )
 
-// registerOperations gives each group of two clients per node a key. As in Maelstrom, one client of each
-// node only reads, so it continues while the other waits for a write.
+// registerOperations returns the operation generator for lin-kv. Clients are divided into groups
+// with two clients per node, and each group works on one key at a time. As in Maelstrom, one of the
+// two clients only reads, so that it can continue while the other is blocked on a write.
 //
-// Each key gets twice as many operations as the one before it. New keys show mistakes with missing keys,
-// and old ones show a write that a new leader has lost.
+// Each key receives twice as many operations as the previous key. New keys expose bugs in the
+// handling of missing keys, and long-lived keys expose writes that are lost in a leader change.
 func registerOperations(o *Options, r *rand.Rand) func(int) operation {
 	nodes := len(o.Nodes)
 	groups := max(o.clients()/(2*nodes), 1)
@@ -49,14 +51,17 @@ func registerOperations(o *Options, r *rand.Rand) func(int) operation {
 		case r.IntN(3) == 0:
 			written[g] = to
 			return writeOf(key, to)
-		case r.IntN(2) == 0: // It will probably succeed. Otherwise short runs would often have no such cas.
+		// Use the last value written, so that the cas is likely to succeed. Otherwise short runs
+		// would often contain no successful cas.
+		case r.IntN(2) == 0:
 			from, written[g] = written[g], to
 		}
 		return casOf(key, from, to)
 	}
 }
 
-// releasedRegisterOperation draws as release 0.3 did, see Options.releasedMix.
+// releasedRegisterOperation generates an operation in the same way as release 0.3. See
+// Options.releasedMix.
 func releasedRegisterOperation(r *rand.Rand, key, a, b int) operation {
 	switch r.IntN(4) {
 	case 0:
@@ -77,8 +82,9 @@ func casOf(key, from, to int) operation {
 	return operation{f: "cas", key: key, value: []int{from, to}, body: object{"key": key, "from": from, "to": to}}
 }
 
-// performOnRegister uses another key if the planned one has too many writes without a result, as
-// Maelstrom does. Each of them may double the search of the checker.
+// performOnRegister performs a lin-kv operation. Like Maelstrom, it switches to another key if the
+// planned key has too many writes with unknown outcomes, because each such write can double the
+// checker's search space.
 func (c *client) performOnRegister(op operation) {
 	const maxUnknown, nextKey = 10, 10_000
 	key := op.key.(int)
@@ -94,7 +100,8 @@ func (c *client) performOnRegister(op operation) {
 	}
 }
 
-// unknownWrites counts the writes of a key that are under way or have timed out.
+// unknownWrites returns the number of writes to key whose outcome is unknown, such as writes that
+// are in flight or have timed out.
 func (d *driver) unknownWrites(key int) int {
 	d.writes[key] = slices.DeleteFunc(d.writes[key], func(c *call) bool { return c.recorded.Outcome != linearizability.OutcomeUnknown })
 	return len(d.writes[key])

@@ -1,11 +1,12 @@
-// Package process runs a program that reads its standard input and writes its standard output, in
-// the steps that a simulator asks for. There are three ways, behind [Runner]:
+// Package process runs an external program in discrete steps under the control of a simulator,
+// communicating through the program's standard input and output. There are three implementations of
+// [Runner]:
 //
-//	traced*.go    Linux on amd64: any program, in virtual time, under ptrace
-//	wasm.go       any system: a module for wasip1, in virtual time
-//	realtime*.go  any system: any program, in real time, so runs can't be repeated
+//	traced*.go    any native program, in virtual time, using ptrace (Linux/amd64 only)
+//	wasm.go       a wasip1 module, in virtual time
+//	realtime*.go  any native program, in real time, so runs are not reproducible
 //
-// None of them is a sandbox for native programs, which have the rights of the user.
+// Native programs are not sandboxed, and run with the user's privileges.
 package process
 
 import (
@@ -15,70 +16,77 @@ import (
 	"time"
 )
 
-// Runner starts the processes of one run. All calls of a runner and its processes must come from
-// one goroutine.
+// Runner starts the processes for one run. All methods of a Runner and its processes must be called
+// from the same goroutine.
 type Runner interface {
-	// Start prepares a process, whose random numbers come from the seed. It begins with its first step.
+	// Start returns a new process whose random numbers are derived from seed. The process does not
+	// execute until its first step.
 	Start(seed uint64) Process
-	// Close is called when all processes are closed.
+	// Close releases the runner's resources. Call it after closing all of the runner's processes.
 	Close()
 }
 
-// Process is a program whose time passes only between steps.
+// Process is a running program whose clock is controlled by the caller of Step.
 type Process interface {
-	// Step gives the program some input, and runs it until it only waits. It must not be called
-	// after a step with an error.
+	// Step advances the program's clock to now, delivers input, and runs the program until it
+	// blocks. It must not be called again after a step has returned an error.
 	Step(now time.Duration, input []byte) Step
 	// Close kills the program and its children.
 	Close()
 }
 
-// Step is what a program has done since the last one.
+// Step describes what a program has done since the previous step.
 type Step struct {
 	Stdout, Stderr []byte
-	// Next is when the program continues without input, or Never.
+	// Next is the time at which the program will resume if it receives no input, or Never.
 	Next time.Duration
-	// Err is an [Ended], a [Stuck], or the reason why the runner can't continue.
+	// Err is nil if the program can continue. Otherwise it is an [Ended], a [Stuck], or an error in
+	// the runner itself.
 	Err error
 }
 
-// Never is a time that no run reaches.
+// Never is a time later than the end of any run.
 const Never = time.Duration(math.MaxInt64)
 
-// Ended says how a program has ended.
+// Ended is the error for a program that has exited. It describes the exit status.
 type Ended string
 
 func (e Ended) Error() string { return string(e) }
 
 func exited(code int) Ended { return Ended(fmt.Sprint("exited with code ", code)) }
 
-// Stuck says what a program does instead of waiting.
+// Stuck is the error for a program that does not block for input, for example because it is in an
+// infinite loop.
 type Stuck string
 
 func (s Stuck) Error() string { return string(s) }
 
-// Command is a program, and the limits of its steps.
+// Command specifies a program to run and the limits on each step.
 type Command struct {
-	// Context ends a step that takes long.
+	// Context aborts the current step when it is cancelled.
 	Context context.Context
 	Path    string
-	Args    []string // without the path
+	Args    []string // excluding the program name
 	Env     []string
 	Dir     string
-	// StepLimit is the CPU time after which a program that hardly waits is in an endless loop.
+	// StepLimit is the CPU time after which a program that rarely or never blocks is assumed to be
+	// in an infinite loop.
 	StepLimit time.Duration
 }
 
 const (
-	// epoch is what all clocks of a program show at the start of a run: 14 November 2023.
+	// epoch is the value of all of a program's clocks at the start of a run. It corresponds to 14
+	// November 2023.
 	epoch = 1_700_000_000 * time.Second
-	// clockCost is the virtual time for reading a clock, so that a loop around the clock ends.
+	// clockCost is the virtual time consumed by reading a clock, which ensures that a busy-wait on
+	// the clock terminates.
 	clockCost = time.Microsecond
-	// horizon is how far the clock of a program may run ahead within a step. Runtimes often sleep for
-	// some microseconds, which would otherwise double the number of steps. No message is as fast, so
-	// the clocks never contradict the order of messages.
+	// horizon is how far a program's clock may run ahead of the simulator within one step. Runtimes
+	// often sleep for a few microseconds, which would otherwise double the number of steps. The
+	// horizon is shorter than a message's latency, so clocks never contradict the order of
+	// messages.
 	horizon = 200 * time.Microsecond
-	// maxOutput is the most bytes that a program may print in one step.
+	// maxOutput is the maximum number of bytes that a program may print in one step.
 	maxOutput = 64 << 20
 )
 
@@ -88,14 +96,15 @@ func loops(limit time.Duration) Stuck {
 	return Stuck(fmt.Sprintf("computed for %v without waiting", limit))
 }
 
-// spinDelay is the virtual time that a poll costs if so many polls in a row have found nothing and
-// have not waited. Without it, time would stand still for a program that never sleeps.
+// spinDelay returns the virtual time charged for a poll, given the number of consecutive polls that
+// returned nothing without blocking. Without this delay, time would never advance for a program
+// that busy-waits.
 func spinDelay(polls int) time.Duration {
 	const free = 8
 	return time.Duration(min(max(polls-free, 0), 50)) * 200 * time.Microsecond
 }
 
-// seedOf widens a seed for ChaCha8.
+// seedOf expands a seed to the 32 bytes that ChaCha8 requires.
 func seedOf(seed uint64) (wide [32]byte) {
 	copy(wide[:], fmt.Sprint(seed))
 	return wide

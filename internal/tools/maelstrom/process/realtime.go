@@ -7,20 +7,21 @@ import (
 	"time"
 )
 
-// realTime keeps the time of a run from passing faster than real time.
+// realTime is a Runner that paces the simulation so that it never runs faster than real time.
 type realTime struct {
 	Command
-	origin time.Time // when the time of the run was zero
+	origin time.Time // wall-clock time that corresponds to virtual time zero
 }
 
-// NewRealTime returns a runner whose programs have the real clock, as in Maelstrom.
+// NewRealTime returns a Runner whose programs use the real clock, as they do in Maelstrom.
 func NewRealTime(c Command) Runner { return &realTime{Command: c, origin: time.Now()} }
 
 func (r *realTime) Start(uint64) Process { return &child{realTime: r, ended: make(chan struct{})} }
 func (r *realTime) Close()               {}
 
-// reach waits until it is a time of the run. A run that is late doesn't hurry to catch up, or clients
-// would give up before a program had the time to answer.
+// reach sleeps until the wall clock catches up with the virtual time now. If the simulation has
+// fallen behind, reach moves the origin instead of letting the simulation speed up, which would
+// make clients time out before a program had a chance to reply.
 func (r *realTime) reach(now time.Duration) {
 	const slack = 5 * time.Millisecond
 	if early := now - time.Since(r.origin); early > 0 {
@@ -30,21 +31,23 @@ func (r *realTime) reach(now time.Duration) {
 	}
 }
 
-// child is a program in real time. Each step collects what it has printed meanwhile.
+// child is a Process that runs freely in real time. Each step collects the output printed since the
+// previous step.
 type child struct {
 	*realTime
 	cmd            *exec.Cmd
 	kill           func()
 	input          chan []byte
 	stdout, stderr buffer
-	pause          time.Duration // between two looks at the output
+	pause          time.Duration // current interval between polls of the output
 	ended          chan struct{}
 }
 
 const (
 	minPause = 250 * time.Microsecond
 	maxPause = 4 * time.Millisecond
-	// startLimit is how long the run stands still for the first output of a program.
+	// startLimit is the maximum time for which the simulation pauses to wait for a program's first
+	// output.
 	startLimit = 10 * time.Second
 )
 
@@ -92,11 +95,11 @@ func (c *child) start() error {
 	c.cmd, c.input = cmd, make(chan []byte, 1<<16)
 	go func() {
 		for line := range c.input {
-			_, _ = stdin.Write(line) // the end of the program is reported anyway
+			_, _ = stdin.Write(line) // if the program has exited, Step reports that
 		}
 	}()
 	go func() {
-		_ = cmd.Wait() // err reads the state
+		_ = cmd.Wait() // the err method reads the exit status
 		close(c.ended)
 	}()
 	return nil
@@ -125,11 +128,11 @@ func (c *child) Close() {
 	close(c.input)
 	select {
 	case <-c.ended:
-	case <-time.After(time.Second): // a process that has left the group keeps the pipes open
+	case <-time.After(time.Second): // a process that has left the group may be holding the pipes open
 	}
 }
 
-// buffer collects output from another goroutine.
+// buffer is a concurrency-safe buffer for a program's output.
 type buffer struct {
 	mu   sync.Mutex
 	data []byte

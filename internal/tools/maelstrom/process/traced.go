@@ -2,9 +2,9 @@
 
 package process
 
-// A traced program is a child under ptrace. Only one of its threads runs at a time, until that thread
-// has to wait. A seccomp filter stops it at the system calls in traced_calls.go, and at no others. The
-// same holds for the processes that it starts.
+// A traced program runs as a child process under ptrace. Only one of its threads runs at a time,
+// and that thread continues until it blocks. A seccomp filter stops the thread only at the system
+// calls listed in traced_calls.go. Any child processes are traced in the same way.
 
 import (
 	"errors"
@@ -17,65 +17,68 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// traced is a program with all its child processes. They form one process group.
+// traced is a Process that consists of a program and all of its descendants, which form one process
+// group.
 type traced struct {
 	*supervisor
-	group   int // also the ID of the first process; zero until it is started
+	group   int // process group ID, which is also the first PID; zero until started
 	threads []*thread
-	early   map[int]bool // new threads that stopped before their parent reported them
+	early   map[int]bool // new threads that stopped before their parent's clone event arrived
 	timers  []*timer
 	random  *rand.ChaCha8
 	choice  *rand.Rand
 	now     time.Duration
-	waits   uint64 // counts the waits for futexes, which are woken in order
-	ending  Ended  // of the first process
+	waits   uint64 // number of futex waits so far, used to wake waiters in FIFO order
+	ending  Ended  // exit status of the first process
 	err     error
-	stepped time.Duration // the time of the last step
+	stepped time.Duration // virtual time of the previous step
 	usage   usage
 
-	stdin, stdinReader int // both ends of a pipe
+	stdin, stdinReader int // write and read ends of the standard input pipe
 	nonblocking        bool
-	unread             []byte // input for which the pipe has no room
+	unread             []byte // input that does not fit in the pipe yet
 	output             output
 }
 
-// image is a process.
+// image holds the state shared by all the threads of one traced process.
 type image struct {
 	pid, pidfd   int
-	virtualPID   int    // the same in every run
-	clock        uint64 // the address at which it keeps the time
+	virtualPID   int    // deterministic PID that the program sees
+	clock        uint64 // address of the virtual clock in the process's memory
 	stored       time.Duration
-	timerIsAlarm bool   // the last timer that it has created sends SIGALRM
-	leader       *image // of the group that it believes to be in; nil is that of the first process
-	hasBlocked   bool   // see needMonitor
+	timerIsAlarm bool   // the most recently created timer sends SIGALRM
+	leader       *image // leader of the emulated process group; nil means the initial group
+	hasBlocked   bool   // a goroutine has blocked its thread; see needMonitor
 	isGo         bool
-	parent       *thread // that waits in vfork, or nil
+	parent       *thread // parent thread that is suspended in vfork, or nil
 }
 
-// thread is stopped, except in [traced.run].
+// thread is a traced thread. It is always stopped, except during [traced.run].
 type thread struct {
 	*image
 	tid     int
-	regs    unix.PtraceRegs // at its last system call
+	regs    unix.PtraceRegs // registers at the most recent system call
 	exited  bool
-	scratch [8]byte // for a word of its memory
-	// reaping means that its wait for a child was made non-blocking, and needs a look at the result.
+	scratch [8]byte // buffer for transferring one word of the thread's memory
+	// reaping is set if we made the thread's wait for a child non-blocking, and so must inspect the
+	// result when the system call returns.
 	reaping bool
-	spins   int // see spinDelay
-	yields  int // since it has slept, or the program has printed a message
+	spins   int // consecutive non-blocking polls; see spinDelay
+	yields  int // yields since the thread last slept or the program last printed a message
 	wait
 }
 
-// wait is what a thread waits for. The zero value means that it can run.
+// wait describes the condition on which a thread is blocked. The zero value means that the thread
+// is runnable.
 type wait struct {
 	waiting       bool
 	deadline      time.Duration
-	expire        func()        // prepares the result for when the deadline has passed
-	files         []unix.PollFd // our copies; the real call follows when one is ready
-	futex         uint64        // an address
-	queuePosition uint64        // in the queue of the futex
-	child         bool          // the end of a process
-	held          bool          // no signal ends the wait
+	expire        func()        // sets the system call's result if the deadline passes
+	files         []unix.PollFd // duplicated descriptors; the real call runs once one is ready
+	futex         uint64        // address of the futex
+	queuePosition uint64        // position in the futex's wait queue
+	child         bool          // waiting for a child process to exit
+	held          bool          // the wait cannot be interrupted by a signal
 }
 
 func (p *traced) Step(now time.Duration, input []byte) Step {
@@ -113,7 +116,7 @@ func (p *traced) Step(now time.Duration, input []byte) Step {
 	return Step{Stdout: stdout, Stderr: stderr, Next: p.next(), Err: p.err}
 }
 
-// feed writes as much input as the pipe takes.
+// feed writes as much pending input as fits in the standard input pipe.
 func (p *traced) feed() {
 	if len(p.unread) > 0 {
 		n, _ := unix.Write(p.stdin, p.unread)
@@ -121,7 +124,7 @@ func (p *traced) feed() {
 	}
 }
 
-// next returns the first deadline.
+// next returns the earliest deadline of any thread or timer.
 func (p *traced) next() time.Duration {
 	next := Never
 	for _, t := range p.threads {
@@ -133,7 +136,8 @@ func (p *traced) next() time.Duration {
 	return next
 }
 
-// pick wakes one of the threads that can run, or returns nil. The seed decides which.
+// pick wakes and returns a runnable thread, chosen deterministically from the seed. It returns nil
+// if no thread is runnable.
 func (p *traced) pick() *thread {
 	can := make([]*thread, 0, 16)
 	for _, t := range p.threads {
@@ -156,8 +160,8 @@ func (p *traced) pick() *thread {
 	return t
 }
 
-// withReadyFiles appends the threads for which a file is ready. It also collects the output, which
-// may be what a thread waits for.
+// withReadyFiles appends to can the threads that are waiting for a file that is now ready. It also
+// drains the program's output, because a thread may be waiting for space in an output pipe.
 func (p *traced) withReadyFiles(can []*thread) []*thread {
 	files := append(make([]unix.PollFd, 0, 16), p.output.files[:]...)
 	for _, t := range p.threads {
@@ -182,7 +186,7 @@ func (p *traced) withReadyFiles(can []*thread) []*thread {
 	return can
 }
 
-// run runs a thread until it waits or ends.
+// run runs a thread until it blocks or exits.
 func (p *traced) run(t *thread) {
 	p.watchdog.thread.Store(int64(t.tid))
 	for signal := unix.Signal(0); !t.waiting && !t.exited && p.err == nil; {
@@ -210,8 +214,8 @@ func (p *traced) run(t *thread) {
 	}
 }
 
-// await waits until a thread stops, or has ended. It listens to the whole group, because the kernel
-// reports some events only when the tracer has noted the end of other threads.
+// await waits until the thread t stops or exits. It collects events from the whole process group,
+// because the kernel reports some events only after the tracer has reaped other threads.
 func (p *traced) await(t *thread) (status unix.WaitStatus) {
 	for whole := false; !t.exited || whole && p.threadOf(t.pid) != nil; {
 		tid, err := p.nextEvent(t, &status)
@@ -221,12 +225,13 @@ func (p *traced) await(t *thread) (status unix.WaitStatus) {
 			t.exited, p.err = true, fmt.Errorf("tracing: %w", err)
 			return status
 		case !status.Stopped():
-			// Unless a thread ends only itself, all threads of its process follow.
+			// Unless the thread exited on its own with exit(2), all other threads in its process
+			// will exit too.
 			whole = whole || tid == t.tid && (status.Signaled() || t.regs.Orig_rax != unix.SYS_EXIT)
 			p.remove(tid, status)
 		case tid == t.tid:
 			return status
-		case status.TrapCause() == unix.PTRACE_EVENT_EXEC: // the thread has replaced the first one, and has its ID
+		case status.TrapCause() == unix.PTRACE_EVENT_EXEC: // after exec, the thread takes over the main thread's ID
 			p.drop(tid)
 			t.tid = tid
 			return status
@@ -238,11 +243,11 @@ func (p *traced) await(t *thread) (status unix.WaitStatus) {
 	return status
 }
 
-// nextEvent waits for the next stop or end in the group, and returns the ID of its thread. To wait for a group,
-// the kernel goes through the threads of all nodes. So we first ask for the thread that has run, which has often
-// stopped again by now.
+// nextEvent waits for the next thread in the process group to stop or exit, and returns its ID.
+// Waiting on a group makes the kernel scan the threads of all nodes, so we first poll the thread
+// that just ran, which has often stopped again already.
 func (p *traced) nextEvent(t *thread, status *unix.WaitStatus) (tid int, err error) {
-	const ours = unix.WALL | unix.WNOTHREAD // other threads trace the nodes of other runs
+	const ours = unix.WALL | unix.WNOTHREAD // ignore nodes that other threads are tracing for other runs
 	if !t.exited {
 		tid, _ = unix.Wait4(t.tid, status, ours|unix.WNOHANG, nil)
 	}
@@ -252,7 +257,8 @@ func (p *traced) nextEvent(t *thread, status *unix.WaitStatus) (tid int, err err
 	return unix.Wait4(-p.group, status, ours, nil)
 }
 
-// threadOf returns the oldest thread of a process, or nil.
+// threadOf returns the oldest thread of the process with the given real or virtual PID, or nil if
+// there is none.
 func (p *traced) threadOf(pid int) *thread {
 	if i := slices.IndexFunc(p.threads, func(t *thread) bool { return t.pid == pid || t.virtualPID == pid }); i >= 0 {
 		return p.threads[i]
@@ -260,7 +266,7 @@ func (p *traced) threadOf(pid int) *thread {
 	return nil
 }
 
-// adopt adds the thread or process that a thread has just made.
+// adopt starts tracking the thread or process that parent has just created.
 func (p *traced) adopt(parent *thread, cause int) {
 	id, _ := unix.PtraceGetEventMsg(parent.tid)
 	child := &thread{image: parent.image, tid: int(id)}
@@ -280,7 +286,7 @@ func (p *traced) adopt(parent *thread, cause int) {
 }
 
 func (p *traced) newImage(pid int) *image {
-	const unused = 1 << 22 // no real process has an ID from here on
+	const unused = 1 << 22 // real PIDs are always below this value
 	i := &image{pid: pid, virtualPID: unused + p.choice.IntN(unused), stored: -1}
 	var err error
 	if i.pidfd, err = unix.PidfdOpen(pid, 0); err != nil {
@@ -289,7 +295,7 @@ func (p *traced) newImage(pid int) *image {
 	return i
 }
 
-// release lets the parent of a process continue after vfork.
+// release resumes the parent thread that was suspended by vfork, if there is one.
 func (i *image) release() {
 	if i.parent != nil {
 		i.parent.wake()
@@ -297,7 +303,7 @@ func (i *image) release() {
 	}
 }
 
-// drop forgets a thread, and returns it. It returns nil if the thread is unknown.
+// drop stops tracking a thread and returns it. It returns nil if the thread is unknown.
 func (p *traced) drop(tid int) *thread {
 	i := slices.IndexFunc(p.threads, func(t *thread) bool { return t.tid == tid })
 	if i < 0 {
@@ -309,7 +315,8 @@ func (p *traced) drop(tid int) *thread {
 	return t
 }
 
-// remove notes that a thread has ended. The first thread of a process is reported last.
+// remove handles the exit of a thread. The kernel reports a process's main thread last, so its exit
+// marks the end of the process.
 func (p *traced) remove(tid int, status unix.WaitStatus) {
 	t := p.drop(tid)
 	if t == nil || tid != t.pid {
@@ -333,12 +340,12 @@ func (p *traced) remove(tid int, status unix.WaitStatus) {
 	}
 }
 
-// afterEnd wakes the threads that the end of another one concerns.
+// afterEnd wakes any threads that were waiting for the given thread or its process to exit.
 func (p *traced) afterEnd(ended *thread) {
 	if ended.tid == ended.pid || p.threadOf(ended.pid) == nil {
-		p.interrupt(0) // by SIGCHLD
+		p.interrupt(0) // deliver the pending SIGCHLD
 	}
-	for _, t := range p.threads { // the kernel has cleared the futex for which a join waits
+	for _, t := range p.threads { // on exit, the kernel clears the futex that a joining thread waits on
 		if t.image == ended.image && t.futex != 0 && t.word32(t.futex) != uint32(t.regs.Rdx) {
 			t.wake()
 			t.setResult(0)
@@ -375,7 +382,7 @@ func (t *thread) wake() {
 	t.wait = wait{}
 }
 
-// setResult skips the system call at which the thread has stopped.
+// setResult skips the system call at which the thread is stopped, and makes the call return result.
 func (t *thread) setResult(result int64) {
 	t.regs.Orig_rax, t.regs.Rax = ^uint64(0), uint64(result)
 	t.setRegisters()
@@ -383,8 +390,8 @@ func (t *thread) setResult(result int64) {
 
 func (t *thread) fail(errno unix.Errno) { t.setResult(-int64(errno)) }
 
-// These calls never block, so they bypass Go's scheduler. They fail only if the thread was killed,
-// which the next wait reports.
+// These ptrace calls never block, so they bypass Go's scheduler. They fail only if the thread has
+// been killed, which the next wait reports.
 
 func ptrace(request, tid int, data uintptr) {
 	unix.RawSyscall6(unix.SYS_PTRACE, uintptr(request), uintptr(tid), 0, data, 0, 0)

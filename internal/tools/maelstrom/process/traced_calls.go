@@ -2,7 +2,8 @@
 
 package process
 
-// The system calls that read a clock, draw random numbers or wait.
+// trapped lists the system calls that we intercept, mainly those that read a clock, generate random
+// numbers or block.
 
 import (
 	"cmp"
@@ -19,14 +20,14 @@ var trapped = []uint32{
 	unix.SYS_POLL, unix.SYS_PPOLL, unix.SYS_SELECT, unix.SYS_PSELECT6, unix.SYS_EPOLL_WAIT, unix.SYS_EPOLL_PWAIT, unix.SYS_EPOLL_PWAIT2,
 	unix.SYS_CLOCK_GETTIME, unix.SYS_GETTIMEOFDAY, unix.SYS_TIME, unix.SYS_NANOSLEEP, unix.SYS_CLOCK_NANOSLEEP,
 	unix.SYS_SCHED_YIELD, unix.SYS_SCHED_GETAFFINITY, unix.SYS_SCHED_SETAFFINITY, unix.SYS_GETRANDOM,
-	// See traced_signals.go.
+	// The remaining calls are handled in traced_signals.go.
 	unix.SYS_GETPID, unix.SYS_KILL, unix.SYS_TGKILL, unix.SYS_TKILL, unix.SYS_SETSID, unix.SYS_SETPGID,
 	unix.SYS_WAIT4, unix.SYS_WAITID, unix.SYS_EXIT, unix.SYS_PAUSE, unix.SYS_RT_SIGSUSPEND, unix.SYS_RT_SIGTIMEDWAIT,
 	unix.SYS_ALARM, unix.SYS_SETITIMER, unix.SYS_TIMER_CREATE, unix.SYS_TIMER_SETTIME, unix.SYS_TIMERFD_CREATE, unix.SYS_TIMERFD_SETTIME,
 }
 
-// call handles the system call at which a thread has stopped. Unless it is answered, the real call
-// follows when the thread continues.
+// call handles the system call at which a thread has stopped. Unless call sets a result, the kernel
+// executes the real system call when the thread resumes.
 func (p *traced) call(t *thread) {
 	t.getRegisters()
 	p.loadClock(t)
@@ -64,7 +65,8 @@ func (p *traced) call(t *thread) {
 		t.setResult(seconds)
 	case unix.SYS_NANOSLEEP:
 		deadline := p.deadline(t, a, time.Nanosecond, false)
-		// Go's monitor thread would cause half of all stops. It is needed only if a goroutine blocks its thread.
+		// Lengthen the sleeps of Go's sysmon thread, which would otherwise cause half of all ptrace
+		// stops. The program needs sysmon only if a goroutine blocks its thread.
 		if t.isGo && !t.hasBlocked && deadline >= p.now+20*time.Microsecond {
 			deadline = max(deadline, p.now+time.Second)
 		}
@@ -72,12 +74,12 @@ func (p *traced) call(t *thread) {
 	case unix.SYS_CLOCK_NANOSLEEP:
 		p.block(t, p.deadline(t, c, time.Nanosecond, b&unix.TIMER_ABSTIME != 0), t.succeed)
 	case unix.SYS_SCHED_YIELD:
-		const free = 1000 // runtimes yield some hundred times before they sleep
+		const free = 1000 // runtimes yield a few hundred times before they sleep
 		t.yields++
 		t.wait = wait{waiting: true, deadline: p.now + clockCost + spinDelay(t.yields-free), expire: t.succeed, held: true}
-	case unix.SYS_SCHED_GETAFFINITY: // the same on every machine
+	case unix.SYS_SCHED_GETAFFINITY: // report the same CPUs on every machine
 		set := make([]byte, min(max(b, 1), 1024))
-		if t.isGo { // Go never needs a second processor to make progress, and has half the stops without
+		if t.isGo { // Go makes progress on one CPU, with half as many ptrace stops
 			set[0] = 0b1
 		} else {
 			set[0] = 0b11
@@ -91,7 +93,8 @@ func (p *traced) call(t *thread) {
 	default:
 		p.callOnProcesses(t, a, b, c, d)
 	}
-	// Go's scheduler itself waits only in these calls.
+	// Go's scheduler blocks only in these calls, so any other blocking call must come from a
+	// goroutine.
 	if call := t.regs.Orig_rax; t.waiting && call != unix.SYS_FUTEX && call != unix.SYS_EPOLL_PWAIT && call != unix.SYS_NANOSLEEP && call != unix.SYS_SCHED_YIELD {
 		p.needMonitor(t)
 	}
@@ -99,26 +102,28 @@ func (p *traced) call(t *thread) {
 
 func (t *thread) succeed() { t.setResult(0) }
 
-// readClock returns the time. All clocks show the same.
+// readClock returns the current virtual time, which is the same for all clocks.
 func (p *traced) readClock(clock uint64) time.Duration {
-	if clock != unix.CLOCK_PROCESS_CPUTIME_ID { // Ruby's collector reads this one, not always equally often
+	if clock != unix.CLOCK_PROCESS_CPUTIME_ID { // Ruby's GC reads this clock a nondeterministic number of times
 		p.now += clockCost
 	}
 	return epoch + p.now
 }
 
-// putTime writes a timespec or a timeval, whose second field has the unit.
+// putTime writes d to the thread's memory as a timespec or timeval. The unit argument is the unit
+// of the struct's second field.
 func (t *thread) putTime(at uint64, d, unit time.Duration) {
 	t.put(at, []int64{int64(d / time.Second), int64(d % time.Second / unit)})
 }
 
-// getTime is the opposite of putTime.
+// getTime reads a timespec or timeval from the thread's memory. It is the inverse of putTime.
 func (t *thread) getTime(at uint64, unit time.Duration) time.Duration {
 	b := t.get(at, 16)
 	return time.Duration(min(le.Uint64(b), 1<<32))*time.Second + time.Duration(min(le.Uint64(b[8:]), 1e9))*unit
 }
 
-// deadline reads a timeout, which may be missing.
+// deadline reads a timeout argument from the thread's memory and converts it to a deadline. It
+// returns Never for a null pointer.
 func (p *traced) deadline(t *thread, at uint64, unit time.Duration, absolute bool) time.Duration {
 	switch {
 	case at == 0:
@@ -136,7 +141,8 @@ func (p *traced) afterMilliseconds(n uint64) time.Duration {
 	return p.now + time.Duration(int32(n))*time.Millisecond
 }
 
-// block makes a thread wait until a deadline at most.
+// block suspends a thread until it is woken or the deadline passes. In the latter case, expire is
+// called to set the result.
 func (p *traced) block(t *thread, deadline time.Duration, expire func()) {
 	t.spins++
 	if deadline > p.now {
@@ -183,11 +189,11 @@ func (p *traced) futex(t *thread, at, operation uint64, value uint32, timeout, o
 	}
 }
 
-// read handles the calls that wait for one file, which is their first argument.
+// read handles system calls that wait for input on the file descriptor in their first argument.
 func (p *traced) read(t *thread, flags uint64) {
 	ours, err := unix.PidfdGetfd(t.pidfd, int(int32(t.regs.Rdi)), 0)
 	if err != nil {
-		return // the real call fails too
+		return // let the real call report the error
 	}
 	file := []unix.PollFd{{Fd: int32(ours), Events: unix.POLLIN}}
 	if ready(file) {
@@ -212,7 +218,8 @@ func (p *traced) read(t *thread, flags uint64) {
 	}
 }
 
-// needMonitor ends the long sleeps of Go's monitor thread, because a goroutine has blocked its thread.
+// needMonitor stops lengthening the sleeps of Go's sysmon thread. It is called when a goroutine
+// blocks its thread, because sysmon must then hand the processor to another thread.
 func (p *traced) needMonitor(t *thread) {
 	if !t.isGo || t.hasBlocked {
 		return
@@ -225,7 +232,7 @@ func (p *traced) needMonitor(t *thread) {
 	}
 }
 
-// maxFiles limits the files of one call.
+// maxFiles is the maximum number of file descriptors in one poll or select call.
 const maxFiles = 1 << 16
 
 func (p *traced) poll(t *thread, at, n uint64, deadline time.Duration) {
@@ -262,14 +269,14 @@ func (p *traced) selectFiles(t *thread, n uint64, sets [3]uint64, deadline time.
 	})
 }
 
-// waitForFiles lets the real call happen once it can't block. We find that out by polling our own
-// copies of the thread's files.
+// waitForFiles suspends a thread until its system call can complete without blocking. We detect
+// that by polling our own duplicates of the thread's file descriptors.
 func (p *traced) waitForFiles(t *thread, files []unix.PollFd, deadline time.Duration, expire func()) {
 	for _, f := range files {
 		if ours, err := unix.PidfdGetfd(t.pidfd, int(f.Fd), 0); err == nil {
 			t.files = append(t.files, unix.PollFd{Fd: int32(ours), Events: f.Events})
 		} else if f.Fd >= 0 {
-			t.wake() // the real call reports the closed file at once
+			t.wake() // the real call reports the closed descriptor immediately
 			return
 		}
 	}

@@ -2,8 +2,9 @@
 
 package process
 
-// The memory of a traced process. Two thirds of all stops would be readings of the clock. So the
-// process's own copy of the vDSO gets a clock_gettime that reads a word which the supervisor sets.
+// This file accesses the memory of a traced process. Clock reads would account for two thirds of
+// all ptrace stops, so we patch the process's private copy of the vDSO with a clock_gettime that
+// reads the virtual time from a word that the supervisor updates.
 
 import (
 	"bytes"
@@ -18,12 +19,13 @@ import (
 
 var le = binary.LittleEndian
 
-// prepareImage replaces the clock and the random bytes that the kernel gives to a new program.
+// prepareImage replaces the vDSO clock and the random bytes that the kernel provides to a newly
+// executed program.
 func (p *traced) prepareImage(t *thread) {
 	t.release()
 	t.getRegisters()
-	at := t.regs.Rsp + 8*(t.word(t.regs.Rsp)+2) // behind the arguments
-	for t.word(at) != 0 {                       // the environment
+	at := t.regs.Rsp + 8*(t.word(t.regs.Rsp)+2) // skip the arguments
+	for t.word(at) != 0 {                       // skip the environment
 		at += 8
 	}
 	const randomBytes, fileName, vdso = 25, 31, 33 // see getauxval(3)
@@ -32,7 +34,7 @@ func (p *traced) prepareImage(t *thread) {
 		switch value := t.word(at + 8); t.word(at) {
 		case vdso:
 			base = value
-		case fileName: // eight unused bytes follow it, at the top of the stack
+		case fileName: // the file name is followed by eight unused bytes at the top of the stack
 			name := t.get(value, unix.PathMax)
 			t.clock = (value + uint64(bytes.IndexByte(name, 0))) | 4095 - 7
 		case randomBytes:
@@ -66,16 +68,16 @@ func (t *thread) replaceVDSO(base uint64) error {
 	systemCall := func(number uint32) []byte { return append(le.AppendUint32([]byte{0xb8}, number), 0x0f, 0x05, 0xc3) }
 	replacements := map[string][]byte{
 		"__vdso_clock_gettime": append(le.AppendUint64([]byte{0x48, 0xb9}, t.clock), // mov rcx, clock
-			0x83, 0xff, unix.CLOCK_PROCESS_CPUTIME_ID, 0x74, 0x07, // this clock costs nothing, see readClock
+			0x83, 0xff, unix.CLOCK_PROCESS_CPUTIME_ID, 0x74, 0x07, // reading this clock is free; see readClock
 			0x48, 0x81, 0x01, byte(clockCost&0xff), byte(clockCost>>8), 0, 0, // add [rcx], clockCost
 			0x48, 0x8b, 0x01, 0x31, 0xd2, 0xb9, 0x00, 0xca, 0x9a, 0x3b, 0x48, 0xf7, 0xf1, // [rcx] / 1e9
-			0x48, 0x89, 0x06, 0x48, 0x89, 0x56, 0x08, 0x31, 0xc0, 0xc3), // store both parts, return 0
+			0x48, 0x89, 0x06, 0x48, 0x89, 0x56, 0x08, 0x31, 0xc0, 0xc3), // store seconds and nanoseconds, and return 0
 		"__vdso_gettimeofday": systemCall(unix.SYS_GETTIMEOFDAY),
 		"__vdso_time":         systemCall(unix.SYS_TIME),
 		"__vdso_getrandom":    {0x48, 0xc7, 0xc0, 0xda, 0xff, 0xff, 0xff, 0xc3}, // return -ENOSYS
 	}
 	header := t.get(base, 64)
-	free := le.Uint64(header[0x28:]) // the section headers, which no running program needs
+	free := le.Uint64(header[0x28:]) // reuse the section headers, which a running program does not need
 	library, err := elf.NewFile(bytes.NewReader(t.get(base, free+64*uint64(le.Uint16(header[0x3c:])))))
 	if err != nil {
 		return err
@@ -93,7 +95,8 @@ func (t *thread) replaceVDSO(base uint64) error {
 	return err
 }
 
-// loadClock notes the time that a thread has spent on reading the clock.
+// loadClock reads the virtual clock back from the process, which advances it on every vDSO clock
+// read.
 func (p *traced) loadClock(t *thread) {
 	t.stored = time.Duration(t.word(t.clock)) - epoch
 	p.now = max(p.now, t.stored)
@@ -106,7 +109,8 @@ func (p *traced) storeClock(t *thread) {
 	}
 }
 
-// A bad address reads as zeros, and is not written.
+// get reads n bytes from the thread's memory. As in the other accessors, an invalid address reads
+// as zeros, and writes to it are ignored.
 
 func (t *thread) get(at, n uint64) []byte {
 	b := make([]byte, n)
@@ -122,14 +126,14 @@ func (t *thread) word(at uint64) uint64 {
 
 func (t *thread) word32(at uint64) uint32 { return le.Uint32(t.get(at, 4)) }
 
-// put writes a value of a fixed size, or a slice of them.
+// put writes a fixed-size value, or a slice of such values, to the thread's memory.
 func (t *thread) put(at uint64, value any) {
 	b, _ := binary.Append(t.scratch[:0], le, value)
 	t.transfer(unix.SYS_PROCESS_VM_WRITEV, at, b)
 }
 
-// transfer copies bytes from or to the memory of the thread. The clock needs that at each stop, so it bypasses
-// Go's scheduler.
+// transfer copies bytes to or from the thread's memory. It bypasses Go's scheduler for speed,
+// because the clock is transferred at every ptrace stop.
 func (t *thread) transfer(call uintptr, at uint64, b []byte) {
 	if len(b) == 0 || at == 0 {
 		return
@@ -139,7 +143,8 @@ func (t *thread) transfer(call uintptr, at uint64, b []byte) {
 	unix.RawSyscall6(call, uintptr(t.tid), uintptr(unsafe.Pointer(&ours)), 1, uintptr(unsafe.Pointer(&theirs)), 1, 0)
 }
 
-// putRandom writes up to n random bytes, and returns their number.
+// putRandom writes up to n random bytes to the thread's memory, and returns the number of bytes
+// written.
 func (p *traced) putRandom(t *thread, at, n uint64) int64 {
 	b := make([]byte, min(n, 1<<20))
 	p.random.Read(b)

@@ -4,7 +4,7 @@ package process
 
 import "errors"
 
-// CanTrace returns the reason why [NewTraced] doesn't work on this machine, or nil.
+// CanTrace returns an error that explains why [NewTraced] is not supported on this system.
 func CanTrace() error { return errors.New("virtual time needs Linux on amd64, or a .wasm file") }
 
 // NewTraced must not be called on this system.

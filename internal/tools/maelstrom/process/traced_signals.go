@@ -2,7 +2,7 @@
 
 package process
 
-// The system calls for child processes, signals and timers.
+// This file emulates the system calls for child processes, signals and timers.
 
 import (
 	"cmp"
@@ -23,7 +23,7 @@ func (p *traced) callOnProcesses(t *thread, a, b, c, d uint64) {
 		t.setResult(int64(t.virtualPID))
 	case unix.SYS_KILL, unix.SYS_TGKILL, unix.SYS_TKILL:
 		p.signal(t, int(int32(a)))
-	case unix.SYS_SETSID: // All processes really stay in one group, which is killed as a whole.
+	case unix.SYS_SETSID: // Only emulate the call, so that all processes stay in one group that we can kill.
 		t.leader = t.image
 		t.setResult(int64(t.virtualPID))
 	case unix.SYS_SETPGID:
@@ -38,7 +38,9 @@ func (p *traced) callOnProcesses(t *thread, a, b, c, d uint64) {
 		}
 	case unix.SYS_EXIT:
 		if t.tid == t.pid && slices.ContainsFunc(p.threads, func(x *thread) bool { return x != t && x.image == t.image }) {
-			t.wait = wait{waiting: true, deadline: Never, held: true} // the kernel would report its end only after theirs
+			// Suspend the main thread instead, because the kernel would not report its exit until
+			// all other threads had exited.
+			t.wait = wait{waiting: true, deadline: Never, held: true}
 		}
 	case unix.SYS_PAUSE, unix.SYS_RT_SIGSUSPEND:
 		p.block(t, Never, nil)
@@ -51,13 +53,13 @@ func (p *traced) callOnProcesses(t *thread, a, b, c, d uint64) {
 	case unix.SYS_SETITIMER:
 		t.put(c, [4]int64{})
 		if a != unix.ITIMER_REAL {
-			t.succeed() // the others are for profilers
+			t.succeed() // the other timers are used only by profilers
 			return
 		}
 		p.setTimer(t, alarm, t.getTime(b+16, time.Microsecond), t.getTime(b, time.Microsecond))
 	case unix.SYS_TIMER_CREATE:
-		// Runtimes use the other two signals to profile, and to share the processor among threads. Such
-		// timers need not expire.
+		// Runtimes use SIGPROF for profiling and SIGVTALRM for preempting threads. Timers that send
+		// those signals never need to expire.
 		signal := unix.Signal(t.word32(b + 8))
 		t.timerIsAlarm = b == 0 || signal == unix.SIGALRM
 		if !t.timerIsAlarm && signal != unix.SIGVTALRM && signal != unix.SIGPROF {
@@ -70,7 +72,7 @@ func (p *traced) callOnProcesses(t *thread, a, b, c, d uint64) {
 			return
 		}
 		p.setTimer(t, alarm, p.firstExpiry(t, b, c), t.getTime(c, time.Nanosecond))
-	case unix.SYS_TIMERFD_CREATE: // an eventfd is read in the same way, and we can write to it
+	case unix.SYS_TIMERFD_CREATE: // substitute an eventfd, which reads like a timerfd but is writable
 		t.regs.Orig_rax, t.regs.Rdi = unix.SYS_EVENTFD2, 0
 		t.setRegisters()
 	case unix.SYS_TIMERFD_SETTIME:
@@ -79,7 +81,8 @@ func (p *traced) callOnProcesses(t *thread, a, b, c, d uint64) {
 	}
 }
 
-// firstExpiry returns after how long the timer of an itimerspec expires, or zero if it is stopped.
+// firstExpiry reads an itimerspec and returns the time until the timer first expires, or zero if
+// the timer is disarmed.
 func (p *traced) firstExpiry(t *thread, flags, at uint64) time.Duration {
 	after := t.getTime(at+16, time.Nanosecond)
 	if after > 0 && flags&unix.TIMER_ABSTIME != 0 {
@@ -95,7 +98,8 @@ func (t *thread) waitOptions() *uint64 {
 	return &t.regs.Rdx
 }
 
-// afterReaping makes a thread repeat its wait for a child later, if none had ended.
+// afterReaping handles the result of a wait call that we made non-blocking. If no child had exited,
+// it suspends the thread and arranges for the call to be restarted later.
 func (p *traced) afterReaping(t *thread) {
 	t.getRegisters()
 	t.reaping = false
@@ -109,8 +113,8 @@ func (p *traced) afterReaping(t *thread) {
 	t.setRegisters()
 }
 
-// signal sends a signal in the place of a thread, so that the receiver can be woken at once. Signals for
-// other processes than the program's own are left to the real call.
+// signal sends a signal on behalf of a thread, so that we can wake the receiver immediately.
+// Signals to processes outside the traced program are left to the real system call.
 func (p *traced) signal(t *thread, pid int) {
 	r, to, err := t.regs, p.threadOf(pid), error(nil)
 	switch {
@@ -141,9 +145,10 @@ func (p *traced) signal(t *thread, pid int) {
 	t.fail(errno)
 }
 
-// interrupt ends the waits for which a signal is pending, in one process, or in all if pid is zero.
+// interrupt wakes the blocked threads that have a pending signal. It considers only the process
+// pid, or all processes if pid is zero.
 func (p *traced) interrupt(pid int) {
-	taken := make(map[int]uint64) // signals for a whole process wake one thread
+	taken := make(map[int]uint64) // a process-directed signal wakes only one thread
 	for _, t := range p.threads {
 		if !t.waiting || t.held || pid != 0 && t.pid != pid {
 			continue
@@ -163,7 +168,7 @@ func (p *traced) interrupt(pid int) {
 		}
 		taken[t.pid] |= masks["ShdPnd"] & wanted
 		left, timed := max(t.deadline-p.now, 0), t.expire != nil
-		// Calls that can have no timeout really happen, and the kernel interrupts them.
+		// Calls that cannot time out are executed for real, and the kernel interrupts them.
 		t.wake()
 		if timed && call != unix.SYS_RT_SIGTIMEDWAIT {
 			if call == unix.SYS_NANOSLEEP {
@@ -176,7 +181,7 @@ func (p *traced) interrupt(pid int) {
 	}
 }
 
-// signalMasks returns the sets of signals in the status of a thread, see proc_pid_status(5).
+// signalMasks returns a thread's signal masks, keyed by their field names in proc_pid_status(5).
 func signalMasks(tid int) map[string]uint64 {
 	status, _ := os.ReadFile(fmt.Sprintf("/proc/%d/status", tid))
 	masks := make(map[string]uint64)
@@ -188,17 +193,17 @@ func signalMasks(tid int) map[string]uint64 {
 	return masks
 }
 
-// timer is a timerfd, or the alarm of a process.
+// timer emulates a timerfd or a process's alarm timer.
 type timer struct {
 	owner     *image
-	fd, ours  int // in the process, and our copy
+	fd, ours  int // the descriptor in the traced process, and our duplicate
 	at, every time.Duration
 }
 
-// alarm is the fd of a timer that sends SIGALRM.
+// alarm is the fd value that marks a timer as sending SIGALRM.
 const alarm = -1
 
-// setTimer replaces a timer. Zero stops it.
+// setTimer arms a timer, replacing any previous setting. If after is zero, the timer is disarmed.
 func (p *traced) setTimer(t *thread, fd int, after, every time.Duration) {
 	p.timers = slices.DeleteFunc(p.timers, func(old *timer) bool {
 		replaced := old.owner == t.image && old.fd == fd
@@ -215,7 +220,7 @@ func (p *traced) setTimer(t *thread, fd int, after, every time.Duration) {
 			return
 		}
 		if ready([]unix.PollFd{{Fd: int32(set.ours), Events: unix.POLLIN}}) {
-			unix.Read(set.ours, make([]byte, 8)) // earlier expiries don't count
+			unix.Read(set.ours, make([]byte, 8)) // discard earlier expirations
 		}
 	}
 	t.succeed()

@@ -16,16 +16,17 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// supervisor is the runner of traced programs. It keeps its goroutine on one thread, because only the
-// thread that has started a program may trace it.
+// supervisor is the Runner for traced programs. It locks its goroutine to an OS thread, because
+// only the thread that started a program may trace it.
 type supervisor struct {
 	Command
 	watchdog *watchdog
 	unpin    func()
-	release  func() // see keepProcessorIdle
+	release  func() // undoes keepProcessorIdle
 }
 
-// NewTraced returns a runner for native programs in virtual time, see [CanTrace].
+// NewTraced returns a Runner that runs native programs in virtual time. Call [CanTrace] first to
+// check that the system supports tracing.
 func NewTraced(c Command) Runner {
 	runtime.LockOSThread()
 	ignoreStops()
@@ -44,8 +45,9 @@ func (s *supervisor) Close() {
 	runtime.UnlockOSThread()
 }
 
-// CanTrace returns the reason why [NewTraced] doesn't work on this machine, or nil. It starts a shell
-// to find out, and ends it before its first instruction.
+// CanTrace returns nil if [NewTraced] works on this machine, and otherwise an error that explains
+// why not. It probes by starting a shell under ptrace and killing the shell before its first
+// instruction.
 var CanTrace = sync.OnceValue(func() error {
 	r := NewTraced(Command{Context: context.Background(), Path: "/bin/sh", StepLimit: time.Minute})
 	defer r.Close()
@@ -61,8 +63,9 @@ var CanTrace = sync.OnceValue(func() error {
 	return fmt.Errorf("this system doesn't allow tracing (%w)", err)
 })
 
-// ignoreStops keeps the kernel from sending us SIGCHLD at each stop, which would take a third of the
-// time. The signal still comes when a child ends.
+// ignoreStops sets SA_NOCLDSTOP, so that the kernel does not send us SIGCHLD at every ptrace stop.
+// Those signals would account for a third of the running time. We still receive SIGCHLD when a
+// child exits.
 var ignoreStops = sync.OnceFunc(func() {
 	const noStops, maskBytes = 1, 8 // SA_NOCLDSTOP
 	var action struct{ handler, flags, restorer, mask uint64 }
@@ -72,14 +75,14 @@ var ignoreStops = sync.OnceFunc(func() {
 	}
 })
 
-// pinned counts the supervisors on each processor.
+// pinned counts the supervisors that are pinned to each CPU.
 var pinned struct {
 	sync.Mutex
 	count [1024]int
 }
 
-// pin keeps this thread and its future children on one processor. They only run in turns, and waking
-// another processor costs more than their work.
+// pin binds this thread and its future children to a single CPU. They never run concurrently, and
+// waking another CPU would cost more than the work that they do between stops.
 func pin() (unpin func()) {
 	var allowed, only unix.CPUSet
 	var current uint32
@@ -97,7 +100,7 @@ func pin() (unpin func()) {
 	}
 	pinned.count[best]++
 	only.Set(best)
-	_ = unix.SchedSetaffinity(0, &only) // it only saves time
+	_ = unix.SchedSetaffinity(0, &only) // pinning is only an optimisation
 	return func() {
 		_ = unix.SchedSetaffinity(0, &allowed)
 		pinned.Lock()
@@ -106,15 +109,16 @@ func pin() (unpin func()) {
 	}
 }
 
-// spare counts the processors that keepProcessorIdle has added to Go's scheduler.
+// spare tracks how far keepProcessorIdle has raised GOMAXPROCS.
 var spare struct {
 	sync.Mutex
 	supervisors, added int
 }
 
-// keepProcessorIdle raises GOMAXPROCS above the number of supervisors, until the last one has ended. A supervisor
-// makes many short system calls that wait. If no processor is idle, Go's scheduler takes the supervisor's away in
-// each of them, and wakes another thread that finds no work.
+// keepProcessorIdle keeps GOMAXPROCS above the number of supervisors until the last supervisor is
+// released. A supervisor makes many short blocking system calls. If no P is idle, Go's scheduler
+// retakes the supervisor's P during each of those calls and wakes another thread, which then finds
+// no work.
 func keepProcessorIdle() (release func()) {
 	spare.Lock()
 	defer spare.Unlock()
@@ -134,7 +138,7 @@ func keepProcessorIdle() (release func()) {
 	}
 }
 
-// start starts the program, and leaves it stopped before its first instruction.
+// start launches the program and leaves it stopped before its first instruction.
 func (p *traced) start() error {
 	var pipes [3][2]int
 	for i := range pipes {
@@ -148,10 +152,12 @@ func (p *traced) start() error {
 		}
 		defer unix.Close(pipes[i][1])
 		unix.SetNonblock(pipes[i][0], true)
-		unix.FcntlInt(uintptr(pipes[i][0]), unix.F_SETPIPE_SZ, 256<<10) // a full pipe waits for the watchdog
+		// a full pipe blocks the program until the watchdog drains it
+		unix.FcntlInt(uintptr(pipes[i][0]), unix.F_SETPIPE_SZ, 256<<10)
 		p.output.files[i-1] = unix.PollFd{Fd: int32(pipes[i][0]), Events: unix.POLLIN}
 	}
-	// Addresses decide the order of hash tables. The child inherits this setting from our thread.
+	// Disable address space randomisation, because addresses can determine hash table order. The
+	// child inherits this setting from our thread.
 	const query, sameAddresses = 0xffffffff, 0x40000
 	original, _, _ := unix.RawSyscall(unix.SYS_PERSONALITY, query, 0, 0)
 	unix.RawSyscall(unix.SYS_PERSONALITY, original|sameAddresses, 0, 0)
@@ -179,9 +185,10 @@ func (p *traced) start() error {
 	return p.err
 }
 
-// installFilter makes a new program install the seccomp filter itself. Its children inherit it.
+// installFilter installs the seccomp filter by injecting prctl calls into the new process. The
+// process's children inherit the filter.
 func (p *traced) installFilter(t *thread) error {
-	filter := []unix.SockFilter{{Code: unix.BPF_LD | unix.BPF_W | unix.BPF_ABS}} // the number of the call
+	filter := []unix.SockFilter{{Code: unix.BPF_LD | unix.BPF_W | unix.BPF_ABS}} // load the system call number
 	for i, call := range trapped {
 		filter = append(filter, unix.SockFilter{Code: unix.BPF_JMP | unix.BPF_JEQ, K: call, Jt: uint8(len(trapped) - i)})
 	}
@@ -191,10 +198,10 @@ func (p *traced) installFilter(t *thread) error {
 	if saved.Cs != 0x33 {
 		return errors.New("the program is not for amd64")
 	}
-	program := (saved.Rsp - 2048) &^ 15 // unused stack
+	program := (saved.Rsp - 2048) &^ 15 // unused stack space
 	t.put(program, [2]uint64{uint64(len(filter)), program + 16})
 	t.put(program+16, filter)
-	if _, err := unix.PtracePokeText(t.tid, uintptr(saved.Rip), []byte{0x0f, 0x05}); err != nil { // syscall
+	if _, err := unix.PtracePokeText(t.tid, uintptr(saved.Rip), []byte{0x0f, 0x05}); err != nil { // the SYSCALL instruction
 		return err
 	}
 	for _, arguments := range [][3]uint64{{unix.PR_SET_NO_NEW_PRIVS, 1}, {unix.PR_SET_SECCOMP, unix.SECCOMP_MODE_FILTER, program}} {

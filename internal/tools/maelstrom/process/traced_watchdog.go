@@ -17,15 +17,15 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// output collects what a program prints. The watchdog drains it too, because the supervisor can't
-// while a thread blocks in a write.
+// output collects a program's standard output and standard error. The watchdog also drains the
+// pipes, because the supervisor cannot do so while a traced thread is blocked in a write.
 type output struct {
 	files [2]unix.PollFd // stdout and stderr
 	mu    sync.Mutex
 	data  [2][]byte
 }
 
-// drain reads what the pipes hold, and returns the number of bytes that wait to be taken.
+// drain reads the available data from the pipes, and returns the total number of bytes buffered.
 func (o *output) drain() int {
 	o.mu.Lock()
 	defer o.mu.Unlock()
@@ -38,7 +38,7 @@ func (o *output) drain() int {
 			b := slices.Grow(o.data[i], n)
 			read, _ := unix.Read(int(f.Fd), b[len(b):len(b)+n])
 			o.data[i] = b[:len(b)+max(read, 0)]
-			if read < 4096 { // no writer was blocked
+			if read < 4096 { // a short read means that no writer was blocked
 				break
 			}
 		}
@@ -55,28 +55,30 @@ func (o *output) take() (stdout, stderr []byte) {
 	return stdout, stderr
 }
 
-// usage is the CPU time of a program. The watchdog's lock guards it.
+// usage tracks a program's CPU time. It is guarded by the watchdog's mutex.
 type usage struct {
-	threads map[int64]time.Duration // at the last look
-	// excess is what the program has used beyond the virtual time that has passed, and beyond the credit
-	// for its messages. It outlasts steps, because an endless loop may end many of them: its runtime waits
-	// a moment for each garbage collection.
+	threads map[int64]time.Duration // CPU time of each thread at the last check
+	// excess is the CPU time that the program has used beyond the elapsed virtual time and the
+	// credit for its messages. It accumulates across steps because an infinite loop can span many
+	// steps, for example if the runtime blocks briefly for each garbage collection.
 	excess time.Duration
 }
 
-// messagesPerLimit is how many steps with output may together use the limit, without any excess.
+// messagesPerLimit determines the CPU credit for output. Each step that prints a message earns
+// StepLimit/messagesPerLimit.
 const messagesPerLimit = 100
 
-// watchdog kills a program that doesn't stop computing. It counts CPU time, so a busy machine doesn't matter.
+// watchdog kills a program that runs for too long without blocking. It measures CPU time rather
+// than wall-clock time, so a heavily loaded machine does not cause false alarms.
 type watchdog struct {
 	Command
-	thread atomic.Int64 // that runs
+	thread atomic.Int64 // ID of the thread that is currently running
 	done   chan struct{}
 
 	mu      sync.Mutex
-	program *traced // in a step, or nil
-	checks  int     // at this step
-	asleep  int     // looks in a row that found the thread blocked in the kernel
+	program *traced // the program that is executing a step, or nil
+	checks  int     // number of checks during the current step
+	asleep  int     // consecutive checks that found the thread blocked in the kernel
 	err     error
 }
 
@@ -108,14 +110,15 @@ func (w *watchdog) begin(p *traced) {
 	w.err = nil
 }
 
-// credit lowers the excess of a program.
+// credit reduces a program's excess CPU time by d, but not below zero.
 func (w *watchdog) credit(p *traced, d time.Duration) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	p.usage.excess = max(p.usage.excess-d, 0)
 }
 
-// end returns the reason why the program was killed in this step, or nil.
+// end marks the end of a step. If the watchdog killed the program during the step, end returns the
+// reason.
 func (w *watchdog) end() error {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -134,7 +137,8 @@ func (w *watchdog) check() {
 	state, cpu := threadState(tid)
 	used := &w.program.usage
 	if last, seen := used.threads[tid]; seen && cpu > last {
-		// What it used in earlier steps, between two looks, may have been covered by their credit.
+		// Cap the increment, because CPU time used in earlier steps since the last check may
+		// already have been covered by credit.
 		used.excess += min(cpu-last, 5*checkInterval)
 		w.asleep = 0
 	}
@@ -148,7 +152,8 @@ func (w *watchdog) check() {
 		w.err = w.Context.Err()
 	case (state == "S" || w.checks%100 == 0) && w.program.output.drain() > maxOutput:
 		w.err = errFlood
-	case used.excess > w.StepLimit || time.Duration(w.checks)*checkInterval > w.StepLimit+5*time.Minute: // short processes escape the count
+	// Also apply a wall-clock limit, because short-lived processes escape the CPU accounting.
+	case used.excess > w.StepLimit || time.Duration(w.checks)*checkInterval > w.StepLimit+5*time.Minute:
 		w.err = loops(w.StepLimit)
 	case time.Duration(w.asleep)*checkInterval > w.StepLimit:
 		w.err = errors.New("waits for something outside the simulator, such as a lock on a file or a full pipe; add --real-time")
@@ -158,7 +163,7 @@ func (w *watchdog) check() {
 	unix.Kill(-w.program.group, unix.SIGKILL)
 }
 
-// threadState returns the state and the CPU time of a thread, see proc_pid_stat(5).
+// threadState returns a thread's state and CPU time, as described in proc_pid_stat(5).
 func threadState(tid int64) (state string, cpu time.Duration) {
 	stat, _ := os.ReadFile(fmt.Sprintf("/proc/%d/task/%[1]d/stat", tid))
 	fields := strings.Fields(string(stat[bytes.LastIndexByte(stat, ')')+1:]))

@@ -1,6 +1,7 @@
 package process
 
-// A module for wasip1 runs as a coroutine under wazero, whose calls for input and waiting are replaced.
+// A wasip1 module runs as a coroutine under wazero. We replace the WASI functions that read input
+// or block, so that they yield to the simulator.
 
 import (
 	"bytes"
@@ -23,17 +24,19 @@ import (
 	"github.com/tetratelabs/wazero/sys"
 )
 
-// Module is a compiled .wasm file. It is a runner that many runs may use at once.
+// Module is a compiled .wasm file. It implements [Runner], and may be used by multiple runs
+// concurrently.
 type Module struct {
 	command  Command
 	runtime  wazero.Runtime
 	compiled wazero.CompiledModule
-	// polls says that the module is from Go. Its other goroutines run only if the input claims to be
-	// non-blocking. Other languages need a blocking one.
+	// polls reports whether the module was compiled from Go. A Go module runs its other goroutines
+	// only if standard input is non-blocking, whereas other languages require blocking input.
 	polls bool
 }
 
-// Compile compiles the file of a command, or finds it in the user's cache. Call Release at the end.
+// Compile compiles the .wasm file at c.Path, using the user's compilation cache if possible. The
+// caller must call [Module.Release] when finished.
 func Compile(c Command) (*Module, error) {
 	code, err := os.ReadFile(c.Path)
 	if err != nil {
@@ -64,15 +67,15 @@ func Compile(c Command) (*Module, error) {
 // Release frees the compiled code.
 func (m *Module) Release() { _ = m.runtime.Close(context.Background()) }
 
-// Close does nothing, because other runs may use the module.
+// Close does nothing, because other runs may still be using the module.
 func (m *Module) Close() {}
 
-// instance is a running module.
+// instance is a Process that runs one instance of a Module.
 type instance struct {
 	*Module
 	input          []byte
 	stdout, stderr buffer
-	now, began     time.Duration // began is the time of the step
+	now, began     time.Duration // the module's clock, and the start time of the current step
 	spins          int
 	yield          func(next time.Duration) bool
 	resume         func() (time.Duration, bool)
@@ -119,7 +122,7 @@ func (i *instance) Step(now time.Duration, input []byte) Step {
 	i.now = max(i.now, now)
 	i.began = now
 	i.input = append(i.input, input...)
-	limit := 3 * i.command.StepLimit // of real time, because a goroutine has no CPU clock
+	limit := 3 * i.command.StepLimit // wall-clock time, because a goroutine has no CPU clock
 	watchdog := time.AfterFunc(limit, func() { i.cancel(loops(limit)) })
 	defer watchdog.Stop()
 	next, _ := i.resume()
@@ -131,7 +134,8 @@ func (i *instance) Close() {
 	i.cancel(nil)
 }
 
-// wait returns in the next step, or at once if the deadline is near.
+// wait suspends the module until the next step. If the deadline is within the horizon, it advances
+// the clock and returns immediately instead.
 func (i *instance) wait(m api.Module, deadline time.Duration) {
 	if deadline <= i.began+horizon {
 		i.now = max(i.now, deadline)
@@ -141,7 +145,7 @@ func (i *instance) wait(m api.Module, deadline time.Duration) {
 	}
 }
 
-// Error numbers of WASI.
+// WASI error numbers.
 const (
 	wasiAgain   = 6
 	wasiBadFile = 8
