@@ -58,11 +58,11 @@ func TestCompareElectionWithAnOldLog(t *testing.T) {
 }
 
 // compare measures some cases of an aspect on both protocols.
-func compare(t *testing.T, name string, usualSeeds int, cases ...string) *comparison.Table {
+func compare(t *testing.T, name string, defaultSeeds int, cases ...string) *comparison.Table {
 	aspect, err := comparison.ByName(name)
 	require.NoError(t, err)
 	aspect.Cases = cases
-	aspect.Trials = cmp.Or(labFlag[int]("seeds"), usualSeeds)
+	aspect.Trials = cmp.Or(labFlag[int]("seeds"), defaultSeeds)
 	options := comparison.Options{Aspects: []comparison.Aspect{aspect}, Seed: cmp.Or(labFlag[uint64]("seed"), 1)}
 	measured, err := comparison.Run(t.Context(), options)
 	require.NoError(t, err)

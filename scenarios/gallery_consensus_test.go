@@ -78,12 +78,12 @@ func TestGalleryDistance(t *testing.T) {
 		Why:      true,
 	})
 	for _, p := range lab.Protocols() {
-		share := func(part, regions string) float64 {
+		fraction := func(part, regions string) float64 {
 			return results.Part(p, comparison.Mean, part, regions).Value / results.At(p, comparison.Mean, regions).Value
 		}
-		assert.Greater(t, share("disk", "none"), 0.75)
-		assert.Less(t, share("disk", "cloud"), 0.02)
-		assert.Greater(t, share("network", "cloud"), 0.97)
+		assert.Greater(t, fraction("disk", "none"), 0.75)
+		assert.Less(t, fraction("disk", "cloud"), 0.02)
+		assert.Greater(t, fraction("network", "cloud"), 0.97)
 		assert.InEpsilon(t, 157.4, results.Part(p, comparison.Mean, "network", "cloud").Value, 0.05)
 	}
 }
@@ -152,8 +152,8 @@ func TestGalleryRetries(t *testing.T) {
 	})
 	for _, rate := range []float64{40, 70, 100, 130} {
 		for _, retries := range []float64{0, 1, 3} {
-			share := results.At(lab.Raft, goodput, rate, retries).Value / rate
-			assert.Equal(t, rate*(3+retries) < 500, share > 0.5, "%v of %v a second with %v retries", share, rate, retries)
+			fraction := results.At(lab.Raft, goodput, rate, retries).Value / rate
+			assert.Equal(t, rate*(3+retries) < 500, fraction > 0.5, "%v of %v a second with %v retries", fraction, rate, retries)
 		}
 	}
 }
@@ -283,12 +283,12 @@ func leaderCrashesAt(at time.Duration) func(*rand.Rand, int) sim.Schedule {
 // independentCrashes lets each server be up and down in turn, for random times with these means.
 func independentCrashes(up, down, until time.Duration) func(*rand.Rand, int) sim.Schedule {
 	return func(r *rand.Rand, servers int) (faults sim.Schedule) {
-		draw := func(mean time.Duration) time.Duration { return ms + time.Duration(r.ExpFloat64()*float64(mean)) }
+		sample := func(mean time.Duration) time.Duration { return ms + time.Duration(r.ExpFloat64()*float64(mean)) }
 		for i := range servers {
-			for start := draw(up); start < until; {
-				end := start + draw(down)
+			for start := sample(up); start < until; {
+				end := start + sample(down)
 				faults = append(faults, sim.Crash{Span: sim.Between(start, end), Target: sim.Machine(node.ID(i + 1))})
-				start = end + draw(up)
+				start = end + sample(up)
 			}
 		}
 		return faults

@@ -66,13 +66,13 @@ func printTimeline(w io.Writer, r *lab.Result) {
 	}
 	slices.SortStableFunc(events, func(a, b event) int { return cmp.Compare(a.at, b.at) })
 
-	const most = 12
+	const maxEvents = 12
 	fmt.Fprintf(w, "%s:\n", r.Protocol.Family)
-	for _, e := range events[:min(most, len(events))] {
+	for _, e := range events[:min(maxEvents, len(events))] {
 		fmt.Fprintf(w, "  %6.3f s  %s\n", e.at.Seconds(), e.text)
 	}
-	if len(events) > most {
-		fmt.Fprintf(w, "  and %d more\n", len(events)-most)
+	if len(events) > maxEvents {
+		fmt.Fprintf(w, "  and %d more\n", len(events)-maxEvents)
 	}
 	fmt.Fprintln(w)
 }

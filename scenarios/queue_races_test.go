@@ -78,18 +78,18 @@ func TestCheckThenAct(t *testing.T) {
 }
 
 // takeLock takes a lock that is free, or has expired. Its value is the time at which it expires.
-func takeLock(job *lab.Job, key string, life time.Duration) bool {
+func takeLock(job *lab.Job, key string, ttl time.Duration) bool {
 	held, now := job.Get(key), job.Now()
 	if expires, err := time.ParseDuration(held); err == nil && now < expires {
 		return false
 	}
-	return job.CompareAndSet(key, held, (now + life).String())
+	return job.CompareAndSet(key, held, (now + ttl).String())
 }
 
 func TestLockOutlivesACrash(t *testing.T) {
-	lockedFor := func(life time.Duration) func(*lab.Job) {
+	lockedFor := func(ttl time.Duration) func(*lab.Job) {
 		return func(job *lab.Job) {
-			if !takeLock(job, job.Text, life) {
+			if !takeLock(job, job.Text, ttl) {
 				return // the message comes again
 			}
 			job.EffectOnce("charge", job.Text)

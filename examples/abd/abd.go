@@ -12,12 +12,12 @@ import (
 
 // askAgain is the time after which a server repeats a message to those that have not
 // answered.
-const askAgain = 50 * time.Millisecond
+const retryInterval = 50 * time.Millisecond
 
-const askTimer node.Timer = 0
+const retryTimer node.Timer = 0
 
 // present is the name of a file that shows that the server has run before.
-const present = "present"
+const startedFile = "present"
 
 // tag orders the versions of the value.
 type tag struct {
@@ -57,27 +57,27 @@ type operation struct {
 
 // Server is a replica of the register.
 type Server struct {
-	env     node.Env
-	servers []node.ID
-	hasty   bool
+	env           node.Env
+	servers       []node.ID
+	skipWriteBack bool
 
-	joined     bool
-	held       version
-	numbered   uint64 // number of operations so far
-	tagged     uint64 // the highest number in a tag that this server has used
-	operations []*operation
-	answered   map[rsm.ClientID]rsm.Reply // the reply to the last write of each client
+	joined      bool
+	held        version
+	numbered    uint64 // number of operations so far
+	tagged      uint64 // the highest number in a tag that this server has used
+	operations  []*operation
+	lastReplies map[rsm.ClientID]rsm.Reply // the reply to the last write of each client
 }
 
 // New returns a server.
 func New(env node.Env, servers []node.ID) *Server {
-	return &Server{env: env, servers: servers, answered: make(map[rsm.ClientID]rsm.Reply)}
+	return &Server{env: env, servers: servers, lastReplies: make(map[rsm.ClientID]rsm.Reply)}
 }
 
 // NewHasty returns a server that doesn't write back what it has read.
 func NewHasty(env node.Env, servers []node.ID) *Server {
 	s := New(env, servers)
-	s.hasty = true
+	s.skipWriteBack = true
 	return s
 }
 
@@ -85,10 +85,10 @@ func NewHasty(env node.Env, servers []node.ID) *Server {
 // first makes a file durable that shows that it has run.
 func (s *Server) Start() {
 	disk := s.env.Disk()
-	if _, err := disk.Read(present); err == nil {
+	if _, err := disk.Read(startedFile); err == nil {
 		return
 	}
-	if err := disk.Replace(present, []byte{1}); err != nil {
+	if err := disk.Replace(startedFile, []byte{1}); err != nil {
 		s.env.Exit(err)
 		return
 	}
@@ -102,15 +102,15 @@ func (s *Server) Synced(_ node.Sync, err error) {
 		return
 	}
 	s.joined = true
-	s.env.SetTimer(askTimer, askAgain)
+	s.env.SetTimer(retryTimer, retryInterval)
 }
 
 // Timeout implements node.Handler. It repeats messages that may have been lost.
 func (s *Server) Timeout(node.Timer) {
 	for _, o := range s.operations {
-		s.ask(o)
+		s.sendPhase(o)
 	}
-	s.env.SetTimer(askTimer, askAgain)
+	s.env.SetTimer(retryTimer, retryInterval)
 }
 
 // Receive implements node.Handler.
@@ -130,7 +130,7 @@ func (s *Server) Receive(from node.ID, m node.Message) {
 		if o := s.find(m.operation); o != nil && !o.storing {
 			o.newest = newer(o.newest, m.newest)
 			if s.majority(o, from) {
-				s.second(o)
+				s.startSecondPhase(o)
 			}
 		}
 	case storeReply:
@@ -147,7 +147,7 @@ func (s *Server) serve(from node.ID, r rsm.Request) {
 			s.env.Send(from, rsm.Reply{Client: r.Client, Sequence: r.Sequence, Status: rsm.NotLeader, Leader: writer})
 			return
 		}
-		if last := s.answered[r.Client]; r.Sequence <= last.Sequence {
+		if last := s.lastReplies[r.Client]; r.Sequence <= last.Sequence {
 			if r.Sequence == last.Sequence {
 				s.env.Send(from, last)
 			}
@@ -163,7 +163,7 @@ func (s *Server) serve(from node.ID, r rsm.Request) {
 	s.numbered++
 	o := &operation{number: s.numbered, from: from, request: r}
 	s.operations = append(s.operations, o)
-	s.ask(o)
+	s.sendPhase(o)
 }
 
 // writer returns the server that executes a client's writes.
@@ -172,7 +172,7 @@ func (s *Server) writer(client rsm.ClientID) node.ID {
 }
 
 // ask sends the message of the current phase to all servers that have not answered it.
-func (s *Server) ask(o *operation) {
+func (s *Server) sendPhase(o *operation) {
 	for _, id := range s.servers {
 		switch {
 		case slices.Contains(o.heard, id):
@@ -194,25 +194,25 @@ func (s *Server) majority(o *operation, from node.ID) bool {
 
 // second starts the second phase. A write stores its value with a higher tag than any
 // that a majority has reported. A read writes back the newest version.
-func (s *Server) second(o *operation) {
+func (s *Server) startSecondPhase(o *operation) {
 	if value, writes := written(o.request.Command); writes {
 		s.tagged = max(s.tagged, o.newest.tag.number) + 1
 		o.newest = version{tag{s.tagged, s.env.ID()}, value}
-	} else if s.hasty {
+	} else if s.skipWriteBack {
 		s.finish(o)
 		return
 	}
 	o.storing, o.heard = true, nil
-	s.ask(o)
+	s.sendPhase(o)
 }
 
 // finish answers the client.
 func (s *Server) finish(o *operation) {
 	reply := rsm.Reply{Client: o.request.Client, Sequence: o.request.Sequence}
 	if _, writes := written(o.request.Command); writes {
-		s.answered[o.request.Client] = reply
+		s.lastReplies[o.request.Client] = reply
 	} else if o.newest != (version{}) {
-		reply.Result = append([]byte{some}, o.newest.value...)
+		reply.Result = append([]byte{valuePrefix}, o.newest.value...)
 	}
 	s.env.Send(o.from, reply)
 	s.operations = slices.DeleteFunc(s.operations, func(other *operation) bool { return other == o })

@@ -2,9 +2,9 @@ package abd
 
 // The first bytes of commands and results.
 const (
-	read  = 'r'
-	write = 'w'
-	some  = '='
+	read        = 'r'
+	write       = 'w'
+	valuePrefix = '='
 )
 
 // Read returns the command that reads the register.

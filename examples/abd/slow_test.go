@@ -15,9 +15,9 @@ func onlySlow(t *testing.T) {
 	}
 }
 
-func seeds(usual, slow int) int {
+func seeds(normal, slow int) int {
 	if runsSlowTests() {
 		return slow
 	}
-	return usual
+	return normal
 }

@@ -31,7 +31,7 @@ func Main(m *programs.Machine) error {
 			http.NotFound(w, r)
 			return
 		}
-		answer(w, document, err)
+		respond(w, document, err)
 	})
 	mux.HandleFunc("PUT /{name}", func(w http.ResponseWriter, r *http.Request) {
 		document, err := io.ReadAll(r.Body)
@@ -41,12 +41,12 @@ func Main(m *programs.Machine) error {
 				return err
 			})
 		}
-		answer(w, "", err)
+		respond(w, "", err)
 	})
 	return http.ListenAndServe(":80", mux)
 }
 
-func answer(w http.ResponseWriter, text string, err error) {
+func respond(w http.ResponseWriter, text string, err error) {
 	if err != nil {
 		http.Error(w, err.Error(), http.StatusInternalServerError)
 		return

@@ -58,17 +58,17 @@ func compare(b *testing.B, replicas, outstanding int, requests string) {
 	apart, together, asMade := requests == "apart", requests == "together", requests == "as-made"
 	ours := newCluster(ourRaft(together || asMade, !asMade), replicas, outstanding, apart)
 	etcds := newCluster(etcdRaft(together, requests == "raw-node"), replicas, outstanding, apart)
-	least := newCluster(noProtocol(together || asMade), replicas, outstanding, apart)
+	baseline := newCluster(noProtocol(together || asMade), replicas, outstanding, apart)
 	for b.Loop() {
 		ours.turn()
 		etcds.turn()
-		least.turn()
+		baseline.turn()
 	}
 	ours.report(b, "raft")
 	etcds.report(b, "etcd")
-	least.report(b, "least")
+	baseline.report(b, "least")
 	b.ReportMetric(ours.best/etcds.best, "ratio")
-	b.ReportMetric(least.best/etcds.best, "highest-ratio")
+	b.ReportMetric(baseline.best/etcds.best, "highest-ratio")
 	b.ReportMetric(0, "ns/op") // an iteration is a turn of each
 }
 
@@ -103,13 +103,13 @@ func noProtocol(together bool) scenarios.Protocol {
 		Name: "none",
 		Server: func(servers []node.ID, machine func() rsm.StateMachine, _ scenarios.Settings) node.Factory {
 			return func(env node.Env) node.Handler {
-				return &courier{env: env, together: together, servers: servers, executor: rsm.NewExecutor(env, machine())}
+				return &minimalServer{env: env, together: together, servers: servers, executor: rsm.NewExecutor(env, machine())}
 			}
 		},
 	}
 }
 
-type courier struct {
+type minimalServer struct {
 	env      node.Env
 	together bool
 	servers  []node.ID
@@ -120,44 +120,44 @@ type courier struct {
 
 type received struct{}
 
-func (c *courier) Start()                           {}
-func (c *courier) Synced(node.Sync, error)          {}
-func (c *courier) Leads() (term uint64, leads bool) { return 1, c.env.ID() == 1 }
+func (s *minimalServer) Start()                           {}
+func (s *minimalServer) Synced(node.Sync, error)          {}
+func (s *minimalServer) Leads() (term uint64, leads bool) { return 1, s.env.ID() == 1 }
 
-func (c *courier) Receive(from node.ID, m node.Message) {
+func (s *minimalServer) Receive(from node.ID, m node.Message) {
 	switch m := m.(type) {
 	case rsm.Request:
-		if !c.executor.Admit(from, m) {
+		if !s.executor.Admit(from, m) {
 			return
 		}
-		c.batch = append(c.batch, m)
-		if c.together {
-			c.env.SetTimer(0, 0)
+		s.batch = append(s.batch, m)
+		if s.together {
+			s.env.SetTimer(0, 0)
 			return
 		}
-		c.Timeout(0)
+		s.Timeout(0)
 	case []rsm.Request:
-		c.apply(m)
-		c.env.Send(from, received{})
+		s.apply(m)
+		s.env.Send(from, received{})
 	case received: // answers arrive in the order of the servers, and this one completes a majority
-		if int(from) == len(c.servers)/2+1 {
-			c.apply(c.sent[0])
-			c.sent = c.sent[1:]
+		if int(from) == len(s.servers)/2+1 {
+			s.apply(s.sent[0])
+			s.sent = s.sent[1:]
 		}
 	}
 }
 
-func (c *courier) Timeout(node.Timer) {
-	var m node.Message = c.batch
-	for _, id := range c.servers[1:] {
-		c.env.Send(id, m)
+func (s *minimalServer) Timeout(node.Timer) {
+	var m node.Message = s.batch
+	for _, id := range s.servers[1:] {
+		s.env.Send(id, m)
 	}
-	c.sent, c.batch = append(c.sent, c.batch), nil
+	s.sent, s.batch = append(s.sent, s.batch), nil
 }
 
-func (c *courier) apply(requests []rsm.Request) {
+func (s *minimalServer) apply(requests []rsm.Request) {
 	for _, r := range requests {
-		c.executor.Apply(r)
+		s.executor.Apply(r)
 	}
 }
 
@@ -212,7 +212,7 @@ func command() []byte {
 
 // commit runs the world until the given number of further commands is answered.
 func (c *cluster) commit(commands int) {
-	for goal := c.client.answered + commands; c.client.answered < goal; {
+	for goal := c.client.completed + commands; c.client.completed < goal; {
 		if !c.world.Step() {
 			panic("the world has ended")
 		}
@@ -250,7 +250,7 @@ type loader struct {
 	apart       time.Duration // between one request and the next, at the beginning and so for ever
 	command     []byte
 	started     int
-	answered    int
+	completed   int
 }
 
 func (l *loader) Start() { l.Timeout(0) }
@@ -268,7 +268,7 @@ func (l *loader) Timeout(node.Timer) {
 
 func (l *loader) Receive(from node.ID, m node.Message) {
 	if reply := m.(rsm.Reply); reply.Status == rsm.OK {
-		l.answered++
+		l.completed++
 		l.env.Send(from, rsm.Request{Client: reply.Client, Sequence: reply.Sequence + 1, Command: l.command})
 	}
 }

@@ -76,6 +76,6 @@ func (c Config) library(id node.ID, storage raft.Storage, applied uint64) *raft.
 		PreVote:                   true,
 		ReadOnlyOption:            raft.ReadOnlySafe,
 		DisableProposalForwarding: true,
-		Logger:                    quiet{},
+		Logger:                    silentLogger{},
 	}
 }

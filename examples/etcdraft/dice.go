@@ -15,33 +15,33 @@ import (
 // may create keys. Use this only in tests.
 
 // diceLock is held while rand.Reader is replaced.
-var diceLock sync.Mutex
+var readerLock sync.Mutex
 
 // dice is a machine's random stream, as bytes.
-type dice struct{ env node.Env }
+type seededReader struct{ env node.Env }
 
 // Read implements io.Reader.
-func (d *dice) Read(p []byte) (int, error) {
+func (r *seededReader) Read(p []byte) (int, error) {
 	var word [8]byte
 	for rest := p; len(rest) > 0; {
-		binary.LittleEndian.PutUint64(word[:], d.env.Rand().Uint64())
+		binary.LittleEndian.PutUint64(word[:], r.env.Rand().Uint64())
 		rest = rest[copy(rest, word[:]):]
 	}
 	return len(p), nil
 }
 
 // rolling holds the previous value of rand.Reader.
-type rolling struct{ before io.Reader }
+type readerOverride struct{ before io.Reader }
 
 // roll replaces rand.Reader by the machine's stream until done is called.
-func (d *dice) roll() rolling {
-	diceLock.Lock()
+func (r *seededReader) override() readerOverride {
+	readerLock.Lock()
 	before := rand.Reader
-	rand.Reader = d
-	return rolling{before}
+	rand.Reader = r
+	return readerOverride{before}
 }
 
-func (r rolling) done() {
+func (r readerOverride) done() {
 	rand.Reader = r.before
-	diceLock.Unlock()
+	readerLock.Unlock()
 }

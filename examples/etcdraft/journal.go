@@ -183,7 +183,7 @@ func snapshotRecord(s snapshot) []byte { return append([]byte{kindSnapshot}, s.e
 
 // promise sends a message once everything saved so far is durable. The receiver may be
 // the server itself.
-func (j *journal) promise(m *pb.Message) {
+func (j *journal) sendWhenDurable(m *pb.Message) {
 	if id := node.ID(to(m)); id != j.env.ID() {
 		j.wal.send(id, Message{m})
 		return
@@ -193,7 +193,7 @@ func (j *journal) promise(m *pb.Message) {
 
 // due returns the next message to the server itself whose data is durable, if there is
 // one.
-func (j *journal) due() (*pb.Message, bool) {
+func (j *journal) nextDurable() (*pb.Message, bool) {
 	if len(j.held) == 0 || !j.wal.covers(j.held[0].written) {
 		return nil, false
 	}

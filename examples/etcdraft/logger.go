@@ -5,18 +5,18 @@ import "fmt"
 // quiet is a raft.Logger that logs nothing. It panics on fatal messages, which report
 // that something impossible has happened, and the simulator reports the panic as a
 // violation.
-type quiet struct{}
+type silentLogger struct{}
 
-func (quiet) Debug(...any)            {}
-func (quiet) Debugf(string, ...any)   {}
-func (quiet) Info(...any)             {}
-func (quiet) Infof(string, ...any)    {}
-func (quiet) Warning(...any)          {}
-func (quiet) Warningf(string, ...any) {}
-func (quiet) Error(...any)            {}
-func (quiet) Errorf(string, ...any)   {}
+func (silentLogger) Debug(...any)            {}
+func (silentLogger) Debugf(string, ...any)   {}
+func (silentLogger) Info(...any)             {}
+func (silentLogger) Infof(string, ...any)    {}
+func (silentLogger) Warning(...any)          {}
+func (silentLogger) Warningf(string, ...any) {}
+func (silentLogger) Error(...any)            {}
+func (silentLogger) Errorf(string, ...any)   {}
 
-func (quiet) Fatal(v ...any)                 { panic(fmt.Sprint(v...)) }
-func (quiet) Fatalf(format string, v ...any) { panic(fmt.Sprintf(format, v...)) }
-func (quiet) Panic(v ...any)                 { panic(fmt.Sprint(v...)) }
-func (quiet) Panicf(format string, v ...any) { panic(fmt.Sprintf(format, v...)) }
+func (silentLogger) Fatal(v ...any)                 { panic(fmt.Sprint(v...)) }
+func (silentLogger) Fatalf(format string, v ...any) { panic(fmt.Sprintf(format, v...)) }
+func (silentLogger) Panic(v ...any)                 { panic(fmt.Sprint(v...)) }
+func (silentLogger) Panicf(format string, v ...any) { panic(fmt.Sprintf(format, v...)) }

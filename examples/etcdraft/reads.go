@@ -13,7 +13,7 @@ import (
 // same instant share one ReadIndex request: raft confirms that this server is still the
 // leader, and returns the index that must be applied before the reads are answered.
 type reads struct {
-	asked   bool   // the newest reads are not part of a request yet
+	unsent  bool   // the newest reads are not part of a request yet
 	round   uint64 // the number of the newest request
 	waiting []waitingRead
 }
@@ -27,13 +27,13 @@ type waitingRead struct {
 
 func (s *Server) receiveRead(from node.ID, r rsm.Request) {
 	s.reads.waiting = append(s.reads.waiting, waitingRead{round: s.reads.round + 1, from: from, request: r})
-	s.reads.asked = true
+	s.reads.unsent = true
 }
 
 // askReads sends the request for the newest reads.
-func (s *Server) askReads() {
-	if s.reads.asked {
-		s.reads.asked = false
+func (s *Server) requestReadIndex() {
+	if s.reads.unsent {
+		s.reads.unsent = false
 		s.reads.round++
 		s.raft.ReadIndex(binary.BigEndian.AppendUint64(nil, s.reads.round))
 	}
@@ -73,5 +73,5 @@ func (s *Server) abandonReads() {
 	for _, r := range s.reads.waiting {
 		s.executor.Redirect(r.from, r.request, s.leader)
 	}
-	s.reads.waiting, s.reads.asked = nil, false
+	s.reads.waiting, s.reads.unsent = nil, false
 }

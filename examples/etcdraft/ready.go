@@ -10,7 +10,7 @@ import (
 // handleReady does the work that raft requests, until there is none left.
 func (s *Server) handleReady() {
 	s.propose()
-	s.askReads()
+	s.requestReadIndex()
 	for !s.installing() && s.raft.HasReady() {
 		ready := s.raft.Ready()
 		s.observe(ready)
@@ -71,7 +71,7 @@ func (s *Server) store(m *pb.Message) {
 // respond sends the responses of a storage message once its content is durable.
 func (s *Server) respond(m *pb.Message) {
 	for i := range m.Responses {
-		s.journal.promise(at(m.Responses, i))
+		s.journal.sendWhenDurable(at(m.Responses, i))
 	}
 }
 

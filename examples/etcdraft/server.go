@@ -17,10 +17,10 @@ const (
 
 // Server is a member of a cluster of etcd-io/raft. It implements node.Handler.
 type Server struct {
-	env      node.Env
-	config   Config
-	dice     dice
-	executor *rsm.Executor
+	env          node.Env
+	config       Config
+	seededReader seededReader
+	executor     *rsm.Executor
 
 	raft    *raft.RawNode
 	storage *raft.MemoryStorage // where raft reads the log
@@ -43,7 +43,7 @@ type Server struct {
 // New returns a server that applies committed commands to machine, which must be new.
 func New(env node.Env, config Config, machine rsm.StateMachine) *Server {
 	return &Server{
-		env: env, config: config, dice: dice{env},
+		env: env, config: config, seededReader: seededReader{env},
 		executor: rsm.NewExecutor(env, machine),
 		sending:  make(map[uint64]int),
 	}
@@ -51,7 +51,7 @@ func New(env node.Env, config Config, machine rsm.StateMachine) *Server {
 
 // Start implements node.Handler.
 func (s *Server) Start() {
-	defer s.dice.roll().done()
+	defer s.seededReader.override().done()
 	if err := s.boot(); err != nil {
 		s.env.Exit(err)
 		return
@@ -92,7 +92,7 @@ func (s *Server) boot() error {
 
 // Receive implements node.Handler.
 func (s *Server) Receive(from node.ID, m node.Message) {
-	defer s.dice.roll().done()
+	defer s.seededReader.override().done()
 	switch m := m.(type) {
 	case Message:
 		// An error means that the message can't be used, for example because its sender
@@ -111,7 +111,7 @@ func (s *Server) Receive(from node.ID, m node.Message) {
 
 // Timeout implements node.Handler.
 func (s *Server) Timeout(t node.Timer) {
-	defer s.dice.roll().done()
+	defer s.seededReader.override().done()
 	switch t {
 	case tickTimer:
 		s.env.SetTimer(tickTimer, s.config.Tick)
@@ -126,7 +126,7 @@ func (s *Server) Timeout(t node.Timer) {
 
 // Synced implements node.Handler.
 func (s *Server) Synced(_ node.Sync, err error) {
-	defer s.dice.roll().done()
+	defer s.seededReader.override().done()
 	if err != nil {
 		s.env.Exit(err) // after a failed sync, it is unknown what the disk holds
 		return
@@ -139,11 +139,11 @@ func (s *Server) Synced(_ node.Sync, err error) {
 // work ends every call. It handles the durable messages to the server itself, starts a
 // sync, and sets a timer if raft has more work.
 func (s *Server) work() {
-	for m, ok := s.journal.due(); ok; m, ok = s.journal.due() {
+	for m, ok := s.journal.nextDurable(); ok; m, ok = s.journal.nextDurable() {
 		_ = step(s.raft, m)
 	}
 	s.journal.wal.flush()
-	if len(s.batch) > 0 || s.reads.asked || !s.installing() && s.raft.HasReady() {
+	if len(s.batch) > 0 || s.reads.unsent || !s.installing() && s.raft.HasReady() {
 		s.env.SetTimer(readyTimer, 0)
 	}
 }

@@ -59,7 +59,7 @@ func (s *Server) snapshotSaved() {
 	} else if first, _ := s.storage.FirstIndex(); saved.index > first+s.config.SnapshotKeep {
 		s.exitOn(s.storage.Compact(saved.index - s.config.SnapshotKeep))
 	}
-	s.journal.rewrite(saved.snapshot, s.logBehind(saved.index))
+	s.journal.rewrite(saved.snapshot, s.entriesAfter(saved.index))
 }
 
 // restore replaces the state and the log by a snapshot. The snapshot of a new cluster
@@ -75,7 +75,7 @@ func (s *Server) restore(snap snapshot) error {
 }
 
 // logBehind returns the entries after an index.
-func (s *Server) logBehind(index uint64) (rest []entry) {
+func (s *Server) entriesAfter(index uint64) (rest []entry) {
 	last, _ := s.storage.LastIndex() // never fails
 	if last <= index {
 		return nil
@@ -93,9 +93,9 @@ func (s *Server) logBehind(index uint64) (rest []entry) {
 func (s *Server) checkSending() {
 	for _, id := range s.config.Servers {
 		peer := uint64(id)
-		if left, underWay := s.sending[peer]; underWay && left > 0 {
+		if left, inFlight := s.sending[peer]; inFlight && left > 0 {
 			s.sending[peer] = left - 1
-		} else if underWay {
+		} else if inFlight {
 			delete(s.sending, peer)
 			s.raft.ReportSnapshot(peer, raft.SnapshotFailure)
 		}

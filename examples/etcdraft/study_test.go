@@ -24,9 +24,9 @@ func TestWhy(t *testing.T) {
 		Why:       true,
 	})
 	for _, c := range []struct {
-		measure     comparison.Measure
-		part        string
-		least, most float64
+		measure   comparison.Measure
+		part      string
+		low, high float64
 	}{
 		{comparison.P50, "network", 39.99, 40.01},
 		{comparison.P50, "disk", 2.99, 3.01},
@@ -34,8 +34,8 @@ func TestWhy(t *testing.T) {
 		{comparison.LongestGap, "successful election", 40, 60}, // a pre-vote and a vote
 		{comparison.LongestGap, "unassigned", 0, 0},
 	} {
-		if got := results.Part(etcd, c.measure, c.part).Value; got < c.least || got > c.most {
-			t.Errorf("%s of %v is %v ms, want %v to %v", c.part, c.measure, got, c.least, c.most)
+		if got := results.Part(etcd, c.measure, c.part).Value; got < c.low || got > c.high {
+			t.Errorf("%s of %v is %v ms, want %v to %v", c.part, c.measure, got, c.low, c.high)
 		}
 	}
 }

@@ -72,11 +72,11 @@ func Run(n Node) error {
 
 // MainWAL runs a server that uses raft-wal, and keeps its whole log.
 func MainWAL(m *programs.Machine) error {
-	folder := filepath.Join(m.Folder(), "wal")
-	if err := os.MkdirAll(folder, 0o755); err != nil {
+	dir := filepath.Join(m.Folder(), "wal")
+	if err := os.MkdirAll(dir, 0o755); err != nil {
 		return err
 	}
-	d, err := wal.Open(folder, wal.WithSegmentSize(1<<20))
+	d, err := wal.Open(dir, wal.WithSegmentSize(1<<20))
 	if err != nil {
 		return err
 	}

@@ -16,11 +16,11 @@ import (
 )
 
 const (
-	greetEvery = 100 * time.Millisecond
-	deadAfter  = 500 * time.Millisecond
+	heartbeatInterval = 100 * time.Millisecond
+	deadAfter         = 500 * time.Millisecond
 )
 
-const greetTimer node.Timer = 0
+const heartbeatTimer node.Timer = 0
 
 // hello is a heartbeat.
 type hello struct{}
@@ -49,13 +49,13 @@ func (s *Server) Start() {
 	for i := range s.heard {
 		s.heard[i] = s.env.Now()
 	}
-	s.Timeout(greetTimer)
+	s.Timeout(heartbeatTimer)
 }
 
 // Timeout implements node.Handler.
 func (s *Server) Timeout(node.Timer) {
-	s.tell(hello{})
-	s.env.SetTimer(greetTimer, greetEvery)
+	s.broadcast(hello{})
+	s.env.SetTimer(heartbeatTimer, heartbeatInterval)
 }
 
 // Receive implements node.Handler.
@@ -83,7 +83,7 @@ func (s *Server) serve(from node.ID, r rsm.Request) {
 		s.executor.Read(from, r)
 	case s.executor.Admit(from, r):
 		s.executor.Apply(r)
-		s.tell(carriedOut{r})
+		s.broadcast(carriedOut{r})
 	}
 }
 
@@ -98,7 +98,7 @@ func (s *Server) primary() node.ID {
 }
 
 // tell sends a message to all other servers.
-func (s *Server) tell(m node.Message) {
+func (s *Server) broadcast(m node.Message) {
 	for _, id := range s.servers {
 		if id != s.env.ID() {
 			s.env.Send(id, m)

@@ -62,18 +62,18 @@ func crashAndRestart(t *testing.T, run program, requests int, options ...kgo.Opt
 	ctx, stop := context.WithTimeout(t.Context(), 3*time.Minute) // only if the test hangs
 	defer stop()
 
-	life, crash := context.WithCancel(ctx)
-	first := &process{life: life, crash: crash, requests: requests}
-	var lives sync.WaitGroup
-	lives.Go(func() { _ = run(life, invoice, append(options, kgo.Dialer(first.dial), kgo.RequestRetries(0))...) })
-	<-life.Done()
+	alive, crash := context.WithCancel(ctx)
+	first := &process{alive: alive, crash: crash, requests: requests}
+	var instances sync.WaitGroup
+	instances.Go(func() { _ = run(alive, invoice, append(options, kgo.Dialer(first.dial), kgo.RequestRetries(0))...) })
+	<-alive.Done()
 	require.NoError(t, ctx.Err(), "the program has not crashed")
-	lives.Go(func() {
+	instances.Go(func() {
 		err := run(ctx, invoice, options...)
 		assert.Error(t, ctx.Err(), "the program has ended by itself: %v", err)
 		stop()
 	})
-	defer lives.Wait()
+	defer instances.Wait()
 	defer stop()
 
 	b.Publish("orders", "last")
@@ -90,7 +90,7 @@ func crashAndRestart(t *testing.T, run program, requests int, options ...kgo.Opt
 
 // process is a life of the program as the broker sees it: from its crash on, nothing arrives.
 type process struct {
-	life  context.Context
+	alive context.Context
 	crash func()
 
 	mu       sync.Mutex
@@ -98,11 +98,11 @@ type process struct {
 }
 
 func (p *process) dial(_ context.Context, network, address string) (net.Conn, error) {
-	c, err := new(net.Dialer).DialContext(p.life, network, address)
+	c, err := new(net.Dialer).DialContext(p.alive, network, address)
 	if err != nil {
 		return nil, err
 	}
-	context.AfterFunc(p.life, func() { c.Close() })
+	context.AfterFunc(p.alive, func() { c.Close() })
 	return connection{c, p}, nil
 }
 
@@ -121,7 +121,7 @@ func (c connection) Write(request []byte) (int, error) {
 			c.crash()
 		}
 	}
-	if c.life.Err() != nil {
+	if c.alive.Err() != nil {
 		return 0, net.ErrClosed
 	}
 	return c.Conn.Write(request)

@@ -3,7 +3,7 @@ package vr
 import "slices"
 
 // help answers a server that has lost its state.
-func (s *Server) help(from int, m Recovery) {
+func (s *Server) receiveRecovery(from int, m Recovery) {
 	s.starts[from] = max(s.starts[from], m.Start)
 	if s.status != normal {
 		return

@@ -17,9 +17,9 @@ const (
 	tickLength            = 25 * time.Millisecond
 	// A server suspects the primary after this many ticks without a message, and a random
 	// number more. Until then it doesn't join a view change.
-	leastPatience = 5
+	minTimeoutTicks = 5
 	// mostEntries is how many entries a server is sent again at a time.
-	mostEntries = 256
+	maxEntries = 256
 )
 
 // startsFile holds how often the server has started.
@@ -48,15 +48,15 @@ type Server struct {
 	commit     int // entries known to be committed, all of which are applied
 	starts     []int
 
-	silent    int // ticks without the primary or, for the primary, without a majority
-	patience  int
-	suspects  bool   // the primary, and wants another view
-	proposed  uint64 // the highest view that it has proposed
-	proposals []*StartViewChange
-	logs      []*DoViewChange
-	responses []*RecoveryResponse
-	held      []int  // by each server in this view, as the primary knows
-	heard     []bool // since silent was last zero
+	silent       int // ticks without the primary or, for the primary, without a majority
+	timeoutTicks int
+	suspects     bool   // the primary, and wants another view
+	proposed     uint64 // the highest view that it has proposed
+	proposals    []*StartViewChange
+	logs         []*DoViewChange
+	responses    []*RecoveryResponse
+	held         []int  // by each server in this view, as the primary knows
+	heard        []bool // since silent was last zero
 }
 
 // New makes a server that replicates a state machine.
@@ -96,7 +96,7 @@ func (s *Server) Synced(_ node.Sync, err error) {
 	if s.starts[s.self] == 1 {
 		s.status = normal
 	}
-	s.rest()
+	s.resetTimeout()
 	s.Timeout(tick)
 }
 
@@ -119,10 +119,10 @@ func (s *Server) broadcast(m node.Message) {
 }
 
 // rest is called when the server sees that its view works.
-func (s *Server) rest() {
+func (s *Server) resetTimeout() {
 	s.silent = 0
 	s.suspects = false
-	s.patience = leastPatience + s.env.Rand().IntN(2*leastPatience)
+	s.timeoutTicks = minTimeoutTicks + s.env.Rand().IntN(2*minTimeoutTicks)
 	clear(s.proposals)
 	clear(s.heard)
 }
@@ -138,7 +138,7 @@ func (s *Server) Timeout(node.Timer) {
 		return
 	}
 	s.silent++
-	if s.silent > s.patience {
+	if s.silent > s.timeoutTicks {
 		s.silent = 0
 		s.suspect(max(s.view+1, s.proposed))
 	}
@@ -151,7 +151,7 @@ func (s *Server) Timeout(node.Timer) {
 	case s.leads():
 		for i := range s.servers {
 			if i != s.self {
-				s.prepare(i, s.held[i], min(len(s.log), s.held[i]+mostEntries))
+				s.prepare(i, s.held[i], min(len(s.log), s.held[i]+maxEntries))
 			}
 		}
 	}
@@ -174,21 +174,21 @@ func (s *Server) Receive(sender node.ID, m node.Message) {
 	}
 	switch m := m.(type) {
 	case Prepare:
-		s.prepared(from, m)
+		s.receivePrepare(from, m)
 	case PrepareOK:
-		s.acknowledged(from, m)
+		s.receivePrepareOK(from, m)
 	case GetState:
 		if s.leads() {
 			s.send(from, StartView{s.view, m.From, slices.Clip(s.log[m.From:]), s.commit})
 		}
 	case StartViewChange:
-		s.considered(from, m)
+		s.receiveStartViewChange(from, m)
 	case DoViewChange:
 		s.collect(from, m)
 	case StartView:
 		s.startView(m)
 	case Recovery:
-		s.help(from, m)
+		s.receiveRecovery(from, m)
 	}
 }
 
@@ -206,7 +206,7 @@ func (s *Server) request(from node.ID, r rsm.Request) {
 				s.prepare(i, len(s.log)-1, len(s.log))
 			}
 		}
-		s.count()
+		s.advanceCommit()
 	}
 }
 
@@ -215,7 +215,7 @@ func (s *Server) prepare(to, from, until int) {
 }
 
 // prepared handles entries, or a sign of life, from a primary.
-func (s *Server) prepared(from int, m Prepare) {
+func (s *Server) receivePrepare(from int, m Prepare) {
 	if m.View < s.view {
 		return
 	}
@@ -225,7 +225,7 @@ func (s *Server) prepared(from int, m Prepare) {
 		s.send(from, GetState{s.commit})
 		return
 	}
-	s.rest()
+	s.resetTimeout()
 	if have := len(s.log) - m.From; have >= 0 && have < len(m.Entries) {
 		s.log = append(s.log, m.Entries[have:]...)
 	}
@@ -234,7 +234,7 @@ func (s *Server) prepared(from int, m Prepare) {
 }
 
 // acknowledged counts what others hold.
-func (s *Server) acknowledged(from int, m PrepareOK) {
+func (s *Server) receivePrepareOK(from int, m PrepareOK) {
 	if m.View != s.view || !s.leads() {
 		return
 	}
@@ -246,13 +246,13 @@ func (s *Server) acknowledged(from int, m PrepareOK) {
 		}
 	}
 	if heard >= s.majority() {
-		s.rest()
+		s.resetTimeout()
 	}
-	s.count()
+	s.advanceCommit()
 }
 
 // count commits what a majority holds.
-func (s *Server) count() {
+func (s *Server) advanceCommit() {
 	s.held[s.self] = len(s.log)
 	held := slices.Sorted(slices.Values(s.held))
 	s.apply(held[len(held)-s.majority()])

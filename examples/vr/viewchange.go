@@ -22,9 +22,9 @@ func (s *Server) propose() {
 
 // considered handles a proposal. The server joins it if it has no primary itself, or if the
 // other is already in a later view and can't come back.
-func (s *Server) considered(from int, m StartViewChange) {
+func (s *Server) receiveStartViewChange(from int, m StartViewChange) {
 	s.proposals[from] = &m
-	alone := s.suspects || s.status == changing || !s.leads() && s.silent >= leastPatience
+	alone := s.suspects || s.status == changing || !s.leads() && s.silent >= minTimeoutTicks
 	if m.View > s.view && (alone || m.Current > s.view) && (!s.suspects || m.View > s.proposed) {
 		s.suspect(m.View)
 		s.propose()
@@ -69,7 +69,7 @@ func (s *Server) enter(view uint64) {
 	s.view = view
 	s.proposed = max(view, s.proposed)
 	s.status = changing
-	s.rest()
+	s.resetTimeout()
 	clear(s.logs)
 }
 
@@ -131,6 +131,6 @@ func (s *Server) adopt(view uint64, from int, log []rsm.Request, commit int) {
 	s.lastNormal = view
 	s.proposed = max(view, s.proposed)
 	s.status = normal
-	s.rest()
+	s.resetTimeout()
 	s.apply(commit)
 }

@@ -36,9 +36,9 @@ func TestPlainClose(t *testing.T) {
 	mustOpen(t, "db")
 }
 
-func mustOpen(t *testing.T, folder string) *pogreb.DB {
+func mustOpen(t *testing.T, dir string) *pogreb.DB {
 	t.Helper()
-	db, err := pogreb.Open(folder, &pogreb.Options{BackgroundSyncInterval: -1})
+	db, err := pogreb.Open(dir, &pogreb.Options{BackgroundSyncInterval: -1})
 	must(t, err)
 	return db
 }

@@ -19,8 +19,8 @@ func TestPlainTornWrite(t *testing.T) {
 
 // tear keeps only some bytes of the second entry, as a crash can.
 func tear(t *testing.T, kept int64) {
-	folder := t.TempDir()
-	s := follower(t, folder)
+	dir := t.TempDir()
+	s := follower(t, dir)
 	accept(t, s, 1)
 	first, err := os.Stat(s.LogPath())
 	must(t, err)
@@ -28,12 +28,12 @@ func tear(t *testing.T, kept int64) {
 	s.Stop()
 	must(t, os.Truncate(s.LogPath(), first.Size()+kept))
 
-	s = follower(t, folder)
+	s = follower(t, dir)
 	accept(t, s, 2)
 	accept(t, s, 3)
 	s.Stop()
 
-	s = follower(t, folder)
+	s = follower(t, dir)
 	defer s.Stop()
 	if n := len(s.LogEntries()); n != 3 {
 		t.Fatalf("acknowledged entries are lost: the log has %d of 3", n)
@@ -53,8 +53,8 @@ func TestPlainLateRequest(t *testing.T) {
 }
 
 // follower starts a server that sends nothing.
-func follower(t *testing.T, folder string) raft.Server {
-	s, err := raft.NewServer("follower", folder, raft.NewHTTPTransporter("/", time.Second), nil, nil, "")
+func follower(t *testing.T, dir string) raft.Server {
+	s, err := raft.NewServer("follower", dir, raft.NewHTTPTransporter("/", time.Second), nil, nil, "")
 	must(t, err)
 	s.SetElectionTimeout(time.Hour)
 	must(t, s.Start())

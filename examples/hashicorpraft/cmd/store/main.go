@@ -12,10 +12,10 @@ import (
 var (
 	number = flag.Int("number", 1, "of this server, counted from 1")
 	hosts  = flag.String("hosts", "localhost", "of all servers, with commas")
-	folder = flag.String("folder", ".", "for the data")
+	dir    = flag.String("folder", ".", "for the data")
 )
 
 func main() {
 	flag.Parse()
-	log.Fatal(hashicorpraft.Run(hashicorpraft.Node{Number: *number, Hosts: strings.Split(*hosts, ","), Folder: *folder}))
+	log.Fatal(hashicorpraft.Run(hashicorpraft.Node{Number: *number, Hosts: strings.Split(*hosts, ","), Folder: *dir}))
 }
