@@ -126,11 +126,11 @@ func (c *client) record(call *call, r reply) {
 	case call.f == "read" && call.key != nil && r.code == keyDoesNotExist:
 		r.outcome, r.value = linearizability.OutcomeOK, json.RawMessage("null")
 		call.unavailable = true
-		call.ignored = "Maelstrom ignores a read that returns error 20, although that error says that the key doesn't exist."
+		call.ignored = "Maelstrom ignores a read that returns error 20, even though that error asserts that the key does not exist."
 	case call.f == "read":
 		r.outcome = linearizability.OutcomeFailed // a read has no effect, so treat it as a definite failure
 	case r.outcome == linearizability.OutcomeFailed && c.spec.ignoresErrors:
-		call.ignored = "In this workload, Maelstrom assumes that a request with a definite error may have happened."
+		call.ignored = "In this workload, Maelstrom assumes that a request may have taken effect even if it returned a definite error."
 	}
 	if r.value == nil {
 		c.end(call, r, call.value)

@@ -146,7 +146,7 @@ func (c *cluster) step(index int, input []byte) process.Step {
 	}
 	c.bytes += len(s.Stdout) + len(s.Stderr)
 	if c.bytes > maxPrinted {
-		s.Err = cmp.Or(s.Err, fmt.Errorf("and the other nodes have printed more than %d MiB; print less, or lower --rate or --time-limit", maxPrinted>>20))
+		s.Err = cmp.Or(s.Err, fmt.Errorf("and the other nodes printed more than %d MiB in total; reduce their output, or lower --rate or --time-limit", maxPrinted>>20))
 	}
 	s.Err = cmp.Or(c.ctx.Err(), s.Err)
 	if c.records {

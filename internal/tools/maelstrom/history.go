@@ -53,7 +53,7 @@ func (c *client) begin(op operation) *call {
 func (c *client) end(call *call, r reply, result any) {
 	if r.late {
 		call.unavailable = true
-		call.ignored = "Maelstrom ignores a reply that comes after the client's timeout, unless it is only slightly late."
+		call.ignored = "Maelstrom ignores a reply that arrives after the client's timeout, unless it is only slightly late."
 		if call.recorded.Outcome == linearizability.OutcomeFailed { // the original process has moved on to other operations
 			call.process = c.newProcess()
 		}
@@ -89,8 +89,8 @@ func (c *call) String() string {
 	if c.key != nil {
 		what += fmt.Sprint(" on key ", c.key)
 	}
-	return fmt.Sprintf("line %d, %.4fs to %.4fs: %s asks %s: %s\n    %s",
-		c.line, c.recorded.Called.Seconds(), c.recorded.Ended.Seconds(), clientName(c.client), c.node, what, cmp.Or(c.answer, "needs no request"))
+	return fmt.Sprintf("line %d, %.4fs to %.4fs: %s → %s: %s\n    %s",
+		c.line, c.recorded.Called.Seconds(), c.recorded.Ended.Seconds(), clientName(c.client), c.node, what, cmp.Or(c.answer, "(no request needed)"))
 }
 
 // event is one line of the history: either the invocation or the completion of an operation.

@@ -42,19 +42,19 @@ func newMessage(src, dest string, body object) *message {
 // printed a line that ...".
 func parseMessage(line []byte) (*message, error) {
 	if len(line) == 0 {
-		return nil, errors.New("is empty. Maelstrom stops reading a node's output there. Print only one newline after each message")
+		return nil, errors.New("is empty. Maelstrom stops reading a node's output at an empty line, so print exactly one newline after each message")
 	}
 	var compact bytes.Buffer
 	if json.Compact(&compact, line) != nil || !utf8.Valid(line) {
 		if bytes.HasPrefix(line, []byte("{")) { // probably an indented message, two messages, or a printed dictionary
-			return nil, errors.New("is not one JSON object. Encode each message with a JSON library, without indentation, and print it with its newline in one call")
+			return nil, errors.New("is not a single JSON object. Encode each message with a JSON library, without indentation, and print the message and its newline in one call")
 		}
-		return nil, errors.New("is not JSON. Standard output is only for messages, one on each line. Print everything else to standard error")
+		return nil, errors.New("is not JSON. Standard output is reserved for messages, one per line. Print everything else to standard error")
 	}
 	envelope := fieldsOf(compact.Bytes())
 	body := fieldsOf(envelope["body"])
 	if body == nil {
-		return nil, errors.New(`has no object "body". A message looks like {"src":"n1","dest":"c1","body":{"type":"echo_ok"}}`)
+		return nil, errors.New(`has no "body" object. A message looks like {"src":"n1","dest":"c1","body":{"type":"echo_ok"}}`)
 	}
 	m := &message{src: text(envelope["src"]), dest: text(envelope["dest"]), body: envelope["body"], kind: text(body["type"])}
 	m.isReply = isInteger(body["in_reply_to"])
@@ -62,13 +62,13 @@ func parseMessage(line []byte) (*message, error) {
 	other, hasOther := otherField(envelope, "src", "dest", "body", "id")
 	switch {
 	case m.src == "":
-		return nil, errors.New(`has no "src". Set it to the node_id of the init message`)
+		return nil, errors.New(`has no "src" field. Set it to the node_id from the init message`)
 	case m.dest == "":
-		return nil, errors.New(`has no "dest". In a reply, set it to the "src" of the request`)
+		return nil, errors.New(`has no "dest" field. In a reply, set it to the request's "src"`)
 	case hasID && !isWholeNumber(id):
-		return nil, errors.New(`has an "id" that is not an integer. Leave it out`)
+		return nil, errors.New(`has a non-integer "id" field. Remove that field`)
 	case hasOther:
-		return nil, fmt.Errorf(`has the field %q beside "src", "dest" and "body". Move it into the body, or leave it out`, excerpt(other, 40))
+		return nil, fmt.Errorf(`has an unexpected top-level field %q. Move that field into "body", or remove it`, excerpt(other, 40))
 	}
 	return m, nil
 }

@@ -133,9 +133,9 @@ func validateFaults(schedule sim.Schedule, nodes int, limit time.Duration) error
 	for _, f := range schedule {
 		traits := sim.TraitsOf(f)
 		if start, _ := f.Window(); start > limit {
-			return fmt.Errorf("%q begins after the time limit; raise --time-limit", f)
+			return fmt.Errorf("%q starts after the time limit; increase --time-limit", f)
 		} else if traits.Affects == sim.PartDisk || traits.Affects == sim.PartClock || traits.Successor != "" || traits.Members != "" || traits.Does != "" {
-			return fmt.Errorf("%q doesn't apply to these nodes; use network faults, crash and pause", f)
+			return fmt.Errorf("%q is not supported for Maelstrom nodes; use network faults, crash or pause", f)
 		}
 	}
 	return cmp.Or(schedule.ValidateFor(nodes, 0), schedule.ValidateLimits(limit))

@@ -190,11 +190,11 @@ func (n *nodeHandler) send(line []byte) (input []byte) {
 	switch {
 	case err != nil:
 	case n.machine(m.src) == 0: // accept any known name, because a node may forward a message unchanged
-		err = fmt.Errorf(`has the "src" %q. Set it to the node_id of the init message`, excerpt(m.src, 40))
+		err = fmt.Errorf(`has an unknown "src", %q. Set it to the node_id from the init message`, excerpt(m.src, 40))
 	case m.dest == setupClient:
 		return n.handleSetupReply(m)
 	case n.machine(m.dest) == 0:
-		err = fmt.Errorf("is for %q, which doesn't exist. The nodes are %s, and the services %s", excerpt(m.dest, 40), excerpt(strings.Join(n.names, ", "), 60), strings.Join(serviceNames, ", "))
+		err = fmt.Errorf("is addressed to %q, which does not exist. The nodes are %s, and the services are %s", excerpt(m.dest, 40), excerpt(strings.Join(n.names, ", "), 60), strings.Join(serviceNames, ", "))
 	default:
 		n.env.Send(n.machine(m.dest), m)
 		return nil
@@ -215,12 +215,12 @@ func (n *nodeHandler) handleSetupReply(m *message) (input []byte) {
 	}
 	n.env.Note(m)
 	if want := fmt.Sprint(n.setup[0]["type"], "_ok"); m.kind != want || integer(m.fields()["in_reply_to"]) != int64(n.setupID) {
-		n.fail(answersSetup, "answered %s with\n  %s\nThe body must be\n  {\"type\":%q,\"in_reply_to\":%d}", n.setup[0]["type"], excerpt(m.body, 300), want, n.setupID)
+		n.fail(answersSetup, "replied to %s with\n  %s\nThe body must be\n  {\"type\":%q,\"in_reply_to\":%d}", n.setup[0]["type"], excerpt(m.body, 300), want, n.setupID)
 		return nil
 	}
 	if n.setup[0]["type"] == "topology" { // Maelstrom does not validate the schema of init_ok
 		if problem := problemOf(m.fields(), &message{kind: "topology"}, field{}); problem != "" {
-			n.fail(answersSetup, "answered topology with\n  %s\nIt has %s. A reply has this form:\n  %s", excerpt(m.body, 300), problem, formOf("topology", int64(n.setupID), field{}))
+			n.fail(answersSetup, "replied to topology with\n  %s\nThis reply has %s. A valid reply looks like this:\n  %s", excerpt(m.body, 300), problem, formOf("topology", int64(n.setupID), field{}))
 			return nil
 		}
 	}
@@ -230,11 +230,11 @@ func (n *nodeHandler) handleSetupReply(m *message) (input []byte) {
 
 func (n *nodeHandler) failSetup() {
 	kind := n.setup[0]["type"]
-	advice := "Reply to it, and flush standard output after each message."
+	advice := "Send a reply, and flush standard output after each message."
 	if len(n.partial) > 0 {
-		advice = "End each message with a newline. This has none:\n  " + excerpt(n.partial, 300)
+		advice = "End each message with a newline. This output is missing its newline:\n  " + excerpt(n.partial, 300)
 	}
-	n.fail(answersSetup, "did not answer %s within %d seconds. %s", kind, setupSeconds[kind], advice)
+	n.fail(answersSetup, "did not reply to %s within %d seconds. %s", kind, setupSeconds[kind], advice)
 }
 
 func (n *nodeHandler) failProgram(err error) {
@@ -243,11 +243,11 @@ func (n *nodeHandler) failProgram(err error) {
 	} else if _, ended := errors.AsType[process.Ended](err); ended {
 		n.fail(keepsRunning, "%v. A node must keep reading its standard input until the test ends.", err)
 	} else if _, stuck := errors.AsType[process.Stuck](err); stuck {
-		advice := "a sleep in it"
+		advice := "to sleep"
 		if !isModule(n.Bin) && !n.RealTime {
-			advice += ", or --real-time"
+			advice += ", unless you use --real-time"
 		}
-		n.fail(waits, "%v. Look for an endless loop. A loop that waits for another thread needs %s.", err, advice)
+		n.fail(waits, "%v. Look for an infinite loop. A loop that waits for another thread needs %s.", err, advice)
 	} else {
 		n.fail(noVerdict, "%v.", err)
 	}
@@ -261,7 +261,7 @@ func (n *nodeHandler) fail(invariant, format string, arguments ...any) {
 	}
 	detail := fmt.Sprintf("At %s, %s ", clock(n.world.Now()), n.name) + fmt.Sprintf(format, arguments...)
 	if n.last != nil {
-		detail += "\nThe last message that it got:\n  " + excerpt(n.last.String(), 300)
+		detail += "\nLast message received:\n  " + excerpt(n.last.String(), 300)
 	}
 	n.failure = &node.Violation{Invariant: invariant, Detail: detail + endOfLog(n.name, n.stderr)}
 }
@@ -278,7 +278,7 @@ func endOfLog(name string, log []byte) string {
 		return ""
 	}
 	lines := strings.Split(text, "\n")
-	return "\nThe end of the standard error of " + name + ":\n  " + strings.Join(lines[max(len(lines)-20, 0):], "\n  ")
+	return "\nLast lines of standard error from " + name + ":\n  " + strings.Join(lines[max(len(lines)-20, 0):], "\n  ")
 }
 
 // nodeInvariants is a lab.Invariants that ends the run as soon as a node fails.

@@ -136,21 +136,21 @@ func (o *Options) validate() error {
 	case err != nil:
 		return err
 	case len(o.ConsistencyModels) == 0:
-		return errors.New("--consistency-models: empty; want a model such as read-committed")
+		return errors.New("--consistency-models: empty value; want a model such as read-committed")
 	case clients < 1 || clients > maxClients:
-		return fmt.Errorf("--concurrency: %q is not a number of clients from 1 to %d, such as 10 or 2n", o.Concurrency, maxClients)
+		return fmt.Errorf("--concurrency: invalid value %q; want 1 to %d clients, such as 10 or 2n", o.Concurrency, maxClients)
 	case !(available >= 0 && available <= 1):
-		return fmt.Errorf("--availability: %q is neither total nor a number from 0 to 1", o.Availability)
+		return fmt.Errorf("--availability: invalid value %q; want total, or a fraction between 0 and 1", o.Availability)
 	case o.Rate*o.TimeLimit > maxOperations:
-		return fmt.Errorf("--rate: %g for %g seconds makes more than %d operations; want a lower rate or --time-limit", o.Rate, o.TimeLimit, maxOperations)
+		return fmt.Errorf("--rate: %g requests per second for %g seconds exceeds the limit of %d operations; lower --rate or --time-limit", o.Rate, o.TimeLimit, maxOperations)
 	case float64(len(o.Nemesis))*o.TimeLimit/o.NemesisInterval > maxFaults:
-		return fmt.Errorf("--nemesis-interval: %g makes more than %d faults; want a longer one", o.NemesisInterval, maxFaults)
+		return fmt.Errorf("--nemesis-interval: %g would generate more than %d faults; use a longer interval", o.NemesisInterval, maxFaults)
 	case o.Shrink < 0:
-		return fmt.Errorf("--shrink: %v is negative; 0s turns it off", o.Shrink)
+		return fmt.Errorf("--shrink: invalid value %v; want a positive duration, or 0s to disable shrinking", o.Shrink)
 	case o.StepLimit <= 0:
-		return fmt.Errorf("--cpu-limit: %v is not positive", o.StepLimit)
+		return fmt.Errorf("--cpu-limit: invalid value %v; want a positive duration", o.StepLimit)
 	case o.Replay != "" && o.Seeds > 1:
-		return errors.New("--replay: the file has one run; leave out --seeds and --test-count")
+		return errors.New("--replay: cannot be combined with --seeds or --test-count, because a replay file contains a single run")
 	}
 	return nil
 }
@@ -160,7 +160,7 @@ func (o *Options) validateNodes() error {
 		_, isClient := clientNumber(name)
 		isFileName := name != "" && !strings.ContainsFunc(name, func(r rune) bool { return r <= ' ' || r > '~' || strings.ContainsRune(`"/\:*?<>|&`, r) })
 		if isClient || !isFileName || slices.Contains(serviceNames, name) || slices.Contains(o.Nodes[:i], name) {
-			return fmt.Errorf("--nodes: %q can't be the name of a node; want different names such as n1,n2,n3", name)
+			return fmt.Errorf("--nodes: invalid node name %q; want distinct names such as n1,n2,n3", name)
 		}
 	}
 	return between("nodes", len(o.Nodes), 1, maxNodes)
@@ -169,7 +169,7 @@ func (o *Options) validateNodes() error {
 func oneOf(flag string, known []string, values ...string) error {
 	for _, value := range values {
 		if !slices.Contains(known, value) {
-			return fmt.Errorf("--%s: %q is unknown; %s", flag, value, names.Suggest(value, known))
+			return fmt.Errorf("--%s: unknown value %q; %s", flag, value, names.Suggest(value, known))
 		}
 	}
 	return nil
@@ -179,7 +179,7 @@ func between[T int | float64](flag string, value, low, high T) error {
 	if value >= low && value <= high {
 		return nil
 	}
-	return fmt.Errorf("--%s: %v is not between %v and %v", flag, value, low, high)
+	return fmt.Errorf("--%s: invalid value %v; want %v to %v", flag, value, low, high)
 }
 
 // clients returns the number of clients, or zero if Concurrency is invalid.

@@ -42,7 +42,7 @@ func findProgram(ctx context.Context, o *Options) (*program, error) {
 	}
 	switch {
 	case isModule(path) && o.RealTime:
-		return nil, errors.New("--real-time: a .wasm file always runs in virtual time; leave it out")
+		return nil, errors.New("--real-time: not supported for .wasm files, which always run in virtual time")
 	case isModule(path):
 		defer o.Working("compiling " + o.Bin)()
 		if p.module, err = process.Compile(p.command); err != nil {
@@ -50,7 +50,7 @@ func findProgram(ctx context.Context, o *Options) (*program, error) {
 		}
 		p.runner = func() process.Runner { return p.module }
 	case o.RealTime:
-		p.realTime = "you asked for it"
+		p.realTime = "--real-time was specified"
 	case process.CanTrace() != nil:
 		p.realTime = process.CanTrace().Error()
 	}
@@ -65,23 +65,23 @@ func isModule(path string) bool { return strings.EqualFold(filepath.Ext(path), "
 // and then PATH.
 func findFile(name string) (string, error) {
 	if name == "" {
-		return "", errors.New("missing; want the program of a node, such as ./node.py")
+		return "", errors.New("required; want the node's program, such as ./node.py")
 	}
 	info, err := os.Stat(name)
 	if err != nil || info.IsDir() {
 		if path, missing := exec.LookPath(name); missing == nil {
 			return filepath.Abs(path)
 		} else if err == nil {
-			return "", fmt.Errorf("%s is a folder; want a program", name)
+			return "", fmt.Errorf("%s is a directory; want a program", name)
 		}
-		return "", fmt.Errorf("%s doesn't exist", name)
+		return "", fmt.Errorf("%s does not exist", name)
 	}
 	path, err := filepath.Abs(name)
 	if err != nil || isModule(path) {
 		return path, err
 	}
 	if _, err := exec.LookPath(path); err != nil {
-		return "", fmt.Errorf("%s is not executable; type %s, or name its interpreter, as in --bin python3 %s", name, shell.Line("chmod", "+x", name), shell.Line(name))
+		return "", fmt.Errorf("%s is not executable; run %s, or specify its interpreter, as in --bin python3 %s", name, shell.Line("chmod", "+x", name), shell.Line(name))
 	}
 	return path, checkInterpreter(name)
 }
@@ -100,12 +100,12 @@ func checkInterpreter(name string) error {
 	switch {
 	case os.PathSeparator != '/' || bytes.ContainsRune(start, 0):
 	case !bytes.HasPrefix(line, []byte("#!")) || len(words) == 0:
-		return fmt.Errorf("%s doesn't say how to run it; begin it with a line such as #!/usr/bin/env python3", name)
+		return fmt.Errorf("%s has no shebang line; start the file with a line such as #!/usr/bin/env python3", name)
 	case bytes.HasSuffix(line, []byte("\r")):
 		return fmt.Errorf("the first line of %s ends with a carriage return; save the file with Unix line endings", name)
 	default:
 		if _, err := os.Stat(words[0]); err != nil {
-			return fmt.Errorf("the first line of %s names %q, which doesn't exist", name, words[0])
+			return fmt.Errorf("the first line of %s specifies the interpreter %q, which does not exist", name, words[0])
 		}
 	}
 	return nil

@@ -47,7 +47,7 @@ func (p *progress) String() string {
 func interruption(at time.Duration, p *progress) string {
 	text := fmt.Sprintf("The test was interrupted at %s, after %d messages.", clock(at), p.messages.Load())
 	if p.isSlow() {
-		text += "\nIt ran slower than real time. Each message and each timer of a node costs time here, so try --real-time."
+		text += "\nThe run was slower than real time. In virtual time, every message and timer adds overhead, so try --real-time."
 	}
 	return text
 }

@@ -159,13 +159,13 @@ func (r *run) warnings() []string {
 	if !r.differs.exists() {
 		return r.driver.warnings
 	}
-	title := "Two runs of this seed differ, so the seed doesn't repeat this run:\n"
+	title := "Two runs of this seed produced different output, so this run is not reproducible:\n"
 	if r.differs.seed != r.Seed {
-		title = fmt.Sprintf("Two runs of seed %d differ, so seed %d may not repeat this run either:\n", r.differs.seed, r.Seed)
+		title = fmt.Sprintf("Two runs of seed %d produced different output, so seed %d may not be reproducible either:\n", r.differs.seed, r.Seed)
 	}
 	return append(slices.Clip(r.driver.warnings), title+r.differs.text+
-		"\nThe program uses something outside the simulator, such as std::random_device, a shared file or a socket."+
-		"\nBoth runs were checked, but a failure can't be shrunk.")
+		"\nThe program depends on something outside the simulator, such as std::random_device, a shared file or a socket."+
+		"\nBoth runs were checked, but failures cannot be shrunk.")
 }
 
 // Text returns the human-readable report. The paint function adds colour to the verdict.
@@ -176,7 +176,7 @@ func (r *Report) Text(paint func(verdict string) string) string {
 	r.writeFigures(&b)
 	b.faults(r.Faults)
 	if r.RealTime != "" {
-		b.field("real time", "This run can't be repeated or shrunk: %s.", r.RealTime)
+		b.field("real time", "This run cannot be reproduced or shrunk: %s.", r.RealTime)
 	} else {
 		b.field("fingerprint", "%s after %.1f virtual seconds", r.Fingerprint, r.VirtualSeconds)
 	}
@@ -209,7 +209,7 @@ func (s *Summary) writeFigures(b *textBuilder) {
 	if s.Outcome == linearizability.VerdictOK {
 		b.field("checked", "the history is %s", s.Checked)
 	} else if s.Rest != "" {
-		b.field("checked", "apart from what follows, the history is %s", s.Rest)
+		b.field("checked", "apart from the violations below, the history is %s", s.Rest)
 	}
 	if s.Unexamined != "" {
 		b.field("not checked", "%s", s.Unexamined)
@@ -219,7 +219,7 @@ func (s *Summary) writeFigures(b *textBuilder) {
 	if stable := s.StableLatenciesMs; stable != nil {
 		b.field("stable latency", "median %.0f ms, p95 %.0f ms, p99 %.0f ms, max %.0f ms", stable["0.5"], stable["0.95"], stable["0.99"], stable["1"])
 	}
-	b.field("msgs-per-op", "%.2f between servers (%d sent, %d lost), %.2f in all", s.Messages.ServersPerOp, s.Messages.Servers, s.Messages.Lost, s.Messages.AllPerOp)
+	b.field("msgs-per-op", "%.2f between servers (%d sent, %d lost), %.2f in total", s.Messages.ServersPerOp, s.Messages.Servers, s.Messages.Lost, s.Messages.AllPerOp)
 }
 
 func (s *Summary) writeWarning(b *textBuilder) {
@@ -269,12 +269,12 @@ func (r *Report) writeShrunk(b *textBuilder) {
 	s := r.Shrunk
 	fmt.Fprintf(b, "\n%s\n", r.describeShrinking())
 	b.faults(s.Faults)
-	fmt.Fprintf(b, "\n%s: %s\n", s.Invariant, strings.Replace(s.Problem, " of history.jsonl ", " of shrunk/history.jsonl ", 1))
+	fmt.Fprintf(b, "\n%s: %s\n", s.Invariant, strings.Replace(s.Problem, " in history.jsonl ", " in shrunk/history.jsonl ", 1))
 	b.stricter(r.Stricter) // use the original run, which is what Maelstrom would see
 	if t := s.traffic; len(t.first) > 0 && len(t.first) <= maxShownEvents {
-		fmt.Fprintf(b, "The messages of this run:\n%s\n", printable(strings.Join(t.first, "\n")))
+		fmt.Fprintf(b, "Messages in this run:\n%s\n", printable(strings.Join(t.first, "\n")))
 	} else if len(t.lost) > 0 {
-		fmt.Fprintf(b, "The first lost messages of this run:\n%s\n", printable(strings.Join(t.lost, "\n")))
+		fmt.Fprintf(b, "First messages lost in this run:\n%s\n", printable(strings.Join(t.lost, "\n")))
 	}
 }
 
@@ -292,7 +292,7 @@ func (r *Report) writeCommands(b *textBuilder) {
 	if r.again() != "" && r.RealTime == "" && r.Differs == "" {
 		fmt.Fprintf(b, "To run it again: %s\n", r.again())
 		if r.Shrunk != nil && r.Folder != "" && r.againShrunk() != "" {
-			fmt.Fprintf(b, "To run the smallest again: %s\n", r.againShrunk())
+			fmt.Fprintf(b, "To run the shrunk version: %s\n", r.againShrunk())
 		}
 	}
 }
@@ -316,7 +316,7 @@ func (b *textBuilder) field(label, format string, arguments ...any) {
 
 func (b *textBuilder) stricter(reason string) {
 	if reason != "" {
-		fmt.Fprintf(b, "This is stricter than Maelstrom, which may pass it. %s\n", reason)
+		fmt.Fprintf(b, "This check is stricter than Maelstrom, which may pass this run. %s\n", reason)
 	}
 }
 
@@ -326,7 +326,7 @@ func (b *textBuilder) faults(all []string) {
 		b.field("fault", "%s", strings.ReplaceAll(f, "the other servers", "the other nodes")) // use Maelstrom's term
 	}
 	if len(all) > maxShown {
-		b.field("", "and %d more; --json prints all", len(all)-maxShown)
+		b.field("", "and %d more; use --json to list them all", len(all)-maxShown)
 	}
 }
 

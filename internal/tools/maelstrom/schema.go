@@ -84,7 +84,7 @@ func stepOf(write string, isValue func(json.RawMessage) bool) func(json.RawMessa
 
 // anotherTransaction is the problem reported for a reply whose steps do not match the request. It
 // is the only schema problem that is always a violation, rather than just an unknown outcome.
-const anotherTransaction = "other steps than the request"
+const anotherTransaction = "different steps from the request"
 
 // problemOf validates the body of a reply. It returns "" if the body is valid, and otherwise a
 // phrase that completes the sentence "the reply has ...".
@@ -95,18 +95,18 @@ func problemOf(body fields, request *message, want field) string {
 	case text(body["type"]) != request.kind+"_ok":
 		return "the wrong type"
 	case want.name != "" && !has:
-		return fmt.Sprintf("no field %q", want.name)
+		return fmt.Sprintf("no %q field", want.name)
 	case want.name != "" && !want.valid(value):
-		return fmt.Sprintf("a wrong kind of value in %q", want.name)
+		return fmt.Sprintf("a value of the wrong type in %q", want.name)
 	case hasID && !isWholeNumber(id):
-		return `a "msg_id" that is not an integer. Leave it out`
+		return `a non-integer "msg_id" field. Remove that field`
 	}
 	allowed := []string{"type", "in_reply_to", "msg_id"}
 	if want.name != "" {
 		allowed = append(allowed, want.name)
 	}
 	if name, found := otherField(body, allowed...); found {
-		return fmt.Sprintf("the field %q, which it must not have", excerpt(name, 40))
+		return fmt.Sprintf("an unexpected %q field", excerpt(name, 40))
 	}
 	if want.name == "txn" && !completesTransaction(value, request.fields()["txn"]) {
 		return anotherTransaction

@@ -109,7 +109,7 @@ func (s *services) staleResponseDuring(calls []*call) string {
 			}
 			service := a.request.dest
 			if a.got != nil && !askedAgain[[2]string{service, a.key}] {
-				return fmt.Sprintf("\nAt %.4fs, %s gave %s a stale answer. %s\n  request:           %s\n  answer:            %s\n  with newest value: %s",
+				return fmt.Sprintf("\nAt %.4fs, %s sent %s a stale reply. %s\n  request:           %s\n  reply:             %s\n  up-to-date reply:  %s",
 					a.at.Seconds(), service, c.node, weaknesses[service], excerpt(a.request.body, 200), excerpt(a.got, 200), excerpt(a.want, 200))
 			}
 			askedAgain[[2]string{service, a.key}] = true
@@ -119,8 +119,8 @@ func (s *services) staleResponseDuring(calls []*call) string {
 }
 
 var weaknesses = map[string]string{
-	"seq-kv": "It may do that: a node is only sure to see what came before its own last change of any key.",
-	"lww-kv": "It may do that at any time, and may lose writes.",
+	"seq-kv": "This is allowed: a node is guaranteed to see only the changes that precede its own most recent write to any key.",
+	"lww-kv": "This service may return stale data at any time, and may lose writes.",
 }
 
 func (s *services) answer(service, client string, request fields) (reply object) {

@@ -21,7 +21,7 @@ func (t *test) shrink(r *run) *run {
 		invariant == answersRequests || invariant == available && t.availability() < 1: // a short run could fail by chance
 		return nil
 	}
-	defer t.Working("looking for a smaller run that fails too")()
+	defer t.Working("shrinking the failing run")()
 	ctx, cancel := context.WithTimeout(t.ctx, t.Shrink)
 	defer cancel()
 	best, _, err := lab.Shrink(ctx, t.guess(ctx, r), t.scenario(nil), t.protocol(t.Options, t.program.runner, nil), lab.Budget{}, nil)

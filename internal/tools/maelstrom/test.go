@@ -132,7 +132,7 @@ func (t *test) readReplay() error {
 	}
 	t.releasedMix = !strings.HasSuffix(r.Scenario, secondMix)
 	if r.Protocol != protocolName || r.Scenario != t.scenarioName() || r.Servers > len(t.Nodes) || r.Config != nil {
-		return fmt.Errorf("%s is from a test with other flags; use the command in its results.txt", t.Replay)
+		return fmt.Errorf("%s was written by a test with different flags; use the command in that test's results.txt", t.Replay)
 	}
 	t.replay, t.Seed = &r, r.Seed
 	return validateFaults(r.Schedule, r.Servers, 2*time.Hour)

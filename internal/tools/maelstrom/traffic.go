@@ -78,10 +78,10 @@ func (c *cluster) observe(e *sim.Event) {
 	case sim.Dropped:
 		t.drops = append(t.drops, drop{e.At, m})
 		if t.clients > 0 && len(t.first) <= maxShownEvents {
-			t.first = append(t.first, line(" is lost"))
+			t.first = append(t.first, line(" (lost)"))
 		}
 		if t.clients > 0 && len(t.lost) < maxShownEvents/4 {
-			t.lost = append(t.lost, line(" is lost"))
+			t.lost = append(t.lost, line(" (lost)"))
 		}
 	}
 }
@@ -95,8 +95,8 @@ func (c *cluster) log(at time.Duration, text string) {
 func (c *cluster) storm() error {
 	n := float64(len(c.names))
 	if limit := 50_000 + int(4*c.Rate*n*n); c.traffic.inSecond > limit {
-		return fmt.Errorf("and the other nodes sent more than %d messages within a second. Messages seem to cause ever more messages. "+
-			"Pass on only what is new to a node, and don't reply to replies", limit)
+		return fmt.Errorf("and the other nodes sent more than %d messages in one second, which suggests a message storm. "+
+			"Forward only values that are new to a node, and do not reply to replies", limit)
 	}
 	return nil
 }

@@ -37,7 +37,7 @@ func (d *driver) Check(end workload.End) workload.Findings {
 		return found
 	}
 	if len(d.calls) == 0 {
-		d.undecided = "No client made an operation, so nothing was checked. Raise --rate or --time-limit."
+		d.undecided = "The clients performed no operations, so nothing was checked. Increase --rate or --time-limit."
 		return found
 	}
 	d.events()
@@ -80,7 +80,7 @@ func (d *driver) violation() *finding {
 func (f *finding) show(witnesses ...*call) *finding {
 	f.witnesses = witnesses
 	if len(witnesses) > 0 {
-		f.listing = "\nThese operations of history.jsonl show it:"
+		f.listing = "\nThese operations in history.jsonl demonstrate the violation:"
 	}
 	for i, c := range witnesses {
 		f.At = max(f.At, c.recorded.Ended)

@@ -60,11 +60,11 @@ func (d *driver) checkCommittedOffsets() *finding {
 			if r.offset < j.from || r.offset >= j.to {
 				continue
 			}
-			detail := fmt.Sprintf("%s said that offset %d of key %q is committed, but no client had committed offset %d or a later one. A consumer that begins there skips that record.",
+			detail := fmt.Sprintf("%s reported offset %d of key %q as committed, but no client had committed offset %d or higher. A consumer that resumes from the reported offset skips that record.",
 				j.assign.node, j.to, j.key, r.offset)
 			f := &finding{
 				Violation: workload.Violation{Invariant: commitsAreReal, Detail: detail},
-				stricter:  "Maelstrom states this rule, but doesn't check it.", focus: j.assign.recorded.Ended,
+				stricter:  "Maelstrom documents this rule, but does not check it.", focus: j.assign.recorded.Ended,
 			}
 			return f.show(d.callsInLines([]int{r.send.line, j.assign.line})...)
 		}
@@ -100,7 +100,7 @@ func (c *client) noteCommit(poll *call, keys []string, r reply) {
 }
 
 func (c *client) describeRejection(commit *request) *finding {
-	detail := fmt.Sprintf("At %s, %s refused a commit:\n  %s\ngot\n  %s\nMaelstrom then drops the poll before it from its history, and reports that the next poll skips records. Retry the commit inside the node.",
+	detail := fmt.Sprintf("At %s, %s rejected a commit. The request\n  %s\nreceived the reply\n  %s\nMaelstrom then omits the preceding poll from its history, and reports that the next poll skips records. Retry the commit inside the node.",
 		clock(commit.sent), commit.dest, excerpt(commit.String(), 300), excerpt(commit.answer, 300))
 	return &finding{Violation: workload.Violation{Invariant: commitsSucceed, At: c.Now(), Detail: detail}, focus: commit.sent}
 }

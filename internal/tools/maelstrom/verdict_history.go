@@ -37,11 +37,11 @@ func (d *driver) checkHistory() {
 			d.explain(r, withNulls, level)
 			return
 		case linearizability.VerdictUnknown:
-			d.undecide(fmt.Sprintf("It is not known whether the history is %s: %s.", r.Promise, d.inRunTerms(r.Reason)))
+			d.undecide(fmt.Sprintf("Could not determine whether the history is %s: %s.", r.Promise, d.inRunTerms(r.Reason)))
 		default:
 			held = append(held, r.Promise)
 			if d.Workload == "kafka" && r.Unexamined != "" {
-				d.undecide("Maelstrom requires that some poll returns each acknowledged record, but " + r.Unexamined + ".")
+				d.undecide("Maelstrom requires every acknowledged record to be returned by a poll, but " + r.Unexamined + ".")
 			}
 		}
 	}
@@ -85,8 +85,8 @@ func (d *driver) checkNewKeys() (*finding, view) {
 				continue
 			}
 			if first == nil {
-				detail := fmt.Sprintf("A transaction read %s from key %s, which no client writes. A read of a key without a value must return null.", step[2], step[1])
-				first = &finding{Violation: workload.Violation{Invariant: newKeysAreNull, Detail: detail}, stricter: "Maelstrom states this rule, but doesn't check it."}
+				detail := fmt.Sprintf("A transaction read %s from key %s, but no client writes that value. Reading a key that has no value must return null.", step[2], step[1])
+				first = &finding{Violation: workload.Violation{Invariant: newKeysAreNull, Detail: detail}, stricter: "Maelstrom documents this rule, but does not check it."}
 				first.show(c)
 			}
 			steps[i][2] = json.RawMessage("null")
@@ -130,11 +130,11 @@ func (d *driver) explainUnreadable(err error) {
 	problem := strings.TrimPrefix(err.Error(), "-: ") // remove the file name that stands for standard input
 	calls := d.callsInLines([]int{userfile.LineOf(err)})
 	if len(calls) == 0 || !calls[0].succeeded() || calls[0].f != "read" && calls[0].f != "txn" {
-		d.undecide("The history can't be checked: " + problem)
+		d.undecide("The history cannot be checked: " + problem)
 		return
 	}
 	f := &finding{stricter: calls[0].ignored}
-	f.Invariant, f.Detail = d.spec.promise, "A read returned a kind of value that no client writes: "+problem+"."
+	f.Invariant, f.Detail = d.spec.promise, "A read returned a type of value that no client writes: "+problem+"."
 	d.add(f.show(calls[0]))
 }
 
@@ -175,7 +175,7 @@ func (d *driver) stricterAnomaly(a check.Anomaly, v view) string {
 	if err != nil || slices.ContainsFunc(r.Anomalies, func(a check.Anomaly) bool { return a.Name == "lost" }) {
 		return ""
 	}
-	return "Maelstrom needs a value only in the last of all reads, not in the final read of every node."
+	return "Maelstrom requires a value to appear only in the very last read, not in every node's final read."
 }
 
 // checkWithoutIgnored determines whether a violation depends on results that Maelstrom ignores, and

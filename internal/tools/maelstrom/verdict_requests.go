@@ -55,10 +55,10 @@ func (d *driver) noteMalformed(q *request, answer *message, problem string, want
 		return *first
 	}
 	f := &finding{Violation: workload.Violation{Invariant: wellFormedReply, At: d.Now(), Detail: fmt.Sprintf(
-		"At %s, a reply of %s has %s.\nThe request:\n  %s\nThe reply:\n  %s\nA reply has this form:\n  %s",
+		"At %s, a reply from %s has %s.\nThe request:\n  %s\nThe reply:\n  %s\nA valid reply looks like this:\n  %s",
 		clock(d.Now()), q.dest, problem, excerpt(q.body, 300), excerpt(answer.body, 300), formOf(q.kind, q.id, want))}}
 	if problem == anotherTransaction {
-		f.stricter = "Maelstrom doesn't compare the steps of a reply with those of its request."
+		f.stricter = "Maelstrom does not compare the steps in a reply with those in the request."
 	} else {
 		d.malformed = append(d.malformed, f)
 	}
@@ -85,13 +85,13 @@ func (d *driver) checkRequests(faults sim.Schedule) *finding {
 			return t.malformed
 		}
 		q := t.example
-		detail := fmt.Sprintf("No request of the type %s succeeded, out of %d. For example,\n  %s\ngot\n  %s%s",
+		detail := fmt.Sprintf("No %s request succeeded, out of %d sent. For example,\n  %s\nreceived\n  %s%s",
 			kind, t.requested, excerpt(q.String(), 300), excerpt(q.answer, 300), d.explainTimeout(q))
 		switch {
 		case mayBeUnlucky:
-			d.undecide(detail + "\nMaelstrom fails such a run. With so few requests it may be bad luck, so raise --rate or --time-limit.")
+			d.undecide(detail + "\nMaelstrom would fail this run. With so few requests, this may be due to chance, so increase --rate or --time-limit.")
 		case len(faults) > 0:
-			d.undecide(detail + "\nMaelstrom fails such a run. To see whether the faults are the reason, run it without them.")
+			d.undecide(detail + "\nMaelstrom would fail this run. To find out whether the faults are the cause, run the test without them.")
 		default:
 			return &finding{Violation: workload.Violation{Invariant: answersRequests, Detail: detail}, focus: q.sent}
 		}
@@ -121,10 +121,10 @@ func (d *driver) checkAvailability(faults sim.Schedule) *finding {
 	} else if first.request.malformed != nil {
 		return first.request.malformed
 	}
-	detail := fmt.Sprintf("Only %d of %d operations succeeded in time, but %.6g %% must. The first that did not:\n  %v%s",
+	detail := fmt.Sprintf("Only %d of %d operations succeeded in time, but %.6g %% are required. The first unsuccessful operation:\n  %v%s",
 		succeeded, all, 100*wanted, first, d.explainTimeout(first.request))
 	if first.succeeded() && first.request.kind == "commit_offsets" {
-		detail += "\nMaelstrom counts a poll only if its commit succeeds too, but the commit got\n  " + excerpt(first.request.answer, 300)
+		detail += "\nMaelstrom counts a poll as successful only if its commit also succeeds, but the commit received\n  " + excerpt(first.request.answer, 300)
 	}
 	return &finding{
 		Violation: workload.Violation{Invariant: available, At: first.recorded.Ended, Detail: detail},
@@ -140,9 +140,9 @@ func (d *driver) explainTimeout(q *request) string {
 	case q.timedOutAt == 0:
 		return ""
 	case q.lateReply != nil:
-		return fmt.Sprintf("\nThe reply came after the client's timeout of %v:\n  %s", d.timeout(), excerpt(q.lateReply.body, 300))
+		return fmt.Sprintf("\nThe reply arrived after the client's timeout of %v:\n  %s", d.timeout(), excerpt(q.lateReply.body, 300))
 	case q.stray != nil:
-		return fmt.Sprintf("\nA reply needs the msg_id of its request in in_reply_to, here the integer %d. While the client waited, it got this instead:\n  %s",
+		return fmt.Sprintf("\nA reply's in_reply_to field must contain the request's msg_id, in this case the integer %d. The client received this message instead:\n  %s",
 			q.id, excerpt(q.stray.String(), 300))
 	}
 	return endOfLog(q.dest, d.cluster.stderrOf(q.dest, q.timedOutAt))
@@ -153,22 +153,22 @@ func (d *driver) explainTimeout(q *request) string {
 func (d *driver) warn(faults sim.Schedule) {
 	for _, f := range d.malformed {
 		if !slices.Contains(d.findings, f) {
-			d.warnings = append(d.warnings, "A malformed reply counts as no reply.\n"+f.Detail)
+			d.warnings = append(d.warnings, "A malformed reply is treated as no reply.\n"+f.Detail)
 		}
 	}
 	isAboutReplies := func(f *finding) bool { return f.Invariant == answersRequests || f.Invariant == available }
 	if q := d.firstTimeout; q != nil && len(faults) == 0 && !slices.ContainsFunc(d.findings, isAboutReplies) {
-		d.warnings = append(d.warnings, "This request got no reply in time, although there was no fault:\n  "+excerpt(q.String(), 300)+d.explainTimeout(q))
+		d.warnings = append(d.warnings, "This request timed out, although no faults were injected:\n  "+excerpt(q.String(), 300)+d.explainTimeout(q))
 	}
 	isMaelstroms := func(f *finding) bool { return f.stricter == "" }
 	if d.undecided != "" && len(d.findings) > 0 && !slices.ContainsFunc(d.findings, isMaelstroms) {
 		d.warnings = append(d.warnings, d.undecided) // otherwise the report would imply that Maelstrom passes the run
 	}
 	if ids := d.unsortableIDs(); ids != "" {
-		d.warnings = append(d.warnings, "Maelstrom's checker compares IDs by size, and has no verdict on "+ids+". Return only strings, or only numbers.")
+		d.warnings = append(d.warnings, "Maelstrom's checker sorts the IDs, and cannot compare "+ids+". Return only strings, or only numbers.")
 	}
 	if d.Workload == "lin-kv" && d.clients()%(2*len(d.Nodes)) != 0 {
-		d.warnings = append(d.warnings, "Maelstrom runs lin-kv only with a multiple of two clients for each node. Add --concurrency 2n.")
+		d.warnings = append(d.warnings, "Maelstrom requires the number of lin-kv clients to be a multiple of twice the node count. Add --concurrency 2n.")
 	}
 }
 

@@ -30,7 +30,7 @@ type workloadSpec struct {
 	unchecked map[string]string
 }
 
-const unwrittenValues = "Maelstrom doesn't check that a client has written each value that is read."
+const unwrittenValues = "Maelstrom does not check that every value read was written by a client."
 
 // operation is a planned client operation.
 type operation struct {

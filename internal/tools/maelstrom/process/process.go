@@ -90,10 +90,10 @@ const (
 	maxOutput = 64 << 20
 )
 
-var errFlood = Stuck(fmt.Sprintf("printed more than %d MiB without waiting", maxOutput>>20))
+var errFlood = Stuck(fmt.Sprintf("printed more than %d MiB without blocking", maxOutput>>20))
 
 func loops(limit time.Duration) Stuck {
-	return Stuck(fmt.Sprintf("computed for %v without waiting", limit))
+	return Stuck(fmt.Sprintf("ran for %v without blocking", limit))
 }
 
 // spinDelay returns the virtual time charged for a poll, given the number of consecutive polls that

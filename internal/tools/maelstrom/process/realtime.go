@@ -90,7 +90,7 @@ func (c *child) start() error {
 		c.kill, err = startGroup(cmd)
 	}
 	if err != nil {
-		return fmt.Errorf("can't start %s: %w", c.Path, err)
+		return fmt.Errorf("cannot start %s: %w", c.Path, err)
 	}
 	c.cmd, c.input = cmd, make(chan []byte, 1<<16)
 	go func() {
@@ -109,7 +109,7 @@ func (c *child) err() error {
 	select {
 	case <-c.ended:
 		if state := c.cmd.ProcessState; state.ExitCode() < 0 {
-			return Ended(fmt.Sprintf("was ended (%v)", state))
+			return Ended(fmt.Sprintf("was terminated (%v)", state))
 		}
 		return exited(c.cmd.ProcessState.ExitCode())
 	default:

@@ -327,7 +327,7 @@ func (p *traced) remove(tid int, status unix.WaitStatus) {
 	if tid == p.group {
 		p.ending = exited(status.ExitStatus())
 		if status.Signaled() {
-			p.ending = Ended(fmt.Sprintf("was ended by the signal %s (%v)", unix.SignalName(status.Signal()), status.Signal()))
+			p.ending = Ended(fmt.Sprintf("was terminated by signal %s (%v)", unix.SignalName(status.Signal()), status.Signal()))
 		}
 	}
 	for _, other := range p.threads {

@@ -185,7 +185,7 @@ func (p *traced) futex(t *thread, at, operation uint64, value uint32, timeout, o
 		}
 		t.setResult(int64(count))
 	default:
-		p.err = fmt.Errorf("uses the futex operation %d, which virtual time doesn't support; add --real-time", operation)
+		p.err = fmt.Errorf("uses futex operation %d, which is not supported in virtual time; add --real-time", operation)
 	}
 }
 

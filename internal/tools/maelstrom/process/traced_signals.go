@@ -63,7 +63,7 @@ func (p *traced) callOnProcesses(t *thread, a, b, c, d uint64) {
 		signal := unix.Signal(t.word32(b + 8))
 		t.timerIsAlarm = b == 0 || signal == unix.SIGALRM
 		if !t.timerIsAlarm && signal != unix.SIGVTALRM && signal != unix.SIGPROF {
-			p.err = errors.New("uses timer_create without SIGALRM, which virtual time doesn't support; add --real-time")
+			p.err = errors.New("uses timer_create with a signal other than SIGALRM, which is not supported in virtual time; add --real-time")
 		}
 	case unix.SYS_TIMER_SETTIME:
 		t.put(d, [4]int64{})

@@ -60,7 +60,7 @@ var CanTrace = sync.OnceValue(func() error {
 			return unix.Close(fd)
 		}
 	}
-	return fmt.Errorf("this system doesn't allow tracing (%w)", err)
+	return fmt.Errorf("this system does not allow tracing (%w)", err)
 })
 
 // ignoreStops sets SA_NOCLDSTOP, so that the kernel does not send us SIGCHLD at every ptrace stop.
@@ -168,7 +168,7 @@ func (p *traced) start() error {
 	})
 	unix.RawSyscall(unix.SYS_PERSONALITY, original, 0, 0)
 	if err != nil {
-		return fmt.Errorf("can't start %s: %w", p.Path, err)
+		return fmt.Errorf("cannot start %s: %w", p.Path, err)
 	}
 	t := &thread{image: p.newImage(pid), tid: pid}
 	p.group, p.threads = pid, []*thread{t}
@@ -196,7 +196,7 @@ func (p *traced) installFilter(t *thread) error {
 	t.getRegisters()
 	saved, code := t.regs, t.get(t.regs.Rip, 2)
 	if saved.Cs != 0x33 {
-		return errors.New("the program is not for amd64")
+		return errors.New("the program is not built for amd64")
 	}
 	program := (saved.Rsp - 2048) &^ 15 // unused stack space
 	t.put(program, [2]uint64{uint64(len(filter)), program + 16})

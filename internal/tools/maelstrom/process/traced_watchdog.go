@@ -156,7 +156,7 @@ func (w *watchdog) check() {
 	case used.excess > w.StepLimit || time.Duration(w.checks)*checkInterval > w.StepLimit+5*time.Minute:
 		w.err = loops(w.StepLimit)
 	case time.Duration(w.asleep)*checkInterval > w.StepLimit:
-		w.err = errors.New("waits for something outside the simulator, such as a lock on a file or a full pipe; add --real-time")
+		w.err = errors.New("is blocked on something outside the simulator, such as a file lock or a full pipe; add --real-time")
 	default:
 		return
 	}

@@ -59,7 +59,7 @@ func Compile(c Command) (*Module, error) {
 	}
 	if err != nil {
 		m.Release()
-		return nil, fmt.Errorf("%s is not a module for wasip1: %w", c.Path, err)
+		return nil, fmt.Errorf("%s is not a wasip1 module: %w", c.Path, err)
 	}
 	return m, nil
 }
