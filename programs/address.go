@@ -9,10 +9,10 @@ import (
 	"quorumlab/node"
 )
 
-// firstClient is the ID of C1.
+// firstClient is the machine ID of the first client, C1.
 const firstClient = 1001
 
-// addressOf returns the address of a machine: 10.0.0.1 for S1, and 10.0.1.1 for C1.
+// addressOf returns a machine's IP address, such as 10.0.0.1 for S1 or 10.0.1.1 for C1.
 func addressOf(id node.ID) netip.Addr {
 	if id < firstClient {
 		return netip.AddrFrom4([4]byte{10, 0, 0, byte(id)})
@@ -20,7 +20,8 @@ func addressOf(id node.ID) netip.Addr {
 	return netip.AddrFrom4([4]byte{10, 0, 1, byte(id - firstClient + 1)})
 }
 
-// machineAt returns the machine with an address.
+// machineAt returns the ID of the machine with the given IP address. It is the inverse of
+// addressOf.
 func machineAt(a netip.Addr) (node.ID, bool) {
 	if !a.Is4() {
 		return 0, false
@@ -36,7 +37,8 @@ func machineAt(a netip.Addr) (node.ID, bool) {
 	return 0, false
 }
 
-// lookUp finds the address of a host name. The name of a program leads to its first machine.
+// lookUp resolves a host name to an IP address. A program name resolves to the first machine that
+// runs the program.
 func (l layout) lookUp(name string) (netip.Addr, bool) {
 	name = strings.ToLower(strings.TrimSuffix(name, "."))
 	if ids := l.named(name); ids != nil {
@@ -61,13 +63,13 @@ func (l layout) lookUp(name string) (netip.Addr, bool) {
 	return netip.Addr{}, false
 }
 
-// packAddress puts an address in front of data.
+// packAddress returns data prefixed with a 6-byte encoding of an IPv4 address and port.
 func packAddress(a netip.AddrPort, data []byte) []byte {
 	b := a.Addr().As4()
 	return append([]byte{b[0], b[1], b[2], b[3], byte(a.Port() >> 8), byte(a.Port())}, data...)
 }
 
-// unpackAddress returns the address in front of data.
+// unpackAddress splits the result of packAddress into the address and the data.
 func unpackAddress(b []byte) (netip.AddrPort, []byte) {
 	return netip.AddrPortFrom(netip.AddrFrom4([4]byte(b[:4])), uint16(b[4])<<8|uint16(b[5])), b[6:]
 }

@@ -12,13 +12,14 @@ import (
 	"quorumlab/node"
 )
 
-// assertions receives the calls of package expect.
+// assertions handles the assertions that programs make through package expect.
 type assertions struct {
 	kernel  *kernel
-	reached map[string]bool // what the test has been told
+	reached map[string]bool // assertions already reported to the test, and whether each has ever held
 }
 
-// do reports a record for the calling machine. The invariant belongs to none.
+// do reports a record on behalf of the calling machine. Calls from Cluster.Invariant belong to no
+// machine, and use incarnation 0.
 func (a *assertions) do(r record) {
 	r.Life = labMachine()
 	a.kernel.do(r)
@@ -54,8 +55,9 @@ func (a *assertions) Leads(term uint64, leading bool) {
 	}
 }
 
-// panics ends the run, because the calling goroutine has panicked. What its program printed before
-// still reaches the report.
+// panics handles an unrecovered panic in the calling goroutine. It fails the run, unless
+// RestartAfterPanic applies. Output that the program printed before the panic still appears in the
+// report.
 func (k *kernel) panics(value any) {
 	inc, stack := k.current(), string(debug.Stack())
 	if at := strings.Index(stack, "\npanic("); at >= 0 {
@@ -71,7 +73,8 @@ func (k *kernel) panics(value any) {
 	k.exit(inc, 0, "panic")
 }
 
-// isUserServer reports whether a machine is a server, but not one that an extension has added.
+// isUserServer reports whether a machine is a server that runs user code, as opposed to a client or
+// a server added by an extension.
 func (c Cluster) isUserServer(id node.ID) bool {
 	s := c.layout.at(id)
 	return id < firstClient && (s == nil || s.Program != c.extension.Program)

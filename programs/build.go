@@ -24,20 +24,21 @@ import (
 	"quorumlab/programs/toolchain"
 )
 
-// packageDir is the folder of the package under test. Tests begin there.
+// packageDir is the directory of the package under test, which is the initial working directory of
+// a test binary.
 var packageDir, _ = os.Getwd()
 
-// builds keeps what this process has built or listed, by a key.
+// builds caches the results of this process's builds and package listings. See once.
 var builds sync.Map
 
-// once returns the same result for each call with a key.
+// once calls f the first time that it sees a key, and returns the cached result on later calls.
 func once[T any](key string, f func() (T, error)) (T, error) {
 	first, _ := builds.LoadOrStore(key, sync.OnceValues(f))
 	return first.(func() (T, error))()
 }
 
-// build builds the test binary of this package and the commands of a cluster, with the overlay. The go
-// command caches the parts. It also returns the assertions that the test has to reach.
+// build compiles the test binary and the cluster's commands with the overlay, relying on the go
+// command's build cache for speed. It also returns the assertions that the test must reach.
 func (c Cluster) build(t *testing.T) (built *testBinary, assertions []assertion, err error) {
 	ctx := t.Context()
 	if end, limited := t.Deadline(); limited {
@@ -75,13 +76,14 @@ func (c Cluster) build(t *testing.T) (built *testBinary, assertions []assertion,
 	return built, assertions, err
 }
 
-// builder runs the go command as go test was run, but for the simulator.
+// builder runs the go command with the flags of the current go test invocation, plus the flags that
+// the simulator requires.
 type builder struct {
 	toolchain      toolchain.Go
 	cache, overlay string
-	dir            string // in which the go command runs
+	dir            string // working directory of the go command
 	flags, env     []string
-	cover          []string // more flags for what is compiled
+	cover          []string // additional build flags for code coverage
 }
 
 func newBuilder() (b builder, err error) {
@@ -110,7 +112,7 @@ func newBuilder() (b builder, err error) {
 	}
 	flags, tags := builtWith()
 	b.flags = append(flags, "-tags", toolchain.Tag+tags)
-	if !slices.Contains(flags, "-race") { // it needs cgo
+	if !slices.Contains(flags, "-race") { // the race detector requires cgo
 		b.env = append(b.env, "CGO_ENABLED=0")
 	}
 	if mode := testing.CoverMode(); mode != "" {
@@ -119,7 +121,8 @@ func newBuilder() (b builder, err error) {
 	return b, nil
 }
 
-// needsLinux says how to run a test on another system.
+// needsLinux returns an error that explains how to run the test on an operating system other than
+// Linux.
 func needsLinux(system string) error {
 	advice := "In the folder of your go.mod, type this. If go.mod replaces modules by folders outside of it, add a -v for each.\n\t" + dockerCommand
 	if system == "windows" {
@@ -128,16 +131,17 @@ func needsLinux(system string) error {
 	return fmt.Errorf("package programs needs Linux, and this is %s. %s", system, advice)
 }
 
-// dockerCommand keeps the caches, because the first build takes minutes.
+// dockerCommand runs the tests in a Linux container. It keeps Go's caches in volumes, because the
+// first build takes minutes.
 const dockerCommand = `docker run --rm -v "$PWD:$PWD" -w "$PWD" -v go-modules:/go -v go-cache:/root/.cache golang:1.26 go test ./...`
 
-// run runs a verb of the go command, and returns what it has printed.
+// run runs a go subcommand and returns its standard output.
 func (b builder) run(ctx context.Context, verb string, arguments ...string) (string, error) {
 	if verb == "test" || verb == "build" || verb == "list" {
 		arguments = slices.Concat(b.flags, arguments)
 	}
 	command := b.toolchain.Command(ctx, append([]string{verb}, arguments...)...)
-	command.WaitDelay = time.Second // compilers go on
+	command.WaitDelay = time.Second // after cancellation, do not wait for compilers that are still running
 	command.Dir, command.Env = b.dir, append(command.Env, b.env...)
 	var stderr strings.Builder
 	command.Stderr = &stderr
@@ -151,13 +155,13 @@ func (b builder) run(ctx context.Context, verb string, arguments ...string) (str
 	return strings.TrimSpace(string(out)), nil
 }
 
-// output returns the path for the binary of a package.
+// output returns the path in the cache directory for a package's binary.
 func (b builder) output(pkg string) string {
 	key := fmt.Sprint(pkg, packageDir, b.dir, b.overlay, b.flags, b.cover)
 	return filepath.Join(b.cache, "tests", fmt.Sprintf("%x", sha256.Sum256([]byte(key)))[:24])
 }
 
-// test builds the test binary, and returns its path.
+// test builds the test binary and returns its path.
 func (b builder) test(ctx context.Context) (string, error) {
 	path := b.output("")
 	if _, err := b.run(ctx, "test", slices.Concat(b.cover, []string{"-c", "-vet=off", "-o", path, "-overlay", b.overlay, packageDir})...); err != nil {
@@ -166,13 +170,14 @@ func (b builder) test(ctx context.Context) (string, error) {
 	return path, keep(path)
 }
 
-// keep marks a binary as used, and removes those that no longer are.
+// keep marks a cached binary as recently used, and removes binaries that have been unused for
+// longer than maxUnusedAge.
 func keep(path string) error {
 	now := time.Now()
 	return errors.Join(os.Chtimes(path, now, now), removeUnused(filepath.Dir(path), now.Add(-maxUnusedAge)))
 }
 
-// overlayInEnvironment returns the value of -overlay in GOFLAGS.
+// overlayInEnvironment returns the value of the -overlay flag in GOFLAGS, or "" if there is none.
 func overlayInEnvironment() (path string) {
 	for flag := range strings.FieldsSeq(os.Getenv("GOFLAGS")) {
 		if value, ok := strings.CutPrefix(strings.TrimLeft(flag, "-"), "overlay="); ok {
@@ -182,8 +187,9 @@ func overlayInEnvironment() (path string) {
 	return path
 }
 
-// mergeOverlays returns an overlay with the files of the toolchain's and the user's, because the go
-// command takes only one. A relative path of the user's begins in a folder. The result is in another.
+// mergeOverlays combines the toolchain's overlay with the user's, because the go command accepts
+// only one. If the path of the user's overlay is relative, it is resolved against dir. The merged
+// overlay is written to the directory to, and its path is returned.
 func mergeOverlays(toolchains, users, dir, to string) (path string, err error) {
 	if !filepath.IsAbs(users) {
 		users = filepath.Join(dir, users)
@@ -198,15 +204,16 @@ func mergeOverlays(toolchains, users, dir, to string) (path string, err error) {
 			return "", err
 		}
 	}
-	text, _ := json.Marshal(all) // it has only strings
+	text, _ := json.Marshal(all) // cannot fail: the value contains only strings
 	path = filepath.Join(to, fmt.Sprintf("%x.json", sha256.Sum256(text)))
-	return path, maybe.WriteFile(path, text, 0o644) // another test may write it too
+	return path, maybe.WriteFile(path, text, 0o644) // another test may be writing the same file
 }
 
-// maxUnusedAge is how long a test binary stays after its last use, as in Go's build cache.
+// maxUnusedAge is how long a cached binary is kept after its last use. It matches Go's build cache.
 const maxUnusedAge = 5 * 24 * time.Hour
 
-// removeUnused removes the files of a folder that were last used before a time. Another test may do so too.
+// removeUnused removes the files in dir that were last used before the given time. It ignores
+// errors from removing a file, because another test may be cleaning up concurrently.
 func removeUnused(dir string, before time.Time) error {
 	files, err := os.ReadDir(dir)
 	for _, f := range files {
@@ -217,7 +224,8 @@ func removeUnused(dir string, before time.Time) error {
 	return err
 }
 
-// usingCgo explains a failed build, if a package needs packages with C code.
+// usingCgo returns advice for a failed build if the package depends on packages that use cgo, and
+// "" otherwise.
 func (b builder) usingCgo(ctx context.Context, pkg ...string) string {
 	b.env = append(slices.Clip(b.env), "CGO_ENABLED=1")
 	if out, _ := b.run(ctx, "list", append([]string{"-e", "-deps", "-f", "{{if and .CgoFiles (not .Standard)}}{{.ImportPath}}{{end}}"}, pkg...)...); out != "" {
@@ -226,7 +234,8 @@ func (b builder) usingCgo(ctx context.Context, pkg ...string) string {
 	return ""
 }
 
-// builtWith returns the build flags of this test binary that matter to the other one.
+// builtWith returns the build flags and tags of the running test binary that also apply when it is
+// rebuilt for the simulator.
 func builtWith() (flags []string, tags string) {
 	for _, name := range []string{"-mod", "-modfile", "-ldflags", "-gcflags"} {
 		if value := shell.GoFlag(name); value != "" {
@@ -240,7 +249,8 @@ func builtWith() (flags []string, tags string) {
 	for _, s := range info.Settings {
 		switch {
 		case s.Key == "-race" && s.Value == "true":
-			// The simulator itself needs no locks, because goroutines take turns.
+			// Exclude the simulator itself from race detection. It needs no locks, because only one
+			// goroutine runs at a time.
 			flags = append(flags, "-race", "-gcflags=quorumlab/programs=-race=false", "-gcflags=syscall=-race=false")
 		case s.Key == "-tags" && s.Value != "":
 			tags = "," + s.Value
@@ -249,7 +259,7 @@ func builtWith() (flags []string, tags string) {
 	return flags, tags
 }
 
-// runPattern is a pattern for -test.run that selects one test.
+// runPattern returns a -test.run pattern that matches exactly the named test.
 func runPattern(test string) string {
 	parts := strings.Split(test, "/")
 	for i, p := range parts {

@@ -18,11 +18,13 @@ import (
 	"quorumlab/node"
 )
 
-// A child gets a batch with the time and the commands for its kernel. It answers with a batch of what the
-// program did, and the time of its next timer. After a batch with retire, it saves its disk and exits.
+// The hub sends a child process a batch that contains the current time and the commands for the
+// child's kernel. The child responds with a batch that contains the program's actions and the
+// expiry time of its next timer. If a batch ends with a retire command, the child saves its disk
+// state and exits instead.
 
-// pipe is a descriptor that is used without the scheduler, so that the bubble doesn't look idle while
-// it waits.
+// pipe is a raw file descriptor. Reading it blocks the thread rather than parking the goroutine, so
+// the bubble does not appear idle and virtual time does not advance.
 type pipe int
 
 const (
@@ -52,10 +54,12 @@ func (p pipe) Read(b []byte) (int, error) {
 	}
 }
 
-// childVariable is the environment variable that has a birth.
+// childVariable is the environment variable that passes a JSON-encoded childConfig to a child
+// process.
 const childVariable = "QUORUMLAB_LIFE"
 
-// childConfig is what a child knows of the test's cluster.
+// childConfig contains the cluster configuration and the machine identity that a child process
+// needs.
 type childConfig struct {
 	Settings json.RawMessage
 	Layout   layout
@@ -64,7 +68,7 @@ type childConfig struct {
 	Env      []string
 }
 
-// settings returns the plain fields of a cluster as JSON, such as DiskSize.
+// settings returns the cluster's exported scalar fields, such as DiskSize, as JSON.
 func (c Cluster) settings() json.RawMessage {
 	fields := make(map[string]any)
 	for field, value := range reflect.ValueOf(c).Fields() {
@@ -72,21 +76,21 @@ func (c Cluster) settings() json.RawMessage {
 			fields[field.Name] = value.Interface()
 		}
 	}
-	text, _ := json.Marshal(fields) // Test has refused NaN
+	text, _ := json.Marshal(fields) // cannot fail: Test has already rejected NaN
 	return text
 }
 
-// child is the process of one life of a Command, as the hub sees it.
+// child is the hub's handle to the process that runs one incarnation of a Command.
 type child struct {
 	id          node.ID
 	incarnation int32
-	pid         int // zero after its end
+	pid         int // zero once the process has exited
 	to, from    pipe
 	responses   *bufio.Reader
 	commands    []record
 	packed      []byte
 	next        time.Duration
-	ended       bool // the life, so its timers don't matter
+	ended       bool // the incarnation has ended, so its timers are ignored
 }
 
 func (c *child) start(k *kernel, v version) error {
@@ -117,7 +121,8 @@ func (c *child) start(k *kernel, v version) error {
 	return err
 }
 
-// step lets the child handle its commands and timers.
+// step lets the child process handle its pending commands and expired timers, and returns the
+// program's actions.
 func (c *child) step(now time.Duration) ([]record, error) {
 	err := c.send(now)
 	var b batch
@@ -138,7 +143,7 @@ func (c *child) step(now time.Duration) ([]record, error) {
 func (c *child) send(now time.Duration) error {
 	for i, r := range c.commands {
 		if r.Kind == diskState {
-			c.commands[i].Data, _ = json.Marshal(r.Disk) // it has only numbers
+			c.commands[i].Data, _ = json.Marshal(r.Disk) // cannot fail: the value contains only plain data
 		}
 	}
 	c.packed, c.commands = batch{At: now, All: c.commands}.pack(c.packed), c.commands[:0]
@@ -146,13 +151,13 @@ func (c *child) send(now time.Duration) error {
 	return err
 }
 
-// retire ends the child after its last commands.
+// retire sends the child its remaining commands, tells it to exit, and waits until it has exited.
 func (c *child) retire(now time.Duration) error {
 	if c.pid == 0 {
 		return nil
 	}
 	c.commands = append(c.commands, record{Kind: retire})
-	_ = c.send(now) // wait tells what is wrong
+	_ = c.send(now) // any failure is reported by wait
 	if err := c.wait(); err != exitStatus(0) {
 		return err
 	}
@@ -166,7 +171,7 @@ func (c *child) kill() {
 	}
 }
 
-// wait returns how the process has ended.
+// wait closes the pipes, waits for the process to exit, and returns its exitStatus.
 func (c *child) wait() error {
 	syscall.Close(int(c.to))
 	syscall.Close(int(c.from))
@@ -192,7 +197,8 @@ func init() {
 	labHandle(func(inBubble func(func()), main func()) { inBubble(func() { runCommand(main) }) }, nil)
 }
 
-// runCommand is the child's side. The runtime calls it in a bubble, in place of the main function.
+// runCommand is the main loop of a child process. The runtime calls it inside a synctest bubble,
+// instead of calling the program's main function.
 func runCommand(main func()) {
 	must := func(err error) {
 		if err != nil {

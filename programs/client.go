@@ -7,35 +7,35 @@ import (
 	"quorumlab/rsm"
 )
 
-// client is a client machine. Package lab decides when a session makes which operation, and writes
-// down the outcome. The machine's program performs the operation.
+// client is the handler for a client machine. Package lab schedules the operations of each session
+// and records their outcomes, while the program on the machine performs them.
 type client struct {
 	*host
 	inner    node.Handler
 	attempts map[attempt]progress
-	numbers  []started // by the number that the program gets
+	numbers  []started // indexed by the operation ID sent to the program, minus 1
 }
 
-// attempt identifies an operation: the session and its sequence number.
+// attempt identifies an operation by its session and sequence number.
 type attempt struct {
 	session  rsm.ClientID
 	sequence uint64
 }
 
-// started is an attempt that the program has got.
+// started describes an attempt that has been handed to the program.
 type started struct {
 	attempt
 	command string
 	at      time.Duration
 }
 
-// progress is what has become of an operation.
+// progress is the state of a client operation.
 type progress uint8
 
 const (
 	unknown     progress = iota
-	inFlight             // or over
-	hadNoEffect          // so it can be tried again
+	inFlight             // started, and possibly finished; must not be repeated
+	hadNoEffect          // failed without any effect, so it can be retried
 )
 
 func newClient(h *host, inner node.Factory) *client {
@@ -44,8 +44,8 @@ func newClient(h *host, inner node.Factory) *client {
 	return c
 }
 
-// clientEnv is the environment of the inner client. Its requests go to the machine itself, and its
-// timers come after the machine's own.
+// clientEnv is the environment of the wrapped lab client. It redirects requests to the local
+// machine, and offsets timer IDs so that they do not collide with the host's timer.
 type clientEnv struct {
 	node.Env
 	client *client
@@ -55,7 +55,7 @@ const machineTimers = 1
 
 func (e clientEnv) Send(_ node.ID, m node.Message) {
 	if r, ok := m.(rsm.Request); ok && e.client.attempts[attempt{r.Client, r.Sequence}] == inFlight {
-		return // the program performs it once
+		return // drop the retry, because the program must perform the operation only once
 	}
 	e.Env.Send(e.ID(), m)
 }
@@ -101,8 +101,8 @@ func (c *client) TimerName(t node.Timer) string {
 	return c.host.TimerName(t)
 }
 
-// begin lets the program perform an operation. The inner client repeats requests without an answer.
-// An operation that may have had an effect isn't tried again.
+// begin asks the program to perform an operation. The wrapped client retries requests that receive
+// no response, so begin ignores retries of an operation that may already have taken effect.
 func (c *client) begin(r rsm.Request) {
 	a := attempt{r.Client, r.Sequence}
 	if c.attempts[a] == inFlight {
@@ -116,14 +116,14 @@ func (c *client) begin(r rsm.Request) {
 	c.sendRecord(record{Kind: perform, ID: uint64(len(c.numbers)), Data: r.Command})
 }
 
-// The outcomes of an operation, as the program reports them.
+// Operation outcomes that the program can report.
 const (
 	outcomeOK = iota
 	outcomeNoEffect
 	outcomeUnknown
 )
 
-// performed handles an outcome.
+// performed handles the outcome that the program reported for an operation.
 func (c *client) performed(r record) {
 	a := c.numbers[r.ID-1]
 	c.noteOutcome(a, r)
@@ -131,19 +131,20 @@ func (c *client) performed(r record) {
 		c.env.Send(c.env.ID(), rsm.Reply{Client: a.session, Sequence: a.sequence, Result: r.Data})
 		return
 	}
-	c.env.Note(string(r.Data)) // the error
+	c.env.Note(string(r.Data)) // r.Data is the error message
 	c.run.log(c.env.ID(), "--- an operation fails: "+string(r.Data))
 	if r.Number == outcomeNoEffect {
 		c.attempts[a.attempt] = hadNoEffect
 	}
 }
 
-// noteOutcome keeps what a report may need to know about an outcome.
+// noteOutcome records whether an attempt succeeded, failed or was too slow, so that a failure
+// report can explain it later.
 func (c *client) noteOutcome(a started, outcome record) {
 	s := failedAttempt{client: c.env.ID(), command: a.command, began: a.at, ended: c.run.world.Now()}
 	isStep := c.run.cluster.Step != nil
 	switch {
-	case isStep && a.command == "": // Check
+	case isStep && a.command == "": // an empty command is the final call to Check
 		return
 	case outcome.Number != outcomeOK || isStep && len(outcome.Data) > 0:
 		s.err = errorText(string(outcome.Data))

@@ -8,28 +8,32 @@ import (
 	"runtime/metrics"
 )
 
-// The collector runs only here, while all programs are idle, because its timing would otherwise
-// affect theirs. Most runs end before it is needed.
+// The garbage collector runs only from the collect method, while all programs are idle, because its
+// timing would otherwise affect their scheduling. Most runs finish without a collection.
 const (
-	collectEvery = 10_000    // calls of step
-	collectAfter = 4 << 20   // or bytes that were sent
-	collectAbove = 512 << 20 // bytes
+	collectEvery = 10_000    // check the heap size after this many calls to step
+	collectAfter = 4 << 20   // also check it after this many bytes have been sent
+	collectAbove = 512 << 20 // heap size in bytes that triggers a collection
 )
 
-// collect frees memory now and then.
+// collect periodically checks the heap size, and runs the garbage collector if the heap is too
+// large.
 func (k *kernel) collect() {
 	k.calls++
 	if k.calls%collectEvery != 0 && k.sent < collectAfter {
 		return
 	}
 	k.sent = 0
-	// A collection switches goroutines, and so draws random numbers. How many depends on the heap.
+	// Reseed afterwards, because a collection switches goroutines and so consumes random numbers,
+	// in a quantity that depends on the heap.
 	defer labSeed(rand.Uint64(), k.ranked)
 	used := []metrics.Sample{{Name: "/memory/classes/heap/objects:bytes"}}
 	metrics.Read(used)
 	if used[0].Value.Uint64() > collectAbove {
 		runtime.GC()
-		for range 1000 { // The sweeper has to finish too, or it would come between the programs' goroutines.
+		// Let the background sweeper finish too, or it would be scheduled between the programs'
+		// goroutines.
+		for range 1000 {
 			runtime.Gosched()
 		}
 	}

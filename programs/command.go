@@ -14,15 +14,16 @@ import (
 	"github.com/google/renameio/v2/maybe"
 )
 
-// A Command is built like the test binary. The overlay adds one file to its main package, which links
-// the kernel in. The file comes first, so the //go:debug lines of the other files override its own.
+// A Command is built in the same way as the test binary, except that the overlay adds a file to its
+// main package to link in the simulated kernel. The file's name sorts first, so that //go:debug
+// directives in the package's other files take precedence.
 const (
 	addedName = "0_quorumlab.go"
 	addedText = "package main\n\nimport _ \"quorumlab/programs\"\n"
 )
 
-// mapAdded is a script for -toolexec. The cover tool doesn't know overlays, so it gets the real path of
-// a file like the added one.
+// mapAdded is a -toolexec script for coverage builds. The cover tool does not support overlays, so
+// the script replaces the path of the added file with the path of an equivalent real file.
 const mapAdded = `#!/bin/sh
 for word; do
 	shift
@@ -32,14 +33,14 @@ done
 exec "$@"
 `
 
-// builtCommand is a Command that has been built.
+// builtCommand describes the compiled binary of a Command.
 type builtCommand struct {
 	path       string
-	assertions []assertion // those that have to be reached
-	oldTimers  bool        // outside the simulator, it has the timer channels of Go 1.22
+	assertions []assertion // assertions that some run must reach
+	oldTimers  bool        // outside the simulator, the binary would use Go 1.22's asynchronous timer channels
 }
 
-// listed is what go list says about a package.
+// listed is the output of "go list -json" for a package.
 type listed struct {
 	Name, Dir, ImportPath string
 	Error                 *struct{ Err string }
@@ -49,7 +50,7 @@ type listed struct {
 	}
 }
 
-// command builds a main package.
+// command builds a main package for the simulator.
 func (b builder) command(ctx context.Context, pkg string) (built builtCommand, err error) {
 	work, err := os.MkdirTemp("", "quorumlab-build-")
 	if err != nil {
@@ -57,7 +58,7 @@ func (b builder) command(ctx context.Context, pkg string) (built builtCommand, e
 	}
 	defer os.RemoveAll(work)
 	built.path = b.output(pkg)
-	p, err := b.find(ctx, pkg, work) // it may change b
+	p, err := b.find(ctx, pkg, work) // may modify b
 	if err != nil {
 		return built, err
 	}
@@ -65,8 +66,10 @@ func (b builder) command(ctx context.Context, pkg string) (built builtCommand, e
 	if err != nil {
 		return built, err
 	}
-	added := filepath.Join(work, "added.txt")                                                                     // the go command must not take it for a package
-	text, _ := json.Marshal(map[string]any{"Replace": map[string]string{filepath.Join(p.Dir, addedName): added}}) // it has only strings
+	// Avoid the .go extension, so that the go command does not treat the directory as a package.
+	added := filepath.Join(work, "added.txt")
+	// Marshal cannot fail, because the value contains only strings.
+	text, _ := json.Marshal(map[string]any{"Replace": map[string]string{filepath.Join(p.Dir, addedName): added}})
 	own := filepath.Join(work, "overlay.json")
 	if err := errors.Join(os.WriteFile(added, []byte(directives+addedText), 0o644), os.WriteFile(own, text, 0o644)); err != nil {
 		return built, err
@@ -97,8 +100,9 @@ func (b builder) command(ctx context.Context, pkg string) (built builtCommand, e
 	return built, keep(built.path)
 }
 
-// find returns a main package in a folder to which the overlay can add a file. If the test's module can't
-// provide that, find changes the builder to use another go.mod, in the folder work.
+// find locates a main package in a directory to which the overlay can add a file. If the test's
+// module cannot provide such a directory, find switches the builder to a temporary go.mod in the
+// work directory.
 func (b *builder) find(ctx context.Context, pkg, work string) (p listed, err error) {
 	path, _, versioned := strings.Cut(pkg, "@")
 	local := strings.HasPrefix(pkg, ".") || filepath.IsAbs(pkg)
@@ -124,7 +128,7 @@ func (b *builder) find(ctx context.Context, pkg, work string) (p listed, err err
 		}
 	}
 	p, err = b.list(ctx, path)
-	if err == nil && local && p.Module == nil { // another module
+	if err == nil && local && p.Module == nil { // the package belongs to a different module
 		if path, err = b.moveToModuleOf(ctx, filepath.Clean(path), work); err == nil {
 			p, err = b.list(ctx, path)
 		}
@@ -145,7 +149,7 @@ func (b *builder) find(ctx context.Context, pkg, work string) (p listed, err err
 	if !cached {
 		return p, nil
 	}
-	// The go command allows no overlay in the module cache.
+	// Copy the module, because the go command does not allow overlays in the module cache.
 	copied := filepath.Join(b.cache, "modules", name)
 	if err = copyModule(p.Module.Path, p.Module.Dir, copied); err == nil && !versioned {
 		_, err = b.moveTo(ctx, b.dir, work)
@@ -169,8 +173,8 @@ func (b builder) list(ctx context.Context, path string) (p listed, err error) {
 	return p, json.Unmarshal([]byte(out), &p)
 }
 
-// kernelPackages returns the packages that a Command initialises before its machine boots, as the runtime
-// names them, each between commas.
+// kernelPackages returns the packages that a Command must initialise before its machine boots. The
+// import paths are escaped as in the runtime's symbol names, and each path is enclosed in commas.
 func (b builder) kernelPackages(ctx context.Context) (string, error) {
 	out, err := b.run(ctx, "list", "-overlay", b.overlay, "-deps", "quorumlab/programs")
 	all := ","

@@ -10,7 +10,8 @@ import (
 	"testing"
 )
 
-// coverTarget returns the folder from which go test -cover reads its counters, or "".
+// coverTarget returns the directory from which go test -cover reads coverage counters, or "" if
+// coverage is disabled.
 func coverTarget() string {
 	if f := flag.Lookup("test.gocoverdir"); f != nil && testing.CoverMode() != "" {
 		return f.Value.String()
@@ -18,17 +19,19 @@ func coverTarget() string {
 	return ""
 }
 
-// counterFiles makes their names unique. The process IDs and times in the names are virtual.
+// counterFiles is a sequence number that makes the names of counter files unique. The process IDs
+// and timestamps in the original names are virtual, so they repeat across runs.
 var counterFiles atomic.Int64
 
-// collectCoverage copies the counters of a run's processes to the test's folder.
+// collectCoverage copies the coverage data of a run's processes to the test's coverage directory.
 //
-// The files are covmeta.HASH and covcounters.HASH.PROCESS.TIME. A test merges only those whose names
-// contain its own hash, which is also the hub's. So that is put in front of the hash of a Command.
+// The files are named covmeta.HASH and covcounters.HASH.PROCESS.TIME. A test merges only files
+// whose names contain its own hash, which is the same as the hub's hash, so collectCoverage
+// prepends the hub's hash to the hash in each name.
 func collectCoverage(run, target string) error {
 	own, _ := filepath.Glob(filepath.Join(run, coverDir, "0", "covmeta.*"))
 	files, _ := filepath.Glob(filepath.Join(run, coverDir, "*", "cov*"))
-	hash := "." + strings.Repeat("0", 32) // of a test binary that has nothing to count
+	hash := "." + strings.Repeat("0", 32) // hash of a test binary with no instrumented code
 	if len(own) > 0 {
 		hash = filepath.Ext(own[0])
 	}

@@ -18,30 +18,31 @@ import (
 	"quorumlab/sim"
 )
 
-// trap is a sim.Trap, as the kernel knows it. It counts the calls of one life.
+// trap is the kernel's counterpart of a sim.Trap. It counts the calls made by one incarnation, to
+// decide when the crash point triggers.
 type trap struct {
 	sim.CrashPoint
 	number  uint64
 	calls   map[*site]int
-	wanted  *site // if it has a Site, and that has appeared
+	wanted  *site // the call site selected by the Site field, once that site has been seen
 	matches int
 }
 
-// site is a stack from which a program makes calls.
+// site describes a call site, which is identified by its full call stack.
 type site struct {
-	frames []string // paths with line numbers, the innermost first
-	own    string   // the line to report: the user's, or else a library's
-	inner  string   // the innermost line outside the standard library
+	frames []string // "path:line" for each frame, innermost first
+	own    string   // location to report: in user code if possible, otherwise in a library
+	inner  string   // innermost location outside the standard library
 	logs   bool
 }
 
-// stack is as much of a stack as tells sites apart.
+// stack contains the innermost frames of a call stack, which are enough to tell call sites apart.
 type stack [64]uintptr
 
-// sites are those that the process has seen.
+// sites caches the call sites that this process has seen.
 var sites = make(map[stack]*site)
 
-// arm sets a trap, or removes it if the record has no fault.
+// arm installs the trap described by r, or removes the trap if r contains no fault.
 func (inc *incarnation) arm(r record) {
 	inc.traps = slices.DeleteFunc(inc.traps, func(t *trap) bool { return t.number == r.ID })
 	if t := (&trap{number: r.ID, calls: make(map[*site]int)}); json.Unmarshal(r.Data, &t.CrashPoint) == nil {
@@ -49,14 +50,16 @@ func (inc *incarnation) arm(r record) {
 	}
 }
 
-// stopIfEnded stops a goroutine that was ready to run when its program ended.
+// stopIfEnded blocks forever if the incarnation has ended. This stops goroutines that were already
+// runnable when their program was terminated.
 func (inc *incarnation) stopIfEnded() {
 	if inc.ended {
 		select {}
 	}
 }
 
-// reach is a crash point: the calling goroutine has just done something that others can notice.
+// reach marks a crash point. It is called just after a goroutine has performed an externally
+// visible action, which did describes.
 func (k *kernel) reach(inc *incarnation, did string) {
 	inc.stopIfEnded()
 	if len(inc.traps) == 0 {
@@ -69,7 +72,9 @@ func (k *kernel) reach(inc *incarnation, did string) {
 		s = newSite(calls, inc.source)
 		sites[calls] = s
 	}
-	if s.logs { // the lock of a logger is shared by all lives of the process, and would never be released
+	// Never crash inside a logger. All incarnations in the process share its lock, which would
+	// never be released.
+	if s.logs {
 		return
 	}
 	var triggered *trap
@@ -83,7 +88,8 @@ func (k *kernel) reach(inc *incarnation, did string) {
 	}
 }
 
-// count counts a call, and reports whether the trap strikes after it.
+// count records a call from the given site, and reports whether the trap should trigger after this
+// call.
 func (t *trap) count(s *site) bool {
 	t.calls[s]++
 	if len(t.calls) == t.Site && t.wanted == nil {
@@ -100,7 +106,7 @@ func (s *site) has(line string) bool {
 	return slices.ContainsFunc(s.frames, func(frame string) bool { return hasName("/"+frame, line) })
 }
 
-// trigger ends the life, or breaks its connections.
+// trigger injects the trap's fault: it either terminates the incarnation or resets its connections.
 func (k *kernel) trigger(inc *incarnation, t *trap, s *site, did string) {
 	line := cmp.Or(t.After, s.own)
 	r := record{Kind: trapped, Life: inc.number, ID: t.number, Data: fmt.Appendf(nil, "%s\nafter %s at %s", line, did, s.own)}
@@ -128,7 +134,8 @@ func (k *kernel) trigger(inc *incarnation, t *trap, s *site, did string) {
 	}
 }
 
-// mainModule is the path of the module under test. With -trimpath, the names of its files begin with it.
+// mainModule returns the path of the module under test. With -trimpath, this path is the prefix of
+// the module's file names.
 var mainModule = sync.OnceValue(func() string {
 	if info, ok := debug.ReadBuildInfo(); ok {
 		return info.Main.Path
@@ -136,7 +143,8 @@ var mainModule = sync.OnceValue(func() string {
 	return ""
 })
 
-// newSite describes a stack. The source is the folder of the module under test.
+// newSite builds the description of a call stack. The source argument is the root directory of the
+// module under test.
 func newSite(calls stack, source string) *site {
 	s := new(site)
 	var outermost, inner string
@@ -159,7 +167,8 @@ func newSite(calls stack, source string) *site {
 			s.inner, inner = cmp.Or(s.inner, outermost), cmp.Or(inner, line)
 		}
 	}
-	if s.own == "" && outermost != "" { // the folder tells a library's server.go from the user's
+	// Include the directory, so that a library's server.go is not confused with the user's.
+	if s.own == "" && outermost != "" {
 		inner = cmp.Or(inner, s.frames[len(s.frames)-1])
 		s.inner = path.Base(path.Dir(inner)) + "/" + path.Base(inner)
 	}

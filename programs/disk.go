@@ -18,53 +18,54 @@ import (
 	"quorumlab/sim"
 )
 
-// disk is the disk of a machine. A real folder has its files as programs see them, which is the page
-// cache of a real machine. The disk knows where the device differs from that, so that a power failure
-// can bring it back: in the content of files (pages.go), and in their names and lengths (journal.go).
+// disk simulates the disk of a machine. A real directory holds the files as programs see them, and
+// so plays the role of the page cache. The disk tracks how the durable state on the simulated
+// device differs from that directory, so that a power failure can roll back file contents
+// (pages.go) as well as file names and sizes (journal.go).
 //
-// The exported fields are all that it remembers beyond a life, see save.
+// Only the exported fields are carried over to the process of the next incarnation; see save.
 type disk struct {
-	Inodes  map[uint64]*inode // by their number
-	Journal []change          // that are not durable yet, the oldest first
-	Last    uint64            // number of the last inode, write or change
-	Rots    int               // how many bits have flipped
-	Cold    bool              // no program has used it since the power failed
+	Inodes  map[uint64]*inode // keyed by inode.Number
+	Journal []change          // metadata changes that are not yet durable, oldest first
+	Last    uint64            // last sequence number assigned to an inode, write or change
+	Rots    int               // number of bit flips injected so far
+	Cold    bool              // no program has accessed the disk since the last power failure
 
-	root   string // the real folder
+	root   string // path of the real directory
 	posix  bool   // see Cluster.POSIX
 	state  sim.DiskState
 	random *rand.Rand        // decides which operations fail
-	device uint64            // of the real files
-	byReal map[uint64]*inode // by the real number
-	locks  []int             // descriptors on which programs have taken locks
+	device uint64            // device number of the real file system
+	byReal map[uint64]*inode // keyed by real inode number
+	locks  []int             // file descriptors on which programs have acquired locks
 }
 
-// inode is a file or folder, whatever its names are.
+// inode represents a file or directory, independently of its names.
 type inode struct {
-	Number   uint64 // the same in each run, unlike Real
+	Number   uint64 // simulated inode number, which is deterministic, unlike Real
 	Real     uint64
 	Mode     uint32
-	Modified int64 // nanoseconds since 1970
-	Kept     bool  // it has a link in the store, so it can come back after it was removed
+	Modified int64 // modification time in Unix nanoseconds
+	Kept     bool  // the file has a hard link in the store, so its removal can be undone
 
-	Size    int64           // on the device
-	Pages   map[int64]*page // by their number; the others are the same on the device and in the cache
-	Writes  []write         // that are not durable yet, the oldest first
-	Mapped  bool            // programs can change it through memory
-	Emptied bool            // it was truncated to nothing, and has not been closed since
+	Size    int64           // durable size of the file
+	Pages   map[int64]*page // keyed by page number; untracked pages are identical on the device and in the cache
+	Writes  []write         // writes that are not yet durable, oldest first
+	Mapped  bool            // programs can modify the file through a memory mapping
+	Emptied bool            // the file was truncated to zero length and has not been closed since
 
-	Origin string          // the real file or folder that it has yet to copy, see files.go
-	Looked map[string]bool // the names that it has already looked for there
+	Origin string          // real file or directory whose contents are copied on demand; see files.go
+	Looked map[string]bool // names that have already been looked up in Origin
 
-	fd int // of the link in the store, or 0
+	fd int // descriptor of the hard link in the store, or 0 if it is not open
 }
 
 func newDisk(root string, posix bool) *disk {
 	return &disk{Inodes: make(map[uint64]*inode), root: root, posix: posix, byReal: make(map[uint64]*inode)}
 }
 
-// save writes what the disk remembers to a file, for the process of the next life. The disk's folder
-// and its store must stay where they are.
+// save writes the disk's state to a file, for the process of the next incarnation to load. The
+// disk's directory and its store must not be moved in the meantime.
 func (d *disk) save(path string) error {
 	var b bytes.Buffer
 	if err := gob.NewEncoder(&b).Encode(d); err != nil {
@@ -73,7 +74,8 @@ func (d *disk) save(path string) error {
 	return os.WriteFile(path, b.Bytes(), 0o644)
 }
 
-// load reads into a new disk what save wrote. Without such a file, the disk stays as it is.
+// load restores the state written by save into a new disk. It does nothing if the file does not
+// exist.
 func (d *disk) load(path string) error {
 	b, err := os.ReadFile(path)
 	if errors.Is(err, fs.ErrNotExist) {
@@ -90,7 +92,7 @@ func (d *disk) load(path string) error {
 	return nil
 }
 
-// all returns the inodes, the oldest first.
+// all returns all inodes, oldest first.
 func (d *disk) all() (all []*inode) {
 	for _, number := range slices.Sorted(maps.Keys(d.Inodes)) {
 		all = append(all, d.Inodes[number])
@@ -103,12 +105,12 @@ func (d *disk) next() uint64 {
 	return d.Last
 }
 
-// fails decides whether an operation fails.
+// fails reports whether to inject a failure that has the given probability.
 func (d *disk) fails(probability float64) bool {
 	return probability > 0 && d.random.Float64() < probability
 }
 
-// add makes the inode of a real file that is new.
+// add creates the inode for a new real file.
 func (d *disk) add(s *syscall.Stat_t) *inode {
 	f := &inode{Number: d.next(), Mode: s.Mode, Size: s.Size}
 	d.Inodes[f.Number] = f
@@ -116,7 +118,8 @@ func (d *disk) add(s *syscall.Stat_t) *inode {
 	return f
 }
 
-// setReal notes the real number of an inode. Linux reuses those of removed ones.
+// setReal records the real inode number of f. Linux reuses the numbers of deleted files, so any
+// previous owner loses the number.
 func (d *disk) setReal(f *inode, number uint64) {
 	if removed := d.byReal[number]; removed != nil {
 		removed.Real = 0
@@ -125,7 +128,7 @@ func (d *disk) setReal(f *inode, number uint64) {
 	f.Real, d.byReal[number] = number, f
 }
 
-// inodeOf returns the inode of a real file in the disk's folder.
+// inodeOf returns the inode for a real file in the disk's directory, creating it if necessary.
 func (d *disk) inodeOf(s *syscall.Stat_t) *inode {
 	if f := d.byReal[s.Ino]; f != nil && f.is(s.Mode&syscall.S_IFMT) {
 		return f
@@ -133,7 +136,7 @@ func (d *disk) inodeOf(s *syscall.Stat_t) *inode {
 	return d.add(s)
 }
 
-// at returns the inode at a real path, or nil.
+// at returns the inode at a real path, or nil if there is no such file on this disk.
 func (d *disk) at(path string) *inode {
 	var s syscall.Stat_t
 	if syscall.Lstat(path, &s) != nil || s.Dev != d.device {
@@ -142,7 +145,8 @@ func (d *disk) at(path string) *inode {
 	return d.inodeOf(&s)
 }
 
-// opened returns the inode of a descriptor, or nil if it is not on this disk.
+// opened returns the inode that a file descriptor refers to, or nil if the file is not on this
+// disk. It also fills in s.
 func (d *disk) opened(fd int, s *syscall.Stat_t) *inode {
 	if syscall.Fstat(fd, s) != nil || s.Dev != d.device {
 		return nil
@@ -152,12 +156,13 @@ func (d *disk) opened(fd int, s *syscall.Stat_t) *inode {
 
 func (ino *inode) is(kind uint32) bool { return ino != nil && ino.Mode&syscall.S_IFMT == kind }
 
-// store is the real folder with a link to each file that has changed.
+// store returns the real directory that holds a hard link to every modified file.
 func (d *disk) store() string { return d.root + ".store" }
 
 func (d *disk) stored(f *inode) string { return d.store() + "/" + strconv.FormatUint(f.Number, 10) }
 
-// keep links the file at a real path into the store. That fails if it has no name any more.
+// keep adds a hard link to the file at a real path to the store, and reports whether the file is
+// now in the store. Linking fails if the file has already lost its last name.
 func (d *disk) keep(f *inode, path string) bool {
 	if f != nil && !f.Kept && !f.is(syscall.S_IFDIR) {
 		f.Kept = link(path, d.stored(f)) == nil
@@ -165,7 +170,7 @@ func (d *disk) keep(f *inode, path string) bool {
 	return f != nil && f.Kept
 }
 
-// dropIfRemoved forgets a file that can't come back.
+// dropIfRemoved discards a deleted file once no power failure can bring it back.
 func (d *disk) dropIfRemoved(f *inode) {
 	var s syscall.Stat_t
 	if f == nil || !f.Kept || syscall.Lstat(d.stored(f), &s) != nil || s.Nlink > 1 || slices.ContainsFunc(d.Journal, f.isIn) {
@@ -179,31 +184,33 @@ func (d *disk) dropIfRemoved(f *inode) {
 	delete(d.byReal, f.Real)
 }
 
-// descriptor returns the disk's own descriptor of a kept file.
+// descriptor returns the disk's private file descriptor for a file in the store, opening it if
+// necessary.
 func (d *disk) descriptor(f *inode) int {
 	if f.fd == 0 {
 		var s syscall.Stat_t
 		var err error
 		path := d.stored(f)
-		must(errors.Join(syscall.Stat(path, &s), syscall.Chmod(path, 0o600))) // it may be read-only
+		must(errors.Join(syscall.Stat(path, &s), syscall.Chmod(path, 0o600))) // the file may be read-only
 		f.fd, err = syscall.Open(path, syscall.O_RDWR|syscall.O_CLOEXEC, 0)
 		must(errors.Join(err, syscall.Chmod(path, s.Mode&^syscall.S_IFMT)))
 	}
 	return f.fd
 }
 
-// must ends the run if the real disk doesn't work.
+// must panics if an operation on the real file system has failed, which ends the run.
 func must(err error) {
 	if err != nil {
 		panic("the simulator can't use its temporary folder: " + err.Error())
 	}
 }
 
-// fail is a power failure at a time of the run. It loses an arbitrary part of what is not durable, or all
-// of it. No program of the machine may run.
+// fail simulates a power failure at virtual time now. It discards an arbitrary subset of the data
+// that is not yet durable, or all such data if losesAll is true. No program may be running on the
+// machine.
 func (d *disk) fail(r *rand.Rand, now time.Duration, losesAll bool) {
 	losesAll = losesAll || r.IntN(5) == 0
-	fraction := func() float64 { // that survives
+	fraction := func() float64 { // returns the fraction of unsynced data that survives
 		if losesAll {
 			return 0
 		}
@@ -225,7 +232,7 @@ func (d *disk) fail(r *rand.Rand, now time.Duration, losesAll bool) {
 	d.Cold = true
 }
 
-// setState applies what faults do to the disk.
+// setState updates the disk's fault state, and injects any new bit flips.
 func (d *disk) setState(state sim.DiskState) {
 	for d.state = state; d.Rots < state.Rots; d.Rots++ {
 		f, number := d.anyPage(state.RotFile)

@@ -10,11 +10,12 @@ import (
 	"unsafe"
 )
 
-// The system calls about the data of files.
+// This file implements the system calls that modify or sync file contents.
 
-// write makes a call of write or its relatives. What programs print goes to the report.
+// write implements write(2) and its variants. Data written to standard output or standard error
+// goes to the run's report.
 func (k *kernel) write(inc *incarnation, c call) (n int, did string, err error) {
-	const dataSync, sync, appends = 2, 4, 16 // flags of pwritev2
+	const dataSync, sync, appends = 2, 4, 16 // pwritev2 flags: RWF_DSYNC, RWF_SYNC and RWF_APPEND
 	d, fd, data, offset, flags := inc.disk, c.int(0), c.data(), int64(-1), 0
 	if out := cmp.Or(inc.outputs[fd], fd); out == 1 || out == 2 {
 		k.do(record{Kind: output, Life: inc.number, Data: slices.Clone(data)})
@@ -47,7 +48,7 @@ func (k *kernel) write(inc *incarnation, c call) (n int, did string, err error) 
 	}
 	if d.fails(d.state.WriteError) {
 		n = d.random.IntN(n) * d.random.IntN(2)
-		if n == 0 { // or else a part is written
+		if n == 0 { // otherwise, simulate a short write
 			return 0, "", syscall.EIO
 		}
 	}
@@ -66,7 +67,7 @@ func (k *kernel) write(inc *incarnation, c call) (n int, did string, err error) 
 	return n, "a write", err
 }
 
-// data returns what a call writes.
+// data returns the bytes that a write call passes to the kernel.
 func (c call) data() (all []byte) {
 	if c.trap == syscall.SYS_WRITE || c.trap == syscall.SYS_PWRITE64 {
 		return c.bytes(1)
@@ -77,9 +78,9 @@ func (c call) data() (all []byte) {
 	return all
 }
 
-// resize makes a call of truncate, ftruncate or fallocate.
+// resize implements truncate(2), ftruncate(2) and fallocate(2).
 func (k *kernel) resize(inc *incarnation, c call) error {
-	const keepSize, punchHole = 1, 2 // flags of fallocate
+	const keepSize, punchHole = 1, 2 // fallocate flags: FALLOC_FL_KEEP_SIZE and FALLOC_FL_PUNCH_HOLE
 	var s syscall.Stat_t
 	d, size, path := inc.disk, c.int64(1), pathOfDescriptor(c.int(0))
 	if c.trap == syscall.SYS_TRUNCATE {
@@ -128,13 +129,13 @@ func (k *kernel) resize(inc *incarnation, c call) error {
 	return nil
 }
 
-// mapping is a part of a file that a program can change through memory.
+// mapping is a shared memory mapping of a range of a file.
 type mapping struct {
 	address, length, offset int64
 	file                    *inode
 }
 
-// mapFile makes a call of mmap or mremap.
+// mapFile implements mmap(2) and mremap(2).
 func (inc *incarnation) mapFile(c call) (int, error) {
 	address, err := c.invoke()
 	if err != nil {
@@ -160,7 +161,8 @@ func (inc *incarnation) mapFile(c call) (int, error) {
 	return address, nil
 }
 
-// mappingAt returns the newest mapping that contains an address. It has no file if there is none.
+// mappingAt returns the most recent mapping that contains the address, or the zero mapping if there
+// is none.
 func (inc *incarnation) mappingAt(address int64) mapping {
 	for _, m := range slices.Backward(inc.mappings) {
 		if address >= m.address && address < m.address+m.length {
@@ -170,7 +172,7 @@ func (inc *incarnation) mappingAt(address int64) mapping {
 	return mapping{}
 }
 
-// sync makes a call of fsync or its relatives.
+// sync implements fsync(2) and its variants.
 func (k *kernel) sync(inc *incarnation, c call) error {
 	d, pages := inc.disk, wholeFile
 	var f *inode
@@ -197,8 +199,9 @@ func (k *kernel) sync(inc *incarnation, c call) error {
 	return k.flush(inc, []*inode{f}, pages, d.committedBy(f, c.trap != syscall.SYS_FSYNC))
 }
 
-// flush waits for a sync of the simulator's disk. That makes some of the writes and changes durable
-// that came before it.
+// flush waits for the simulated disk to complete a sync. It then makes the given pages of files
+// durable, along with the journal changes selected by commits. Writes and changes made after the
+// sync began are not included.
 func (k *kernel) flush(inc *incarnation, files []*inode, pages extent, commits func(change) bool) error {
 	d, last, done := inc.disk, inc.disk.Last, make(chan syscall.Errno, 1)
 	k.last++

@@ -1,6 +1,6 @@
-// Package programs tests existing Go programs in the simulator: with their goroutines, timers,
-// locks, sockets and files, under the faults and checkers of package lab, and reproducibly from a
-// seed. This test runs an HTTP server on a bad network:
+// Package programs tests existing Go programs in the simulator. Programs keep their goroutines,
+// timers, locks, sockets and files, but run under the faults and checkers of package lab, and every
+// run can be reproduced from its seed. This test runs an HTTP server on an unreliable network:
 //
 //	func TestMyStore(t *testing.T) {
 //		programs.Test(t, programs.Cluster{
@@ -36,68 +36,75 @@
 //		})
 //	}
 //
-// Plain go test runs it, on Linux. Without the line Faults the server also crashes, and the test
-// finds that it forgets its values. To do this, see that:
+// Run the test with plain go test, on Linux. If you remove the Faults line, the server also
+// crashes, and the test detects that it loses its values. For other tasks, see the following:
 //
 //   - run main packages, with a process for each machine: [Named], [Command]
-//   - give each machine its own arguments: [Program.Args]
-//   - use a ready-made client for a key-value store over HTTP: [quorumlab/programs/httpkv]
+//   - pass different arguments to each machine: [Program.Args]
+//   - use a ready-made client for an HTTP key-value store: [quorumlab/programs/httpkv]
 //   - restart or upgrade gracefully: [RollingRestart], [Restart], [Program.UpgradeTo]
-//   - find the server's folder, its address and the other servers: [Machine]
+//   - find a server's data directory, address and peers: [Machine]
 //   - choose faults: [Faults], [Crashes], [Partitions]
 //   - test a queue, log, lock or register: [Queue], [Log], [Lock], [Register]
-//   - check other promises: Step, Check and Invariant in [Cluster], [Deliveries], [Convergence]
-//   - assert inside the program: [quorumlab/programs/expect]
-//   - say that a failed operation had no effect: [NoEffect]
-//   - get pages and plots with -artifacts: import _ "quorumlab/report"
-//   - learn what a program may do, and the flags: docs/tools/programs.md
+//   - check other guarantees: Step, Check and Invariant in [Cluster], [Deliveries], [Convergence]
+//   - add assertions to the program: [quorumlab/programs/expect]
+//   - report that a failed operation had no effect: [NoEffect]
+//   - generate HTML reports and plots with -artifacts: import _ "quorumlab/report"
+//   - look up the restrictions on programs, and the flags: docs/tools/programs.md
 //
-// The following sections have details that few tests need.
+// The remaining sections cover details that most tests can ignore.
 //
 // # Network
 //
-// Servers have the addresses 10.0.0.1, 10.0.0.2 and so on. Without [Named] programs, their host names are s1, s2
-// and so on. The first client is c1, at 10.0.1.1.
+// Servers have the addresses 10.0.0.1, 10.0.0.2 and so on. Unless they run [Named] programs, their
+// host names are s1, s2 and so on. The first client is c1, at 10.0.1.1.
 //
-// If a program exits or is killed, its connections close at once. After a power failure, they are reset when the
-// machine is back. Writes block if the peer doesn't read. Closing a connection with unread data resets it. Socket
-// options and raw connections work.
+// If a program exits or is killed, its connections close immediately. After a power failure, they
+// are reset only once the machine has restarted. Writes block if the peer does not read, and
+// closing a connection with unread data resets it. Socket options and raw connections are
+// supported.
 //
 // # Clocks and disks
 //
-// No two readings of a clock are equal. The fault clock-drift affects the timers that are set after it begins.
-// Silent damage, such as bit-rot, appears after the next power failure. A power failure may also lose what a
-// program has written through a memory mapping. A test refuses faults that can't affect a program, such as transfer.
+// Consecutive readings of a clock are never equal. The clock-drift fault affects only timers that
+// are set after the fault begins. Silent corruption, such as bit-rot, becomes visible after the
+// next power failure. A power failure may also lose data that a program wrote through a memory
+// mapping. A test rejects faults that cannot affect a program, such as transfer.
 //
 // # Goroutines
 //
-// With odd seeds, goroutines take turns. With even seeds, each has a random priority that rarely changes, which
-// finds other bugs.
+// With odd seeds, goroutines take turns. With even seeds, each goroutine has a random priority that
+// rarely changes, which exposes different bugs.
 //
-// Seeds 3, 4 and 5, and every eighth one after these, also interrupt goroutines. Seed 4 uses the priorities of PCT
-// (Burckhardt et al., 2010), and the other two switch at random. Methods of types such as atomic.Int64 are
-// interrupted, but functions such as atomic.AddInt64 are not, nor is the standard library. A replay file records
-// the kind of switches in its field switches. A file without that field runs without them.
+// Seeds that are 3, 4 or 5 modulo 8 also preempt goroutines. Seeds that are 4 modulo 8 use PCT
+// scheduling (Burckhardt et al., 2010), and the others switch goroutines at random. A goroutine can
+// be preempted when it calls a method of a type such as atomic.Int64, but not when it calls a
+// function such as atomic.AddInt64, and never inside the standard library. A replay file records
+// the preemption strategy in its "switches" field, and a file without that field runs without
+// preemption.
 //
-// A loop that polls works, but makes the run slower. A goroutine sleeps for a millisecond after a million calls of
-// locks, channels, runtime.Gosched or the clock at one moment, and more often from then on.
+// Polling loops work, but slow the run down. If a goroutine makes a million calls to locks,
+// channels, runtime.Gosched or the clock without virtual time advancing, it is put to sleep for a
+// millisecond, and more frequently from then on.
 //
 // # Package variables
 //
-// Functions share their package variables, so each needs a flag.FlagSet instead of flag.CommandLine. Libraries
-// have such variables too: Pebble keeps its file locks in one. Each machine does have its own
+// Programs that are functions share their package variables, so each program needs a separate
+// flag.FlagSet instead of flag.CommandLine. This also applies to libraries: Pebble, for example,
+// tracks its file locks in a package variable. However, each machine has a private
 // http.DefaultServeMux, http.DefaultTransport and rpc.DefaultServer.
 //
 // # Servers that never return
 //
-// The default faults remove a minority of the servers for good only if the test has no Check. The service must then
-// recover only if it has shown, earlier in the run, that it works without those servers.
+// The default faults may permanently crash a minority of the servers, but only if the test has no
+// Check function. The service is then required to recover only if it has shown, earlier in the run,
+// that it works without those servers.
 //
 // # Building and debugging
 //
-// A [Command] keeps the GODEBUG defaults of its go.mod, except for asynctimerchan, which virtual time needs to be
-// 0. The test prints a note if that makes a difference.
+// A [Command] keeps the GODEBUG defaults of its go.mod, except that virtual time requires
+// asynctimerchan=0. The test prints a note if this overrides the module's default.
 //
-// The flag -gcflags is passed on, but without optimisations a seed may produce a different run. In logs, memory
-// addresses appear as 0x…, because they differ between runs.
+// The -gcflags flag is passed on to the build, but disabling optimisations may change the run that
+// a seed produces. Memory addresses in logs are shown as 0x…, because they differ between runs.
 package programs

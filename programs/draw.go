@@ -11,11 +11,13 @@ import (
 	"quorumlab/sim"
 )
 
-// randomized says which parts of a cluster are drawn from the seed. Bugs need different conditions, such as busy
-// clients, a slow disk or values that span pages, so no single setting finds them all.
+// randomized specifies which cluster settings are chosen at random for each seed. Different bugs
+// need different conditions, such as busy clients, a slow disk or values that span pages, so no
+// fixed configuration finds them all.
 type randomized struct{ faults, clients, world, keys, values bool }
 
-// toRandomize returns what a cluster leaves open. A cluster with its own Faults gets constant defaults.
+// toRandomize returns the settings that the user left unset and that should vary by seed. A cluster
+// that sets Faults or EveryCrashPoint uses fixed defaults instead.
 func (c Cluster) toRandomize() randomized {
 	if c.Faults != nil || c.EveryCrashPoint {
 		return randomized{}
@@ -27,7 +29,8 @@ func (c Cluster) toRandomize() randomized {
 	}
 }
 
-// Each part has its own random numbers. Package lab uses stream 0 for the faults.
+// Each group of settings uses a separate random stream. Stream 0 matches the stream that package
+// lab uses for faults.
 const (
 	faultStream = iota
 	loadStream
@@ -35,8 +38,9 @@ const (
 	switchStream
 )
 
-// switches returns how goroutines are interrupted in the run of a seed. The other seeds keep the order
-// that is most common on a real machine, in which a goroutine runs until it waits.
+// switches returns the goroutine preemption strategy for a seed. Three seeds in eight use
+// preemption. In the remaining seeds a goroutine runs until it blocks, which is the most common
+// behaviour on a real machine.
 func (c Cluster) switches(seed uint64) lab.Switches {
 	by := map[uint64]string{3: "random", 4: "pct", 5: "random"}[seed%8]
 	if by == "" || c.NoSwitches || c.EveryCrashPoint {
@@ -45,7 +49,8 @@ func (c Cluster) switches(seed uint64) lab.Switches {
 	return lab.Switches{By: by, Every: pick(rand.New(rand.NewPCG(seed, switchStream)), 4, 16, 64, 256)}
 }
 
-// varied returns the scenario with the parts that are drawn.
+// varied returns the scenario with a Vary function that chooses the randomised settings for each
+// seed.
 func (c Cluster) varied(s lab.Scenario) lab.Scenario {
 	if !c.randomized.faults {
 		return s
@@ -66,7 +71,8 @@ func (c Cluster) varied(s lab.Scenario) lab.Scenario {
 			s.Workload = adapted(lab.KeyValueWorkload(keys, false))
 		}
 		generate := Faults
-		if groups := c.replicas(); len(groups) > 0 && c.Check == nil && r.IntN(5) == 0 { // a final check may need all
+		// a final Check may need every server
+		if groups := c.replicas(); len(groups) > 0 && c.Check == nil && r.IntN(5) == 0 {
 			replicas := pick(r, groups...)
 			generate = func(r *rand.Rand, _ int) sim.Schedule { return lostServers(r, replicas) }
 		}
@@ -77,10 +83,10 @@ func (c Cluster) varied(s lab.Scenario) lab.Scenario {
 	return s
 }
 
-// replicas returns the groups of at least three servers that run the same program. Commands with the same
-// package belong together, whatever their names and arguments are.
+// replicas returns each group of three or more servers that run the same program. Commands built
+// from the same package count as the same program, regardless of their names and arguments.
 func (c Cluster) replicas() (groups [][]node.ID) {
-	indexes := make(map[string]int) // in groups
+	indexes := make(map[string]int) // index into groups, by program
 	for _, id := range firstServers(c.Servers) {
 		program := c.version(id, 0).pkg
 		if s := c.layout.at(id); program == "" && s != nil {
@@ -95,7 +101,7 @@ func (c Cluster) replicas() (groups [][]node.ID) {
 	return slices.DeleteFunc(groups, func(ids []node.ID) bool { return len(ids) < 3 })
 }
 
-// lastChange returns when the last fault begins or ends.
+// lastChange returns the latest time at which any fault starts or ends.
 func lastChange(faults sim.Schedule) (last time.Duration) {
 	for _, f := range faults {
 		start, end := f.Window()

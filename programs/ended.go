@@ -6,12 +6,14 @@ import (
 	"quorumlab/sim"
 )
 
-// If a program exits or is killed, its operating system closes its connections and refuses new
-// ones. The world has no machine that is up without a handler, and one that is down can't send. So
-// the peers probe the machine, and the run answers whatever reaches it. A peer that is cut off
-// notices nothing.
+// When a program exits or is killed, its operating system closes its connections and refuses new
+// ones. The simulator cannot model this directly, because a machine without a handler is down and
+// cannot send messages. Instead, the peers probe the machine, and the run responds on its behalf to
+// every message that reaches it. As in reality, a peer that is partitioned from the machine notices
+// nothing.
 
-// ended ends the program of a machine that is down.
+// ended terminates the program on a machine that has crashed or exited. It then either simulates a
+// power failure or closes the program's connections.
 func (r *run) ended(e *sim.Event) {
 	id, incarnation := e.Machine, r.current[e.Machine]
 	if incarnation == 0 {
@@ -49,7 +51,8 @@ func (r *run) ended(e *sim.Event) {
 	}
 }
 
-// replyForEnded answers a message that has reached a machine whose program has ended.
+// replyForEnded responds on behalf of the operating system to a message that reached a machine
+// whose program has ended.
 func (r *run) replyForEnded(e *sim.Event) {
 	from, to, message := e.Machine, e.Peer, e.Message
 	orphanedConns := r.orphanedConns[to]

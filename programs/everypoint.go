@@ -10,12 +10,14 @@ import (
 	"quorumlab/sim"
 )
 
-// maxCrashPoints is the most that a server may have in a run, if all are tried.
+// maxCrashPoints is the maximum number of crash points per server incarnation that EveryCrashPoint
+// will try.
 const maxCrashPoints = 2000
 
-// tryEveryCrashPoint makes the run of seed 1, or of those that flags choose, again and again, with a
-// crash after each call of each server. It returns the scenario with the first crash that makes a run fail,
-// for the report, or with none.
+// tryEveryCrashPoint repeats the run for seed 1, or for the seeds selected by flags, crashing each
+// server after each of its calls in turn. It returns a scenario containing the first crash that
+// causes a failure, so that the caller can report it. If no crash causes a failure, the scenario
+// has no faults.
 func (c Cluster) tryEveryCrashPoint(t *testing.T, s lab.Scenario) lab.Scenario {
 	t.Helper()
 	interruptions := []sim.Interruption{sim.ByKill, sim.ByTotalLoss, sim.ByPower}
@@ -45,7 +47,9 @@ func (c Cluster) tryEveryCrashPoint(t *testing.T, s lab.Scenario) lab.Scenario {
 		if !passes {
 			return s.WithFaults(nil)
 		}
-		for incarnation, id := range whole.machines { // a server may exit and start again, and calls count from there
+		// Iterate over incarnations, because a server may exit and restart, which resets its call
+		// count.
+		for incarnation, id := range whole.machines {
 			start := max(whole.boots[incarnation]-1, 0)
 			if id >= firstClient || start >= c.Duration {
 				continue

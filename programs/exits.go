@@ -8,14 +8,15 @@ import (
 	"quorumlab/sim"
 )
 
-// A server that can't start again after a crash goes unnoticed by clients, as long as the others serve.
+// This file detects crash loops. Clients do not notice a server that cannot restart after a crash,
+// as long as the other servers remain available.
 
-// exitsInLoop is how many exits with an error, after the last fault, show that a server doesn't stay up.
+// exitsInLoop is the number of non-zero exits after the last fault that indicates a crash loop.
 const exitsInLoop = 10
 
-// exitLoops counts the exits of servers after the last fault.
+// exitLoops counts each server's non-zero exits after the last fault.
 type exitLoops struct {
-	from  time.Duration // the end of the faults
+	from  time.Duration // time at which the last fault ends
 	count map[node.ID]int
 }
 
@@ -24,7 +25,7 @@ func newExitLoops(faults sim.Schedule, c Cluster) exitLoops {
 	for _, f := range faults {
 		_, end := f.Window()
 		t := sim.TraitsOf(f)
-		exempt = exempt || end == 0 || t.Damages || t.Lies || t.Wipes // refusing to start may be right
+		exempt = exempt || end == 0 || t.Damages || t.Lies || t.Wipes // refusing to start may be correct after such a fault
 	}
 	if exempt {
 		return exitLoops{from: never}
@@ -32,8 +33,8 @@ func newExitLoops(faults sim.Schedule, c Cluster) exitLoops {
 	return exitLoops{lastChange(faults), make(map[node.ID]int)}
 }
 
-// countExit fails the run if a Command keeps exiting with an error. Tests of functions passed with that in
-// earlier releases, so they only get a note.
+// countExit fails the run if a Command keeps exiting with an error. If the program is a function,
+// it only records a note, because such tests passed in earlier releases.
 func (r *run) countExit(h *host) {
 	id, since := h.env.ID(), r.world.Now()-r.loops.from
 	if since < 0 || id >= firstClient || h.exitCode == 0 {

@@ -10,10 +10,11 @@ import (
 	"quorumlab/sim"
 )
 
-// Faults draws faults that a replicated service, or a single server, should survive. Servers crash: at any
-// time, between two calls, while they start, and again soon after. They pause or are cut off, messages are
-// lost, and disks are slow. Each run has only some kinds of faults, so that it has many of each. All of
-// them end.
+// Faults generates a random fault schedule that a replicated service, or a single server, should
+// survive. Servers crash at arbitrary times, between two calls, during startup, or twice in quick
+// succession. The schedule may also include pauses, network partitions, message loss and slow
+// disks. Each run uses only a subset of these fault kinds, so that each kind occurs more often.
+// Every fault eventually ends.
 func Faults(r *rand.Rand, servers int) sim.Schedule {
 	b := &scheduleBuilder{Rand: r, servers: servers}
 	kinds := []func(){b.crash, b.crashPoint, b.crashPoint, b.crashTwice, b.crashInRecovery, b.degrade}
@@ -33,8 +34,9 @@ func Faults(r *rand.Rand, servers int) sim.Schedule {
 	return b.all
 }
 
-// lostServers draws a run in which a minority of some replicas never returns, and the others restart later.
-// Package lab expects service after that only if there was service before.
+// lostServers generates a schedule in which a minority of the replicas crash permanently, and the
+// remaining replicas are restarted later. Package lab requires the service to be available after
+// the restart only if it was available without the minority before.
 func lostServers(r *rand.Rand, replicas []node.ID) sim.Schedule {
 	b := &scheduleBuilder{Rand: r, servers: len(replicas)}
 	majority, minority := b.splitAmong(replicas)
@@ -49,11 +51,11 @@ func lostServers(r *rand.Rand, replicas []node.ID) sim.Schedule {
 	return b.all
 }
 
-// scheduleBuilder is a schedule that grows.
+// scheduleBuilder builds a random fault schedule, one fault at a time.
 type scheduleBuilder struct {
 	*rand.Rand
 	servers int
-	now     time.Duration // when the next fault begins
+	now     time.Duration // start time of the next fault
 	all     sim.Schedule
 }
 
@@ -63,7 +65,7 @@ func (b *scheduleBuilder) between(low, high time.Duration) time.Duration {
 	return low + time.Duration(b.Int64N(int64(high-low))).Truncate(time.Millisecond)
 }
 
-// upTo draws a number from 1 on. Each power of two is about equally likely.
+// upTo returns a random number from 1 to limit, with a roughly log-uniform distribution.
 func (b *scheduleBuilder) upTo(limit int) int {
 	return 1 + b.IntN(max(limit>>b.IntN(bits.Len(uint(limit))), 1))
 }
@@ -76,7 +78,8 @@ func (b *scheduleBuilder) downtime() time.Duration {
 	return b.between(10*time.Millisecond, pick(b.Rand, 200*time.Millisecond, 3*time.Second))
 }
 
-// add adds a fault. The next one begins after its end, or sometimes before.
+// add appends a fault to the schedule. The next fault usually starts after this fault ends, but may
+// overlap it.
 func (b *scheduleBuilder) add(f sim.Fault) {
 	b.all = append(b.all, f)
 	if _, end := f.Window(); b.servers == 1 || b.IntN(4) > 0 {
@@ -93,7 +96,7 @@ func (b *scheduleBuilder) oneOrAll() sim.Target {
 	return pick(b.Rand, b.one(), b.one(), sim.All)
 }
 
-// split returns the smallest majority, and the other servers.
+// split randomly divides the servers into a minimal majority and the remaining minority.
 func (b *scheduleBuilder) split() (majority, minority sim.Target) {
 	return b.splitAmong(firstServers(b.servers))
 }
@@ -106,7 +109,7 @@ func (b *scheduleBuilder) splitAmong(servers []node.ID) (majority, minority sim.
 	return sim.Machines(ids[:len(ids)/2+1]...), sim.Machines(ids[len(ids)/2+1:]...)
 }
 
-// firstServers returns S1, S2 and so on.
+// firstServers returns the IDs of the servers S1 to S<count>.
 func firstServers(count int) []node.ID {
 	ids := make([]node.ID, count)
 	for i := range ids {
@@ -120,20 +123,21 @@ func (b *scheduleBuilder) crash() {
 	b.add(sim.Crash{Span: b.span(b.downtime()), Target: pick(b.Rand, b.one(), majority, sim.All, sim.All)})
 }
 
-// majorityReturns crashes all servers. Exactly a majority returns, long before the others.
+// majorityReturns crashes all servers, and restarts a bare majority well before the rest.
 func (b *scheduleBuilder) majorityReturns() {
 	majority, minority := b.split()
 	down := b.downtime()
 	if minority != "" {
 		late := b.span(down + b.between(2*time.Second, 6*time.Second))
-		b.now += b.between(0, time.Second) * time.Duration(b.IntN(2)) // the others may get ahead first
+		b.now += b.between(0, time.Second) * time.Duration(b.IntN(2)) // sometimes let the majority get ahead first
 		b.all = append(b.all, sim.Crash{Span: late, Target: minority})
 	}
 	b.add(sim.Crash{Span: b.span(down), Target: majority})
 }
 
-// point returns a crash point in a program that is serving. Its usual calls come from a few sites. Later
-// sites are those of rare work, such as taking a snapshot.
+// point returns a random crash point for a program that is serving requests. The first few call
+// sites handle routine requests, while sites that appear later belong to rare work, such as taking
+// a snapshot.
 func (b *scheduleBuilder) point(target sim.Target) sim.CrashPoint {
 	f := sim.CrashPoint{Span: b.span(time.Second), Target: target, Site: 1 + b.IntN(pick(b.Rand, 4, 5, 10)), Call: b.upTo(4), Length: sim.Duration(b.downtime())}
 	if b.IntN(3) == 0 {
@@ -147,7 +151,8 @@ func (b *scheduleBuilder) point(target sim.Target) sim.CrashPoint {
 
 func (b *scheduleBuilder) crashPoint() { b.add(b.point(b.oneOrAll())) }
 
-// crashTwice crashes a server again when it has written a little after what the first crash left.
+// crashTwice crashes a server at a crash point, and crashes it again shortly afterwards, when it
+// has written a little data on top of the state left by the first crash.
 func (b *scheduleBuilder) crashTwice() {
 	f := b.point(b.oneOrAll())
 	b.all = append(b.all, f)
@@ -155,14 +160,15 @@ func (b *scheduleBuilder) crashTwice() {
 	b.add(sim.Crash{Span: b.span(b.downtime()), Target: f.Target})
 }
 
-// pointInStart adds a crash point in the next start of a program.
+// pointInStart adds a crash point that triggers during a program's next startup.
 func (b *scheduleBuilder) pointInStart(target sim.Target, within time.Duration) {
 	f := sim.CrashPoint{Span: b.span(within), Target: target, Starting: true, Length: sim.Duration(b.between(10*time.Millisecond, 200*time.Millisecond))}
 	f.Site, f.By = 1+b.IntN(pick(b.Rand, 10, 30, 80)), pick(b.Rand, "", "", sim.ByKill)
 	b.all = append(b.all, f)
 }
 
-// crashInRecovery crashes a server, and again in each of its next starts.
+// crashInRecovery crashes a server, and then crashes it again during each of its next one to three
+// startups.
 func (b *scheduleBuilder) crashInRecovery() {
 	target, down := b.oneOrAll(), b.between(10*time.Millisecond, 500*time.Millisecond)
 	b.all = append(b.all, sim.Crash{Span: b.span(down), Target: target})
@@ -178,8 +184,9 @@ func (b *scheduleBuilder) partition() {
 	b.add(f)
 }
 
-// partitionAndCrash cuts a server off while clients still reach it, and restarts it soon after it has caught
-// up. What it has written meanwhile may have been replaced.
+// partitionAndCrash partitions a server from the other servers, but not from the clients, and
+// restarts it soon after it has caught up. This tests recovery when data written during the
+// partition has since been overwritten.
 func (b *scheduleBuilder) partitionAndCrash() {
 	f := sim.Partition{Span: b.span(b.between(500*time.Millisecond, 3*time.Second)), Side: b.one()}
 	b.all = append(b.all, f)
@@ -196,8 +203,8 @@ func (b *scheduleBuilder) degrade() {
 		sim.CrashPoint{Span: span, Target: b.one(), Call: b.upTo(32), By: sim.ByDisconnect}))
 }
 
-// sometimesLonger makes one span in three so long that connections break, and servers that watch each other
-// notice the partition.
+// sometimesLonger extends one span in three by 5 to 14 seconds, so that connections time out and
+// failure detectors notice the partition.
 func sometimesLonger(r *rand.Rand, s sim.Span) sim.Span {
 	if r.IntN(3) == 0 {
 		s.End += sim.Duration(5+r.IntN(10)) * sim.Duration(time.Second)
@@ -205,7 +212,8 @@ func sometimesLonger(r *rand.Rand, s sim.Span) sim.Span {
 	return s
 }
 
-// Crashes draws two or three crashes, each of one server or of all.
+// Crashes generates a random schedule of two or three crashes, each affecting either one server or
+// all servers.
 func Crashes(r *rand.Rand, servers int) sim.Schedule {
 	var schedule sim.Schedule
 	for range 2 + r.IntN(2) {
@@ -219,7 +227,8 @@ func Crashes(r *rand.Rand, servers int) sim.Schedule {
 	return schedule
 }
 
-// Partitions draws two or three partitions, pauses or disturbances of the network.
+// Partitions generates a random schedule of two or three faults, each of which is a network
+// partition, a server pause, or a period of message loss and reordering.
 func Partitions(r *rand.Rand, servers int) sim.Schedule {
 	var schedule sim.Schedule
 	for range 2 + r.IntN(2) {

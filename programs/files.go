@@ -17,24 +17,27 @@ import (
 	"quorumlab/sim"
 )
 
-// Every path of a program leads into the folder of its machine, as after chroot. A real file is copied
-// there when the program first looks for it. So programs can read real files, but never change them.
+// Every path that a program uses is resolved inside its machine's directory, as if by chroot. A
+// real file is copied into that directory when the program first looks it up, so programs can read
+// real files but can never modify them.
 
-// openFiles leads to the files that this process has open.
+// openFiles is the directory that contains a link for each open file descriptor of this process.
 const openFiles = "/proc/self/fd/"
 
 func pathOfDescriptor(fd int) string { return openFiles + strconv.Itoa(fd) }
 
-// privateDirs are absolute paths at which a machine sees no real files, except the module under test.
+// privateDirs lists the directories in which a machine cannot see any real files, except for the
+// module under test.
 var privateDirs = []string{"/tmp", "/var", "/run", "/srv", "/data", "/dev", "/proc", "/sys"}
 
-// devices are the real files that programs may open.
+// devices lists the real device files that programs may open.
 var devices = []string{"/dev/null", "/dev/zero", "/dev/full"}
 
-// disk is the folder that is the machine's root.
+// disk returns the real directory that serves as the machine's root directory.
 func (m *Machine) disk() string { return filepath.Join(processDir, sim.Name(m.id)) }
 
-// mount prepares the disk for a life. It makes the usual folders, unless an earlier life has.
+// mount prepares the disk for a new incarnation, erasing it first if empty is true. It creates the
+// standard directories, unless an earlier incarnation has already done so.
 func (inc *incarnation) mount(empty bool) error {
 	d := inc.disk
 	d.unlock()
@@ -57,11 +60,12 @@ func (inc *incarnation) mount(empty bool) error {
 		}
 		d.at(d.root + path).Origin = filepath.Join("/", path)
 	}
-	d.at(d.root + inc.dir).Origin = packagePath // where tests usually find their data
+	d.at(d.root + inc.dir).Origin = packagePath // tests usually read their data from the package directory
 	return nil
 }
 
-// attach finds the real folder of a disk.
+// attach creates the disk's real directories if necessary, and records their device number and
+// canonical path.
 func (d *disk) attach() (err error) {
 	var s syscall.Stat_t
 	if err := errors.Join(os.MkdirAll(d.root, 0o755), os.MkdirAll(d.store(), 0o755), syscall.Stat(d.root, &s)); err != nil {
@@ -72,10 +76,13 @@ func (d *disk) attach() (err error) {
 	return err
 }
 
-// unlock releases the locks of earlier lives in this process. Their descriptors stay open.
+// unlock releases the file locks held by earlier incarnations in this process, whose file
+// descriptors are never closed.
 func (d *disk) unlock() {
 	for _, fd := range d.locks {
-		if d.opened(fd, new(syscall.Stat_t)) != nil { // or else it was closed, and another machine has the number
+		// Skip a descriptor that has been closed, because another machine may have reused its
+		// number.
+		if d.opened(fd, new(syscall.Stat_t)) != nil {
 			_ = syscall.Flock(fd, syscall.LOCK_UN)
 			_ = syscall.FcntlFlock(uintptr(fd), setOpenLock, &syscall.Flock_t{Type: syscall.F_UNLCK})
 		}
@@ -83,25 +90,26 @@ func (d *disk) unlock() {
 	d.locks = nil
 }
 
-// files is what a life knows about files.
+// files holds the file system state of an incarnation.
 type files struct {
-	packagePath string // the real folder of the package under test
-	source      string // and of its module
-	dir         string // the current one
+	packagePath string // real directory of the package under test
+	source      string // real root directory of the module under test
+	dir         string // current working directory
 	listings    map[int]*listing
-	outputs     map[int]int // descriptors that stand for 1 or 2
+	outputs     map[int]int // maps descriptors for /dev/stdout and /dev/stderr to 1 and 2
 	mappings    []mapping
 }
 
-// setEnvironment sets the variables that are different on each machine. The calling goroutine
-// belongs to it.
+// setEnvironment sets the machine-specific environment variables. It must be called from a
+// goroutine that belongs to the machine.
 func (inc *incarnation) setEnvironment() {
 	os.Setenv("HOME", inc.machine.Folder())
 	os.Setenv("PWD", inc.machine.Folder())
 	os.Setenv("TMPDIR", "/tmp")
 }
 
-// moduleOf returns the folder of the module that contains a package.
+// moduleOf returns the root of the module that contains dir, or dir itself if there is no such
+// module.
 func moduleOf(dir string) string {
 	for at := dir; at != filepath.Dir(at); at = filepath.Dir(at) {
 		if _, err := os.Stat(filepath.Join(at, "go.mod")); err == nil {
@@ -113,8 +121,9 @@ func moduleOf(dir string) string {
 
 func isBelow(path, dir string) bool { return strings.HasPrefix(path+"/", dir+"/") }
 
-// copyIn copies an entry of the real folder from which a folder of the machine stems. It tries each name
-// once, so that a file stays away when it is removed. The content of a file follows in fill.
+// copyIn copies the named entry from the real directory that backs one of the machine's
+// directories. Each name is copied at most once, so that a deleted file does not reappear. File
+// contents are copied later, by fill.
 func (inc *incarnation) copyIn(dir *inode, name, to string) {
 	if dir == nil || dir.Origin == "" || dir.Looked[name] {
 		return
@@ -144,8 +153,9 @@ func (inc *incarnation) copyIn(dir *inode, name, to string) {
 	inc.disk.add(&s).Origin = from
 }
 
-// fill gives a copy of a real file its content, and a folder its entries. The machine's own folder shows
-// only those that the program has asked for.
+// fill copies the contents of a real file, or the entries of a real directory, to the machine's
+// copy. The machine's home directory is an exception: it lists only the entries that the program
+// has accessed by name.
 func (inc *incarnation) fill(f *inode, path string) error {
 	switch {
 	case f == nil || f.Origin == "" || path == inc.disk.root+inc.machine.Folder():
@@ -173,10 +183,11 @@ func (inc *incarnation) fill(f *inode, path string) error {
 	return nil
 }
 
-// atCWD stands for the current folder in calls such as openat.
+// atCWD is AT_FDCWD, which refers to the current working directory in calls such as openat.
 const atCWD = -100
 
-// absolute returns the absolute path for one that may be relative to an open folder.
+// absolute returns the absolute form of a path that may be relative to the directory descriptor
+// dir.
 func (inc *incarnation) absolute(dir int, path string) (string, error) {
 	switch {
 	case filepath.IsAbs(path):
@@ -189,32 +200,34 @@ func (inc *incarnation) absolute(dir int, path string) (string, error) {
 		return strings.TrimPrefix(real, inc.disk.root) + "/" + path, nil
 	case inc.dir == inc.machine.Folder() && strings.HasPrefix(path, "../"):
 		if packagePath := filepath.Join(inc.packagePath, path); isBelow(packagePath, inc.source) && syscall.Access(packagePath, 0) == nil {
-			return packagePath, nil // such as ../testdata
+			return packagePath, nil // a path within the module, such as ../testdata
 		}
 	}
 	return inc.dir + "/" + path, nil
 }
 
-// target is where a path leads.
+// target is the result of resolving a path.
 type target struct {
-	real  string // without symbolic links, except maybe at its end
-	tail  string // "/" or "/.", if the path can only name a folder
+	real  string // real path, in which only the last element can be a symbolic link
+	tail  string // "/" or "/." if the path must refer to a directory
 	entry entry
-	file  *inode // nil if there is none
+	file  *inode // nil if the file does not exist
 }
 
-// lastLink says whether a call follows a symbolic link at the end of a path. It must match what Linux does,
-// or else Linux would follow a link out of the machine's folder.
+// lastLink specifies whether a system call follows a symbolic link in the last element of a path.
+// It must match Linux's behaviour exactly, or Linux could follow a link out of the machine's
+// directory.
 type lastLink uint8
 
 const (
 	followed        lastLink = iota
-	followedBySlash          // only if the path ends with a slash
-	stoppedBySlash           // unless the path, or a link on the way, ends with a slash
-	neverFollowed            // the call creates or removes the name
+	followedBySlash          // followed only if the path ends with a slash
+	stoppedBySlash           // followed unless the path, or the target of a link, ends with a slash
+	neverFollowed            // for calls that create or remove the name itself
 )
 
-// followedUnless returns what a call does that has a flag such as O_NOFOLLOW.
+// followedUnless returns the link handling for a call that accepts a flag such as O_NOFOLLOW, given
+// whether the flag is set.
 func followedUnless(flag bool) lastLink {
 	if flag {
 		return followedBySlash
@@ -222,7 +235,8 @@ func followedUnless(flag bool) lastLink {
 	return followed
 }
 
-// resolve follows a path of a program, as Linux would if the machine's folder was the root.
+// resolve resolves a program's path as Linux would if the machine's directory were the root
+// directory.
 func (inc *incarnation) resolve(dir int, path string, end lastLink) (t target, err error) {
 	const maxLinks = 40
 	if path == "" {
@@ -236,7 +250,7 @@ func (inc *incarnation) resolve(dir int, path string, end lastLink) (t target, e
 	for t.file = d.at(d.root); path != ""; {
 		var name string
 		name, path, _ = strings.Cut(strings.TrimLeft(path, "/")+"/", "/")
-		path = strings.TrimSuffix("/"+path, "/") // it is empty, or begins with a slash
+		path = strings.TrimSuffix("/"+path, "/") // the rest of the path is now empty or starts with a slash
 		last, parent := strings.Trim(path, "/") == "", t.file
 		switch {
 		case parent == nil:
@@ -280,12 +294,12 @@ func (inc *incarnation) resolve(dir int, path string, end lastLink) (t target, e
 	return t, nil
 }
 
-// named returns the path of a target as the program sees it.
+// named returns the target's path as the program sees it.
 func (inc *incarnation) named(t target) string {
 	return filepath.Join("/", strings.TrimPrefix(t.real, inc.disk.root))
 }
 
-// randomFile returns a real file with random bytes from the seed.
+// randomFile returns the path of a real file filled with random bytes derived from the seed.
 func (inc *incarnation) randomFile() string {
 	path := inc.disk.store() + "/random"
 	b := make([]byte, 1<<12)
@@ -296,7 +310,7 @@ func (inc *incarnation) randomFile() string {
 	return path
 }
 
-// link gives a file another name. The old path may be that of a descriptor.
+// link creates a hard link. The old path may refer to a file descriptor in /proc/self/fd.
 func link(old, new string) error {
 	c := call{trap: syscall.SYS_LINKAT, a: [6]unsafe.Pointer{number(atCWD), text(old), number(atCWD), text(new)}}
 	if strings.HasPrefix(old, openFiles) {

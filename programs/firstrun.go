@@ -15,25 +15,28 @@ import (
 	"quorumlab/sim"
 )
 
-// A test begins with a run without faults. A wrong port or URL would fail every seed, in reports that are
-// about faults. This run says so plainly. It ends as soon as each kind of operation has succeeded.
+// Every test begins with a fault-free run. Without it, a configuration mistake such as a wrong port
+// or URL would fail every seed, with reports that blame the faults. The run ends as soon as each
+// kind of operation has succeeded.
 const (
-	firstRunLength = 30 * time.Second // at least, unless it ends early
-	// After this many operations, a workload has probably made each of its kinds.
+	firstRunLength = 30 * time.Second // minimum duration, unless the run succeeds early
+	// After this many operations, a workload has probably issued every kind of operation.
 	enoughOperations = 10
-	// Fewer operations than this may all have been unlucky, or too early.
+	// With fewer attempts than this, the failures may just be bad luck, or the service may still
+	// have been starting.
 	significantOperations = 3
-	// programsWork is the name of the violation that ends the first run early.
+	// programsWork is the name of the pseudo-violation that stops the first run early once it has
+	// succeeded.
 	programsWork = "Programs Work"
 )
 
-// trial is what the first run has seen so far.
+// trial tracks the progress of the initial fault-free run.
 type trial struct {
-	operations       int             // that have begun
-	begun, succeeded map[string]bool // kinds of operations
+	operations       int             // number of operations started
+	begun, succeeded map[string]bool // sets of operation kinds
 }
 
-// kindOf names the kind of an operation, such as "write".
+// kindOf returns the name of an operation's kind, such as "write".
 func (c Cluster) kindOf(input linearizability.Input) string {
 	if c.Step != nil {
 		return "step"
@@ -44,22 +47,23 @@ func (c Cluster) kindOf(input linearizability.Input) string {
 	return strings.ToLower(reflect.TypeOf(input).Name())
 }
 
-// kindOfCommand is kindOf for an operation as a client machine gets it.
+// kindOfCommand is like kindOf, but takes the encoded operation that is sent to a client machine.
 func (c Cluster) kindOfCommand(command string) string {
-	o, _ := readLine([]byte(command)) // a step has no line, and needs none
+	o, _ := readLine([]byte(command)) // a step cannot be decoded, but kindOf ignores its input anyway
 	return c.kindOf(o.Input)
 }
 
-// noteBegun notes the first attempt at an operation.
+// noteBegun records the first attempt at an operation.
 func (r *run) noteBegun(command string) {
-	if r.trial == nil || command == "" { // Check has no command
+	if r.trial == nil || command == "" { // an empty command is the final call to Check
 		return
 	}
 	r.trial.operations++
 	r.trial.begun[r.cluster.kindOfCommand(command)] = true
 }
 
-// noteSucceeded notes that an operation has succeeded, and ends a first run that has seen enough.
+// noteSucceeded records a successful operation, and stops the first run once every kind of
+// operation has succeeded.
 func (r *run) noteSucceeded(command string) {
 	if r.trial == nil {
 		return
@@ -71,13 +75,16 @@ func (r *run) noteSucceeded(command string) {
 	}
 }
 
-// tryWithoutFaults makes the first run, and ends the test if a kind of operation never succeeds in it.
-// Otherwise it returns another failure of that run, or nil.
+// tryWithoutFaults performs the initial fault-free run, and aborts the test if some kind of
+// operation never succeeds. If the run fails for a different reason, tryWithoutFaults returns its
+// result. Otherwise it returns nil.
 func (c Cluster) tryWithoutFaults(t *testing.T, b *testBinary) *lab.Result {
 	t.Helper()
 	seeds, err := testflags.Chosen(1)
 	chosenRun := testflags.Schedule != "" || testflags.Debug != ""
-	if err != nil || chosenRun || c.extension.Scenario != nil { // lab.Test reports the error; the steps of mqsim can't fail
+	// An invalid seed flag is reported later by lab.Test. Package mqsim skips this run because its
+	// steps cannot fail.
+	if err != nil || chosenRun || c.extension.Scenario != nil {
 		return nil
 	}
 	c.Duration = max(c.Duration, c.Settle, firstRunLength) + significantOperations*c.Timeout
@@ -91,7 +98,9 @@ func (c Cluster) tryWithoutFaults(t *testing.T, b *testBinary) *lab.Result {
 		return nil
 	}
 	violation := first.neverSucceeded(result.Operations)
-	if violation == "" || result.Failure.Judge == lab.Inside { // a panic says more, and the seeds will shrink it
+	// A panic is more informative than failed operations, and the regular seeds will find and
+	// shrink it.
+	if violation == "" || result.Failure.Judge == lab.Inside {
 		if result.Violation == "" {
 			return nil
 		}
@@ -112,14 +121,15 @@ func (c Cluster) tryWithoutFaults(t *testing.T, b *testBinary) *lab.Result {
 	return nil
 }
 
-// firstReport is the report of a first run. Only the whole test repeats that.
+// firstReport returns the failure report for the initial fault-free run. It substitutes a command
+// that reruns the whole test, which is the only way to reproduce that run.
 func firstReport(t *testing.T, r *lab.Result) string {
 	again := shell.GoTest(t.Name(), testflags.Name("seed"), fmt.Sprint(r.Seed), "-artifacts")
 	return strings.Replace(r.Account(), r.Command(), again, 1)
 }
 
-// neverSucceeded describes the first kind of operation that has had its chance and has never succeeded. It
-// returns "" if there is none.
+// neverSucceeded describes the first kind of operation that never succeeded despite enough
+// attempts. It returns "" if there is no such kind.
 func (r *run) neverSucceeded(operations []lab.Operation) string {
 	seen := make(map[string]bool)
 	for _, first := range operations {
@@ -144,10 +154,11 @@ func (r *run) neverSucceeded(operations []lab.Operation) string {
 
 func succeeded(o lab.Operation) bool { return o.Outcome == linearizability.OutcomeOK }
 
-// explainFailed says why some operations have failed.
+// explainFailed returns a sentence that explains why the given operations failed.
 func (r *run) explainFailed(operations []lab.Operation) string {
 	if r.cluster.Step == nil {
-		// The first ones may have come before the service was ready, and the last ones had no time to return.
+		// Explain an operation from the middle of the run. The earliest operations may have started
+		// before the service was ready, and the latest had no time to complete.
 		return r.ExplainUnanswered(operations[len(operations)/2])
 	}
 	if len(r.failedAttempts) == 0 {

@@ -14,29 +14,29 @@ import (
 	"quorumlab/sim"
 )
 
-// host connects the program on one machine with the simulator, from a boot to the next. It is
-// the machine's operating system: it keeps the connections and the disk.
+// host connects one incarnation of a machine's program to the simulator. It acts as the machine's
+// operating system, managing its TCP connections and disk syncs.
 type host struct {
 	env         node.Env
 	run         *run
 	incarnation int32
 	conns       endpoints
-	ports       map[uint16]uint64 // at which the program accepts connections, see listen
+	ports       map[uint16]uint64 // listening ports, mapped to the ID field of their listen record
 	syncs       map[node.Sync]uint64
-	wake        time.Duration // when the timer is set to expire
+	wake        time.Duration // expiry time of the host's timer
 
-	forwarded uint64 // connections
+	forwarded uint64 // number of connections forwarded from localhost
 
-	perform func(record) // handles the outcome of a client's operation
+	perform func(record) // handles the outcome of a client operation
 
-	term     uint64 // in which the program leads, or zero
-	first    string // line that it printed
-	line     string // that it printed last
-	ended    string // why the program has ended, or empty
-	exitCode int64  // 0 if it did not exit by itself
+	term     uint64 // term in which the program is the leader, or zero
+	first    string // first line of the program's output
+	line     string // most recent line of the program's output
+	ended    string // reason why the program ended; empty while it is running
+	exitCode int64  // zero unless the program exited by itself
 
 	traps       []knownTrap
-	interrupted sim.Interruption // at a crash point
+	interrupted sim.Interruption // how a crash point interrupted the program, if one did
 }
 
 func newHost(env node.Env, r *run) *host {
@@ -88,7 +88,7 @@ func (h *host) Receive(from node.ID, message node.Message) {
 			}
 			h.conns.fail(e, err)
 		}
-	case sim.Fault: // an action
+	case sim.Fault: // a sim.Action, such as a graceful restart
 		h.act(sim.TraitsOf(msg).Does)
 	case Datagram:
 		h.sendRecord(record{Kind: datagram, Number: int64(msg.Port), Data: packAddress(addressPort(from, msg.FromPort), msg.Bytes)})
@@ -96,7 +96,7 @@ func (h *host) Receive(from node.ID, message node.Message) {
 	h.schedule()
 }
 
-// accept answers a Connect. The network may have made a copy of it.
+// accept responds to a connection request, which may be a duplicate.
 func (h *host) accept(from node.ID, c Connect) {
 	switch {
 	case h.conns.byID[c.To] != nil:
@@ -110,13 +110,14 @@ func (h *host) accept(from node.ID, c Connect) {
 	h.env.Send(from, Accept{c.To ^ 1})
 }
 
-// accepts reports whether the program accepts connections from a machine at a port.
+// accepts reports whether the program accepts connections from the given machine on the given port.
 func (h *host) accepts(from node.ID, port uint16) bool {
 	scope, listens := h.ports[port]
 	return listens && (scope == fromAll || from == h.env.ID())
 }
 
-// forward returns the machine that gets a connection to a peer, see Localhost in [Cluster].
+// forward returns the machine that should receive a connection to peer, after applying the
+// Localhost port forwarding configured in [Cluster].
 func (h *host) forward(peer node.ID, port uint16) node.ID {
 	program, forwards := h.run.cluster.Localhost[int(port)]
 	if !forwards || peer != h.env.ID() || h.accepts(peer, port) {
@@ -141,7 +142,8 @@ func (h *host) Timeout(node.Timer) {
 	h.schedule()
 }
 
-// schedule repeats what is due and sets the timer.
+// schedule sends any retransmissions that are due, and sets the timer for the next retransmission
+// or probe.
 func (h *host) schedule() {
 	if next := h.conns.wake(); next < h.wake {
 		h.wake = next
@@ -159,7 +161,7 @@ func (h *host) Synced(s node.Sync, err error) {
 	delete(h.syncs, s)
 }
 
-// handle handles what the program did.
+// handle applies one of the program's actions to the simulated world.
 func (h *host) handle(r record) {
 	switch r.Kind {
 	case listen:
@@ -207,13 +209,13 @@ func (h *host) handle(r record) {
 	case exit:
 		h.ended = string(r.Data)
 		h.exitCode = r.Number
-		h.env.SetTimer(0, 0) // a machine can end only in a call of its handler
+		h.env.SetTimer(0, 0) // env.Exit may be called only from a handler method
 		return
 	}
 	h.schedule()
 }
 
-// print notes what the program prints, line by line.
+// print records each line of the program's output in the machine's log and in the event trace.
 func (h *host) print(text string) {
 	for line := range strings.Lines(text) {
 		h.line = strings.TrimRight(line, "\n")
@@ -223,13 +225,14 @@ func (h *host) print(text string) {
 	}
 }
 
-// clockTime matches the time with which many programs begin a line. Events have one already.
+// clockTime matches the timestamp with which many programs start a log line. It is removed because
+// events have their own timestamps.
 var clockTime = regexp.MustCompile(`^\d{4}[-/]\d\d[-/]\d\d[T ]\d\d:\d\d:\d\d\S*\s+`)
 
 // Leads implements node.Leader.
 func (h *host) Leads() (term uint64, leads bool) { return h.term, h.term > 0 }
 
-// String describes the program.
+// String describes the program's current state for reports.
 func (h *host) String() string {
 	var b strings.Builder
 	switch {

@@ -19,7 +19,8 @@ import (
 	"quorumlab/sim"
 )
 
-// serve makes one run, with its programs. It never returns from the call that the run is about.
+// serve performs a single run in the current process, and then exits the process. It returns
+// without doing anything if the process was started for a different call to Test.
 func serve(t *testing.T, c Cluster, call int) {
 	if os.Getenv(inProcess) != fmt.Sprint(call) {
 		return
@@ -38,24 +39,27 @@ func serve(t *testing.T, c Cluster, call int) {
 			mirror = newRun(w, h, r, c, o.First)
 			return mirror
 		})
-		// The test reads ahead. It must find an end, and then what programs have broken, in its own run.
+		// After a failure in a program, still send the end marker. The test process reads ahead,
+		// and must reach the marker without an error so that its own copy of the run can report the
+		// failure.
 		if err := r.Mirror(s, s.Protocols[0]); err != nil && mirror.failure == nil {
 			fmt.Fprintln(os.Stderr, err)
 			h.exit(1)
 		}
-		h.report(batch{}) // the end
+		h.report(batch{}) // an empty batch marks the end of the run
 		h.exit(0)
 	})
 }
 
-// hub is the source of a run in its own process. Functions and clients run in its kernel. Each life of a
-// Command is a child process with another kernel. They go in lockstep: only one runs at any time, from one
-// moment at which it has something to do until it is idle again.
+// hub is the source that actually executes the programs, in the run's dedicated process. Functions
+// and clients use the hub's kernel, while each incarnation of a Command is a child process with a
+// separate kernel. The processes run in lockstep: only one runs at a time, and it runs until it is
+// idle again.
 type hub struct {
 	kernel   *kernel
-	own      []record         // commands for the kernel
-	children map[int32]*child // by their life
-	order    []*child         // the last one of each machine
+	own      []record         // pending commands for the hub's kernel
+	children map[int32]*child // keyed by incarnation number
+	order    []*child         // most recent child of each machine, in the order in which they run
 	machines map[int32]node.ID
 	state    State
 	tests    testLogs
@@ -64,7 +68,7 @@ type hub struct {
 	packed   []byte
 }
 
-// advance implements source: it lets the programs run.
+// advance implements source by running the programs.
 func (h *hub) advance(turn uint64, now, until time.Duration, commands []record) (batch, error) {
 	if len(commands) == 0 && h.next() > until {
 		return batch{}, nil
@@ -86,7 +90,7 @@ func (h *hub) advance(turn uint64, now, until time.Duration, commands []record) 
 	return b, nil
 }
 
-// next returns when a program does something without a command.
+// next returns the earliest time at which a timer expires in any program.
 func (h *hub) next() time.Duration {
 	next := h.kernel.next
 	for _, c := range h.order {
@@ -95,7 +99,7 @@ func (h *hub) next() time.Duration {
 	return next
 }
 
-// route passes a command to the process of its life.
+// route queues a command for the process that runs the command's incarnation.
 func (h *hub) route(r record) {
 	k := h.kernel
 	switch id := h.machines[r.Life]; r.Kind {
@@ -119,8 +123,8 @@ func (h *hub) route(r record) {
 	}
 }
 
-// replaceChild starts the process for a life. That of the life before has stayed until now, to keep
-// what the machine's disk remembers.
+// replaceChild starts the process for a new incarnation. The process of the machine's previous
+// incarnation is retired only now, because it holds the state of the machine's disk.
 func (h *hub) replaceChild(id node.ID, incarnation int32, v version) {
 	if i := slices.IndexFunc(h.order, func(c *child) bool { return c.id == id }); i >= 0 {
 		old := h.order[i]
@@ -133,7 +137,8 @@ func (h *hub) replaceChild(id node.ID, incarnation int32, v version) {
 	h.children[incarnation], h.order = c, append(h.order, c)
 }
 
-// step runs the processes that have something to do now, and returns what they did.
+// step runs every process that has pending commands or expired timers, and returns the programs'
+// actions.
 func (h *hub) step() (done []record) {
 	if len(h.own) > 0 || h.kernel.next <= h.now {
 		done, h.own = h.kernel.step(h.now, h.own), h.own[:0]
@@ -149,7 +154,7 @@ func (h *hub) step() (done []record) {
 	return done
 }
 
-// must ends the run if a child has failed. The child has printed why.
+// must aborts the run if a child process has failed. The child has already printed the cause.
 func (h *hub) must(c *child, err error) {
 	if err != nil {
 		fmt.Fprintf(os.Stderr, "\nlife %d panics\n%s: %v\n", c.incarnation, h.kernel.machine(c.id).Name(), err)
@@ -157,8 +162,8 @@ func (h *hub) must(c *child, err error) {
 	}
 }
 
-// checkInvariant calls the invariant after each value that was published, and after all that the
-// programs did. It adds a record if the invariant is broken.
+// checkInvariant calls Cluster.Invariant after each published value and after the last record in
+// done. If the invariant is violated, it appends a failure record.
 func (h *hub) checkInvariant(done []record) []record {
 	invariant := h.kernel.cluster.Invariant
 	if invariant == nil {
@@ -178,10 +183,11 @@ func (h *hub) checkInvariant(done []record) []record {
 			return append(done, record{Kind: failed, Life: r.Life, Data: packViolation("Invariant", err)})
 		}
 	}
-	return append(done, h.kernel.take()...) // the invariant's own assertions
+	return append(done, h.kernel.take()...) // include any assertions made by the invariant itself
 }
 
-// reportFatal, when deferred, ends the run if the invariant has called t.Fatal, which ends the hub's goroutine.
+// reportFatal must be deferred. It reports the failure and exits if the invariant calls t.Fatal,
+// which terminates the hub's goroutine.
 func (h *hub) reportFatal() {
 	if failure := h.tests.failure(); failure != nil {
 		h.report(batch{h.turn, h.now, failure})
@@ -190,11 +196,11 @@ func (h *hub) reportFatal() {
 	}
 }
 
-// report sends what the programs did to the test, which repeats it.
+// report sends the programs' actions to the test process, which replays them.
 func (h *hub) report(b batch) {
 	h.packed = b.pack(h.packed)
 	if _, err := toParent.Write(h.packed); err != nil {
-		h.exit(0) // the test needs no more
+		h.exit(0) // the test process has closed the pipe and needs no more data
 	}
 }
 
@@ -203,26 +209,29 @@ func (h *hub) close() {
 	for _, c := range h.order {
 		if h.kernel.options.Cover {
 			c.commands = nil
-			_ = c.retire(h.now) // it may have failed before
+			_ = c.retire(h.now) // the child may already have failed
 		}
 		c.kill()
 	}
 	h.order = nil
 }
 
-// exit ends this process, after its children.
+// exit terminates the child processes and then the current process.
 func (h *hub) exit(code int) {
 	h.close()
 	h.kernel.writeCoverage(0)
 	syscall.Exit(code)
 }
 
-// enterRun prepares this process for a run, and reads what the test has written about it.
+// enterRun prepares the current process for a run, and reads the options and replay file that the
+// test process wrote.
 func enterRun() (o options, r lab.Replay, err error) {
 	os.Clearenv()
 	setEnvironment(environment)
 	const whenParentDies = 1
-	_, _, _ = syscall.RawSyscall(syscall.SYS_PRCTL, whenParentDies, uintptr(syscall.SIGKILL), 0) // it may be stuck
+	// Die with the parent process, because a stuck program would never notice that the parent has
+	// exited.
+	_, _, _ = syscall.RawSyscall(syscall.SYS_PRCTL, whenParentDies, uintptr(syscall.SIGKILL), 0)
 	if err = readJSON(optionsFile, &o); err == nil {
 		r, err = lab.ReadReplayFile(runFile)
 	}

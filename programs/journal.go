@@ -11,52 +11,55 @@ import (
 	"time"
 )
 
-// Changes of names and lengths become durable as on ext4 with its default options data=ordered and
-// auto_da_alloc:
+// Changes to file names and sizes become durable as they do on ext4 with its default options,
+// data=ordered and auto_da_alloc:
 //
-//   - They go through one journal, so a power failure loses the last ones. None waits for longer than
-//     five seconds.
-//   - A sync of a folder commits the journal. A sync of a file does so up to the file's last change.
-//     Its unsynced writes count as a change; for fdatasync, only those that need new blocks do.
-//   - If a file replaces another by a rename, its data is durable before the rename. The data of a file
-//     that was truncated to nothing is durable with the first commit after it is closed.
+//   - All changes go through a single journal, so a power failure loses only the most recent
+//     changes. A change is committed within five seconds.
+//   - Syncing a directory commits the whole journal. Syncing a file commits the journal up to the
+//     file's last change. The file's unsynced writes count as a change, but for fdatasync only if
+//     they need new blocks.
+//   - If a rename replaces one file with another, the new file's data becomes durable before the
+//     rename does. The data of a file that was truncated to zero length becomes durable at the
+//     first commit after the file is closed.
 //
-// With Cluster.POSIX, a name is durable only after a sync of its folder, and a length after a sync of its
-// file. Only changes of the same name keep their order.
+// With Cluster.POSIX, a name is durable only after its directory has been synced, and a size only
+// after its file has been synced. Changes are ordered only if they affect the same name.
 
-// commitInterval is the default of ext4's option commit.
+// commitInterval is the default value of ext4's commit mount option.
 const commitInterval = 5 * time.Second
 
-// change is a change that reaches the device as a whole, or not at all.
+// change is a file system metadata update that reaches the device atomically.
 type change struct {
 	Number uint64
 	At     time.Duration
 	Edits  []edit
 
-	File    uint64 // the inode that the following fields are about
+	File    uint64 // number of the inode to which Resizes, Size and Flushes apply
 	Resizes bool
 	Size    int64
-	Flushes bool // its earlier writes are durable first
+	Flushes bool // the file's earlier writes become durable before this change
 }
 
-// entry is a name in a folder.
+// entry identifies a directory entry by the directory's inode number and the name.
 type entry struct {
 	Folder uint64
 	Name   string
 }
 
-// edit changes the inode that a name stands for. Zero is none.
+// edit changes which inode a directory entry refers to. Inode number zero means that the entry does
+// not exist.
 type edit struct {
 	Entry         entry
 	Before, After uint64
 }
 
-// isIn reports whether a change concerns a file.
+// isIn reports whether the change affects this inode.
 func (ino *inode) isIn(c change) bool {
 	return c.File == ino.Number || slices.ContainsFunc(c.Edits, func(e edit) bool { return e.Before == ino.Number || e.After == ino.Number })
 }
 
-// log adds a change to the journal.
+// log appends a change to the journal.
 func (d *disk) log(c change, now time.Duration) {
 	d.commitOld(now)
 	c.Number = d.next()
@@ -65,7 +68,8 @@ func (d *disk) log(c change, now time.Duration) {
 	d.Journal = append(d.Journal, c)
 }
 
-// resize notes a new length of a kept file. Its pages must have been loaded before the real file changed.
+// resize records the new size of a file in the store. The caller must load the affected pages
+// before modifying the real file.
 func (d *disk) resize(f *inode, size int64, now time.Duration) {
 	for number, p := range f.Pages {
 		p.Cached = truncatePage(p.Cached, number, size)
@@ -74,10 +78,13 @@ func (d *disk) resize(f *inode, size int64, now time.Duration) {
 	d.log(change{File: f.Number, Resizes: true, Size: size}, now)
 }
 
-// commit makes the wanted changes durable, and those that have to come before them.
+// commit makes the changes selected by wanted durable, along with any earlier changes that must
+// precede them.
 func (d *disk) commit(wanted func(change) bool) {
 	var durable, left []change
-	later := make(map[entry]bool) // what later durable changes concern; a length has no name
+	// The later map contains the entries affected by later changes that are being committed. A size
+	// change is represented as an entry with an empty name.
+	later := make(map[entry]bool)
 	for _, c := range slices.Backward(d.Journal) {
 		entries := []entry{{Folder: c.File}}
 		if len(c.Edits) > 0 {
@@ -104,7 +111,8 @@ func (d *disk) commit(wanted func(change) bool) {
 	}
 }
 
-// apply changes the content of a file on the device. Names need nothing, because the real folder has them.
+// apply applies a committed change to the durable contents of a file. Name changes need no work,
+// because the real directory already reflects them.
 func (d *disk) apply(c change) {
 	switch f := d.Inodes[c.File]; {
 	case f == nil:
@@ -124,14 +132,15 @@ func (d *disk) apply(c change) {
 	}
 }
 
-// commitOld commits what ext4 would have committed by itself.
+// commitOld commits the changes that are old enough for ext4's periodic commit to have written
+// them.
 func (d *disk) commitOld(now time.Duration) {
 	if old := func(c change) bool { return now-c.At > commitInterval }; !d.posix && len(d.Journal) > 0 && old(d.Journal[0]) {
 		d.commit(old)
 	}
 }
 
-// commitSome commits about a share of the journal, when the power fails.
+// commitSome commits roughly the given fraction of the journal during a power failure.
 func (d *disk) commitSome(fraction float64) {
 	if d.posix {
 		d.commit(func(change) bool { return d.random.Float64() < fraction })
@@ -141,7 +150,8 @@ func (d *disk) commitSome(fraction float64) {
 	}
 }
 
-// committedBy returns which changes a sync of a file or folder commits.
+// committedBy returns a predicate that selects the changes committed by syncing a file or
+// directory.
 func (d *disk) committedBy(f *inode, onlyData bool) func(change) bool {
 	if d.posix {
 		return func(c change) bool {
@@ -152,12 +162,12 @@ func (d *disk) committedBy(f *inode, onlyData bool) func(change) bool {
 		return !onlyData || w.end() > f.Size || sameContent(f.Pages[w.Page].Durable, nil)
 	})
 	return func(c change) bool {
-		renames := len(c.Edits) > 1 // which is nothing that reading the data needs
+		renames := len(c.Edits) > 1 // fdatasync skips renames, which are not needed to read the data
 		return all || f.isIn(c) && !(onlyData && renames)
 	}
 }
 
-// restoreNames undoes the changes in the journal.
+// restoreNames rolls back the uncommitted name changes in the journal.
 func (d *disk) restoreNames() {
 	var undo []edit
 	index := make(map[entry]int)
@@ -185,7 +195,9 @@ func (d *disk) restoreNames() {
 	}
 	for _, e := range undo {
 		if f := d.Inodes[e.Before]; f.is(syscall.S_IFDIR) {
-			_ = syscall.Rename(d.stored(f), path(e)) // with POSIX, it may now be inside itself, and so be lost
+			// In POSIX mode the rename can fail because the directory would end up inside itself.
+			// The directory is then lost.
+			_ = syscall.Rename(d.stored(f), path(e))
 		} else if f != nil {
 			must(link(d.stored(f), path(e)))
 		}
@@ -195,7 +207,8 @@ func (d *disk) restoreNames() {
 	}
 }
 
-// openDirs opens the folders that edits name. Those that were removed come back, in the store.
+// openDirs opens the directories that the edits refer to, and returns their descriptors by inode
+// number. Directories that have been removed are recreated in the store.
 func (d *disk) openDirs(edits []edit) map[uint64]int {
 	paths := make(map[*inode]string)
 	must(filepath.WalkDir(d.root, func(path string, e fs.DirEntry, err error) error {

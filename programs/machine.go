@@ -8,8 +8,8 @@ import (
 	"quorumlab/sim"
 )
 
-// Machine is the machine on which Main or Client runs. To the program it looks like a host of its
-// own: net, time, os and the file system work as usual.
+// Machine describes the simulated machine on which a server or client runs. To the program it looks
+// like a separate host, on which packages net, time and os work as usual.
 type Machine struct {
 	id      node.ID
 	servers int
@@ -18,8 +18,9 @@ type Machine struct {
 	report  func(record)
 }
 
-// Name returns the name of the machine: S1, S2, ... for servers, and C1, C2, ... for clients. The
-// name is also its host name, in lower case. With [Named] programs, a server has a name such as db2.
+// Name returns the machine's name: S1, S2 and so on for servers, and C1, C2 and so on for clients.
+// The host name is the same name in lower case. Servers that run [Named] programs have names such
+// as db2 instead.
 func (m *Machine) Name() string {
 	if s := m.layout.at(m.id); s != nil {
 		return s.Name
@@ -27,7 +28,7 @@ func (m *Machine) Name() string {
 	return sim.Name(m.id)
 }
 
-// Number returns the number in the name, or 1 if there is none.
+// Number returns the number in the machine's name, or 1 if the name has no number.
 func (m *Machine) Number() int {
 	if s := m.layout.at(m.id); s != nil {
 		return s.Number
@@ -38,14 +39,15 @@ func (m *Machine) Number() int {
 	return int(m.id)
 }
 
-// Folder returns the machine's folder, which exists. The program's files belong there.
+// Folder returns the directory in which the program should store its files. The directory already
+// exists.
 func (m *Machine) Folder() string { return "/srv/" + m.Name() }
 
-// Address returns the IP address of the machine.
+// Address returns the machine's IP address.
 func (m *Machine) Address() string { return addressOf(m.id).String() }
 
-// Servers returns the IP addresses of all servers. A server with a [Named] program gets only those with
-// the same program.
+// Servers returns the IP addresses of all servers. On a server that runs a [Named] program, it
+// returns only the servers that run the same program.
 func (m *Machine) Servers() []string {
 	count, before := m.servers, m.before()
 	if s := m.layout.at(m.id); s != nil {
@@ -58,7 +60,7 @@ func (m *Machine) Servers() []string {
 	return all
 }
 
-// before returns how many servers come before those that Servers lists.
+// before returns the number of servers whose IDs precede the first server in Servers.
 func (m *Machine) before() node.ID {
 	if s := m.layout.at(m.id); s != nil {
 		return m.id - node.ID(s.Number)
@@ -66,12 +68,14 @@ func (m *Machine) before() node.ID {
 	return 0
 }
 
-// Endpoint returns the address of one of the Servers, counted from 1, with a port.
+// Endpoint returns the "address:port" string for a server, given its 1-based position in
+// [Machine.Servers].
 func (m *Machine) Endpoint(server, port int) string {
 	return addressOf(m.before()+node.ID(server)).String() + ":" + strconv.Itoa(port)
 }
 
-// Hosts returns the host names of a [Named] program, such as db1, db2 and db3.
+// Hosts returns the host names of the machines that run a [Named] program, such as db1, db2 and
+// db3.
 func (m *Machine) Hosts(program string) (names []string) {
 	for _, id := range m.layout.named(program) {
 		names = append(names, m.layout.at(id).Name)
@@ -79,8 +83,8 @@ func (m *Machine) Hosts(program string) (names []string) {
 	return names
 }
 
-// Leads tells the simulator whether this server leads, and in which term. Faults that are aimed at
-// the leader need that.
+// Leads tells the simulator whether this server is the leader, and in which term. Faults that
+// target the leader depend on this information.
 func (m *Machine) Leads(term uint64, leading bool) {
 	r := record{Kind: leads, ID: term}
 	if leading {

@@ -6,44 +6,48 @@ import (
 	"unicode"
 )
 
-// The messages between machines. A connection consists of two ends, whose numbers differ in the
-// last bit. Each message names the end that receives it.
+// This file defines the messages that implement TCP and UDP between machines. A connection has two
+// endpoints, whose IDs differ only in the lowest bit. The To field of a message is the ID of the
+// receiving endpoint.
 
-// Connect asks for a connection.
+// Connect requests a new connection, like a TCP SYN.
 type Connect struct {
 	To       uint64
 	Port     uint16
 	FromPort uint16
 }
 
-// Accept answers a Connect.
+// Accept is the positive response to a [Connect] message.
 type Accept struct{ To uint64 }
 
-// Data is a part of a stream. Number counts the parts. The last one has no Bytes.
+// Data is one segment of a connection's byte stream. Number is the segment's sequence number. The
+// final segment has Last set and carries no bytes.
 type Data struct {
 	To     uint64
 	Number uint64
 	Bytes  []byte
 	Last   bool
-	abort  bool // the last part resets the connection. Unlike a Reset, it overtakes no other part
+	// If abort is set, the final segment resets the connection. Unlike a Reset message, it is
+	// delivered in order, after all earlier segments.
+	abort bool
 }
 
-// Ack says that all parts before Next have arrived.
+// Ack acknowledges all segments with sequence numbers below Next.
 type Ack struct{ To, Next uint64 }
 
-// Probe checks an idle connection.
+// Probe is a keep-alive message that checks whether an idle connection still exists.
 type Probe struct{ To uint64 }
 
-// Reset says that there is no such connection, or port.
+// Reset reports that the connection does not exist, or that nothing is listening on the port.
 type Reset struct{ To uint64 }
 
-// Datagram is sent without a connection.
+// Datagram is a UDP packet.
 type Datagram struct {
 	Port, FromPort uint16
 	Bytes          []byte
 }
 
-// headers is the length of the headers of TCP and IP.
+// headers is the combined size of the TCP and IP headers, in bytes.
 const headers = 40
 
 // Size implements node.Sizer.
@@ -67,10 +71,11 @@ func (Reset) Size() int { return headers }
 // Size implements node.Sizer.
 func (d Datagram) Size() int { return 28 + len(d.Bytes) }
 
-// Brief describes the message in reports.
+// Brief returns a short description of the message for reports.
 func (c Connect) Brief() string { return fmt.Sprintf("Connect port %d", c.Port) }
 
-// Brief describes the message in reports, with the beginning of a text.
+// Brief returns a short description of the message for reports, including the start of the payload
+// if it is text.
 func (d Data) Brief() string {
 	if d.Last {
 		return "Data: the end"
@@ -78,10 +83,11 @@ func (d Data) Brief() string {
 	return "Data " + excerpt(d.Bytes)
 }
 
-// Brief describes the message in reports, with the beginning of a text.
+// Brief returns a short description of the message for reports, including the start of the payload
+// if it is text.
 func (d Datagram) Brief() string { return "Datagram " + excerpt(d.Bytes) }
 
-// excerpt returns the beginning of a text. Of other data, it returns the length.
+// excerpt returns the quoted start of a text payload, or the length of a binary payload.
 func excerpt(b []byte) string {
 	const maxLength = 30
 	isControl := func(r rune) bool { return unicode.IsControl(r) && !unicode.IsSpace(r) }

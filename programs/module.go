@@ -15,13 +15,14 @@ import (
 	"quorumlab/internal/text/shell"
 )
 
-// A Command needs Quorumlab, but its module may not require that. It can't be made to: the go command
-// would raise its go line to ours, and so change the meaning of its loops. So a temporary main module
-// requires both. A dependency keeps its language version, and godebugDirectives restores its GODEBUG
-// defaults.
+// temporaryModule is the name of a main module that requires both Quorumlab and a Command's module.
+// A Command must link Quorumlab, but we cannot add that requirement to the Command's module: the go
+// command would raise the module's go directive to match ours, which changes the semantics of loop
+// variables. As a dependency, the module keeps its language version, and godebugDirectives restores
+// its GODEBUG defaults.
 const temporaryModule = "quorumlab.command"
 
-// modFile is what go mod edit -json says about a go.mod.
+// modFile is the output of "go mod edit -json" for a go.mod file.
 type modFile struct {
 	Module  struct{ Path string }
 	GoDebug []struct{ Key, Value string }
@@ -38,15 +39,15 @@ func (b builder) readModFile(ctx context.Context, name string) (file modFile, er
 	return file, json.Unmarshal([]byte(out), &file)
 }
 
-// godebugDirectives returns the lines that give a main package the GODEBUG defaults of its own module.
-// The go command takes those of the main module.
+// godebugDirectives returns the //go:debug directives that give a main package the GODEBUG defaults
+// of its own module. Without them, the go command would use the defaults of the main module.
 func (b builder) godebugDirectives(ctx context.Context, p listed) (string, error) {
 	if p.Module == nil || p.Module.Main {
 		return "", nil
 	}
-	const withoutGoLine = "1.16" // as the go command assumes
+	const withoutGoLine = "1.16" // version that the go command assumes if go.mod has no go directive
 	lines := fmt.Sprintf("//go:debug default=go%s\n", cmp.Or(p.Module.GoVersion, withoutGoLine))
-	if p.Module.GoMod == "" { // it is in the folder vendor
+	if p.Module.GoMod == "" { // a vendored module has no go.mod file
 		return lines, nil
 	}
 	file, err := b.readModFile(ctx, p.Module.GoMod)
@@ -56,8 +57,8 @@ func (b builder) godebugDirectives(ctx context.Context, p listed) (string, error
 	return lines, err
 }
 
-// moveToModuleOf makes the builder use a temporary main module, with the requirements and replacements
-// of the module in which a folder is. It returns the import path of the folder.
+// moveToModuleOf switches the builder to a temporary main module that has the same requirements and
+// replacements as the module containing dir. It returns the import path of dir.
 func (b *builder) moveToModuleOf(ctx context.Context, dir, work string) (importPath string, err error) {
 	original, err := b.moveTo(ctx, dir, work)
 	if err != nil {
@@ -76,8 +77,8 @@ func (b *builder) moveToModuleOf(ctx context.Context, dir, work string) (importP
 	return path.Join(file.Module.Path, filepath.ToSlash(below)), err
 }
 
-// moveTo makes the builder use the module of a folder, with a copy of its go.mod that requires Quorumlab.
-// It returns the path of the original.
+// moveTo switches the builder to the module containing dir, using a copy of its go.mod that also
+// requires Quorumlab. It returns the path of the original go.mod.
 func (b *builder) moveTo(ctx context.Context, dir, work string) (original string, err error) {
 	quorumlab, err := b.run(ctx, "list", "-m", "-f", "{{.Dir}}", "quorumlab")
 	if err != nil {
@@ -99,13 +100,14 @@ func (b *builder) moveTo(ctx context.Context, dir, work string) (original string
 	if err != nil || len(text) == 0 {
 		return "", fmt.Errorf("%s is in no module; add a go.mod", dir)
 	}
-	sums, _ := os.ReadFile(strings.TrimSuffix(original, ".mod") + ".sum") // without them, the go command asks for them
+	// A missing go.sum is not an error here, because the go command deals with missing checksums.
+	sums, _ := os.ReadFile(strings.TrimSuffix(original, ".mod") + ".sum")
 	more, _ := os.ReadFile(filepath.Join(quorumlab, "go.sum"))
 	copied := filepath.Join(work, "go.mod")
 	if err := errors.Join(os.WriteFile(copied, text, 0o644), os.WriteFile(filepath.Join(work, "go.sum"), append(sums, more...), 0o644)); err != nil {
 		return "", err
 	}
-	b.flags = append(slices.Clip(b.flags), "-mod=mod", "-modfile="+copied) // the last ones count
+	b.flags = append(slices.Clip(b.flags), "-mod=mod", "-modfile="+copied) // later flags override earlier flags
 	if strings.HasPrefix(string(text), "module quorumlab\n") {
 		return original, nil
 	}
@@ -113,8 +115,9 @@ func (b *builder) moveTo(ctx context.Context, dir, work string) (original string
 	return original, err
 }
 
-// addReplacements adds flags for go mod edit, so that a module is built with the forks that its go.mod
-// names. Its replacements by folders are not in the module.
+// addReplacements appends "go mod edit" flags that copy a module's replace directives, so that the
+// module is built with the forks that it specifies. Replacements by local directories are skipped,
+// because a downloaded module does not include those directories.
 func (b builder) addReplacements(ctx context.Context, edits []string, module string) ([]string, error) {
 	file, err := b.readModFile(ctx, filepath.Join(module, "go.mod"))
 	for _, r := range file.Replace {
@@ -125,7 +128,7 @@ func (b builder) addReplacements(ctx context.Context, edits []string, module str
 	return edits, err
 }
 
-// copyModule copies a module from the module cache, unless that has been done.
+// copyModule copies a module out of the module cache, unless a copy already exists.
 func copyModule(path, from, to string) error {
 	if _, err := os.Stat(to); err == nil {
 		return nil
@@ -146,7 +149,7 @@ func copyModule(path, from, to string) error {
 			return err
 		}
 	}
-	if err := os.Rename(partial, to); err != nil && !errors.Is(err, os.ErrExist) { // another test was faster
+	if err := os.Rename(partial, to); err != nil && !errors.Is(err, os.ErrExist) { // another test may have copied it first
 		return err
 	}
 	return nil

@@ -14,18 +14,20 @@ import (
 	"quorumlab/sim"
 )
 
-// Named lists programs by their host names. A name has small letters, digits and hyphens. Faults and
-// replay files call the machines S1, S2, ... in the order of the names; see [Named.Target].
+// Named maps host names to the programs that run on them. A name may contain lower-case letters,
+// digits and hyphens. Faults and replay files refer to the machines as S1, S2 and so on, sorted by
+// program name; see [Named.Target].
 type Named map[string]Program
 
-// Program is what one machine runs, or several. See [Command] and [Func].
+// Program specifies the code that runs on one or more machines. Create a Program with [Command] or
+// [Func].
 type Program struct {
 	versions []version
 	times    int
-	numbered bool // Times was called
+	numbered bool // Times was called, so host names end in a number
 }
 
-// version is a main package or a function.
+// version is one version of a program: either a main package or a function.
 type version struct {
 	pkg       string
 	args, env []string
@@ -33,28 +35,31 @@ type version struct {
 	main      func(*Machine) error
 }
 
-// Command is a main package with its arguments. Each life of a machine is a process of its own, so it
-// has its own package variables.
+// Command returns a program that runs a main package with the given arguments. Each start of the
+// program creates a new process, so package variables are not shared and do not survive a crash.
 //
-// The package is a folder that begins with a dot, such as "./cmd/db" or that of another module; an
-// import path; or an import path with a version, such as "example.com/db/cmd/db@v1.2.0". In the
-// arguments, {name}, {number} and {address} stand for those of the [Machine]; [Program.Args] computes
-// other arguments. The package is compiled with the go line and the GODEBUG defaults of its own module.
+// The package may be a relative directory such as "./cmd/db", which may belong to another module;
+// an import path; or an import path with a version, such as "example.com/db/cmd/db@v1.2.0". The
+// placeholders {name}, {number} and {address} in the arguments are replaced by the values for the
+// [Machine]. Use [Program.Args] to compute other arguments. The package is compiled with the go
+// directive and GODEBUG defaults of its own module.
 func Command(pkg string, args ...string) Program {
 	return Program{versions: []version{{pkg: pkg, args: slices.Clone(args)}}}
 }
 
-// Func is a function like Main in [Cluster]. All functions and clients of a run share one process, and
-// so the variables of packages.
+// Func returns a program that calls main, like the Main field of [Cluster]. All functions and
+// clients in a run share one process, and therefore share their package variables.
 func Func(main func(m *Machine) error) Program { return Program{versions: []version{{main: main}}} }
 
-// Times runs the program on n machines. For the name db, they are db1, db2, and so on.
+// Times returns a copy of the program that runs on n machines. If the program is named db, the
+// machines are named db1, db2 and so on.
 func (p Program) Times(n int) Program {
 	p.times, p.numbered = n, true
 	return p
 }
 
-// Env adds environment variables, such as "NODE={name}". After UpgradeTo, all versions get them.
+// Env returns a copy of the program with additional environment variables, such as "NODE={name}".
+// If Env is called after UpgradeTo, the variables apply to all versions.
 func (p Program) Env(variables ...string) Program {
 	p.versions = slices.Clone(p.versions)
 	for i, v := range p.versions {
@@ -63,8 +68,8 @@ func (p Program) Env(variables ...string) Program {
 	return p
 }
 
-// Args adds arguments of a [Command] that differ between its machines, such as an index from 0, or the
-// addresses of the other servers:
+// Args adds machine-specific arguments to a [Command], such as a zero-based index or the addresses
+// of the other servers:
 //
 //	programs.Command("./cmd/db").Times(3).Args(func(m *programs.Machine) []string {
 //		if m.Number() == 1 {
@@ -73,8 +78,8 @@ func (p Program) Env(variables ...string) Program {
 //		return []string{"-join", "db1:7000"}
 //	})
 //
-// The function is called before each start, and doesn't run on the machine. After UpgradeTo, all versions
-// get the arguments.
+// The function is called before each start of the program, outside the simulated machine. If Args
+// is called after UpgradeTo, the arguments apply to all versions.
 func (p Program) Args(of func(m *Machine) []string) Program {
 	p.versions = slices.Clone(p.versions)
 	for i, v := range p.versions {
@@ -83,9 +88,9 @@ func (p Program) Args(of func(m *Machine) []string) Program {
 	return p
 }
 
-// UpgradeTo adds a rolling upgrade to the faults of each run: one machine after the other gets
-// SIGTERM, and starts the next program with the same disk. A machine that is down at its turn keeps its
-// version. Call UpgradeTo again for a third version, or for a rollback.
+// UpgradeTo adds a rolling upgrade to the faults of every run. Each machine in turn receives
+// SIGTERM, and then starts the next program with the same disk. A machine that is down when its
+// turn comes is not upgraded. Call UpgradeTo again to add a third version or a rollback.
 func (p Program) UpgradeTo(next Program) Program {
 	p.versions = slices.Concat(p.versions, next.versions)
 	if !p.numbered {
@@ -94,8 +99,8 @@ func (p Program) UpgradeTo(next Program) Program {
 	return p
 }
 
-// Target returns the machines of some programs, such as "db", or single ones, such as "db2", for a
-// fault. It panics if there is no such name.
+// Target returns a fault target that selects the named programs, such as "db", or individual
+// machines, such as "db2". It panics if a name is unknown.
 func (n Named) Target(names ...string) sim.Target {
 	all, err := n.layout()
 	if err != nil {
@@ -112,18 +117,18 @@ func (n Named) Target(names ...string) sim.Target {
 	return sim.Machines(ids...)
 }
 
-// layout lists the servers, from S1 on. It is empty for a cluster with Main.
+// layout lists the servers in ID order, starting with S1. It is empty if the cluster uses Main.
 type layout []server
 
-// server is a machine with a named program.
+// server describes a machine that runs a named program.
 type server struct {
 	Name, Program string
-	Number        int      // among those of the program
+	Number        int      // 1-based index among the machines that run the same program
 	Aliases       []string // see hook.Extension
 	versions      []version
 }
 
-// maxServers is how many addresses servers have.
+// maxServers is the number of IP addresses available for servers.
 const maxServers = 255
 
 var (
@@ -189,7 +194,7 @@ func (p Program) validate(name string) error {
 	return nil
 }
 
-// named returns the machines of a program, or the one with a host name.
+// named returns the machines that have the given program name or host name.
 func (l layout) named(name string) (ids []node.ID) {
 	for i, s := range l {
 		if s.Name == name || s.Program == name {
@@ -199,8 +204,8 @@ func (l layout) named(name string) (ids []node.ID) {
 	return ids
 }
 
-// at returns a server, or nil for a client or a cluster with Main. It also returns nil for the ID 0, which the
-// events of faults have.
+// at returns the server with the given ID. It returns nil for a client, for a cluster that uses
+// Main, and for ID 0, which fault events use.
 func (l layout) at(id node.ID) *server {
 	if id < 1 || int(id) > len(l) {
 		return nil
@@ -208,7 +213,7 @@ func (l layout) at(id node.ID) *server {
 	return &l[id-1]
 }
 
-// hosts returns the names of the servers, or nil for a cluster with Main.
+// hosts returns the servers' host names, or nil if the cluster uses Main.
 func (l layout) hosts() (names hosts.Names) {
 	for _, s := range l {
 		names = append(names, s.Name)
@@ -216,7 +221,7 @@ func (l layout) hosts() (names hosts.Names) {
 	return names
 }
 
-// String lists the host names.
+// String lists each host name with its server ID.
 func (l layout) String() string {
 	var names []string
 	for i, s := range l {
@@ -225,7 +230,7 @@ func (l layout) String() string {
 	return strings.Join(names, ", ")
 }
 
-// versions returns all that the servers of a cluster may run.
+// versions returns every version of every program that the cluster's servers may run.
 func (c Cluster) versions() (all []version) {
 	if c.Main != nil {
 		return []version{{main: c.Main}}
@@ -238,7 +243,7 @@ func (c Cluster) versions() (all []version) {
 	return all
 }
 
-// version returns what a server runs after some upgrades.
+// version returns the version that a server runs after the given number of upgrades.
 func (c Cluster) version(id node.ID, upgrades int) version {
 	if s := c.layout.at(id); s != nil {
 		return s.versions[min(upgrades, len(s.versions)-1)]
@@ -246,7 +251,7 @@ func (c Cluster) version(id node.ID, upgrades int) version {
 	return version{main: c.Main}
 }
 
-// arguments returns those of a Command on a machine.
+// arguments returns the command-line arguments for a Command on the given machine.
 func (v version) arguments(m *Machine) []string {
 	all := m.expand(v.args)
 	for _, more := range v.moreArgs {
@@ -255,7 +260,8 @@ func (v version) arguments(m *Machine) []string {
 	return all
 }
 
-// expand fills in the placeholders of arguments or variables.
+// expand replaces the {name}, {number} and {address} placeholders in arguments or environment
+// variables.
 func (m *Machine) expand(texts []string) (expanded []string) {
 	r := strings.NewReplacer("{name}", m.Name(), "{number}", strconv.Itoa(m.Number()), "{address}", m.Address())
 	for _, text := range texts {

@@ -14,11 +14,11 @@ import (
 	"unsafe"
 )
 
-// The system calls about names and attributes of files. Linux makes them in the machine's folder, and
-// so decides about their errors.
+// This file implements the system calls that operate on file names and attributes. The real kernel
+// executes each call inside the machine's directory, so errors are the same as on Linux.
 
-// redirect resolves the path in an argument, and replaces it by the real one. The folder is the argument
-// before it, if there is one.
+// redirect resolves the path in argument i of a system call, and replaces it with the real path. If
+// i is positive, the preceding argument is the directory descriptor.
 func (inc *incarnation) redirect(c *call, i int, end lastLink) (target, error) {
 	dir := atCWD
 	if i > 0 {
@@ -29,13 +29,14 @@ func (inc *incarnation) redirect(c *call, i int, end lastLink) (target, error) {
 	return t, err
 }
 
-// ownDescriptor reports whether a path such as /proc/self/fd/7 names an open file of the machine.
+// ownDescriptor reports whether a path such as /proc/self/fd/7 refers to an open file on this
+// machine's disk.
 func (inc *incarnation) ownDescriptor(path string) (fd int, own bool) {
 	fd, err := strconv.Atoi(strings.TrimPrefix(path, openFiles))
 	return fd, err == nil && strings.HasPrefix(path, openFiles) && inc.checkOwn(fd) == nil
 }
 
-// checkOwn returns an error unless a descriptor is that of a file of the machine.
+// checkOwn returns an error unless the descriptor refers to a file on this machine's disk.
 func (inc *incarnation) checkOwn(fd int) error {
 	var s syscall.Stat_t
 	if inc.disk.opened(fd, &s) != nil {
@@ -100,7 +101,7 @@ func (k *kernel) open(inc *incarnation, c call) (fd int, did string, err error) 
 
 func (ino *inode) touch() { ino.Modified = time.Now().UnixNano() }
 
-// created notes a new file or folder.
+// created records the creation of a file or directory.
 func (k *kernel) created(inc *incarnation, t target) {
 	var s syscall.Stat_t
 	must(syscall.Lstat(t.real, &s))
@@ -110,7 +111,8 @@ func (k *kernel) created(inc *incarnation, t target) {
 	k.edit(inc, change{Edits: []edit{{Entry: t.entry, After: f.Number}}})
 }
 
-// edit notes a change of names.
+// edit adds a name change to the journal, and updates the modification times of the affected
+// directories.
 func (k *kernel) edit(inc *incarnation, c change) {
 	for _, e := range c.Edits {
 		inc.disk.Inodes[e.Entry.Folder].touch()
@@ -127,7 +129,7 @@ func (k *kernel) closeFile(inc *incarnation, fd int) {
 	}
 }
 
-// changeName makes a call that adds, removes or changes a name.
+// changeName implements the system calls that create, remove or rename a directory entry.
 func (k *kernel) changeName(inc *incarnation, c call) (did string, err error) {
 	const exchange = 2 // RENAME_EXCHANGE
 	d, index := inc.disk, 1
@@ -157,7 +159,7 @@ func (k *kernel) changeName(inc *incarnation, c call) (did string, err error) {
 	}
 	switch kind := c.int(2) & syscall.S_IFMT; {
 	case c.trap == syscall.SYS_MKNODAT && (kind == syscall.S_IFCHR || kind == syscall.S_IFBLK):
-		return "", syscall.EPERM // it would lead to a real device
+		return "", syscall.EPERM // a device node would give access to a real device
 	case c.trap == syscall.SYS_MKDIRAT && to.file == nil && k.free(inc) == 0:
 		return "", syscall.ENOSPC
 	}
@@ -179,7 +181,7 @@ func (k *kernel) changeName(inc *incarnation, c call) (did string, err error) {
 		k.edit(inc, change{Edits: []edit{e}})
 	case sysRenameat2:
 		if from.file == to.file {
-			return "", nil // Linux does nothing
+			return "", nil // renaming a file to itself is a no-op on Linux
 		}
 		e.After = from.file.Number
 		old := edit{Entry: from.entry, Before: e.After}
@@ -199,7 +201,7 @@ func (k *kernel) changeName(inc *incarnation, c call) (did string, err error) {
 	return "creating " + to.entry.Name, nil
 }
 
-// changeDir changes the current folder of a program.
+// changeDir changes the program's working directory.
 func (inc *incarnation) changeDir(dir int, path string) error {
 	t, err := inc.resolve(dir, path, followed)
 	switch {
@@ -214,12 +216,13 @@ func (inc *incarnation) changeDir(dir int, path string) error {
 	return nil
 }
 
-// attributes makes all other calls. Of those about attributes, it replaces what differs between runs.
+// attributes passes all remaining system calls to the real kernel. If a call returns file
+// attributes, it replaces the nondeterministic values in the result.
 func (k *kernel) attributes(inc *incarnation, c call) (int, error) {
 	var f *inode
 	i, follows := c.pathArgument()
 	switch {
-	case i == 1 && c.text(1) == "" && c.int(0) != atCWD: // the call is about the descriptor
+	case i == 1 && c.text(1) == "" && c.int(0) != atCWD: // an empty path refers to the descriptor itself
 		if err := inc.checkOwn(c.int(0)); err != nil && c.trap != sysFstatat {
 			return 0, err
 		}
@@ -256,7 +259,7 @@ func (k *kernel) attributes(inc *incarnation, c call) (int, error) {
 	return result, nil
 }
 
-// describe corrects what Linux says about a file.
+// describe replaces the values in a real stat result with those of the simulated file.
 func (k *kernel) describe(inc *incarnation, s *syscall.Stat_t) {
 	f := inc.disk.byReal[s.Ino]
 	if f == nil || s.Dev != inc.disk.device {
@@ -268,17 +271,18 @@ func (k *kernel) describe(inc *incarnation, s *syscall.Stat_t) {
 	if f.is(syscall.S_IFDIR) {
 		s.Size = pageSize
 	}
-	// Libraries such as SQLite look up open files by device and number. They must not find those of earlier lives.
+	// Use the incarnation as the device number. Libraries such as SQLite look up open files by
+	// device and inode number, and must not find files that an earlier incarnation opened.
 	s.Dev, s.Ino = uint64(inc.number), f.Number
 	s.Blksize, s.Blocks = pageSize, wholePages(s.Size)/512
 	s.Mtim = syscall.NsecToTimespec(cmp.Or(f.Modified, k.start.UnixNano()))
 	s.Atim, s.Ctim = s.Mtim, s.Mtim
 }
 
-// listing is the entries of an open folder that the program has yet to read, in the format of getdents64.
+// listing holds the unread entries of an open directory, in getdents64 format.
 type listing struct{ entries [][]byte }
 
-// list reads entries of a folder. As on ext4, their order is that of a hash with a seed.
+// list implements getdents64(2). As on ext4, entries are ordered by a seeded hash of their names.
 func (inc *incarnation) list(fd int, to []byte, seed uint64) (n int, err error) {
 	const lengthAt, nameAt = unsafe.Offsetof(syscall.Dirent{}.Reclen), unsafe.Offsetof(syscall.Dirent{}.Name)
 	if inc.listings[fd] == nil {
@@ -299,7 +303,7 @@ func (inc *incarnation) list(fd int, to []byte, seed uint64) (n int, err error) 
 			name, _, _ := strings.Cut(string(e[nameAt:]), "\x00")
 			h := fnv.New64a()
 			h.Write([]byte(name + strconv.FormatUint(seed, 10) + name))
-			binary.BigEndian.PutUint64(e, h.Sum64()) // in the place of the real number
+			binary.BigEndian.PutUint64(e, h.Sum64()) // overwrite the real inode number
 		}
 		slices.SortFunc(entries, slices.Compare)
 		inc.listings[fd] = &listing{entries}
@@ -314,7 +318,8 @@ func (inc *incarnation) list(fd int, to []byte, seed uint64) (n int, err error) 
 	return n, nil
 }
 
-// lock makes a call of flock or fcntl. It waits for a lock in virtual time.
+// lock implements flock(2) and fcntl(2). It emulates a blocking lock request by polling in virtual
+// time.
 func (inc *incarnation) lock(c call) (int, error) {
 	waits := false
 	switch command := c.int(1); {

@@ -13,8 +13,8 @@ import (
 	"quorumlab/rsm"
 )
 
-// Operation is what a client does. The types of Input and the answers that they expect are those of
-// package linearizability, such as Read and Write.
+// Operation is a request that a client performs. Package linearizability defines the Input types,
+// such as Read and Write, and the result that each type expects.
 type Operation struct {
 	Key   string
 	Input linearizability.Input
@@ -22,16 +22,17 @@ type Operation struct {
 
 func (o Operation) String() string { return fmt.Sprintf("%v of %q", o.Input, o.Key) }
 
-// NoEffect marks an error after which the operation certainly had no effect, and never will. The
-// client then tries again. After other errors, the outcome is unknown.
+// NoEffect wraps an error to indicate that the operation definitely had no effect and never will,
+// which allows the client to retry it. After any other error, the outcome of the operation is
+// unknown.
 func NoEffect(err error) error { return noEffect{err} }
 
 type noEffect struct{ error }
 
 func (e noEffect) Unwrap() error { return e.error }
 
-// adapted returns a workload whose commands are lines of a history file. The process of the
-// programs reads them, and answers in the same way.
+// adapted returns a copy of the workload that encodes its commands as lines of a history file. The
+// process that runs the programs decodes these lines, and encodes its responses in the same format.
 func adapted(w lab.Workload) lab.Workload {
 	client := w.Client
 	w.Client = func() lab.Operations {
@@ -51,10 +52,10 @@ func adapted(w lab.Workload) lab.Workload {
 	return w
 }
 
-// command is how a client machine gets the operation.
+// command returns the encoding of the operation that is sent to a client machine.
 func (o Operation) command() []byte { return o.line(linearizability.OutcomeUnknown, nil) }
 
-// line writes the operation and its outcome as a line of a history file.
+// line encodes the operation and its outcome as a line of a history file.
 func (o Operation) line(outcome linearizability.Outcome, output any) []byte {
 	var b bytes.Buffer
 	err := linearizability.WriteHistory(&b, linearizability.History{{
@@ -66,14 +67,14 @@ func (o Operation) line(outcome linearizability.Outcome, output any) []byte {
 	return b.Bytes()
 }
 
-// lineBuffer is used for each line that is read. ReadHistory expects a file, and would make a new buffer of this
-// size each time.
+// lineBuffer is reused for every call to readLine. ReadHistory is designed for whole files, and
+// would otherwise allocate a new buffer of this size for each line.
 var lineBuffer = struct {
 	sync.Mutex
 	*bufio.Reader
 }{Reader: bufio.NewReaderSize(nil, 1<<16)}
 
-// readLine reads what line has written.
+// readLine decodes an operation that was encoded by Operation.line.
 func readLine(line []byte) (linearizability.Operation, error) {
 	lineBuffer.Lock()
 	defer lineBuffer.Unlock()

@@ -10,31 +10,31 @@ import (
 	"quorumlab/node"
 )
 
-// Files in the folder of a run's processes.
+// Names of the files in the working directory of a run's processes.
 const (
 	runFile      = "run.json"
 	optionsFile  = "options.json"
-	coverDir     = "cover.d"     // has a folder for each process
-	debuggedFile = "debugged.on" // exists once a process has waited for a debugger
+	coverDir     = "cover.d"     // contains a subdirectory for each process
+	debuggedFile = "debugged.on" // created when a process first waits for a debugger
 )
 
-// options is what the processes of a run need to know, besides the run.
+// options contains the settings that a run's processes need in addition to the replay file.
 type options struct {
-	Binaries       map[string]string // by the package of a Command
+	Binaries       map[string]string // maps the package of each Command to its binary
 	KernelPackages string            // see builder.kernelPackages
 	Date           time.Time
 	Cover          bool
-	First          bool // this is the run without faults with which a test begins
+	First          bool // this is the test's initial fault-free run
 	Debug          breakpoint
 }
 
-// breakpoint says when the process of a machine waits for a debugger.
+// breakpoint specifies which machine waits for a debugger, and at what virtual time.
 type breakpoint struct {
-	Machine node.ID // zero for none
+	Machine node.ID // zero if there is no breakpoint
 	At      time.Duration
 }
 
-// parseBreakpoint reads the value of -debug, such as db2 or S1@3.5s.
+// parseBreakpoint parses the value of the -debug flag, such as db2 or S1@3.5s.
 func (c Cluster) parseBreakpoint(text string) (b breakpoint, err error) {
 	if text == "" {
 		return b, nil
@@ -57,5 +57,6 @@ func (c Cluster) parseBreakpoint(text string) (b breakpoint, err error) {
 	return b, nil
 }
 
-// dateVariable tells the runtime what time it is while packages are initialised.
+// dateVariable returns the environment variable that sets the time reported by the patched runtime
+// during package initialisation.
 func dateVariable(date time.Time) string { return fmt.Sprint("QUORUMLAB_DATE=", date.Unix()) }

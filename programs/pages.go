@@ -15,12 +15,13 @@ import (
 
 const pageSize = 4096
 
-// page is a page of a file, on the device and in the cache. The bytes that a slice lacks are zeros.
-// Slices are shared, so their bytes never change.
+// page holds the durable and cached contents of one page of a file. A slice shorter than a page is
+// implicitly padded with zeros. The slices are shared, so their existing bytes must never be
+// modified.
 type page struct{ Durable, Cached []byte }
 
-// write is the content of a page after a write. The device gets whole pages, so a write also carries
-// what earlier ones have put there.
+// write records the contents of a page after a write. The device writes whole pages, so Content
+// also includes the data from earlier writes to the same page.
 type write struct {
 	Number  uint64
 	Page    int64
@@ -29,22 +30,23 @@ type write struct {
 
 func (w write) end() int64 { return w.Page*pageSize + int64(len(w.Content)) }
 
-// padded returns a copy of b with at least the given length.
+// padded returns a copy of b, padded with zeros to at least the given length.
 func padded(b []byte, length int) []byte {
 	c := make([]byte, max(len(b), length))
 	copy(c, b)
 	return c
 }
 
-// truncatePage returns what is left of a page in a file of some size.
+// truncatePage returns the part of a page that remains after its file is truncated to the given
+// size.
 func truncatePage(b []byte, page, size int64) []byte {
 	return slices.Clip(b[:min(max(size-page*pageSize, 0), int64(len(b)))])
 }
 
-// zeros is an empty page.
+// zeros is a page filled with zeros.
 var zeros [pageSize]byte
 
-// sameContent reports whether two pages differ at most in the zeros at their ends.
+// sameContent reports whether two pages are equal, ignoring trailing zeros.
 func sameContent(a, b []byte) bool {
 	if len(a) > len(b) {
 		a, b = b, a
@@ -53,11 +55,12 @@ func sameContent(a, b []byte) bool {
 	return bytes.HasPrefix(b, a) && bytes.Equal(rest, zeros[:len(rest)])
 }
 
-// page returns a page of a kept file. Call it before the real file changes.
+// page returns a page of a file in the store, loading it if necessary. It must be called before the
+// real file is modified.
 func (d *disk) page(f *inode, number int64) *page {
 	if f.Pages[number] == nil {
 		var b []byte
-		if !f.Mapped && number*pageSize < f.Size { // all pages of a mapped file that had data are known
+		if !f.Mapped && number*pageSize < f.Size { // every non-empty page of a mapped file is already loaded
 			b = make([]byte, pageSize)
 			n, err := syscall.Pread(d.descriptor(f), b, number*pageSize)
 			must(err)
@@ -75,18 +78,19 @@ func (ino *inode) setPage(number int64, b []byte) {
 	ino.Pages[number] = &page{b, b}
 }
 
-// readBuffer serves all files, because no goroutine waits while it uses it.
+// readBuffer is shared by all files, which is safe because no goroutine blocks while using it.
 var readBuffer [64 * pageSize]byte
 
-// content returns the pages of a kept file from an offset on, by their number. It leaves out pages of
-// zeros, because real file systems differ in which of them are holes. Each is valid until the next.
+// content iterates over the numbered pages of a file in the store, starting at a byte offset. It
+// skips pages that contain only zeros, because real file systems differ in which of these they
+// store as holes. Each slice is valid only until the next iteration.
 func (d *disk) content(f *inode, from int64) iter.Seq2[int64, []byte] {
 	const seekData = 3
 	return func(yield func(int64, []byte) bool) {
 		for fd := d.descriptor(f); ; from += int64(len(readBuffer)) {
 			data, err := syscall.Seek(fd, from, seekData)
 			if err != nil {
-				return // the rest is empty
+				return // the rest of the file is a hole
 			}
 			from = data / pageSize * pageSize
 			n, err := syscall.Pread(fd, readBuffer[:], from)
@@ -102,7 +106,7 @@ func (d *disk) content(f *inode, from int64) iter.Seq2[int64, []byte] {
 	}
 }
 
-// loadPages makes the pages with data known, from an offset on.
+// loadPages loads every non-empty page of a file, starting at a byte offset.
 func (d *disk) loadPages(f *inode, from int64) {
 	d.scan(f)
 	for number, b := range d.content(f, from) {
@@ -112,7 +116,7 @@ func (d *disk) loadPages(f *inode, from int64) {
 	}
 }
 
-// write notes a write to a kept file, before the real file changes.
+// write records a write to a file in the store. It must be called before the real file is modified.
 func (d *disk) write(f *inode, data []byte, offset int64) {
 	for len(data) > 0 {
 		number, at := offset/pageSize, int(offset%pageSize)
@@ -128,7 +132,8 @@ func (d *disk) write(f *inode, data []byte, offset int64) {
 	}
 }
 
-// scan finds what programs have written to a file through memory.
+// scan detects the changes that programs have made to a file through memory mappings, and records
+// them as writes.
 func (d *disk) scan(f *inode) {
 	if !f.Mapped {
 		return
@@ -153,7 +158,7 @@ func (d *disk) scan(f *inode) {
 	}
 }
 
-// extent is a range of pages: from first up to end, without it.
+// extent is the half-open range of page numbers [first, end).
 type extent struct{ first, end int64 }
 
 var wholeFile = extent{0, math.MaxInt64}
@@ -162,7 +167,8 @@ func extentOf(offset, length int64) extent {
 	return extent{offset / pageSize, wholePages(offset+length) / pageSize}
 }
 
-// take removes the writes to some pages, up to a number, from those that wait for the device.
+// take removes and returns the pending writes to the given pages, up to and including sequence
+// number last.
 func (ino *inode) take(pages extent, last uint64) (taken []write) {
 	ino.Writes = slices.DeleteFunc(ino.Writes, func(w write) bool {
 		covered := w.Number <= last && w.Page >= pages.first && w.Page < pages.end
@@ -174,7 +180,8 @@ func (ino *inode) take(pages extent, last uint64) (taken []write) {
 	return taken
 }
 
-// persist makes the writes to some pages durable, up to a number, unless a fault loses them.
+// persist makes the pending writes to the given pages durable, up to and including sequence number
+// last. Disk faults may lose or misdirect individual writes.
 func (d *disk) persist(f *inode, pages extent, last uint64) {
 	for _, w := range f.take(pages, last) {
 		f.Size = max(f.Size, w.end())
@@ -198,18 +205,19 @@ func (d *disk) persist(f *inode, pages extent, last uint64) {
 	}
 }
 
-// persistSome makes about a share of a file's writes durable, when the power fails. The journal has
-// only the changes that are lost.
+// persistSome makes roughly the given fraction of a file's pending writes durable during a power
+// failure. At this point, the journal must contain only the changes that will be lost.
 //
-// Pages reach the device in any order. But ext4 records a greater length in its journal, after the data:
-// so it keeps the beginning of what was appended, and none of it after a change that is lost.
+// Pages reach the device in any order. However, ext4 journals an increase in file size only after
+// writing the data, so it keeps a prefix of the appended data, and nothing that was appended after
+// a lost change.
 func (d *disk) persistSome(f *inode, fraction float64) {
 	if i := slices.IndexFunc(d.Journal, func(c change) bool { return c.File == f.Number && c.Resizes }); i >= 0 {
 		f.Writes = slices.DeleteFunc(f.Writes, func(w write) bool { return w.Number > d.Journal[i].Number })
 	}
 	appended := d.prefix(len(f.Writes), fraction)
 	if n := len(f.Writes); n > 1 && fraction > 0 && fraction < 1 && !d.posix {
-		appended = 1 + d.random.IntN(n-1) // a torn write is the case that programs get wrong
+		appended = 1 + d.random.IntN(n-1) // favour torn writes, which programs often mishandle
 	}
 	for i, w := range f.Writes {
 		survives := d.random.Float64() < fraction
@@ -218,7 +226,7 @@ func (d *disk) persistSome(f *inode, fraction float64) {
 		case !d.posix:
 			survives = i < appended && (len(d.Journal) == 0 || w.Number < d.Journal[0].Number)
 		case i < appended:
-			f.Size = w.end() // with zeros, unless it survives
+			f.Size = w.end() // the file grows, but contains zeros unless the write survives
 		}
 		if survives {
 			f.Pages[w.Page].Durable, f.Size = w.Content, max(f.Size, w.end())
@@ -226,7 +234,7 @@ func (d *disk) persistSome(f *inode, fraction float64) {
 	}
 }
 
-// prefix draws how many of n things survive that reach the device in order.
+// prefix randomly chooses how many of n ordered updates survive a power failure.
 func (d *disk) prefix(n int, fraction float64) int {
 	if fraction == 0 || fraction == 1 {
 		return n * int(fraction)
@@ -234,7 +242,7 @@ func (d *disk) prefix(n int, fraction float64) int {
 	return d.random.IntN(n + 1)
 }
 
-// restore gives a real file the content that it has on the device.
+// restore resets a real file to its durable contents.
 func (d *disk) restore(f *inode) {
 	if f.Kept && f.is(syscall.S_IFREG) && f.Origin == "" {
 		fd := d.descriptor(f)
@@ -252,12 +260,13 @@ func (d *disk) restore(f *inode) {
 	f.Emptied = false
 }
 
-// hasName reports whether a fault's name of a file, such as "wal" or "db/wal", stands for a path.
+// hasName reports whether a path matches the file name in a fault, such as "wal" or "db/wal".
 func hasName(path, name string) bool {
 	return strings.HasSuffix(path, "/"+strings.TrimPrefix(name, "/"))
 }
 
-// anyPage draws a page with durable data, of a file with a name or of any. The file is nil if there is none.
+// anyPage chooses a random page that contains durable data. If name is not empty, it considers only
+// files with that name. The returned file is nil if there is no such page.
 func (d *disk) anyPage(name string) (file *inode, number int64) {
 	count := 0
 	must(filepath.WalkDir(d.root, func(path string, _ fs.DirEntry, _ error) error {
@@ -277,7 +286,8 @@ func (d *disk) anyPage(name string) (file *inode, number int64) {
 	return file, number
 }
 
-// keepOldVersion gives a file, on the device only, the content of the file that it replaces.
+// keepOldVersion simulates a stale file: it sets the durable contents of f to those of the file
+// that f replaces, and leaves the cached contents unchanged.
 func (d *disk) keepOldVersion(f, old *inode) {
 	d.loadPages(f, 0)
 	d.loadPages(old, 0)

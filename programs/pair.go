@@ -11,27 +11,28 @@ import (
 	"quorumlab/node"
 )
 
-// Package lab proves with some seeds that runs are reproducible: it makes two runs side by side, and
-// compares their worlds. Here, the processes of such a pair are compared, because they know which
-// goroutine did something else.
+// For some seeds, package lab checks determinism by executing the same run twice in parallel and
+// comparing the two worlds. This file also compares the two processes, because their records
+// identify the goroutine that diverged.
 
-// pair is two processes that make the same run.
+// pair links two processes that execute the same run, so that their actions can be compared.
 type pair struct {
 	mu      sync.Mutex
 	both    bool
 	started bool
 	ahead   *process
-	rest    []batch    // what only the process ahead has done
-	stuck   *earlyExit // of the first one that was stuck
+	rest    []batch    // batches from the process that is ahead, not yet matched by the other
+	stuck   *earlyExit // error from the first process that got stuck
 }
 
-// pairs finds processes of a test that make the same run. The key is the text of the run.
+// pairs matches up the processes of a test that execute the same run. It identifies a run by its
+// JSON-encoded replay.
 type pairs struct {
 	mu    sync.Mutex
 	alone map[string]*pair
 }
 
-// join returns the pair for a process that has not started yet.
+// join returns the pair for a new process that has not yet reported any actions.
 func (ps *pairs) join(run string) *pair {
 	ps.mu.Lock()
 	defer ps.mu.Unlock()
@@ -52,7 +53,7 @@ func (ps *pairs) join(run string) *pair {
 	return p
 }
 
-// leave forgets a pair whose run has ended.
+// leave removes an unmatched pair after its run has ended.
 func (ps *pairs) leave(run string, pr *pair) {
 	ps.mu.Lock()
 	defer ps.mu.Unlock()
@@ -61,7 +62,8 @@ func (ps *pairs) leave(run string, pr *pair) {
 	}
 }
 
-// compare compares what a process did with what the other one did.
+// compare checks a batch from one process against the corresponding batch from the other process.
+// It returns a *difference if they diverge.
 func (p *pair) compare(proc *process, d batch) error {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -93,8 +95,8 @@ func (p *pair) compare(proc *process, d batch) error {
 	return nil
 }
 
-// explain returns the same text for both processes if both are stuck: they are interrupted at
-// different places of the same loop.
+// explain returns the same error for both processes if both are stuck. Their stack traces would
+// otherwise differ, because they are interrupted at different points in the same loop.
 func (p *pair) explain(e *earlyExit) *earlyExit {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -107,21 +109,23 @@ func (p *pair) explain(e *earlyExit) *earlyExit {
 	return p.stuck
 }
 
-// equals ignores the goroutine.
+// equals reports whether two records describe the same action, regardless of which goroutine
+// performed it.
 func (r record) equals(other record) bool {
 	return r.Kind == other.Kind && r.Life == other.Life && r.ID == other.ID && r.Number == other.Number && bytes.Equal(r.Data, other.Data)
 }
 
-// difference is the first difference between two runs that should be the same.
+// difference describes the first divergence between two runs that should be identical.
 type difference struct {
 	at      [2]time.Duration
-	records [2]record // Kind is 0 if the program did nothing
+	records [2]record // Kind is 0 if that run had no corresponding action
 	binary  func(machine node.ID) string
 }
 
 func (d *difference) Error() string { return "the programs are not deterministic" }
 
-// describe says which goroutines did what. The functions find the machine of a life, and its name.
+// describe explains the action that each run took, and in which goroutine. The machine function
+// maps an incarnation to its machine, and name returns a machine's display name.
 func (d *difference) describe(machine func(incarnation int32) node.ID, name func(node.ID) string) string {
 	text := d.Error() + ". Of two runs with the same seed,"
 	for i, r := range d.records {
@@ -134,7 +138,7 @@ func (d *difference) describe(machine func(incarnation int32) node.ID, name func
 	return text + "\nMemory addresses differ between runs. Does that goroutine range over a map whose keys are pointers or channels? Then sort them, or use numbers as keys."
 }
 
-// functionAt returns the name of the function that begins at an address.
+// functionAt returns the name of the function that starts at the given address in a binary.
 func functionAt(binary string, address uint64) string {
 	if f, err := elf.Open(binary); err == nil {
 		defer f.Close()
@@ -148,11 +152,13 @@ func functionAt(binary string, address uint64) string {
 	return "an unknown function"
 }
 
-// addresses matches where memory is, and the arguments in a stack trace that may be stale. Linux
-// maps files at random addresses, and what a test does before its run moves the heap.
+// addresses matches memory addresses, and stack trace arguments that are marked as possibly
+// inaccurate. These values vary between runs, because Linux maps files at random addresses, and
+// because code that runs before the simulation affects the heap layout.
 var addresses = regexp.MustCompile(`\b0x(c[0-9a-f]{9}\b\??|7[0-9a-f]{11}\b\??|[0-9a-f]+\?)`)
 
-// withoutAddresses returns a text that is the same in each run of a seed.
+// withoutAddresses masks the memory addresses in text, so that it is identical in every run with
+// the same seed.
 func withoutAddresses(text []byte) []byte {
 	if !bytes.Contains(text, []byte("0x")) {
 		return text

@@ -9,8 +9,8 @@ import (
 	"syscall"
 )
 
-// ports are the sockets of a program that accept connections, or receive datagrams, by their port.
-// Several can share a port if their addresses differ, or if all have the option SO_REUSEPORT.
+// ports maps port numbers to a program's listening or datagram sockets. Multiple sockets can share
+// a port if they are bound to different addresses, or if they all set SO_REUSEPORT.
 type ports map[uint16][]*socket
 
 var loopback = netip.AddrFrom4([4]byte{127, 0, 0, 1})
@@ -22,7 +22,7 @@ func (inc *incarnation) portsOf(s *socket) ports {
 	return inc.datagrams
 }
 
-// freePort returns a port that no socket uses.
+// freePort returns an ephemeral port to which no socket is bound.
 func (inc *incarnation) freePort() uint16 {
 	for {
 		inc.lastPort++
@@ -35,7 +35,7 @@ func (inc *incarnation) freePort() uint16 {
 	}
 }
 
-// bind adds a socket at its local address. Port 0 stands for any free one.
+// bind binds a socket to its local address. If the port is 0, bind chooses a free port.
 func (inc *incarnation) bind(s *socket) error {
 	if s.local.Port() == 0 {
 		s.local = netip.AddrPortFrom(s.local.Addr(), inc.freePort())
@@ -54,7 +54,7 @@ func (inc *incarnation) bind(s *socket) error {
 	return nil
 }
 
-// release removes a socket, if it was bound.
+// release unbinds a socket. It does nothing if the socket is not bound.
 func (inc *incarnation) release(s *socket) {
 	all, port := inc.portsOf(s), s.local.Port()
 	for i, other := range all[port] {
@@ -70,7 +70,8 @@ func (inc *incarnation) release(s *socket) {
 	}
 }
 
-// announce tells the simulator which connections the port of a socket accepts.
+// announce tells the simulator whether the socket's port accepts connections, and from which
+// machines.
 func (inc *incarnation) announce(s *socket) {
 	if !s.stream {
 		return
@@ -85,8 +86,8 @@ func (inc *incarnation) announce(s *socket) {
 	s.kernel.do(r)
 }
 
-// at returns the socket for a connection or datagram from a machine, or nil. The number decides
-// between sockets that share the port.
+// at returns the socket that should receive an incoming connection or datagram, or nil if there is
+// none. If multiple sockets share the port, number selects one of them.
 func (p ports) at(port uint16, ownMachine bool, number uint64) *socket {
 	var found []*socket
 	for _, s := range p[port] {
@@ -103,7 +104,8 @@ func (p ports) at(port uint16, ownMachine bool, number uint64) *socket {
 	return found[number%uint64(len(found))]
 }
 
-// atPath returns the port that stands for the path of a Unix socket. To listen, it makes the path.
+// atPath returns the port number that represents the path of a Unix socket. For a listening socket,
+// it also creates the socket file.
 func (inc *incarnation) atPath(path string, connects bool) (uint16, error) {
 	abstract := strings.HasPrefix(path, "@")
 	port, known := inc.paths[path]

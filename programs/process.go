@@ -23,33 +23,35 @@ import (
 	"quorumlab/node"
 )
 
-// inProcess is the environment variable that tells a test binary to run programs. Its value is the
-// number of the call of Test in its test, counted from 1.
+// inProcess is the environment variable that tells a test binary to execute the programs of a run.
+// Its value specifies which call to Test within the test function to serve, starting at 1.
 const inProcess = "QUORUMLAB_PROGRAMS"
 
-// processDir is the folder of a process, under the same name in all processes.
+// processDir is the working directory of a run's process. This path is the same in every process,
+// although the real directory differs.
 const processDir = "/proc/self/cwd"
 
-// packageLink leads to the folder of the package under test.
+// packageLink is a symbolic link to the directory of the package under test.
 const packageLink = processDir + "/package"
 
-// testBinary is how to start a test binary for one call of Test.
+// testBinary describes how to start the rebuilt test binary for one call to Test.
 type testBinary struct {
 	path    string
-	test    string // name of the test that calls Test
+	test    string // name of the test function that calls Test
 	call    int
 	cluster Cluster
 	options options
 
-	oldTimers []string // packages of commands, see builtCommand
+	oldTimers []string // command packages that normally use Go 1.22 timers; see builtCommand
 
 	pairs
-	started atomic.Int64 // processes, without those of the first run
-	stuck   atomic.Bool  // a run was stuck
+	started atomic.Int64 // number of processes started, excluding the initial fault-free run
+	stuck   atomic.Bool  // some run of this test has got stuck
 }
 
-// process runs the programs of one run: the test binary, built with the overlay. It sends what they
-// do.
+// process is the test's handle to the subprocess that executes the programs of one run. The
+// subprocess is the test binary, rebuilt with the overlay, and it reports the programs' actions
+// through a pipe.
 type process struct {
 	command *exec.Cmd
 	pipe    io.Closer
@@ -57,25 +59,26 @@ type process struct {
 	printed bytes.Buffer
 	dir     string
 	once    sync.Once
-	failed  error // why it could not be started
+	failed  error // error from starting the process or reading from it
 
-	next batch // read, but not yet due
+	next batch // batch that has been read but is not yet due
 	read bool
 	over bool
 
-	binaryOf func(node.ID) string // that has the program of a machine
+	binaryOf func(node.ID) string // returns the path of the binary that contains a machine's program
 
 	pair     *pair
 	leave    func()
-	received atomic.Uint64 // messages
-	waiting  atomic.Bool   // for the next one
+	received atomic.Uint64 // number of batches received
+	waiting  atomic.Bool   // the test is blocked waiting for the next batch
 	ended    chan struct{}
 }
 
-// start starts the process of a run. The first run of a test has no faults, see firstrun.go.
+// start starts the process for a run. If first is true, this is the initial fault-free run; see
+// firstrun.go.
 func (b *testBinary) start(r lab.Replay, first bool) *process {
 	p := &process{ended: make(chan struct{}), binaryOf: b.binaryOf}
-	if named := len(b.cluster.layout); named > 0 && r.Servers != named { // shrinking tries that
+	if named := len(b.cluster.layout); named > 0 && r.Servers != named { // the shrinker tries to remove servers
 		p.failed = fmt.Errorf("the run has %d servers, but Programs names %d", r.Servers, named)
 		return p
 	}
@@ -86,7 +89,8 @@ func (b *testBinary) start(r lab.Replay, first bool) *process {
 	return p
 }
 
-// binaryOf returns the path of a machine's program, or "" if it has several.
+// binaryOf returns the path of the binary that a machine runs, or "" if upgrades make this
+// ambiguous.
 func (b *testBinary) binaryOf(id node.ID) string {
 	switch first := b.cluster.version(id, 0).pkg; first {
 	case "":
@@ -111,9 +115,9 @@ func (p *process) start(b *testBinary, r lab.Replay, first bool) (err error) {
 		b.started.Add(1)
 	}
 	if b.started.Load() > 1 {
-		o.Debug = breakpoint{} // the report repeats the run
+		o.Debug = breakpoint{} // stop only in the first process, because reporting a failure repeats the run
 	}
-	more, _ := json.Marshal(o) // Test has checked the date
+	more, _ := json.Marshal(o) // cannot fail: Test has validated the date
 	if err := errors.Join(os.WriteFile(filepath.Join(p.dir, runFile), text, 0o644), os.WriteFile(filepath.Join(p.dir, optionsFile), more, 0o644)); err != nil {
 		return err
 	}
@@ -147,14 +151,14 @@ func (p *process) start(b *testBinary, r lab.Replay, first bool) (err error) {
 	return nil
 }
 
-// environment is all that programs see. The test itself also has the usual variables, because it may
-// look at them before it calls Test.
+// environment lists the only environment variables that programs inherit. The test function also
+// sees the user's real environment, because it may read variables before it calls Test.
 var environment = []string{
 	"GOMAXPROCS=1", "GOGC=off", "GODEBUG=multipathtcp=0,invalidptr=0,asynctimerchan=0", "GOTRACEBACK=single", "TZ=UTC", "LANG=C",
 	"HOME=/nonexistent", "TMPDIR=" + processDir, "PATH=/usr/bin:/bin",
 }
 
-// advance implements source. It returns what the process has sent for this turn.
+// advance implements source by returning the batch that the process has sent for this turn.
 func (p *process) advance(turn uint64, _, until time.Duration, _ []record) (batch, error) {
 	if p.failed != nil {
 		return batch{}, p.failed
@@ -182,7 +186,7 @@ func (p *process) receive() (batch, error) {
 	p.waiting.Store(false)
 	p.received.Add(1)
 	if err == nil {
-		p.over = len(d.All) == 0 // the last message
+		p.over = len(d.All) == 0 // an empty batch marks the end of the run
 		return d, p.pair.compare(p, d)
 	}
 	if !errors.Is(err, io.EOF) {
@@ -192,16 +196,18 @@ func (p *process) receive() (batch, error) {
 	return d, p.pair.explain(newEarlyExit(p.printed.String(), ended))
 }
 
-// earlyExit is the end of the process in the middle of a run, usually by a panic.
+// earlyExit is the error for a process that exited in the middle of a run, usually because of a
+// panic.
 type earlyExit struct {
-	incarnation int32 // of the machine whose program is to blame, or zero
+	incarnation int32 // incarnation whose program caused the exit, or zero if unknown
 	text        string
-	stuck       bool // see watch
+	stuck       bool // the process was terminated by watch
 }
 
 var panics = regexp.MustCompile(`(?m)^life (\d+) panics\n`)
 
-// sharedStatePanic matches panics of packages that don't expect the same program to start twice.
+// sharedStatePanic matches the panics that packages raise when a program registers the same global
+// state twice in one process.
 var sharedStatePanic = regexp.MustCompile(`panic: (pattern .* conflicts with pattern|http: multiple registrations|duplicate metrics collector|Reuse of exported var name|.*flag redefined)`)
 
 func newEarlyExit(printed string, ended error) *earlyExit {
@@ -226,7 +232,8 @@ func newEarlyExit(printed string, ended error) *earlyExit {
 	return e
 }
 
-// sharedStateAdvice returns a line to add to a panic, or nothing.
+// sharedStateAdvice returns a hint to append to a panic message if the panic was probably caused by
+// shared package variables, and "" otherwise.
 func sharedStateAdvice(panicked string) string {
 	if !sharedStatePanic.MatchString(panicked) {
 		return ""
@@ -236,7 +243,7 @@ func sharedStateAdvice(panicked string) string {
 
 func (e *earlyExit) Error() string { return e.text }
 
-// close ends the process and removes its files.
+// close terminates the process and removes its temporary directory.
 func (p *process) close() {
 	p.once.Do(func() {
 		if p.pipe != nil {
@@ -247,8 +254,9 @@ func (p *process) close() {
 			close(p.ended)
 		}
 		if p.command != nil && p.command.ProcessState == nil {
-			// Without the pipe, the process ends its children and then itself. If it is killed, Linux kills
-			// them. They have its output, so Wait waits for them too.
+			// Once the pipe is closed, the process terminates its children and exits. If we have to
+			// kill it, Linux kills the children too. They inherit its standard output, so Wait also
+			// waits for them.
 			kill := time.AfterFunc(5*time.Second, func() { _ = p.command.Process.Kill() })
 			_ = p.command.Wait()
 			kill.Stop()

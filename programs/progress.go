@@ -7,13 +7,14 @@ import (
 	"time"
 )
 
-// A build that has its packages in the cache takes less than quietFor.
+// quietFor is the delay before the first progress message, which is longer than a fully cached
+// build takes. Later messages appear at intervals of progressEvery.
 const (
 	quietFor      = 5 * time.Second
 	progressEvery = 20 * time.Second
 )
 
-// showProgress says now and then that a test is still building, until stop is called.
+// showProgress periodically prints a message that the test is still building, until stop is called.
 func showProgress(out io.Writer, test string) (stop func()) {
 	done, stopped := make(chan struct{}), make(chan struct{})
 	go func() {
@@ -36,8 +37,9 @@ func showProgress(out io.Writer, test string) (stop func()) {
 	}
 }
 
-// terminal writes to the user's terminal, or else to standard output. If go test is given the names of
-// packages, it shows their output only when they are done.
+// terminal writes directly to the user's terminal, falling back to standard output. This is
+// necessary because go test, when given package arguments, buffers a package's output until its
+// tests finish.
 type terminal struct{}
 
 func (terminal) Write(text []byte) (int, error) {

@@ -13,8 +13,9 @@ import (
 	"quorumlab/node"
 )
 
-// Deliveries checks delivery at least once: each message that was acknowledged is received, and none is
-// made up. Declare a variable in the test; each run gets it empty. Clients and functions can use it.
+// Deliveries checks at-least-once delivery: every acknowledged message must be received, and every
+// received message must have been sent. Declare a Deliveries variable in the test function, and use
+// it from clients and from programs that are functions. Each run starts with an empty copy.
 //
 //	var d programs.Deliveries
 //	Step:  func(m *programs.Machine, _ *rand.Rand) error { return d.Send(m, publish) },
@@ -24,20 +25,20 @@ type Deliveries struct {
 	received []string
 }
 
-// Send calls send with a new message, such as "m17". An error means that the message may or may not be
-// delivered, unless it is from [NoEffect].
+// Send calls send with a new unique message, such as "m17". If send returns an error, the message
+// may or may not be delivered, unless the error was wrapped by [NoEffect].
 func (d *Deliveries) Send(m *Machine, send func(message string) error) error {
 	return d.set.add(m, "m", send)
 }
 
-// Receive notes that a consumer has got a message.
+// Receive records that a consumer has received a message.
 func (d *Deliveries) Receive(message string) {
 	d.set.mu.Lock()
 	defer d.set.mu.Unlock()
 	d.received = append(d.received, message)
 }
 
-// Check waits up to a minute for the messages that are still missing.
+// Check verifies at-least-once delivery, waiting up to a minute for any missing messages to arrive.
 func (d *Deliveries) Check(m *Machine) error {
 	return eventually(func() error {
 		d.set.mu.Lock()
@@ -60,17 +61,20 @@ func (d *Deliveries) Check(m *Machine) error {
 	})
 }
 
-// Convergence checks that all replicas end with the same elements. If clients add elements with Add, the
-// replicas need all that were acknowledged, and no others. Use it like [Deliveries].
+// Convergence checks that all replicas eventually contain the same set of elements. If clients add
+// elements with Add, every replica must contain all acknowledged elements, and no element that was
+// never added. Declare and use a Convergence in the same way as [Deliveries].
 type Convergence struct{ set growingSet }
 
-// Add calls add with a new element, such as "e17". Errors count as in [Deliveries.Send].
+// Add calls add with a new unique element, such as "e17". Errors are interpreted as in
+// [Deliveries.Send].
 func (c *Convergence) Add(m *Machine, add func(element string) error) error {
 	return c.set.add(m, "e", add)
 }
 
-// Check reads each of some hosts, such as m.Servers(), until they agree, for up to a minute. The order of
-// the elements doesn't matter.
+// Check repeatedly reads the elements of each host, such as those in m.Servers(), until all hosts
+// agree. It returns an error if they have not converged within a minute. The order of the elements
+// is ignored.
 func (c *Convergence) Check(hosts []string, read func(host string) (elements []string, err error)) error {
 	broken := func(format string, values ...any) error {
 		return &node.Violation{Invariant: "Convergence", Detail: fmt.Sprintf(format, values...)}
@@ -104,7 +108,8 @@ func (c *Convergence) Check(hosts []string, read func(host string) (elements []s
 	})
 }
 
-// eventually repeats a check until it passes, for up to a minute.
+// eventually retries a check every second until it passes, and returns the last error if it has not
+// passed within a minute.
 func eventually(check func() error) error {
 	for start := time.Now(); ; time.Sleep(time.Second) {
 		if err := check(); err == nil || time.Since(start) >= time.Minute {
@@ -113,8 +118,8 @@ func eventually(check func() error) error {
 	}
 }
 
-// growingSet is the history of a set to which clients only add. Its times count the calls and returns,
-// because the clocks of machines differ.
+// growingSet records the history of a grow-only set. Its timestamps come from a logical clock that
+// counts calls and returns, because the machines' clocks are not synchronised.
 type growingSet struct {
 	mu      sync.Mutex
 	history []promise.SetOperation
@@ -142,7 +147,8 @@ func (s *growingSet) add(m *Machine, prefix string, add func(element string) err
 	return err
 }
 
-// check checks the history with some final reads, by their reader. It also returns that history.
+// check appends the final reads, which are keyed by reader, to a copy of the history. It returns
+// the checker's report and the extended history.
 func (s *growingSet) check(reads map[string][]string) (promise.Report, []promise.SetOperation) {
 	s.mu.Lock()
 	defer s.mu.Unlock()

@@ -10,15 +10,16 @@ import (
 	"syscall"
 )
 
-// Some programs use the file descriptor of a socket: to set options that package net doesn't have,
-// to check whether an idle connection is still open, or to wait for data without a buffer. They get
-// a real one. The simulator moves the data.
+// Some programs access a socket's file descriptor directly: to set options that package net does
+// not expose, to check whether an idle connection is still open, or to wait for data without
+// allocating a buffer. We give them a real descriptor, and the simulator copies data to and from
+// it.
 
-// reusePort is the option SO_REUSEPORT.
+// reusePort is the SO_REUSEPORT socket option.
 const reusePort = 15
 
-// Control implements syscall.RawConn. The descriptor is that of a real socket, which is never
-// connected. It only keeps the options.
+// Control implements syscall.RawConn. The descriptor belongs to a real socket that never connects
+// to the network, and exists only to store socket options.
 func (s *socket) Control(f func(fd uintptr)) error {
 	if s.closed {
 		return net.ErrClosed
@@ -45,7 +46,7 @@ func (s *socket) Control(f func(fd uintptr)) error {
 	return nil
 }
 
-// reusesPort reports whether the program has set the option SO_REUSEPORT.
+// reusesPort reports whether the program has set SO_REUSEPORT on the socket.
 func (s *socket) reusesPort() bool {
 	if s.options == 0 {
 		return false
@@ -54,7 +55,8 @@ func (s *socket) reusesPort() bool {
 	return err == nil && v != 0
 }
 
-// makePair makes two connected sockets: one for the program, and one for the simulator.
+// makePair creates a real socket pair, with one end for the program and the other for the
+// simulator, unless the pair already exists.
 func (s *socket) makePair() (err error) {
 	if s.pair == [2]int{} {
 		s.pair, err = syscall.Socketpair(syscall.AF_UNIX, syscall.SOCK_STREAM|syscall.SOCK_CLOEXEC|syscall.SOCK_NONBLOCK, 0)
@@ -64,7 +66,8 @@ func (s *socket) makePair() (err error) {
 
 var errRawDatagrams = errors.New("the simulator has no raw access to datagrams; use the methods of net.UDPConn, or hide SyscallConn by wrapping the connection")
 
-// RawRead implements syscall.RawConn. The descriptor has the data that has arrived.
+// RawRead implements syscall.RawConn. The data received so far can be read from the descriptor that
+// is passed to f.
 func (s *socket) RawRead(f func(fd uintptr) bool) error {
 	if !s.stream {
 		return errRawDatagrams
@@ -85,7 +88,7 @@ func (s *socket) RawRead(f func(fd uintptr) bool) error {
 		s.mu.Unlock()
 		done := f(uintptr(s.pair[0]))
 		s.mu.Lock()
-		left := 0 // what the program has not read stays in the buffer
+		left := 0 // bytes that the program did not read, which stay in the buffer
 		for b := make([]byte, 4096); left < moved; {
 			n, err := syscall.Read(s.pair[0], b)
 			if n <= 0 || err != nil {
@@ -103,7 +106,7 @@ func (s *socket) RawRead(f func(fd uintptr) bool) error {
 	}
 }
 
-// RawWrite implements syscall.RawConn. It sends what the program writes to the descriptor.
+// RawWrite implements syscall.RawConn. It sends the data that f writes to the descriptor.
 func (s *socket) RawWrite(f func(fd uintptr) bool) error {
 	if !s.stream {
 		return errRawDatagrams
@@ -120,9 +123,9 @@ func (s *socket) RawWrite(f func(fd uintptr) bool) error {
 		full := s.sendWindow <= 0
 		s.mu.Unlock()
 		if err != nil {
-			return err // without calling f, like package net
+			return err // like package net, do not call f
 		}
-		for full && err == nil { // so that the program's write gets EAGAIN
+		for full && err == nil { // fill the real socket, so that the program's write fails with EAGAIN
 			_, err = syscall.Write(s.pair[0], rawBuffer[:])
 		}
 		done := f(uintptr(s.pair[0]))
@@ -143,10 +146,10 @@ func (s *socket) RawWrite(f func(fd uintptr) bool) error {
 	}
 }
 
-// rawBuffer serves all sockets, because no goroutine waits while it uses it.
+// rawBuffer is shared by all sockets, which is safe because no goroutine blocks while using it.
 var rawBuffer [1 << 16]byte
 
-// closeRaw closes the real descriptors.
+// closeRaw closes the socket's real file descriptors.
 func (s *socket) closeRaw() {
 	if s.options != 0 {
 		syscall.Close(s.options)

@@ -18,10 +18,10 @@ import (
 
 const expectPackage = "quorumlab/programs/expect"
 
-// assertion is a call of expect.Sometimes or expect.Reached.
+// assertion describes a call to expect.Sometimes or expect.Reached in the source code.
 type assertion struct{ name, position string }
 
-// assertions returns those in the source of a package and of all that it imports.
+// assertions returns the Sometimes and Reached assertions in a package and all its dependencies.
 func (b builder) assertions(ctx context.Context, pkg string) (all []assertion, err error) {
 	const files = `{{$p := .}}{{range .Imports}}{{if eq . "` + expectPackage + `"}}{{range $p.GoFiles}}{{$p.Dir}}/{{.}}{{"\n"}}{{end}}{{end}}{{end}}`
 	out, err := b.run(ctx, "list", "-e", "-deps", "-f", files, pkg)
@@ -31,13 +31,14 @@ func (b builder) assertions(ctx context.Context, pkg string) (all []assertion, e
 	return all, err
 }
 
-// sourceOf returns the package of a function. If a file of the test has it, it returns that too.
+// sourceOf returns the package that defines a function. If the function is defined in a test file,
+// it also returns that file's path.
 func sourceOf(main func(*Machine) error) (pkg, testFile string) {
 	f := runtime.FuncForPC(reflect.ValueOf(main).Pointer())
 	if file, _ := f.FileLine(f.Entry()); strings.HasSuffix(file, "_test.go") {
 		return packageDir, filepath.Join(packageDir, filepath.Base(file))
 	}
-	name, _, _ := strings.Cut(f.Name(), "[") // without type arguments
+	name, _, _ := strings.Cut(f.Name(), "[") // strip any type arguments
 	last := strings.LastIndex(name, "/") + 1
 	base, _, _ := strings.Cut(name[last:], ".")
 	pkg = name[:last] + strings.ReplaceAll(base, "%2e", ".")
@@ -47,12 +48,13 @@ func sourceOf(main func(*Machine) error) (pkg, testFile string) {
 	return pkg, ""
 }
 
-// assertionsIn returns those of a file whose names are literals.
+// assertionsIn returns the Sometimes and Reached assertions in a file whose names are string
+// literals.
 func assertionsIn(path string) (all []assertion) {
 	positions := token.NewFileSet()
 	file, err := parser.ParseFile(positions, path, nil, parser.SkipObjectResolution)
 	if err != nil {
-		return nil // the compiler has accepted it, so it is in an overlay
+		return nil // the file compiled, so it must come from an overlay
 	}
 	imported := ""
 	for _, i := range file.Imports {
@@ -79,16 +81,18 @@ func assertionsIn(path string) (all []assertion) {
 	return all
 }
 
-// reach collects which assertions and lines the runs of a test have reached, and in which a function kept exiting.
+// reach aggregates results across all runs of a test: which assertions and crash point lines were
+// reached, and whether a server function kept exiting.
 type reach struct {
 	mu          sync.Mutex
-	reached     map[string]bool // false if the condition never held
-	targetLines map[string]bool // the lines of crash points; false if none has struck there
-	loop        string          // of the lowest seed
+	reached     map[string]bool // by assertion name; false if the condition never held
+	targetLines map[string]bool // source lines targeted by crash points; true once a crash has occurred there
+	loop        string          // description of the crash loop with the lowest seed
 	seed        uint64
 }
 
-// noteTargetLine notes a crash point that waits for a line, or has struck. The process of the programs has no reach.
+// noteTargetLine records that a crash point targets a source line, and whether it has triggered.
+// The receiver is nil in the process that runs the programs.
 func (r *reach) noteTargetLine(line string, triggered bool) {
 	if r == nil || line == "" {
 		return
@@ -112,7 +116,8 @@ func (r *reach) note(name string, reached bool) {
 	r.reached[name] = r.reached[name] || reached
 }
 
-// missed describes the assertions that no run has reached, except for those that it needn't.
+// missed returns a description of each assertion that no run has satisfied, except for the exempt
+// assertions.
 func (r *reach) missed(inSource []assertion, exempt []string) (lines []string) {
 	r.mu.Lock()
 	defer r.mu.Unlock()

@@ -13,7 +13,8 @@ import (
 
 func init() { hook.ReadDisk = readDisk }
 
-// readDisk implements hook.ReadDisk. Its goroutine leaves the machine, so that it sees the real files.
+// readDisk implements hook.ReadDisk. It reads from a goroutine that belongs to no machine, so that
+// paths refer to the real file system.
 func readDisk(id node.ID) (fs.FS, error) {
 	files, done := make(fstest.MapFS), make(chan error)
 	go func() {

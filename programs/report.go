@@ -13,18 +13,20 @@ import (
 	"quorumlab/sim"
 )
 
-// Package lab writes the report of a run. These methods give it what only the programs know.
+// Package lab writes a run's failure report. The methods in this file supply the details that are
+// specific to programs.
 
-// name returns what the user calls a machine.
+// name returns a machine's display name.
 func (r *run) name(id node.ID) string { return r.cluster.layout.hosts().Of(id) }
 
-// isExtension reports whether a machine runs the program that an extension has added, such as the broker of mqsim.
+// isExtension reports whether a machine runs a program added by an extension, such as mqsim's
+// broker.
 func (r *run) isExtension(id node.ID) bool {
 	s := r.cluster.layout.at(id)
 	return s != nil && s.Program == r.cluster.extension.Program
 }
 
-// States describes each server that runs a program of the user.
+// States describes the current state of each server that runs user code.
 func (r *run) States() (all []string) {
 	for i := range r.servers {
 		id := node.ID(i + 1)
@@ -40,7 +42,7 @@ func (r *run) States() (all []string) {
 	return all
 }
 
-// DescribeFault describes a fault with the user's names.
+// DescribeFault describes a fault, using host names instead of server IDs.
 func (r *run) DescribeFault(f sim.Fault) string {
 	if rename := r.cluster.extension.Rename; rename != nil {
 		return rename(f.String())
@@ -48,7 +50,8 @@ func (r *run) DescribeFault(f sim.Fault) string {
 	return r.cluster.layout.hosts().Replace(f.String())
 }
 
-// DescribeFailure says what has ended the run, when, and on which machine if that is known.
+// DescribeFailure describes the failure that ended the run, including its time and, if known, its
+// machine.
 func (r *run) DescribeFailure(f *sim.Failure) string {
 	if f.Invariant() == testFailed {
 		return fmt.Sprintf("%v (at %v)", f.Err, f.At)
@@ -60,7 +63,8 @@ func (r *run) DescribeFailure(f *sim.Failure) string {
 	return text
 }
 
-// DescribeNote tells what a program has printed, the error of a client, or the place at which a crash point has struck.
+// DescribeNote returns the timeline entry for a note: a line of program output, a client error, or
+// a crash point that triggered.
 func (r *run) DescribeNote(e *sim.Event) (sentence string, isFault bool) {
 	if !r.Reports(e) {
 		return "", false
@@ -76,10 +80,11 @@ func (r *run) DescribeNote(e *sim.Event) (sentence string, isFault bool) {
 	return "", false
 }
 
-// Reports leaves out the events that would hide what programs did: the workings of TCP, the timers, and
-// the sending of each message, which appears again when it arrives.
+// Reports reports whether an event belongs in a failure report. It omits events that would obscure
+// what the programs did: TCP control messages, timers, and the sending of messages, which are shown
+// on arrival instead.
 func (r *run) Reports(e *sim.Event) bool {
-	if r.cluster.extension.Program != "" { // its traffic and its machines would fill the list
+	if r.cluster.extension.Program != "" { // the extension's traffic and machines would drown out everything else
 		isTraffic := e.Kind == sim.Delivered || e.Kind == sim.Dropped
 		if isTraffic || r.isExtension(e.Machine) {
 			return false
@@ -102,17 +107,18 @@ func (r *run) Reports(e *sim.Event) bool {
 	return true
 }
 
-// failedAttempt is an attempt of a client that has returned an error, or whose answer came too late.
+// failedAttempt describes a client attempt that returned an error or completed after the timeout.
 type failedAttempt struct {
 	client       node.ID
-	command      string // see Operation.line
+	command      string // encoded operation; see Operation.line
 	began, ended time.Duration
-	err          string // empty for a late answer
+	err          string // empty if the attempt succeeded too late
 }
 
 const timeoutAdvice = "If the service may be that slow, set Timeout in programs.Cluster."
 
-// ExplainUnanswered says what has become of an operation that got no answer in time.
+// ExplainUnanswered explains what happened to an operation that did not complete before its
+// timeout.
 func (r *run) ExplainUnanswered(o lab.Operation) string {
 	client := firstClient - 1 + node.ID(o.Machine)
 	operation := Operation{o.Key, o.Input}
@@ -134,7 +140,8 @@ func (r *run) ExplainUnanswered(o lab.Operation) string {
 	return fmt.Sprintf("%s It has not returned. %s", subject, timeoutAdvice)
 }
 
-// errorText returns an error in a form that fits into a report. A terminal would obey control characters.
+// errorText sanitises an error message for a report. It truncates long messages, and replaces
+// control characters so that a terminal does not interpret them.
 func errorText(text string) string {
 	const maxLength = 1000
 	text = strings.Map(func(r rune) rune {

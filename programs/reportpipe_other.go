@@ -7,5 +7,6 @@ import (
 	"os"
 )
 
-// reportPipe only has to compile here, because programs run only on Linux.
+// reportPipe exists so that the package compiles on other operating systems. Programs run only on
+// Linux.
 func reportPipe() (r io.ReadCloser, w *os.File, err error) { return os.Pipe() }

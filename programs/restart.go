@@ -11,24 +11,27 @@ import (
 	"quorumlab/sim"
 )
 
-// The actions that servers take, see [sim.Action].
+// Names of the [sim.Action] faults that servers support.
 const (
 	restartAction = "restart"
 	upgradeAction = "upgrade"
 )
 
-// Restart is a graceful restart as a fault. The program gets SIGTERM, and is killed if it still runs
-// ten seconds later, as by docker stop. It starts again half a second after its end.
+// Restart returns a fault that restarts the target gracefully. Like docker stop, it sends SIGTERM
+// and kills the program if it is still running ten seconds later. The program starts again half a
+// second after it ends.
 func Restart(at time.Duration, target sim.Target) sim.Fault {
 	return sim.Action{Instant: sim.At(at), Target: target, Do: restartAction}
 }
 
-// RollingRestart draws a [Restart] of each server, one after the other.
+// RollingRestart generates a schedule that applies [Restart] to each server in turn, in random
+// order.
 func RollingRestart(r *rand.Rand, servers int) sim.Schedule {
 	return roll(r, firstServers(servers), restartAction, time.Second)
 }
 
-// roll draws an action for each machine, in a random order, one to three seconds apart.
+// roll generates a schedule that applies an action to each machine in random order, one to three
+// seconds apart.
 func roll(r *rand.Rand, ids []node.ID, action string, at time.Duration) (schedule sim.Schedule) {
 	for _, i := range r.Perm(len(ids)) {
 		at += time.Duration(1000+r.IntN(2000)) * time.Millisecond
@@ -37,7 +40,8 @@ func roll(r *rand.Rand, ids []node.ID, action string, at time.Duration) (schedul
 	return schedule
 }
 
-// withUpgrades adds the rolling upgrades of the servers to some faults, unless these have their own.
+// withUpgrades wraps a fault generator so that its schedules include the servers' rolling upgrades.
+// Schedules that already contain an upgrade are left unchanged.
 func (l layout) withUpgrades(faults func(*rand.Rand, int) sim.Schedule) func(*rand.Rand, int) sim.Schedule {
 	return func(r *rand.Rand, servers int) sim.Schedule {
 		schedule := slices.Clone(faults(r, servers))
@@ -60,10 +64,10 @@ func (l layout) withUpgrades(faults func(*rand.Rand, int) sim.Schedule) func(*ra
 	}
 }
 
-// TakesActions makes [sim.Action] reach the machine.
+// TakesActions is a marker method that makes the simulator deliver [sim.Action] faults to the host.
 func (*host) TakesActions() {}
 
-// act restarts the program of a server.
+// act performs a restart or upgrade action by sending SIGTERM to the server's program.
 func (h *host) act(action string) {
 	id := h.env.ID()
 	if performs := h.run.cluster.extension.Performs; performs != nil && performs(action) {

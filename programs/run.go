@@ -12,49 +12,53 @@ import (
 	"quorumlab/sim"
 )
 
-// run connects the programs of a run with its world. It implements lab.Programs and sim.Driver.
+// run connects the programs of a run to the simulated world. It implements lab.Programs and
+// sim.Driver.
 //
-// The world's queue is in control. Before each event, the programs run up to its time. As soon as
-// one of them does something, they stop, and the world goes on from there. What they send becomes
-// messages between the machines of the world. Each machine repeats lost messages like TCP (host.go,
-// stream.go), so programs see loss as delay.
+// The world's event queue drives the run. Before each event, the programs run up to the time of
+// that event. As soon as a program performs an action, the programs stop and the world takes over.
+// Data that programs send becomes messages between the world's machines. Each machine retransmits
+// lost messages as TCP does (host.go, stream.go), so programs experience message loss as delay.
 //
-// The run happens twice: once in the process of the programs, where the world is only a step away,
-// and at the same time in the test, which repeats what the programs did and checks the run. This
-// is many times faster than asking another process at each event. Package lab needs to know nothing
-// about processes: it can observe, shrink and draw runs of programs like any others.
+// Each run is executed twice, concurrently. The process that hosts the programs has a local copy of
+// the world, and the test process replays the programs' actions in a second copy and checks the
+// run. This is many times faster than communicating with another process at each event. It also
+// hides the processes from package lab, which can observe, shrink and plot these runs like any
+// other run.
 type run struct {
 	world    *sim.World
 	source   source
-	commands []record // for the programs, at the present moment
+	commands []record // pending commands for the programs, to be delivered at the current time
 
 	seed            uint64
-	kills           float64                // the share of crashes that end only the program
-	incarnations    []*host                // by their number, from 1
-	orphanedConns   map[node.ID]*endpoints // the connections of ended programs whose machines still have power
+	kills           float64                // fraction of crashes that kill only the process
+	incarnations    []*host                // indexed by incarnation number, starting at 1
+	orphanedConns   map[node.ID]*endpoints // connections of ended programs whose machines still have power
 	current         map[node.ID]int32
-	ids             []node.ID             // of the machines, in the order of their first boot
-	known           map[node.ID]condition // that the programs know
-	wiped           map[node.ID]bool      // since the last boot
-	exits           map[node.ID]string    // how the program last ended by itself
-	lastCrashPoints map[node.ID]string    // when and where a crash point last struck
+	ids             []node.ID             // machine IDs, in order of first boot
+	known           map[node.ID]condition // condition last reported to each machine's program
+	wiped           map[node.ID]bool      // the machine's disk has been wiped since its last boot
+	exits           map[node.ID]string    // description of the program's most recent voluntary exit
+	lastCrashPoints map[node.ID]string    // time and location of the most recently triggered crash point
 	loops           exitLoops
-	boots           []time.Duration // by life, as machines
-	triggered       bool            // some crash point has
-	held            bool            // the programs wait for crash points that begin with the run
+	boots           []time.Duration // boot time of each incarnation, parallel to machines
+	triggered       bool            // at least one crash point has triggered
+	held            bool            // the programs are held back until the crash points at time zero are armed
 	servers         int
 	clients         int
 
 	failedAttempts []failedAttempt
-	trial          *trial // only in the first run of a test
+	trial          *trial // nil except in the initial fault-free run
 
 	cluster Cluster
 	verdict
 }
 
-// source knows what the programs do: they themselves, or a recording.
+// source supplies the programs' actions, either by running the programs or by reading the actions
+// that another process has reported.
 type source interface {
-	// advance returns what the programs do next, if it is not after until.
+	// advance delivers the commands, and returns the programs' next actions if they occur no later
+	// than until.
 	advance(turn uint64, now, until time.Duration, commands []record) (batch, error)
 	close()
 }
@@ -100,7 +104,7 @@ func (r *run) Down(id node.ID) string {
 // Close implements lab.Programs.
 func (r *run) Close() { r.source.close() }
 
-// exists reports whether there is such a machine.
+// exists reports whether the run includes a machine with the given ID.
 func (r *run) exists(id node.ID) bool {
 	if id < firstClient {
 		return int(id) <= r.servers
@@ -108,7 +112,7 @@ func (r *run) exists(id node.ID) bool {
 	return int(id) < firstClient+r.clients
 }
 
-// begin numbers the life that begins with a boot.
+// begin registers a host that has just booted, and returns its new incarnation number.
 func (r *run) begin(h *host) int32 {
 	id := h.env.ID()
 	if r.current[id] == 0 {
@@ -140,7 +144,7 @@ func (r *run) Advance(turn uint64, until time.Duration) (node.ID, error) {
 	case errors.As(err, &other):
 		return 1, &node.Violation{Invariant: lab.Determinism, Detail: other.describe(r.machineOf, r.name)}
 	case errors.As(err, &c) && int(c.incarnation) >= len(r.incarnations):
-		return 0, nil // the process is ahead, and the machine that panics has yet to boot
+		return 0, nil // the process is ahead of us, and the machine that panics has not booted here yet
 	case errors.As(err, &c) && c.incarnation != 0:
 		return r.machineOf(c.incarnation), &node.Violation{Invariant: "panic", Detail: strings.TrimPrefix(c.text, "panic: ")}
 	case err != nil:
@@ -152,7 +156,7 @@ func (r *run) Advance(turn uint64, until time.Duration) (node.ID, error) {
 	return 0, nil
 }
 
-// dispatch passes on what programs did.
+// dispatch passes the programs' actions to the checks or to the corresponding hosts.
 func (r *run) dispatch(all []record) {
 	for _, one := range all {
 		if h := r.incarnations[one.Life]; !r.handleCheck(one) && h != nil {
@@ -161,7 +165,7 @@ func (r *run) dispatch(all []record) {
 	}
 }
 
-// condition is what faults do to a machine, as far as its program notices.
+// condition describes the effects of faults on a machine that its program can observe.
 type condition struct {
 	paused bool
 	disk   sim.DiskState
@@ -169,7 +173,7 @@ type condition struct {
 	drift  float64
 }
 
-// conditions tells programs when the condition of their machine changes.
+// conditions notifies each program of changes to its machine's condition.
 func (r *run) conditions() {
 	for _, id := range r.ids {
 		incarnation := r.current[id]

@@ -25,7 +25,7 @@ import (
 	"quorumlab/sim"
 )
 
-// These functions are in package runtime, see package toolchain.
+// These functions are implemented in the patched runtime; see package toolchain.
 
 //go:linkname labSeed runtime.labSeed
 func labSeed(seed uint64, ranked bool)
@@ -63,7 +63,8 @@ func labGoroutine() (number uint64, function uintptr)
 //go:linkname labHandle runtime.labHandle
 func labHandle(command func(inBubble func(func()), main func()), onPanic func(value any))
 
-// newKernel begins a run in a new bubble. The life is that of a Command, or zero in the hub.
+// newKernel creates the kernel for a run in a new bubble. The incarnation argument is that of the
+// Command in a child process, and zero in the hub.
 func newKernel(c Cluster, o options, r lab.Replay, incarnation int32) *kernel {
 	time.Sleep(time.Until(c.Date))
 	own := r.Seed + uint64(incarnation)*0xd1342543de82ef95
@@ -73,53 +74,56 @@ func newKernel(c Cluster, o options, r lab.Replay, incarnation int32) *kernel {
 	k := &kernel{cluster: c, options: o, seed: r.Seed, ranked: ranked, servers: r.Servers, start: time.Now(), sockets: make(map[uint64]*socket), syncs: make(map[uint64]chan syscall.Errno)}
 	k.incarnations = append(k.incarnations, nil)
 	k.upgrades = make(map[node.ID]int)
-	k.last = uint64(incarnation) << 32 // so that numbers differ between processes
+	k.last = uint64(incarnation) << 32 // keep IDs unique across processes
 	k.disks, k.settled = make(map[node.ID]*disk), lastChange(r.Schedule)+c.Settle
 	k.install()
 	return k
 }
 
-// kernel is what the programs of a process have in common: their operating system. All
-// goroutines run on one processor and are never interrupted in this package, so its lock is always free.
+// kernel is the simulated operating system that all programs in a process share. All goroutines run
+// on one processor and are never preempted inside this package, so the kernel's mutex is never
+// contended.
 type kernel struct {
 	cluster Cluster
 	options options
 	seed    uint64
-	ranked  bool // goroutines have priorities
-	servers int  // a shrunk run may have fewer
+	ranked  bool // goroutines are scheduled by priority
+	servers int  // may be less than cluster.Servers in a shrunk run
 	start   time.Time
-	settled time.Duration // when Check may begin
-	next    time.Duration // the programs do nothing before, unless the network or a disk causes it
-	calls   int           // of step
-	sent    int           // bytes, since collect looked at the memory
+	settled time.Duration // earliest time at which Check may start
+	next    time.Duration // expiry of the next timer; until then, only external events wake the programs
+	calls   int           // number of calls to step
+	sent    int           // bytes sent since collect last checked the heap size
 
-	upgrades map[node.ID]int // how many each machine has had
+	upgrades map[node.ID]int // number of upgrades applied to each machine
 
 	mu           sync.Mutex
 	pending      []record
 	incarnations []*incarnation
 	disks        map[node.ID]*disk
-	sockets      map[uint64]*socket // of connections
-	last         uint64             // number of the last connection or sync
+	sockets      map[uint64]*socket // connected sockets, by endpoint ID
+	last         uint64             // last ID assigned to a connection or sync
 	syncs        map[uint64]chan syscall.Errno
 }
 
-// incarnation is a machine from a boot to its end.
+// incarnation is the kernel's state for one execution of a machine's program, from boot until it
+// exits or crashes.
 type incarnation struct {
 	number     int32
 	machine    *Machine
-	ports      ports             // that accept connections
-	datagrams  ports             // that receive datagrams
-	paths      map[string]uint16 // ports that stand for the paths of Unix sockets
+	ports      ports             // listening stream sockets
+	datagrams  ports             // bound datagram sockets
+	paths      map[string]uint16 // maps Unix socket paths to the ports that represent them
 	lastPort   uint16
-	operations chan record // for a client
+	operations chan record // operations to perform; nil on servers
 	disk       *disk
 	files
 	traps []*trap
 	ended bool
 }
 
-// step handles commands at some time, runs the programs until they are idle, and returns what they did.
+// step advances the clock to now, handles the commands, runs the programs until they are idle, and
+// returns their actions.
 func (k *kernel) step(now time.Duration, commands []record) []record {
 	k.collect()
 	k.awaitDebugger(now, commands)
@@ -132,7 +136,7 @@ func (k *kernel) step(now time.Duration, commands []record) []record {
 	return k.take()
 }
 
-// take returns what the programs did since the last call.
+// take returns and clears the actions that the programs have performed since the last call.
 func (k *kernel) take() (done []record) {
 	done, k.pending = k.pending, nil
 	return done
@@ -140,14 +144,15 @@ func (k *kernel) take() (done []record) {
 
 func (k *kernel) now() time.Duration { return time.Since(k.start) }
 
-// wait lets time pass.
+// wait sleeps until the given virtual time.
 func (k *kernel) wait(until time.Duration) {
 	if d := until - k.now(); d > 0 {
 		time.Sleep(d)
 	}
 }
 
-// timer returns when the next timer of a program expires.
+// timer returns the virtual time at which the next program timer expires, or never if there are no
+// timers.
 func (k *kernel) timer() time.Duration {
 	at := labTimer()
 	if at == 0 {
@@ -156,7 +161,7 @@ func (k *kernel) timer() time.Duration {
 	return max(time.Duration(at-k.start.UnixNano()), k.now())
 }
 
-// do reports what a program did.
+// do queues a program's action to be reported to the simulator.
 func (k *kernel) do(r record) {
 	goroutine, function := labGoroutine()
 	r.Goroutine, r.Function = goroutine, uint64(function)
@@ -167,16 +172,17 @@ func (k *kernel) do(r record) {
 	defer k.mu.Unlock()
 	k.sent += len(r.Data)
 	if last := len(k.pending) - 1; r.Kind == send && last >= 0 && k.pending[last].Kind == send && k.pending[last].ID == r.ID {
-		k.pending[last].Data = append(k.pending[last].Data, r.Data...) // one part of the stream
+		k.pending[last].Data = append(k.pending[last].Data, r.Data...) // merge consecutive writes into one segment
 		return
 	}
 	k.pending = append(k.pending, r)
 }
 
-// current returns the life to which the calling goroutine belongs, or nil.
+// current returns the incarnation to which the calling goroutine belongs, or nil if it belongs to
+// no machine.
 func (k *kernel) current() *incarnation { return k.incarnations[labMachine()] }
 
-// handle does what the simulator tells.
+// handle executes a command from the simulator.
 func (k *kernel) handle(r record) {
 	switch r.Kind {
 	case boot:
@@ -223,7 +229,7 @@ func (k *kernel) handle(r record) {
 	}
 }
 
-// boot starts the program of a machine.
+// boot creates a new incarnation of a machine and starts its program.
 func (k *kernel) boot(r record) {
 	inc := &incarnation{number: r.Life, ports: make(ports), datagrams: make(ports), paths: make(map[string]uint16), lastPort: 32767}
 	inc.machine = k.machine(node.ID(r.ID))
@@ -266,28 +272,29 @@ func (k *kernel) boot(r record) {
 	}()
 }
 
-// machine describes a machine of the run.
+// machine returns the Machine value for the given ID.
 func (k *kernel) machine(id node.ID) *Machine {
 	return &Machine{id: id, servers: k.servers, layout: k.cluster.layout, timeout: k.cluster.Timeout}
 }
 
-// exit ends the program to which the calling goroutine belongs.
+// exit terminates the program to which the calling goroutine belongs. It never returns.
 func (k *kernel) exit(inc *incarnation, status int, reason string) {
 	k.end(inc, status, reason)
-	select {} // for ever
+	select {}
 }
 
-// end ends a program. The status is its exit code, and 0 if it did not exit by itself.
+// end terminates a program. The status is the program's exit code, or 0 if it did not exit by
+// itself.
 func (k *kernel) end(inc *incarnation, status int, reason string) {
 	k.do(record{Kind: exit, Life: inc.number, Number: int64(status), Data: []byte(reason)})
 	inc.ended = true
 	labEnd(inc.number)
 }
 
-// checkTimeout is how long Check may take.
+// checkTimeout is the time limit for Cluster.Check.
 const checkTimeout = 2 * time.Minute
 
-// check runs Check beside the operations of a client machine.
+// check starts Cluster.Check on a client machine, concurrently with any outstanding operations.
 func (k *kernel) check(inc *incarnation) {
 	go func() {
 		labEnter(inc.number)
@@ -307,7 +314,8 @@ func (k *kernel) check(inc *incarnation) {
 	}()
 }
 
-// client performs the operations of a client machine.
+// client is the main loop of a client machine that uses Cluster.Client. It performs each operation
+// in a separate goroutine.
 func (k *kernel) client(inc *incarnation) {
 	do := k.cluster.withLongValues(k.seed, k.cluster.Client(inc.machine))
 	for r := range inc.operations {
@@ -333,7 +341,8 @@ func (k *kernel) client(inc *incarnation) {
 	}
 }
 
-// performSteps performs the steps of a client machine, and the check.
+// performSteps is the main loop of a client machine that uses Cluster.Step. It also runs the final
+// Check.
 func (k *kernel) performSteps(inc *incarnation) {
 	for r := range inc.operations {
 		var err error
@@ -349,7 +358,8 @@ func (k *kernel) performSteps(inc *incarnation) {
 	}
 }
 
-// install replaces the operating system for the programs.
+// install sets the hooks in the patched standard library, so that programs use this kernel instead
+// of the real operating system.
 func (k *kernel) install() {
 	labHandle(nil, k.panics)
 	expect.Connect(&assertions{k, make(map[string]bool)})
@@ -380,7 +390,8 @@ func (k *kernel) install() {
 	syscall.LabCall = k.systemCall
 }
 
-// packError returns the invariant of an error and its text as lines, or nothing for nil.
+// packError encodes an error as the name of the violated invariant, which may be empty, followed by
+// a newline and the message. It returns nil for a nil error.
 func packError(err error) []byte {
 	if err == nil {
 		return nil
@@ -391,7 +402,8 @@ func packError(err error) []byte {
 	return []byte("\n" + err.Error())
 }
 
-// packViolation is packError with a default for the invariant.
+// packViolation is like packError, but uses the given invariant name if the error does not specify
+// one.
 func packViolation(invariant string, err error) []byte {
 	packed := packError(err)
 	if packed[0] == '\n' {

@@ -10,10 +10,11 @@ import (
 	"time"
 )
 
-// gracePeriod is how long a program may run after the SIGTERM of a restart.
+// gracePeriod is how long a program may keep running after SIGTERM before it is killed.
 const gracePeriod = 10 * time.Second
 
-// terminate asks a program to end, and kills it if it doesn't.
+// terminate sends a signal to a program, and kills the program if it has not exited within
+// gracePeriod.
 func (k *kernel) terminate(inc *incarnation, s syscall.Signal) {
 	if inc.endsBy(s) {
 		k.end(inc, 0, "signal: "+s.String())
@@ -22,7 +23,7 @@ func (k *kernel) terminate(inc *incarnation, s syscall.Signal) {
 	time.AfterFunc(gracePeriod, func() { k.end(inc, 0, fmt.Sprintf("killed, because it still ran %v after SIGTERM", gracePeriod)) })
 }
 
-// kill takes the place of syscall.Kill. A program finds no process but its own.
+// kill replaces syscall.Kill. A program can send signals only to itself.
 func (k *kernel) kill(pid int, s syscall.Signal) error {
 	if pid != os.Getpid() && pid != 0 {
 		return syscall.ESRCH
@@ -33,7 +34,8 @@ func (k *kernel) kill(pid int, s syscall.Signal) error {
 	return nil
 }
 
-// endsBy delivers a signal, and reports whether it ends the program. Package os/signal lists which do.
+// endsBy delivers a signal and reports whether it terminates the program. The default actions
+// follow the documentation of package os/signal.
 func (inc *incarnation) endsBy(s syscall.Signal) bool {
 	switch {
 	case s == syscall.SIGKILL:

@@ -13,45 +13,45 @@ import (
 	"time"
 )
 
-// socket is a socket of a program: one end of a connection, or a port that accepts connections or
-// receives datagrams. It implements net.LabSocket.
+// socket is a simulated socket: one endpoint of a connection, a listener, or a datagram socket. It
+// implements net.LabSocket.
 type socket struct {
 	kernel      *kernel
 	incarnation *incarnation
 	stream      bool
 	unix        bool
-	id          uint64 // of a connection
+	id          uint64 // endpoint ID; zero unless the socket is part of a connection
 	local       netip.AddrPort
 	remote      netip.AddrPort
-	shared      bool // the port
+	shared      bool // SO_REUSEPORT was set when the socket was bound
 
-	options int    // a real socket, see rawsocket.go
-	pair    [2]int // two more
+	options int    // real socket that stores options; see rawsocket.go
+	pair    [2]int // real socket pair for raw reads and writes
 
 	mu         sync.Mutex
 	changed    sync.Cond
-	open       bool // connected
+	open       bool // the connection has been established
 	buffer     []byte
-	full       bool          // the buffer
-	finished   bool          // nothing more will arrive
-	shut       bool          // nothing more may be sent
-	err        syscall.Errno // the connection is broken
-	reported   bool          // the error, which Linux does once
+	full       bool          // the receive buffer is full
+	finished   bool          // no more data will arrive
+	shut       bool          // the write side has been shut down
+	err        syscall.Errno // non-zero if the connection is broken
+	reported   bool          // err has been returned to the program; Linux reports it only once
 	closed     bool
-	resets     bool  // when it is closed
-	sendWindow int64 // how much may be sent
+	resets     bool  // Close resets the connection, because SO_LINGER is zero
+	sendWindow int64 // number of bytes that can be sent without blocking
 	packets    []packet
-	waiting    []*socket // accepted connections
+	waiting    []*socket // established connections that Accept has not yet returned
 	deadline   [2]time.Time
 }
 
-// packet is a datagram and its sender.
+// packet is a received datagram and its sender's address.
 type packet struct {
 	from netip.AddrPort
 	data []byte
 }
 
-// The deadlines of a socket.
+// Indexes into socket.deadline.
 const (
 	reading = iota
 	writing
@@ -61,7 +61,7 @@ const (
 func (k *kernel) newSocket(stream bool) (net.LabSocket, error) {
 	inc := k.current()
 	if inc == nil {
-		return nil, os.NewSyscallError("socket", syscall.ENETDOWN) // not on a machine
+		return nil, os.NewSyscallError("socket", syscall.ENETDOWN) // the caller does not belong to a machine
 	}
 	return k.socketOf(inc, stream), nil
 }
@@ -77,7 +77,7 @@ func (s *socket) Open(ctx context.Context, connects bool, local, remote netip.Ad
 	own := addressOf(s.incarnation.machine.id)
 	if path != "" {
 		s.unix = true
-		if path[0] != '@' && !filepath.IsAbs(path) { // with @, it isn't in the file system
+		if path[0] != '@' && !filepath.IsAbs(path) { // a leading @ denotes an abstract socket, which has no file
 			path = filepath.Join(s.incarnation.dir, path)
 		}
 		port, err := s.incarnation.atPath(path, connects)
@@ -115,7 +115,7 @@ func (s *socket) do(k kind, data []byte) {
 	s.kernel.do(record{Kind: k, Life: s.incarnation.number, ID: s.id, Data: data})
 }
 
-// connect waits until the connection exists.
+// connect initiates a connection, and blocks until it is established, it fails, or ctx is done.
 func (s *socket) connect(ctx context.Context) error {
 	k := s.kernel
 	k.last++
@@ -148,7 +148,7 @@ func (s *socket) wake() {
 	s.mu.Unlock()
 }
 
-// accept handles a new connection from the network.
+// accept queues an incoming connection on the socket that listens on the port.
 func (k *kernel) accept(inc *incarnation, id uint64, port uint16, from netip.AddrPort) {
 	own := addressOf(inc.machine.id)
 	listener := inc.ports.at(port, from.Addr() == own, id/2)
@@ -168,7 +168,7 @@ func (k *kernel) accept(inc *incarnation, id uint64, port uint16, from netip.Add
 	listener.mu.Unlock()
 }
 
-// handle notes what the network did to a connection.
+// handle applies a network event to the socket's connection.
 func (s *socket) handle(r record) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -183,7 +183,7 @@ func (s *socket) handle(r record) {
 	case broken:
 		s.err = syscall.Errno(r.Number)
 		if s.finished && s.err == syscall.ECONNRESET {
-			s.err = syscall.EPIPE // the peer had closed the connection before
+			s.err = syscall.EPIPE // the peer had already closed the connection
 		}
 	case credit:
 		s.sendWindow += r.Number
@@ -191,7 +191,7 @@ func (s *socket) handle(r record) {
 	s.changed.Broadcast()
 }
 
-// reportCongestion tells the simulator if the buffer has become full, or is no longer.
+// reportCongestion notifies the simulator when the receive buffer becomes full or stops being full.
 func (s *socket) reportCongestion() {
 	if full := len(s.buffer) >= window; full != s.full {
 		r := record{Kind: congested, Life: s.incarnation.number, ID: s.id}
@@ -203,7 +203,8 @@ func (s *socket) reportCongestion() {
 	}
 }
 
-// receive takes a datagram. Like an operating system, it drops datagrams that are not read.
+// receive queues an incoming datagram. Like a real operating system, it drops the datagram if the
+// queue is full.
 func (s *socket) receive(p packet) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -213,8 +214,8 @@ func (s *socket) receive(p packet) {
 	}
 }
 
-// await waits until ready returns true, the socket is closed, or the deadline is over. It returns
-// with the lock.
+// await blocks until ready returns true, the socket is closed, or the deadline expires. It always
+// returns with s.mu held.
 func (s *socket) await(side int, ready func() bool) error {
 	s.mu.Lock()
 	for {
@@ -314,7 +315,7 @@ func (s *socket) Close() error {
 	return nil
 }
 
-// hangUp ends a connection. Unread data makes Linux reset it.
+// hangUp closes a connection. As on Linux, closing a connection with unread data resets it.
 func (s *socket) hangUp() {
 	if len(s.buffer) > 0 || s.resets {
 		s.do(abort, nil)

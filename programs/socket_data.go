@@ -23,13 +23,14 @@ func (s *socket) Read(p []byte) (n int, err error) {
 	return n, err
 }
 
-// Limits of Linux: the first receive buffer of a connection, and what fits into a packet of IPv4.
+// Linux's limits: the initial size of a connection's receive buffer, and the maximum UDP payload
+// over IPv4.
 const (
 	maxRead     = 128 << 10
 	maxDatagram = 65507
 )
 
-// reach is a crash point after a call.
+// reach marks a crash point after a socket operation.
 func (s *socket) reach(did string) {
 	if inc := s.kernel.current(); inc != nil {
 		s.kernel.reach(inc, did)
@@ -79,10 +80,11 @@ func (s *socket) Write(p []byte) (written int, err error) {
 	return written, err
 }
 
-// writable reports whether a write would not wait.
+// writable reports whether a write would return without blocking.
 func (s *socket) writable() bool { return s.sendWindow > 0 || s.err != 0 || s.shut }
 
-// writeError returns why nothing can be written any more, or nil.
+// writeError returns the error that a write would fail with, or nil if the connection is still
+// writable.
 func (s *socket) writeError() error {
 	if s.err == 0 && !s.shut {
 		return nil

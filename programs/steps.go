@@ -16,8 +16,8 @@ import (
 	"quorumlab/rsm"
 )
 
-// stepWorkload calls Cluster.Step and Cluster.Check. A request has the seed of a step, or nothing for
-// the check. The reply is from packError.
+// stepWorkload is the workload that calls Cluster.Step and Cluster.Check. A request contains the
+// random seed for a step, or is empty for the final check. Replies are encoded by packError.
 var stepWorkload = lab.Workload{
 	Name:    "steps",
 	Machine: func() rsm.StateMachine { return nil },
@@ -32,7 +32,7 @@ type steps struct {
 	ctx        workload.Context
 	recorder   *workload.Recorder
 	clients    []*stepper
-	worked     bool // some step has
+	worked     bool // at least one step has succeeded
 	checked    bool
 	violations []workload.Violation
 }
@@ -57,7 +57,7 @@ func (s *steps) Check(workload.End) workload.Findings {
 	return found
 }
 
-// stepper is a client that makes one step at a time.
+// stepper is a client that performs one step at a time.
 type stepper struct {
 	workload.Idle
 	*steps
@@ -69,12 +69,13 @@ type stepper struct {
 	issued    int
 	call      lab.Call
 	operation *workload.Operation
-	over      bool // there are no more steps
+	over      bool // the client has no more steps to perform
 }
 
 func (s *stepper) busy() bool { return !s.over }
 
-// Start plans the next step.
+// Start schedules the next step, or the final check if this is the first client and it has no more
+// steps.
 func (s *stepper) Start() {
 	now := s.ctx.Now()
 	call, more := s.load.Next(s.pauses, now, s.issued)

@@ -8,50 +8,50 @@ import (
 	"quorumlab/node"
 )
 
-// These times are those of Linux, except that a connection breaks after ten seconds without an
-// acknowledgement. The usual quarter of an hour is longer than a run.
+// These TCP timings are modelled on Linux, except that a connection times out after ten seconds
+// without an acknowledgement. The usual timeout of 15 minutes would be longer than a run.
 const (
 	minRetryDelay = 200 * time.Millisecond
 	maxRetryDelay = 3 * time.Second
 	connTimeout   = 10 * time.Second
-	probeAfter    = 15 * time.Second // of silence
+	probeAfter    = 15 * time.Second // idle time before a keep-alive probe
 )
 
-// window is how much a program may send before the first acknowledgement, and how much unread data
-// makes the receiver stop acknowledging.
+// window is the flow control window in bytes. It limits both the unacknowledged data that a program
+// may send, and the unread data that a receiver buffers before it stops acknowledging.
 const window = 1 << 20
 
-// endpoint is one end of a connection.
+// endpoint holds the TCP state of one end of a connection.
 type endpoint struct {
 	id   uint64
 	peer node.ID
 
 	connected bool
-	port      uint16 // where a Connect goes, until it is answered
+	port      uint16 // destination port, used until the connection is established
 	fromPort  uint16
 
-	sent    uint64 // number of the next part
+	sent    uint64 // sequence number of the next segment to send
 	unacked []Data
-	retry   time.Duration // time until the next repetition
-	due     time.Duration // of the next repetition or probe
-	waiting time.Duration // since when there is no answer, or -1
-	overdue bool          // a part had to be repeated, so later ones may be lost too
-	credit  int64         // acknowledged bytes that the program doesn't know of
+	retry   time.Duration // current retransmission timeout
+	due     time.Duration // time of the next retransmission or probe
+	waiting time.Duration // time since which a response has been outstanding, or -1
+	overdue bool          // a segment was retransmitted, so later segments may also have been lost
+	credit  int64         // acknowledged bytes not yet added to the program's send window
 
-	next       uint64 // number of the next part that is passed on
-	outOfOrder []Data // parts that came too early, in order
-	full       bool   // the program has to read before more parts are passed on
+	next       uint64 // sequence number of the next segment to deliver
+	outOfOrder []Data // received segments awaiting delivery, sorted by sequence number
+	full       bool   // the program must read before more segments can be delivered
 
-	hungUp bool // by the program, which hears nothing any more
-	ended  bool // the peer will send no more
+	hungUp bool // the program has closed the socket, and receives no more notifications
+	ended  bool // the peer has finished sending
 }
 
-// sockets is the part of a machine that keeps its connections. It repeats lost parts until they are
-// acknowledged, so that programs see loss as delay.
+// endpoints manages a machine's TCP connections. It retransmits lost segments until they are
+// acknowledged, so programs experience message loss as delay.
 type endpoints struct {
 	env    node.Env
 	notify func(record)
-	all    []*endpoint // in the order in which they began
+	all    []*endpoint // in order of creation
 	byID   map[uint64]*endpoint
 }
 
@@ -69,7 +69,8 @@ func (es *endpoints) remove(e *endpoint) {
 	}
 }
 
-// fail breaks a connection. The program gets an error from then on.
+// fail breaks a connection, and reports the error to the program unless it has already closed the
+// socket.
 func (es *endpoints) fail(e *endpoint, err syscall.Errno) {
 	es.remove(e)
 	if !e.hungUp {
@@ -77,14 +78,15 @@ func (es *endpoints) fail(e *endpoint, err syscall.Errno) {
 	}
 }
 
-// connect begins a connection.
+// connect starts the handshake for a new connection.
 func (es *endpoints) connect(id uint64, peer node.ID, port, fromPort uint16) {
 	e := &endpoint{id: id, peer: peer, port: port, fromPort: fromPort}
 	es.add(e)
 	es.sendWithTimeout(e, minRetryDelay*5)
 }
 
-// sendWithTimeout sends what the peer has to answer, and expects the answer within a time.
+// sendWithTimeout sends the message that the peer must respond to next: a Connect, the oldest
+// unacknowledged segment, or a Probe. It schedules a retransmission after the given timeout.
 func (es *endpoints) sendWithTimeout(e *endpoint, within time.Duration) {
 	now := es.env.Now()
 	if e.waiting < 0 {
@@ -102,11 +104,11 @@ func (es *endpoints) sendWithTimeout(e *endpoint, within time.Duration) {
 	}
 }
 
-// send sends a part.
+// send sends data as the next segment of a connection.
 func (es *endpoints) send(id uint64, data []byte, last bool) {
 	e := es.byID[id]
 	if e == nil {
-		return // the program will hear that it is broken
+		return // the program will be notified that the connection is broken
 	}
 	d := Data{To: e.id ^ 1, Number: e.sent, Bytes: data, Last: last}
 	e.sent++
@@ -118,7 +120,7 @@ func (es *endpoints) send(id uint64, data []byte, last bool) {
 	es.env.Send(e.peer, d)
 }
 
-// hangUp closes a connection. What was sent still arrives.
+// hangUp closes a connection gracefully. Data that has already been sent is still delivered.
 func (es *endpoints) hangUp(id uint64) {
 	e := es.byID[id]
 	if e == nil {
@@ -134,7 +136,7 @@ func (es *endpoints) hangUp(id uint64) {
 	}
 }
 
-// abort resets a connection. Parts that were lost are not repeated.
+// abort resets a connection. Lost segments are not retransmitted.
 func (es *endpoints) abort(id uint64) {
 	if e := es.byID[id]; e != nil {
 		es.remove(e)
@@ -142,7 +144,8 @@ func (es *endpoints) abort(id uint64) {
 	}
 }
 
-// setFull notes whether the program's buffer is full.
+// setFull records whether the program's receive buffer is full, and resumes delivery when it has
+// space again.
 func (es *endpoints) setFull(id uint64, full bool) {
 	if e := es.byID[id]; e != nil {
 		e.full = full
@@ -152,7 +155,7 @@ func (es *endpoints) setFull(id uint64, full bool) {
 	}
 }
 
-// notePeer notes that the peer is there.
+// notePeer records that the peer is reachable, which cancels the connection timeout.
 func (es *endpoints) notePeer(e *endpoint) {
 	e.waiting = -1
 	if len(e.unacked) == 0 {
@@ -160,12 +163,12 @@ func (es *endpoints) notePeer(e *endpoint) {
 	}
 }
 
-// opened handles the answer to a Connect.
+// opened handles the Accept message that completes a handshake.
 func (es *endpoints) opened(from node.ID, id uint64) {
 	e := es.byID[id]
 	switch {
 	case e == nil:
-		es.env.Send(from, Reset{id ^ 1}) // the program has given up
+		es.env.Send(from, Reset{id ^ 1}) // the program has abandoned the connection attempt
 	case !e.connected:
 		e.connected = true
 		es.notePeer(e)
@@ -173,7 +176,7 @@ func (es *endpoints) opened(from node.ID, id uint64) {
 	}
 }
 
-// arrive handles a part of a stream. It passes parts on in order.
+// arrive handles an incoming segment, buffering it if it arrived out of order.
 func (es *endpoints) arrive(from node.ID, d Data) {
 	e := es.byID[d.To]
 	if e == nil {
@@ -192,7 +195,8 @@ func (es *endpoints) arrive(from node.ID, d Data) {
 	es.deliver(e)
 }
 
-// deliver gives the program the parts that are next, and acknowledges them.
+// deliver passes the buffered segments that are next in sequence to the program, and acknowledges
+// them.
 func (es *endpoints) deliver(e *endpoint) {
 	for len(e.outOfOrder) > 0 && e.outOfOrder[0].Number == e.next && !e.full {
 		d := e.outOfOrder[0]
@@ -236,7 +240,9 @@ func (es *endpoints) acked(a Ack) {
 	if len(e.unacked) < before && len(e.unacked) > 0 {
 		e.waiting, e.retry = es.env.Now(), minRetryDelay
 		e.due = e.waiting + e.retry
-		if e.overdue { // Linux needs only a few round trips for them (RFC 5681, 3.1)
+		// Retransmit all remaining segments now. Linux would need only a few round trips to do so
+		// (RFC 5681, section 3.1).
+		if e.overdue {
 			for _, d := range e.unacked {
 				es.env.Send(e.peer, d)
 			}
@@ -246,14 +252,16 @@ func (es *endpoints) acked(a Ack) {
 	es.forgetIfClosed(e)
 }
 
-// forgetIfClosed forgets a connection that both sides have closed.
+// forgetIfClosed removes a connection once the program has closed it and all its data has been
+// acknowledged.
 func (es *endpoints) forgetIfClosed(e *endpoint) {
 	if e.hungUp && len(e.unacked) == 0 && (e.ended || e.waiting < 0) {
 		es.remove(e)
 	}
 }
 
-// wake repeats what is due, and returns when to wake up again.
+// wake sends the retransmissions and probes that are due, and returns the time at which it should
+// next be called.
 func (es *endpoints) wake() (next time.Duration) {
 	now := es.env.Now()
 	next = never
@@ -261,7 +269,7 @@ func (es *endpoints) wake() (next time.Duration) {
 		e := es.all[i]
 		if e.due <= now {
 			if e.waiting >= 0 && now-e.waiting >= connTimeout {
-				es.fail(e, syscall.ETIMEDOUT) // the next one takes its place
+				es.fail(e, syscall.ETIMEDOUT) // removes e, so the next endpoint moves to index i
 				continue
 			}
 			e.overdue = len(e.unacked) > 0

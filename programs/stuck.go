@@ -12,15 +12,16 @@ import (
 	"time"
 )
 
-// Programs can stop virtual time: by a loop that neither sleeps nor synchronises, or by a call that waits
-// for the real world.
+// Thresholds for detecting that a program has stopped virtual time, either by spinning in a loop
+// that neither sleeps nor synchronises, or by blocking on something outside the simulator.
 const (
-	stuckAfter  = 10 * time.Second // of processor time, without doing anything that others notice
-	stuckAgain  = time.Second      // the same, after a run of the test was stuck: to shrink it
-	asleepAfter = 20 * time.Second // without using the processor
+	stuckAfter  = 10 * time.Second // CPU time without any externally visible action
+	stuckAgain  = time.Second      // replaces stuckAfter once a run has got stuck, to speed up shrinking
+	asleepAfter = 20 * time.Second // real time without any CPU usage
 )
 
-// watch ends the process if it is stuck while the test waits for it.
+// watch is a watchdog that terminates the process if it gets stuck while the test is waiting for
+// it.
 func (p *process) watch(done <-chan struct{}, stuck *atomic.Bool) {
 	const interval = time.Second
 	tick := time.NewTicker(interval)
@@ -62,7 +63,7 @@ func (p *process) watch(done <-chan struct{}, stuck *atomic.Bool) {
 		if busy > limit || asleep >= asleepAfter {
 			stuck.Store(true)
 			if process, err := os.FindProcess(culprit); err == nil {
-				_ = process.Signal(syscall.SIGQUIT) // prints what the goroutines do
+				_ = process.Signal(syscall.SIGQUIT) // makes the runtime print all goroutine stacks
 				_ = process.Release()
 			}
 			return
@@ -70,10 +71,11 @@ func (p *process) watch(done <-chan struct{}, stuck *atomic.Bool) {
 	}
 }
 
-// processorTimes returns how long a process and each of its children have run. It also reports whether
-// a thread of theirs runs, or waits for a processor or a disk, as it may on a busy machine.
+// processorTimes returns the CPU time used by a process and by each of its children. It also
+// reports whether any of their threads is running, or is waiting for a CPU or for disk I/O, as can
+// happen on a heavily loaded machine.
 func processorTimes(pid int) (used map[int]time.Duration, runnable bool) {
-	const state, parent, user, system = 0, 1, 11, 12 // fields
+	const state, parent, user, system = 0, 1, 11, 12 // indexes into the result of status
 	used = make(map[int]time.Duration)
 	all, _ := filepath.Glob("/proc/[0-9]*")
 	for _, dir := range all {
@@ -95,13 +97,15 @@ func processorTimes(pid int) (used map[int]time.Duration, runnable bool) {
 	return used, runnable
 }
 
-// status returns the fields of a process or thread that follow its name, see proc_pid_stat(5).
+// status returns the fields that follow the command name in the stat file of a process or thread.
+// See proc_pid_stat(5).
 func status(dir string) []string {
 	text, _ := os.ReadFile(dir + "/stat")
 	return strings.Fields(string(text[bytes.LastIndexByte(text, ')')+1:]))
 }
 
-// explainStuck returns what to show of the output of a process that watch has ended, if it has.
+// explainStuck reports whether the output comes from a process that watch terminated. If so, it
+// also returns an explanation for the user.
 func explainStuck(printed string) (text string, stuck bool) {
 	_, trace, found := strings.Cut(printed, "SIGQUIT: quit\n")
 	if !found {
@@ -116,12 +120,14 @@ func explainStuck(printed string) (text string, stuck bool) {
 	return text, true
 }
 
-// runningGoroutine matches a goroutine of a program that isn't waiting.
+// runningGoroutine matches the stack trace of a program goroutine that is running, runnable or
+// blocked in real I/O.
 var runningGoroutine = regexp.MustCompile(`^goroutine \d+ .*\[(running|runnable|syscall|IO wait).*synctest bubble`)
 
-// kernelFrame matches a call in the runtime or in the simulator, with the line that names its source.
+// kernelFrame matches a runtime or simulator frame in a stack trace, including the line with its
+// source location.
 var kernelFrame = regexp.MustCompile(`(?m)^(runtime|syscall|internal/[\w/]+|quorumlab/programs)\..*\n\t.*\n?`)
 
-// withoutKernel removes those calls from a goroutine's stack. In a loop that prints or sends, they would
-// leave no room for the lines of the program.
+// withoutKernel removes runtime and simulator frames from a goroutine's stack trace. In a loop that
+// prints or sends, these frames would crowd out the program's frames.
 func withoutKernel(goroutine string) string { return kernelFrame.ReplaceAllString(goroutine, "") }

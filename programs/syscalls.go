@@ -10,8 +10,9 @@ import (
 	"unsafe"
 )
 
-// call is a system call of a program. Its arguments may point into the stack, which may move. So they have
-// the type of pointers, and a call must never be on the heap.
+// call is a system call made by a program. Its arguments may point into the goroutine's stack,
+// which the runtime can move, so they are stored as pointers. For the same reason, a call must
+// never escape to the heap.
 type call struct {
 	trap uintptr
 	a    [6]unsafe.Pointer
@@ -20,10 +21,10 @@ type call struct {
 func (c call) int(i int) int     { return int(int32(uintptr(c.a[i]))) }
 func (c call) int64(i int) int64 { return int64(uintptr(c.a[i])) }
 
-// bytes returns the buffer of an argument, whose length is the next one.
+// bytes returns the buffer that argument i points to. Argument i+1 is its length.
 func (c call) bytes(i int) []byte { return unsafe.Slice((*byte)(c.a[i]), c.int64(i+1)) }
 
-// text returns an argument that is a string of C.
+// text returns argument i, which must be a NUL-terminated C string.
 func (c call) text(i int) string {
 	n := 0
 	for c.a[i] != nil && *(*byte)(unsafe.Add(c.a[i], n)) != 0 {
@@ -32,11 +33,11 @@ func (c call) text(i int) string {
 	return string(unsafe.Slice((*byte)(c.a[i]), n))
 }
 
-// number and text make arguments.
+// number and text convert an integer and a string to system call arguments.
 func number(n int) unsafe.Pointer  { return *(*unsafe.Pointer)(unsafe.Pointer(&n)) }
 func text(s string) unsafe.Pointer { return unsafe.Pointer(unsafe.StringData(s + "\x00")) }
 
-// invoke lets Linux make the call.
+// invoke passes the system call to the real Linux kernel.
 func (c call) invoke() (int, error) {
 	r, _, err := syscall.RawSyscall6(c.trap, uintptr(c.a[0]), uintptr(c.a[1]), uintptr(c.a[2]), uintptr(c.a[3]), uintptr(c.a[4]), uintptr(c.a[5]))
 	if err != 0 {
@@ -45,7 +46,7 @@ func (c call) invoke() (int, error) {
 	return int(r), nil
 }
 
-// Calls that package syscall doesn't name on all architectures.
+// System call numbers that package syscall does not define on all architectures.
 var (
 	sysFstatat       = trapOf(262, 79)
 	sysSyncfs        = trapOf(306, 267)
@@ -69,20 +70,21 @@ const (
 	sysFchmodat2    = 452
 )
 
-// Flags and commands that package syscall doesn't name.
+// Flags and fcntl commands that package syscall does not define.
 const (
 	noFollow    = 0x100 // AT_SYMLINK_NOFOLLOW
 	removeDir   = 0x200 // AT_REMOVEDIR
 	followLink  = 0x400 // AT_SYMLINK_FOLLOW
 	emptyPath   = 0x1000
 	pathOnly    = 0x200000 // O_PATH
-	noName      = 0x400000 // in O_TMPFILE
+	noName      = 0x400000 // the bit that distinguishes O_TMPFILE
 	setOpenLock = 37       // F_OFD_SETLK
 	awaitLock   = 38       // F_OFD_SETLKW
 )
 
-// generalize replaces a call by a more general one. Most of the older ones exist only on amd64, and only
-// libraries that were translated from C use them.
+// generalize converts a legacy system call to its more general equivalent, such as open to openat.
+// Most legacy calls exist only on amd64, and are used only by libraries that were translated from
+// C.
 func (c call) generalize() call {
 	type args = [6]unsafe.Pointer
 	a, cwd, none := c.a, number(atCWD), ^uintptr(0)
@@ -119,8 +121,9 @@ func (c call) generalize() call {
 	return c
 }
 
-// pathArgument returns which argument is the path of a call that changes neither names nor data, or -1.
-// If it is 1, then argument 0 is the folder.
+// pathArgument returns the index of the path argument of a call that modifies neither names nor
+// data, or -1 for any other call. If the index is 1, argument 0 is the directory descriptor. It
+// also reports whether the call follows symbolic links.
 func (c call) pathArgument() (i int, follows bool) {
 	none := ^uintptr(0)
 	switch c.trap {
@@ -141,10 +144,12 @@ func (c call) pathArgument() (i int, follows bool) {
 	return -1, false
 }
 
-// systemCall implements syscall.LabCall: it takes the place of each system call of a program.
+// systemCall implements syscall.LabCall, which intercepts every system call that a program makes.
 func (k *kernel) systemCall(trap uintptr, a [6]unsafe.Pointer) (uintptr, syscall.Errno) {
 	inc, c := k.current(), call{trap, a}.generalize()
-	if prints := trap == syscall.SYS_WRITE && (c.int(0) == 1 || c.int(0) == 2); !prints { // a logger must release its lock
+	// Let writes to stdout and stderr complete even if the program has ended, so that loggers
+	// release their locks.
+	if prints := trap == syscall.SYS_WRITE && (c.int(0) == 1 || c.int(0) == 2); !prints {
 		inc.stopIfEnded()
 	}
 	inc.disk.Cold, syscall.LabInside = false, true
@@ -161,14 +166,16 @@ func (k *kernel) systemCall(trap uintptr, a [6]unsafe.Pointer) (uintptr, syscall
 	return uintptr(result), 0
 }
 
-// await lets others run while a system call waits.
+// await calls wait, which may block, from within a system call. It re-enables system call
+// interception for the goroutines that run in the meantime.
 func await(wait func()) {
 	syscall.LabInside = false
 	wait()
 	syscall.LabInside = true
 }
 
-// perform makes a call. If that may change the disk, it says what it did.
+// perform executes a system call. If the call may have modified the disk, did describes it for
+// crash point reports.
 func (k *kernel) perform(inc *incarnation, c call) (result int, did string, err error) {
 	switch c.trap {
 	case syscall.SYS_WRITE, syscall.SYS_PWRITE64, syscall.SYS_WRITEV, syscall.SYS_PWRITEV, sysPwritev2:
@@ -179,7 +186,7 @@ func (k *kernel) perform(inc *incarnation, c call) (result int, did string, err 
 		}
 	case syscall.SYS_FSYNC, syscall.SYS_FDATASYNC, syscall.SYS_MSYNC, syscall.SYS_SYNC, sysSyncfs:
 		return 0, "a sync", k.sync(inc, c)
-	case syscall.SYS_SYNC_FILE_RANGE: // it makes nothing durable
+	case syscall.SYS_SYNC_FILE_RANGE: // sync_file_range guarantees no durability
 		return 0, "", syscall.Fstat(c.int(0), new(syscall.Stat_t))
 	case syscall.SYS_TRUNCATE, syscall.SYS_FTRUNCATE, syscall.SYS_FALLOCATE:
 		return 0, "changing the length of a file", k.resize(inc, c)
@@ -216,12 +223,12 @@ func (k *kernel) perform(inc *incarnation, c call) (result int, did string, err 
 		}
 	case syscall.SYS_BIND:
 		if c.a[1] != nil && (*syscall.RawSockaddr)(c.a[1]).Family == syscall.AF_UNIX {
-			return 0, "", syscall.EACCES // it would make a real file
+			return 0, "", syscall.EACCES // binding a Unix socket would create a real file
 		}
 	case syscall.SYS_MOUNT, syscall.SYS_UMOUNT2, syscall.SYS_CHROOT, syscall.SYS_PIVOT_ROOT:
 		return 0, "", syscall.EPERM
 	case sysStatx, sysOpenat2, sysCopyFileRange, syscall.SYS_SENDFILE, syscall.SYS_SPLICE, sysIOUringSetup, syscall.SYS_IO_SETUP, syscall.SYS_INOTIFY_ADD_WATCH:
-		return 0, "", syscall.ENOSYS // programs then use the calls above
+		return 0, "", syscall.ENOSYS // programs fall back to the calls handled above
 	}
 	result, err = k.attributes(inc, c)
 	return result, "", err

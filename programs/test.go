@@ -1,10 +1,11 @@
 package programs
 
-// Test builds the test binary again, with a changed toolchain (package toolchain), and starts one
-// process for each run (hub.go). Functions and clients live in that process, in a testing/synctest
-// bubble on one processor. They are separated by what they see: each has its own address, folder, clock
-// and output (kernel, in serve.go, files.go and socket.go). Each life of a Command is a child of that
-// process, with its own bubble and kernel (child.go).
+// Test rebuilds the test binary with a patched toolchain (package toolchain), and starts one
+// process for each run (hub.go). Functions and clients run in that process, inside a
+// testing/synctest bubble on one processor. The simulated kernel (serve.go, files.go and socket.go)
+// isolates them by giving each machine a separate IP address, directory, clock and output. Each
+// incarnation of a Command runs in a child of that process, with a separate bubble and kernel
+// (child.go).
 
 import (
 	"errors"
@@ -27,90 +28,111 @@ import (
 	"quorumlab/sim"
 )
 
-// Cluster is a program under test: what runs on the servers, what clients do, and which faults
-// happen. It needs Programs or Main, and Client or Step.
+// Cluster describes a system under test: the programs that run on the servers, the clients'
+// behaviour, and the faults to inject. Exactly one of Programs and Main must be set, and exactly
+// one of Client and Step.
 type Cluster struct {
-	// Programs names what runs on the servers. It replaces Servers and Main.
+	// Programs specifies the programs that run on the servers, by host name. It is an alternative
+	// to Servers and Main.
 	Programs Named
-	// Localhost lets ports of each machine lead to a program, as a proxy would: with {5672: "broker"},
-	// connections to localhost:5672 go to that port of the broker's machines, in turn. A machine that
-	// listens on the port itself keeps it.
+	// Localhost forwards local ports on every machine to a program, like a sidecar proxy. For
+	// example, with {5672: "broker"}, connections to localhost:5672 are distributed round-robin
+	// over the same port on the broker's machines. A port is not forwarded if the machine listens
+	// on it itself.
 	Localhost map[int]string
 
-	// Servers is the number of servers; zero means 3.
+	// Servers is the number of servers that run Main. If zero, it defaults to 3.
 	Servers int
-	// Main runs the program of a server, from each boot on. Its process ends when Main returns, and
-	// starts again half a second later. All servers and their restarts share the variables of packages.
+	// Main is the server program, which is called each time a server boots. When Main returns, the
+	// simulated process exits, and it restarts half a second later. Package variables are shared
+	// between all servers, and survive restarts.
 	Main func(m *Machine) error
-	// Client runs on a client machine when it boots. It returns the function that performs the
-	// client's operations. That function may be called concurrently. It returns the answer, see
-	// [Operation]. After an error, the outcome is unknown, unless the error is from [NoEffect].
-	// Package httpkv has a ready-made client for a key-value store over HTTP.
+	// Client is called when a client machine boots, and returns a function that performs the
+	// client's operations. That function may be called concurrently, and returns the result of the
+	// [Operation]. If it returns an error, the outcome is unknown, unless the error was wrapped by
+	// [NoEffect]. Package httpkv provides a ready-made client for HTTP key-value stores.
 	Client func(m *Machine) func(Operation) (result any, err error)
 
-	// Step replaces Client and Workload if linearizability is not what the service promises.
-	// Each client calls Step again and again, and draws from r what to do. An error means that the step
-	// has not worked, which faults may cause. Clients can note what they saw in package variables.
+	// Step is an alternative to Client and Workload for services that do not guarantee
+	// linearizability. Each client calls Step repeatedly, and Step should use r for its random
+	// choices. An error means that the step did not succeed, which is expected during faults.
+	// Clients can record their observations in package variables.
 	Step func(m *Machine, r *rand.Rand) error
-	// Check runs once on C1, after the last step or operation, and at least Settle after the last fault. An error
-	// fails the run; a *node.Violation also names the broken promise. Check has two minutes.
-	// See [Deliveries] and [Convergence] for ready-made checks. Like the other functions, it may also call
-	// t.Error or t.Fatal.
+	// Check verifies the final state. It runs once on C1, after the last step or operation and at
+	// least Settle after the last fault, and must return within two minutes. An error fails the
+	// run, and a *node.Violation also names the violated property. Like the cluster's other
+	// functions, Check may call t.Error or t.Fatal. See [Deliveries] and [Convergence] for
+	// ready-made checks.
 	Check func(m *Machine) error
-	// Invariant is called whenever a program has done something, and fails the run as Check does. It
-	// sees what programs have published, and the package variables of functions and clients. It must
-	// not wait, or use the network or files.
+	// Invariant is called after every externally visible action of a program, and can fail the run
+	// in the same ways as Check. It can inspect the values that programs have published, and the
+	// package variables of functions and clients. It must not block, or use the network or file
+	// system.
 	Invariant func(State) error
-	// MayMiss names assertions that this test needn't reach, see Sometimes in package expect.
+	// MayMiss lists the names of expect.Sometimes and expect.Reached assertions that this test is
+	// not required to reach.
 	MayMiss []string
 
-	// Workload makes the operations and checks their results. The default is a key-value store, see
-	// [lab.KeyValueWorkload].
+	// Workload generates the client operations and checks their results. The default is a key-value
+	// workload; see [lab.KeyValueWorkload].
 	Workload lab.Workload
-	// Clients says how often clients call. The default is two clients that call every 100 ms.
+	// Clients specifies the request pattern of each client machine. If nil, there are two clients
+	// that each issue an operation every 100 ms, unless the default faults vary this setting (see
+	// Faults).
 	Clients []lab.Load
-	// ValueSize makes values such as "v12" longer: they get between half as many bytes and this many.
-	// Histories show the short ones. With the default Faults, each seed draws a size of up to 12 KB.
+	// ValueSize pads generated values such as "v12" to a random length between ValueSize/2 and
+	// ValueSize bytes. Histories still show the short values. If ValueSize is zero and Faults is
+	// nil, each seed chooses a size of up to 12 KB.
 	ValueSize int
-	// Faults draws the faults of a run. Without it, each seed draws [Faults], or lets a minority of the
-	// servers never return. It then also draws the defaults of Clients, ValueSize and World, and the
-	// number of keys.
+	// Faults generates the fault schedule for a run. If nil, each seed either uses the [Faults]
+	// function or permanently crashes a minority of the servers. In that case, each seed also
+	// chooses the number of keys, and random defaults for Clients, ValueSize and World.
 	Faults func(r *rand.Rand, servers int) sim.Schedule
-	// Duration is how long clients call. If it is too short for the service to recover from the
-	// faults, it is extended. The default is 10 seconds.
+	// Duration is how long the clients issue operations. It is extended if the service would
+	// otherwise have too little time to recover from the faults. If zero, it defaults to 10
+	// seconds.
 	Duration time.Duration
-	// Settle is how long the service may need after the last fault; zero means 15 seconds.
+	// Settle is the time that the service is given to recover after the last fault. If zero, it
+	// defaults to 15 seconds.
 	Settle time.Duration
-	// Timeout is how long a client waits for an operation; zero means 2 seconds. After that, the outcome is
-	// unknown. Once the service has had time to settle, such an operation fails the run. Step has no timeout.
+	// Timeout is how long a client waits for an operation before it treats the outcome as unknown.
+	// Once the Settle period has passed, an operation that times out fails the run. If zero,
+	// Timeout defaults to 2 seconds. It does not apply to Step.
 	Timeout time.Duration
-	// SafetyOnly switches off the checks that the service recovers, and that no server keeps exiting.
+	// SafetyOnly disables the liveness checks, which verify that the service recovers and that no
+	// server keeps exiting.
 	SafetyOnly bool
-	// RestartAfterPanic makes a panic end only its server's program, which starts again as after os.Exit(2).
-	// Otherwise a panic fails the run.
+	// RestartAfterPanic treats a panic on a server like os.Exit(2): the program ends and is
+	// restarted. By default, a panic fails the run.
 	RestartAfterPanic bool
-	// KeepWrites makes a crash end only the program, as kill -9 does. Otherwise the power of the
-	// machine fails, and an arbitrary part of the data that was not synced is lost.
+	// KeepWrites makes a crash kill only the process, like kill -9, so unsynced writes survive. By
+	// default, a crash is a power failure that loses an arbitrary subset of the unsynced data.
 	KeepWrites bool
-	// Kills is the share of the crashes that end only the program, from 0 to 1. KeepWrites means 1.
+	// Kills is the fraction of crashes, from 0 to 1, that kill only the process instead of cutting
+	// the power. Setting KeepWrites is equivalent to setting Kills to 1.
 	Kills float64
-	// POSIX makes a disk keep only what POSIX promises: a new name needs a sync of its folder, and
-	// appended data may have holes. Otherwise it behaves like ext4.
+	// POSIX restricts the disk's durability guarantees to those of POSIX: a new file name is
+	// durable only after its directory has been synced, and appended data may contain holes after a
+	// crash. By default, the disk behaves like ext4.
 	POSIX bool
-	// EveryCrashPoint replaces the faults and the seeds. It repeats one run with a crash after each call
-	// of a server that changes a file, syncs, sends or receives, see [sim.CrashPoint]. Only the calls
-	// within Duration count, whose default is then one second. The run is that of seed 1, or of -seed.
+	// EveryCrashPoint replaces random faults with an exhaustive search. It repeats a single run,
+	// crashing a server after each call that modifies a file, syncs, sends or receives; see
+	// [sim.CrashPoint]. Only calls within Duration are tried, and Duration then defaults to one
+	// second. The run uses seed 1, unless the -seed flag is set.
 	EveryCrashPoint bool
-	// NoSwitches lets each goroutine run until it waits. Otherwise, three seeds in eight also interrupt
-	// goroutines at locks, channel operations, atomic values and go statements.
+	// NoSwitches disables preemption, so that each goroutine runs until it blocks. By default,
+	// three seeds in eight also preempt goroutines at lock operations, channel operations, atomic
+	// operations and go statements.
 	NoSwitches bool
-	// DiskSize is how many bytes the files of a machine may have. Zero means that they never fill it.
+	// DiskSize is the capacity of each machine's disk, in bytes. If zero, the disk never fills up.
 	DiskSize int64
-	// Date is when each run begins. The default is 1 December 2026, 00:00 UTC.
+	// Date is the wall-clock time at which each run starts. If zero, it defaults to 1 December
+	// 2026, 00:00 UTC.
 	Date time.Time
-	// Seeds is the number of runs; zero means 20.
+	// Seeds is the number of runs. If zero, it defaults to 20.
 	Seeds int
-	// World describes the network and the disks. The default is a quiet data centre.
+	// World configures the simulated network and disks. If zero, messages and disk syncs take about
+	// 1 ms each, as in a data centre, unless the default faults vary this setting (see Faults).
 	World sim.Config
 
 	randomized randomized
@@ -124,25 +146,27 @@ func init() {
 	hook.Timeout = func(machine any) time.Duration { return machine.(*Machine).timeout }
 }
 
-// State is what the running programs have published with package expect, by machine name and key.
+// State contains the values that the running programs have published with expect.Publish, indexed
+// by machine name and then by key.
 type State map[string]map[string]string
 
-// calls counts the calls of Test by the name of the test.
+// calls counts how many times each test function has called Test.
 var calls = struct {
 	sync.Mutex
 	of map[string]int
 }{of: make(map[string]int)}
 
-// Test runs the program of a cluster with many seeds. It works like [lab.Test]: the flags -seed,
-// -seeds, -schedule and -artifacts, the checks and the report are the same.
+// Test runs a cluster with many seeds. It supports the same -seed, -seeds, -schedule and -artifacts
+// flags as [lab.Test], performs the same checks, and prints the same reports.
 //
-// It begins with a run without faults, and stops if a kind of operation, such as a write, never succeeds.
+// Test begins with a fault-free run, and stops if some kind of operation, such as a write, never
+// succeeds in that run.
 //
-// With -artifacts, it also writes a log file for each machine. -debug db2@3.5s, with -seed or -schedule,
-// makes a machine wait for a debugger at that virtual time.
+// With -artifacts, Test also writes a log file for each machine. Together with -seed or -schedule,
+// the flag -debug db2@3.5s makes machine db2 wait for a debugger at that virtual time.
 //
-// Each run has its own process, in which functions and clients live. It is the test binary, built again
-// with an overlay for the Go toolchain (see package toolchain).
+// Each run executes its functions and clients in a separate process. That process is the test
+// binary, rebuilt with an overlay for the Go toolchain (see package toolchain).
 func Test(t *testing.T, c Cluster) {
 	t.Helper()
 	calls.Lock()
@@ -197,11 +221,12 @@ func Test(t *testing.T, c Cluster) {
 		s = c.tryEveryCrashPoint(t, s)
 	}
 	lab.Test(t, s)
-	// A test with its own Faults may rely on them, and rightly fail without them.
+	// Report this failure only with the default faults. A test with custom Faults may depend on
+	// them, and legitimately fail without them.
 	if failedFirst != nil && c.randomized.faults && !t.Failed() {
 		t.Errorf("The seeds pass, but the first run, without faults, has failed: %s", firstReport(t, failedFirst))
 	}
-	if b.started.Load() > 0 { // otherwise -run has chosen other tests
+	if b.started.Load() > 0 { // nothing was started if the -run flag excluded all subtests
 		c.conclude(t, &seen, assertions)
 		for _, pkg := range b.oldTimers {
 			note(t, fmt.Sprintf("The go.mod of %s selects the timers of Go 1.22, but virtual time needs asynctimerchan=0. This test misses bugs in which a timer's channel has a stale value after Stop or Reset.", pkg))
@@ -209,7 +234,8 @@ func Test(t *testing.T, c Cluster) {
 	}
 }
 
-// conclude reports what concerns all runs of a test.
+// conclude reports the findings that apply to the test as a whole, such as assertions that no run
+// reached.
 func (c Cluster) conclude(t *testing.T, seen *reach, assertions []assertion) {
 	t.Helper()
 	missed := seen.missed(assertions, c.MayMiss)
@@ -222,7 +248,8 @@ func (c Cluster) conclude(t *testing.T, seen *reach, assertions []assertion) {
 			t.Errorf("No crash point has struck after %s, so it was not tested. If the source has changed, correct the line; it needs a call that changes a file, syncs, sends or receives.", line)
 		}
 	}
-	// The users of mqsim write no schedules, so only its files need this.
+	// Users of mqsim do not write fault schedules, so they need this mapping only to read
+	// artifacts.
 	if c.layout != nil && t.Failed() && (c.extension.Program == "" || testflags.Artifacts()) {
 		t.Logf("After -schedule and in replay files, the servers have numbers: %v", c.layout)
 	}
@@ -238,17 +265,18 @@ func (c Cluster) hasFunctions() bool {
 	return c.Main != nil || slices.ContainsFunc(c.layout, func(s server) bool { return s.versions[0].main != nil && s.Program != c.extension.Program })
 }
 
-// note prints a text even if the test passes.
+// note prints a message that is visible even if the test passes.
 func note(t *testing.T, text string) {
 	t.Helper()
 	if testing.Verbose() || t.Failed() {
 		t.Log("Note: " + text)
-	} else { // go test shows no log of a test that passes
+	} else { // go test hides the log of a passing test
 		fmt.Printf("%s: Note: %s\n", t.Name(), text)
 	}
 }
 
-// layOut gives the named programs their machines.
+// layOut assigns machines to the named programs, and validates the fields that depend on this
+// assignment.
 func (c *Cluster) layOut() (err error) {
 	if c.layout, err = c.Programs.layout(); err != nil {
 		return err
@@ -271,14 +299,14 @@ func (c *Cluster) layOut() (err error) {
 	return nil
 }
 
-// scenario returns the cluster as a scenario of package lab. Its only protocol is the program.
+// scenario converts the cluster to a lab.Scenario whose only protocol is the program under test.
 func (c Cluster) scenario(start func(w *sim.World, r lab.Replay) lab.Programs) lab.Scenario {
 	work := adapted(c.Workload)
 	if c.Step != nil {
 		work = stepWorkload
 	}
 	title := "faults"
-	if c.hasFunctions() { // for pages and plots
+	if c.hasFunctions() { // the title appears in HTML reports and plots
 		title = "faults, but package variables are shared and survive crashes"
 	}
 	s := c.varied(lab.Scenario{
@@ -294,7 +322,7 @@ func (c Cluster) scenario(start func(w *sim.World, r lab.Replay) lab.Programs) l
 		Timeout:  c.Timeout,
 		Protocols: []lab.Protocol{{
 			Name: "program", Family: "Program", Title: "the program under test",
-			Server:     func([]node.ID, func() rsm.StateMachine, lab.Settings) node.Factory { return nil }, // not used
+			Server:     func([]node.ID, func() rsm.StateMachine, lab.Settings) node.Factory { return nil }, // unused
 			Programs:   start,
 			Hosts:      c.layout.hosts(),
 			Switches:   c.switches,
@@ -309,7 +337,7 @@ func (c Cluster) scenario(start func(w *sim.World, r lab.Replay) lab.Programs) l
 	return c.extension.Scenario(s, c.layout.hosts())
 }
 
-// withDefaults returns the cluster with its defaults.
+// withDefaults returns a copy of the cluster with defaults applied to its unset fields.
 func (c Cluster) withDefaults() Cluster {
 	c.randomized = c.toRandomize()
 	if c.Duration == 0 && c.EveryCrashPoint {

@@ -8,21 +8,22 @@ import (
 	"testing"
 )
 
-// Check, Step and the other functions of a cluster may call t.Error or t.Fatal. They run in the process
-// of the programs, whose test never ends, and so never prints its log. Package testing has no way to read
-// that, so this file looks into a testing.T.
+// Check, Step and the cluster's other functions may call t.Error or t.Fatal. They run in the
+// process that hosts the programs, where the test function never returns and so never prints its
+// log. Package testing provides no access to that log, so this file reads the private fields of
+// testing.T through reflection.
 
-// testLog is the log of a test.
+// testLog points to the failure flag and log buffer inside a testing.T.
 type testLog struct {
 	failed *bool
 	text   *[]byte
-	seen   int // bytes of the text that were there before the last step
+	seen   int // number of bytes of text already examined
 }
 
-// testLogs are those of a test and of its parents, the innermost first.
+// testLogs contains the logs of a test and its parents, innermost first.
 type testLogs []*testLog
 
-// watchTest returns the logs of those tests that have not failed yet.
+// watchTest returns the logs of t and its parents, omitting tests that have already failed.
 func watchTest(t *testing.T) (all testLogs) {
 	for test := reflect.ValueOf(t).Elem(); test.IsValid(); test = test.FieldByName("parent").Elem() {
 		l := &testLog{
@@ -37,8 +38,8 @@ func watchTest(t *testing.T) (all testLogs) {
 	return all
 }
 
-// failure returns a record if a test has failed, with what it has logged since the last call. Call it
-// while the programs are idle.
+// failure returns a failure record if any of the tests has failed, containing the text that the
+// test has logged since the previous call. It must be called while the programs are idle.
 func (tl testLogs) failure() []record {
 	for _, l := range tl {
 		added := (*l.text)[l.seen:]

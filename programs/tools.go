@@ -13,7 +13,8 @@ import (
 	"time"
 )
 
-// writeCoverage writes the counters of the process with a life, or of the hub, for go test -cover.
+// writeCoverage writes this process's coverage counters for go test -cover. The incarnation is zero
+// for the hub.
 func (k *kernel) writeCoverage(incarnation int32) {
 	if !k.options.Cover {
 		return
@@ -28,8 +29,8 @@ func (k *kernel) writeCoverage(incarnation int32) {
 	}
 }
 
-// awaitDebugger waits until a debugger is attached, if -debug names this moment and a machine of this
-// process. The bubble's time stands still meanwhile.
+// awaitDebugger blocks until a debugger attaches, if the -debug time has been reached and the
+// selected machine runs in this process. Virtual time does not advance while it waits.
 func (k *kernel) awaitDebugger(now time.Duration, commands []record) {
 	stop := k.options.Debug
 	if stop.Machine == 0 || now < stop.At {
@@ -40,11 +41,13 @@ func (k *kernel) awaitDebugger(now time.Duration, commands []record) {
 		return
 	}
 	k.options.Debug.Machine = 0
-	if _, err := os.Stat(debuggedFile); err == nil { // in an earlier life
+	if _, err := os.Stat(debuggedFile); err == nil { // an earlier incarnation has already waited
 		return
 	}
 	_ = os.WriteFile(debuggedFile, nil, 0o644)
-	const setTracer, anyOfThisUser = 0x59616d61, ^uintptr(0) // otherwise Yama allows only ancestors
+	// Allow any process of this user to attach. By default, the Yama security module allows only
+	// ancestors.
+	const setTracer, anyOfThisUser = 0x59616d61, ^uintptr(0)
 	_, _, _ = syscall.RawSyscall(syscall.SYS_PRCTL, setTracer, anyOfThisUser, 0)
 	fmt.Fprintf(os.Stderr, "%s waits at %v. In another terminal, type this, set breakpoints, and continue:\n\tdlv attach %d\n",
 		k.machine(stop.Machine).Name(), now, syscall.Getpid())

@@ -11,13 +11,13 @@ import (
 	"quorumlab/sim"
 )
 
-// knownTrap is a trap that a program was told about. Its number is its place in host.traps.
+// knownTrap is a trap that has been sent to a program. Its ID is its index in host.traps.
 type knownTrap struct {
 	*sim.Trap
 	armed bool
 }
 
-// armTraps tells the program at which crash points it has to stop, see crashpoints.go.
+// armTraps tells the program which crash points are currently active. See crashpoints.go.
 func (h *host) armTraps() {
 	waiting := h.run.world.Traps(h.env.ID())
 	for i, t := range h.traps {
@@ -28,7 +28,7 @@ func (h *host) armTraps() {
 	}
 	for _, t := range waiting {
 		if !slices.Contains(h.traps, knownTrap{t, true}) {
-			fault, _ := json.Marshal(t.Fault) // it has only strings and numbers
+			fault, _ := json.Marshal(t.Fault) // cannot fail: the fault contains only plain data
 			h.sendRecord(record{Kind: arm, ID: uint64(len(h.traps)), Data: fault})
 			h.traps = append(h.traps, knownTrap{t, true})
 			h.run.reach.noteTargetLine(t.Fault.After, false)
@@ -36,7 +36,7 @@ func (h *host) armTraps() {
 	}
 }
 
-// trapped handles a crash point that the program has reached.
+// trapped handles the record that a program sends when it triggers a crash point.
 func (h *host) trapped(r record) {
 	t := h.traps[r.ID]
 	line, rest, _ := strings.Cut(string(r.Data), "\n")
@@ -49,7 +49,9 @@ func (h *host) trapped(r record) {
 	h.run.reach.noteTargetLine(t.Fault.After, true)
 	switch {
 	case t.Fault.By == sim.ByDisconnect:
-	case !t.armed: // the fault has ended at this very moment, but the program has stopped
+	// The fault ended at this very instant, but the program has already stopped, so treat it as
+	// killed.
+	case !t.armed:
 		h.handle(record{Kind: exit, Data: []byte("killed")})
 		return
 	default:

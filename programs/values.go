@@ -12,11 +12,12 @@ import (
 	"quorumlab/linearizability"
 )
 
-// shortValue matches the values of the workloads.
+// shortValue matches the values that the built-in workloads generate.
 var shortValue = regexp.MustCompile(`^v\d+$`)
 
-// withLongValues returns a client whose program gets longer values than the history has. It only recognizes
-// a value that comes back complete.
+// withLongValues wraps a client function so that the program stores padded values, while the
+// history records the short values. A result is converted back to its short form only if the
+// padding is intact.
 func (c Cluster) withLongValues(seed uint64, do func(Operation) (any, error)) func(Operation) (any, error) {
 	maxLength := c.ValueSize
 	if c.randomized.values {
@@ -49,7 +50,8 @@ func (c Cluster) withLongValues(seed uint64, do func(Operation) (any, error)) fu
 	}
 }
 
-// lengthen appends letters that depend only on the value, and are hard to compress.
+// lengthen pads a generated value with pseudo-random letters, which depend only on the value and
+// compress poorly.
 func lengthen(value string, maxLength int) string {
 	if !shortValue.MatchString(value) {
 		return value
@@ -64,7 +66,8 @@ func lengthen(value string, maxLength int) string {
 	return string(long)
 }
 
-// shorten is the inverse of lengthen. It describes a value that is damaged.
+// shorten is the inverse of lengthen. For a corrupt value, it returns a description of the
+// corruption.
 func shorten(long string, maxLength int) string {
 	value := valueAtStart.FindString(long)
 	switch {

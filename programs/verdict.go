@@ -9,21 +9,23 @@ import (
 	"quorumlab/sim"
 )
 
-// verdict is what a run hears of assertions and checks, and its logs.
+// verdict holds a run's assertion and check results, and its per-machine logs.
 type verdict struct {
-	machines []node.ID // by life, from 1 on
-	failure  error     // ends the run before its next event
+	machines []node.ID // machine of each incarnation, starting with incarnation 1
+	failure  error     // if non-nil, the run ends before its next event
 	culprit  node.ID
-	checker  int32 // the life that runs Check
+	checker  int32 // incarnation that is running Check
 	checked  bool
-	reach    *reach // nil in the process of the programs
+	reach    *reach // nil in the process that hosts the programs
 	logs     map[string][]byte
 }
 
-// testFailed is the name of the violation if a function of the cluster calls t.Error or t.Fatal.
+// testFailed is the invariant name that is reported if one of the cluster's functions calls t.Error
+// or t.Fatal.
 const testFailed = "Test"
 
-// machineOf returns the machine of a life. What the invariant does counts as S1's.
+// machineOf returns the machine of an incarnation. Cluster.Invariant runs as incarnation 0, which
+// is attributed to S1.
 func (r *run) machineOf(incarnation int32) node.ID {
 	if incarnation == 0 || int(incarnation) > len(r.machines) {
 		return 1
@@ -31,7 +33,7 @@ func (r *run) machineOf(incarnation int32) node.ID {
 	return r.machines[incarnation-1]
 }
 
-// fail ends the run, unless it has failed before.
+// fail records a violation that ends the run, unless the run has already failed.
 func (r *run) fail(id node.ID, invariant, detail string) {
 	if r.failure == nil {
 		r.failure, r.culprit = &node.Violation{Invariant: invariant, Detail: detail}, id
@@ -39,7 +41,8 @@ func (r *run) fail(id node.ID, invariant, detail string) {
 	}
 }
 
-// handleCheck handles a record if it is about checks. These count even if their life has just ended.
+// handleCheck handles a record about assertions or checks, and reports whether it was such a
+// record. These records are processed even if their incarnation has just ended.
 func (r *run) handleCheck(one record) (handled bool) {
 	switch one.Kind {
 	case failed:
@@ -59,11 +62,11 @@ func (r *run) handleCheck(one record) (handled bool) {
 	return true
 }
 
-// Checking starts Check after the last operation, and reports whether the run has to go on for it. With
-// Step, the workload does that.
+// Checking starts Cluster.Check after the last operation, and reports whether the run must continue
+// until Check finishes. If the cluster uses Step, the workload starts Check instead.
 func (r *run) Checking() bool {
 	if r.failure != nil {
-		return true // the next event reports it
+		return true // the failure is reported before the next event
 	}
 	if r.cluster.Check == nil || r.cluster.Step != nil || r.checked || r.clients == 0 {
 		return false
@@ -78,7 +81,7 @@ func (r *run) Checking() bool {
 	return true
 }
 
-// keepLogs makes the run keep its logs, if the test will write them.
+// keepLogs enables per-machine logs if the test will write them as artifacts.
 func (r *run) keepLogs() {
 	if !testflags.Artifacts() {
 		return
@@ -93,7 +96,8 @@ func (r *run) keepLogs() {
 	}), sim.Crashed, sim.Exited)
 }
 
-// log adds a line to the log of a machine. It has the time of the report, which no fault affects.
+// log appends a line to a machine's log. The timestamp is the world's virtual time, as in reports,
+// and is unaffected by clock faults.
 func (r *run) log(id node.ID, line string) {
 	if r.logs != nil {
 		name := r.name(id) + ".log"
@@ -101,5 +105,5 @@ func (r *run) log(id node.ID, line string) {
 	}
 }
 
-// Logs returns the log of each machine, by the name of its file.
+// Logs returns each machine's log, keyed by file name.
 func (r *run) Logs() map[string][]byte { return r.logs }

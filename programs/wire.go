@@ -10,59 +10,62 @@ import (
 	"quorumlab/sim"
 )
 
-// kind says what a record is about.
+// kind identifies the type of a record, and determines the meaning of its other fields.
 type kind uint8
 
-// The simulator tells the programs:
+// Commands from the simulator to the programs.
 const (
-	boot       kind = iota + 1 // Life of machine ID begins, with an empty disk if Number is 1
-	kill                       // Life ends
-	powerFails                 // the disk of Life, which has ended, loses unsynced data; all of it if Number is 1
-	pause                      // Life stops for a while
-	resume                     // Life goes on
-	clock                      // the clock of Life is Number nanoseconds ahead, and drifts at the rate whose bits are ID
-	diskState                  // faults change the disk to Disk
-	connected                  // ID is connected
-	accepted                   // ID is a new connection from Data to port Number
-	arrived                    // Data arrived on ID
-	finished                   // nothing more will arrive on ID
-	broken                     // ID is broken, with error Number
-	credit                     // ID may send Number bytes more
-	datagram                   // Data, which begins with the sender's address, arrived at port Number
-	synced                     // sync ID ended, with error Number
-	perform                    // a client performs the operation Data, with number ID
-	arm                        // trap ID of Life is the sim.CrashPoint in Data, or is removed
+	boot kind = iota + 1 // machine ID boots as incarnation Life, with an empty disk if Number is 1
+	kill                 // terminate incarnation Life
+	// the disk of the ended incarnation Life loses some unsynced data, or all of it if Number is 1
+	powerFails
+	pause     // suspend incarnation Life
+	resume    // resume incarnation Life
+	clock     // the clock is Number nanoseconds ahead; ID holds the float64 bits of its drift rate
+	diskState // the disk's fault state has changed to Disk
+	connected // connection ID has been established
+	accepted  // connection ID has arrived on port Number, from the address in Data
+	arrived   // Data has arrived on connection ID
+	finished  // no more data will arrive on connection ID
+	broken    // connection ID has failed with errno Number
+	credit    // the send window of connection ID has grown by Number bytes
+	datagram  // a datagram has arrived on port Number; Data starts with the sender's address
+	synced    // sync ID has completed with errno Number
+	perform   // the client should perform operation ID, which is encoded in Data
+	arm       // set trap ID to the sim.CrashPoint in Data, or remove the trap if Data is empty
 )
 
-// The programs tell the simulator:
+// Actions that the programs report to the simulator.
 const (
-	listen    kind = iota + 101 // Life accepts connections at port Number, from all machines if ID is fromAll
-	unlisten                    // no longer
-	dial                        // ID connects from port Number to Data
-	send                        // Data is sent on ID
-	shutdown                    // nothing more will be sent on ID
-	hangUp                      // ID is closed
-	abort                       // ID is closed, with data that was not read
-	congested                   // the buffer of ID is full if Number is 1, and otherwise has room again
-	transmit                    // the datagram Data, which begins with the destination, is sent from port Number
-	syncing                     // sync ID begins
-	response                    // the outcome of operation ID is Number, with Data
-	exit                        // the program has ended, with Data as the reason and Number as its exit code
-	leads                       // the program leads in term ID, if Number is 1
+	listen    kind = iota + 101 // listen on port Number; accept remote connections only if ID is fromAll
+	unlisten                    // stop listening on port Number
+	dial                        // open connection ID from local port Number to the address in Data
+	send                        // send Data on connection ID
+	shutdown                    // shut down the write side of connection ID
+	hangUp                      // close connection ID gracefully
+	abort                       // reset connection ID, for example because it was closed with unread data
+	congested                   // the receive buffer of connection ID is full if Number is 1, and otherwise has space again
+	transmit                    // send a datagram from port Number; Data starts with the destination address
+	syncing                     // start the disk sync with the given ID
+	response                    // operation ID has finished with outcome Number; Data is its result or error
+	exit                        // the program has ended; Data is the reason and Number is the exit code
+	leads                       // the program is the leader in term ID if Number is 1, and otherwise is not the leader
 	output                      // the program has printed Data
-	trapped                     // trap ID has struck after call Number of the line of source in Data; see hook.Strike for further lines
+	// trap ID has triggered after Number calls from the source line that Data starts with; see
+	// hook.Strike for the remaining lines of Data
+	trapped
 )
 
-// These are about whole programs and their checks.
+// Records for process management, assertions and checks.
 const (
-	terminate kind = iota + 61 // the simulator sends Life the signal Number, and kills it if it goes on
-	upgrade                    // the next life of this machine runs the next version
-	check                      // Life runs Check
-	retire                     // the hub ends the process of a child
-	failed                     // a program has broken the invariant in the first line of Data
-	reached                    // the assertion Data was called, and was true if Number is 1
-	published                  // Data is a key with Number bytes, and its value
-	checked                    // Check has returned
+	terminate kind = iota + 61 // send signal Number to incarnation Life, and kill it if it does not exit
+	upgrade                    // the machine's next incarnation runs the next version of its program
+	check                      // run Cluster.Check in incarnation Life
+	retire                     // the hub tells a child process to save its state and exit
+	failed                     // a program has violated the invariant named in the first line of Data
+	reached                    // the assertion named Data was evaluated, and held if Number is 1
+	published                  // Data contains a key of Number bytes, followed by its published value
+	checked                    // Cluster.Check has returned
 )
 
 var kindNames = map[kind]string{
@@ -73,36 +76,38 @@ var kindNames = map[kind]string{
 	trapped: "reach a crash point",
 }
 
-// String describes what a program did.
+// String describes a program's action.
 func (r record) String() string { return fmt.Sprintf("%s %.200q", kindNames[r.Kind], r.Data) }
 
-// fromAll is the ID in a listen record if not only the machine itself can connect.
+// fromAll is the ID of a listen record whose port accepts connections from other machines, not just
+// from localhost.
 const fromAll = 1
 
-// record is one thing that happened on one side of the border between simulator and programs.
+// record is a command from the simulator to a program, or an action that a program reports to the
+// simulator.
 type record struct {
 	Kind   kind
-	Life   int32 // a machine from one boot to its end
+	Life   int32 // incarnation number; a machine gets a new number each time it boots
 	ID     uint64
 	Number int64
 	Data   []byte
-	Disk   sim.DiskState // only for diskState
+	Disk   sim.DiskState // used only by diskState records
 
-	Goroutine uint64 // that did it
-	Function  uint64 // where the goroutine began
+	Goroutine uint64 // ID of the goroutine that performed the action
+	Function  uint64 // address of the goroutine's entry function
 }
 
-// batch is what programs did at one moment.
+// batch contains the records for one instant of virtual time.
 type batch struct {
-	Turn uint64 // of the world, see sim.Driver
+	Turn uint64 // number of events that the world has handled; see sim.Driver
 	At   time.Duration
 	All  []record
 }
 
-// never is after the end of any run.
+// never is a time later than the end of any run.
 const never = time.Duration(1<<63 - 1)
 
-// pack encodes d, with the length in front.
+// pack encodes the batch with a length prefix, reusing the storage of buf.
 func (b batch) pack(buf []byte) []byte {
 	buf = append(buf[:0], 0, 0, 0, 0)
 	buf = binary.AppendUvarint(buf, b.Turn)
@@ -123,7 +128,8 @@ func (b batch) pack(buf []byte) []byte {
 
 var errTruncated = errors.New("a record ends too early")
 
-// unpack decodes what pack wrote, without the length. The records keep parts of b.
+// unpack decodes a batch that pack encoded, without the length prefix. The returned records alias
+// buf.
 func unpack(buf []byte) (b batch, err error) {
 	signed := func() int64 {
 		v, n := binary.Varint(buf)
@@ -163,7 +169,7 @@ func unpack(buf []byte) (b batch, err error) {
 	return b, err
 }
 
-// receive reads what pack wrote.
+// receive reads and decodes one length-prefixed batch.
 func receive(r io.Reader) (batch, error) {
 	var head [4]byte
 	if _, err := io.ReadFull(r, head[:]); err != nil {

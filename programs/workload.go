@@ -8,7 +8,8 @@ import (
 	"quorumlab/linearizability"
 )
 
-// Register is a workload that reads and writes a single value, which has no key.
+// Register returns a workload that reads and writes a single register. Its operations have an empty
+// key.
 func Register() lab.Workload {
 	return newWorkload("register", linearizability.Register(), func(r *rand.Rand, number int) linearizability.Input {
 		if r.IntN(2) == 0 {
@@ -18,7 +19,7 @@ func Register() lab.Workload {
 	})
 }
 
-// Queue is a workload that appends to a queue and takes from it.
+// Queue returns a workload of random enqueue and dequeue operations on a single queue.
 func Queue() lab.Workload {
 	return newWorkload("queue", linearizability.Queue(), func(r *rand.Rand, number int) linearizability.Input {
 		if r.IntN(2) == 0 {
@@ -28,7 +29,8 @@ func Queue() lab.Workload {
 	})
 }
 
-// Log is a workload that appends to a log and reads at offsets that may exist.
+// Log returns a workload that appends to a log, and reads from random offsets that may or may not
+// exist yet.
 func Log() lab.Workload {
 	return newWorkload("log", linearizability.Log(), func(r *rand.Rand, number int) linearizability.Input {
 		if r.IntN(2) == 0 {
@@ -38,8 +40,8 @@ func Log() lab.Workload {
 	})
 }
 
-// Lock is a workload whose clients acquire and release a lock in turn. Each acquisition has its own
-// owner.
+// Lock returns a workload in which each client alternately acquires and releases a lock. Each
+// acquisition uses a new owner ID.
 func Lock() lab.Workload {
 	return lab.Workload{Name: "lock", Model: linearizability.Lock(), Client: func() lab.Operations {
 		owner := ""

@@ -2,7 +2,8 @@
 
 package expect
 
-// Enabled is true in the simulator. Use it to skip a condition that takes time to compute.
+// Enabled reports whether the program was built for the simulator. Use it to avoid evaluating an
+// expensive condition in production.
 const Enabled = false
 
 var simulator receiver

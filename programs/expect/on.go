@@ -2,15 +2,18 @@
 
 package expect
 
-// Enabled is true in the simulator. Use it to skip a condition that takes time to compute.
+// Enabled reports whether the program was built for the simulator. Use it to avoid evaluating an
+// expensive condition in production.
 const Enabled = true
 
 var simulator receiver = outside{}
 
-// Connect is for package programs. It names the receiver of all assertions.
+// Connect installs the receiver that handles all assertions. It is intended only for use by package
+// programs.
 func Connect(r receiver) { simulator = r }
 
-// outside receives the assertions before a run begins, such as those of package initialisation.
+// outside handles assertions that are evaluated before a run begins, for example during package
+// initialisation.
 type outside struct{}
 
 func (outside) Fail(name string, _ []any) { panic("the assertion is broken: " + name) }

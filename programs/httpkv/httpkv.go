@@ -1,5 +1,6 @@
-// Package httpkv is a ready-made client for testing a key-value store that speaks HTTP with package
-// programs. It finds the leader, and tells errors without an effect from those with an unknown outcome.
+// Package httpkv provides a ready-made client for testing an HTTP key-value store with package
+// programs. The client finds the leader, and distinguishes requests that definitely had no effect
+// from requests whose outcome is unknown.
 //
 //	programs.Test(t, programs.Cluster{
 //		Programs: programs.Named{"db": programs.Command("./cmd/db").Times(3)},
@@ -7,8 +8,8 @@
 //	})
 package httpkv
 
-// This is not a part of package programs, because every Command links that, and would then initialise
-// net/http before its machine boots.
+// This client is separate from package programs because every Command links that package, and would
+// then initialise net/http before its machine boots.
 
 import (
 	"cmp"
@@ -31,32 +32,38 @@ import (
 
 // Store describes the HTTP interface of a key-value store.
 type Store struct {
-	// Program is the name of the machines that clients ask. The default is all servers.
+	// Program is the name of the program that clients send their requests to. If empty, clients use
+	// all servers.
 	Program string
-	// Port is where they listen; zero means 80.
+	// Port is the TCP port on which the servers listen. If zero, it defaults to 80.
 	Port int
 
-	// Read is the request that reads a key: the method, the path, and a body if it has one. The default is
-	// "GET /{key}".
+	// Read is the template for a read request: the method, the path and an optional body, separated
+	// by spaces. If empty, it defaults to "GET /{key}".
 	Read string
-	// Write is the same for a write, such as `POST /set {"key":"{key}","value":"{value}"}` or
-	// "GET /set?key={key}&value={value}". The default is "PUT /{key} {value}".
+	// Write is the template for a write request, such as `POST /set
+	// {"key":"{key}","value":"{value}"}` or "GET /set?key={key}&value={value}". If empty, it
+	// defaults to "PUT /{key} {value}".
 	Write string
-	// Field says where a JSON answer has the value, such as "value", "data.value" or "{key}". Without it,
-	// the body of the answer is the value. An empty value means that the key has none.
+	// Field is the path to the value in a JSON response, such as "value", "data.value" or "{key}".
+	// If Field is empty, the whole response body is the value. An empty value means that the key
+	// does not exist.
 	Field string
 
-	// NotFound is a regular expression for the answer to a read of a key that has no value. It is matched
-	// against the status and the body, such as "404 no such key". The default is "^404".
+	// NotFound is a regular expression that matches the response to a read of a missing key. It is
+	// matched against the status code followed by the body, such as "404 no such key". If empty, it
+	// defaults to "^404".
 	NotFound string
-	// NotLeader is the same for an answer that refuses a request, which certainly has no effect. The client
-	// then asks the next server. The default is "^421". After other errors, the outcome of a write is unknown.
-	// Redirects are followed.
+	// NotLeader is like NotFound, but matches a response which guarantees that the request was
+	// rejected and had no effect. The client then retries on the next server. If empty, NotLeader
+	// defaults to "^421". After any other error response, the outcome of a write is unknown.
+	// Redirects are followed automatically.
 	NotLeader string
 }
 
-// Client is a Client for [programs.Cluster]. It performs reads and writes, as the default workload and
-// [programs.Register] make them. Each client begins with another server, and stays with one that answers.
+// Client is suitable for the Client field of [programs.Cluster]. It supports the reads and writes
+// that the default workload and [programs.Register] generate. Each client starts with a different
+// server, and moves on to the next server only after an error.
 func (s Store) Client(m *programs.Machine) func(programs.Operation) (any, error) {
 	c, err := s.newClient(m)
 	if err != nil {
@@ -67,16 +74,17 @@ func (s Store) Client(m *programs.Machine) func(programs.Operation) (any, error)
 
 type client struct {
 	http                *http.Client
-	servers             []string // with the port
+	servers             []string // addresses in host:port form
 	read, write         *request
 	field               string
 	notFound, notLeader *regexp.Regexp
 }
 
-// request is a kind of request. Each kind has its own server, so reads also reach followers that answer them.
+// request is the template for reads or for writes. Each template tracks its current server
+// separately, so that reads also exercise followers that are willing to serve them.
 type request struct {
 	method, path, body string
-	server             atomic.Int64 // to ask next, modulo their number
+	server             atomic.Int64 // index of the server to use next, modulo the number of servers
 }
 
 func (s Store) newClient(m *programs.Machine) (*client, error) {
@@ -108,9 +116,11 @@ func (s Store) newClient(m *programs.Machine) (*client, error) {
 	timeout := hook.Timeout(m)
 	c.http = &http.Client{
 		Timeout: timeout,
-		// With connections that it has used before, net/http repeats requests, and a write could happen twice.
+		// Disable keep-alives, because net/http retries requests on reused connections, which could
+		// apply a write twice.
 		Transport: &http.Transport{DisableKeepAlives: true, DialContext: (&net.Dialer{Timeout: timeout / 4}).DialContext},
-		// It would turn a write into a GET without a body.
+		// Follow redirects ourselves, because net/http would turn a write into a GET without a
+		// body.
 		CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse },
 	}
 	return c, nil
@@ -155,7 +165,7 @@ func (c *client) perform(o programs.Operation) (any, error) {
 	return nil, fmt.Errorf("httpkv.Store can't perform %v; use a workload of reads and writes, or a Client of your own", o.Input)
 }
 
-// get returns the value of a key, or "".
+// get returns the value of a key, or "" if the key does not exist.
 func (c *client) get(key string) (string, error) {
 	body, err := c.do(c.read, key, "")
 	if err != nil || body == "" || c.field == "" {
@@ -180,8 +190,8 @@ func (c *client) get(key string) (string, error) {
 	return text, nil
 }
 
-// do makes a request, and returns the body of the answer. After an error, the next request of this kind
-// goes to the next server.
+// do sends a request and returns the response body. After an error, the next request that uses the
+// same template goes to the next server.
 func (c *client) do(r *request, key, value string) (body string, err error) {
 	server := r.server.Load()
 	address := "http://" + c.servers[server%int64(len(c.servers))] + fill(r.path, url.QueryEscape(key), url.QueryEscape(value))
@@ -198,7 +208,7 @@ func (c *client) do(r *request, key, value string) (body string, err error) {
 	default:
 		return resp.body, nil
 	}
-	r.server.CompareAndSwap(server, server+1) // unless another operation has done so
+	r.server.CompareAndSwap(server, server+1) // a concurrent operation may already have moved on
 	return "", err
 }
 
@@ -206,9 +216,9 @@ func fill(template, key, value string) string {
 	return strings.NewReplacer("{key}", key, "{value}", value).Replace(template)
 }
 
-// reply is what a server has answered to a request.
+// reply is a server's response to an HTTP request.
 type reply struct {
-	request string // its method and URL
+	request string // method and URL of the request
 	status  int
 	body    string
 }
@@ -217,10 +227,10 @@ func (r reply) asError() error {
 	return fmt.Errorf("%.100s: %d %s: %.200s", r.request, r.status, http.StatusText(r.status), r.body)
 }
 
-// maxRedirects is more than a cluster with a leader needs.
+// maxRedirects limits the redirects per request. A cluster that has a leader needs fewer than this.
 const maxRedirects = 5
 
-// send sends a request, and again to where it is redirected.
+// send sends an HTTP request and follows any redirects, preserving the method and body.
 func (c *client) send(method, address, body string) (resp reply, err error) {
 	for range maxRedirects {
 		request, err := http.NewRequest(method, address, strings.NewReader(body))
@@ -244,7 +254,7 @@ func (c *client) send(method, address, body string) (resp reply, err error) {
 		if missing != nil || !isRedirect(resp.status) {
 			return resp, err
 		}
-		if to.Path == "" || to.Path == "/" && to.RawQuery == "" { // it only names the leader
+		if to.Path == "" || to.Path == "/" && to.RawQuery == "" { // the Location header contains only the leader's address
 			to = to.ResolveReference(&url.URL{Path: request.URL.Path, RawQuery: request.URL.RawQuery})
 		}
 		address = to.String()
@@ -252,7 +262,8 @@ func (c *client) send(method, address, body string) (resp reply, err error) {
 	return resp, programs.NoEffect(fmt.Errorf("too many redirects: %w", resp.asError()))
 }
 
-// isRedirect leaves out 303, which says that the request has been performed.
+// isRedirect reports whether the request should be resent to another URL. It excludes status 303,
+// which means that the server has already performed the request.
 func isRedirect(status int) bool { return status/100 == 3 && status != http.StatusSeeOther }
 
 var formBody = regexp.MustCompile(`^[\w.-]+=`)

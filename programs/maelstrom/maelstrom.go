@@ -1,5 +1,5 @@
-// Package maelstrom tests a node for Maelstrom or the Gossip Glomers challenges from go test, as the
-// command quorumlab maelstrom test does. The node may be in any language.
+// Package maelstrom runs a Maelstrom or Gossip Glomers node from go test, in the same way as the
+// "quorumlab maelstrom test" command. The node may be written in any language.
 //
 //	func TestBroadcast(t *testing.T) {
 //		maelstrom.Test(t, maelstrom.Options{
@@ -8,11 +8,11 @@
 //		})
 //	}
 //
-// go test -seed 7 repeats a run, and -seeds 100 runs more. With -artifacts, the test keeps the logs,
-// the history and a page that shows every message.
+// Use go test -seed 7 to reproduce a run, or -seeds 100 to run more seeds. With -artifacts, the
+// test saves the logs, the history and an HTML page that shows every message.
 //
-// The node runs with your rights. docs/tools/maelstrom.md says where it runs in virtual time, and what differs
-// from Maelstrom.
+// The node runs with your user's privileges. See docs/tools/maelstrom.md for the platforms that
+// support virtual time, and for the differences from Maelstrom.
 package maelstrom
 
 import (
@@ -29,15 +29,15 @@ import (
 	"quorumlab/linearizability"
 )
 
-// Options are the flags of quorumlab maelstrom test with the same names. A zero field has the flag's
-// default.
+// Options configures a test. Each field corresponds to the "quorumlab maelstrom test" flag of the
+// same name, and a zero value selects the flag's default.
 type Options struct {
 	Workload string
-	Bin      string // a program, or a .wasm file for wasip1
+	Bin      string // path to an executable, or to a .wasm file built for wasip1
 	Args     []string
 
 	NodeCount   int
-	Concurrency int // the number of clients
+	Concurrency int // number of concurrent clients
 	TimeLimit   time.Duration
 	Rate        float64
 	Latency     time.Duration
@@ -47,24 +47,24 @@ type Options struct {
 	Nemesis         []string
 	NemesisInterval time.Duration
 
-	Availability      float64 // 1 is total
+	Availability      float64 // fraction of operations that must succeed; 1 means total availability
 	ConsistencyModels []string
 
 	Seeds    int
 	RealTime bool
 }
 
-// Result has the figures that the challenges ask you to improve.
+// Result contains the performance metrics that the Gossip Glomers challenges ask you to optimise.
 type Result struct {
-	// MessagesPerOperation counts the messages between servers.
+	// MessagesPerOperation is the mean number of server-to-server messages per client operation.
 	MessagesPerOperation float64
-	// MedianStableLatency and MaxStableLatency say how long values of broadcast and g-set took to be
-	// in every read.
+	// MedianStableLatency and MaxStableLatency measure how long it took for a value to become
+	// visible in every read, in the broadcast and g-set workloads.
 	MedianStableLatency, MaxStableLatency time.Duration
 }
 
-// Test runs the workload, and returns the figures of the first seed. Unless all seeds are ok, it ends the
-// test with an explanation.
+// Test runs the workload and returns the metrics for the first seed. If any seed does not pass,
+// Test calls t.Fatal with an explanation.
 func Test(t testing.TB, o Options) Result {
 	t.Helper()
 	options, err := o.convert(t)
@@ -127,10 +127,10 @@ func (o Options) convert(t testing.TB) (maelstrom.Options, error) {
 	return c, err
 }
 
-// Build compiles a Go package, such as ".", and returns the path of the program.
+// Build compiles a Go package, such as ".", and returns the path of the executable.
 func Build(t testing.TB, pkg string) string {
 	t.Helper()
-	path := filepath.Join(t.TempDir(), "node.exe") // Windows needs the extension
+	path := filepath.Join(t.TempDir(), "node.exe") // Windows requires the .exe extension
 	if output, err := exec.CommandContext(t.Context(), "go", "build", "-o", path, pkg).CombinedOutput(); err != nil {
 		t.Fatalf("go build %s: %v\n%s", pkg, err, output)
 	}

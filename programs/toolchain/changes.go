@@ -4,13 +4,15 @@ import (
 	"fmt"
 )
 
-// changes lists everything that the overlay changes. A file may have several changes.
+// changes lists every patch that the overlay applies to the standard library. Multiple patches may
+// apply to the same file.
 var changes = slicesOf(portable, network, defaults, files, system, signals, testSystemCalls(), children)
 
-// portable lists the changes that work on every system: those for programs that keep everything in memory.
+// portable lists the patches that work on every operating system. They are sufficient for programs
+// that keep all their state in memory.
 var portable = slicesOf(random, scheduling, settings, clocks, commands, switches(), tests)
 
-// portableFiles matches the added files that these changes need.
+// portableFiles contains glob patterns for the added files that the portable patches depend on.
 var portableFiles = []string{"runtime*", "time.*", "sync*", "context.*", "crypto_*", "internal_coverage_*", "*.tests.go.txt"}
 
 func slicesOf(groups ...[]change) (all []change) {
@@ -20,18 +22,19 @@ func slicesOf(groups ...[]change) (all []change) {
 	return all
 }
 
-// insert is a change that adds text behind a line.
+// insert returns a change that inserts text immediately after anchor.
 func insert(name, file, anchor, text string) change {
 	return change{name: name, file: file, old: anchor, new: text, after: true}
 }
 
-// replaceText is a change that replaces text.
+// replaceText returns a change that replaces old with new.
 func replaceText(name, file, old, new string) change {
 	return change{name: name, file: file, old: old, new: new}
 }
 
-// random makes everything that a goroutine of a bubble draws come from one seeded stream. What
-// packages draw while they are initialised, in goroutine 1, is always the same.
+// random patches the runtime so that goroutines in a synctest bubble take all their random numbers
+// from a single seeded stream. Random numbers generated during package initialisation, in goroutine
+// 1, are the same in every run.
 var random = []change{
 	insert("random numbers from the seed", "runtime/rand.go", "func rand() uint64 {\n",
 		"\tif gp := getg(); gp.goid == 1 || labOn && gp.bubble != nil {\n\t\treturn labNext() ^ labNoise()\n\t}\n"),
@@ -43,10 +46,11 @@ var random = []change{
 		"\tif labRead(b) {\n\t\treturn\n\t}\n"),
 }
 
-// scheduling removes the influence of real time on the scheduler. It also lets the simulator pause
-// and end the goroutines of a machine.
+// scheduling makes the Go scheduler independent of real time. It also lets the simulator pause or
+// terminate all the goroutines of a machine.
 var scheduling = []change{
-	// A mutex passes itself on in another order after a goroutine has waited for a millisecond.
+	// sync.Mutex switches to starvation mode once a goroutine has waited for a millisecond, which
+	// changes the order in which waiters acquire the lock.
 	insert("no real time for locks and packages that read the monotonic clock", "runtime/time_nofake.go", "func nanotime() int64 {\n",
 		"\tif gp := getg(); gp.machine != 0 && gp.bubble != nil {\n\t\treturn gp.bubble.now\n\t}\n"),
 	insert("priorities of goroutines", "runtime/runtime2.go", "\tbubble  *synctestBubble\n", "\tpriority uint64\n"),
@@ -56,7 +60,7 @@ var scheduling = []change{
 	insert("no preemption by real time", "runtime/proc.go", "func retake(now int64) uint32 {\n", "\tif labOn {\n\t\treturn 0\n\t}\n"),
 	replaceText("no time slices", "runtime/proc.go", "const forcePreemptNS = 10 * 1000 * 1000", "const forcePreemptNS = 1 << 60"),
 	insert("no scavenging by real time", "runtime/mgcscavenge.go", "func (s *scavengerState) wake() {\n", "\tif labOn {\n\t\treturn\n\t}\n"),
-	// Goroutines outside the bubble affect this count too.
+	// Goroutines outside the bubble also increment schedtick, so its value is not deterministic.
 	replaceText("no regular look into the global queue", "runtime/proc.go", "if pp.schedtick%61 == 0 && ", "if !labOn && pp.schedtick%61 == 0 && "),
 	replaceText("different schedules for different seeds", "runtime/proc.go", "if randomizeScheduler && next && randn(2) == 0 {",
 		"if labOn && next && gp.bubble != nil && labNext()&3 == 0 {"),
@@ -67,14 +71,15 @@ var scheduling = []change{
 		"\tif gp.machine != 0 && labHolds(gp) {\n\t\treturn\n\t}\n"),
 	insert("panics name their machine", "runtime/panic.go", "func fatalpanic(msgs *_panic) {\n", "\tlabPanics()\n"),
 	replaceText("functions of timers belong to machines", "time/sleep.go", "return newTimer(when(d), 0, goFunc, f, nil)", "return newTimer(when(d), 0, goFunc, labBind(f), nil)"),
-	// Programs sleep while they hold locks, and wait on channels of packages.
+	// A bubble must count as idle in these states too, because real programs sleep while holding
+	// locks, and block on package-level channels that were created outside the bubble.
 	insert("waiting for locks is idle", "runtime/runtime2.go", "\twaitReasonSynctestSelect:        true,\n",
 		"\twaitReasonSyncMutexLock: true, waitReasonSyncRWMutexRLock: true, waitReasonSyncRWMutexLock: true,\n"+
 			"\twaitReasonSyncWaitGroupWait: true, waitReasonChanReceive: true, waitReasonChanSend: true, waitReasonSelect: true,\n"),
 }
 
-// settings keeps programs from changing how the process runs: one processor, no garbage collection
-// while they run.
+// settings prevents programs from reconfiguring the runtime, which must use a single processor and
+// must not collect garbage while programs are running.
 var settings = []change{
 	insert("one processor", "runtime/debug.go", "func NumCPU() int {\n", "\tif labOne {\n\t\treturn 1\n\t}\n"),
 	insert("one processor", "runtime/debug.go", "func GOMAXPROCS(n int) int {\n", onMachine("return int(labSetting(&labProcessors, int64(n), n > 0))")),
@@ -84,11 +89,12 @@ var settings = []change{
 	insert("no threads of their own", "runtime/proc.go", "func LockOSThread() {\n", onMachine("return")),
 }
 
-// onMachine returns a line that does something only for goroutines of programs.
+// onMachine returns Go source code that executes the statement do only if the calling goroutine
+// belongs to a simulated machine.
 func onMachine(do string) string { return "\tif getg().machine != 0 {\n\t\t" + do + "\n\t}\n" }
 
-// clocks gives each machine its own clock. As in production, a time has a monotonic reading, which
-// doesn't jump.
+// clocks gives each simulated machine a separate clock. As in production, a time.Time includes a
+// monotonic reading that is unaffected by clock jumps.
 var clocks = []change{
 	insert("clocks of machines", "runtime/time.go", "\tif bubble := getg().bubble; bubble != nil {\n\t\tsec = bubble.now / (1000 * 1000 * 1000)\n",
 		"\t\tif labTest.on {\n\t\t\treturn labTestNow()\n\t\t}\n"+
@@ -101,17 +107,19 @@ var clocks = []change{
 	replaceText("monotonic time does not depend on the start", "time/time.go", "var startNano int64 = runtimeNano() - 1", "var startNano int64 = 1"),
 }
 
-// inSocket lets a method of netFD use the simulator's socket, if there is one.
+// inSocket returns a change that makes a netFD method delegate to the simulated socket, if the
+// descriptor has one.
 func inSocket(file, method, call string) change {
 	return insert("simulated sockets", file, "func (fd *netFD) "+method+" {\n", fmt.Sprintf("\tif fd.lab != nil {\n\t\treturn %s\n\t}\n", call))
 }
 
-// rawSocket does the same for a method of rawConn.
+// rawSocket is like inSocket, but for a rawConn method.
 func rawSocket(method, call string) change {
 	return insert("raw access to simulated sockets", "net/rawconn.go", "func (c *rawConn) "+method+" {\n", "\tif c.ok() && c.fd.lab != nil {\n\t\treturn c.fd.lab."+call+"\n\t}\n")
 }
 
-// network replaces sockets. The types remain those that programs expect, such as *net.TCPConn.
+// network replaces real sockets with simulated sockets. Programs still see the concrete types that
+// they expect, such as *net.TCPConn.
 var network = []change{
 	insert("simulated sockets", "net/fd_posix.go", "type netFD struct {\n", "\tlab LabSocket\n"),
 	insert("simulated sockets", "net/sock_posix.go", "ctrlCtxFn func(context.Context, string, string, syscall.RawConn) error) (fd *netFD, err error) {\n",
@@ -146,8 +154,9 @@ var network = []change{
 	insert("addresses of the machine", "net/interface.go", "func (ifi *Interface) Addrs() ([]Addr, error) {\n", "\tif LabAddress != nil {\n\t\treturn labAddresses(), nil\n\t}\n"),
 }
 
-// defaults gives each machine its own of what most programs use by default. Otherwise the connections
-// of http.DefaultTransport would belong to several machines, and hang when one of these crashes.
+// defaults gives each machine private instances of the standard library's global defaults.
+// Otherwise machines would share the pooled connections of http.DefaultTransport, and requests
+// would hang after one of the machines crashed.
 var defaults = []change{
 	insert("connections of http.DefaultTransport", "net/http/transport.go", "type connectMethodKey struct {\n", "\tmachine int32\n"),
 	insert("connections of http.DefaultTransport", "net/http/transport.go", "\treturn connectMethodKey{\n", "\t\tmachine: labMachine(),\n"),
@@ -157,12 +166,14 @@ var defaults = []change{
 	replaceText("rpc.DefaultServer", "net/rpc/server.go", "server.serviceMap.Load(", "server.lab().serviceMap.Load("),
 }
 
-// files lets the simulator take part in the system calls of programs: it decides where paths lead, what
-// a power failure leaves, and how long calls take. All packages make them with the same two functions.
+// files lets the simulator intercept system calls, so that it controls how paths are resolved,
+// which data survives a power failure, and how long calls take. Patching Syscall and Syscall6 is
+// enough, because all packages go through these two functions.
 var files = []change{
 	systemCall("Syscall(trap, a1, a2, a3 uintptr)", "nil, nil, nil"),
 	systemCall("Syscall6(trap, a1, a2, a3, a4, a5, a6 uintptr)", "labPointer(a4), labPointer(a5), labPointer(a6)"),
-	// The kernel would copy data that the simulator doesn't see.
+	// Disable zero-copy I/O, because the kernel would transfer data without the simulator seeing
+	// it.
 	insert("no copying by the kernel", "os/zero_copy_linux.go", "func (f *File) writeTo(w io.Writer) (written int64, handled bool, err error) {\n", notHandled),
 	insert("no copying by the kernel", "os/zero_copy_linux.go", "func (f *File) readFrom(r io.Reader) (written int64, handled bool, err error) {\n", notHandled),
 	insert("environments of machines", "syscall/env_unix.go", "func runtime_envs() []string // in package runtime\n", "\nfunc copyenv() {\n\tcopyOnce()\n\tlabSwapEnvironment()\n}\n"),
@@ -171,7 +182,7 @@ var files = []change{
 		"\tif LabCall != nil {\n\t\t*info = labMemory\n\t\treturn nil\n\t}\n"),
 }
 
-// systemCall changes a function through which system calls go.
+// systemCall returns a change that redirects a system call entry point to the simulator.
 func systemCall(function, rest string) change {
 	return insert("system calls of programs", "syscall/syscall_linux.go", "func "+function+" (r1, r2 uintptr, err Errno) {\n",
 		"\tif labTakes() {\n\t\treturn labCall(trap, labPointer(a1), labPointer(a2), labPointer(a3), "+rest+")\n\t}\n")
@@ -179,7 +190,8 @@ func systemCall(function, rest string) change {
 
 const notHandled = "\tif LabExit != nil || LabTemporary != \"\" {\n\t\treturn 0, false, nil\n\t}\n"
 
-// system replaces what else differs between runs and machines.
+// system virtualises the remaining process state that differs between runs or machines: the host
+// name, the process ID, exiting, and starting other programs.
 var system = []change{
 	insert("name of the machine", "os/sys.go", "func Hostname() (name string, err error) {\n", "\tif LabHostname != nil {\n\t\treturn LabHostname(), nil\n\t}\n"),
 	insert("end of a program", "os/proc.go", "func Exit(code int) {\n", "\tif LabExit != nil {\n\t\tLabExit(code)\n\t}\n"),

@@ -1,6 +1,7 @@
 package toolchain
 
-// children lets the kernel of quorumlab test start programs, and see the calls that bypass syscall.Syscall.
+// children lets the simulated kernel of "quorumlab test" start child processes, and intercept the
+// system calls that bypass syscall.Syscall.
 var children = []change{
 	atStart("children of tests", "os/exec_posix.go", "startProcess(name string, argv []string, attr *ProcAttr) (p *Process, err error)",
 		"if LabStart != nil { return labStart(name, argv, attr) }"),

@@ -13,15 +13,15 @@ import (
 	"strings"
 )
 
-// Go is the toolchain that the go command uses in the current folder.
+// Go identifies a Go toolchain by its GOROOT and version.
 type Go struct{ Root, Version string }
 
-// Installed returns the toolchain of the go command in the path.
+// Installed returns the toolchain that the go command in PATH uses in the current directory.
 func Installed() (Go, error) { return queryGo(context.Background()) }
 
 var errNoGo = errors.New("this needs the go command, which is not in the PATH; install it from https://go.dev/dl")
 
-// queryGo returns the toolchain that the go command in the path uses with more variables in its environment.
+// queryGo is like Installed, but runs the go command with additional environment variables.
 func queryGo(ctx context.Context, env ...string) (Go, error) {
 	c := exec.CommandContext(ctx, "go", "env", "GOROOT", "GOVERSION")
 	c.Env = append(os.Environ(), env...)
@@ -34,12 +34,13 @@ func queryGo(ctx context.Context, env ...string) (Go, error) {
 	}
 	root, version, found := strings.Cut(out, "\n")
 	if !found {
-		version = "older than go1.16" // which added GOVERSION
+		version = "older than go1.16" // GOVERSION was added in Go 1.16
 	}
 	return Go{strings.TrimSpace(root), version}, nil
 }
 
-// outputOf runs a command. An error has the command's complaint.
+// outputOf runs a command and returns its trimmed standard output. If the command fails, the error
+// includes its standard error.
 func outputOf(c *exec.Cmd) (string, error) {
 	out, err := c.Output()
 	if failed, ok := errors.AsType[*exec.ExitError](err); ok {
@@ -48,12 +49,12 @@ func outputOf(c *exec.Cmd) (string, error) {
 	return strings.TrimSpace(string(out)), err
 }
 
-// OutsideModuleCache returns the toolchain with a Root to which an overlay can apply. The go command
-// downloads toolchains into the module cache, and allows no overlay there. Such a toolchain gets a
-// symbolic link in the folder.
+// OutsideModuleCache returns an equivalent toolchain whose Root can be overlaid. The go command
+// downloads toolchains into the module cache, but does not allow overlays there, so for a
+// downloaded toolchain OutsideModuleCache creates a symbolic link in dir and uses the link as Root.
 func (g Go) OutsideModuleCache(dir string) (Go, error) {
 	out, err := outputOf(g.Command(context.Background(), "env", "GOMODCACHE"))
-	if err != nil { // other releases don't know our experiment
+	if err != nil { // unsupported releases reject our GOEXPERIMENT value
 		return g, cmp.Or(g.checkRelease(), fmt.Errorf("go env GOMODCACHE: %w", err))
 	}
 	rel, err := filepath.Rel(out, g.Root)
@@ -71,11 +72,12 @@ func (g Go) OutsideModuleCache(dir string) (Go, error) {
 	return Go{link, g.Version}, nil
 }
 
-// Command returns a call of this toolchain's go command, with [Experiment]. It never switches to
-// another toolchain, because the overlay would not apply to that. Append to its Env to add variables.
+// Command returns a command that runs this toolchain's go tool with GOEXPERIMENT set to
+// [Experiment]. The command never switches to another toolchain, because the overlay would no
+// longer apply. To set more environment variables, append to its Env field.
 func (g Go) Command(ctx context.Context, arguments ...string) *exec.Cmd {
 	program, err := exec.LookPath(filepath.Join(g.Root, "bin", "go"))
-	if err != nil { // some distributions keep it elsewhere
+	if err != nil { // some distributions install the go binary outside GOROOT
 		program = "go"
 	}
 	c := exec.CommandContext(ctx, program, arguments...)

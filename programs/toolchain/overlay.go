@@ -15,31 +15,37 @@ import (
 	"strings"
 )
 
-// Experiment is the value of GOEXPERIMENT that the build needs. Otherwise the addresses of the heap
-// are random, and with them the order of maps whose keys are pointers.
+// Experiment is the GOEXPERIMENT value that builds with the overlay require. Without it, Go
+// randomises heap addresses, which makes the iteration order of pointer-keyed maps differ between
+// runs.
 const Experiment = "norandomizedheapbase64"
 
-// Tag is the build tag for code that needs the overlay.
+// Tag is the build tag for code that compiles only with the overlay.
 const Tag = "quorumlab"
 
-// added contains the new files, named package.go.txt or package.subject.go.txt, with _ for /.
+// added contains the files that the overlay adds to the standard library. They are named
+// PACKAGE.go.txt or PACKAGE.TOPIC.go.txt, with each slash in the import path replaced by an
+// underscore.
 //
 //go:embed added
 var added embed.FS
 
-// Overlay writes an overlay for the toolchain to a folder, and returns the path of its overlay.json.
-// The path depends on the content and on Root, so an overlay that exists is used again.
+// Overlay writes an overlay for the toolchain below dir, and returns the path of its overlay.json
+// file. The path is derived from the overlay's contents and from Root, so an existing overlay is
+// reused.
 func (g Go) Overlay(dir string) (string, error) {
 	return g.overlay(dir, changes, "*")
 }
 
-// PortableOverlay is like [Go.Overlay], but only for time, random numbers and goroutines. It applies on every
-// operating system and architecture. Files stay real, and there are no sockets.
+// PortableOverlay is like [Go.Overlay], but simulates only time, random numbers and goroutine
+// scheduling, so it works on every operating system and architecture. Programs use the real file
+// system and cannot open sockets.
 func (g Go) PortableOverlay(dir string) (string, error) {
 	return g.overlay(dir, slicesOf(portable, noSockets), portableFiles...)
 }
 
-// overlay writes an overlay with some changes, and the added files that match a pattern.
+// overlay writes an overlay that consists of the given changes and of the added files that match
+// any of the patterns.
 func (g Go) overlay(dir string, changes []change, patterns ...string) (string, error) {
 	files, err := g.generate(changes, patterns)
 	if err := errors.Join(g.checkRelease(), err); err != nil {
@@ -69,16 +75,19 @@ func (g Go) overlay(dir string, changes []change, patterns ...string) (string, e
 	return list, replaceFile(list, text)
 }
 
-// addRoot ends each file with a comment that names Root. The compiler records the whole path of a replaced file,
-// but the build cache ignores where a toolchain is. Without the comment, a program could have the paths of the same
-// toolchain in another folder, and would take the standard library for the code under test.
+// addRoot appends a comment containing Root to each file, so that Root becomes part of the build
+// cache key. The compiler records the full path of a replaced file, but the build cache ignores the
+// toolchain's location. Without the comment, a binary could contain paths from a copy of the
+// toolchain in another directory, and would then mistake the standard library for the code under
+// test.
 func (g Go) addRoot(files map[string][]byte) {
 	for name, text := range files {
 		files[name] = fmt.Appendf(text, "\n// GOROOT=%q\n", g.Root)
 	}
 }
 
-// generate returns the changed and added files by their names below src.
+// generate returns the contents of the patched and added files, keyed by their paths relative to
+// GOROOT/src.
 func (g Go) generate(changes []change, patterns []string) (map[string][]byte, error) {
 	files := make(map[string][]byte)
 	for _, c := range changes {
@@ -98,7 +107,7 @@ func (g Go) generate(changes []change, patterns []string) (map[string][]byte, er
 	}
 	var names []string
 	for _, pattern := range patterns {
-		matches, _ := fs.Glob(added, "added/"+pattern) // the patterns are valid
+		matches, _ := fs.Glob(added, "added/"+pattern) // cannot fail: the patterns are valid
 		names = append(names, matches...)
 	}
 	for _, name := range names {
@@ -112,13 +121,13 @@ func (g Go) generate(changes []change, patterns []string) (map[string][]byte, er
 	return files, nil
 }
 
-// change is a change of one place in the toolchain.
+// change is a patch to a single location in the toolchain's source code.
 type change struct {
-	name string // what it is for
-	file string // below src; ARCH is the architecture
-	old  string // occurs exactly once
-	new  string // replaces old; with after, it follows old
-	// after inserts new behind old.
+	name string // purpose of the patch, for error messages
+	file string // path relative to GOROOT/src; "ARCH" is replaced by GOARCH
+	old  string // text to search for, which must occur exactly once
+	new  string // replacement text
+	// If after is true, new is inserted after old instead of replacing it.
 	after bool
 }
 
@@ -133,7 +142,7 @@ func (c change) apply(text []byte) ([]byte, error) {
 	return bytes.Replace(text, []byte(c.old), []byte(replacement), 1), nil
 }
 
-// sum returns a short hash of files.
+// sum returns a short hash of the names and contents of files.
 func sum(files map[string][]byte) string {
 	h := sha256.New()
 	var names []string
@@ -147,7 +156,8 @@ func sum(files map[string][]byte) string {
 	return fmt.Sprintf("%x", h.Sum(nil)[:8])
 }
 
-// replaceFile writes a file in one step, because another test may be writing the same one.
+// replaceFile writes a file atomically, because another test may be writing the same file
+// concurrently.
 func replaceFile(path string, text []byte) error {
 	f, err := os.CreateTemp(filepath.Dir(path), ".new-*")
 	if err != nil {

@@ -1,13 +1,15 @@
 package toolchain
 
-// commands lets a main package run on a machine, and ends a program as a process would end.
+// commands lets a main package run on a simulated machine, and hands the handling of panics and
+// coverage data over to the simulator.
 var commands = []change{
 	replaceText("main packages run on a machine", "runtime/proc.go", "\tlast := lastmoduledatap //", "\tlabRunCommand()\n\tlast := lastmoduledatap //"),
 	replaceText("panics end the run", "runtime/panic.go", "\tpreprintpanics(&p)\n", "\tif getg().machine != 0 && labOnPanic != nil {\n\t\tlabOnPanic(p.arg)\n\t}\n\tpreprintpanics(&p)\n"),
 	insert("the simulator writes the coverage", "internal/coverage/cfile/hooks.go", "func InitHook(istest bool) {\n", "\tif labWrites {\n\t\treturn\n\t}\n"),
 }
 
-// signals gives each machine its own signals. None come from outside, and none go there.
+// signals simulates signals separately for each machine. Programs can neither receive nor send real
+// signals.
 var signals = []change{
 	replaceText("no signals from outside", "os/signal/signal_unix.go", "watchSignalLoop = loop", "_ = loop"),
 	replaceText("no signals from outside", "os/signal/signal.go", "\tsignalWaitUntilIdle()\n", ""),

@@ -11,25 +11,28 @@ import (
 	"strings"
 )
 
-// releases are those that the overlay is tested with, the oldest first. .ci/run tests each of them.
+// releases lists the supported Go releases, oldest first. The .ci/run script tests the overlay with
+// each of them.
 var releases = []string{"1.26", "1.27"}
 
-// fallbackVersion replaces a Go that doesn't work. It is of the newest release, which accepts the most modules.
+// fallbackVersion is the toolchain to use if the installed Go is unsuitable. It belongs to the
+// newest supported release, so that it can build as many modules as possible.
 const fallbackVersion = "go1.27.3"
 
-// minLinuxVersion is the first release in which an overlay can add a package to the standard library. On Linux,
-// quorumlab test adds its kernel that way.
+// minLinuxVersion is the first Go version in which an overlay can add a package to the standard
+// library. On Linux, "quorumlab test" needs this feature to add its simulated kernel.
 const minLinuxVersion = "1.26.5"
 
-// Supported returns a toolchain to which the overlay applies, and which can build a module with the given go
-// line, such as "1.22". That is [Installed] if possible. Otherwise the go command gets one through GOTOOLCHAIN,
-// which may download it, and the note tells the user so.
+// Supported returns a toolchain that the overlay supports and that can build a module with the
+// given go directive, such as "1.22". It prefers the [Installed] toolchain. Otherwise it selects a
+// fallback through GOTOOLCHAIN, which the go command may have to download, and returns a note that
+// explains the switch to the user.
 func Supported(ctx context.Context, goLine string) (g Go, note string, err error) {
 	installed, err := queryGo(ctx)
 	if errors.Is(err, errNoGo) {
 		return Go{}, "", err
 	}
-	if err != nil { // it may have failed to get the toolchain that go.mod names
+	if err != nil { // the go command may have failed to download the toolchain named in go.mod
 		installed, err = queryGo(ctx, "GOTOOLCHAIN=local")
 	}
 	if err != nil {
@@ -58,7 +61,8 @@ func Supported(ctx context.Context, goLine string) (g Go, note string, err error
 	return g, fmt.Sprintf("These runs use %s, through GOTOOLCHAIN: %s.", g.Version, reason), nil
 }
 
-// adviceToInstall needs no GOTOOLCHAIN, which Go has only had since 1.21.
+// adviceToInstall explains how to install Go manually, because releases before 1.21 do not support
+// GOTOOLCHAIN.
 const adviceToInstall = "Install " + fallbackVersion + " from https://go.dev/dl, and put its bin folder first in PATH. On Linux and macOS, type:\n" +
 	"\texport PATH=/usr/local/go/bin:$PATH"
 
@@ -70,17 +74,19 @@ func fetchFallback(ctx context.Context) (Go, error) {
 	return g, err
 }
 
-// versionNumber matches the number in a version such as go1.26.8, go1.27rc1 or "go1.26.8 X:nodwarf5".
+// versionNumber matches the version number in strings such as "go1.26.8", "go1.27rc1" and "go1.26.8
+// X:nodwarf5".
 var versionNumber = regexp.MustCompile(`go\d+\.\d+(\.\d+|rc\d+)?`)
 
-// number returns the version as package go/version takes it.
+// number returns the toolchain's version in the format that package go/version expects.
 func (g Go) number() string { return versionNumber.FindString(g.Version) }
 
-// accepts reports whether the toolchain builds a module with this go line, which may be empty.
+// accepts reports whether the toolchain can build a module with the given go directive, which may
+// be empty.
 func (g Go) accepts(goLine string) bool { return version.Compare(g.number(), "go"+goLine) >= 0 }
 
-// isSupported reports whether the overlay was tested with this release. Even if all changes apply to another
-// one, it may have a new source of randomness.
+// isSupported reports whether the overlay has been tested with this Go release. An untested release
+// may have new sources of nondeterminism, even if all the patches apply cleanly.
 func (g Go) isSupported() bool {
 	release := strings.TrimPrefix(version.Lang(g.number()), "go")
 	return slices.Contains(releases, release)

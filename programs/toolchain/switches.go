@@ -6,7 +6,8 @@ import (
 	"strings"
 )
 
-// pointKind is a kind of point, with the numbers of added/runtime.switch.go.txt.
+// pointKind is the kind of a scheduling point. Its values must match the constants in
+// added/runtime.switch.go.txt.
 type pointKind int
 
 const (
@@ -21,7 +22,8 @@ const (
 
 const switchesName = "switches of goroutines"
 
-// switches reports the places at which the runtime may interrupt a goroutine.
+// switches returns the changes that add scheduling points: the calls at which the runtime may
+// preempt a goroutine.
 func switches() []change {
 	all := []change{
 		insert(switchesName, "runtime/runtime2.go", "\tbubble  *synctestBubble\n", "\tlab labG\n"),
@@ -71,7 +73,8 @@ func switches() []change {
 	return all
 }
 
-// point makes a function report its caller, when it begins or else when it ends.
+// point returns a change that turns a function into a scheduling point. Depending on kind, the
+// point is either on entry to the function or on return from it.
 func point(file string, kind pointKind, function string) change {
 	statement := fmt.Sprintf("labPoint(sys.GetCallerPC(), %d)", kind)
 	if kind == unlocked || kind == started {
@@ -80,7 +83,8 @@ func point(file string, kind pointKind, function string) change {
 	return atStart(switchesName, file, function, statement)
 }
 
-// atomicMethods returns the methods that all atomic types have.
+// atomicMethods returns the signatures of the methods that all sync/atomic types share, for the
+// type with the given name and value type.
 func atomicMethods(name, value string) (methods []string) {
 	for _, method := range []string{"Load() V", "Store(val V)", "Swap(new V) (old V)", "CompareAndSwap(old, new V) (swapped bool)"} {
 		methods = append(methods, "(x *"+name+") "+strings.ReplaceAll(method, "V", value))

@@ -6,10 +6,11 @@ import (
 	"time"
 )
 
-// tests lists the changes for quorumlab test. They do nothing in other programs.
+// tests lists the patches for "quorumlab test". They have no effect in other programs.
 var tests = slicesOf(testProcess, testOrder, testPoints(), testFiles(), testPipes, testWork)
 
-// testProcess lets a whole test binary run in a bubble, see added/runtime.tests.go.txt.
+// testProcess lets an entire test binary run inside a synctest bubble. See
+// added/runtime.tests.go.txt.
 var testProcess = []change{
 	insert("deadlocks and garbage of tests", "runtime/synctest.go", "\t\tgopark(synctestidle_c, nil, waitReasonSynctestRun, traceBlockSynctest, 0)\n", "\t\tlabIdle()\n"),
 	insert("end of a test", "runtime/proc.go", "func os_beforeExit(exitCode int) {\n", "\tlabExit(exitCode)\n"),
@@ -21,23 +22,27 @@ var testProcess = []change{
 	atStart("no profiles", "runtime/cpuprof.go", "SetCPUProfileRate(hz int)", `if hz > 0 { labRefuse("starts a CPU profile") }`),
 	atStart("no profiles", "runtime/trace.go", "StartTrace() error", `labRefuse("starts an execution trace")`),
 	atStart("no benchmarks", "testing/benchmark.go", "Benchmark(f func(b *B)) BenchmarkResult", `labRefuse("runs a benchmark")`),
-	// A library such as goleak would take the goroutine that has started the bubble for a leak.
+	// Hide the goroutine that started the bubble, because a library such as goleak would report it
+	// as a leak.
 	insert("stacks of a test", "runtime/traceback.go", "func tracebackothers(me *g) {\n",
 		"\tif labTest.on {\n\t\ttracebacksomeothers(me, func(gp *g) bool { return gp != labTest.bubble.root })\n\t\treturn\n\t}\n"),
-	// Printing draws random numbers too: for maps, and with -race for sync.Pool.
+	// Printing also consumes random numbers, for maps and, under -race, for sync.Pool. Use separate
+	// streams for these, so that adding a print statement does not change the run.
 	insert("printing doesn't change a test", "runtime/rand.go", "func maps_rand() uint64 {\n",
 		"\tif labTest.on && getg().bubble != nil {\n\t\treturn labOwnNext(labForMaps)\n\t}\n"),
 	insert("printing doesn't change a test", "runtime/rand.go", "func randn(n uint32) uint32 {\n",
 		"\tif labTest.on {\n\t\tlabTest.aside++\n\t\treturn uint32(labHash(labTest.aside, 0) % uint64(n))\n\t}\n"),
 }
 
-// noSockets ends a test that would wait for the real network.
+// noSockets aborts a test that opens a socket, because the test would otherwise wait for the real
+// network.
 var noSockets = []change{
 	insert("no real sockets", "net/sock_posix.go", "ctrlCtxFn func(context.Context, string, string, syscall.RawConn) error) (fd *netFD, err error) {\n",
 		"\tlabRefuse(\"opens a socket, which needs Linux\")\n"),
 }
 
-// testOrder lets a failure be traced to the order of goroutines, see added/runtime.order.go.txt.
+// testOrder controls the order of goroutines, so that a failure can be traced to a scheduling
+// decision. See added/runtime.order.go.txt.
 var testOrder = []change{
 	atStart("order of a test's goroutines", "runtime/proc.go", "runqput(pp *p, gp *g, next bool)", "if labTest.on { labEnqueue(gp); next = false }"),
 	atStart("order of a test's goroutines", "runtime/proc.go", "execute(gp *g, inheritTime bool)", "labExecute(gp)"),
@@ -45,12 +50,14 @@ var testOrder = []change{
 	replaceText("other random numbers", "math/rand/v2/pcg.go", "\treturn hi\n", "\treturn hi ^ labNoise()\n"),
 }
 
-// atStart adds a statement to the first line of a function, so that the numbers of the lines stay the same.
+// atStart returns a change that inserts a statement at the start of a function. The statement goes
+// on the same line as the signature, which preserves the file's line numbers.
 func atStart(name, file, function, statement string) change {
 	return insert(name, file, "\nfunc "+function+" {", statement+";")
 }
 
-// testPoints adds the points that only tests have, see added/runtime.calls.go.txt.
+// testPoints returns the changes that add the scheduling points used only by "quorumlab test". See
+// added/runtime.calls.go.txt.
 func testPoints() []change {
 	all := []change{
 		insert(switchesName, "time/sleep.go", "\npackage time\n", "import \"internal/runtime/sys\"\n"),
@@ -77,7 +84,8 @@ func testPoints() []change {
 	return all
 }
 
-// testFiles makes calls on files points, and reports what they change, see added/os.tests.go.txt.
+// testFiles returns the changes that turn file operations into scheduling points and report which
+// paths they modify. See added/os.tests.go.txt.
 func testFiles() (all []change) {
 	const (
 		looks    = "labFilePoint()"
@@ -120,7 +128,7 @@ func testFiles() (all []change) {
 	return all
 }
 
-// testSystemCalls is for tests that use package syscall themselves, on Linux.
+// testSystemCalls returns the Linux-only changes for tests that call package syscall directly.
 func testSystemCalls() (all []change) {
 	const name = "system calls of tests"
 	in := func(file, statement string, functions ...string) {
@@ -145,7 +153,7 @@ func testSystemCalls() (all []change) {
 	return all
 }
 
-// testPipes lets virtual time pass while a goroutine waits for an os.Pipe.
+// testPipes lets virtual time advance while a goroutine is blocked on an os.Pipe.
 var testPipes = []change{
 	replaceText("pipes of tests", "runtime/synctest.go", "\t\tlabIdle()\n", "\t\tif labPollFiles() {\n\t\t\tlock(&bubble.mu)\n\t\t\tcontinue\n\t\t}\n\t\tlabIdle()\n"),
 	atStart("pipes of tests", "runtime/netpoll_epoll.go", "netpoll(delay int64) (gList, int32)", onlyPoller),
@@ -156,14 +164,17 @@ var testPipes = []change{
 		"if labInTest(getg()) { semacquire1(addr, false, 0, 0, waitReasonSyncMutexLock); return }"),
 }
 
-// onlyPoller leaves pipes to labPollFiles. A thread that would have blocked sleeps a little, so that it doesn't spin.
+// onlyPoller is a statement that disables netpoll for every caller except labPollFiles. A thread
+// that would have blocked sleeps briefly instead, so that it does not spin.
 const onlyPoller = "if labTest.on && getg() != labPoller.ptr() { if delay != 0 { usleep(100) }; return gList{}, 0 }"
 
-// testWork counts the work between points, see added/runtime.work.go.txt. The labs of courses spend most of their
-// time in package gob.
+// testWork charges virtual time for expensive work between scheduling points (see
+// added/runtime.work.go.txt). It includes package gob because distributed systems course labs spend
+// most of their time there.
 var testWork = []change{
 	atStart("work takes time", "runtime/malloc.go", "mallocgcLarge(size uintptr, typ *_type, needzero bool) (unsafe.Pointer, uintptr)", "labChargeMemory(size)"),
-	// Otherwise the moments of collections would decide what is allocated.
+	// Clear sync.Pools only when the test requests a collection. Otherwise the timing of garbage
+	// collections would determine which allocations happen.
 	replaceText("work takes time", "runtime/mgc.go", "\tif poolcleanup != nil {\n", "\tif poolcleanup != nil && (!labTest.on || labTest.collect) {\n"),
 	costs("encoding/gob/encoder.go", "NewEncoder(w io.Writer) *Encoder", 20*time.Microsecond),
 	costs("encoding/gob/decoder.go", "NewDecoder(r io.Reader) *Decoder", 150*time.Microsecond),
@@ -171,7 +182,7 @@ var testWork = []change{
 	costs("encoding/gob/decode.go", "(state *decoderState) decodeUint() (x uint64)", 150*time.Nanosecond),
 }
 
-// costs makes each call of a function take virtual time.
+// costs returns a change that charges the given amount of virtual time for each call to a function.
 func costs(file, function string, cost time.Duration) change {
 	return atStart("work takes time", file, function, fmt.Sprintf("labCharge(%d)", cost))
 }

@@ -1,5 +1,5 @@
-// Package hook lets packages mqsim and httpkv use parts of package programs that users don't need. Package programs
-// sets the variables.
+// Package hook gives packages mqsim and httpkv access to internals of package programs that are not
+// part of its public API. Package programs sets the hook variables during initialisation.
 package hook
 
 import (
@@ -12,40 +12,48 @@ import (
 	"quorumlab/sim"
 )
 
-// Extension changes a test.
+// Extension customises how package programs runs a test.
 type Extension struct {
-	// Scenario returns the scenario to run instead. The hosts are the names of the servers, from S1 on.
+	// Scenario returns a modified scenario to run instead of s. The hosts argument lists the
+	// servers' host names, starting with S1.
 	Scenario func(s lab.Scenario, hosts []string) lab.Scenario
-	// Program is the name of a function that is not the user's, so no note warns of its variables.
+	// Program is the name of a program that the extension provides. Because it is not user code, it
+	// does not trigger the warning about shared package variables.
 	Program string
-	// Aliases are host names that lead to localhost, unless the user has a program with such a name.
+	// Aliases lists host names that resolve to localhost, unless the user has a program with the
+	// same name.
 	Aliases []string
-	// Performs reports whether the extension performs an action by itself, see [sim.Action]. It may be nil.
+	// Performs reports whether the extension handles the given [sim.Action] itself. It may be nil.
 	Performs func(action string) bool
-	// Rename replaces S1 and so on in the text of a fault. It may be nil.
+	// Rename replaces server IDs such as S1 with display names in the description of a fault. It
+	// may be nil.
 	Rename func(text string) string
-	// PanicAdvice is a text that follows the panic of a user's program, or empty.
+	// PanicAdvice is appended to the failure report if a user's program panics. It may be empty.
 	PanicAdvice string
 }
 
-// Extend adds an extension to a *programs.Cluster.
+// Extend attaches an extension to cluster, which must be a *programs.Cluster.
 var Extend func(cluster any, e Extension)
 
-// ReadDisk returns the files of a machine as its program would see them now. It works only in a run.
+// ReadDisk returns a snapshot of a machine's files, as its program would currently see them. It may
+// be called only during a run.
 var ReadDisk func(id node.ID) (fs.FS, error)
 
-// MachineAt returns the machine with an address.
+// MachineAt returns the ID of the machine with the given IP address.
 var MachineAt func(netip.Addr) (node.ID, bool)
 
-// Timeout returns how long the clients of a *programs.Machine's cluster wait for an operation.
+// Timeout returns the client operation timeout of the cluster that machine belongs to. The argument
+// must be a *programs.Machine.
 var Timeout func(machine any) time.Duration
 
-// Strike is what a machine notes when a crash point strikes its program.
+// Strike is the note that a machine records when its program is interrupted at a crash point.
 type Strike struct {
 	Fault sim.CrashPoint
-	// Where names the call and the program's line, as in "after a sync at orders.go:89".
+	// Where describes the call and its location in the program, such as "after a sync at
+	// orders.go:89".
 	Where string
-	// Inner is the line of a library that has made the call for the program, or empty.
+	// Inner is the location in the library that made the call on the program's behalf. It is empty
+	// if the program made the call directly.
 	Inner string
 }
 
