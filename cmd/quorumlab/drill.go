@@ -43,7 +43,7 @@ as a starting point. The fields are:
   servers      number of servers to start (default 1)
   ports        names for each server's TCP ports, on 127.0.0.1
   ready        a regular expression that matches a server's output once it is
-               ready; the drill also waits until every server carries messages
+               ready; the drill also waits until every server delivers messages
   timeout      time limit for the servers to start or recover (default "2m")
   patience     how long newer messages must keep arriving before a missing
                message is considered lost (default "60s")

@@ -31,8 +31,8 @@ type Result struct {
 	// fault ended.
 	Waited float64 `json:"waited,omitempty"`
 	// LossBound is the upper 95 % confidence bound on the loss rate, and is set only if the verdict
-	// is ok. A broker that randomly loses a larger fraction of its messages would pass fewer than 5
-	// % of drills.
+	// is ok. A broker that randomly loses a larger fraction of its messages would pass fewer than
+	// 5 % of drills.
 	LossBound float64  `json:"loss_bound,omitempty"`
 	NotTested []string `json:"not_tested,omitempty"` // untested kinds of defect; set only if the verdict is ok
 	Faults    []Fault  `json:"faults"`               // faults that were injected

@@ -23,7 +23,7 @@ type nodeHandler struct {
 	index int
 	name  string
 
-	setup   []object // setup requests that have not been answered yet
+	setup   []object // setup requests that are still awaiting a reply
 	setupID int      // msg_id of the current setup request
 	waited  int      // seconds spent waiting for the current setup reply
 	held    []*message

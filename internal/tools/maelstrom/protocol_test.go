@@ -18,7 +18,7 @@ import (
 
 func ask(s *services, service, client, format string, arguments ...any) string {
 	m := message{body: fmt.Appendf(nil, format, arguments...)}
-	return string(encode(s.answer(service, client, m.fields())))
+	return string(encode(s.handle(service, client, m.fields())))
 }
 
 func TestLinearizableServices(t *testing.T) {
@@ -160,7 +160,7 @@ func FuzzParseMessage(f *testing.F) {
 		require.NoError(t, err)
 		assert.Equal(t, m, again)
 		for _, service := range serviceNames {
-			encode(newServices(rand.New(rand.NewPCG(1, 1))).answer(service, m.src, m.fields()))
+			encode(newServices(rand.New(rand.NewPCG(1, 1))).handle(service, m.src, m.fields()))
 		}
 		for _, spec := range workloads {
 			for _, want := range spec.replies {

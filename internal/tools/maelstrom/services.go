@@ -27,12 +27,12 @@ type services struct {
 	lww       map[string]*[lwwReplicas]version
 	timestamp int
 
-	used      []string // names of the services that have received a request
-	responses []answer // responses from seq-kv and lww-kv
+	used      []string       // names of the services that have received a request
+	responses []weakResponse // responses from seq-kv and lww-kv
 }
 
-// answer records a response from a service that is allowed to return stale data.
-type answer struct {
+// weakResponse records a response from a service that is allowed to return stale data.
+type weakResponse struct {
 	at        time.Duration
 	to        node.ID
 	request   *message
@@ -70,9 +70,9 @@ func (s *services) Receive(from node.ID, received node.Message) {
 	}
 	key := canonical(request["key"])
 	newest, isWeak := s.newest(m.dest, key)
-	reply := s.answer(m.dest, m.src, request)
+	reply := s.handle(m.dest, m.src, request)
 	if isWeak {
-		a := answer{at: s.last, to: from, request: m, key: key}
+		a := weakResponse{at: s.last, to: from, request: m, key: key}
 		fresh, _ := applyToKey(request, newest)
 		if !reflect.DeepEqual(reply, fresh) {
 			a.got, a.want = encode(reply), encode(fresh)
@@ -123,7 +123,7 @@ var weaknesses = map[string]string{
 	"lww-kv": "This service may return stale data at any time, and may lose writes.",
 }
 
-func (s *services) answer(service, client string, request fields) (reply object) {
+func (s *services) handle(service, client string, request fields) (reply object) {
 	key := canonical(request["key"])
 	switch service {
 	case "lin-kv":
