@@ -12,7 +12,7 @@ import (
 	"quorumlab/sim"
 )
 
-// A client reads what it wrote, and what others wrote before.
+// A read returns the latest acknowledged write, whichever client issued it.
 func TestReadsSeeEarlierWrites(t *testing.T) {
 	lab.Scenario{Servers: 3}.RunScript(t, func(t *testing.T, s *lab.Script) {
 		a, b := s.Client(), s.Client()
@@ -23,7 +23,7 @@ func TestReadsSeeEarlierWrites(t *testing.T) {
 	})
 }
 
-// Two clients race for a key, and only one wins.
+// Two clients race to create the same key, and only one succeeds.
 func TestTwoClientsRace(t *testing.T) {
 	lab.Scenario{Servers: 3}.RunScript(t, func(t *testing.T, s *lab.Script) {
 		a, b := s.Start(rsm.PutIfAbsent("x", "a")), s.Start(rsm.PutIfAbsent("x", "b"))
@@ -32,7 +32,7 @@ func TestTwoClientsRace(t *testing.T) {
 	})
 }
 
-// Twenty clients increment a counter at once.
+// Twenty clients increment a counter concurrently, and no increment is lost.
 func TestManyClientsCount(t *testing.T) {
 	lab.Scenario{Servers: 3, Workload: lab.CounterWorkload()}.RunScript(t, func(t *testing.T, s *lab.Script) {
 		var last *lab.Request
@@ -45,7 +45,7 @@ func TestManyClientsCount(t *testing.T) {
 	})
 }
 
-// A request that arrives twice is applied once.
+// A duplicate request is applied only once.
 func TestRepeatedRequest(t *testing.T) {
 	lab.Scenario{Servers: 3, Workload: lab.CounterWorkload()}.RunScript(t, func(t *testing.T, s *lab.Script) {
 		c := s.Client()
@@ -55,7 +55,7 @@ func TestRepeatedRequest(t *testing.T) {
 	})
 }
 
-// A repeated request is recognised by the next leader.
+// A new leader detects a duplicate of a request that the previous leader applied.
 func TestRepeatedRequestAfterCrash(t *testing.T) {
 	lab.Scenario{Servers: 3, Workload: lab.CounterWorkload()}.RunScript(t, func(t *testing.T, s *lab.Script) {
 		c := s.Client()
@@ -66,7 +66,8 @@ func TestRepeatedRequestAfterCrash(t *testing.T) {
 	})
 }
 
-// Twenty increments count twenty, although messages are lost, duplicated and late.
+// Each of twenty increments is applied exactly once, even if messages are lost, duplicated or
+// reordered.
 func TestCountingOnABadNetwork(t *testing.T) {
 	lab.Scenario{Servers: 3, Workload: lab.CounterWorkload()}.RunScript(t, func(t *testing.T, s *lab.Script) {
 		s.Begin(sim.Disturbance{Loss: 0.1, Duplication: 0.5, Reordering: 0.2})
@@ -77,7 +78,7 @@ func TestCountingOnABadNetwork(t *testing.T) {
 	})
 }
 
-// A reply is lost. The retry is answered, and not applied again.
+// If a response is lost, the client's retry succeeds without applying the command a second time.
 func TestLostReply(t *testing.T) {
 	lab.Scenario{Servers: 3, Workload: lab.CounterWorkload()}.RunScript(t, func(t *testing.T, s *lab.Script) {
 		s.WaitForLeader()
@@ -90,7 +91,7 @@ func TestLostReply(t *testing.T) {
 	})
 }
 
-// count reads the counter.
+// count returns the current value of the replicated counter.
 func count(t *testing.T, s *lab.Script) int64 {
 	t.Helper()
 	result, err := rsm.DecodeCounterResult(s.Read(rsm.ReadCounter()))

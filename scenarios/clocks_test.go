@@ -10,11 +10,11 @@ import (
 	"quorumlab/sim"
 )
 
-// The leader's clock runs ten times too slowly, so its heartbeats are late, and the others replace it. Without
-// leases, safety does not depend on clocks.
+// The leader's clock runs ten times too slowly, so its heartbeats arrive late and the followers
+// elect a new leader. Without read leases, safety does not depend on clocks.
 func TestSlowClock(t *testing.T) {
 	lab.Test(t, lab.Scenario{
-		Clients: []lab.Load{{Rate: 2}}, // frequent requests would do the job of heartbeats
+		Clients: []lab.Load{{Rate: 2}}, // keep the rate low, because requests also act as heartbeats
 		Seeds:   2,
 		Schedule: sim.Schedule{
 			sim.ClockDrift{Span: sim.Between(2*time.Second, 7*time.Second), Target: sim.Leader, Rate: -0.9},
@@ -28,7 +28,7 @@ func TestSlowClock(t *testing.T) {
 	})
 }
 
-// The leader's clock jumps an hour ahead, and the service goes on.
+// The service stays available when the leader's clock jumps forward by an hour.
 func TestClockJump(t *testing.T) {
 	lab.Scenario{Servers: 3}.RunScript(t, func(t *testing.T, s *lab.Script) {
 		s.Put("x", "1")
@@ -37,7 +37,8 @@ func TestClockJump(t *testing.T) {
 	})
 }
 
-// A leader with a lease answers reads alone. Its lease ends before another server can lead.
+// A leader that holds a lease serves reads without contacting other servers. The lease expires
+// before another server can become leader.
 func TestLease(t *testing.T) {
 	lab.Scenario{Servers: 3, Settings: lab.Settings{Reads: lab.ReadLease}}.RunScript(t, func(t *testing.T, s *lab.Script) {
 		s.Put("x", "1")

@@ -1,7 +1,8 @@
 package scenarios_test
 
-// These tests measure Raft and Paxos with the same clients, faults and seeds. With -v they print the
-// measurements, and with -artifacts they draw them. "quorumlab compare" measures more cases, with more seeds.
+// These tests benchmark Raft and Paxos with the same clients, faults and seeds. Pass -v to print
+// the measurements and -artifacts to plot them. "quorumlab compare" covers more cases with more
+// seeds.
 
 import (
 	"cmp"
@@ -15,11 +16,10 @@ import (
 	"quorumlab/scenarios/comparison"
 )
 
-// The columns of a comparison.
+// Column indexes of the two protocols in a comparison table.
 const raft, paxos = 0, 1
 
-// With a stable leader, a write waits for the same steps in both protocols, and needs the
-// same messages.
+// With a stable leader, a write has the same critical path and message count in both protocols.
 func TestCompareWrites(t *testing.T) {
 	cost := compare(t, "cost", 1, "one at a time", "idle")
 	for _, p := range []int{raft, paxos} {
@@ -30,7 +30,8 @@ func TestCompareWrites(t *testing.T) {
 	}
 }
 
-// In both protocols, a quorum read saves the disk write, and a lease saves a round trip too.
+// In both protocols, a quorum read avoids the disk write, and a lease read also avoids a round
+// trip.
 func TestCompareReads(t *testing.T) {
 	reads := compare(t, "reads", 1, "log", "quorum", "lease")
 	for method, want := range map[string]struct{ delays, writes float64 }{"log": {4, 1}, "quorum": {4, 0}, "lease": {2, 0}} {
@@ -41,7 +42,7 @@ func TestCompareReads(t *testing.T) {
 	}
 }
 
-// After the leader crashes, noticing it takes longer than the election, in both protocols.
+// In both protocols, detecting a leader crash takes longer than the election that follows.
 func TestCompareFailover(t *testing.T) {
 	failover := compare(t, "fail-over", 10, "leader crash")
 	for _, p := range []int{raft, paxos} {
@@ -50,14 +51,15 @@ func TestCompareFailover(t *testing.T) {
 	}
 }
 
-// Only one server reaches a majority, and its log is old. Paxos can elect it, and Raft can't.
+// Only one server can reach a majority, and its log is out of date. Paxos can elect that server,
+// but Raft cannot.
 func TestCompareElectionWithAnOldLog(t *testing.T) {
 	partitions := compare(t, "partitions", 2, "constrained-election")
 	assert.Greater(t, partitions.Mean("constrained-election", "available", paxos), partitions.Mean("constrained-election", "available", raft))
 	assert.Zero(t, partitions.Mean("constrained-election", "leaders that lacked entries", raft))
 }
 
-// compare measures some cases of an aspect on both protocols.
+// compare runs the given cases of a built-in comparison on both protocols and returns the results.
 func compare(t *testing.T, name string, defaultSeeds int, cases ...string) *comparison.Table {
 	aspect, err := comparison.ByName(name)
 	require.NoError(t, err)
@@ -74,7 +76,8 @@ func compare(t *testing.T, name string, defaultSeeds int, cases ...string) *comp
 	return measured.Tables[0]
 }
 
-// labFlag returns the value of a flag that package lab adds to go test, or zero.
+// labFlag returns the value of a go test flag defined by package lab, or the zero value if the flag
+// is not set.
 func labFlag[T any](name string) T {
 	return flag.Lookup("quorumlab." + name).Value.(flag.Getter).Get().(T)
 }

@@ -11,7 +11,7 @@ import (
 	"quorumlab/sim"
 )
 
-// The leader crashes, and so does the next one. The others miss its heartbeats, so each time they have a new
+// Two successive leaders crash. Each time, the followers stop receiving heartbeats and elect a new
 // leader within a second.
 func TestLeaderCrash(t *testing.T) {
 	lab.Test(t, lab.Scenario{
@@ -31,7 +31,7 @@ func TestLeaderCrash(t *testing.T) {
 	})
 }
 
-// The old leader returns as a follower, so cutting it off disturbs no other server.
+// The old leader restarts as a follower, so isolating it later does not affect the other servers.
 func TestOldLeaderIsCutOff(t *testing.T) {
 	crash := sim.Crash{Span: sim.Between(time.Second, 2*time.Second), Target: sim.Leader}
 	cut := sim.Between(3*time.Second, 5*time.Second)
@@ -42,8 +42,8 @@ func TestOldLeaderIsCutOff(t *testing.T) {
 	})
 }
 
-// Every server restarts, one at a time, as in an upgrade. A majority is always up, so clients only wait for
-// elections. The history would show a lost increment of the counter.
+// The servers restart one at a time, as in a rolling upgrade. A majority is always up, so clients
+// are delayed only by elections. The history check would detect any lost counter increment.
 func TestRollingRestart(t *testing.T) {
 	lab.Test(t, lab.Scenario{
 		Servers:  5,
@@ -63,7 +63,7 @@ func TestRollingRestart(t *testing.T) {
 	})
 }
 
-// The leader crashes, and another server takes over.
+// When the leader crashes, another server takes over.
 func TestAnotherLeaderTakesOver(t *testing.T) {
 	lab.Scenario{Servers: 3}.RunScript(t, func(t *testing.T, s *lab.Script) {
 		s.Put("x", "1")
@@ -74,7 +74,7 @@ func TestAnotherLeaderTakesOver(t *testing.T) {
 	})
 }
 
-// The old leader returns as a follower.
+// A crashed leader rejoins the cluster as a follower.
 func TestOldLeaderReturnsAsFollower(t *testing.T) {
 	lab.Scenario{Servers: 5}.RunScript(t, func(t *testing.T, s *lab.Script) {
 		old := s.WaitForLeader()
@@ -86,7 +86,7 @@ func TestOldLeaderReturnsAsFollower(t *testing.T) {
 	})
 }
 
-// A committed entry survives its leader.
+// A committed entry survives a crash of the leader that committed it.
 func TestCommittedEntrySurvivesItsLeader(t *testing.T) {
 	lab.Scenario{Servers: 5}.RunScript(t, func(t *testing.T, s *lab.Script) {
 		for _, value := range []string{"1", "2", "3"} {
@@ -98,7 +98,7 @@ func TestCommittedEntrySurvivesItsLeader(t *testing.T) {
 	})
 }
 
-// Requests that are under way when the leader crashes are answered.
+// Requests that are in flight when the leader crashes still complete.
 func TestPendingRequestsSurviveTheLeader(t *testing.T) {
 	lab.Scenario{Servers: 3}.RunScript(t, func(t *testing.T, s *lab.Script) {
 		s.WaitForLeader()
@@ -114,7 +114,7 @@ func TestPendingRequestsSurviveTheLeader(t *testing.T) {
 	})
 }
 
-// A value stays readable while the servers restart one after the other.
+// A value remains readable while the servers restart one at a time.
 func TestValueSurvivesRestarts(t *testing.T) {
 	lab.Scenario{Servers: 3}.RunScript(t, func(t *testing.T, s *lab.Script) {
 		s.Put("x", "1")
@@ -127,7 +127,8 @@ func TestValueSurvivesRestarts(t *testing.T) {
 	})
 }
 
-// A paused leader is replaced. It does not know that, but must not answer with the old value.
+// A paused leader is replaced. When it resumes, it still believes that it is the leader, but it
+// must not serve a stale value.
 func TestPausedLeader(t *testing.T) {
 	lab.Scenario{Servers: 3}.RunScript(t, func(t *testing.T, s *lab.Script) {
 		s.Put("x", "1")

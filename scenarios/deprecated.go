@@ -1,6 +1,7 @@
 package scenarios
 
-// The names under which the first release offered packages lab and report. They keep working.
+// This file keeps the names from the first release working. They now live in packages lab and
+// report.
 
 import (
 	"context"
@@ -16,7 +17,7 @@ import (
 	"quorumlab/sim"
 )
 
-// Deprecated: use the types with the same names in package [lab], or else in [report].
+// Deprecated: use the types with the same names in package [lab] or [report].
 type (
 	Batch           = lab.Batch
 	Budget          = lab.Budget

@@ -11,8 +11,8 @@ import (
 	"quorumlab/sim"
 )
 
-// The disks become slow, and then all servers lose power. Data that was not synced may be lost. No acknowledged
-// write is, because a majority syncs it before the answer.
+// The disks slow down, and then all servers lose power. Unsynced data may be lost, but acknowledged
+// writes survive, because a majority syncs each write before the client receives a response.
 func TestPowerCut(t *testing.T) {
 	lab.Test(t, lab.Scenario{
 		Seeds: 2,
@@ -29,7 +29,7 @@ func TestPowerCut(t *testing.T) {
 	})
 }
 
-// An acknowledged write survives the crash of all servers.
+// An acknowledged write survives a simultaneous crash of all servers.
 func TestAcknowledgedWriteSurvives(t *testing.T) {
 	lab.Scenario{Servers: 3}.RunScript(t, func(t *testing.T, s *lab.Script) {
 		s.Put("x", "1")
@@ -39,12 +39,12 @@ func TestAcknowledgedWriteSurvives(t *testing.T) {
 	})
 }
 
-// A write is not acknowledged before it is synced.
+// A write is not acknowledged until it has been synced to disk.
 func TestCrashBeforeSync(t *testing.T) {
 	lab.Scenario{Servers: 3}.RunScript(t, func(t *testing.T, s *lab.Script) {
 		s.WaitForLeader()
 		r := s.Start(rsm.Put("x", "1"))
-		s.Wait(1500 * time.Microsecond) // the request takes one millisecond, the sync another
+		s.Wait(1500 * time.Microsecond) // crash mid-sync: the request and the sync take 1 ms each
 		s.Crash(sim.All)
 		assert.False(t, r.Answered())
 		s.Restart(sim.All)
@@ -52,7 +52,7 @@ func TestCrashBeforeSync(t *testing.T) {
 	})
 }
 
-// The service goes on while the leader's disk is full.
+// The service stays available when the leader's disk is full.
 func TestFullDisk(t *testing.T) {
 	lab.Scenario{Servers: 3}.RunScript(t, func(t *testing.T, s *lab.Script) {
 		s.WaitForLeader()
@@ -63,7 +63,7 @@ func TestFullDisk(t *testing.T) {
 	})
 }
 
-// One slow disk does not slow the service, because the other two servers are a majority.
+// One slow disk does not increase latency, because the other two servers form a majority.
 func TestOneSlowDisk(t *testing.T) {
 	lab.Scenario{Servers: 3}.RunScript(t, func(t *testing.T, s *lab.Script) {
 		s.WaitForLeader()

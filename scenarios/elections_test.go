@@ -10,7 +10,8 @@ import (
 	"quorumlab/sim"
 )
 
-// Nothing fails. Heartbeats keep the followers from starting an election, so the first leader stays.
+// Without faults, heartbeats stop the followers from starting an election, so the leader never
+// changes.
 func TestSteady(t *testing.T) {
 	steady := sim.Between(time.Second, 6*time.Second)
 	lab.Test(t, lab.Scenario{
@@ -29,7 +30,7 @@ func TestSteady(t *testing.T) {
 	})
 }
 
-// Five servers elect one leader.
+// A five-server cluster elects exactly one leader.
 func TestElection(t *testing.T) {
 	lab.Scenario{Servers: 5}.RunScript(t, func(t *testing.T, s *lab.Script) {
 		s.WaitForLeader()
@@ -37,7 +38,7 @@ func TestElection(t *testing.T) {
 	})
 }
 
-// The leader stays while nothing fails.
+// The leader does not change as long as nothing fails.
 func TestLeaderStays(t *testing.T) {
 	lab.Scenario{Servers: 5}.RunScript(t, func(t *testing.T, s *lab.Script) {
 		leader := s.WaitForLeader()
@@ -46,7 +47,7 @@ func TestLeaderStays(t *testing.T) {
 	})
 }
 
-// All servers boot at the same moment, and one of them wins.
+// A leader is elected even if all servers boot at the same time.
 func TestAllBootAtOnce(t *testing.T) {
 	lab.Scenario{Servers: 5}.RunScript(t, func(t *testing.T, s *lab.Script) {
 		s.Crash(sim.All)
@@ -56,7 +57,7 @@ func TestAllBootAtOnce(t *testing.T) {
 	})
 }
 
-// Without a majority there is no leader.
+// No leader is elected while a majority of the servers is down.
 func TestNoLeaderWithoutMajority(t *testing.T) {
 	lab.Scenario{Servers: 3}.RunScript(t, func(t *testing.T, s *lab.Script) {
 		s.WaitForLeader()
@@ -70,7 +71,7 @@ func TestNoLeaderWithoutMajority(t *testing.T) {
 	})
 }
 
-// A leader can hand over to a follower.
+// A leader can transfer leadership to a follower.
 func TestLeadershipTransfer(t *testing.T) {
 	lab.Scenario{Servers: 3}.RunScript(t, func(t *testing.T, s *lab.Script) {
 		s.Put("x", "1")
@@ -80,7 +81,7 @@ func TestLeadershipTransfer(t *testing.T) {
 	})
 }
 
-// A follower does not answer clients. It sends them to the leader.
+// A follower does not serve requests. It redirects clients to the leader.
 func TestFollowerDoesNotAnswer(t *testing.T) {
 	lab.Scenario{Servers: 3}.RunScript(t, func(t *testing.T, s *lab.Script) {
 		s.Put("x", "1")

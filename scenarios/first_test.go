@@ -8,8 +8,8 @@ import (
 	"quorumlab/sim"
 )
 
-// Begin here: the leader of three servers crashes, on Raft and on Paxos. These tests need no other
-// file, so you can copy them into your own module.
+// Start here. This test crashes the leader of a three-server cluster, with both Raft and Paxos. The
+// file is self-contained, so you can copy it into your own module.
 func TestNewLeader(t *testing.T) {
 	down := sim.Between(time.Second, 3*time.Second)
 	lab.Test(t, lab.Scenario{
@@ -19,12 +19,13 @@ func TestNewLeader(t *testing.T) {
 	})
 }
 
-// The scenario has no faults, so lab.Test crashes the consumer at each place of its handler.
+// Because this scenario specifies no faults, lab.Test crashes the consumer at each crash point in
+// its handler.
 func TestPayment(t *testing.T) {
 	scenario := lab.Queues{"orders": {Lease: time.Second}}.Scenario(
 		lab.Producer{Queue: "orders", Rate: 5},
 		lab.Consumer{Queue: "orders"}.Handle(func(job *lab.Job) {
-			job.EffectOnce("charge", job.Text) // with job.Effect("charge"), the test fails
+			job.EffectOnce("charge", job.Text) // the test fails if you use job.Effect("charge") instead
 			job.Acknowledge()
 		}),
 	)
@@ -33,7 +34,7 @@ func TestPayment(t *testing.T) {
 	lab.Test(t, scenario)
 }
 
-// A script chooses each operation and each fault itself.
+// A script issues each operation and injects each fault explicitly.
 func TestFirst(t *testing.T) {
 	cluster := lab.NewScript(t, lab.Raft, 3)
 	cluster.Put("x", "1")

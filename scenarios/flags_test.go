@@ -1,6 +1,6 @@
 package scenarios_test
 
-// The plots and the gallery obey the flags -seed and -seeds of package lab.
+// firstSeed returns the value of the -seed flag, or 1 if the flag is not set.
 
 import (
 	"testing"
@@ -16,7 +16,8 @@ func firstSeed() uint64 {
 	return 1
 }
 
-// parallel uses all cores, except with -v, where the output would be mixed.
+// parallel marks t as parallel unless -v is set, in which case the output of different tests would
+// be interleaved.
 func parallel(t *testing.T) {
 	if !testing.Verbose() {
 		t.Parallel()

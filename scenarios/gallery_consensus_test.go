@@ -1,7 +1,8 @@
 package scenarios_test
 
-// Each of these studies answers one question about consensus. The page docs/gallery shows them with their
-// figures. The comment of each test is the text on that page, and the test checks it.
+// Each of these studies answers one question about consensus. The docs/gallery page shows them with
+// their figures. Each test's comment becomes the text on that page, and the test verifies its
+// claims.
 
 import (
 	"math/rand/v2"
@@ -17,9 +18,10 @@ import (
 	"quorumlab/sim"
 )
 
-// The leader of three servers crashes. Usually, Raft elects the next one as fast as Paxos does. But if both
-// survivors become candidates at nearly the same time, each votes for itself, and they need another timeout. With a
-// latency of 20 ms, that happens in 131 of 500 runs. In Paxos, one of two rivals has the higher ballot, and wins.
+// The leader of a three-server cluster crashes. Raft usually elects a new leader as quickly as
+// Paxos does. However, if both survivors become candidates at nearly the same time, each votes for
+// itself, and they must wait for another timeout. With a latency of 20 ms, this split vote occurs
+// in 131 of 500 runs. In Paxos, the candidate with the higher ballot wins.
 func TestGalleryElection(t *testing.T) {
 	results := gallery(t, comparison.Study{
 		Title:        "Why is Raft's election sometimes twice as long?",
@@ -40,10 +42,11 @@ func TestGalleryElection(t *testing.T) {
 	assert.Zero(t, results.Part(lab.Paxos, comparison.LongestGap, "split votes", 20*ms).Value)
 }
 
-// Both protocols elect a new leader if the old one is cut off, or if only one other server still reaches a
-// majority. But in a constrained election, that server has missed some commands. Raft's voters refuse a candidate
-// whose log is older than theirs, so there is no leader until the partition ends. Paxos elects it anyway, and it
-// learns the missing commands from the promises.
+// Both protocols elect a new leader if the old leader is isolated, or if only one other server can
+// still reach a majority. In a constrained election, however, that server is missing some commands.
+// Raft's voters reject a candidate whose log is less up to date than their own, so there is no
+// leader until the partition heals. Paxos elects the server anyway, and the new leader learns the
+// missing commands from the promises.
 func TestGalleryPartitions(t *testing.T) {
 	const (
 		isolated    = "shape,start=1s,end=4s,name=isolate-leader"
@@ -66,9 +69,10 @@ func TestGalleryPartitions(t *testing.T) {
 	assert.Less(t, results.At(lab.Paxos, comparison.LongestGap, constrained).Value, 1000.0)
 }
 
-// In one data centre, a message takes 0.1 ms, and the sync of 2 ms is most of a write. With servers and clients in
-// Virginia, California, Oregon, Ireland and Japan, the same sync hardly shows. Nearly all of the time is then two
-// round trips: from the client to the leader in Virginia, and from there to the nearest majority.
+// Within one data centre, a message takes 0.1 ms, so the 2 ms disk sync dominates write latency.
+// With servers and clients in Virginia, California, Oregon, Ireland and Japan, the same sync is
+// negligible. Nearly all of the latency then comes from two round trips: one from the client to the
+// leader in Virginia, and one from the leader to the nearest majority.
 func TestGalleryDistance(t *testing.T) {
 	results := gallery(t, comparison.Study{
 		Title:    "Where does a request's time go, in one data centre and across five regions?",
@@ -88,9 +92,9 @@ func TestGalleryDistance(t *testing.T) {
 	}
 }
 
-// Without batching, the leader of three servers handles three messages for each command, so it stops at
-// 1,667 commands per second if a message takes 0.2 ms and the disks are fast.
-// From there on, more clients only make each of them wait longer.
+// Without batching, the leader of a three-server cluster processes three messages per command. If
+// each message takes 0.2 ms of CPU time and the disks are fast, throughput saturates at 1,667
+// commands per second. Beyond that point, adding clients only increases latency.
 func TestGallerySaturation(t *testing.T) {
 	results := gallery(t, comparison.Study{
 		Title:    "Where does it saturate?",
@@ -110,9 +114,10 @@ func TestGallerySaturation(t *testing.T) {
 	}
 }
 
-// A write takes four messages: to the leader, to a follower, back, and to the client. Each of them passes one of
-// the leader's links, so 10 ms more on those links cost 40 ms. On a follower's links they cost nothing, because
-// the leader waits only for the fastest majority.
+// A write requires four messages: from the client to the leader, to a follower, back to the leader,
+// and back to the client. Each message crosses one of the leader's links, so adding 10 ms to those
+// links adds 40 ms to the write. Slowing down one follower's links has no effect, because the
+// leader waits only for the fastest majority.
 func TestGallerySlowLeader(t *testing.T) {
 	const (
 		follower = "slow-network,start=500ms,latency=10ms,target=follower"
@@ -133,10 +138,11 @@ func TestGallerySlowLeader(t *testing.T) {
 	}
 }
 
-// All servers stop for 0.8 s, and the figure shows the cluster three seconds later. The leader can handle 500
-// messages a second, and a command takes three. So without retries, it catches up at each of these loads. But
-// each retry is one more message. If that makes more than 500 a second, the leader never catches up, so all its
-// answers come too late, and the retries never stop. That is a metastable failure.
+// All servers pause for 0.8 s, and the figure shows the cluster three seconds later. The leader can
+// process 500 messages per second, and each command requires three, so without retries it catches
+// up at all of these request rates. Each retry adds another message, however. If the total exceeds
+// 500 per second, the leader never catches up, all of its responses arrive too late, and the
+// retries never stop. This is a metastable failure.
 func TestGalleryRetries(t *testing.T) {
 	goodput := comparison.MeasureFunc("answered, 3 s after the fault", "requests/s", func(r *lab.Result) float64 {
 		return answeredPerSecond(r, 4800*ms)
@@ -158,9 +164,11 @@ func TestGalleryRetries(t *testing.T) {
 	}
 }
 
-// A smaller write quorum waits for fewer disks and messages, so each write is faster. But an election must then
-// hear from more servers: four of five for a write quorum of two. Here the leader and one more server are down for
-// two seconds, and only the majority of three gets through that. A larger quorum can't commit without them.
+// A smaller write quorum makes writes faster, because the leader waits for fewer disks and
+// messages. In return, an election needs more servers: four of five if the write quorum is two.
+// Here, the leader and one other server are down for two seconds, and only a majority quorum of
+// three keeps the cluster available. Smaller write quorums cannot elect a leader, and larger ones
+// cannot commit.
 func TestGalleryQuorums(t *testing.T) {
 	crash := with(t, lab.Scenario{Servers: 5}, "faults=crash,start=3s,end=5s,target=leader-minority", "duration=6s")
 	results := gallery(t, comparison.Study{
@@ -180,9 +188,10 @@ func TestGalleryQuorums(t *testing.T) {
 	assert.Less(t, results.At(lab.Paxos, comparison.LongestGap, 3).Value, 1000.0)
 }
 
-// Virginia, California, Oregon, Ireland and Japan each have a server and clients. A write takes a round trip to
-// the leader, and one from there to the nearest majority. That is about 140 ms on average with the leader in
-// Oregon, and almost twice as long in Ireland or Japan.
+// There are servers and clients in Virginia, California, Oregon, Ireland and Japan. A write needs
+// one round trip to the leader, and another from the leader to the nearest majority. The mean
+// latency is about 140 ms with the leader in Oregon, and almost twice that with the leader in
+// Ireland or Japan.
 func TestGalleryLeaderRegion(t *testing.T) {
 	results := gallery(t, comparison.Study{
 		Title:    "Where should the leader be, among five regions?",
@@ -198,8 +207,9 @@ func TestGalleryLeaderRegion(t *testing.T) {
 	}
 }
 
-// A long timeout notices a crash late, and one below the round trip of 20 ms starts elections that fail or
-// that were not needed. Here, 40 ms leaves the cluster without a leader for less time than 10 ms or 320 ms.
+// A long election timeout is slow to detect a crash, while a timeout shorter than the 20 ms round
+// trip causes failed or unnecessary elections. Here, the cluster spends less time without a leader
+// with a timeout of 40 ms than with either 10 ms or 320 ms.
 func TestGalleryElectionTimeout(t *testing.T) {
 	crash := lab.Scenario{Servers: 5, Duration: 3 * time.Second, Faults: leaderCrashesAt(1500 * ms)}
 	results := gallery(t, comparison.Study{
@@ -217,8 +227,9 @@ func TestGalleryElectionTimeout(t *testing.T) {
 	}
 }
 
-// If each server is down a fifth of the time, seven servers are more available than three. No cluster
-// reaches the probability that a majority is up, because each crash of a leader costs an election too.
+// If each server is down 20% of the time, a seven-server cluster is more available than a
+// three-server cluster. Availability is always lower than the probability that a majority is up,
+// because each leader crash also requires an election.
 func TestGalleryAvailability(t *testing.T) {
 	const length = 40 * time.Second
 	results := gallery(t, comparison.Study{
@@ -243,8 +254,8 @@ func TestGalleryAvailability(t *testing.T) {
 	}
 }
 
-// A read through the log waits for four messages of 1 ms and a sync of 1 ms, and asking a quorum saves only
-// the sync. With a lease, the leader answers by itself, in 2 ms and without any message to another server.
+// A read through the log waits for four 1 ms messages and a 1 ms disk sync. A quorum read avoids
+// only the sync. With a lease, the leader responds in 2 ms, without contacting any other server.
 func TestGalleryReads(t *testing.T) {
 	results := gallery(t, comparison.Study{
 		Title:    "What does a read cost?",
@@ -261,7 +272,8 @@ func TestGalleryReads(t *testing.T) {
 	}
 }
 
-// answeredPerSecond returns the rate of the requests from a time on that got an answer.
+// answeredPerSecond returns the number of successful requests per second, counting only requests
+// issued at or after from.
 func answeredPerSecond(r *lab.Result, from time.Duration) float64 {
 	answered := 0.0
 	for _, o := range r.Operations {
@@ -272,7 +284,8 @@ func answeredPerSecond(r *lab.Result, from time.Duration) float64 {
 	return answered / (r.Scenario.Duration - from).Seconds()
 }
 
-// leaderCrashesAt crashes the leader for good, soon after a time.
+// leaderCrashesAt returns a fault generator that permanently crashes the leader within 500 ms after
+// the given time.
 func leaderCrashesAt(at time.Duration) func(*rand.Rand, int) sim.Schedule {
 	return func(r *rand.Rand, _ int) sim.Schedule {
 		start := at + time.Duration(r.Int64N(int64(500*ms))).Round(time.Microsecond)
@@ -280,7 +293,8 @@ func leaderCrashesAt(at time.Duration) func(*rand.Rand, int) sim.Schedule {
 	}
 }
 
-// independentCrashes lets each server be up and down in turn, for random times with these means.
+// independentCrashes returns a fault generator that crashes and restarts each server independently.
+// Uptimes and downtimes are exponentially distributed with the given means.
 func independentCrashes(up, down, until time.Duration) func(*rand.Rand, int) sim.Schedule {
 	return func(r *rand.Rand, servers int) (faults sim.Schedule) {
 		sample := func(mean time.Duration) time.Duration { return ms + time.Duration(r.ExpFloat64()*float64(mean)) }

@@ -1,12 +1,13 @@
 package scenarios_test
 
-// These are the formulas that the studies of the gallery are compared with.
+// This file contains the analytical models that the gallery's studies are compared against.
 
 import (
 	"math"
 )
 
-// binomialTail is the probability that at least k of n independent events happen, each with probability p.
+// binomialTail returns the probability that at least k of n independent events occur, each with
+// probability p.
 func binomialTail(n int, p float64, k int) float64 {
 	sum, ways := 0.0, 1.0
 	for i := range n + 1 {
@@ -18,8 +19,8 @@ func binomialTail(n int, p float64, k int) float64 {
 	return sum
 }
 
-// meanTimeInQueue is the mean time from arrival to the end of service in an M/M/c queue, by Erlang's C formula.
-// With one consumer it is 1/(μ-λ).
+// meanTimeInQueue returns the mean time from arrival to the end of service in an M/M/c queue, using
+// the Erlang C formula. With one consumer, it reduces to 1/(μ-λ).
 func meanTimeInQueue(consumers int, arrivalRate, serviceRate float64) float64 {
 	c, load := float64(consumers), arrivalRate/serviceRate
 	term, someIdle := 1.0, 0.0
@@ -32,8 +33,9 @@ func meanTimeInQueue(consumers int, arrivalRate, serviceRate float64) float64 {
 	return waits/(c*serviceRate-arrivalRate) + 1/serviceRate
 }
 
-// erlangLoss is Erlang's B formula: the share of the time in which all of some servers are busy under a load.
-// For a prefetch, the servers are its messages, and busy means under way.
+// erlangLoss returns the fraction of time for which all servers are busy under the given offered
+// load, using the Erlang B formula. To model prefetching, each prefetch slot is treated as a server
+// that is busy while its message is in transit.
 func erlangLoss(servers int, load float64) float64 {
 	busy := 1.0
 	for n := 1; n <= servers; n++ {

@@ -1,6 +1,7 @@
 package scenarios_test
 
-// Each of these studies answers one question about logs, as those in gallery_consensus_test.go do.
+// Each of these studies answers one question about replicated logs. See gallery_consensus_test.go
+// for the format.
 
 import (
 	"testing"
@@ -11,10 +12,11 @@ import (
 	"quorumlab/scenarios/comparison"
 )
 
-// The leader crashes once, and a message takes 10 ms in the network. With `acks=all` the producer waits more than
-// twice as long as with `acks=1`, because the followers have to fetch each record, and nothing is lost. `acks=1`
-// loses the few records that no follower had fetched, and `acks=0` all that are sent until there is a new leader.
-// Consumers gain nothing from `acks=1`: they may read a record only when all in-sync replicas have it.
+// The network latency is 10 ms, and the leader crashes once. With `acks=all`, no records are lost,
+// but the producer waits more than twice as long as with `acks=1`, because the followers must first
+// fetch each record. `acks=1` loses the few records that no follower had fetched, and `acks=0`
+// loses every record sent until a new leader is elected. Consumers gain nothing from `acks=1`,
+// because they can read a record only once all in-sync replicas have it.
 func TestGalleryAcks(t *testing.T) {
 	results := gallery(t, comparison.Study{
 		Title: "What does acks=all cost, and what does acks=1 lose?",
@@ -31,9 +33,10 @@ func TestGalleryAcks(t *testing.T) {
 	assert.InEpsilon(t, at(comparison.P50, "all"), at(comparison.P50, "1"), 0.03)
 }
 
-// A group gives each partition to one consumer, so that its records stay in order. This log has four partitions,
-// and gets more records than its group can process. Each consumer adds 50 records a second, up to the fourth. A
-// fifth one gets no partition, and stays idle.
+// A consumer group assigns each partition to a single consumer, so that its records are processed
+// in order. This log has four partitions and receives more records than the group can process. Each
+// of the first four consumers adds 50 records per second of throughput. A fifth consumer is
+// assigned no partition, and sits idle.
 func TestGalleryIdleConsumer(t *testing.T) {
 	busy := func(consumers float64) float64 { return 50 * min(consumers, 4) }
 	results := gallery(t, comparison.Study{

@@ -1,7 +1,8 @@
 package scenarios_test
 
-// Each of these studies answers one question about queues, as those in gallery_consensus_test.go do. The
-// protocol below the queue makes no difference to them, so they run only Raft.
+// Each of these studies answers one question about queues. See gallery_consensus_test.go for the
+// format. The underlying consensus protocol does not affect the results, so the studies use only
+// Raft.
 
 import (
 	"math"
@@ -13,9 +14,9 @@ import (
 	"quorumlab/scenarios/comparison"
 )
 
-// A consumer that needs 50 ms for a message can take 20 a second, but with 16 a second a message already takes
-// more than three times as long as its work. The backlog is always the rate multiplied by the time
-// that a message takes, which is Little's law.
+// A consumer that takes 50 ms per message can process 20 messages per second. At just 16 per
+// second, however, a message's total latency is already more than three times its processing time.
+// The backlog always equals the arrival rate times the mean latency, which is Little's law.
 func TestGalleryWaiting(t *testing.T) {
 	mm1 := func(rate float64) float64 { return 1000 * meanTimeInQueue(1, rate, 20) }
 	results := gallery(t, comparison.Study{
@@ -38,8 +39,9 @@ func TestGalleryWaiting(t *testing.T) {
 	}
 }
 
-// With 30 messages a second and 50 ms of work on each, a third consumer more than halves the time that a
-// message waits for a free consumer. A fifth one gains less than 5 ms, because the work itself is what is left.
+// With 30 messages per second and a processing time of 50 ms, adding a third consumer more than
+// halves the time that a message waits for a free consumer. A fifth consumer saves less than 5 ms,
+// because the remaining latency is almost all processing time.
 func TestGalleryConsumers(t *testing.T) {
 	erlang := func(consumers float64) float64 { return 1000 * meanTimeInQueue(int(consumers), 30, 20) }
 	results := gallery(t, comparison.Study{
@@ -56,9 +58,10 @@ func TestGalleryConsumers(t *testing.T) {
 	assertNear(t, erlang(2), results.At(lab.Raft, comparison.Mean, 2))
 }
 
-// A consumer gets its next message one round trip after an acknowledgement, so it needs enough messages to work on
-// meanwhile. With a round trip of 20 ms and 4 ms of work on each message, a prefetch of 1 + 20/4 = 6 keeps it busy. If
-// the times of work vary, it needs about twice as many. A prefetch beyond that gains nothing.
+// A consumer receives its next message one round trip after it sends an acknowledgement, so it
+// needs enough prefetched messages to stay busy in the meantime. With a 20 ms round trip and 4 ms
+// of processing per message, a prefetch of 1 + 20/4 = 6 is enough. If processing times vary, it
+// needs about twice as many. A larger prefetch does not increase throughput.
 func TestGalleryPrefetch(t *testing.T) {
 	constant := func(prefetch float64) float64 { return min(prefetch/0.024, 250) }
 	exponential := func(prefetch float64) float64 { return 250 * (1 - erlangLoss(int(prefetch), 20/4)) }
@@ -86,8 +89,9 @@ func TestGalleryPrefetch(t *testing.T) {
 	assert.Less(t, at(6, "exponential").Value, 0.9*250)
 }
 
-// A message is delivered again whenever its work takes longer than the lease, although nothing has failed. A lease
-// of twice the mean time of work still repeats more than one delivery in ten, and one of eight times almost none.
+// A message is redelivered whenever processing takes longer than the lease, even though nothing has
+// failed. With a lease of twice the mean processing time, more than one message in ten is still
+// redelivered. With eight times the mean, almost none are.
 func TestGalleryLease(t *testing.T) {
 	formula := func(lease float64) float64 {
 		tooSlow := math.Exp(-lease / 50)

@@ -1,6 +1,7 @@
 package scenarios_test
 
-// This file runs the studies of the gallery, and keeps their page in the docs current:
+// This file contains the helpers that run the gallery's studies and keep docs/gallery up to date.
+// To regenerate the page, run:
 //
 //	go test ./scenarios -run Gallery -update
 
@@ -31,7 +32,7 @@ const ms = time.Millisecond
 
 var update = flag.Bool("update", false, "write the page and the figures of the gallery again")
 
-// gallery runs a study, and compares its figures with those in the docs.
+// gallery runs a study and checks that its figures in docs/gallery are up to date.
 func gallery(t *testing.T, s comparison.Study) *comparison.Results {
 	t.Helper()
 	askedFor := flag.Lookup("test.run").Value.String() != "" || testflags.Artifacts() || *update
@@ -57,36 +58,38 @@ func gallery(t *testing.T, s comparison.Study) *comparison.Results {
 	return results
 }
 
-// with returns a scenario with other settings.
+// with returns a copy of s with the given settings applied.
 func with(t *testing.T, s lab.Scenario, settings ...string) lab.Scenario {
 	s, err := s.With(settings...)
 	require.NoError(t, err)
 	return s
 }
 
-// named returns a scenario of the catalogue.
+// named returns the built-in scenario with the given name.
 func named(t *testing.T, name string) lab.Scenario {
 	s, err := lab.ByName(name)
 	require.NoError(t, err)
 	return s
 }
 
-// assertNear checks that a prediction lies within twice the interval of an estimate. A 95 % interval itself
-// would miss one true prediction in twenty.
+// assertNear checks that a prediction lies within twice the confidence interval of an estimate. The
+// plain 95% interval would reject one correct prediction in twenty.
 func assertNear(t *testing.T, predicted float64, e comparison.Estimate) {
 	t.Helper()
 	assert.False(t, e.AtLeast, "a lower bound is near nothing: %v", e)
 	assert.InDelta(t, predicted, e.Value, e.High-e.Low, "measured: %v", e)
 }
 
-// figureOf returns the name of a test's figure in the docs. The view is empty for the figure of the means.
+// figureOf returns the file name of a test's figure in docs/gallery. An empty view selects the main
+// figure.
 func figureOf(test, view string) string {
 	words := regexp.MustCompile(`[A-Z][a-z]*`).FindAllString(strings.TrimPrefix(test, "TestGallery"), -1)
 	return strings.TrimSuffix(strings.ToLower(strings.Join(append(words, view), "-")), "-") + ".svg"
 }
 
-// keepInDocs checks that a file of the gallery is current, or writes it. With -artifacts alone it does
-// neither, because users change the studies to see what happens.
+// keepInDocs rewrites a gallery file if -update is set, and checks that the file is up to date if
+// slow tests are enabled. Otherwise it does nothing, so that users can experiment with the studies
+// without failing the test.
 func keepInDocs(t *testing.T, name, content string) {
 	path := filepath.Join("..", "docs", "gallery", name)
 	switch {
@@ -112,7 +115,8 @@ go test ./scenarios -run Gallery -v -artifacts
 In the tests, ` + "`gallery` is `comparison.Test` with 20 seeds by default, `with` is `Scenario.With`, and `named` is `lab.ByName`" + `. The thin dotted lines come from [formulas](../../scenarios/gallery_formulas_test.go).
 `
 
-// TestGalleryPage makes the page from the tests, so that its sentences are those that the tests check.
+// TestGalleryPage generates the gallery page from the tests' source, so that the page makes only
+// claims that the tests verify.
 func TestGalleryPage(t *testing.T) {
 	page := galleryIntroduction
 	for _, file := range []string{"gallery_consensus_test.go", "gallery_queues_test.go", "gallery_logs_test.go"} {

@@ -13,8 +13,8 @@ import (
 	"quorumlab/sim"
 )
 
-// An operation goes from the client to the leader, to a majority, and back. If only the network takes
-// time, that is exactly four delays, with any number of servers.
+// An operation travels from the client to the leader, to a majority, and back. If CPUs and disks
+// are instantaneous, its latency is exactly four message delays, regardless of the cluster size.
 func TestLatencyIsFourDelays(t *testing.T) {
 	const delay = 7 * time.Millisecond
 	for _, p := range lab.Protocols() {

@@ -12,8 +12,8 @@ import (
 	"quorumlab/sim"
 )
 
-// One member of a consumer group crashes, and the other is paused. No record is lost, because the member that gets
-// a partition continues at its last commit.
+// One member of a consumer group crashes, and the other is paused. No record is lost, because the
+// member that takes over a partition resumes from the last committed offset.
 func TestLogGroups(t *testing.T) {
 	member := lab.Follower{Log: "events", Max: 8, Group: "group", SessionTimeout: 600 * time.Millisecond}
 	working := lab.Load{Sessions: 1, Think: 5 * time.Millisecond}
@@ -35,8 +35,8 @@ func TestLogGroups(t *testing.T) {
 	})
 }
 
-// Members commit their offsets before they process the records. If they crash in between, these
-// records are never processed.
+// The consumers commit their offsets before they process the records. If a consumer crashes between
+// these steps, the records are never processed.
 func TestLogCommitFirst(t *testing.T) {
 	member := lab.Follower{Log: "events", Max: 8, Group: "group", SessionTimeout: 600 * time.Millisecond, CommitFirst: true}
 	working := lab.Load{Sessions: 1, Think: 50 * time.Millisecond}
@@ -58,7 +58,7 @@ func TestLogCommitFirst(t *testing.T) {
 	})
 }
 
-// Unlike a queue, a log keeps its records for every reader.
+// Unlike a queue, a log retains its records after they have been read.
 func TestLogKeepsRecords(t *testing.T) {
 	lab.Scenario{Workload: lab.Messaging{HashEvery: 1}.Workload()}.RunScript(t, func(t *testing.T, s *lab.Script) {
 		_, err := lab.Ask(s, mq.DeclareLog{Log: "events", Options: mq.LogOptions{Partitions: 1}})
@@ -73,7 +73,8 @@ func TestLogKeepsRecords(t *testing.T) {
 	})
 }
 
-// When a member joins, the partitions are assigned again, and the old generation ends.
+// When a member joins a group, the partitions are reassigned and the previous generation becomes
+// invalid.
 func TestLogRebalances(t *testing.T) {
 	lab.Scenario{Workload: lab.Messaging{HashEvery: 1}.Workload()}.RunScript(t, func(t *testing.T, s *lab.Script) {
 		_, err := lab.Ask(s, mq.DeclareLog{Log: "events", Options: mq.LogOptions{Partitions: 2}})
@@ -88,8 +89,8 @@ func TestLogRebalances(t *testing.T) {
 	})
 }
 
-// groupOfTwo returns a log with two partitions. C1 and C2 append to them, and C3 and C4 are members of a group.
-// C5 reads everything by itself.
+// groupOfTwo returns a workload for a log with two partitions. C1 and C2 are producers, C3 and C4
+// form a consumer group, and C5 reads the entire log independently.
 func groupOfTwo(member lab.Follower) lab.Workload {
 	return lab.Messaging{
 		Declarations: []mq.Command{mq.DeclareLog{Log: "events", Options: mq.LogOptions{Partitions: 2}}},

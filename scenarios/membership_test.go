@@ -11,7 +11,7 @@ import (
 	"quorumlab/sim"
 )
 
-// A server is added and catches up.
+// A newly added server catches up with the rest of the cluster.
 func TestAddServer(t *testing.T) {
 	lab.Scenario{Servers: 3, Spares: 2}.RunScript(t, func(t *testing.T, s *lab.Script) {
 		s.Put("x", "1")
@@ -20,7 +20,8 @@ func TestAddServer(t *testing.T) {
 	})
 }
 
-// A removed server is not missed. Of the two that remain, both are needed.
+// A removed server no longer counts towards the quorum, so both remaining servers are needed to
+// commit.
 func TestRemoveServer(t *testing.T) {
 	lab.Scenario{Servers: 3}.RunScript(t, func(t *testing.T, s *lab.Script) {
 		s.Put("x", "1")
@@ -32,7 +33,7 @@ func TestRemoveServer(t *testing.T) {
 	})
 }
 
-// The leader is removed, and the others elect a new one.
+// When the leader is removed from the cluster, the remaining servers elect a new leader.
 func TestRemoveLeader(t *testing.T) {
 	lab.Scenario{Servers: 5}.RunScript(t, func(t *testing.T, s *lab.Script) {
 		old := s.WaitForLeader()
@@ -43,7 +44,7 @@ func TestRemoveLeader(t *testing.T) {
 	})
 }
 
-// A spare replaces a crashed server.
+// A spare server replaces a crashed server.
 func TestReplaceCrashedServer(t *testing.T) {
 	lab.Scenario{Servers: 3, Spares: 2}.RunScript(t, func(t *testing.T, s *lab.Script) {
 		s.Put("x", "1")
@@ -54,7 +55,7 @@ func TestReplaceCrashedServer(t *testing.T) {
 	})
 }
 
-// A spare replaces a server that has lost its disk.
+// A spare server replaces a server whose disk has been wiped.
 func TestReplaceServerThatLostItsDisk(t *testing.T) {
 	lab.Scenario{Servers: 3, Spares: 2}.RunScript(t, func(t *testing.T, s *lab.Script) {
 		s.Put("x", "1")
@@ -66,7 +67,7 @@ func TestReplaceServerThatLostItsDisk(t *testing.T) {
 	})
 }
 
-// All servers are replaced, and the data stays.
+// The data survives when all servers are replaced.
 func TestReplaceAllServers(t *testing.T) {
 	lab.Scenario{Servers: 3, Spares: 3}.RunScript(t, func(t *testing.T, s *lab.Script) {
 		s.Put("x", "1")
@@ -77,7 +78,7 @@ func TestReplaceAllServers(t *testing.T) {
 	})
 }
 
-// without returns all servers but one.
+// without returns all with the given ID removed. It modifies the slice in place.
 func without(all []node.ID, gone node.ID) []node.ID {
 	return slices.DeleteFunc(all, func(id node.ID) bool { return id == gone })
 }

@@ -8,8 +8,9 @@ import (
 	"quorumlab/sim"
 )
 
-// One message in ten is lost, one arrives twice, and one is late. Clients and servers repeat what is missing, and
-// sessions make sure that every command is applied once.
+// The network drops, duplicates and reorders messages, each with a probability of 10%. Clients and
+// servers retransmit lost messages, and client sessions ensure that each command is applied only
+// once.
 func TestLossy(t *testing.T) {
 	bad := sim.Between(time.Second, 8*time.Second)
 	lab.Test(t, lab.Scenario{
@@ -25,7 +26,7 @@ func TestLossy(t *testing.T) {
 	})
 }
 
-// A leader that receives nothing is replaced.
+// A leader that can send but not receive is replaced.
 func TestLeaderThatReceivesNothing(t *testing.T) {
 	lab.Scenario{Servers: 3}.RunScript(t, func(t *testing.T, s *lab.Script) {
 		old := s.WaitForLeader()
@@ -35,7 +36,7 @@ func TestLeaderThatReceivesNothing(t *testing.T) {
 	})
 }
 
-// A leader whose messages are lost is replaced.
+// A leader that can receive but not send is replaced.
 func TestLeaderThatSendsNothing(t *testing.T) {
 	lab.Scenario{Servers: 3}.RunScript(t, func(t *testing.T, s *lab.Script) {
 		old := s.WaitForLeader()
@@ -45,7 +46,7 @@ func TestLeaderThatSendsNothing(t *testing.T) {
 	})
 }
 
-// The service goes on while two servers reach the third, but not each other.
+// The service stays available when two servers can reach the third, but not each other.
 func TestOneBrokenLink(t *testing.T) {
 	lab.Scenario{Servers: 3}.RunScript(t, func(t *testing.T, s *lab.Script) {
 		s.Put("x", "1")

@@ -9,7 +9,8 @@ import (
 	"quorumlab/sim"
 )
 
-// The guide shows what this test finds. It needs no other file, so you can copy it into your own module.
+// This is the example study from the guide. The file is self-contained, so you can copy it into
+// your own module.
 func TestOutage(t *testing.T) {
 	crash := sim.Crash{Span: sim.Between(time.Second, 3*time.Second), Target: sim.Leader}
 	results := comparison.Test(t, comparison.Study{

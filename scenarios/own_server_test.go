@@ -9,7 +9,8 @@ import (
 	"quorumlab/sim"
 )
 
-// single lets S1 do all the work, in its memory.
+// single is a minimal service without replication: S1 handles every request and keeps its state in
+// memory.
 type single struct {
 	env      node.Env
 	executor *rsm.Executor
@@ -20,17 +21,17 @@ func (s *single) Timeout(node.Timer)      {}
 func (s *single) Synced(node.Sync, error) {}
 
 func (s *single) Receive(from node.ID, m node.Message) {
-	request, ok := m.(rsm.Request) // a value, not a pointer
+	request, ok := m.(rsm.Request) // requests are sent by value
 	switch {
-	case !ok: // such as a request to transfer the leadership
+	case !ok: // ignore other messages, such as leadership transfers
 	case s.env.ID() != 1:
 		s.executor.Redirect(from, request, 1)
-	case s.executor.Admit(from, request): // it is no repetition
-		s.executor.Apply(request) // and answer the client
+	case s.executor.Admit(from, request): // false for a duplicate request
+		s.executor.Apply(request) // also responds to the client
 	}
 }
 
-// The server loses its state when it stops, so this test has no faults.
+// The server would lose its state in a crash, so this test injects no faults.
 func TestSingle(t *testing.T) {
 	protocol := lab.Protocol{
 		Name: "single",

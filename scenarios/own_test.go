@@ -5,11 +5,12 @@ import (
 	"time"
 
 	"quorumlab/lab"
-	_ "quorumlab/report" // draws the pages and plots of -artifacts
+	_ "quorumlab/report" // enables the reports and plots for -artifacts
 	"quorumlab/sim"
 )
 
-// The leader is cut off with one follower. They are no majority, so the other three take over.
+// The leader and one follower are partitioned from the other three servers, which elect a new
+// leader.
 func TestCutOff(t *testing.T) {
 	cut := sim.Between(time.Second, 4*time.Second)
 	later := sim.Between(2*time.Second, 4*time.Second)
@@ -27,8 +28,8 @@ func TestCutOff(t *testing.T) {
 	})
 }
 
-// The leader crashes, a later leader is cut off, and then most disks are slow. A majority can always work, so
-// no client waits for long.
+// The leader crashes, a later leader is isolated, and then most disks slow down. A majority can
+// always make progress, so no client waits for long.
 func TestBadDay(t *testing.T) {
 	lab.Test(t, lab.Scenario{
 		Name:    "bad-day",

@@ -10,8 +10,9 @@ import (
 	"quorumlab/sim"
 )
 
-// A random minority is cut off, and later the leader with a minority. A minority can't commit, so it must not
-// answer. The majority elects its own leader, and goes on.
+// A random minority is partitioned from the cluster, and later a minority that includes the leader.
+// The minority cannot commit, so it must not serve requests. The majority elects a leader if
+// necessary and stays available.
 func TestMinorityPartition(t *testing.T) {
 	first := sim.Between(time.Second, 3*time.Second)
 	second := sim.Between(4*time.Second, 7*time.Second)
@@ -34,8 +35,8 @@ func TestMinorityPartition(t *testing.T) {
 	})
 }
 
-// For four seconds, clients reach only a minority. The majority has a leader, which may change the data. So the only
-// safe thing is not to answer.
+// For four seconds, clients can reach only a minority of the servers. The majority has a leader
+// that could be changing the data, so the minority must not serve any requests.
 func TestMajorityPartition(t *testing.T) {
 	cut := sim.Between(2*time.Second, 6*time.Second)
 	lab.Test(t, lab.Scenario{
@@ -55,27 +56,27 @@ func TestMajorityPartition(t *testing.T) {
 	})
 }
 
-// An old leader can send but not receive, so it never steps down. When its successor crashes, the others
-// elect a third leader, because they ignore the heartbeats of an old term.
+// An old leader can send but not receive, so it never steps down. When its successor crashes, the
+// other servers still elect a third leader, because they ignore heartbeats from an old term.
 func TestDeafLeader(t *testing.T) {
 	lab.Test(t, lab.Scenario{
 		Servers:  5,
 		Settings: lab.Settings{NoCheckQuorum: true},
-		Due:      8 * time.Second, // from then on, every operation must be answered
+		Due:      8 * time.Second, // the cluster must be available from this time on
 		Seeds:    2,
 		Schedule: sim.Schedule{
 			sim.Partition{Span: sim.Between(2*time.Second, 3500*time.Millisecond), Side: sim.Leader},
-			sim.Partition{Span: sim.Between(2*time.Second, 0), Side: sim.Leader, Direction: sim.Inward}, // for ever
+			sim.Partition{Span: sim.Between(2*time.Second, 0), Side: sim.Leader, Direction: sim.Inward}, // never heals
 			sim.Crash{Span: sim.Between(4*time.Second, 5*time.Second), Target: sim.Leader},
 		},
 		Expect: []lab.Expectation{
 			lab.NoAnswersFrom(sim.Between(2*time.Second, 0), sim.Leader),
-			lab.LeaderCount(sim.Between(6*time.Second, 0), sim.All, 2), // the deaf one, and the real one
+			lab.LeaderCount(sim.Between(6*time.Second, 0), sim.All, 2), // the stale leader and the current leader
 		},
 	})
 }
 
-// Two of four servers are no majority.
+// If four servers split into two pairs, neither side has a majority.
 func TestEvenSplitCommitsNothing(t *testing.T) {
 	lab.Scenario{Servers: 4}.RunScript(t, func(t *testing.T, s *lab.Script) {
 		s.Put("x", "1")
@@ -86,7 +87,7 @@ func TestEvenSplitCommitsNothing(t *testing.T) {
 	})
 }
 
-// A leader that is cut off acknowledges no write.
+// An isolated leader does not acknowledge writes.
 func TestDeposedLeaderAcknowledgesNoWrite(t *testing.T) {
 	lab.Scenario{Servers: 5}.RunScript(t, func(t *testing.T, s *lab.Script) {
 		old := s.WaitForLeader()
@@ -95,7 +96,7 @@ func TestDeposedLeaderAcknowledgesNoWrite(t *testing.T) {
 	})
 }
 
-// A leader that is cut off answers no read, because its value may be stale.
+// An isolated leader does not serve reads, because its state may be stale.
 func TestDeposedLeaderAnswersNoRead(t *testing.T) {
 	lab.Scenario{Servers: 5}.RunScript(t, func(t *testing.T, s *lab.Script) {
 		s.Put("x", "1")
@@ -107,7 +108,7 @@ func TestDeposedLeaderAnswersNoRead(t *testing.T) {
 	})
 }
 
-// A follower that was cut off does not depose the leader.
+// A follower that rejoins after a partition does not depose the leader.
 func TestReturningFollowerKeepsTheLeader(t *testing.T) {
 	lab.Scenario{Servers: 3}.RunScript(t, func(t *testing.T, s *lab.Script) {
 		leader := s.WaitForLeader()

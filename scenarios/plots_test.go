@@ -1,6 +1,6 @@
 package scenarios_test
 
-// These tests make plots for a lecture. Change them, and look at the result:
+// These tests generate plots for a lecture. Edit them as you like, and view the results with:
 //
 //	go test ./scenarios -run Plot -v -artifacts
 
@@ -22,13 +22,15 @@ import (
 	"quorumlab/sim"
 )
 
-// Ready-made plots of two runs: what clients notice when the leader crashes.
+// This test uses the built-in plots to show how a leader crash affects clients in Raft and in
+// Paxos.
 func TestPlotOutage(t *testing.T) {
 	s := lab.Scenario{
 		Title:   "The leader crashes",
 		Servers: 3,
-		// Requests keep arriving during the outage, so it delays about 3 % of them. If most clients waited for
-		// each answer, that would be about 1 %, and chance would decide whether p99 shows the outage.
+		// Use an open-loop client, so that requests keep arriving during the outage and about 3% of
+		// them are delayed. With mostly closed-loop clients, only about 1% would be, and whether
+		// the p99 showed the outage would be down to chance.
 		Clients:  []lab.Load{{Rate: 200}},
 		Duration: 7 * time.Second,
 		Schedule: sim.Schedule{sim.Crash{Span: sim.Between(2*time.Second, 3*time.Second), Target: sim.Leader}},
@@ -44,8 +46,8 @@ func TestPlotOutage(t *testing.T) {
 	save(t, "distribution", plots.LatencyDistribution(raft.Plot(), paxos.Plot()))
 }
 
-// An outage has two lengths. The cluster is without a leader until the election ends. Clients wait longer, because
-// they find the new leader only with their next try.
+// An outage can be measured in two ways. The cluster is leaderless until the election ends, but
+// clients wait longer, because they discover the new leader only on their next retry.
 func TestPlotTimeWithoutLeader(t *testing.T) {
 	const crash, crashes = time.Second, 20
 	s := lab.Scenario{
@@ -82,7 +84,7 @@ func TestPlotTimeWithoutLeader(t *testing.T) {
 	save(t, "outage", figure)
 }
 
-// A chart of your own: the more messages are lost, the fewer operations get done.
+// This test builds a custom chart, which shows throughput falling as message loss increases.
 func TestPlotLoss(t *testing.T) {
 	chart := plots.Chart{X: plots.Axis{Label: "messages lost (%)"}, Y: plots.Axis{Label: "operations per second"}}
 	for _, p := range lab.Protocols() {
@@ -97,7 +99,7 @@ func TestPlotLoss(t *testing.T) {
 			}, p, firstSeed())
 			require.Equal(t, linearizability.VerdictOK, r.Verdict, r.Violation)
 			answered := slices.DeleteFunc(r.Operations, func(o lab.Operation) bool {
-				return o.Outcome != linearizability.OutcomeOK || o.Called < time.Second // leave out the first election
+				return o.Outcome != linearizability.OutcomeOK || o.Called < time.Second // exclude the initial election
 			})
 			perSecond := float64(len(answered)) / (r.Scenario.Duration - time.Second).Seconds()
 			fmt.Fprintf(t.Output(), "%-5s %2.0f %% lost: %3.0f operations per second\n", p.Family, percent, perSecond)
@@ -109,7 +111,8 @@ func TestPlotLoss(t *testing.T) {
 	save(t, "loss", plots.Charts("Throughput of four clients on a lossy network", chart))
 }
 
-// save draws a figure. With -artifacts it is kept, as SVG, PNG and PDF.
+// save renders a figure as SVG. With -artifacts, it keeps the file and also writes PNG and PDF
+// versions.
 func save(t *testing.T, name string, f *plots.Figure) {
 	command := fmt.Sprintf("go test ./scenarios -run %s -seed %d -artifacts", t.Name(), firstSeed())
 	if testflags.Seeds > 0 {

@@ -13,7 +13,8 @@ import (
 	"quorumlab/sim"
 )
 
-// printRuns prints with -v what happened in runs of the same seed, and compares them.
+// printRuns prints a timeline for each run, followed by a table that compares them. It prints
+// nothing unless -v is set.
 func printRuns(t *testing.T, runs ...*lab.Result) {
 	if !testing.Verbose() {
 		return
@@ -35,7 +36,7 @@ func printRuns(t *testing.T, runs ...*lab.Result) {
 	row("verdict", "%v", func(r *lab.Result) any { return r.Verdict })
 	row("operations answered", "%d", func(r *lab.Result) any { return r.Summary().Operations.OK })
 	row("outcome unknown", "%d", func(r *lab.Result) any { return r.Summary().Operations.Unknown })
-	if runs[0].Summary().LatencyMs.Max > 0 { // not every service measures it
+	if runs[0].Summary().LatencyMs.Max > 0 { // some services do not measure latency
 		row("median latency", "%s", func(r *lab.Result) any { return r.Summary().Percentile(50) })
 		row("99th percentile", "%s", func(r *lab.Result) any { return r.Summary().Percentile(99) })
 	}
@@ -50,7 +51,7 @@ func printRuns(t *testing.T, runs ...*lab.Result) {
 	fmt.Fprintln(w)
 }
 
-// printTimeline prints the faults and the leaders of a run.
+// printTimeline prints a run's faults and leader changes in chronological order.
 func printTimeline(w io.Writer, r *lab.Result) {
 	type event struct {
 		at   time.Duration

@@ -11,8 +11,8 @@ import (
 	"quorumlab/mq"
 )
 
-// One message in ten crashes every consumer that receives it. After three deliveries it becomes a dead letter, so
-// it does not block the others for ever.
+// One message in ten is a poison message, which crashes any consumer that receives it. After three
+// deliveries it is dead-lettered, so it does not block the queue forever.
 func TestQueuePoison(t *testing.T) {
 	queues := lab.Queues{
 		"work": {Lease: 100 * time.Millisecond, DeliveryLimit: 3, DeadLetters: "dead"},
@@ -36,8 +36,8 @@ func TestQueuePoison(t *testing.T) {
 	lab.Test(t, s)
 }
 
-// If consumers hold ten messages at a time, each crash counts as a delivery of all ten. So a poisoned message takes
-// good ones with it.
+// With a prefetch of ten, each consumer crash counts as a failed delivery for all the prefetched
+// messages. A poison message therefore causes valid messages to be dead-lettered too.
 func TestQueuePoisonPrefetch(t *testing.T) {
 	queues := lab.Queues{
 		"work": {Lease: 100 * time.Millisecond, DeliveryLimit: 3, DeadLetters: "dead"},
@@ -59,7 +59,7 @@ func TestQueuePoisonPrefetch(t *testing.T) {
 	lab.Test(t, s)
 }
 
-// A message that is delivered too often becomes a dead letter.
+// A message that reaches the delivery limit is dead-lettered.
 func TestQueueDeliveryLimit(t *testing.T) {
 	queues := lab.Queues{"work": {Lease: 100 * time.Millisecond, DeliveryLimit: 2, DeadLetters: "dead"}, "dead": {}}
 	queues.RunScript(t, func(t *testing.T, s *lab.Script) {
@@ -73,7 +73,7 @@ func TestQueueDeliveryLimit(t *testing.T) {
 	})
 }
 
-// A rejected message becomes a dead letter.
+// A rejected message is dead-lettered.
 func TestQueueReject(t *testing.T) {
 	queues := lab.Queues{"work": {DeadLetters: "dead"}, "dead": {}}
 	queues.RunScript(t, func(t *testing.T, s *lab.Script) {
@@ -84,7 +84,7 @@ func TestQueueReject(t *testing.T) {
 	})
 }
 
-// A message that waits too long is gone.
+// A message is discarded when its TTL expires.
 func TestQueueTimeToLive(t *testing.T) {
 	queues := lab.Queues{"work": {TTL: 100 * time.Millisecond}}
 	queues.RunScript(t, func(t *testing.T, s *lab.Script) {
@@ -107,7 +107,7 @@ func TestQueueMaxLength(t *testing.T) {
 	})
 }
 
-// receiveAll returns the messages that are ready.
+// receiveAll receives up to ten ready messages from a queue and returns their bodies.
 func receiveAll(t *testing.T, s *lab.Script, queue string) (messages []string) {
 	t.Helper()
 	received, err := lab.Ask(s, mq.Receive{Queue: queue, Consumer: 1, Max: 10})

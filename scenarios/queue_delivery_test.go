@@ -12,7 +12,7 @@ import (
 	"quorumlab/sim"
 )
 
-// Messages arrive in the order in which they were published.
+// Messages are delivered in the order in which they were published.
 func TestQueueOrder(t *testing.T) {
 	broker.RunScript(t, func(t *testing.T, s *lab.Script) {
 		declare(t, s, mq.QueueOptions{})
@@ -22,7 +22,7 @@ func TestQueueOrder(t *testing.T) {
 	})
 }
 
-// A message goes to one consumer.
+// A message is delivered to only one consumer at a time.
 func TestQueueDeliversToOneConsumer(t *testing.T) {
 	broker.RunScript(t, func(t *testing.T, s *lab.Script) {
 		declare(t, s, mq.QueueOptions{})
@@ -33,7 +33,7 @@ func TestQueueDeliversToOneConsumer(t *testing.T) {
 	})
 }
 
-// A message is delivered again when its lease has ended.
+// A message is redelivered when its lease expires.
 func TestQueueLeaseEnds(t *testing.T) {
 	broker.RunScript(t, func(t *testing.T, s *lab.Script) {
 		declare(t, s, mq.QueueOptions{Lease: 100 * time.Millisecond})
@@ -46,7 +46,7 @@ func TestQueueLeaseEnds(t *testing.T) {
 	})
 }
 
-// An acknowledged message is not delivered again.
+// An acknowledged message is not redelivered.
 func TestQueueAcknowledge(t *testing.T) {
 	broker.RunScript(t, func(t *testing.T, s *lab.Script) {
 		declare(t, s, mq.QueueOptions{Lease: 100 * time.Millisecond})
@@ -59,7 +59,7 @@ func TestQueueAcknowledge(t *testing.T) {
 	})
 }
 
-// An acknowledgement after the lease is refused.
+// An acknowledgement is rejected if the lease has expired.
 func TestQueueLateAcknowledgement(t *testing.T) {
 	broker.RunScript(t, func(t *testing.T, s *lab.Script) {
 		declare(t, s, mq.QueueOptions{Lease: 100 * time.Millisecond})
@@ -71,7 +71,7 @@ func TestQueueLateAcknowledgement(t *testing.T) {
 	})
 }
 
-// A returned message is delivered again at once.
+// A returned message is redelivered immediately.
 func TestQueueReturn(t *testing.T) {
 	broker.RunScript(t, func(t *testing.T, s *lab.Script) {
 		declare(t, s, mq.QueueOptions{})
@@ -83,7 +83,7 @@ func TestQueueReturn(t *testing.T) {
 	})
 }
 
-// A message that is published twice under one number is stored once.
+// A message that is published twice with the same sequence number is stored only once.
 func TestQueueDeduplicates(t *testing.T) {
 	broker.RunScript(t, func(t *testing.T, s *lab.Script) {
 		declare(t, s, mq.QueueOptions{})
@@ -96,7 +96,7 @@ func TestQueueDeduplicates(t *testing.T) {
 	})
 }
 
-// Messages and leases survive the leader.
+// Messages and leases survive a leader crash.
 func TestQueueLeasesSurviveTheLeader(t *testing.T) {
 	broker.RunScript(t, func(t *testing.T, s *lab.Script) {
 		declare(t, s, mq.QueueOptions{Lease: time.Minute})
@@ -109,7 +109,7 @@ func TestQueueLeasesSurviveTheLeader(t *testing.T) {
 	})
 }
 
-// With at-most-once delivery, a message that is not acknowledged is lost.
+// With at-most-once delivery, a message is never redelivered, even if it was not acknowledged.
 func TestQueueAtMostOnce(t *testing.T) {
 	broker.RunScript(t, func(t *testing.T, s *lab.Script) {
 		declare(t, s, mq.QueueOptions{Contract: mq.AtMostOnce, Lease: 100 * time.Millisecond})
@@ -121,7 +121,7 @@ func TestQueueAtMostOnce(t *testing.T) {
 	})
 }
 
-// broker is a message queue on three servers.
+// broker is a scenario that runs the message queue on three servers.
 var broker = lab.Scenario{Servers: 3, Workload: lab.Messaging{HashEvery: 1}.Workload()}
 
 // declare declares the queue "work".
@@ -140,7 +140,7 @@ func publish(t *testing.T, s *lab.Script, queue string, messages ...string) {
 	}
 }
 
-// receive returns up to ten messages and their leases.
+// receive receives up to ten messages and returns their bodies and leases.
 func receive(t *testing.T, s *lab.Script, queue string, consumer mq.ConsumerID) (messages []string, leases []mq.Lease) {
 	t.Helper()
 	received, err := lab.Ask(s, mq.Receive{Queue: queue, Consumer: consumer, Max: 10})

@@ -20,11 +20,11 @@ var chargeHandlers = map[string]func(*lab.Job){
 	},
 	"acknowledge last": func(job *lab.Job) {
 		job.Effect("charge")
-		job.Work(100 * time.Millisecond) // a crash here repeats it
+		job.Work(100 * time.Millisecond) // a crash here causes a double charge
 		job.Acknowledge()
 	},
 	"idempotent": func(job *lab.Job) {
-		job.EffectOnce("charge", job.Text) // the bank remembers the key
+		job.EffectOnce("charge", job.Text) // the bank deduplicates by this key
 		job.Work(100 * time.Millisecond)
 		job.Acknowledge()
 	},
@@ -37,14 +37,14 @@ func shopWith(handler string) lab.Scenario {
 	)
 }
 
-// lab.Test crashes and pauses the consumer at each place of its handler.
+// lab.Test crashes and pauses the consumer at each crash point in its handler.
 func TestChargedOnce(t *testing.T) {
 	scenario := shopWith("idempotent")
 	scenario.Expect = []lab.Expectation{lab.ExactlyOnce("orders", "charge")}
 	lab.Test(t, scenario.WithSeeds(1))
 }
 
-// Faults at fixed times also tell the wrong handler from the right one.
+// A fixed fault schedule can also distinguish the buggy handler from the correct one.
 func TestPauseOutlastsTheLease(t *testing.T) {
 	shop := func(handler string) lab.Scenario {
 		scenario := lab.Queues{"orders": {Lease: time.Second}}.Scenario(
@@ -68,10 +68,13 @@ func TestPauseOutlastsTheLease(t *testing.T) {
 	lab.Test(t, shop("idempotent"))
 }
 
-// With r crashes a second, a handler survives a time t with the probability p = exp(-rt). So acknowledging
-// first loses 1-p of the charges. Acknowledging last needs 1/p attempts, and each of them charges the card.
+// With r crashes per second, a handler survives for a time t with probability p = exp(-rt).
+// Acknowledging first therefore loses a fraction 1-p of the charges. Acknowledging last takes 1/p
+// attempts on average, each of which charges the card.
 func TestThreeHandlers(t *testing.T) {
-	const work, answer = 0.1, 0.003 // seconds; the first handler also waits for the answer to its acknowledgement
+	// These times are in seconds. The first handler also waits for the response to its
+	// acknowledgement.
+	const work, answer = 0.1, 0.003
 	lost := comparison.Formula{Name: "1 − exp(−rt)", Measure: comparison.Losses, At: func(r float64) float64 { return 100 * (1 - math.Exp(-r*(work+answer))) }}
 	doubled := comparison.Formula{Name: "exp(rt) − 1", Measure: comparison.Duplicates, At: func(r float64) float64 { return 100 * (math.Exp(r*work) - 1) }}
 	handlers, rates := []string{"acknowledge first", "acknowledge last", "idempotent"}, []float64{1, 2, 4}
@@ -100,7 +103,8 @@ func TestThreeHandlers(t *testing.T) {
 	}
 }
 
-// crashConsumerAtRandom lets C2 run for exponential times, and restarts it after a millisecond.
+// crashConsumerAtRandom crashes C2 at exponentially distributed intervals, and restarts it 1 ms
+// after each crash.
 func crashConsumerAtRandom(s *lab.Scenario, perSecond float64) {
 	const duration = 20 * time.Second
 	s.Servers = 1

@@ -7,7 +7,7 @@ import (
 	"quorumlab/lab"
 )
 
-// A consumer that needs longer for one message keeps only that one.
+// Extending one message's lease does not affect the consumer's other leases.
 func TestQueueExtendsOneLease(t *testing.T) {
 	lab.Queues{"orders": {Lease: time.Second}}.RunScript(t, func(t *testing.T, cluster *lab.Script) {
 		orders := cluster.Queue("orders")
@@ -26,7 +26,7 @@ func TestQueueExtendsOneLease(t *testing.T) {
 	})
 }
 
-// Extend can also bring the end of a lease forward. That is how a consumer asks for another attempt in a second.
+// Extend can also shorten a lease, which lets a consumer schedule a retry after a delay.
 func TestQueueShortensALease(t *testing.T) {
 	lab.Queues{"orders": {Lease: time.Minute}}.RunScript(t, func(t *testing.T, cluster *lab.Script) {
 		orders := cluster.Queue("orders")

@@ -18,7 +18,8 @@ import (
 	"quorumlab/sim"
 )
 
-// These handlers have the mistakes that users of SQS, RabbitMQ, Sidekiq and Celery are known to make, and their cures.
+// This file contains handlers with mistakes that are common among users of SQS, RabbitMQ, Sidekiq
+// and Celery, along with correct versions.
 
 const tenth = 100 * time.Millisecond
 
@@ -29,7 +30,7 @@ func chargeOnce(job *lab.Job) {
 	job.Acknowledge()
 }
 
-// ordersWith returns a scenario of one queue, with a consumer that occurs several times.
+// ordersWith returns a scenario with a single queue and the given number of identical consumers.
 func ordersWith(options mq.QueueOptions, consumer lab.Consumer, consumers int, handler func(*lab.Job), expect lab.Expectation) lab.Scenario {
 	if options.Lease == 0 && options.Contract != mq.AtMostOnce {
 		options.Lease = time.Second

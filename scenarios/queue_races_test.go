@@ -16,7 +16,8 @@ var (
 	atMostOnce  = lab.AtMostOnce("orders", "charge")
 )
 
-// twoConsumers returns a short scenario in which both consumers of the orders have the same handler.
+// twoConsumers returns a short scenario in which two consumers process the orders queue with the
+// same handler.
 func twoConsumers(handler func(*lab.Job), expect ...lab.Expectation) lab.Scenario {
 	consumer := lab.Consumer{Queue: "orders"}.Handle(handler)
 	return briefly(lab.Queues{"orders": {Lease: time.Second}}.Scenario(lab.Producer{Queue: "orders", Rate: 3}, consumer, consumer), expect...)
@@ -30,8 +31,9 @@ func briefly(s lab.Scenario, expect ...lab.Expectation) lab.Scenario {
 	return s
 }
 
-// wantFailure runs the calling test in another process, where it calls lab.Test. That has to fail, and print some
-// texts. It returns the output.
+// wantFailure reruns the calling test in a child process, where it calls lab.Test on s. It checks
+// that the test fails and that the output contains each of the given strings, and returns the
+// output.
 func wantFailure(t *testing.T, s lab.Scenario, texts ...string) string {
 	t.Helper()
 	const variable = "FAILING_TEST"
@@ -56,7 +58,8 @@ func wantFailure(t *testing.T, s lab.Scenario, texts ...string) string {
 
 const onlyByPause = "The test passes with crashes. It fails only if a consumer pauses"
 
-// No crash makes this charge twice, because the mark comes first. But two consumers can both look before one marks.
+// A crash cannot cause a double charge here, because the handler records the order before it
+// charges. However, two consumers can both check the record before either of them writes it.
 func TestCheckThenAct(t *testing.T) {
 	t.Run("mistake", func(t *testing.T) {
 		wantFailure(t, twoConsumers(func(job *lab.Job) {
@@ -77,7 +80,8 @@ func TestCheckThenAct(t *testing.T) {
 	})
 }
 
-// takeLock takes a lock that is free, or has expired. Its value is the time at which it expires.
+// takeLock tries to acquire a lock that is free or has expired, and reports whether it succeeded.
+// The lock's value is its expiry time.
 func takeLock(job *lab.Job, key string, ttl time.Duration) bool {
 	held, now := job.Get(key), job.Now()
 	if expires, err := time.ParseDuration(held); err == nil && now < expires {
@@ -90,7 +94,7 @@ func TestLockOutlivesACrash(t *testing.T) {
 	lockedFor := func(ttl time.Duration) func(*lab.Job) {
 		return func(job *lab.Job) {
 			if !takeLock(job, job.Text, ttl) {
-				return // the message comes again
+				return // the message will be redelivered
 			}
 			job.EffectOnce("charge", job.Text)
 			job.Delete(job.Text)
@@ -107,7 +111,8 @@ func TestLockOutlivesACrash(t *testing.T) {
 	t.Run("cure", func(t *testing.T) { lab.Test(t, twoConsumers(lockedFor(2*time.Second), exactlyOnce)) })
 }
 
-// If the lease has ended, the acknowledgement fails, and the next attempt charges too.
+// If the lease has expired, the acknowledgement fails, so a handler that ignores the error charges
+// the card on both attempts.
 func TestChargeAfterAFailedAcknowledge(t *testing.T) {
 	t.Run("mistake", func(t *testing.T) {
 		wantFailure(t, twoConsumers(func(job *lab.Job) {

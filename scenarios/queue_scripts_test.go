@@ -1,6 +1,6 @@
 package scenarios_test
 
-// These scripts of the message queue are the examples of docs/reference/queue-scripts.md.
+// These tests are the examples in docs/reference/queue-scripts.md.
 
 import (
 	"testing"
@@ -17,7 +17,7 @@ func TestRedelivery(t *testing.T) {
 	cluster := lab.NewQueueScript(t, lab.Paxos, 3)
 	orders := cluster.Queue("orders")
 	orders.Publish("book")
-	orders.Receive() // and never acknowledge it
+	orders.Receive() // never acknowledged
 	cluster.Crash(sim.Leader)
 	cluster.Wait(time.Minute)
 	if got := orders.Receive().Text; got != "book" {
@@ -41,7 +41,7 @@ func TestRejectedOrder(t *testing.T) {
 func TestLateAcknowledgement(t *testing.T) {
 	queues := lab.Queues{"orders": {Lease: time.Second}}
 	queues.RunScript(t, func(t *testing.T, cluster *lab.Script) {
-		orders := cluster.Queue("orders") // "ordres" would fail
+		orders := cluster.Queue("orders") // an undeclared name would fail the test
 		orders.Publish("book")
 		book := orders.Receive()
 		cluster.Wait(2 * time.Second)
@@ -60,7 +60,7 @@ func TestGroupContinuesAtItsCommit(t *testing.T) {
 		first.Commit()
 		events.Append("alice", "paid")
 		require.Equal(t, []string{"paid"}, first.Poll())
-		first.Leave() // without a commit
+		first.Leave() // leave without committing
 		cluster.Crash(sim.Leader)
 		require.Equal(t, []string{"paid"}, events.Join("billing").Poll())
 	})

@@ -9,7 +9,8 @@ import (
 	"quorumlab/sim"
 )
 
-// twoStages has a consumer that passes each order on, and one that ships it.
+// twoStages returns a two-stage pipeline, in which one consumer forwards each order and a second
+// consumer ships it.
 func twoStages(passOn func(*lab.Job)) lab.Scenario {
 	ship := func(job *lab.Job) {
 		job.EffectOnce("ship", job.Text)
@@ -25,7 +26,7 @@ func twoStages(passOn func(*lab.Job)) lab.Scenario {
 	return scenario
 }
 
-// Between the two calls, the order is in neither queue.
+// Between Acknowledge and Publish, the order is in neither queue, so a crash there loses it.
 func TestLostBetweenStages(t *testing.T) {
 	scenario := twoStages(func(job *lab.Job) {
 		job.Acknowledge()
@@ -39,7 +40,8 @@ func TestLostBetweenStages(t *testing.T) {
 	}
 }
 
-// Now the order is in both queues for a moment. A crash there publishes it twice, so the second stage needs its key.
+// Publishing first briefly leaves the order in both queues. A crash at that point publishes it
+// twice, so the second stage needs an idempotency key.
 func TestPublishBeforeAcknowledging(t *testing.T) {
 	scenario := twoStages(func(job *lab.Job) {
 		job.Publish("parcels", job.Text)

@@ -11,9 +11,10 @@ import (
 	"quorumlab/sim"
 )
 
-// In these scenarios the queue keeps its promises, but the result may surprise its users.
+// In these scenarios, the queue meets its guarantees, but the results may still surprise its users.
 
-// A consumer is cut off before it can acknowledge, so the other one does the same work again.
+// A consumer is partitioned before it can acknowledge its messages, so the other consumer processes
+// them again.
 func TestQueueLostAcknowledgement(t *testing.T) {
 	queues := lab.Queues{"work": {Lease: 300 * time.Millisecond}}
 	s := queues.Scenario(
@@ -35,8 +36,8 @@ func TestQueueLostAcknowledgement(t *testing.T) {
 	lab.Test(t, s)
 }
 
-// A consumer is paused for longer than its lease. The queue refuses its acknowledgements, but the
-// work has been done twice.
+// A consumer is paused for longer than its lease. The queue rejects its late acknowledgements, but
+// the messages have still been processed twice.
 func TestQueueSlowConsumer(t *testing.T) {
 	queues := lab.Queues{"work": {Lease: 200 * time.Millisecond}}
 	s := queues.Scenario(
@@ -57,8 +58,8 @@ func TestQueueSlowConsumer(t *testing.T) {
 	lab.Test(t, s)
 }
 
-// With at-most-once delivery, the queue forgets a message when it sends it. So a consumer that crashes loses
-// messages, and the history is still linearizable.
+// With at-most-once delivery, the queue deletes a message as soon as it is sent. A consumer crash
+// therefore loses messages, even though the history is linearizable.
 func TestQueueUnknownReceive(t *testing.T) {
 	queues := lab.Queues{"work": {Contract: mq.AtMostOnce}}
 	s := queues.Scenario(
@@ -78,8 +79,8 @@ func TestQueueUnknownReceive(t *testing.T) {
 	lab.Test(t, s)
 }
 
-// A queue with one message is used as a lock. A paused holder does not notice that its lease has ended, so two
-// clients hold the lock.
+// A queue with a single message is used as a lock. A paused holder does not notice that its lease
+// has expired, so two clients hold the lock at the same time.
 func TestQueueAsMutex(t *testing.T) {
 	options := mq.QueueOptions{Lease: 150 * time.Millisecond, DeliveryLimit: mq.NoDeliveryLimit}
 	holder := lab.Receiver{Queue: "lock", Return: 1, ConstantWork: true}

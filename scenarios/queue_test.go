@@ -10,7 +10,8 @@ import (
 	"quorumlab/sim"
 )
 
-// Two producers and two consumers, without faults. No lease ends, so every message is delivered once.
+// Two producers and two consumers run without faults. No lease expires, so every message is
+// delivered exactly once.
 func TestQueueSteady(t *testing.T) {
 	queues := lab.Queues{"work": {Lease: time.Second}}
 	s := queues.Scenario(
@@ -32,7 +33,8 @@ func TestQueueSteady(t *testing.T) {
 	lab.Test(t, s)
 }
 
-// Consumers crash before they acknowledge. When the leases end, their messages are delivered again.
+// Consumers crash before acknowledging their messages, which are redelivered when the leases
+// expire.
 func TestQueueConsumerCrash(t *testing.T) {
 	queues := lab.Queues{"work": {Lease: 500 * time.Millisecond}}
 	s := queues.Scenario(
@@ -54,7 +56,8 @@ func TestQueueConsumerCrash(t *testing.T) {
 	lab.Test(t, s)
 }
 
-// The leader crashes, and the next one is cut off. A majority has stored each confirmed message, so none is lost.
+// The leader crashes, and its successor is later isolated. No confirmed message is lost, because
+// each is stored on a majority.
 func TestQueueFailover(t *testing.T) {
 	queues := lab.Queues{"work": {Lease: 500 * time.Millisecond}}
 	s := queues.Scenario(

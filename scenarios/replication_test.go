@@ -23,7 +23,7 @@ func TestSameCommandsInSameOrder(t *testing.T) {
 	})
 }
 
-// A minority commits nothing.
+// A minority of the servers cannot commit a write.
 func TestMinorityCommitsNothing(t *testing.T) {
 	lab.Scenario{Servers: 5}.RunScript(t, func(t *testing.T, s *lab.Script) {
 		s.Put("x", "1")
@@ -34,7 +34,7 @@ func TestMinorityCommitsNothing(t *testing.T) {
 	})
 }
 
-// Logs that differ become equal.
+// Logs that diverge during a partition converge after it heals.
 func TestDivergentLogsBecomeEqual(t *testing.T) {
 	lab.Scenario{Servers: 5}.RunScript(t, func(t *testing.T, s *lab.Script) {
 		old := s.WaitForLeader()
@@ -47,7 +47,7 @@ func TestDivergentLogsBecomeEqual(t *testing.T) {
 	})
 }
 
-// A long log of uncommitted entries is replaced.
+// A new leader overwrites a long run of uncommitted entries on the old leader.
 func TestUncommittedEntriesAreReplaced(t *testing.T) {
 	lab.Scenario{Servers: 5}.RunScript(t, func(t *testing.T, s *lab.Script) {
 		old := s.WaitForLeader()
@@ -63,29 +63,30 @@ func TestUncommittedEntriesAreReplaced(t *testing.T) {
 	})
 }
 
-// Two leaders write different entries at the same index, as in Figure 8 of the Raft paper. At most one
-// of them is applied. The command "quorumlab story figure-8" shows the paper's exact sequence.
+// Two leaders write different entries at the same index, as in Figure 8 of the Raft paper. At most
+// one of the entries is applied. Run "quorumlab story figure-8" to see the exact sequence from the
+// paper.
 func TestFigure8(t *testing.T) {
 	lab.Scenario{Servers: 5}.RunScript(t, func(t *testing.T, s *lab.Script) {
 		first := s.WaitForLeader()
 		near := s.Followers()[0]
 		s.Partition(sim.Machines(first, near), sim.All)
-		s.Client(first).Start(rsm.Put("x", "first")) // on two servers
-		second := s.WaitForLeader(first)             // of the three others
+		s.Client(first).Start(rsm.Put("x", "first")) // reaches two servers
+		second := s.WaitForLeader(first)             // elected by the other three
 		s.Cut(sim.Machine(second))
-		s.Client(second).Start(rsm.Put("x", "second")) // on one
+		s.Client(second).Start(rsm.Put("x", "second")) // reaches only one server
 		s.Wait(10 * time.Millisecond)
 		s.Crash(sim.Machine(second))
 		s.Reconnect(sim.Machines(first, near))
-		s.Wait(time.Second) // a third leader copies what it has to the others
+		s.Wait(time.Second) // let a third leader replicate its log
 		s.Crash(sim.Leader)
 		s.Heal()
-		s.WaitForSameState() // and no server has applied anything else in between
+		s.WaitForSameState() // applying a conflicting entry would also fail the test
 		assert.NotEqual(t, "x=second", s.State(second))
 	})
 }
 
-// A follower that crashed catches up.
+// A follower catches up after it restarts.
 func TestFollowerCatchesUp(t *testing.T) {
 	lab.Scenario{Servers: 3}.RunScript(t, func(t *testing.T, s *lab.Script) {
 		s.Put("x", "1")
@@ -98,7 +99,7 @@ func TestFollowerCatchesUp(t *testing.T) {
 	})
 }
 
-// A follower that is far behind gets a snapshot.
+// A follower that has fallen far behind catches up from a snapshot.
 func TestFollowerGetsASnapshot(t *testing.T) {
 	lab.Scenario{Servers: 3, Settings: lab.Settings{SnapshotEvery: 10}}.RunScript(t, func(t *testing.T, s *lab.Script) {
 		s.Put("x", "1")

@@ -8,41 +8,42 @@ import (
 	"quorumlab/lab"
 )
 
-// In a swarm, the seed chooses the cluster, the clients and the mix of faults. More seeds try more:
+// In a swarm test, the seed determines the cluster, the clients and the mix of faults. To cover
+// more combinations, run more seeds:
 //
 //	go test ./scenarios -run TestSwarm -seeds 1000
 
-// Every kind of fault, on a key-value store or a counter.
+// TestSwarm injects all kinds of faults into a key-value store or a counter.
 func TestSwarm(t *testing.T) {
 	swarm(t, "swarm", 4, lab.Raft, lab.Paxos)
 }
 
-// Every kind of fault, on random queues, logs and exchanges.
+// TestQueueSwarm injects all kinds of faults into randomly configured queues, logs and exchanges.
 func TestQueueSwarm(t *testing.T) {
 	swarm(t, "queue-swarm", 4, lab.Raft, lab.Paxos)
 }
 
-// A log with in-sync replicas, as in Kafka, with random settings.
+// TestInSyncSwarm tests a Kafka-style log with in-sync replicas under random settings.
 func TestInSyncSwarm(t *testing.T) {
 	swarm(t, "insync-swarm", 4, lab.InSync)
 }
 
-// MQTT's three qualities of service.
+// TestMQTTSwarm tests MQTT's three QoS levels.
 func TestMQTTSwarm(t *testing.T) {
 	swarm(t, "mqtt-swarm", 4, lab.MQTT)
 }
 
-// Several proposers compete for one value, in single-decree Paxos.
+// TestDuels has multiple proposers compete to choose a value in single-decree Paxos.
 func TestDuels(t *testing.T) {
 	swarm(t, "duels", 50, lab.Synod)
 }
 
-// Raft and Multi-Paxos choose one value too, if that is all they are asked for.
+// TestDuelsOnALog checks that Raft and Multi-Paxos can also be used to choose a single value.
 func TestDuelsOnALog(t *testing.T) {
 	swarm(t, "duels", 1, lab.Raft, lab.Paxos)
 }
 
-// swarm runs a built-in scenario.
+// swarm runs the named built-in scenario on the given protocols.
 func swarm(t *testing.T, name string, seeds int, protocols ...lab.Protocol) {
 	s, err := lab.ByName(name)
 	require.NoError(t, err)

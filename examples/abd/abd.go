@@ -10,28 +10,28 @@ import (
 	"quorumlab/rsm"
 )
 
-// askAgain is the time after which a server repeats a message to those that have not
-// answered.
+// retryInterval is how often a server retransmits a request to the servers that have not responded.
 const retryInterval = 50 * time.Millisecond
 
 const retryTimer node.Timer = 0
 
-// present is the name of a file that shows that the server has run before.
+// startedFile is the name of a marker file that indicates that the server has run before.
 const startedFile = "present"
 
-// tag orders the versions of the value.
+// tag is a logical timestamp that totally orders the register's versions.
 type tag struct {
 	number uint64
-	by     node.ID // breaks the tie if two servers chose the same number
+	by     node.ID // breaks ties between servers that choose the same number
 }
 
-// version is a value with its tag. Before the first write, it is the zero value.
+// version is a register value together with its tag. The zero value represents a register that has
+// never been written.
 type version struct {
 	tag   tag
 	value string
 }
 
-// The messages of the two phases of each operation.
+// Each operation has a query phase and a store phase, which use these messages.
 type (
 	query      struct{ operation uint64 }
 	queryReply struct {
@@ -50,8 +50,8 @@ type operation struct {
 	number  uint64
 	from    node.ID
 	request rsm.Request
-	storing bool    // whether it is in the second phase
-	newest  version // the newest version heard of, which the second phase stores
+	storing bool    // whether the operation has reached the store phase
+	newest  version // newest version seen, which the store phase writes
 	heard   []node.ID
 }
 
@@ -63,26 +63,26 @@ type Server struct {
 
 	joined      bool
 	held        version
-	numbered    uint64 // number of operations so far
-	tagged      uint64 // the highest number in a tag that this server has used
+	numbered    uint64 // number of operations started so far
+	tagged      uint64 // highest tag number that this server has used
 	operations  []*operation
-	lastReplies map[rsm.ClientID]rsm.Reply // the reply to the last write of each client
+	lastReplies map[rsm.ClientID]rsm.Reply // response to each client's latest write
 }
 
-// New returns a server.
+// New returns a replica for a register that is shared by the given servers.
 func New(env node.Env, servers []node.ID) *Server {
 	return &Server{env: env, servers: servers, lastReplies: make(map[rsm.ClientID]rsm.Reply)}
 }
 
-// NewHasty returns a server that doesn't write back what it has read.
+// NewHasty returns a deliberately broken replica that skips the write-back phase of reads.
 func NewHasty(env node.Env, servers []node.ID) *Server {
 	s := New(env, servers)
 	s.skipWriteBack = true
 	return s
 }
 
-// Start implements node.Handler. A server takes part only until its first crash. So it
-// first makes a file durable that shows that it has run.
+// Start implements node.Handler. A server may participate only until its first crash, so it syncs a
+// marker file before it joins, and stays inactive if the file already exists.
 func (s *Server) Start() {
 	disk := s.env.Disk()
 	if _, err := disk.Read(startedFile); err == nil {
@@ -105,7 +105,7 @@ func (s *Server) Synced(_ node.Sync, err error) {
 	s.env.SetTimer(retryTimer, retryInterval)
 }
 
-// Timeout implements node.Handler. It repeats messages that may have been lost.
+// Timeout implements node.Handler by retransmitting the messages for all pending operations.
 func (s *Server) Timeout(node.Timer) {
 	for _, o := range s.operations {
 		s.sendPhase(o)
@@ -140,7 +140,7 @@ func (s *Server) Receive(from node.ID, m node.Message) {
 	}
 }
 
-// serve starts a client's operation, unless it is a copy of an earlier request.
+// serve starts an operation for a client request, unless the request is a duplicate.
 func (s *Server) serve(from node.ID, r rsm.Request) {
 	if _, writes := written(r.Command); writes {
 		if writer := s.writer(r.Client); writer != s.env.ID() {
@@ -171,7 +171,8 @@ func (s *Server) writer(client rsm.ClientID) node.ID {
 	return s.servers[uint64(client)%uint64(len(s.servers))]
 }
 
-// ask sends the message of the current phase to all servers that have not answered it.
+// sendPhase sends the request for the operation's current phase to every server that has not yet
+// responded.
 func (s *Server) sendPhase(o *operation) {
 	for _, id := range s.servers {
 		switch {
@@ -184,7 +185,7 @@ func (s *Server) sendPhase(o *operation) {
 	}
 }
 
-// majority counts an answer and reports whether a majority has answered.
+// majority records a response and reports whether a majority of the servers has now responded.
 func (s *Server) majority(o *operation, from node.ID) bool {
 	if !slices.Contains(o.heard, from) {
 		o.heard = append(o.heard, from)
@@ -192,8 +193,8 @@ func (s *Server) majority(o *operation, from node.ID) bool {
 	return len(o.heard) > len(s.servers)/2
 }
 
-// second starts the second phase. A write stores its value with a higher tag than any
-// that a majority has reported. A read writes back the newest version.
+// startSecondPhase starts the store phase. A write stores its value with a higher tag than any
+// reported in the query phase. A read writes back the newest version that it saw.
 func (s *Server) startSecondPhase(o *operation) {
 	if value, writes := written(o.request.Command); writes {
 		s.tagged = max(s.tagged, o.newest.tag.number) + 1
@@ -206,7 +207,7 @@ func (s *Server) startSecondPhase(o *operation) {
 	s.sendPhase(o)
 }
 
-// finish answers the client.
+// finish responds to the client and removes the operation.
 func (s *Server) finish(o *operation) {
 	reply := rsm.Reply{Client: o.request.Client, Sequence: o.request.Sequence}
 	if _, writes := written(o.request.Command); writes {
@@ -234,7 +235,7 @@ func newer(a, b version) version {
 	return a
 }
 
-// String shows the server's state in a failure's report.
+// String describes the server's state for failure reports.
 func (s *Server) String() string {
 	if !s.joined {
 		return "takes no part after a crash"

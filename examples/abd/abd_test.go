@@ -21,15 +21,15 @@ var servers = []node.ID{1, 2, 3}
 func right(env node.Env) node.Handler { return abd.New(env, servers) }
 func hasty(env node.Env) node.Handler { return abd.NewHasty(env, servers) }
 
-// workload reads and writes the register with equal probability. The model doesn't know
-// the commands: it gets the same operations in the checker's own form.
+// workload issues reads and writes with equal probability. The checker cannot decode the register's
+// commands, so each invocation also provides the equivalent model input.
 var workload = lab.Workload{
 	Name:  "abd",
 	Model: linearizability.Register(),
 	Client: func() lab.Operations {
 		return func(r *rand.Rand, number int) lab.Invocation {
 			if r.IntN(2) == 0 {
-				value := fmt.Sprintf("v%d", number) // every written value is different
+				value := fmt.Sprintf("v%d", number) // each written value is unique
 				return lab.Invocation{
 					Input: linearizability.Write{Value: value}, Command: abd.Write(value),
 					Output: func([]byte) (any, error) { return nil, nil },
@@ -48,8 +48,8 @@ var workload = lab.Workload{
 	},
 }
 
-// TestSafety: answers are correct whatever fails. Service need not come back, because a server
-// that has crashed stays out, and its clients can't write any more.
+// TestSafety checks that responses are correct under any fault. It does not check liveness, because
+// a crashed server never rejoins, and its clients can then no longer write.
 func TestSafety(t *testing.T) {
 	lab.Test(t, lab.Scenario{
 		Servers: 3, Server: right, Workload: workload,
@@ -57,17 +57,18 @@ func TestSafety(t *testing.T) {
 	}.WithSeeds(seeds(3, 30)))
 }
 
-// TestLiveness: as long as no server crashes, service comes back when the faults are over.
+// TestLiveness checks that the service recovers after the faults end, provided that no server
+// crashes.
 func TestLiveness(t *testing.T) {
 	lab.Test(t, lab.Scenario{
 		Servers: 3, Server: right, Workload: workload,
 		Guarantees: lab.Guarantees{NoLeader: true, NoDisk: true, MaxDown: lab.NoServer},
-		Set:        map[string]string{"openRate": "0"}, // too many operations at once delay each other for ever
+		Set:        map[string]string{"openRate": "0"}, // an open-loop load would overwhelm the servers
 	}.WithSeeds(seeds(3, 30)))
 }
 
-// slow is a network without faults on which some messages are late. Clients use any
-// server.
+// slow returns a fault-free scenario in which 10% of the messages have long delays, and clients may
+// contact any server.
 func slow(server node.Factory) lab.Scenario {
 	client := lab.Load{Sessions: 1, Think: 5 * time.Millisecond}
 	return lab.Scenario{
@@ -87,8 +88,8 @@ func TestSlowNetwork(t *testing.T) {
 	lab.Test(t, slow(right))
 }
 
-// TestReadsMustWriteBack: without the write-back, a few seeds on this network are
-// enough to see a reader get an older value than the reader before it.
+// TestReadsMustWriteBack checks that the write-back phase is necessary. Without it, a few seeds are
+// enough to find a read that returns an older value than a previous read.
 func TestReadsMustWriteBack(t *testing.T) {
 	onlySlow(t)
 	p := lab.Protocol{

@@ -6,13 +6,13 @@ import (
 	"testing"
 
 	"quorumlab/lab"
-	_ "quorumlab/report" // with -artifacts, failures get a page
+	_ "quorumlab/report" // enables HTML failure reports with -artifacts
 )
 
-// TestHasty fails: one reader gets a value, and the next one gets an older value.
+// TestHasty is expected to fail, because a read returns an older value than a previous read.
 func TestHasty(t *testing.T) { lab.Test(t, slow(hasty)) }
 
-// TestHastyInFewSteps shows the same in a few steps.
+// TestHastyInFewSteps uses the model checker to find a short schedule that exposes the same bug.
 func TestHastyInFewSteps(t *testing.T) {
 	lab.Explore(t, lab.Scenario{Server: hasty, Workload: workload, Guarantees: lab.Guarantees{NoLeader: true, SafetyOnly: true}})
 }

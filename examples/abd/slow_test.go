@@ -5,7 +5,7 @@ import (
 	"testing"
 )
 
-// runsSlowTests reports whether the tests may take longer.
+// runsSlowTests reports whether slow tests are enabled.
 func runsSlowTests() bool { return os.Getenv("QUORUMLAB_SLOW") != "" }
 
 func onlySlow(t *testing.T) {

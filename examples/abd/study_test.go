@@ -8,7 +8,8 @@ import (
 	"quorumlab/scenarios/comparison"
 )
 
-// TestWhy: each operation has two phases, so it waits for six messages in a row, and for nothing else.
+// TestWhy checks the latency breakdown. Each operation has two phases, so its latency consists
+// entirely of six sequential message delays.
 func TestWhy(t *testing.T) {
 	onlySlow(t)
 	s, err := lab.Scenario{Servers: 3, Server: right, Workload: workload, Guarantees: lab.Guarantees{NoLeader: true}}.With("clients=1", "duration=3s")

@@ -1,4 +1,4 @@
-// Package buntdb tests BuntDB, an embedded database, in a small web server that keeps documents.
+// Package buntdb tests the BuntDB embedded database by wrapping it in a small HTTP document store.
 package buntdb
 
 import (
@@ -11,7 +11,7 @@ import (
 	"quorumlab/programs"
 )
 
-// Main runs the server. The database syncs each change before the answer.
+// Main runs the server. The database syncs each write before the server responds.
 func Main(m *programs.Machine) error {
 	db, err := buntdb.Open("documents.db")
 	if err != nil {

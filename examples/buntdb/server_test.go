@@ -39,7 +39,7 @@ func client(*programs.Machine) func(programs.Operation) (any, error) {
 	}
 }
 
-// read returns the document of an answer. It is empty if there is none.
+// read returns the document in an HTTP response, or "" if the document does not exist.
 func read(r *http.Response, err error) (string, error) {
 	if err != nil {
 		return "", err

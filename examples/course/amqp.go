@@ -7,7 +7,7 @@ import (
 	amqp "github.com/rabbitmq/amqp091-go"
 )
 
-// withQueue connects to a server, declares the queue, and runs a producer or a consumer.
+// withQueue connects to the broker, declares the queue, and calls run with the channel.
 func withQueue(url string, run func(*amqp.Channel) error) error {
 	connection, err := amqp.Dial(url)
 	if err != nil {
@@ -18,7 +18,7 @@ func withQueue(url string, run func(*amqp.Channel) error) error {
 	if err != nil {
 		return err
 	}
-	// The first true makes the queue durable.
+	// The argument true makes the queue durable.
 	_, err = channel.QueueDeclare("orders", true, false, false, false, nil)
 	if err != nil {
 		return err
@@ -26,9 +26,9 @@ func withQueue(url string, run func(*amqp.Channel) error) error {
 	return run(channel)
 }
 
-// produce publishes each order, and waits for its confirmation.
+// produce publishes each order and waits for the broker to confirm it.
 func produce(channel *amqp.Channel) error {
-	err := channel.Confirm(false) // asks for confirmations
+	err := channel.Confirm(false) // enable publisher confirms
 	if err != nil {
 		return err
 	}
@@ -37,7 +37,7 @@ func produce(channel *amqp.Channel) error {
 			Body:         []byte(order),
 			DeliveryMode: amqp.Persistent,
 		}
-		// The exchange "" routes to the queue that the key names.
+		// The default exchange, "", routes by queue name.
 		confirmation, err := channel.PublishWithDeferredConfirm(
 			"", "orders", false, false, message)
 		if err != nil {
@@ -51,13 +51,13 @@ func produce(channel *amqp.Channel) error {
 	return nil
 }
 
-// consume serves orders until its connection ends.
+// consume processes orders until the connection closes.
 func consume(channel *amqp.Channel) error {
-	err := channel.Qos(1, 0, false) // holds one message at a time
+	err := channel.Qos(1, 0, false) // prefetch one message at a time
 	if err != nil {
 		return err
 	}
-	// The first false turns off automatic acknowledgements.
+	// The first false disables automatic acknowledgements.
 	deliveries, err := channel.Consume(
 		"orders", "", false, false, false, false, nil)
 	if err != nil {
@@ -65,7 +65,7 @@ func consume(channel *amqp.Channel) error {
 	}
 	for delivery := range deliveries {
 		fmt.Println("served", string(delivery.Body))
-		err := delivery.Ack(false) // only after the work
+		err := delivery.Ack(false) // acknowledge after processing
 		if err != nil {
 			return err
 		}

@@ -4,13 +4,13 @@ import "fmt"
 
 var orders = []string{"coffee", "tea", "cake"}
 
-// runChannel connects a producer and a consumer in one process.
+// runChannel connects a producer to a consumer with a Go channel.
 func runChannel() {
-	queue := make(chan string, 2) // has room for two messages
+	queue := make(chan string, 2) // buffers two messages
 
 	go func() { // the producer
 		for _, order := range orders {
-			queue <- order // waits while the queue is full
+			queue <- order // blocks while the queue is full
 		}
 		close(queue)
 	}()

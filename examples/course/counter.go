@@ -11,10 +11,10 @@ import (
 	"quorumlab/sim"
 )
 
-// counter is a state machine. Each server has its own.
+// counter is a state machine. Each server has its own copy.
 type counter struct{ value int }
 
-// Apply gets each committed command, in the order of the log.
+// Apply is called for each committed command, in log order.
 func (c *counter) Apply(command []byte) []byte {
 	amount, err := strconv.Atoi(string(command))
 	if err != nil {
@@ -24,10 +24,10 @@ func (c *counter) Apply(command []byte) []byte {
 	return c.Snapshot()
 }
 
-// Read answers a request that changes nothing.
+// Read handles a read-only request.
 func (c *counter) Read([]byte) []byte { return c.Snapshot() }
 
-// Snapshot returns the whole state, which can replace the log.
+// Snapshot encodes the state, so that the log can be compacted.
 func (c *counter) Snapshot() []byte {
 	return []byte(strconv.Itoa(c.value))
 }
@@ -41,7 +41,7 @@ func (c *counter) Restore(snapshot []byte) error {
 	return err
 }
 
-// runCounter replicates a counter on three simulated servers, and crashes their leader.
+// runCounter replicates a counter on three simulated servers and crashes the leader.
 func runCounter() error {
 	network := sim.Network{Latency: sim.Constant(5 * time.Millisecond)}
 	world := sim.New(sim.Config{Seed: 1, Network: network})
@@ -50,7 +50,7 @@ func runCounter() error {
 	counters := make(map[node.ID]*counter)
 	for range config.Servers {
 		world.AddServer(func(env node.Env) node.Handler {
-			counters[env.ID()] = new(counter) // also after a crash
+			counters[env.ID()] = new(counter) // runs on every boot
 			return raft.New(env, config, counters[env.ID()])
 		})
 	}
@@ -75,12 +75,12 @@ func runCounter() error {
 	return err
 }
 
-// client sends one command a second. An rsm.Client finds the leader, and repeats each request until it
-// is answered.
+// client sends one command per second. It uses an rsm.Client to find the leader and to retry each
+// request until it receives a response.
 type client struct {
 	env      node.Env
 	session  rsm.Client
-	commands []string // that are not yet answered
+	commands []string // commands that have not yet completed
 }
 
 const timer node.Timer = 0

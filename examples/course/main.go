@@ -1,4 +1,4 @@
-// Command course has the programs of the lesson docs/course/q5-real-code.md:
+// Command course contains the example programs for the lesson in docs/course/q5-real-code.md:
 //
 //	go run ./examples/course counter
 //	go run ./examples/course channel

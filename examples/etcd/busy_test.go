@@ -11,8 +11,8 @@ import (
 	"quorumlab/sim"
 )
 
-// TestBusy has busy clients and a single member with a hard disk, whose power fails. Before version
-// 3.5.5, such a member confirms writes before they are durable.
+// TestBusy cuts the power to a single-member cluster with a slow disk and busy clients. It fails
+// with etcd versions before 3.5.5, which acknowledge writes before they are durable.
 func TestBusy(t *testing.T) {
 	busy := lab.Load{Sessions: 1, Think: 10 * time.Millisecond}
 	programs.Test(t, programs.Cluster{

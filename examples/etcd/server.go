@@ -1,4 +1,4 @@
-// Package etcd tests etcd with its own client, unmodified.
+// Package etcd tests an unmodified etcd server with the official client.
 package etcd
 
 import (
@@ -13,20 +13,20 @@ import (
 	"quorumlab/programs"
 )
 
-// Ports of each member.
+// The ports that each member listens on.
 const (
 	clientPort = 2379
 	peerPort   = 2380
 )
 
-// Main runs a member.
+// Main runs one etcd member.
 func Main(m *programs.Machine) error {
 	var members []string
 	for i := range m.Servers() {
 		members = append(members, fmt.Sprintf("S%d=http://%s", i+1, m.Endpoint(i+1, peerPort)))
 	}
 	forClients, forPeers := "http://"+m.Endpoint(m.Number(), clientPort), "http://"+m.Endpoint(m.Number(), peerPort)
-	settings, err := json.Marshal(map[string]string{ // a file has the same names in all versions
+	settings, err := json.Marshal(map[string]string{ // config file keys are the same in all etcd versions
 		"name": m.Name(), "data-dir": filepath.Join(m.Folder(), "data"), "log-level": "error",
 		"listen-client-urls": forClients, "advertise-client-urls": forClients,
 		"listen-peer-urls": forPeers, "initial-advertise-peer-urls": forPeers,

@@ -16,8 +16,8 @@ func TestStore(t *testing.T) {
 	programs.Test(t, programs.Cluster{Main: Main, Client: store})
 }
 
-// TestSingle has a cluster with one member, whose power fails. It leaves out crashes during the first
-// start, which etcd doesn't survive, see TestFirstStart.
+// TestSingle cuts the power to a single-member cluster. It avoids crashes during the first start,
+// which etcd does not survive; see TestFirstStart.
 func TestSingle(t *testing.T) {
 	programs.Test(t, programs.Cluster{Servers: 1, Main: Main, Client: store, Faults: programs.Crashes})
 }

@@ -16,28 +16,28 @@ import (
 	"quorumlab/sim"
 )
 
-// BenchmarkCommands lets package raft and etcd's commit commands of 16 bytes. They take turns, with
-// the same simulator and client. It reports commands per CPU second in the best turn of each, their
-// ratio, and allocations and messages per command. The CPU time includes protocol, simulator, client
-// and garbage collection. Servers that only send the necessary messages and apply the commands also
-// take turns. They show how high the ratio could be with any protocol instead of package raft.
+// BenchmarkCommands compares the throughput of package raft and etcd-io/raft for 16-byte commands.
+// The implementations run in alternating rounds, with the same simulator and client. The benchmark
+// reports each implementation's best rate in commands per CPU second, the ratio of the two rates,
+// and the allocations and messages per command. CPU time includes the protocol, the simulator, the
+// client and garbage collection. A baseline server, which only sends the essential messages and
+// applies the commands, gives an upper bound on the ratio that any protocol could achieve.
 //
-// There is no disk: what is written goes nowhere, and a sync ends at once. Requests
-// come in five ways:
+// Disk writes are discarded, and syncs complete immediately. There are five request patterns:
 //
-//   - apart: one after the other;
-//   - singly: all that are outstanding at the same instant, but each is sent to the
-//     followers by itself;
-//   - raw-node: likewise, and etcd's RawNode is used as its own examples do, without
-//     AsyncStorageWrites and without any log to write: see RawNode;
-//   - together: as singly, and those of an instant are sent as one;
-//   - as-made: likewise, and each protocol does what it does by itself. Package raft
-//     batches and has commit notices wait for the next message. A RawNode sends every
-//     proposal by itself.
+//   - apart: requests arrive at evenly spaced times.
+//   - singly: all outstanding requests arrive at the same time, but each is replicated in a
+//     separate message.
+//   - raw-node: like singly, but etcd's RawNode is used as in its own examples, without
+//     AsyncStorageWrites or a write-ahead log; see RawNode.
+//   - together: like singly, but simultaneous requests are batched into one message.
+//   - as-made: each implementation uses its default behaviour. Package raft batches requests and
+//     piggybacks the commit index on the next message, whereas etcd's RawNode sends each proposal
+//     separately.
 //
-// In the first four both protocols tell their followers at once what is committed,
-// as etcd's always does, and send the same messages, but that etcd's followers answer
-// that notice.
+// In the first four patterns, both implementations notify followers of commits immediately, as etcd
+// always does. They then send the same messages, except that etcd's followers respond to the
+// notification.
 //
 //	go test -run '^$' -bench Commands
 //	go test -run '^$' -bench Commands -modfile v36.mod -tags v36
@@ -69,10 +69,10 @@ func compare(b *testing.B, replicas, outstanding int, requests string) {
 	baseline.report(b, "least")
 	b.ReportMetric(ours.best/etcds.best, "ratio")
 	b.ReportMetric(baseline.best/etcds.best, "highest-ratio")
-	b.ReportMetric(0, "ns/op") // an iteration is a turn of each
+	b.ReportMetric(0, "ns/op") // suppress ns/op, which mixes all the implementations
 }
 
-// ourRaft returns package raft as a protocol.
+// ourRaft returns Quorumlab's Raft with the given batching and eager commit options.
 func ourRaft(batching, eager bool) scenarios.Protocol {
 	p := scenarios.Raft
 	p.Server = func(servers []node.ID, machine func() rsm.StateMachine, _ scenarios.Settings) node.Factory {
@@ -96,8 +96,9 @@ func etcdRaft(batching, rawNode bool) scenarios.Protocol {
 	return p
 }
 
-// noProtocol returns servers that do only what every protocol must. Server 1 passes the requests
-// on, together or singly, and answers when a majority has them.
+// noProtocol returns a baseline that does the minimum work required of any replication protocol.
+// Server 1 forwards the requests, batched if together is set, and responds once a majority has
+// received them.
 func noProtocol(together bool) scenarios.Protocol {
 	return scenarios.Protocol{
 		Name: "none",
@@ -114,8 +115,8 @@ type minimalServer struct {
 	together bool
 	servers  []node.ID
 	executor *rsm.Executor
-	batch    []rsm.Request   // not yet passed on
-	sent     [][]rsm.Request // not yet answered
+	batch    []rsm.Request   // requests not yet forwarded
+	sent     [][]rsm.Request // batches waiting for a majority
 }
 
 type received struct{}
@@ -139,7 +140,7 @@ func (s *minimalServer) Receive(from node.ID, m node.Message) {
 	case []rsm.Request:
 		s.apply(m)
 		s.env.Send(from, received{})
-	case received: // answers arrive in the order of the servers, and this one completes a majority
+	case received: // responses arrive in server order, so we know which completes a majority
 		if int(from) == len(s.servers)/2+1 {
 			s.apply(s.sent[0])
 			s.sent = s.sent[1:]
@@ -161,20 +162,20 @@ func (s *minimalServer) apply(requests []rsm.Request) {
 	}
 }
 
-// oneWay is the time that a message takes.
+// oneWay is the one-way network latency.
 const oneWay = time.Millisecond
 
-// turnLength is the approximate length of a turn. The system counts CPU time in steps
-// of some milliseconds.
+// turnLength is the approximate duration of one measurement round. It must be long, because the
+// operating system measures CPU time with a granularity of several milliseconds.
 const turnLength = 300 * time.Millisecond
 
-// cluster is a cluster with its measurements. Its client keeps a number of commands outstanding.
+// cluster is a simulated cluster under constant client load, together with its benchmark results.
 type cluster struct {
 	world    *sim.World
 	client   *loader
-	perTurn  int     // commands
-	best     float64 // commands per second of CPU, in the best turn
-	allocs   float64 // per command, in the last
+	perTurn  int     // commands per round
+	best     float64 // commands per CPU second in the best round
+	allocs   float64 // allocations per command in the last round
 	messages float64
 }
 
@@ -193,7 +194,7 @@ func newCluster(p scenarios.Protocol, replicas, outstanding int, apart bool) *cl
 	}
 	c := &cluster{world: w, client: &loader{leader: w.Leader(), outstanding: outstanding, command: command()}}
 	if apart {
-		c.client.apart = 4 * oneWay / time.Duration(outstanding) // an answer takes four ways
+		c.client.apart = 4 * oneWay / time.Duration(outstanding) // each request takes four message delays
 	}
 	w.AddClient(func(env node.Env) node.Handler { c.client.env = env; return c.client })
 	c.commit(1000)
@@ -203,14 +204,14 @@ func newCluster(p scenarios.Protocol, replicas, outstanding int, apart bool) *cl
 	return c
 }
 
-// command returns a command of 16 bytes.
+// command returns a 16-byte command.
 func command() []byte {
 	const size = 16
 	c := rsm.Put("key", "")
 	return rsm.Put("key", strings.Repeat("v", size-len(c)))
 }
 
-// commit runs the world until the given number of further commands is answered.
+// commit runs the simulation until the given number of additional commands have completed.
 func (c *cluster) commit(commands int) {
 	for goal := c.client.completed + commands; c.client.completed < goal; {
 		if !c.world.Step() {
@@ -219,7 +220,7 @@ func (c *cluster) commit(commands int) {
 	}
 }
 
-// turn commits commands and measures the cost.
+// turn runs one round of the benchmark and updates the results.
 func (c *cluster) turn() {
 	runtime.GC()
 	sent, allocs, cpu := c.world.Stats().MessagesSent, allocations(), cpuTime()
@@ -242,12 +243,12 @@ func allocations() uint64 {
 	return m.Mallocs
 }
 
-// loader is a client that keeps the given number of commands outstanding at the leader.
+// loader is a client that keeps a fixed number of commands outstanding at the leader.
 type loader struct {
 	env         node.Env
 	leader      node.ID
 	outstanding int
-	apart       time.Duration // between one request and the next, at the beginning and so for ever
+	apart       time.Duration // spacing of the initial requests, which persists throughout the run
 	command     []byte
 	started     int
 	completed   int
@@ -275,8 +276,7 @@ func (l *loader) Receive(from node.ID, m node.Message) {
 
 func (l *loader) Synced(node.Sync, error) {}
 
-// diskless is a machine without a disk: its files are always empty, but syncs still
-// end.
+// diskless wraps an Env so that all disk writes are discarded. Syncs still complete normally.
 type diskless struct {
 	node.Env
 	disk node.Disk

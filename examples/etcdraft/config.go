@@ -10,28 +10,28 @@ import (
 	"quorumlab/scenarios"
 )
 
-// Config lists the servers and sets how they behave.
+// Config specifies the cluster membership and the server options.
 type Config struct {
-	Servers []node.ID // the members of the cluster
-	// Tick is the unit of time of etcd's raft. An election timeout lasts from
-	// ElectionTicks to twice as many ticks.
+	Servers []node.ID // cluster members
+	// Tick is the interval of etcd's logical clock. Election timeouts are randomised between
+	// ElectionTicks and twice that number of ticks.
 	Tick           time.Duration
 	ElectionTicks  int
 	HeartbeatTicks int
-	// SnapshotEntries is the number of entries after which a server takes a snapshot.
-	// SnapshotKeep is the number of entries before it that are kept for followers that
-	// are behind.
+	// SnapshotEntries is the number of applied entries between snapshots. SnapshotKeep is the
+	// number of entries that are retained before a snapshot, so that lagging followers can catch
+	// up.
 	SnapshotEntries uint64
 	SnapshotKeep    uint64
-	// Batching proposes requests that arrive at the same instant together, like
+	// Batching combines requests that arrive at the same time into one proposal, like
 	// raft.Config.Batching.
 	Batching bool
-	// ReadIndex answers reads without the log: the leader first asks a quorum whether
-	// it is still the leader.
+	// ReadIndex serves reads without appending them to the log. The leader first confirms its
+	// leadership with a quorum.
 	ReadIndex bool
 }
 
-// DefaultConfig uses similar times as package raft.
+// DefaultConfig returns a configuration whose timeouts are similar to the defaults of package raft.
 func DefaultConfig(servers []node.ID) Config {
 	return Config{
 		Servers:         servers,
@@ -44,7 +44,7 @@ func DefaultConfig(servers []node.ID) Config {
 	}
 }
 
-// Protocol returns etcd-io/raft as a protocol for package lab.
+// Protocol returns a protocol that lets package lab run etcd-io/raft.
 func Protocol() scenarios.Protocol {
 	return scenarios.Protocol{
 		Name:   "etcd-raft",
@@ -61,7 +61,7 @@ func Protocol() scenarios.Protocol {
 	}
 }
 
-// library returns the configuration of the library.
+// library converts c to the configuration type of etcd-io/raft.
 func (c Config) library(id node.ID, storage raft.Storage, applied uint64) *raft.Config {
 	return &raft.Config{
 		ID:                        uint64(id),

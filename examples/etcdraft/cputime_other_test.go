@@ -6,5 +6,6 @@ import "time"
 
 var started = time.Now()
 
-// cpuTime returns the elapsed time on these systems, so run the benchmark on an idle machine.
+// cpuTime falls back to wall-clock time on non-Unix systems, so run the benchmark on an idle
+// machine.
 func cpuTime() time.Duration { return time.Since(started) }

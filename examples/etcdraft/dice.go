@@ -9,15 +9,15 @@ import (
 	"quorumlab/node"
 )
 
-// etcd's raft takes its random election timeouts from crypto/rand.Reader and has no
-// other option. So during each call of a server, that variable holds the machine's own
-// random stream. Other runs have to wait meanwhile, and no other code in this process
-// may create keys. Use this only in tests.
+// etcd-io/raft always generates its election timeouts from crypto/rand.Reader. To make runs
+// deterministic, we replace that variable with the machine's seeded generator for the duration of
+// each handler call. This serialises parallel runs, and makes it unsafe for any other code in the
+// process to generate keys. Use this technique only in tests.
 
-// diceLock is held while rand.Reader is replaced.
+// readerLock is held while rand.Reader is overridden.
 var readerLock sync.Mutex
 
-// dice is a machine's random stream, as bytes.
+// seededReader adapts a machine's random number generator to io.Reader.
 type seededReader struct{ env node.Env }
 
 // Read implements io.Reader.
@@ -30,10 +30,10 @@ func (r *seededReader) Read(p []byte) (int, error) {
 	return len(p), nil
 }
 
-// rolling holds the previous value of rand.Reader.
+// readerOverride saves the original rand.Reader so that it can be restored.
 type readerOverride struct{ before io.Reader }
 
-// roll replaces rand.Reader by the machine's stream until done is called.
+// override installs r as rand.Reader until the result's done method is called.
 func (r *seededReader) override() readerOverride {
 	readerLock.Lock()
 	before := rand.Reader

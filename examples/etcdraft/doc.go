@@ -1,52 +1,51 @@
-// Package etcdraft tests etcd-io/raft. To test your own implementation, copy this
-// package and replace etcd's protocol with yours.
+// Package etcdraft is an adapter that tests etcd-io/raft in Quorumlab. To test your own
+// implementation, copy this package and replace etcd's protocol with yours.
 //
 // # What an adapter does
 //
-// Quorumlab runs a protocol as a [node.Handler] that answers [rsm.Request] with
-// [rsm.Reply]. [Server] adapts a [raft.RawNode], which has no goroutines, clock or
-// sockets either. Its input goes in through Tick and Step, and its output comes out
-// through Ready. The adapter handles
+// Quorumlab runs a protocol as a [node.Handler] that responds to each [rsm.Request] with an
+// [rsm.Reply]. [Server] wraps a [raft.RawNode] which, like a handler, has no goroutines, clock or
+// sockets. A RawNode takes input through Tick and Step, and produces output through Ready. The
+// adapter is responsible for:
 //
-//   - requests and replies: an [rsm.Executor] remembers which client waits for which
-//     request, applies committed entries, and answers (requests.go, reads.go);
-//   - time: a [node.Timer] ticks (server.go);
-//   - messages: etcd's messages are sent unchanged, in a [Message] (message.go);
-//   - the disk: persistent state goes into a write-ahead log and is read after a
-//     crash (wal.go, journal.go, record.go, snapshot.go);
-//   - information for faults and reports: which server is leader, and in which term.
+//   - Client requests: an [rsm.Executor] tracks pending requests, applies committed entries and
+//     responds to clients (requests.go, reads.go).
+//   - Time: a [node.Timer] drives Tick (server.go).
+//   - Messages: etcd's messages are wrapped in a [Message] and sent unchanged (message.go).
+//   - Storage: persistent state is saved in a write-ahead log and restored after a crash (wal.go,
+//     journal.go, record.go, snapshot.go).
+//   - Status: faults and reports need to know the current leader and term.
 //
-// [Protocol] describes it to package lab, which runs it like Raft and Paxos.
+// [Protocol] describes the adapter to package lab, which then runs it in the same way as the
+// built-in Raft and Paxos.
 //
-// # Durable before sent
+// # Durability
 //
-// A vote, or an acknowledgement of an entry, must not be sent before the disk holds it.
-// With AsyncStorageWrites, etcd's raft marks these messages: they are the responses of
-// a MsgStorageAppend. The adapter sends them after the sync that makes its content
-// durable. All other messages are sent at once, so the leader and its followers write
-// their logs at the same time.
+// A server must not send a vote or acknowledge an entry until the corresponding state is durable.
+// With AsyncStorageWrites, etcd-io/raft attaches such messages to a MsgStorageAppend as its
+// responses, and the adapter sends them only after the data has been synced. All other messages are
+// sent immediately, so the leader and its followers write their logs in parallel.
 //
-// Some of these responses are for the server itself. For example, a leader counts its
-// own copy of an entry. They wait in the same way, in journal.held.
+// Some of these responses are addressed to the server itself, for example so that a leader can
+// count its own copy of an entry. They are also delayed until the sync completes, in journal.held.
 //
-// # Batches
+// # Batching
 //
-// The adapter handles a Ready after all waiting messages, with a timer without delay.
-// So requests that arrive together share one write and one message, as in package raft.
-// This makes the two comparable.
+// The adapter uses a zero-delay timer to process each Ready only after all pending messages.
+// Requests that arrive together therefore share one disk write and one message, as they do in
+// package raft, which makes the two implementations comparable.
 //
 // # Randomness
 //
-// etcd-io/raft is not reproducible, because it takes election timeouts from
-// crypto/rand. But crypto/rand.Reader is a variable. During each call of a handler, the
-// adapter replaces it with the machine's own random stream (dice.go). So the same seed
-// gives the same run here too, and a test proves it. The cost is a lock: parallel runs
-// take turns.
+// etcd-io/raft is normally nondeterministic, because it generates election timeouts from
+// crypto/rand. However, crypto/rand.Reader is a variable, so the adapter replaces it with the
+// machine's seeded generator during each handler call (dice.go). The same seed then always produces
+// the same run, as a test verifies. The cost is a global lock, which serialises parallel runs.
 //
-// # What is left out
+// # Limitations
 //
-// Lease reads are answered as quorum reads. etcd's lease lasts for the time between two
-// quorum checks, counted in ticks. A paused process doesn't tick, so a leader could
-// trust its lease for longer than its followers do. Membership changes are refused; the
-// library supports them, but this adapter doesn't.
+// Lease reads are served as quorum reads. etcd measures its lease in ticks between quorum checks,
+// and a paused process does not tick, so a leader could rely on its lease for longer than its
+// followers honour it. The adapter also rejects membership changes, although the library supports
+// them.
 package etcdraft

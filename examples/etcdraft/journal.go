@@ -9,8 +9,8 @@ import (
 	"quorumlab/node"
 )
 
-// The first byte of a record in the write-ahead log says what follows (record.go). Snapshots are in
-// the same file as the entries, so a crash can't leave the two in different states.
+// The first byte of each write-ahead log record identifies its type (see record.go). Snapshots are
+// stored in the same file as log entries, so that a crash cannot leave them inconsistent.
 const (
 	kindChange   = 'c'
 	kindSnapshot = 's'
@@ -18,24 +18,25 @@ const (
 
 var errCorrupt = errors.New("etcdraft: the journal is corrupt")
 
-// journal saves the server's persistent state, and holds back messages until it is
-// durable.
+// journal saves the server's persistent state, and delays messages until the state that they depend
+// on is durable.
 type journal struct {
 	env     node.Env
 	wal     *wal
-	hard    hard   // the newest hard state
-	scratch []byte // the encoded record; its memory is used again
+	hard    hard   // latest HardState
+	scratch []byte // reusable buffer for encoding records
 	held    []held // oldest first
 }
 
-// held is a message to the server itself that waits until this much is durable.
+// held is a message that the server sent to itself. It is delivered once the given number of writes
+// are durable.
 type held struct {
 	written uint64
 	message *pb.Message
 }
 
-// persistent is the state that survives a restart: a snapshot, and a log whose first
-// entry follows base.
+// persistent is the state that survives a restart: the HardState, a snapshot, and the log entries
+// after index base.
 type persistent struct {
 	hard
 	snapshot       snapshot
@@ -43,12 +44,12 @@ type persistent struct {
 	entries        []entry
 }
 
-// Every log begins as if its first entry had added the servers to the cluster. etcd's
-// documentation recommends this way to start a cluster.
+// Every server starts from an initial snapshot at this index and term, which contains the cluster
+// membership. etcd's documentation recommends this way of bootstrapping a cluster.
 const foundingIndex, foundingTerm = 1, 1
 
-// openJournal reads the state from the disk. None of it counts as durable before the
-// journal's first sync.
+// openJournal restores the persistent state from disk. The state is not considered durable until
+// the journal's first sync completes.
 func openJournal(env node.Env, voters []uint64) (*journal, persistent, error) {
 	p := persistent{
 		hard:     hard{term: foundingTerm, commit: foundingIndex},
@@ -73,8 +74,8 @@ func openJournal(env node.Env, voters []uint64) (*journal, persistent, error) {
 	return j, p, err
 }
 
-// load applies the next record to the state. The write-ahead log has already checked
-// the checksums, so a malformed record is no torn write.
+// load applies a write-ahead log record to the state. Checksums have already been verified, so a
+// malformed record indicates corruption rather than a torn write.
 func (p *persistent) load(b []byte) error {
 	if len(b) > 0 && b[0] == kindChange {
 		return p.replay(b[1:])
@@ -88,7 +89,7 @@ func (p *persistent) load(b []byte) error {
 	return fmt.Errorf("%w: malformed record of %d bytes", errCorrupt, len(b))
 }
 
-// replay applies a change.
+// replay decodes a change record and applies it to the state.
 func (p *persistent) replay(b []byte) error {
 	r, ok := decodeRecord(b)
 	if !ok {
@@ -112,8 +113,9 @@ func (p *persistent) replay(b []byte) error {
 	return nil
 }
 
-// rebase makes the log begin after an entry, and reports whether it has that entry. If
-// so, the entries after it remain.
+// rebase truncates the front of the log so that it starts after the entry with the given index and
+// term, and reports whether the log contained that entry. If it did not, the entire log is
+// discarded.
 func (p *persistent) rebase(index, term uint64) bool {
 	ahead := index - p.base
 	has := index == p.base && term == p.baseTerm ||
@@ -127,9 +129,9 @@ func (p *persistent) rebase(index, term uint64) bool {
 	return has
 }
 
-// settle makes the log begin where the snapshot ends. It reports whether the log must
-// be written again because it did not reach that far: the server had saved a leader's
-// snapshot, and crashed before it changed the log.
+// settle aligns the start of the log with the end of the snapshot. It reports whether the log did
+// not contain the snapshot's last entry and must be rewritten. This happens if the server saved a
+// snapshot from the leader but crashed before it updated the log.
 func (p *persistent) settle() (behind bool, err error) {
 	s := p.snapshot
 	if p.base > s.index {
@@ -141,13 +143,13 @@ func (p *persistent) settle() (behind bool, err error) {
 		last, lastTerm = p.entries[n-1].index, p.entries[n-1].term
 	}
 	if lastTerm > p.term {
-		p.term, p.vote = lastTerm, 0 // the crash took the newer hard state, so the server has promised nothing in that term
+		p.term, p.vote = lastTerm, 0 // the HardState for this term was never synced, so no vote was sent
 	}
 	p.commit = min(max(p.commit, s.index), last)
 	return behind, nil
 }
 
-// save saves a new hard state and entries, if there are any.
+// save appends a HardState and log entries to the journal. Either may be empty.
 func (j *journal) save(h hard, all entries) {
 	if h.term == 0 && len(all) == 0 {
 		return
@@ -163,7 +165,7 @@ func (j *journal) save(h hard, all entries) {
 	j.wal.append(b)
 }
 
-// rewrite replaces the journal by a snapshot and the entries after it.
+// rewrite replaces the journal's contents with a snapshot and the entries that follow it.
 func (j *journal) rewrite(s snapshot, rest []entry) {
 	b := begin([]byte{kindChange}, j.hard, s.index, s.term, len(rest))
 	for _, e := range rest {
@@ -172,8 +174,8 @@ func (j *journal) rewrite(s snapshot, rest []entry) {
 	j.wal.replace(snapshotRecord(s), b)
 }
 
-// saveSnapshot adds a snapshot. It returns how much must be durable before the
-// snapshot is.
+// saveSnapshot appends a snapshot to the journal. It returns the number of writes that must be
+// synced for the snapshot to be durable.
 func (j *journal) saveSnapshot(s snapshot) uint64 {
 	j.wal.append(snapshotRecord(s))
 	return j.wal.written
@@ -181,8 +183,8 @@ func (j *journal) saveSnapshot(s snapshot) uint64 {
 
 func snapshotRecord(s snapshot) []byte { return append([]byte{kindSnapshot}, s.encode()...) }
 
-// promise sends a message once everything saved so far is durable. The receiver may be
-// the server itself.
+// sendWhenDurable sends a message once all state saved so far is durable. The recipient may be the
+// server itself.
 func (j *journal) sendWhenDurable(m *pb.Message) {
 	if id := node.ID(to(m)); id != j.env.ID() {
 		j.wal.send(id, Message{m})
@@ -191,8 +193,8 @@ func (j *journal) sendWhenDurable(m *pb.Message) {
 	j.held = append(j.held, held{j.wal.written, m})
 }
 
-// due returns the next message to the server itself whose data is durable, if there is
-// one.
+// nextDurable removes and returns the oldest held message, provided that the writes it depends on
+// are durable.
 func (j *journal) nextDurable() (*pb.Message, bool) {
 	if len(j.held) == 0 || !j.wal.covers(j.held[0].written) {
 		return nil, false

@@ -7,7 +7,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// row returns entries of one term.
+// row returns the entries with indexes first to last, all from the given term.
 func row(term, first, last uint64) (all []entry) {
 	for i := first; i <= last; i++ {
 		all = append(all, entry{term: term, index: i, data: []byte{}})
@@ -15,7 +15,7 @@ func row(term, first, last uint64) (all []entry) {
 	return all
 }
 
-// rec encodes a record.
+// rec encodes a change record.
 func rec(h hard, base, baseTerm uint64, all ...entry) []byte {
 	b := begin(nil, h, base, baseTerm, len(all))
 	for _, e := range all {
@@ -30,7 +30,7 @@ func TestReplay(t *testing.T) {
 		name      string
 		snapshot  snapshot
 		records   [][]byte
-		hard      hard // wanted, as all below
+		hard      hard // this and the following fields are the expected results
 		first     uint64
 		last      uint64
 		lastTerm  uint64

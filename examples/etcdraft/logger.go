@@ -2,9 +2,8 @@ package etcdraft
 
 import "fmt"
 
-// quiet is a raft.Logger that logs nothing. It panics on fatal messages, which report
-// that something impossible has happened, and the simulator reports the panic as a
-// violation.
+// silentLogger is a raft.Logger that discards all output. It panics on fatal messages, which
+// indicate a broken internal invariant, so that the simulator reports a violation.
 type silentLogger struct{}
 
 func (silentLogger) Debug(...any)            {}

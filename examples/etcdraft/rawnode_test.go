@@ -7,10 +7,10 @@ import (
 	"quorumlab/rsm"
 )
 
-// RawNode uses the library like its own examples, without AsyncStorageWrites: after
-// every call it takes a Ready, saves it, sends the messages, applies the entries, and
-// calls Advance. It has no disk, so it can't restart after a crash. It only saves to
-// raft.MemoryStorage, which takes no time. Use it only for measurements.
+// RawNode drives etcd-io/raft as the library's own examples do, without AsyncStorageWrites. After
+// every call, it takes a Ready, saves it, sends the messages, applies the entries and calls
+// Advance. It saves only to raft.MemoryStorage, so it cannot recover from a crash, and is suitable
+// only for benchmarks.
 type RawNode struct {
 	env      node.Env
 	config   Config
@@ -70,8 +70,7 @@ func (s *RawNode) Synced(node.Sync, error) {}
 // Leads implements node.Leader.
 func (s *RawNode) Leads() (term uint64, leads bool) { return s.term, s.leads }
 
-// handleReady does the work that raft requests, in the order that package raft
-// requires.
+// handleReady processes each pending Ready in the order that etcd-io/raft requires.
 func (s *RawNode) handleReady() {
 	for s.raft.HasReady() {
 		ready := s.raft.Ready()
@@ -101,7 +100,7 @@ func (s *RawNode) save(ready raft.Ready) {
 	must(s.storage.Append(ready.Entries))
 }
 
-// compact limits the length of the log, like a snapshot.
+// compact discards old log entries, as if the server had taken a snapshot.
 func (s *RawNode) compact() {
 	first, err := s.storage.FirstIndex()
 	must(err)

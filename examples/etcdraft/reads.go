@@ -9,18 +9,18 @@ import (
 	"quorumlab/rsm"
 )
 
-// reads holds the reads that are answered without the log. Reads that arrive at the
-// same instant share one ReadIndex request: raft confirms that this server is still the
-// leader, and returns the index that must be applied before the reads are answered.
+// reads tracks the pending ReadIndex reads. Reads that arrive at the same time share one ReadIndex
+// request. The library confirms that this server is still the leader, and returns the index that
+// must be applied before the reads can be served.
 type reads struct {
-	unsent  bool   // the newest reads are not part of a request yet
-	round   uint64 // the number of the newest request
+	unsent  bool   // whether any reads are waiting for a ReadIndex request to be issued
+	round   uint64 // sequence number of the latest ReadIndex request
 	waiting []waitingRead
 }
 
 type waitingRead struct {
 	round   uint64
-	index   uint64 // the index that must be applied first; zero until raft has answered
+	index   uint64 // index that must be applied first; zero until ReadIndex completes
 	from    node.ID
 	request rsm.Request
 }
@@ -30,7 +30,8 @@ func (s *Server) receiveRead(from node.ID, r rsm.Request) {
 	s.reads.unsent = true
 }
 
-// askReads sends the request for the newest reads.
+// requestReadIndex issues one ReadIndex request for all the reads received since the previous
+// request.
 func (s *Server) requestReadIndex() {
 	if s.reads.unsent {
 		s.reads.unsent = false
@@ -39,7 +40,8 @@ func (s *Server) requestReadIndex() {
 	}
 }
 
-// confirmReads handles raft's answers.
+// confirmReads records the results of completed ReadIndex requests, and serves any reads that are
+// ready.
 func (s *Server) confirmReads(states []raft.ReadState) {
 	for _, state := range states {
 		round := binary.BigEndian.Uint64(state.RequestCtx)
@@ -54,7 +56,7 @@ func (s *Server) confirmReads(states []raft.ReadState) {
 	}
 }
 
-// answerReads answers the reads whose index has been applied.
+// answerReads serves the pending reads whose read index has been applied.
 func (s *Server) answerReads() {
 	rest := s.reads.waiting[:0]
 	for _, r := range s.reads.waiting {
@@ -68,7 +70,7 @@ func (s *Server) answerReads() {
 	s.reads.waiting = rest
 }
 
-// abandonReads redirects the clients of waiting reads.
+// abandonReads redirects all pending reads to the current leader.
 func (s *Server) abandonReads() {
 	for _, r := range s.reads.waiting {
 		s.executor.Redirect(r.from, r.request, s.leader)

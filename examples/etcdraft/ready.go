@@ -7,7 +7,8 @@ import (
 	"quorumlab/node"
 )
 
-// handleReady does the work that raft requests, until there is none left.
+// handleReady submits the pending proposals and reads, and then processes Ready batches until there
+// are none left.
 func (s *Server) handleReady() {
 	s.propose()
 	s.requestReadIndex()
@@ -21,8 +22,8 @@ func (s *Server) handleReady() {
 	}
 }
 
-// observe updates the term and leader. A server that is no longer the leader redirects
-// its clients.
+// observe updates the cached term and leader from a Ready. If the server has lost leadership, it
+// redirects its pending requests.
 func (s *Server) observe(ready raft.Ready) {
 	led := s.leads
 	if t := term(ready); t > s.term {
@@ -39,8 +40,8 @@ func (s *Server) observe(ready raft.Ready) {
 	}
 }
 
-// dispatch handles messages to the server's own disk and state machine, and sends all
-// others.
+// dispatch handles a message locally if it is addressed to the storage or apply thread, and
+// otherwise sends it to a peer.
 func (s *Server) dispatch(m *pb.Message) {
 	switch to(m) {
 	case raft.LocalAppendThread:
@@ -55,7 +56,7 @@ func (s *Server) dispatch(m *pb.Message) {
 	}
 }
 
-// store saves what must be durable before the responses are sent.
+// store handles a MsgStorageAppend by saving its snapshot, HardState and entries.
 func (s *Server) store(m *pb.Message) {
 	if snap, ok := readSnapshot(m); ok {
 		s.install(snap, m)
@@ -68,15 +69,15 @@ func (s *Server) store(m *pb.Message) {
 	s.respond(m)
 }
 
-// respond sends the responses of a storage message once its content is durable.
+// respond sends the responses attached to a storage message once its contents are durable.
 func (s *Server) respond(m *pb.Message) {
 	for i := range m.Responses {
 		s.journal.sendWhenDurable(at(m.Responses, i))
 	}
 }
 
-// apply applies committed entries. It doesn't wait for the disk: after a restart, they
-// are applied again from the log or a snapshot.
+// apply applies committed entries to the state machine. It does not wait for the disk, because
+// after a restart the state is rebuilt from the snapshot and the log.
 func (s *Server) apply(m *pb.Message) {
 	for i := range m.Entries {
 		e := readEntry(m.Entries[i])

@@ -9,42 +9,44 @@ import (
 	"quorumlab/rsm"
 )
 
-// The journal is a sequence of changes and snapshots. A change may set the hard state, the
-// beginning of the log, and its end: an entry replaces the one at its index and all
-// after it. Integers are unsigned varints.
+// The journal is a sequence of change records and snapshot records. A change record may update the
+// HardState, truncate the front of the log, and append entries. Each entry overwrites any existing
+// entries at or after its index. All integers are unsigned varints.
 //
-//	term, vote, commit      zeros: unchanged
-//	base, its term          the log begins after that entry, and keeps the entries after
-//	                        it if it has it; zeros: unchanged
-//	entries, and for each   term, index, type, length of the data, data
+//	term, vote, commit      the new HardState, or zeros if unchanged
+//	base, base term         the entry after which the log now starts, or zeros if unchanged;
+//	                        later entries are kept only if the log contains this entry
+//	number of entries       followed by each entry's term, index, type, data length and data
 //
-// A snapshot consists of index, term, number of voters, voters and state.
+// A snapshot record contains the index, the term, the number of voters, the voter IDs and the
+// state.
 
-// hard is etcd's HardState.
+// hard is a version-independent equivalent of etcd's HardState.
 type hard struct{ term, vote, commit uint64 }
 
-// entry is etcd's Entry.
+// entry is a version-independent equivalent of etcd's Entry.
 type entry struct {
 	term, index uint64
 	kind        pb.EntryType
 	data        []byte
 }
 
-// snapshot is etcd's Snapshot.
+// snapshot is a version-independent equivalent of etcd's Snapshot.
 type snapshot struct {
 	index, term uint64
 	voters      []uint64
 	state       []byte
 }
 
-// record is a decoded change. Data shares its memory.
+// record is a decoded change record. The data in its entries aliases the buffer that it was decoded
+// from.
 type record struct {
 	hard
 	base, baseTerm uint64
 	entries        []entry
 }
 
-// begin appends the part of a record before its entries.
+// begin appends the header of a change record to b. The caller must then append the entries.
 func begin(b []byte, h hard, base, baseTerm uint64, entries int) []byte {
 	for _, n := range [...]uint64{h.term, h.vote, h.commit, base, baseTerm, uint64(entries)} {
 		b = binary.AppendUvarint(b, n)
@@ -91,7 +93,7 @@ func decodeSnapshot(b []byte) (snapshot, bool) {
 	return s, !d.failed && s.index > 0
 }
 
-// encodeRequest returns the data of a log entry.
+// encodeRequest encodes a client request as the payload of a log entry.
 func encodeRequest(r rsm.Request) []byte {
 	b := make([]byte, 0, 2*binary.MaxVarintLen64+len(r.Command))
 	b = binary.AppendUvarint(b, uint64(r.Client))
@@ -99,14 +101,15 @@ func encodeRequest(r rsm.Request) []byte {
 	return append(b, r.Command...)
 }
 
-// decodeRequest decodes the data of a log entry. The empty entry at the beginning of a
-// term becomes a request without a client, which does nothing.
+// decodeRequest decodes the payload of a log entry. The empty entry at the start of each term
+// decodes to a request with no client, which is a no-op.
 func decodeRequest(data []byte) rsm.Request {
 	d := decoder{rest: data}
 	return rsm.Request{Client: rsm.ClientID(d.number()), Sequence: d.number(), Command: d.rest}
 }
 
-// decoder reads from a slice. After an error, it returns zeros.
+// decoder reads varints and byte strings from a buffer. After an error, its methods return zero
+// values.
 type decoder struct {
 	rest   []byte
 	failed bool

@@ -12,8 +12,8 @@ import (
 	"quorumlab/scenarios"
 )
 
-// TestReproducible: two runs with the same seed are equal, although etcd's raft takes
-// its election timeouts from crypto/rand. Another seed gives another run.
+// TestReproducible checks that the same seed produces the same run, even though etcd-io/raft uses
+// crypto/rand, and that a different seed produces a different run.
 func TestReproducible(t *testing.T) {
 	for _, name := range []string{"leader-crash", "swarm"} {
 		s, err := scenarios.ByName(name)
@@ -25,7 +25,7 @@ func TestReproducible(t *testing.T) {
 	assert.NotEqual(t, scenarios.Run(s, etcdraft.Protocol(), 7).Fingerprint, scenarios.Run(s, etcdraft.Protocol(), 8).Fingerprint)
 }
 
-// TestRandomnessIsGivenBack: after a run, crypto/rand works as before.
+// TestRandomnessIsGivenBack checks that crypto/rand.Reader is restored after a run.
 func TestRandomnessIsGivenBack(t *testing.T) {
 	before := rand.Reader
 	s, err := scenarios.ByName("steady")
@@ -34,8 +34,8 @@ func TestRandomnessIsGivenBack(t *testing.T) {
 	assert.Equal(t, before, rand.Reader)
 }
 
-// TestSentMessagesDoNotChange: etcd's raft doesn't change messages that were sent or
-// received, although they are not copied.
+// TestSentMessagesDoNotChange checks that etcd-io/raft never modifies a message after sending or
+// receiving it. The adapter relies on this, because it does not copy messages.
 func TestSentMessagesDoNotChange(t *testing.T) {
 	s, err := scenarios.ByName("lossy")
 	require.NoError(t, err)

@@ -7,8 +7,8 @@ import (
 	"quorumlab/rsm"
 )
 
-// receiveRequest handles a client's request. Only the leader adds requests to the log.
-// Other servers redirect the client to the leader, if they know it.
+// receiveRequest handles a client request. Only the leader accepts requests; other servers redirect
+// the client to the leader, if it is known.
 func (s *Server) receiveRequest(from node.ID, r rsm.Request) {
 	switch {
 	case !s.leads:
@@ -20,8 +20,8 @@ func (s *Server) receiveRequest(from node.ID, r rsm.Request) {
 	}
 }
 
-// propose passes the requests of this instant to raft. Raft sends one message per
-// proposal to each follower, no matter how many entries the proposal has.
+// propose submits the pending requests to the library. The library sends each follower one message
+// per proposal, regardless of how many entries the proposal contains.
 func (s *Server) propose() {
 	together := 1
 	if s.config.Batching {
@@ -29,8 +29,8 @@ func (s *Server) propose() {
 	}
 	for some := range slices.Chunk(s.batch, together) {
 		if err := step(s.raft, proposal(some)); err != nil {
-			// The server is no longer the leader, or is transferring its leadership, so
-			// the outcome of the waiting requests is unknown.
+			// The server has lost leadership or is transferring it, so the outcome of the pending
+			// requests is unknown.
 			s.executor.Abandon(0)
 		}
 	}

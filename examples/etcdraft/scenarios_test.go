@@ -7,12 +7,12 @@ import (
 	"quorumlab/scenarios"
 )
 
-// TestScenarios runs etcd's raft in every scenario of Quorumlab. To run one of
-// them with one seed, and get its pictures:
+// TestScenarios runs etcd-io/raft in every built-in scenario. To run a single scenario with one
+// seed and generate its figures, use:
 //
 //	go test -run TestScenarios/leader-crash -seed 7 -artifacts
 //
-// For more seeds, use -seeds: see scenarios.Test.
+// To run more seeds, pass -seeds; see scenarios.Test.
 func TestScenarios(t *testing.T) {
 	for _, s := range scenarios.Catalogue() {
 		t.Run(s.Name, func(t *testing.T) {

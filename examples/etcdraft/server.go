@@ -9,13 +9,13 @@ import (
 	"quorumlab/rsm"
 )
 
-// The timers of a server.
+// Timer IDs.
 const (
-	tickTimer  node.Timer = iota // the unit of time
-	readyTimer                   // raft has work to do after all waiting messages have been handled
+	tickTimer  node.Timer = iota // drives the library's logical clock
+	readyTimer                   // processes Ready after all pending messages
 )
 
-// Server is a member of a cluster of etcd-io/raft. It implements node.Handler.
+// Server is a cluster member that runs etcd-io/raft. It implements node.Handler.
 type Server struct {
 	env          node.Env
 	config       Config
@@ -23,24 +23,25 @@ type Server struct {
 	executor     *rsm.Executor
 
 	raft    *raft.RawNode
-	storage *raft.MemoryStorage // where raft reads the log
-	journal *journal            // where the log is saved
+	storage *raft.MemoryStorage // in-memory log that the library reads
+	journal *journal            // durable copy of the log
 
-	// The values that raft reported last.
+	// These fields cache the state from the most recent Ready.
 	term   uint64
 	leader node.ID // zero if unknown
 	leads  bool
 
 	applied  uint64
-	saving   *saving  // a snapshot that is being written to the disk
-	snapshot uint64   // the index of the newest snapshot
-	batch    [][]byte // requests that were not yet proposed
+	saving   *saving  // snapshot currently being written, or nil
+	snapshot uint64   // index of the latest snapshot
+	batch    [][]byte // requests waiting to be proposed
 	reads    reads
 	transfer transfer
-	sending  map[uint64]int // the remaining ticks before a snapshot sent to a server is considered lost
+	sending  map[uint64]int // for each peer, ticks until its in-flight snapshot is considered lost
 }
 
-// New returns a server that applies committed commands to machine, which must be new.
+// New returns a server that applies committed commands to machine, which must be in its initial
+// state.
 func New(env node.Env, config Config, machine rsm.StateMachine) *Server {
 	return &Server{
 		env: env, config: config, seededReader: seededReader{env},
@@ -60,7 +61,7 @@ func (s *Server) Start() {
 	s.work()
 }
 
-// boot restores the server's state from its disk.
+// boot restores the server's state from disk and creates the RawNode.
 func (s *Server) boot() error {
 	var voters []uint64
 	for _, id := range s.config.Servers {
@@ -95,8 +96,8 @@ func (s *Server) Receive(from node.ID, m node.Message) {
 	defer s.seededReader.override().done()
 	switch m := m.(type) {
 	case Message:
-		// An error means that the message can't be used, for example because its sender
-		// is no member.
+		// Ignore errors, which mean only that the message is unusable, for example because the
+		// sender is not a cluster member.
 		_ = step(s.raft, m.Message)
 	case rsm.Request:
 		s.receiveRequest(from, m)
@@ -128,7 +129,7 @@ func (s *Server) Timeout(t node.Timer) {
 func (s *Server) Synced(_ node.Sync, err error) {
 	defer s.seededReader.override().done()
 	if err != nil {
-		s.env.Exit(err) // after a failed sync, it is unknown what the disk holds
+		s.env.Exit(err) // the disk's contents are unknown after a failed sync
 		return
 	}
 	s.journal.wal.synced()
@@ -136,8 +137,9 @@ func (s *Server) Synced(_ node.Sync, err error) {
 	s.work()
 }
 
-// work ends every call. It handles the durable messages to the server itself, starts a
-// sync, and sets a timer if raft has more work.
+// work must be called at the end of every handler method. It delivers the server's messages to
+// itself that are now durable, starts a sync if needed, and sets the ready timer if there is more
+// to process.
 func (s *Server) work() {
 	for m, ok := s.journal.nextDurable(); ok; m, ok = s.journal.nextDurable() {
 		_ = step(s.raft, m)
@@ -151,7 +153,7 @@ func (s *Server) work() {
 // Leads implements node.Leader.
 func (s *Server) Leads() (term uint64, leads bool) { return s.term, s.leads }
 
-// String returns the state on one line.
+// String returns a one-line summary of the server's state.
 func (s *Server) String() string {
 	if s.raft == nil {
 		return "did not start"

@@ -7,17 +7,17 @@ import (
 	pb "go.etcd.io/raft/v3/raftpb"
 )
 
-// A snapshot is saved first. The log is compacted only after the disk holds it, so a
-// crash never loses both.
+// The log is compacted only after the snapshot is durable, so a crash can never lose both.
 
-// saving is a snapshot that is being written to the disk.
+// saving describes a snapshot that has been written but not yet synced.
 type saving struct {
 	snapshot
-	written uint64      // the snapshot is durable once this much is
-	message *pb.Message // the message with the leader's snapshot; nil if this server took the snapshot
+	written uint64      // number of writes that must be synced for the snapshot to be durable
+	message *pb.Message // message that carried the leader's snapshot; nil for a local snapshot
 }
 
-// considerSnapshot takes a snapshot of the applied state if one is due.
+// considerSnapshot takes a snapshot if at least SnapshotEntries entries have been applied since the
+// previous snapshot.
 func (s *Server) considerSnapshot() {
 	if s.saving != nil || s.applied < s.snapshot+s.config.SnapshotEntries {
 		return
@@ -32,8 +32,8 @@ func (s *Server) considerSnapshot() {
 	s.save(snapshotOf(made), nil)
 }
 
-// install saves a snapshot from the leader. Until the disk holds it, raft does no other
-// work here.
+// install saves a snapshot received from the leader. Ready processing is suspended until the
+// snapshot is durable.
 func (s *Server) install(snap snapshot, m *pb.Message) { s.save(snap, m) }
 
 func (s *Server) installing() bool { return s.saving != nil && s.saving.message != nil }
@@ -42,7 +42,8 @@ func (s *Server) save(snap snapshot, m *pb.Message) {
 	s.saving = &saving{snapshot: snap, written: s.journal.saveSnapshot(snap), message: m}
 }
 
-// snapshotSaved uses the snapshot once the disk holds it.
+// snapshotSaved finishes the pending snapshot once it is durable, by restoring it if it came from
+// the leader and compacting the log otherwise.
 func (s *Server) snapshotSaved() {
 	if s.saving == nil || !s.journal.wal.covers(s.saving.written) {
 		return
@@ -55,15 +56,15 @@ func (s *Server) snapshotSaved() {
 		if h := readHard(m); h.term > 0 {
 			s.journal.hard = h
 		}
-		defer s.respond(m) // after the log is written
+		defer s.respond(m) // respond only after the journal has been rewritten
 	} else if first, _ := s.storage.FirstIndex(); saved.index > first+s.config.SnapshotKeep {
 		s.exitOn(s.storage.Compact(saved.index - s.config.SnapshotKeep))
 	}
 	s.journal.rewrite(saved.snapshot, s.entriesAfter(saved.index))
 }
 
-// restore replaces the state and the log by a snapshot. The snapshot of a new cluster
-// is empty.
+// restore replaces the state machine and the log with a snapshot. A new cluster's initial snapshot
+// contains no state to restore.
 func (s *Server) restore(snap snapshot) error {
 	if snap.index > foundingIndex {
 		if err := s.executor.Restore(snap.state); err != nil {
@@ -74,9 +75,9 @@ func (s *Server) restore(snap snapshot) error {
 	return s.storage.ApplySnapshot(makeSnapshot(snap))
 }
 
-// logBehind returns the entries after an index.
+// entriesAfter returns the log entries that follow index.
 func (s *Server) entriesAfter(index uint64) (rest []entry) {
-	last, _ := s.storage.LastIndex() // never fails
+	last, _ := s.storage.LastIndex() // MemoryStorage never returns an error here
 	if last <= index {
 		return nil
 	}
@@ -88,8 +89,8 @@ func (s *Server) entriesAfter(index uint64) (rest []entry) {
 	return rest
 }
 
-// checkSending tells raft that a snapshot was probably lost. Until then, raft sends
-// nothing else to that server.
+// checkSending reports a snapshot as failed once its timeout expires. Without this report, the
+// library would send no more entries to a follower whose snapshot was lost.
 func (s *Server) checkSending() {
 	for _, id := range s.config.Servers {
 		peer := uint64(id)

@@ -8,8 +8,8 @@ import (
 	"quorumlab/scenarios/comparison"
 )
 
-// TestWhy: a study explains etcd's Raft in general words. Its adapter has one type of message, and its
-// timeout is a number of ticks.
+// TestWhy checks that a study can break down etcd's latency without protocol-specific support, even
+// though the adapter has only one message type and measures its timeout in ticks.
 func TestWhy(t *testing.T) {
 	s, err := lab.Scenario{}.With("latency=10ms", "sync=3ms", "clients=1", "read-share=0", "duration=4s", "faults=crash,start=2s,target=leader")
 	if err != nil {
@@ -31,7 +31,7 @@ func TestWhy(t *testing.T) {
 		{comparison.P50, "network", 39.99, 40.01},
 		{comparison.P50, "disk", 2.99, 3.01},
 		{comparison.LongestGap, "noticing the failure", 100, 300},
-		{comparison.LongestGap, "successful election", 40, 60}, // a pre-vote and a vote
+		{comparison.LongestGap, "successful election", 40, 60}, // two round trips: pre-vote and vote
 		{comparison.LongestGap, "unassigned", 0, 0},
 	} {
 		if got := results.Part(etcd, c.measure, c.part).Value; got < c.low || got > c.high {

@@ -8,11 +8,11 @@ import (
 )
 
 // transfer is a leadership transfer in progress.
-type transfer struct{ admin node.ID } // the client that requested it; zero if there is none
+type transfer struct{ admin node.ID } // requesting client, or zero if no transfer is in progress
 
 func (s *Server) receiveTransfer(from node.ID, m rsm.TransferLeadership) {
 	target := m.To
-	if target == 0 { // any server: choose the next one
+	if target == 0 { // no target was specified, so choose the next server
 		i := slices.Index(s.config.Servers, s.env.ID())
 		target = s.config.Servers[(i+1)%len(s.config.Servers)]
 	}
@@ -34,7 +34,8 @@ func (s *Server) receiveTransfer(from node.ID, m rsm.TransferLeadership) {
 	s.env.Send(from, reply)
 }
 
-// checkTransfer tells the administrator if raft has given up the transfer.
+// checkTransfer sends a failure response to the requesting client if the library has aborted the
+// transfer.
 func (s *Server) checkTransfer() {
 	if s.transfer.admin != 0 && s.leads && s.raft.BasicStatus().LeadTransferee == 0 {
 		s.env.Send(s.transfer.admin, rsm.AdminReply{
@@ -44,8 +45,8 @@ func (s *Server) checkTransfer() {
 	}
 }
 
-// finishTransfer is called when the server is no longer the leader, so the transfer has
-// succeeded.
+// finishTransfer reports any pending transfer as successful. It is called when the server loses
+// leadership.
 func (s *Server) finishTransfer() {
 	if s.transfer.admin != 0 {
 		s.env.Send(s.transfer.admin, rsm.AdminReply{Status: rsm.OK, Leader: s.leader})

@@ -14,7 +14,7 @@ import (
 	"quorumlab/sim"
 )
 
-// administrator sends one message to a server and keeps the answer.
+// administrator sends a single request to a server and stores the response.
 type administrator struct {
 	env     node.Env
 	server  node.ID
@@ -32,7 +32,7 @@ func TestAdministration(t *testing.T) {
 		name    string
 		message func(leader node.ID) node.Message
 		status  rsm.Status
-		moves   bool // the leadership
+		moves   bool // whether the leader should change
 	}{
 		{"to another", func(leader node.ID) node.Message { return rsm.TransferLeadership{To: leader%3 + 1} }, rsm.OK, true},
 		{"to whichever", func(node.ID) node.Message { return rsm.TransferLeadership{} }, rsm.OK, true},

@@ -7,7 +7,7 @@ import (
 	pb "go.etcd.io/raft/v3/raftpb"
 )
 
-// Version is the version of etcd-io/raft: see version_37.go.
+// Version is the version of etcd-io/raft in this build. See version_37.go.
 const Version = "v3.6.0"
 
 type (
@@ -27,7 +27,7 @@ func makeSnapshot(s snapshot) pb.Snapshot {
 	}}
 }
 
-// readSnapshot returns the snapshot in a message, if there is one.
+// readSnapshot returns the snapshot in m, and reports whether m contains a snapshot.
 func readSnapshot(m *pb.Message) (snapshot, bool) {
 	if m.Snapshot == nil {
 		return snapshot{}, false
@@ -39,7 +39,8 @@ func makeHard(h hard) pb.HardState {
 	return pb.HardState{Term: h.term, Vote: h.vote, Commit: h.commit}
 }
 
-// readHard returns the hard state in a message. Its term is zero if there is none.
+// readHard returns the HardState in a storage message. The term is zero if the HardState has not
+// changed.
 func readHard(m *pb.Message) hard { return hard{m.Term, m.Vote, m.Commit} }
 
 func at(all messages, i int) *pb.Message { return &all[i] }
@@ -51,7 +52,7 @@ func describe(m *pb.Message) string     { return raft.DescribeMessage(*m, nil) }
 func marshal(m *pb.Message) []byte {
 	b, err := m.Marshal()
 	if err != nil {
-		panic(err) // can't fail
+		panic(err) // cannot fail
 	}
 	return b
 }
@@ -75,7 +76,7 @@ func snapshotOf(s pb.Snapshot) snapshot {
 	return snapshot{s.Metadata.Index, s.Metadata.Term, s.Metadata.ConfState.Voters, s.Data}
 }
 
-// proposal returns one message that proposes several entries.
+// proposal returns a MsgProp that contains one entry for each element of data.
 func proposal(data [][]byte) *pb.Message {
 	m := &pb.Message{Type: pb.MsgProp, Entries: make(entries, len(data))}
 	for i := range data {

@@ -8,8 +8,8 @@ import (
 	"google.golang.org/protobuf/proto"
 )
 
-// Version is the version of etcd-io/raft. Between v3.6 and v3.7, the library replaced
-// most values by pointers. Only this file and version_36.go depend on that.
+// Version is the version of etcd-io/raft in this build. Version 3.7 of the library changed most
+// message types from values to pointers; only this file and version_36.go depend on the difference.
 const Version = "v3.7.0"
 
 type (
@@ -29,7 +29,7 @@ func makeSnapshot(s snapshot) *pb.Snapshot {
 	}}
 }
 
-// readSnapshot returns the snapshot in a message, if there is one.
+// readSnapshot returns the snapshot in m, and reports whether m contains a snapshot.
 func readSnapshot(m *pb.Message) (snapshot, bool) {
 	return snapshotOf(m.GetSnapshot()), !raft.IsEmptySnap(m.GetSnapshot())
 }
@@ -38,7 +38,8 @@ func makeHard(h hard) *pb.HardState {
 	return &pb.HardState{Term: &h.term, Vote: &h.vote, Commit: &h.commit}
 }
 
-// readHard returns the hard state in a message. Its term is zero if there is none.
+// readHard returns the HardState in a storage message. The term is zero if the HardState has not
+// changed.
 func readHard(m *pb.Message) hard { return hard{m.GetTerm(), m.GetVote(), m.GetCommit()} }
 
 func at(all messages, i int) *pb.Message { return all[i] }
@@ -72,7 +73,7 @@ func snapshotOf(s *pb.Snapshot) snapshot {
 	return snapshot{meta.GetIndex(), meta.GetTerm(), meta.GetConfState().GetVoters(), s.GetData()}
 }
 
-// proposal returns one message that proposes several entries.
+// proposal returns a MsgProp that contains one entry for each element of data.
 func proposal(data [][]byte) *pb.Message {
 	m := &pb.Message{Type: pb.MsgProp.Enum(), From: new(uint64), Entries: make(entries, len(data))}
 	for i := range data {

@@ -9,26 +9,27 @@ import (
 	"quorumlab/node"
 )
 
-// wal is a write-ahead log in one file. It knows nothing about etcd, so a copy of this folder can
-// keep it. It survives crashes and failed syncs, but doesn't detect damage to durable records:
-// it takes the first bad frame for a write that a crash has torn.
+// wal is a single-file write-ahead log. It does not depend on etcd, so you can reuse it in your own
+// adapter. It survives crashes and failed syncs, but does not detect corruption of durable records,
+// because it treats the first invalid frame as a torn write.
 //
-// A frame consists of a checksum of the rest, the length of the record, and the record.
+// Each frame consists of a checksum, the record's length and the record. The checksum covers both
+// the length and the record.
 type wal struct {
 	env    node.Env
-	failed bool   // the process is ending
-	buffer []byte // the last frame; its memory is used again
+	failed bool   // a write failed, and the process is exiting
+	buffer []byte // reusable buffer for encoding frames
 
-	// Writes are counted since the process started.
+	// These fields count writes since the process started.
 	written uint64
 	durable uint64
-	covered uint64 // by the sync under way
+	covered uint64 // writes covered by the sync in progress
 	syncing bool
 
 	waiting []waitingMessage // oldest first
 }
 
-// waitingMessage is sent when this many writes are durable.
+// waitingMessage is a message to send once the given number of writes are durable.
 type waitingMessage struct {
 	written uint64
 	to      node.ID
@@ -40,7 +41,8 @@ const (
 	headerLength = 8
 )
 
-// openWAL returns the log and its records, oldest first. They count as durable after the first sync.
+// openWAL opens the log and returns its records, oldest first. The records are not considered
+// durable until the first sync completes.
 func openWAL(env node.Env) (*wal, [][]byte, error) {
 	w := &wal{env: env}
 	content, err := env.Disk().Read(walFile)
@@ -50,15 +52,15 @@ func openWAL(env node.Env) (*wal, [][]byte, error) {
 	if err != nil {
 		return nil, nil, err
 	}
-	// Writing the records again removes a torn tail. It also makes them durable if the last process
-	// has left them only in the machine's memory: after a failed sync, another sync would not
-	// (Rebello et al., "Can Applications Recover from fsync Failures?", USENIX ATC 2020).
+	// Rewrite the records to remove any torn tail. This also makes them durable if the previous
+	// process left them only in the page cache after a failed sync, which another sync alone would
+	// not do (Rebello et al., "Can Applications Recover from fsync Failures?", USENIX ATC 2020).
 	records := readFrames(content)
 	w.replace(records...)
 	return w, records, nil
 }
 
-// readFrames returns the records before the first frame that is incomplete or damaged.
+// readFrames decodes records until it reaches the first incomplete or corrupt frame.
 func readFrames(content []byte) (records [][]byte) {
 	for len(content) >= headerLength {
 		checksum := binary.LittleEndian.Uint32(content)
@@ -81,7 +83,7 @@ func appendFrame(b, record []byte) []byte {
 	return b
 }
 
-// append adds a record. It isn't durable yet.
+// append adds a record to the log. The record is not durable until the next sync completes.
 func (w *wal) append(record []byte) {
 	if w.failed {
 		return
@@ -91,7 +93,8 @@ func (w *wal) append(record []byte) {
 	w.exitOn(w.env.Disk().Append(walFile, w.buffer))
 }
 
-// replace replaces all records. After a crash, the disk has either the old ones or the new ones.
+// replace atomically replaces all records, so that a crash leaves either the old records or the new
+// records.
 func (w *wal) replace(records ...[]byte) {
 	if w.failed {
 		return
@@ -104,7 +107,7 @@ func (w *wal) replace(records ...[]byte) {
 	w.exitOn(w.env.Disk().Replace(walFile, content))
 }
 
-// covers reports whether this many writes are durable.
+// covers reports whether the given number of writes are durable.
 func (w *wal) covers(written uint64) bool { return w.durable >= written }
 
 // send sends a message once everything written so far is durable.
@@ -116,7 +119,8 @@ func (w *wal) send(to node.ID, m node.Message) {
 	w.waiting = append(w.waiting, waitingMessage{w.written, to, m})
 }
 
-// flush starts a sync if one is needed. What is written during a sync waits for the next one.
+// flush starts a sync if there are unsynced writes and no sync is in progress. Writes issued during
+// a sync must wait for the next sync.
 func (w *wal) flush() {
 	if w.failed || w.syncing || w.covers(w.written) {
 		return
@@ -126,7 +130,7 @@ func (w *wal) flush() {
 	w.env.Disk().Sync()
 }
 
-// synced sends the messages that waited for a successful sync.
+// synced records a successful sync and sends the messages that were waiting for it.
 func (w *wal) synced() {
 	w.syncing = false
 	w.durable = w.covered
@@ -136,7 +140,7 @@ func (w *wal) synced() {
 	}
 }
 
-// exitOn ends the process after an error, because it is then unknown what the disk holds.
+// exitOn exits the process if err is non-nil, because the disk's contents are then unknown.
 func (w *wal) exitOn(err error) {
 	if err != nil {
 		w.failed = true

@@ -7,7 +7,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// A crash can cut a write at any byte, or leave other bytes in its place.
+// A crash can truncate a write at any byte, or leave garbage in its place.
 func TestTornFrames(t *testing.T) {
 	first := appendFrame(nil, []byte("first"))
 	both := appendFrame(slices.Clone(first), []byte("second"))

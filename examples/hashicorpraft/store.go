@@ -1,5 +1,5 @@
-// Package hashicorpraft tests hashicorp/raft with raft-boltdb, unmodified: a replicated key-value
-// store that uses them as their documentation shows.
+// Package hashicorpraft tests the unmodified hashicorp/raft and raft-boltdb libraries, by building
+// a replicated key-value store as their documentation describes.
 package hashicorpraft
 
 import (
@@ -23,32 +23,32 @@ import (
 	"quorumlab/programs/expect"
 )
 
-// Ports of each server.
+// The ports that each server listens on.
 const (
 	raftPort  = 7000
 	storePort = 8000
 )
 
-// Command sets a key, or reads it if there is no value.
+// Command sets Key to Value, or reads Key if Value is empty.
 type Command struct{ Key, Value string }
 
-// Store is the state machine, and the service for clients.
+// Store is the replicated key-value state machine. It implements raft.FSM.
 type Store struct {
 	raft   *raft.Raft
 	mu     sync.Mutex
 	values map[string]string
 }
 
-// disk is where a server keeps its log and its vote.
+// disk is the durable storage for a server's log and vote.
 type disk interface {
 	raft.LogStore
 	raft.StableStore
 }
 
-// Node says which server this is.
+// Node identifies a server within the cluster, and specifies its data directory.
 type Node struct {
-	Number int      // counted from 1
-	Hosts  []string // of all servers
+	Number int      // index of this server, starting at 1
+	Hosts  []string // host names of all servers
 	Folder string
 }
 
@@ -57,7 +57,8 @@ func (n Node) endpoint(server, port int) string { return fmt.Sprint(n.Hosts[serv
 // Main runs a server that uses raft-boltdb.
 func Main(m *programs.Machine) error { return Run(Node{m.Number(), m.Servers(), m.Folder()}) }
 
-// Run is Main for a main package.
+// Run is like [Main], but does not depend on the simulator, so that a standalone binary can call
+// it.
 func Run(n Node) error {
 	d, err := raftboltdb.NewBoltStore(filepath.Join(n.Folder, "raft.db"))
 	if err != nil {
@@ -70,7 +71,8 @@ func Run(n Node) error {
 	return serve(n, config, d)
 }
 
-// MainWAL runs a server that uses raft-wal, and keeps its whole log.
+// MainWAL is like [Main], but stores the log with raft-wal and uses the default snapshot settings,
+// so short runs never compact the log.
 func MainWAL(m *programs.Machine) error {
 	dir := filepath.Join(m.Folder(), "wal")
 	if err := os.MkdirAll(dir, 0o755); err != nil {
@@ -134,10 +136,10 @@ func serve(n Node, config *raft.Config, disk disk) error {
 	return errors.New("the listener is closed")
 }
 
-// service has the methods for clients.
+// service exposes the store's RPC methods to clients.
 type service struct{ s *Store }
 
-// Do applies a command. Reads go through the log too.
+// Do executes a command through the Raft log, even if it is a read.
 func (s service) Do(c Command, value *string) error {
 	f := s.s.raft.Apply(must(json.Marshal(c)), time.Second)
 	if err := f.Error(); err != nil {

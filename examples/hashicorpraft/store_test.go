@@ -17,7 +17,7 @@ func TestStore(t *testing.T) {
 	programs.Test(t, programs.Cluster{Main: Main, Client: client})
 }
 
-// TestCommand runs the same servers as processes.
+// TestCommand is like TestStore, but runs the cmd/store program as each server.
 func TestCommand(t *testing.T) {
 	programs.Test(t, programs.Cluster{
 		Programs: programs.Named{"db": programs.Command("./cmd/store", "-number", "{number}", "-hosts", "db1,db2,db3").Times(3)},
@@ -26,13 +26,14 @@ func TestCommand(t *testing.T) {
 	})
 }
 
-// TestWAL fails with raft-wal before version 0.4.1 (old.mod). If the last entries of a former leader are
-// replaced, it can't read its log after a restart.
+// TestWAL fails with raft-wal versions before 0.4.1 (see old.mod). If a former leader's last
+// entries are overwritten, it cannot read its log after a restart.
 func TestWAL(t *testing.T) {
 	programs.Test(t, programs.Cluster{Main: MainWAL, Client: client})
 }
 
-// client asks one server after the other until one leads.
+// client returns a client that moves on to the next server after each error, until it finds the
+// leader.
 func client(m *programs.Machine) func(programs.Operation) (any, error) {
 	next := m.Number()
 	return func(o programs.Operation) (any, error) {

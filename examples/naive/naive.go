@@ -1,11 +1,10 @@
-// Package naive is a replicated service as you might write it before you read about
-// consensus. It works until something fails. Its test shows how to test your own
-// implementation in Quorumlab.
+// Package naive is a replicated service as you might write it before learning about consensus. It
+// works until something fails. Its test shows how to test your own implementation with Quorumlab.
 //
-// The primary is the first server in the list that seems to be alive. It executes the
-// clients' commands, answers, and sends a copy of each command to the others. Every
-// server sends a heartbeat ten times a second. If a server is silent for half a second,
-// the others consider it dead, and the next one becomes the primary.
+// The primary is the first server in the list that appears to be alive. It executes client
+// commands, responds, and then forwards each command to the other servers. Every server sends ten
+// heartbeats per second. If a server is silent for half a second, the others consider it dead, and
+// the next server in the list becomes the primary.
 package naive
 
 import (
@@ -25,18 +24,18 @@ const heartbeatTimer node.Timer = 0
 // hello is a heartbeat.
 type hello struct{}
 
-// carriedOut is a copy of a command that the primary has executed.
+// carriedOut replicates a command that the primary has already executed.
 type carriedOut struct{ request rsm.Request }
 
 // Server is a replica of the service.
 type Server struct {
 	env      node.Env
-	servers  []node.ID // the first one alive is the primary
+	servers  []node.ID // in order of priority for becoming primary
 	heard    []time.Duration
 	executor *rsm.Executor
 }
 
-// New returns a server with a new state machine.
+// New returns a server that applies commands to machine.
 func New(env node.Env, servers []node.ID, machine rsm.StateMachine) *Server {
 	return &Server{
 		env: env, servers: servers, heard: make([]time.Duration, len(servers)),
@@ -44,7 +43,7 @@ func New(env node.Env, servers []node.ID, machine rsm.StateMachine) *Server {
 	}
 }
 
-// Start implements node.Handler. At first, all servers are considered alive.
+// Start implements node.Handler. Initially, all servers are assumed to be alive.
 func (s *Server) Start() {
 	for i := range s.heard {
 		s.heard[i] = s.env.Now()
@@ -97,7 +96,7 @@ func (s *Server) primary() node.ID {
 	return s.env.ID()
 }
 
-// tell sends a message to all other servers.
+// broadcast sends a message to all other servers.
 func (s *Server) broadcast(m node.Message) {
 	for _, id := range s.servers {
 		if id != s.env.ID() {

@@ -9,7 +9,7 @@ import (
 
 	"quorumlab/examples/naive"
 	"quorumlab/node"
-	_ "quorumlab/report" // draws the pictures that -artifacts asks for
+	_ "quorumlab/report" // enables the figures for -artifacts
 	"quorumlab/rsm"
 )
 

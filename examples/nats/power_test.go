@@ -8,8 +8,9 @@ import (
 	"quorumlab/programs"
 )
 
-// TestPower fails: the servers acknowledge messages before they sync them, which they do every two
-// minutes. If the power of all fails, messages are lost. The option SyncAlways prevents that.
+// TestPower is expected to fail. By default, the servers sync only every two minutes and
+// acknowledge messages before syncing them, so messages are lost if all servers lose power. The
+// SyncAlways option prevents this.
 func TestPower(t *testing.T) {
 	programs.Test(t, programs.Cluster{Main: Main, Client: client, Workload: programs.Log()})
 }

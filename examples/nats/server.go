@@ -1,5 +1,5 @@
-// Package nats tests the streams of nats-server, unmodified: three servers with JetStream on disk,
-// and clients that append to a replicated stream and read from it.
+// Package nats tests JetStream in an unmodified nats-server. Three servers store a replicated
+// stream on disk, while clients append to the stream and read from it.
 package nats
 
 import (
@@ -12,13 +12,13 @@ import (
 	"quorumlab/programs"
 )
 
-// Ports of each server.
+// The ports that each server listens on.
 const (
 	clientPort = 4222
 	routePort  = 6222
 )
 
-// Main runs a server.
+// Main runs one NATS server.
 func Main(m *programs.Machine) error {
 	var routes []*url.URL
 	for i := range m.Servers() {

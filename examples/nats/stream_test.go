@@ -14,7 +14,8 @@ import (
 	"quorumlab/programs"
 )
 
-// TestStream kills servers, and checks that every acknowledged message stays in the stream.
+// TestStream kills server processes and checks that no acknowledged message is lost from the
+// stream.
 func TestStream(t *testing.T) {
 	programs.Test(t, programs.Cluster{
 		Main: Main, Client: client, Workload: programs.Log(), KeepWrites: true, Faults: programs.Crashes,
@@ -59,7 +60,7 @@ func client(m *programs.Machine) func(programs.Operation) (any, error) {
 	}
 }
 
-// create creates the stream, unless another client already has.
+// create creates the stream if it does not already exist, retrying until it succeeds.
 func create(js jetstream.JetStream) jetstream.Stream {
 	for {
 		ctx, cancel := context.WithTimeout(context.Background(), 2*time.Second)

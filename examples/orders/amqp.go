@@ -45,7 +45,7 @@ func consumeAMQP(charge func(id string)) error {
 		if err != nil {
 			return err
 		}
-		for d := range deliveries { // a failed Ack needs no handling: the message comes again
+		for d := range deliveries { // Ack errors can be ignored, because the message will be redelivered
 			if mistake == ackFirst {
 				_ = d.Ack(false)
 				charge(string(d.Body))
@@ -55,7 +55,7 @@ func consumeAMQP(charge func(id string)) error {
 			_ = d.Ack(false)
 		}
 		if mistake == reconnectHangs {
-			select {} // as in many tutorials, whose main function waits while a goroutine consumes
+			select {} // like tutorials in which main blocks forever while a goroutine consumes
 		}
 		return amqp.ErrClosed
 	})

@@ -27,7 +27,7 @@ func produceKafka(relay func(publish func(id string) error) error) error {
 
 func consumeKafka(charge func(id string)) error {
 	options := []kgo.Opt{kgo.ConsumeTopics("orders"), kgo.ConsumerGroup("billing"), kgo.DisableAutoCommit()}
-	if mistake == reconnectHangs { // errors reach the loop, as with most other libraries
+	if mistake == reconnectHangs { // surface errors to the caller, as most other libraries do
 		options = append(options, kgo.RequestRetries(0))
 	}
 	c, err := kafkaClient(options...)
@@ -46,7 +46,7 @@ func consumeKafka(charge func(id string)) error {
 		if err := c.CommitRecords(ctx, records...); err != nil {
 			if mistake == reconnectHangs {
 				c.Close()
-				select {} // the goroutine that consumes has ended, and the main function still waits
+				select {} // the consumer has stopped, but the process keeps running
 			}
 			return err
 		}

@@ -4,7 +4,7 @@ package main
 
 import "testing"
 
-// TestMistakes fails for each mistake.
+// TestMistakes enables each mistake in turn. Every subtest is expected to fail.
 func TestMistakes(t *testing.T) {
 	for _, of := range []struct {
 		protocol string

@@ -33,9 +33,10 @@ func produceMQTT(relay func(publish func(id string) error) error) error {
 func consumeMQTT(charge func(id string)) error {
 	messages, lost := make(chan mqtt.Message, 1<<16), make(chan error, 1)
 	options := mqttOptions("billing").SetCleanSession(false).SetAutoAckDisabled(mistake != ackFirst)
-	options.SetDefaultPublishHandler(func(_ mqtt.Client, m mqtt.Message) { messages <- m }) // an automatic Ack follows at once
+	// with auto-ack, the Ack is sent when this returns
+	options.SetDefaultPublishHandler(func(_ mqtt.Client, m mqtt.Message) { messages <- m })
 	options.SetConnectionLostHandler(func(_ mqtt.Client, err error) { lost <- err })
-	if mistake == reconnectHangs { // the library connects again, but doesn't subscribe again
+	if mistake == reconnectHangs { // the library reconnects, but does not resubscribe
 		options.SetCleanSession(true).SetAutoReconnect(true).SetConnectionLostHandler(nil)
 	}
 	c := mqtt.NewClient(options)

@@ -1,5 +1,6 @@
-// Orders is a small service as its author would write it. It knows nothing of Quorumlab. The shop takes
-// orders over HTTP and publishes them. Billing consumes them, and charges each once. Both use SQLite.
+// Orders is a small, realistic service that does not depend on Quorumlab. The shop accepts orders
+// over HTTP and publishes them to a broker. The billing service consumes the orders and charges for
+// each exactly once. Both store their data in SQLite.
 //
 //	orders shop|billing amqp|mqtt|kafka [MISTAKE]
 package main
@@ -14,7 +15,8 @@ import (
 	_ "modernc.org/sqlite"
 )
 
-// The classic mistakes. docs/tools/consumers.md explains each.
+// The common mistakes that this program can demonstrate. They are explained in
+// docs/tools/consumers.md.
 const (
 	ackFirst       = "ack-first"
 	earlyCommit    = "early-commit"
@@ -25,10 +27,11 @@ const (
 	noSyncAtStart  = "no-sync-at-start"
 )
 
-// mistake is the one that this process makes, or empty.
+// mistake is the mistake selected on the command line, or "" for correct behaviour.
 var mistake string
 
-// protocol has the two sides of a broker. Each connects, and works until something fails.
+// protocol contains the producer and consumer for a messaging protocol. Each function connects to
+// the broker and runs until an error occurs.
 type protocol struct {
 	produce func(relay func(publish func(id string) error) error) error
 	consume func(charge func(id string)) error
@@ -43,19 +46,21 @@ func main() {
 	if mistake = arguments[2]; role == nil || p.produce == nil {
 		log.Fatal("usage: orders shop|billing amqp|mqtt|kafka [MISTAKE]")
 	}
-	// With synchronous(NORMAL), a power failure would undo the last transactions.
+	// Use synchronous(FULL), because with NORMAL a power failure could roll back the latest
+	// transactions.
 	db := must(sql.Open("sqlite", "orders.db?_pragma=journal_mode(WAL)&_pragma=synchronous(FULL)"))
 	db.SetMaxOpenConns(1)
-	if mistake != noSyncAtStart { // If the last process died during a sync, its rows are visible but not durable.
+	if mistake != noSyncAtStart { // if the previous process died mid-sync, its rows are visible but not durable
 		must(db.Exec("PRAGMA wal_checkpoint"))
 	}
 	role(db, p)
 }
 
-// shop serves POST /orders/ID. The column published makes its table an outbox.
+// shop serves POST /orders/ID. Its orders table acts as a transactional outbox, in which the
+// published column records the orders that have reached the broker.
 func shop(db *sql.DB, p protocol) {
 	must(db.Exec("CREATE TABLE IF NOT EXISTS orders (id INTEGER PRIMARY KEY, published DEFAULT false)"))
-	if mistake == noOutbox { // what is left to publish is known only until the process ends
+	if mistake == noOutbox { // forget unpublished orders on restart, as an in-memory queue would
 		must(db.Exec("UPDATE orders SET published = true"))
 	}
 	arrived := make(chan bool, 1)
@@ -93,14 +98,14 @@ func billing(db *sql.DB, p protocol) {
 	forever(func() error { return p.consume(func(id string) { must(db.Exec(insert, id)) }) })
 }
 
-// forever starts some work again whenever it fails.
+// forever calls work repeatedly, logging each error and pausing before the next attempt.
 func forever(work func() error) {
 	for ; ; time.Sleep(500 * time.Millisecond) {
 		log.Print(work())
 	}
 }
 
-// must ends the program if its database fails.
+// must returns value, or exits the program if err is non-nil.
 func must[T any](value T, err error) T {
 	if err != nil {
 		log.Fatal(err)

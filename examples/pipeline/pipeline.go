@@ -1,6 +1,6 @@
-// Package pipeline reads records from a Kafka topic, and writes a result for each to another topic.
-// It uses franz-go, and knows nothing of Quorumlab. [ExactlyOnce] survives crashes. [CommitFirst] has
-// the usual mistake, and loses records.
+// Package pipeline reads records from one Kafka topic and writes a result for each record to
+// another topic. It uses franz-go and does not depend on Quorumlab. [ExactlyOnce] handles crashes
+// correctly, whereas [CommitFirst] makes a common mistake and loses records.
 package pipeline
 
 import (
@@ -12,17 +12,19 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 )
 
-// batch is how many records are handled together.
+// batch is the maximum number of records to process at a time.
 const batch = 5
 
-// ExactlyOnce writes the results and commits the offsets in one transaction. After a crash, either both
-// count or neither does. It runs until the context ends or an error happens; then start it again.
+// ExactlyOnce writes the results and commits the offsets in a single transaction, so that after a
+// crash either both take effect or neither does. It runs until ctx is done or an error occurs, in
+// which case the caller should restart it.
 //
-// The options need kgo.ConsumeTopics, kgo.ConsumerGroup and kgo.TransactionalID.
+// The options must include kgo.ConsumeTopics, kgo.ConsumerGroup and kgo.TransactionalID.
 func ExactlyOnce(ctx context.Context, process func(*kgo.Record) *kgo.Record, options ...kgo.Opt) error {
-	// With this balancer, a member reads the committed offsets after every rebalance. With the default,
-	// cooperative one, franz-go 1.22 keeps its positions if it misses a rebalance and then gets its old
-	// partitions back. It would repeat the records that another member has committed meanwhile.
+	// Use an eager balancer, so that members reload the committed offsets after every rebalance.
+	// With the default cooperative balancer, franz-go 1.22 keeps its old positions if it misses a
+	// rebalance and is then reassigned the same partitions. It would then reprocess records that
+	// another member had already committed.
 	eager := []kgo.Opt{kgo.Balancers(kgo.StickyBalancer())}
 	committed := []kgo.Opt{kgo.FetchIsolationLevel(kgo.ReadCommitted())}
 	s, err := kgo.NewGroupTransactSession(slices.Concat(eager, options, committed)...)
@@ -30,8 +32,8 @@ func ExactlyOnce(ctx context.Context, process func(*kgo.Record) *kgo.Record, opt
 		return err
 	}
 	defer closeWith(ctx, s.Close)()
-	// This fences the previous life of the program and aborts its transaction. Otherwise its offsets
-	// would be undecided, and block the group, until the transaction times out.
+	// Fence the previous instance of the program and abort its open transaction. Otherwise, its
+	// pending offsets would block the group until the transaction timed out.
 	if _, _, err := s.Client().ProducerID(ctx); err != nil {
 		return err
 	}
@@ -44,18 +46,19 @@ func ExactlyOnce(ctx context.Context, process func(*kgo.Record) *kgo.Record, opt
 			return err
 		}
 		written := s.ProduceSync(ctx, results(fetches, process)...).FirstErr()
-		// If the group has rebalanced meanwhile, End aborts, and goes back to the committed offsets.
+		// If the group has rebalanced in the meantime, End aborts the transaction and rewinds to
+		// the committed offsets.
 		if _, err := s.End(ctx, written == nil); err != nil || written != nil {
 			return errors.Join(written, err)
 		}
 	}
 }
 
-// CommitFirst commits the offsets before it writes the results. After a crash in between, the group
-// continues behind records that have no result. Automatic commits have the same effect in a program
-// that passes records to other goroutines and polls again.
+// CommitFirst commits the offsets before it writes the results. If it crashes between these steps,
+// the group skips records whose results were never written. Auto-commit has the same effect in a
+// program that hands records to other goroutines and then polls again.
 //
-// The options need kgo.ConsumeTopics and kgo.ConsumerGroup.
+// The options must include kgo.ConsumeTopics and kgo.ConsumerGroup.
 func CommitFirst(ctx context.Context, process func(*kgo.Record) *kgo.Record, options ...kgo.Opt) error {
 	c, err := kgo.NewClient(append(options, kgo.DisableAutoCommit())...)
 	if err != nil {
@@ -67,7 +70,7 @@ func CommitFirst(ctx context.Context, process func(*kgo.Record) *kgo.Record, opt
 		if err := fetches.Err(); err != nil {
 			return err
 		}
-		if err := c.CommitUncommittedOffsets(ctx); err != nil { // too early
+		if err := c.CommitUncommittedOffsets(ctx); err != nil { // bug: the results have not been written yet
 			return err
 		}
 		if err := c.ProduceSync(ctx, results(fetches, process)...).FirstErr(); err != nil {
@@ -83,8 +86,9 @@ func results(fetches kgo.Fetches, process func(*kgo.Record) *kgo.Record) (all []
 	return all
 }
 
-// closeWith closes a client when the context ends, or else when the result is called. A context alone
-// doesn't end the wait for records that were already sent.
+// closeWith closes the client when ctx is done or the returned function is called, whichever
+// happens first. Cancelling the context alone does not interrupt the wait for records that are
+// already in flight.
 func closeWith(ctx context.Context, closeClient func()) func() {
 	once := sync.OnceFunc(closeClient)
 	stop := context.AfterFunc(ctx, once)

@@ -25,7 +25,8 @@ func invoice(order *kgo.Record) *kgo.Record {
 	return &kgo.Record{Topic: "invoices", Value: order.Value}
 }
 
-// The orders need two batches, each with a Produce, a TxnOffsetCommit and an EndTxn.
+// The orders are processed in two batches, each of which sends a Produce, a TxnOffsetCommit and an
+// EndTxn request. The test crashes the program before each of these six requests.
 func TestExactlyOnce(t *testing.T) {
 	for request := range 6 {
 		t.Run(fmt.Sprint("crash before request ", request+1), func(t *testing.T) {
@@ -35,7 +36,8 @@ func TestExactlyOnce(t *testing.T) {
 	}
 }
 
-// Each batch has an OffsetCommit and a Produce. A crash between them loses the batch.
+// Each batch sends an OffsetCommit request and then a Produce request. A crash between the two
+// loses the batch.
 func TestCommitFirstLosesRecords(t *testing.T) {
 	for request, want := range [][]string{orders, orders[5:], orders, orders[:5]} {
 		t.Run(fmt.Sprint("crash before request ", request+1), func(t *testing.T) {
@@ -49,17 +51,18 @@ func TestCommitFirstLosesRecords(t *testing.T) {
 
 type program func(context.Context, func(*kgo.Record) *kgo.Record, ...kgo.Opt) error
 
-// crashAndRestart lets a program crash after some requests that write. Then it starts the program
-// again, and returns the invoices that a consumer with read_committed gets.
+// crashAndRestart crashes the program after the given number of write requests and then restarts
+// it. It returns the invoices that a read_committed consumer receives.
 func crashAndRestart(t *testing.T, run program, requests int, options ...kgo.Opt) (invoices []string) {
 	b := mqtest.Kafka(t)
 	b.Declare("invoices")
 	for _, order := range orders {
 		b.Publish("orders", order)
 	}
-	// With an instance ID, the group needn't wait until the session of the crashed program ends.
+	// Static membership lets the restarted program rejoin the group without waiting for the old
+	// session to expire.
 	options = slices.Clip(append(options, kgo.SeedBrokers(b.Addr), kgo.ConsumeTopics("orders"), kgo.ConsumerGroup("billing"), kgo.InstanceID("billing-1")))
-	ctx, stop := context.WithTimeout(t.Context(), 3*time.Minute) // only if the test hangs
+	ctx, stop := context.WithTimeout(t.Context(), 3*time.Minute) // guards against a hung test
 	defer stop()
 
 	alive, crash := context.WithCancel(ctx)
@@ -88,13 +91,14 @@ func crashAndRestart(t *testing.T, run program, requests int, options ...kgo.Opt
 	return invoices[:len(invoices)-1]
 }
 
-// process is a life of the program as the broker sees it: from its crash on, nothing arrives.
+// process simulates a crash from the broker's point of view, by closing the program's connections
+// and blocking any further requests.
 type process struct {
 	alive context.Context
 	crash func()
 
 	mu       sync.Mutex
-	requests int // that write, and may still be sent
+	requests int // write requests remaining before the crash
 }
 
 func (p *process) dial(_ context.Context, network, address string) (net.Conn, error) {
@@ -111,7 +115,8 @@ type connection struct {
 	*process
 }
 
-// Write gets one whole request from franz-go.
+// Write counts write requests and triggers the crash. It relies on franz-go sending one complete
+// request per call.
 func (c connection) Write(request []byte) (int, error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()

@@ -10,8 +10,9 @@ import (
 	"quorumlab/programs"
 )
 
-// TestCrashes fails: a server that restarts forgets its locks, so two clients can hold the same lock.
-// Redis' description of the algorithm says so too. Clients hold the lock for a second.
+// TestCrashes is expected to fail. A server forgets its locks when it restarts, so two clients can
+// hold the same lock, as the Redlock documentation warns. Each client holds the lock for about a
+// second.
 func TestCrashes(t *testing.T) {
 	holder := lab.Load{Sessions: 1, Think: time.Second}
 	programs.Test(t, programs.Cluster{

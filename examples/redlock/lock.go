@@ -1,5 +1,6 @@
-// Package redlock tests a lock that isn't based on consensus: redsync takes it at a majority of
-// three independent Redis servers. These are miniredis, which keeps everything in memory.
+// Package redlock tests a distributed lock that does not use consensus. The redsync library
+// acquires the lock on a majority of three independent Redis servers. The servers run miniredis,
+// which keeps all data in memory.
 package redlock
 
 import (
@@ -17,7 +18,7 @@ import (
 
 const port = 6379
 
-// Main runs a server.
+// Main runs one Redis server.
 func Main(m *programs.Machine) error {
 	s := miniredis.NewMiniRedis()
 	if err := s.StartAddr(m.Endpoint(m.Number(), port)); err != nil {
@@ -25,11 +26,12 @@ func Main(m *programs.Machine) error {
 	}
 	for {
 		time.Sleep(100 * time.Millisecond)
-		s.FastForward(100 * time.Millisecond) // its keys don't expire by themselves
+		s.FastForward(100 * time.Millisecond) // miniredis expires keys only when its clock is advanced
 	}
 }
 
-// Client acquires and releases the lock. It expires long after the run.
+// Client returns a client that acquires and releases the lock. The lock's expiry time is much
+// longer than a run.
 func Client(m *programs.Machine) func(programs.Operation) (any, error) {
 	var pools []redis.Pool
 	for i := range m.Servers() {

@@ -8,14 +8,15 @@ import (
 	"quorumlab/programs"
 )
 
-// Queue is an open queue. Its functions are called one at a time, and return when their effect is durable.
-// Dequeue returns nil if the queue is empty.
+// Queue adapts a persistent queue library. Its functions are never called concurrently, and must
+// not return until their effect is durable. Dequeue returns nil if the queue is empty.
 type Queue struct {
 	Enqueue func(value []byte) error
 	Dequeue func() ([]byte, error)
 }
 
-// QueueCluster returns one server with a queue. The queue has to open after every crash.
+// QueueCluster returns a single-server cluster that serves a queue. The test fails if the queue
+// cannot be reopened after a crash.
 func QueueCluster(open func() (Queue, error)) programs.Cluster {
 	c := Cluster(func() (Store, error) {
 		q, err := open()
@@ -43,7 +44,7 @@ func queueClient(*programs.Machine) func(programs.Operation) (any, error) {
 			_, err := call(http.MethodPut, "", e.Value)
 			return nil, err
 		}
-		value, err := call(http.MethodPost, "", "") // net/http would repeat a GET if the connection breaks
+		value, err := call(http.MethodPost, "", "") // use POST, because net/http retries a GET on a broken connection
 		if err != nil || value == "" {
 			return nil, err
 		}

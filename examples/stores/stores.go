@@ -1,5 +1,5 @@
-// Package stores tests embedded key-value stores. Each folder has the adapter of one library. This
-// package puts a store behind a web server, and has the client for it.
+// Package stores tests embedded key-value stores. Each subdirectory contains the adapter for one
+// library. This package exposes a store over HTTP and provides the matching client.
 package stores
 
 import (
@@ -13,24 +13,26 @@ import (
 	"quorumlab/programs"
 )
 
-// Store is an open store. Get returns nil for a key without a value. Put returns when the value is durable.
+// Store adapts a key-value library. Get returns nil if the key does not exist. Put must not return
+// until the value is durable.
 type Store struct {
 	Get func(key []byte) ([]byte, error)
 	Put func(key, value []byte) error
 }
 
-// Cluster returns one server with a store. The store has to open after every crash.
+// Cluster returns a single-server cluster that serves a store. The test fails if the store cannot
+// be reopened after a crash.
 func Cluster(open func() (Store, error)) programs.Cluster {
 	return programs.Cluster{Servers: 1, Client: client, Main: func(*programs.Machine) error {
 		s, err := open()
 		if err != nil {
-			panic(err) // if Main returned it, the machine would try again
+			panic(err) // fail the test; returning the error would only restart the server
 		}
 		return http.ListenAndServe(":80", s)
 	}}
 }
 
-// ServeHTTP answers GET and PUT.
+// ServeHTTP calls Put for PUT requests and Get for all other requests.
 func (s Store) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	value, err := io.ReadAll(r.Body)
 	if key := []byte(r.URL.Path); err == nil && r.Method == http.MethodPut {

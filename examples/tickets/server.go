@@ -1,7 +1,7 @@
-// Package tickets shows a service that plugs its own clients and checker into Quorumlab. Its
-// servers hand out tickets, and no two clients may get the same one.
+// Package tickets shows how to plug custom clients and a custom checker into Quorumlab. Its servers
+// issue tickets, and no ticket may be issued twice.
 //
-// The test has the clients and the checker. With a flaw in the server, it fails:
+// The clients and the checker are in the test file. To see the test catch a bug in the server, run:
 //
 //	go test -flawed
 package tickets
@@ -14,18 +14,18 @@ import (
 	"quorumlab/node"
 )
 
-// Take asks for a ticket.
+// Take is a request for a ticket.
 type Take struct{ Request int }
 
-// Taken answers a Take.
+// Taken is the response to a [Take] request.
 type Taken struct {
 	Request int
 	Ticket  string
 }
 
-// Server hands out tickets with its own name, the number of its boot, and a counter.
+// Server issues tickets that consist of its name, its boot number and a counter.
 type Server struct {
-	// Flawed makes the server forget to sync its disk.
+	// Flawed introduces a bug: the server does not sync its boot number to disk.
 	Flawed bool
 
 	env     node.Env
@@ -34,10 +34,10 @@ type Server struct {
 	count   int
 }
 
-// NewServer returns a server that boots.
+// NewServer returns a server for a machine that is booting.
 func NewServer(env node.Env) *Server { return &Server{env: env} }
 
-// Start adds a byte to a file, whose length is the number of the boot.
+// Start increments the boot number, which is stored as the length of a file.
 func (s *Server) Start() {
 	boots, err := s.env.Disk().Read("boots")
 	if err == nil || errors.Is(err, fs.ErrNotExist) {
@@ -54,7 +54,8 @@ func (s *Server) Start() {
 	s.env.Disk().Sync()
 }
 
-// Synced lets the server answer: no later boot gets the same number now.
+// Synced allows the server to issue tickets. The boot number is now durable, so it cannot be reused
+// after a crash.
 func (s *Server) Synced(_ node.Sync, err error) {
 	if err != nil {
 		s.env.Exit(err)
@@ -62,7 +63,7 @@ func (s *Server) Synced(_ node.Sync, err error) {
 	s.durable = true
 }
 
-// Receive hands out a ticket.
+// Receive responds to a [Take] request with a new ticket.
 func (s *Server) Receive(from node.ID, m node.Message) {
 	if take, ok := m.(Take); ok && s.durable {
 		s.count++
@@ -70,7 +71,7 @@ func (s *Server) Receive(from node.ID, m node.Message) {
 	}
 }
 
-// Timeout does nothing: the server has no timers.
+// Timeout does nothing, because the server sets no timers.
 func (s *Server) Timeout(node.Timer) {}
 
 // String describes the server in reports and in the player.

@@ -13,7 +13,7 @@ import (
 	"quorumlab/lab/workload"
 	"quorumlab/linearizability"
 	"quorumlab/node"
-	_ "quorumlab/report" // -artifacts writes a page with the player
+	_ "quorumlab/report" // lets -artifacts write an HTML report with the player
 )
 
 var flawed = flag.Bool("flawed", false, "servers forget to sync their disks")
@@ -38,11 +38,11 @@ func TestTickets(t *testing.T) {
 
 const unique = "Unique Tickets"
 
-// driver makes the clients of one run, and checks what they saw.
+// driver creates the clients for one run and checks their history.
 type driver struct {
 	workload.Context
 	history *workload.Recorder
-	waiting int // clients without an answer
+	waiting int // number of clients waiting for a response
 }
 
 func (d *driver) Client(number int, load workload.Load) node.Factory {
@@ -66,16 +66,18 @@ func (d *driver) Check(workload.End) workload.Findings {
 	return found
 }
 
-// client takes one ticket after the other. It asks random servers until one answers.
+// client requests one ticket at a time, retrying on random servers until it receives a response.
 type client struct {
 	workload.Idle
 	*driver
-	env     node.Env
-	number  int
-	load    workload.Load
-	made    int
-	next    workload.Call
-	choices *rand.Rand          // of the current operation, so that they stay the same when shrinking removes others
+	env    node.Env
+	number int
+	load   workload.Load
+	made   int
+	next   workload.Call
+	// choices is seeded separately for each operation, so that an operation's random choices do not
+	// change when shrinking removes other operations.
+	choices *rand.Rand
 	current *workload.Operation // nil between operations
 }
 

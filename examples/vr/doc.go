@@ -1,23 +1,23 @@
-// Package vr is Viewstamped Replication (Liskov and Cowling, "Viewstamped Replication
-// Revisited", 2012): a replicated state machine that keeps its state in memory only. It shows
-// how an implementation declares what it promises:
+// Package vr implements Viewstamped Replication (Liskov and Cowling, "Viewstamped Replication
+// Revisited", 2012), a replication protocol that keeps its state only in memory. It shows how an
+// implementation declares its guarantees:
 //
 //	lab.Guarantees{NoDisk: true}
 //
-// A server that restarts has lost everything. It asks the others for the log, and takes part
-// again when a majority has answered, with the primary among them. That works as long as at
-// most f of 2f+1 servers are down or recovering at once.
+// A server loses all its state when it restarts. It requests the log from the other servers, and
+// rejoins once a majority that includes the primary has responded. This works as long as no more
+// than f of the 2f+1 servers are down or recovering at the same time.
 //
-// Differences from the paper:
+// The implementation differs from the paper in these ways:
 //
-//   - The disk holds one number: how often the server has started. It tells a restart from a
-//     first start, and old messages from new ones.
-//   - A server that hears from the primary doesn't join a view change, and a primary that
-//     doesn't hear from a majority gives up. So a server with a broken link can't stop the
+//   - Each server stores one number on disk: its boot count. This distinguishes a restart from the
+//     first boot, and stale messages from current messages.
+//   - A server that can hear the primary does not join a view change, and a primary that cannot
+//     hear a majority steps down. This prevents a server with a broken link from disrupting the
 //     others.
-//   - StartViewChange messages carry the start counts that their sender knows. In the paper, a
-//     server can crash and recover while its StartViewChange is under way, and forget a view
-//     change that others complete (Michael et al., "Recovering Shared Objects Without Stable
-//     Storage", 2017).
-//   - The log is never shortened, and the members don't change.
+//   - StartViewChange messages include the boot counts known to the sender. In the paper's
+//     protocol, a server can crash and recover while its StartViewChange is in flight, and so
+//     forget a view change that the others go on to complete (Michael et al., "Recovering Shared
+//     Objects Without Stable Storage", 2017).
+//   - There is no log compaction or membership change.
 package vr

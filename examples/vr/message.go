@@ -5,35 +5,37 @@ import (
 	"quorumlab/rsm"
 )
 
-// The messages of the paper. A view has the primary servers[view % len(servers)].
+// These are the messages from the paper. The primary of a view is servers[view % len(servers)].
 type (
-	// Prepare carries the log from a place on. Without entries it is the paper's Commit.
+	// Prepare replicates log entries to a backup. With no entries, it serves as the paper's Commit
+	// message.
 	Prepare struct {
 		View    uint64
-		From    int // the number of entries before these
+		From    int // number of log entries that precede Entries
 		Entries []rsm.Request
 		Commit  int
 	}
-	// PrepareOK says how many entries its sender holds.
+	// PrepareOK acknowledges a Prepare or StartView message, and reports the length of the sender's
+	// log.
 	PrepareOK struct {
 		View uint64
 		Held int
 	}
-	// GetState asks the primary for its log from a place on.
+	// GetState requests the primary's log, starting at index From.
 	GetState struct{ From int }
 
-	// StartViewChange proposes a view. Current is the view that its sender is in.
+	// StartViewChange proposes a change to View. Current is the sender's current view.
 	StartViewChange struct {
 		View, Current uint64
-		Starts        []int // that the sender knows of, by server
+		Starts        []int // highest boot count of each server known to the sender
 	}
-	// DoViewChange gives the log to the primary of a new view.
+	// DoViewChange sends a server's log to the primary of the new view.
 	DoViewChange struct {
 		View, LastNormal uint64
 		Log              []rsm.Request
 		Commit           int
 	}
-	// StartView gives the log of a view, from a place on.
+	// StartView sends the primary's log for a view, starting at index From.
 	StartView struct {
 		View   uint64
 		From   int
@@ -41,12 +43,13 @@ type (
 		Commit int
 	}
 
-	// Recovery asks for the state after a restart.
+	// Recovery requests the current state from the other servers after a restart.
 	Recovery struct {
-		Start    int // the nonce
+		Start    int // sender's boot count, which serves as the paper's nonce
 		Proposed uint64
 	}
-	// RecoveryResponse has the log if its sender is the primary.
+	// RecoveryResponse is the response to [Recovery]. It includes the log only if the sender is the
+	// primary.
 	RecoveryResponse struct {
 		Start          int
 		View, Proposed uint64

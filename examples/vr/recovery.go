@@ -2,13 +2,13 @@ package vr
 
 import "slices"
 
-// help answers a server that has lost its state.
+// receiveRecovery responds to a restarted server that is recovering its state.
 func (s *Server) receiveRecovery(from int, m Recovery) {
 	s.starts[from] = max(s.starts[from], m.Start)
 	if s.status != normal {
 		return
 	}
-	if m.Proposed > s.view { // it must not come back in a view as old as this one
+	if m.Proposed > s.view { // the sender cannot rejoin this view, so start a view change
 		s.suspect(m.Proposed)
 	}
 	r := RecoveryResponse{Start: m.Start, View: s.view, Proposed: s.proposed, Starts: slices.Clone(s.starts)}
@@ -20,11 +20,12 @@ func (s *Server) receiveRecovery(from int, m Recovery) {
 	s.send(from, r)
 }
 
-// recover takes the state of the latest view when a majority has answered.
+// recover records a RecoveryResponse, and adopts the state of the latest view once a majority that
+// includes its primary has responded.
 //
-// Before its restart, the server may have given its log to the primary of a later view. Then
-// a majority had proposed that view, and one of these answers says so. It must not take part
-// in an earlier view.
+// Before it restarted, this server may have sent its log to the primary of a later view. In that
+// case, a majority had proposed that view, so at least one response reports it. The server must not
+// rejoin any earlier view.
 func (s *Server) recover(from int, m RecoveryResponse) {
 	if s.status != recovering || m.Start != s.starts[s.self] {
 		return

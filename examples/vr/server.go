@@ -15,51 +15,52 @@ import (
 const (
 	tick       node.Timer = 0
 	tickLength            = 25 * time.Millisecond
-	// A server suspects the primary after this many ticks without a message, and a random
-	// number more. Until then it doesn't join a view change.
+	// minTimeoutTicks is the minimum number of ticks without a message from the primary before a
+	// server joins a view change. To start a view change itself, the server waits for a random
+	// number of additional ticks.
 	minTimeoutTicks = 5
-	// mostEntries is how many entries a server is sent again at a time.
+	// maxEntries is the maximum number of entries retransmitted in one message.
 	maxEntries = 256
 )
 
-// startsFile holds how often the server has started.
+// startsFile is the name of the file that stores the server's boot count.
 const startsFile = "starts"
 
 type status string
 
 const (
-	starting   status = "starting" // until the disk holds the number of this start
+	starting   status = "starting" // waiting for the new boot count to be synced
 	normal     status = "normal"
 	changing   status = "view change"
 	recovering status = "recovering"
 )
 
-// Server is one replica.
+// Server is a Viewstamped Replication replica.
 type Server struct {
 	env      node.Env
 	servers  []node.ID
-	self     int // its place among the servers
+	self     int // index of this server in servers
 	executor *rsm.Executor
 
 	status     status
 	view       uint64
-	lastNormal uint64 // the last view in which its status was normal
+	lastNormal uint64 // latest view in which the status was normal
 	log        []rsm.Request
-	commit     int // entries known to be committed, all of which are applied
+	commit     int // number of committed entries, all of which have been applied
 	starts     []int
 
-	silent       int // ticks without the primary or, for the primary, without a majority
+	silent       int // ticks since hearing from the primary or, on the primary, from a majority
 	timeoutTicks int
-	suspects     bool   // the primary, and wants another view
-	proposed     uint64 // the highest view that it has proposed
+	suspects     bool   // whether the server suspects the primary and wants a view change
+	proposed     uint64 // highest view that this server has proposed
 	proposals    []*StartViewChange
 	logs         []*DoViewChange
 	responses    []*RecoveryResponse
-	held         []int  // by each server in this view, as the primary knows
-	heard        []bool // since silent was last zero
+	held         []int  // on the primary, the acknowledged log length of each server
+	heard        []bool // on the primary, which servers have responded since silent was reset
 }
 
-// New makes a server that replicates a state machine.
+// New returns a server that applies committed commands to machine.
 func New(env node.Env, servers []node.ID, machine rsm.StateMachine) *Server {
 	n := len(servers)
 	return &Server{
@@ -77,7 +78,7 @@ func (s *Server) Start() {
 		s.env.Exit(err)
 		return
 	}
-	before, _ := strconv.Atoi(string(text)) // no file is zero
+	before, _ := strconv.Atoi(string(text)) // a missing file means zero
 	s.starts[s.self] = before + 1
 	if err := disk.Replace(startsFile, []byte(strconv.Itoa(before+1))); err != nil {
 		s.env.Exit(err)
@@ -103,7 +104,7 @@ func (s *Server) Synced(_ node.Sync, err error) {
 func (s *Server) majority() int             { return len(s.servers)/2 + 1 }
 func (s *Server) primaryOf(view uint64) int { return int(view % uint64(len(s.servers))) }
 
-// leads reports whether the server is the primary and serves clients.
+// leads reports whether the server is the active primary.
 func (s *Server) leads() bool {
 	return s.status == normal && !s.suspects && s.primaryOf(s.view) == s.self
 }
@@ -118,7 +119,8 @@ func (s *Server) broadcast(m node.Message) {
 	}
 }
 
-// rest is called when the server sees that its view works.
+// resetTimeout restarts the failure detector with a new random timeout. It is called whenever the
+// server has evidence that the current view is working.
 func (s *Server) resetTimeout() {
 	s.silent = 0
 	s.suspects = false
@@ -127,7 +129,8 @@ func (s *Server) resetTimeout() {
 	clear(s.heard)
 }
 
-// Timeout implements node.Handler. Everything that may get lost is sent again.
+// Timeout implements node.Handler. On each tick, it checks for a failed primary and retransmits any
+// messages that may have been lost.
 func (s *Server) Timeout(node.Timer) {
 	s.env.SetTimer(tick, tickLength)
 	if s.status == recovering {
@@ -146,7 +149,7 @@ func (s *Server) Timeout(node.Timer) {
 	case s.suspects:
 		s.propose()
 	case s.status == changing:
-		s.propose() // others may not have heard of it
+		s.propose() // other servers may have missed the proposal
 		s.sendLog()
 	case s.leads():
 		for i := range s.servers {
@@ -192,7 +195,7 @@ func (s *Server) Receive(sender node.ID, m node.Message) {
 	}
 }
 
-// request handles a client's request.
+// request handles a client request.
 func (s *Server) request(from node.ID, r rsm.Request) {
 	switch {
 	case s.status != normal || s.suspects:
@@ -214,14 +217,14 @@ func (s *Server) prepare(to, from, until int) {
 	s.send(to, Prepare{s.view, from, s.log[from:until:until], s.commit})
 }
 
-// prepared handles entries, or a sign of life, from a primary.
+// receivePrepare handles new entries or a heartbeat from a primary.
 func (s *Server) receivePrepare(from int, m Prepare) {
 	if m.View < s.view {
 		return
 	}
 	if m.View > s.view || s.status != normal {
-		// The log may differ after the last committed entry. It is kept until the new one is
-		// here, because a view change may need it.
+		// Our log may diverge from the primary's after the last committed entry. Keep it until the
+		// replacement arrives, because a view change may still need it.
 		s.send(from, GetState{s.commit})
 		return
 	}
@@ -233,7 +236,7 @@ func (s *Server) receivePrepare(from int, m Prepare) {
 	s.send(from, PrepareOK{s.view, len(s.log)})
 }
 
-// acknowledged counts what others hold.
+// receivePrepareOK records a backup's acknowledgement and advances the commit index.
 func (s *Server) receivePrepareOK(from int, m PrepareOK) {
 	if m.View != s.view || !s.leads() {
 		return
@@ -251,7 +254,7 @@ func (s *Server) receivePrepareOK(from int, m PrepareOK) {
 	s.advanceCommit()
 }
 
-// count commits what a majority holds.
+// advanceCommit commits and applies the entries that a majority has stored.
 func (s *Server) advanceCommit() {
 	s.held[s.self] = len(s.log)
 	held := slices.Sorted(slices.Values(s.held))
@@ -292,7 +295,7 @@ func (s *Server) LogEntry(index uint64) node.LogEntry {
 // TimerName implements node.TimerNamer.
 func (s *Server) TimerName(node.Timer) string { return "tick" }
 
-// String describes the server in reports.
+// String describes the server's state for reports.
 func (s *Server) String() string {
 	return fmt.Sprintf("%s in view %d, %d entries, %d committed", s.Status().RoleName, s.view, len(s.log), s.commit)
 }

@@ -9,8 +9,8 @@ import (
 	"quorumlab/scenarios/comparison"
 )
 
-// TestWhy: a study explains the protocol without any code for that. It needs no disk, and its timeout
-// is a number of ticks.
+// TestWhy checks that a study can break down this protocol's latency without protocol-specific
+// support, even though the protocol does not write to disk and measures its timeout in ticks.
 func TestWhy(t *testing.T) {
 	onlySlow(t)
 	s, err := lab.Scenario{}.With("latency=2ms", "sync=3ms", "clients=1", "read-share=0", "duration=3s", "faults=crash,start=2s,target=leader")

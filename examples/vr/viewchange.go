@@ -6,7 +6,7 @@ import (
 	"quorumlab/rsm"
 )
 
-// suspect proposes a new view.
+// suspect marks the current primary as suspected, and raises the proposed view to at least view.
 func (s *Server) suspect(view uint64) {
 	if s.leads() {
 		s.executor.Abandon(0)
@@ -15,13 +15,14 @@ func (s *Server) suspect(view uint64) {
 	s.proposed = max(s.proposed, view)
 }
 
-// propose tells the others which view the server wants.
+// propose broadcasts a StartViewChange message for the proposed view.
 func (s *Server) propose() {
 	s.broadcast(StartViewChange{s.proposed, s.view, slices.Clone(s.starts)})
 }
 
-// considered handles a proposal. The server joins it if it has no primary itself, or if the
-// other is already in a later view and can't come back.
+// receiveStartViewChange handles another server's proposal for a view change. This server joins the
+// view change if it has also lost contact with the primary, or if the sender is already in a later
+// view and so cannot return to this one.
 func (s *Server) receiveStartViewChange(from int, m StartViewChange) {
 	s.proposals[from] = &m
 	alone := s.suspects || s.status == changing || !s.leads() && s.silent >= minTimeoutTicks
@@ -35,8 +36,9 @@ func (s *Server) receiveStartViewChange(from int, m StartViewChange) {
 	}
 }
 
-// supporters counts the servers that propose the same view, itself among them. A server that
-// has restarted since may have forgotten its proposal, and doesn't count.
+// supporters returns the number of servers, including this one, that have proposed the same view.
+// It excludes servers that have restarted since proposing, because they may have forgotten their
+// proposal.
 func (s *Server) supporters() int {
 	starts := slices.Clone(s.starts)
 	for _, p := range s.proposals {
@@ -53,15 +55,15 @@ func (s *Server) supporters() int {
 	return count
 }
 
-// merge keeps the higher of two numbers for each server.
+// merge updates starts to the element-wise maximum of starts and others.
 func merge(starts, others []int) {
 	for i, n := range others {
 		starts[i] = max(starts[i], n)
 	}
 }
 
-// enter begins a view change that a majority supports. From here on, the server accepts
-// nothing of earlier views.
+// enter starts a view change that a majority supports. From this point, the server ignores messages
+// from earlier views.
 func (s *Server) enter(view uint64) {
 	if s.leads() {
 		s.executor.Abandon(0)
@@ -73,7 +75,7 @@ func (s *Server) enter(view uint64) {
 	clear(s.logs)
 }
 
-// sendLog gives the log to the primary of the new view.
+// sendLog sends a DoViewChange message to the primary of the new view.
 func (s *Server) sendLog() {
 	m := DoViewChange{s.view, s.lastNormal, slices.Clip(s.log), s.commit}
 	if to := s.primaryOf(s.view); to != s.self {
@@ -83,8 +85,9 @@ func (s *Server) sendLog() {
 	}
 }
 
-// collect starts the view when a majority has sent its logs. The log of the last normal view
-// counts, and of several the longest.
+// collect records a DoViewChange message and starts the new view once it has messages from a
+// majority. It adopts the log with the highest LastNormal view, breaking ties in favour of the
+// longest log.
 func (s *Server) collect(from int, m DoViewChange) {
 	if m.View > s.view {
 		s.enter(m.View)
@@ -113,7 +116,7 @@ func (s *Server) collect(from int, m DoViewChange) {
 	s.broadcast(StartView{s.view, 0, slices.Clip(s.log), s.commit})
 }
 
-// startView takes the log of a new view.
+// startView handles a StartView message by adopting the new view's log and acknowledging it.
 func (s *Server) startView(m StartView) {
 	if m.View > s.view || m.View == s.view && s.status == changing {
 		s.adopt(m.View, m.From, m.Log, m.Commit)
@@ -121,7 +124,8 @@ func (s *Server) startView(m StartView) {
 	}
 }
 
-// adopt makes the server a normal member of a view, with a log from a place on.
+// adopt resumes normal operation in the given view, replacing the server's log entries starting at
+// index from.
 func (s *Server) adopt(view uint64, from int, log []rsm.Request, commit int) {
 	if s.leads() {
 		s.executor.Abandon(s.servers[s.primaryOf(view)])

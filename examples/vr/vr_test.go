@@ -11,7 +11,7 @@ import (
 	"quorumlab/scenarios/conformance"
 )
 
-// protocol declares what Viewstamped Replication promises.
+// protocol describes Viewstamped Replication and its guarantees to package lab.
 var protocol = lab.Protocol{
 	Name: "vr", Family: "Viewstamped Replication", Title: "Viewstamped Replication (Liskov and Cowling 2012)",
 	Server: func(servers []node.ID, machine func() rsm.StateMachine, _ lab.Settings) node.Factory {
@@ -25,7 +25,8 @@ func TestConformance(t *testing.T) {
 	conformance.Test(t, protocol)
 }
 
-// TestPowerCut: without the declaration, all servers crash at once and lose everything.
+// TestPowerCut checks that the NoDisk declaration is necessary. Without it, the power-cut part
+// crashes all servers simultaneously, and the cluster never recovers.
 func TestPowerCut(t *testing.T) {
 	onlySlow(t)
 	undeclared := protocol

@@ -1,4 +1,4 @@
-// These three tests show what Quorumlab does. Each file needs no other, so you can copy it into your own module.
+// These three tests are a tour of Quorumlab. Each file is self-contained, so you can copy it.
 //
 //	go test ./scenarios/tour -v -artifacts
 package tour_test
@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"quorumlab/lab"
-	_ "quorumlab/report" // draws the figures
+	_ "quorumlab/report" // enables figures
 	"quorumlab/sim"
 )
 

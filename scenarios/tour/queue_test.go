@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"quorumlab/lab"
-	_ "quorumlab/report" // draws the figures
+	_ "quorumlab/report" // enables figures
 	"quorumlab/sim"
 )
 
@@ -13,7 +13,7 @@ func TestConsumer(t *testing.T) {
 	scenario := lab.Queues{"orders": {Lease: time.Second}}.Scenario(
 		lab.Producer{Queue: "orders", Rate: 5},
 		lab.Consumer{Queue: "orders"}.Handle(func(job *lab.Job) {
-			job.EffectOnce("charge", job.Text) // with job.Effect("charge"), the test fails
+			job.EffectOnce("charge", job.Text) // the test fails if you use job.Effect("charge") instead
 			job.Acknowledge()
 		}),
 	)

@@ -14,7 +14,8 @@ const amqpURL = "amqp://guest:guest@localhost:5672/"
 
 var recovery = &amqp.Recovery{ReconnectionConfig: &amqp.ReconnectionConfig{MaxRetryCount: 60, RetryInterval: time.Second}}
 
-// TestByHand is the control, and passes: its programs connect again by themselves.
+// TestByHand is the control experiment, and is expected to pass. Its programs reconnect manually
+// instead of using the library's automatic recovery.
 func TestByHand(t *testing.T) { test(t, amqpProducer(nil), amqpConsumer(nil), nil) }
 
 func TestAMQP091Publish(t *testing.T) { test(t, amqpProducer(recovery), amqpConsumer(nil), nil) }

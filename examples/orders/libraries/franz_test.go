@@ -10,8 +10,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 )
 
-// TestFranzStartsAtEnd shows a setting, not a bug. It is the default of Java's client and of sarama. A consumer that
-// ends before its first commit begins at the end again, and skips what was published meanwhile.
+// TestFranzStartsAtEnd demonstrates a risky setting rather than a bug. If a consumer starts at the
+// end of the log and crashes before its first commit, it restarts at the new end and skips the
+// records published in between. This is the default in the Java client and in sarama.
 func TestFranzStartsAtEnd(t *testing.T) {
 	broker := kgo.SeedBrokers("kafka:9092")
 	test(t, func() (func(string) error, error) {
@@ -21,7 +22,7 @@ func TestFranzStartsAtEnd(t *testing.T) {
 		}, err
 	}, func(work func()) error {
 		c, err := kgo.NewClient(broker, kgo.AllowAutoTopicCreation(),
-			kgo.AutoCommitInterval(10*time.Second), // by default, the first commit usually precedes the first fault
+			kgo.AutoCommitInterval(10*time.Second), // delay the first commit until after the first fault
 			kgo.ConsumeTopics("t"), kgo.ConsumerGroup("g"), kgo.ConsumeResetOffset(kgo.NewOffset().AtEnd()))
 		if err != nil {
 			return err

@@ -1,6 +1,7 @@
 //go:build known
 
-// Package libraries uses released client libraries as their documentation says. Each test fails.
+// Package libraries tests released client libraries, used as their documentation recommends. Every
+// test except the control, TestByHand, is expected to fail.
 package libraries
 
 import (
@@ -14,14 +15,16 @@ import (
 	"quorumlab/programs/mqsim"
 )
 
-// A producer connects, and returns how to publish. A consumer returns only if its library gives up.
+// A producer connects to the broker and returns a publish function. A consumer processes messages,
+// and returns only if its library gives up.
 type (
 	producer func() (publish func(body string) error, err error)
 	consumer func(work func()) error
 )
 
-// test runs a producer that never sends a body twice, and tries the next one soon after an error. The
-// consumer's work is sometimes slow. Without a check, only those of mqsim apply.
+// test runs a producer and a consumer. The producer never resends a message; after an error, it
+// quickly moves on to the next. The consumer is occasionally slow. If check is nil, only mqsim's
+// built-in checks apply.
 func test(t *testing.T, connect producer, consume consumer, check func(mqsim.End) error) {
 	sent := 0
 	mqsim.Test(t, mqsim.System{

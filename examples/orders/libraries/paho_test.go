@@ -13,15 +13,16 @@ import (
 	"quorumlab/programs/mqsim"
 )
 
-// If the publisher sends a message twice, the subscriber gets a new one. Otherwise it gets a duplicate.
+// If the publisher causes a repeated delivery, the subscriber sees a new message. If the subscriber
+// causes it, the message has the duplicate flag set.
 func TestPahoPublisher(t *testing.T)  { testPaho(t, false) }
 func TestPahoSubscriber(t *testing.T) { testPaho(t, true) }
 
-// testPaho requires that one life of a subscriber handles each message of QoS 2 once.
+// testPaho checks that each incarnation of the subscriber handles each QoS 2 message at most once.
 func testPaho(t *testing.T, duplicate bool) {
 	var twice error
 	test(t, func() (func(string) error, error) {
-		c, err := connectPaho(fmt.Sprint("producer", time.Now().UnixMilli()), nil) // a new life has a new session
+		c, err := connectPaho(fmt.Sprint("producer", time.Now().UnixMilli()), nil) // start a new session after each restart
 		return func(body string) error { return await(c.Publish("t", 2, false, body)) }, err
 	}, func(work func()) error {
 		handled := map[string]bool{}

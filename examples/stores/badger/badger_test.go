@@ -12,10 +12,11 @@ import (
 	"quorumlab/programs"
 )
 
-// TestBadger fails: a crash between two calls leaves an empty file, and Open then fails (its issue 2207).
+// TestBadger is expected to fail. A crash between two system calls can leave an empty file, which
+// makes Open fail (Badger issue 2207).
 func TestBadger(t *testing.T) { programs.Test(t, stores.Cluster(open)) }
 
-// open chooses small tables and caches, so that a short run fills some.
+// open uses small tables and caches, so that even a short run fills them.
 func open() (stores.Store, error) {
 	db, err := badger.Open(badger.DefaultOptions("db").WithSyncWrites(true).
 		WithMemTableSize(256 << 10).WithValueThreshold(1 << 10).WithValueLogFileSize(1 << 20).WithBlockCacheSize(1 << 20))

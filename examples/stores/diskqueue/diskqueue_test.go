@@ -15,11 +15,13 @@ import (
 	"quorumlab/programs"
 )
 
-// The queue may deliver a message again after a crash, so it is not linearizable.
+// The queue may redeliver a message after a crash, so we check deliveries instead of
+// linearizability.
 var deliveries programs.Deliveries
 
-// TestDiskQueue fails: after a crash, the queue writes over old data, which its reader has already buffered.
-// The crash has to fall into the first write, which the default faults rarely do.
+// TestDiskQueue is expected to fail. After a crash, the queue overwrites old data that its reader
+// has already buffered. The crash must occur during the first write, which the default faults
+// rarely achieve, so the test tries every crash point.
 func TestDiskQueue(t *testing.T) {
 	programs.Test(t, programs.Cluster{
 		Servers: 1, Main: serve, Step: send, Check: deliveries.Check,
@@ -39,13 +41,13 @@ func serve(*programs.Machine) error {
 	}()
 	return http.ListenAndServe(":80", http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) {
 		if err := q.Put([]byte(r.FormValue("message"))); err != nil {
-			panic(err) // breaks the connection
+			panic(err) // net/http recovers and closes the connection
 		}
-		q.Depth() // the queue syncs after it has answered Put, and before it answers this
+		q.Depth() // wait for the sync, which happens after Put returns but before Depth does
 	}))
 }
 
-// sent counts the messages, so that they can differ in length.
+// sent counts the messages sent so far, and is used to vary their length.
 var sent int
 
 func send(m *programs.Machine, _ *rand.Rand) error {

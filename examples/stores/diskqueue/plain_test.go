@@ -10,7 +10,7 @@ import (
 	"github.com/nsqio/go-diskqueue"
 )
 
-// TestPlainKill fails without the simulator.
+// TestPlainKill reproduces the bug without the simulator. It is expected to fail.
 func TestPlainKill(t *testing.T) {
 	t.Chdir(t.TempDir())
 	open := func() diskqueue.Interface {
@@ -19,7 +19,7 @@ func TestPlainKill(t *testing.T) {
 	q := open()
 	must(t, q.Put([]byte("a message before the crash")))
 	must(t, q.Close())
-	must(t, os.Remove("queue.diskqueue.meta.dat")) // the kill came before the first sync
+	must(t, os.Remove("queue.diskqueue.meta.dat")) // simulate a kill before the first sync
 
 	q = open()
 	defer q.Close()

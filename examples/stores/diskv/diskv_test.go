@@ -14,14 +14,15 @@ import (
 	"quorumlab/programs"
 )
 
-// TestDiskv fails: a write syncs its file, but not the folder in which it renames the file.
+// TestDiskv is expected to fail, because a write syncs the file but not the directory into which
+// the file is renamed.
 func TestDiskv(t *testing.T) { programs.Test(t, stores.Cluster(open)) }
 
 func open() (stores.Store, error) {
 	d := diskv.New(diskv.Options{BasePath: "db", TempDir: "temp"}) // TempDir makes writes atomic
 	return stores.Store{
 		Get: func(key []byte) ([]byte, error) {
-			value, err := d.Read(string(key[1:])) // without the slash
+			value, err := d.Read(string(key[1:])) // strip the leading slash
 			if errors.Is(err, fs.ErrNotExist) {
 				return nil, nil
 			}

@@ -12,7 +12,8 @@ import (
 	"quorumlab/programs"
 )
 
-// TestDque fails: a crash between the two writes of Enqueue leaves a queue that can't be opened (its issue 33).
+// TestDque is expected to fail. A crash between the two writes in Enqueue leaves a queue that
+// cannot be opened (dque issue 33).
 func TestDque(t *testing.T) { programs.Test(t, stores.QueueCluster(open)) }
 
 func open() (stores.Queue, error) {

@@ -9,7 +9,7 @@ import (
 	"github.com/joncrlsn/dque"
 )
 
-// TestPlainKill fails without the simulator.
+// TestPlainKill reproduces the bug without the simulator. It is expected to fail.
 func TestPlainKill(t *testing.T) {
 	t.Chdir(t.TempDir())
 	build := func() any { return new(string) }
@@ -17,7 +17,7 @@ func TestPlainKill(t *testing.T) {
 	must(t, err)
 	must(t, q.Enqueue("item"))
 	must(t, q.Close())
-	must(t, os.Truncate("queue/0000000000001.dque", 4)) // Enqueue has written the length, but not yet the item
+	must(t, os.Truncate("queue/0000000000001.dque", 4)) // simulate a kill after Enqueue writes the length but not the item
 	_, err = dque.Open("queue", ".", 50, build)
 	must(t, err)
 }

@@ -15,17 +15,19 @@ import (
 	"quorumlab/sim"
 )
 
-// TestFastcache fails: SaveToFile is not atomic. It promises no sync, so crashes only kill the program.
+// TestFastcache is expected to fail, because SaveToFile is not atomic. The library does not claim
+// to sync its files, so the test only kills the process and does not simulate power loss.
 func TestFastcache(t *testing.T) {
 	c := stores.Cluster(open)
 	c.KeepWrites, c.Duration, c.Settle = true, 5*time.Second, time.Second
-	c.Faults = func(*rand.Rand, int) sim.Schedule { // aimed, because saving takes too long for many seeds
+	c.Faults = func(*rand.Rand, int) sim.Schedule { // target the crash point, because saves are too slow for a random search
 		return sim.Schedule{sim.CrashPoint{Span: sim.Between(time.Second, 2*time.Second), Target: "S1", After: "file.go:69", By: sim.ByKill, Length: sim.Duration(time.Second / 10)}}
 	}
 	programs.Test(t, c)
 }
 
-// open saves the cache after each write. No run writes enough for an eviction.
+// open returns a store that saves the cache after each write. The cache is large enough that no
+// entries are evicted.
 func open() (stores.Store, error) {
 	cache := fastcache.LoadFromFileOrNew("cache", 128<<20)
 	var mu sync.Mutex

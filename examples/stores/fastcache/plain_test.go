@@ -9,13 +9,13 @@ import (
 	"github.com/VictoriaMetrics/fastcache"
 )
 
-// TestPlainKill fails without the simulator.
+// TestPlainKill reproduces the bug without the simulator. It is expected to fail.
 func TestPlainKill(t *testing.T) {
 	t.Chdir(t.TempDir())
 	cache := fastcache.New(1)
 	cache.Set([]byte("key"), []byte("saved"))
 	must(t, cache.SaveToFile("cache"))
-	must(t, os.Remove("cache/data.0.bin")) // the next SaveToFile has begun to remove the folder
+	must(t, os.Remove("cache/data.0.bin")) // simulate a kill while SaveToFile is removing the old directory
 	cache, err := fastcache.LoadFromFile("cache")
 	must(t, err)
 	if !cache.Has([]byte("key")) {

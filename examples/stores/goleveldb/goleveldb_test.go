@@ -13,7 +13,8 @@ import (
 	"quorumlab/programs"
 )
 
-// TestLevelDB fails: version 1.0.0 doesn't sync a new manifest before it uses it (its issue 335).
+// TestLevelDB is expected to fail, because version 1.0.0 switches to a new manifest without syncing
+// it first (goleveldb issue 335).
 func TestLevelDB(t *testing.T) { programs.Test(t, stores.Cluster(open)) }
 
 func open() (stores.Store, error) {

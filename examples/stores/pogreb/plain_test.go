@@ -9,13 +9,13 @@ import (
 	"github.com/akrylysov/pogreb"
 )
 
-// TestPlainTornWrite fails without the simulator.
+// TestPlainTornWrite reproduces the torn write bug without the simulator. It is expected to fail.
 func TestPlainTornWrite(t *testing.T) {
 	t.Chdir(t.TempDir())
 	db := mustOpen(t, "first")
 	must(t, db.Put([]byte("torn"), make([]byte, 5000)))
-	must(t, os.CopyFS("second", os.DirFS("first")))  // a copy of an open database is what a crash leaves
-	must(t, os.Truncate("second/00000-1.psg", 4096)) // only the first page of the write has reached the disk
+	must(t, os.CopyFS("second", os.DirFS("first")))  // copy the open database to simulate a crash
+	must(t, os.Truncate("second/00000-1.psg", 4096)) // keep only the first page of the write
 
 	db = mustOpen(t, "second")
 	must(t, db.Put([]byte("key"), []byte("synced")))
@@ -26,13 +26,13 @@ func TestPlainTornWrite(t *testing.T) {
 	}
 }
 
-// TestPlainClose fails without the simulator.
+// TestPlainClose reproduces the bug in Close without the simulator. It is expected to fail.
 func TestPlainClose(t *testing.T) {
 	t.Chdir(t.TempDir())
 	db := mustOpen(t, "db")
 	must(t, db.Put([]byte("key"), []byte("synced")))
 	must(t, db.Close())
-	must(t, os.Truncate("db/index.pmt", 0)) // Close has created this file, and has not synced it
+	must(t, os.Truncate("db/index.pmt", 0)) // Close created this file without syncing it
 	mustOpen(t, "db")
 }
 

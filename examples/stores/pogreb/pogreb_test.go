@@ -13,16 +13,18 @@ import (
 	"quorumlab/programs"
 )
 
-// TestPogreb fails: what is written after the recovery from a torn write is lost in the next crash.
+// TestPogreb is expected to fail. After the database recovers from a torn write, any new writes are
+// lost in the next crash.
 func TestPogreb(t *testing.T) { programs.Test(t, stores.Cluster(open)) }
 
 func open() (stores.Store, error) {
-	db, err := pogreb.Open("db", &pogreb.Options{BackgroundSyncInterval: -1}) // syncs each write
+	db, err := pogreb.Open("db", &pogreb.Options{BackgroundSyncInterval: -1}) // sync after every write
 	return stores.Store{Get: db.Get, Put: db.Put}, err
 }
 
-// TestClose fails: Close doesn't sync the index. This store is only open during an operation, as in a
-// command-line tool. That makes runs slow, so choose one with -seed.
+// TestClose is expected to fail, because Close does not sync the index. The store is reopened for
+// every operation, as a command-line tool would do. This makes runs slow, so select a single run
+// with -seed.
 func TestClose(t *testing.T) {
 	programs.Test(t, stores.Cluster(func() (stores.Store, error) {
 		var mu sync.Mutex

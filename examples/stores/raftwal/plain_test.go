@@ -10,7 +10,7 @@ import (
 	wal "github.com/hashicorp/raft-wal"
 )
 
-// TestPlainFullSegment fails without the simulator.
+// TestPlainFullSegment reproduces the bug without the simulator. It is expected to fail.
 func TestPlainFullSegment(t *testing.T) {
 	const segment = "00000000000000000001-0000000000000000.wal"
 	running, crashed := t.TempDir(), t.TempDir()
@@ -18,7 +18,8 @@ func TestPlainFullSegment(t *testing.T) {
 	must(t, err)
 	defer log.Close()
 
-	// The crash comes after the append that fills the segment, and before the rotation changes wal-meta.db.
+	// Simulate a crash after the append that fills the segment, but before the rotation updates
+	// wal-meta.db.
 	must(t, os.CopyFS(crashed, os.DirFS(running)))
 	must(t, log.StoreLog(&raft.Log{Index: 1, Data: make([]byte, 4096)}))
 	full, err := os.ReadFile(running + "/" + segment)

@@ -13,10 +13,12 @@ import (
 	"quorumlab/programs"
 )
 
-// TestWAL fails: after a crash just when a segment is full, the log accepts no more entries.
+// TestWAL is expected to fail. If the process crashes just as a segment fills up, the log rejects
+// all further entries.
 func TestWAL(t *testing.T) { programs.Test(t, stores.Cluster(open)) }
 
-// open replays the log into a map. The segments are small, so that a short run fills some.
+// open replays the log into a map. It uses small segments, so that even a short run triggers
+// rotations.
 func open() (stores.Store, error) {
 	log, err := wal.Open(".", wal.WithSegmentSize(16<<10))
 	if err != nil {

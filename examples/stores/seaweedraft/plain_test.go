@@ -11,13 +11,14 @@ import (
 	"github.com/seaweedfs/raft/protobuf"
 )
 
-// TestPlainTornWrite fails without the simulator.
+// TestPlainTornWrite reproduces the torn write bug without the simulator. It is expected to fail.
 func TestPlainTornWrite(t *testing.T) {
 	t.Run("only the length", func(t *testing.T) { tear(t, 9) })
 	t.Run("a part of the data", func(t *testing.T) { tear(t, 10) })
 }
 
-// tear keeps only some bytes of the second entry, as a crash can.
+// tear simulates a torn write by truncating the second entry to kept bytes, and then checks that
+// later entries survive a restart.
 func tear(t *testing.T, kept int64) {
 	dir := t.TempDir()
 	s := follower(t, dir)
@@ -40,19 +41,20 @@ func tear(t *testing.T, kept int64) {
 	}
 }
 
-// TestPlainLateRequest fails without the simulator.
+// TestPlainLateRequest shows, without the simulator, that a delayed AppendEntries request truncates
+// the log. It is expected to fail.
 func TestPlainLateRequest(t *testing.T) {
 	s := follower(t, t.TempDir())
 	defer s.Stop()
 	accept(t, s, 1)
 	accept(t, s, 2)
-	accept(t, s, 1) // the leader had sent this first, and had given up waiting for the answer
+	accept(t, s, 1) // an earlier request that timed out arrives late
 	if n := len(s.LogEntries()); n != 2 {
 		t.Fatalf("acknowledged entries are lost: the log has %d of 2", n)
 	}
 }
 
-// follower starts a server that sends nothing.
+// follower starts a server that never calls an election.
 func follower(t *testing.T, dir string) raft.Server {
 	s, err := raft.NewServer("follower", dir, raft.NewHTTPTransporter("/", time.Second), nil, nil, "")
 	must(t, err)
@@ -61,7 +63,8 @@ func follower(t *testing.T, dir string) raft.Server {
 	return s
 }
 
-// accept gives a follower one entry from the leader of term 1.
+// accept sends the follower a single entry from the leader of term 1, and fails the test if the
+// entry is rejected.
 func accept(t *testing.T, s raft.Server, index uint64) {
 	t.Helper()
 	if !s.AppendEntries(&raft.AppendEntriesRequest{

@@ -19,10 +19,11 @@ import (
 	"quorumlab/sim"
 )
 
-// TestRaft has three servers and the default faults. No seed is known to fail.
+// TestRaft runs three servers with the default faults. No seed is known to fail.
 func TestRaft(t *testing.T) { programs.Test(t, programs.Cluster{Main: serve, Client: connect}) }
 
-// TestTornEntry fails. It kills a single server between the two writes of an entry, and again later.
+// TestTornEntry is expected to fail. It kills a single-server cluster between the two writes that
+// make up a log entry, and crashes it again later.
 func TestTornEntry(t *testing.T) {
 	const s = time.Second
 	programs.Test(t, programs.Cluster{Servers: 1, Main: serve, Client: connect, KeepWrites: true, Settle: 5 * s,
@@ -34,7 +35,7 @@ func TestTornEntry(t *testing.T) {
 		}})
 }
 
-// command sets a key, or reads it if there is no value.
+// command sets Key to Value, or reads Key if Value is empty.
 type command struct{ Key, Value string }
 
 func init() { raft.RegisterCommand(&command{}) }
@@ -49,7 +50,8 @@ func (c *command) Apply(s raft.Context) (any, error) {
 	return values[c.Key], nil
 }
 
-// serve starts a server. All know their peers, and the first writes the first entry.
+// serve runs a server with a static list of peers. The first server bootstraps the cluster by
+// writing the initial log entry.
 func serve(m *programs.Machine) error {
 	name := m.Address()
 	transporter := raft.NewHTTPTransporter("/raft", time.Second)
@@ -84,7 +86,8 @@ func serve(m *programs.Machine) error {
 	return http.ListenAndServe(":80", nil)
 }
 
-// connect asks one server after the other until one leads.
+// connect returns a client that moves on to the next server after each error, until it finds the
+// leader.
 func connect(m *programs.Machine) func(programs.Operation) (any, error) {
 	client, next := http.Client{Timeout: time.Second}, 0
 	return func(o programs.Operation) (any, error) {

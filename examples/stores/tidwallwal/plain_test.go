@@ -9,7 +9,8 @@ import (
 	"github.com/tidwall/wal"
 )
 
-// TestPlainTornWrite fails without the simulator (the library's issue 21).
+// TestPlainTornWrite shows, without the simulator, that the log cannot be opened after a torn write
+// (tidwall/wal issue 21). It is expected to fail.
 func TestPlainTornWrite(t *testing.T) {
 	t.Chdir(t.TempDir())
 	log, err := wal.Open("log", nil)
@@ -17,7 +18,7 @@ func TestPlainTornWrite(t *testing.T) {
 	must(t, log.Write(1, []byte("synced")))
 	must(t, log.Write(2, make([]byte, 5000)))
 	must(t, log.Close())
-	must(t, os.Truncate("log/00000000000000000001", 4096)) // only the first page has reached the disk
+	must(t, os.Truncate("log/00000000000000000001", 4096)) // keep only the first page of the write
 	_, err = wal.Open("log", nil)
 	must(t, err)
 }

@@ -12,15 +12,16 @@ import (
 	"quorumlab/programs"
 )
 
-// TestWAL fails: a power failure can undo TruncateFront, which doesn't sync the folder.
+// TestWAL is expected to fail. TruncateFront does not sync the directory, so a power failure can
+// undo it.
 func TestWAL(t *testing.T) { programs.Test(t, stores.QueueCluster(open)) }
 
-// open uses the log as a queue, with small segments.
+// open returns a queue that is backed by a log with small segments.
 func open() (stores.Queue, error) {
 	log, err := wal.Open("log", &wal.Options{SegmentSize: 16 << 10, AllowEmpty: true})
 	return stores.Queue{
 		Enqueue: func(value []byte) error {
-			last, _ := log.LastIndex() // if it fails, Write does too
+			last, _ := log.LastIndex() // any error will also make Write fail
 			return log.Write(last+1, value)
 		},
 		Dequeue: func() ([]byte, error) {

@@ -6,7 +6,8 @@ import (
 	"quorumlab/rsm"
 )
 
-// Protocol is this Raft, checked by the rules of the paper.
+// Protocol describes this implementation to package lab, and checks it against the rules in the
+// Raft paper.
 var Protocol = lab.Protocol{
 	Name: "textbook",
 	Server: func(servers []node.ID, machine func() rsm.StateMachine, settings lab.Settings) node.Factory {

@@ -1,7 +1,8 @@
-// Package textbook is Raft as Figures 2 and 13 of the paper have it, written with the parts that the manual offers.
-// It adds only that a refusal says where to continue (§5.3).
+// Package textbook implements Raft as specified in Figures 2 and 13 of the paper, using only the
+// helpers that the manual documents. Its only addition is that a rejected AppendEntries tells the
+// leader where to resume (§5.3).
 //
-// The tests of internal/raftrules plant mistakes in it, by replacing some of its lines.
+// The tests in internal/raftrules plant bugs in this package by replacing individual lines.
 package textbook
 
 import (
@@ -13,13 +14,13 @@ import (
 	"quorumlab/rsm"
 )
 
-// Entry is an entry of the log.
+// Entry is a log entry.
 type Entry struct {
 	Term    uint64
 	Request rsm.Request
 }
 
-// The messages of the paper.
+// The RPC messages from the Raft paper.
 type (
 	RequestVote      struct{ Term, LastIndex, LastTerm uint64 }
 	RequestVoteReply struct {
@@ -30,11 +31,11 @@ type (
 		Term, PrevIndex, PrevTerm, Commit uint64
 		Entries                           []Entry
 	}
-	// AppendEntriesReply answers InstallSnapshot too.
+	// AppendEntriesReply is the response to both AppendEntries and InstallSnapshot.
 	AppendEntriesReply struct {
 		Term    uint64
 		Success bool
-		Index   uint64 // with Success the last entry that matches, otherwise the next one to send
+		Index   uint64 // last matching index on success; otherwise, the next index to send
 	}
 	InstallSnapshot struct {
 		Term, LastIndex, LastTerm uint64
@@ -48,10 +49,10 @@ const (
 
 	electionTimeout = 150 * time.Millisecond
 	heartbeat       = 50 * time.Millisecond
-	maxEntries      = 64 // in one message
+	maxEntries      = 64 // per AppendEntries message
 )
 
-// Server is a server of Raft.
+// Server is a Raft server.
 type Server struct {
 	*rsm.Journal
 	executor      *rsm.Executor
@@ -60,8 +61,8 @@ type Server struct {
 
 	term     uint64
 	votedFor node.ID
-	base     uint64  // the last index in the snapshot
-	log      []Entry // from base on; the first one has only a term
+	base     uint64  // index of the last entry covered by the snapshot
+	log      []Entry // starts at index base, with a placeholder that holds only a term
 	snapshot []byte
 
 	role            node.Role
@@ -71,7 +72,7 @@ type Server struct {
 	next, match     map[node.ID]uint64
 }
 
-// New returns a server. It takes a snapshot after the given number of entries; zero means never.
+// New returns a server that takes a snapshot every snapshotEvery entries. Zero disables snapshots.
 func New(env node.Env, servers []node.ID, machine rsm.StateMachine, snapshotEvery int) *Server {
 	journal := rsm.NewJournal(env)
 	peers := slices.DeleteFunc(slices.Clone(servers), func(id node.ID) bool { return id == env.ID() })
@@ -89,7 +90,8 @@ func (s *Server) has(index, term uint64) bool {
 	return index <= s.last() && s.entry(index).Term == term
 }
 
-// record encodes the term, the vote, and the log from an index on.
+// record encodes the current term, the vote, an optional snapshot, and the log entries starting at
+// index from.
 func (s *Server) record(from uint64, snapshot []byte) (b []byte) {
 	for _, n := range []uint64{s.term, uint64(s.votedFor), from, uint64(len(snapshot))} {
 		b = binary.AppendUvarint(b, n)
@@ -143,7 +145,7 @@ func (s *Server) Timeout(t node.Timer) {
 	case t == heartbeatTimer && leads:
 		s.sendHeartbeats()
 	case t == electionTimer && leads:
-		s.resetElectionTimer() // it needs the timer again when it steps down
+		s.resetElectionTimer() // keep the timer running in case the leader steps down
 	case t == electionTimer:
 		s.startElection()
 	}
@@ -184,7 +186,8 @@ func (s *Server) observe(term uint64) {
 	}
 }
 
-// follow reports whether a message is from the current leader. It refuses others.
+// follow reports whether a message comes from the current leader and, if so, makes the server its
+// follower. It rejects messages from earlier terms.
 func (s *Server) follow(from node.ID, term uint64) bool {
 	s.observe(term)
 	if term < s.term {
@@ -302,7 +305,7 @@ func (s *Server) receiveReply(from node.ID, m AppendEntriesReply) {
 		s.match[from] = m.Index
 		s.next[from] = m.Index + 1
 		s.advanceCommit()
-		if s.last() >= m.Index+maxEntries { // it is far behind
+		if s.last() >= m.Index+maxEntries { // the follower is at least a full batch behind
 			s.replicate(from)
 		}
 	case !m.Success && m.Index < s.next[from] && m.Index > s.match[from]:
@@ -335,7 +338,8 @@ func (s *Server) commitUpTo(index uint64) {
 	}
 }
 
-// discard removes the entries that a snapshot includes. The others stay if they follow its last entry.
+// discard removes the log entries covered by a snapshot that ends at the given index and term.
+// Later entries are kept only if the log contains the snapshot's last entry.
 func (s *Server) discard(index, term uint64) {
 	log := []Entry{{Term: term}}
 	if s.has(index, term) {

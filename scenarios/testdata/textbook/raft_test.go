@@ -9,6 +9,6 @@ import (
 func TestTextbook(t *testing.T) {
 	lab.Test(t, lab.Scenario{
 		Protocols: []lab.Protocol{Protocol},
-		Set:       map[string]string{"check-quorum": "off"}, // Figure 2 has no cure for a link that works in one direction
+		Set:       map[string]string{"check-quorum": "off"}, // basic Raft cannot recover from a one-way partition
 	})
 }
