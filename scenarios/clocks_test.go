@@ -45,7 +45,7 @@ func TestLease(t *testing.T) {
 		s.Wait(time.Second)
 		old := s.Leader()
 		s.Cut(sim.Leader)
-		assert.Equal(t, "1", s.Client(old).Get("x"), "its lease goes on")
+		assert.Equal(t, "1", s.Client(old).Get("x"), "the old leader's lease is still valid")
 		s.Client(s.WaitForLeader(old)).Put("x", "2")
 		_, answered := s.Client(old).TryGet("x")
 		assert.False(t, answered)

@@ -25,8 +25,8 @@ func TestCompareWrites(t *testing.T) {
 	for _, p := range []int{raft, paxos} {
 		assert.InDelta(t, 4, cost.Mean("one at a time", "delays on the path", p), 1e-9)
 		assert.InDelta(t, 1, cost.Mean("one at a time", "disk writes on the path", p), 1e-9)
-		assert.InDelta(t, 160, cost.Mean("idle", "messages per second", p), 8, "every 50 ms, a heartbeat to four servers and its answer")
-		assert.InDelta(t, 8, cost.Mean("one at a time", "messages per command", p), 0.1, "an entry to four servers and their answers")
+		assert.InDelta(t, 160, cost.Mean("idle", "messages per second", p), 8, "want a heartbeat and a response for each of four followers every 50 ms")
+		assert.InDelta(t, 8, cost.Mean("one at a time", "messages per command", p), 0.1, "want a request and a response for each of four followers")
 	}
 }
 

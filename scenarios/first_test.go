@@ -53,7 +53,7 @@ func TestOnBothProtocols(t *testing.T) {
 		cluster.WaitForSameState()
 		cluster.Begin(sim.Filter{Types: "replicate", Drop: 1})
 		if cluster.TryPut("x", "3") {
-			t.Error("a write was confirmed without replication")
+			t.Error("a write was acknowledged without being replicated")
 		}
 		cluster.Heal()
 	})

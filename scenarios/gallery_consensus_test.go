@@ -102,7 +102,7 @@ func TestGallerySaturation(t *testing.T) {
 		Vary:     comparison.Vary("clients", 1, 2, 4, 8, 16, 32, 64),
 		Measure:  []comparison.Measure{comparison.Throughput, comparison.P50},
 		Formulas: []comparison.Formula{{
-			Name: "the leader's CPU", Measure: comparison.Throughput,
+			Name: "leader's CPU limit", Measure: comparison.Throughput,
 			At: func(float64) float64 { return 1 / (3 * 0.0002) },
 		}},
 		Seeds: 10,
@@ -144,7 +144,7 @@ func TestGallerySlowLeader(t *testing.T) {
 // 500 per second, the leader never catches up, all of its responses arrive too late, and the
 // retries never stop. This is a metastable failure.
 func TestGalleryRetries(t *testing.T) {
-	goodput := comparison.MeasureFunc("answered, 3 s after the fault", "requests/s", func(r *lab.Result) float64 {
+	goodput := comparison.MeasureFunc("goodput 3 s after the fault", "requests/s", func(r *lab.Result) float64 {
 		return answeredPerSecond(r, 4800*ms)
 	})
 	stall := with(t, lab.Scenario{}, "faults=pause,start=1s,end=1.8s,target=all", "duration=6.3s")
@@ -159,7 +159,7 @@ func TestGalleryRetries(t *testing.T) {
 	for _, rate := range []float64{40, 70, 100, 130} {
 		for _, retries := range []float64{0, 1, 3} {
 			fraction := results.At(lab.Raft, goodput, rate, retries).Value / rate
-			assert.Equal(t, rate*(3+retries) < 500, fraction > 0.5, "%v of %v a second with %v retries", fraction, rate, retries)
+			assert.Equal(t, rate*(3+retries) < 500, fraction > 0.5, "%v of %v requests/s completed with %v retries", fraction, rate, retries)
 		}
 	}
 }
@@ -242,7 +242,7 @@ func TestGalleryAvailability(t *testing.T) {
 		Vary:    comparison.Vary("servers", 3, 5, 7),
 		Measure: []comparison.Measure{comparison.Availability},
 		Formulas: []comparison.Formula{{
-			Name: "a majority is up", Measure: comparison.Availability,
+			Name: "P(a majority is up)", Measure: comparison.Availability,
 			At: func(n float64) float64 { return 100 * binomialTail(int(n), 0.8, int(n)/2+1) },
 		}},
 	})

@@ -44,7 +44,7 @@ func TestGalleryIdleConsumer(t *testing.T) {
 		Scenario: with(t, named(t, "insync-simple"), "partitions=4", "publish-rate=280", "work-time=20ms", "duration=3s"),
 		Vary:     comparison.Vary("consumers", 1, 2, 3, 4, 5, 6),
 		Measure:  []comparison.Measure{comparison.Throughput},
-		Formulas: []comparison.Formula{{Name: "50 a second for each consumer, up to the 4 partitions", Measure: comparison.Throughput, At: busy}},
+		Formulas: []comparison.Formula{{Name: "50/s per consumer, up to the 4 partitions", Measure: comparison.Throughput, At: busy}},
 	})
 	for consumers := 1.0; consumers <= 6; consumers++ {
 		assertNear(t, busy(consumers), results.At(lab.InSync, comparison.Throughput, consumers))

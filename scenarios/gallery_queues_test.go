@@ -103,7 +103,7 @@ func TestGalleryLease(t *testing.T) {
 		Vary:      comparison.Vary("lease", 50*ms, 100*ms, 200*ms, 400*ms),
 		Measure:   []comparison.Measure{comparison.Redeliveries},
 		Protocols: []lab.Protocol{lab.Raft},
-		Formulas:  []comparison.Formula{{Name: "work that outlasts the lease", Measure: comparison.Redeliveries, At: formula}},
+		Formulas:  []comparison.Formula{{Name: "processing exceeds the lease", Measure: comparison.Redeliveries, At: formula}},
 	})
 	assert.Greater(t, results.At(lab.Raft, comparison.Redeliveries, 100*ms).Value, 10.0)
 	assert.Less(t, results.At(lab.Raft, comparison.Redeliveries, 400*ms).Value, 0.5)

@@ -30,14 +30,14 @@ import (
 
 const ms = time.Millisecond
 
-var update = flag.Bool("update", false, "write the page and the figures of the gallery again")
+var update = flag.Bool("update", false, "regenerate the gallery page and its figures")
 
 // gallery runs a study and checks that its figures in docs/gallery are up to date.
 func gallery(t *testing.T, s comparison.Study) *comparison.Results {
 	t.Helper()
 	askedFor := flag.Lookup("test.run").Value.String() != "" || testflags.Artifacts() || *update
 	if !askedFor && !testflags.Slow() {
-		t.Skip("only with -run Gallery, -artifacts or QUORUMLAB_SLOW=1")
+		t.Skip("requires -run Gallery, -artifacts or QUORUMLAB_SLOW=1")
 	}
 	parallel(t)
 	s.Seeds = cmp.Or(s.Seeds, 20)
@@ -51,7 +51,7 @@ func gallery(t *testing.T, s comparison.Study) *comparison.Results {
 		svg, err := picture.Figure.SVG()
 		require.NoError(t, err)
 		name := figureOf(t.Name(), picture.Name)
-		assert.Len(t, picture.Figure.Pages(), 1, "%s has to fit a slide", name)
+		assert.Len(t, picture.Figure.Pages(), 1, "%s must fit on one slide", name)
 		legible.Check(t, name, svg)
 		keepInDocs(t, name, string(svg))
 	}
@@ -76,7 +76,7 @@ func named(t *testing.T, name string) lab.Scenario {
 // plain 95% interval would reject one correct prediction in twenty.
 func assertNear(t *testing.T, predicted float64, e comparison.Estimate) {
 	t.Helper()
-	assert.False(t, e.AtLeast, "a lower bound is near nothing: %v", e)
+	assert.False(t, e.AtLeast, "the estimate is only a lower bound: %v", e)
 	assert.InDelta(t, predicted, e.Value, e.High-e.Low, "measured: %v", e)
 }
 
@@ -98,15 +98,15 @@ func keepInDocs(t *testing.T, name, content string) {
 	case testflags.Slow():
 		kept, err := os.ReadFile(path)
 		require.NoError(t, err)
-		assert.True(t, string(kept) == content, "%s is out of date; type go test ./scenarios -run Gallery -update, and look at it", path)
+		assert.True(t, string(kept) == content, "%s is out of date; run go test ./scenarios -run Gallery -update and review the changes", path)
 	}
 }
 
 const galleryIntroduction = `# Gallery
 
-This page is for anybody who needs a finished figure, or a study to start from. Each study answers one question, and is a test that checks its own answer.
+This page collects ready-made figures and the studies that produce them. Each study answers one question, and is written as a test that verifies the answer.
 
-Copy one as the start of your own; [Ask a question](../guide/studies.md) explains the parts. This command runs them all, and writes each figure as SVG, PNG and PDF:
+You can copy any of them as a starting point; [Ask a question](../guide/studies.md) explains how studies work. The following command runs them all and writes each figure as SVG, PNG and PDF:
 
 ` + "```" + `
 go test ./scenarios -run Gallery -v -artifacts

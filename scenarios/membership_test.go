@@ -29,7 +29,7 @@ func TestRemoveServer(t *testing.T) {
 		s.Crash("S3")
 		s.Put("x", "2")
 		s.Crash("S2")
-		assert.False(t, s.TryPut("x", "3"), "one of two")
+		assert.False(t, s.TryPut("x", "3"), "one of two servers is not a majority")
 	})
 }
 

@@ -27,6 +27,6 @@ func TestOutage(t *testing.T) {
 		Seeds:   100,
 	})
 	if gap := results.At(lab.Raft, comparison.LongestGap, "1ms"); gap.High > 300 {
-		t.Errorf("clients wait for %v ms, want at most 300", gap)
+		t.Errorf("the longest response gap is %v ms, want at most 300", gap)
 	}
 }

@@ -50,7 +50,7 @@ func TestMajorityPartition(t *testing.T) {
 			lab.LeaderCount(sim.Between(3*time.Second, 6*time.Second), sim.Majority, 1),
 			lab.Check("an outage with unknown outcomes", func(t *lab.CheckT, r *lab.Result) {
 				assert.GreaterOrEqual(t, r.LongestGap(), 3900*time.Millisecond)
-				assert.Positive(t, r.Summary().Operations.Unknown, "these requests are in a log, and may still be applied")
+				assert.Positive(t, r.Summary().Operations.Unknown, "some requests should have unknown outcomes, because they reached a log and may still be applied")
 			}),
 		},
 	})

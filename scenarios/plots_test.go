@@ -58,8 +58,8 @@ func TestPlotTimeWithoutLeader(t *testing.T) {
 	}
 	x := plots.Axis{Label: "time since the crash (ms)", Max: 600}
 	y := plots.Axis{Label: "fraction of crashes", Max: 1}
-	cluster := plots.Chart{Heading: "Until there is a new leader", X: x, Y: y}
-	client := plots.Chart{Heading: "Until the client has an answer; it tries another server every 100 ms", X: x, Y: y}
+	cluster := plots.Chart{Heading: "Time until a new leader is elected", X: x, Y: y}
+	client := plots.Chart{Heading: "Time until the client gets a response (it retries every 100 ms)", X: x, Y: y}
 	for _, p := range lab.Protocols() {
 		var leaderless, waited []float64
 		for i := range uint64(crashes) {
@@ -74,19 +74,19 @@ func TestPlotTimeWithoutLeader(t *testing.T) {
 		}
 		slices.Sort(leaderless)
 		slices.Sort(waited)
-		fmt.Fprintf(t.Output(), "%-5s median: %.0f ms without a leader, %.0f ms without an answer\n", p.Family, leaderless[crashes/2], waited[crashes/2])
-		assert.Greater(t, waited[crashes/2], leaderless[crashes/2]+5, "an answer takes longer than one commit")
+		fmt.Fprintf(t.Output(), "%-5s median: %.0f ms without a leader, %.0f ms without a response\n", p.Family, leaderless[crashes/2], waited[crashes/2])
+		assert.Greater(t, waited[crashes/2], leaderless[crashes/2]+5, "the client should wait longer than the election plus one commit")
 		cluster.Curves = append(cluster.Curves, plots.Curve{Name: p.Family, Points: plots.Distribution(leaderless), Style: plots.Step})
 		client.Curves = append(client.Curves, plots.Curve{Name: p.Family, Points: plots.Distribution(waited), Style: plots.Step})
 	}
-	figure := plots.Charts(fmt.Sprintf("The outage after %d leader crashes", crashes), cluster, client)
-	figure.Caption = "These are too few crashes to tell the protocols apart. quorumlab compare fail-over measures more."
+	figure := plots.Charts(fmt.Sprintf("Outage duration over %d leader crashes", crashes), cluster, client)
+	figure.Caption = "This sample is too small to distinguish the protocols. For a larger sample, run quorumlab compare fail-over."
 	save(t, "outage", figure)
 }
 
 // This test builds a custom chart, which shows throughput falling as message loss increases.
 func TestPlotLoss(t *testing.T) {
-	chart := plots.Chart{X: plots.Axis{Label: "messages lost (%)"}, Y: plots.Axis{Label: "operations per second"}}
+	chart := plots.Chart{X: plots.Axis{Label: "message loss (%)"}, Y: plots.Axis{Label: "operations per second"}}
 	for _, p := range lab.Protocols() {
 		curve := plots.Curve{Name: p.Family, Style: plots.Marked}
 		for _, percent := range []float64{0, 1, 2, 5, 10} {
@@ -102,7 +102,7 @@ func TestPlotLoss(t *testing.T) {
 				return o.Outcome != linearizability.OutcomeOK || o.Called < time.Second // exclude the initial election
 			})
 			perSecond := float64(len(answered)) / (r.Scenario.Duration - time.Second).Seconds()
-			fmt.Fprintf(t.Output(), "%-5s %2.0f %% lost: %3.0f operations per second\n", p.Family, percent, perSecond)
+			fmt.Fprintf(t.Output(), "%-5s %2.0f %% loss: %3.0f operations per second\n", p.Family, percent, perSecond)
 			curve.Points = append(curve.Points, plots.Point{X: percent, Y: perSecond})
 		}
 		assert.Less(t, curve.Points[len(curve.Points)-1].Y, curve.Points[0].Y)

@@ -93,10 +93,10 @@ func TestThreeHandlers(t *testing.T) {
 			for _, rate := range rates {
 				got, want := results.At(lab.Raft, formula.Measure, rate, handler), formula.At(rate)
 				if handler == culprit && (want < got.Low || want > got.High) {
-					t.Errorf("%s, %v crashes a second: %v %v, want %.1f", handler, rate, got, formula.Measure, want)
+					t.Errorf("%s, %v crashes per second: %v %v, want %.1f", handler, rate, got, formula.Measure, want)
 				}
 				if handler != culprit && got.Value != 0 {
-					t.Errorf("%s, %v crashes a second: %v %v, want none", handler, rate, got, formula.Measure)
+					t.Errorf("%s, %v crashes per second: %v %v, want none", handler, rate, got, formula.Measure)
 				}
 			}
 		}

@@ -19,7 +19,7 @@ func TestQueueExtendsOneLease(t *testing.T) {
 		cluster.Wait(2 * time.Second)
 		book := orders.Receive()
 		if book.Text != "book" {
-			t.Errorf("received %q, want the book again", book.Text)
+			t.Errorf("received %q, want the book to be redelivered", book.Text)
 		}
 		book.Acknowledge()
 		piano.Acknowledge()
@@ -35,7 +35,7 @@ func TestQueueShortensALease(t *testing.T) {
 		cluster.Wait(2 * time.Second)
 		book := orders.Receive()
 		if book.Attempt != 2 {
-			t.Errorf("this is attempt %d, want 2", book.Attempt)
+			t.Errorf("got attempt %d, want 2", book.Attempt)
 		}
 		book.Acknowledge()
 	})

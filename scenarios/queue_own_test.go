@@ -27,7 +27,7 @@ func TestConsumerCrash(t *testing.T) {
 func TestSlowConsumer(t *testing.T) {
 	queues := lab.Queues{"orders": {}}
 	comparison.Test(t, comparison.Study{
-		Title: "One consumer is ten times slower. What does a large prefetch do?",
+		Title: "How does a large prefetch affect latency if one consumer is ten times slower?",
 		Scenario: queues.Scenario(
 			lab.Producer{Queue: "orders", Rate: 20},
 			lab.Consumer{Queue: "orders", Work: 20 * time.Millisecond},

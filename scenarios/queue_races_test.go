@@ -45,11 +45,11 @@ func wantFailure(t *testing.T, s lab.Scenario, texts ...string) string {
 	child.Env = append(os.Environ(), variable+"=1")
 	output, err := child.CombinedOutput()
 	if err == nil {
-		t.Fatal("the test passes")
+		t.Fatal("the test passed, want a failure")
 	}
 	for _, text := range texts {
 		if !strings.Contains(string(output), text) {
-			t.Errorf("the output lacks %q", text)
+			t.Errorf("the output does not contain %q", text)
 		}
 	}
 	t.Logf("%s", output)

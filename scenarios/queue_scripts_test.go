@@ -21,7 +21,7 @@ func TestRedelivery(t *testing.T) {
 	cluster.Crash(sim.Leader)
 	cluster.Wait(time.Minute)
 	if got := orders.Receive().Text; got != "book" {
-		t.Errorf("received %q, want the book again", got)
+		t.Errorf("received %q, want the book to be redelivered", got)
 	}
 }
 

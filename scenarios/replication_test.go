@@ -110,6 +110,6 @@ func TestFollowerGetsASnapshot(t *testing.T) {
 		}
 		s.Restart(sim.Machine(away))
 		s.WaitForSameState()
-		assert.Less(t, len(s.Applied(away)), 50, "the rest came with the snapshot")
+		assert.Less(t, len(s.Applied(away)), 50, "most commands should have been covered by the snapshot")
 	})
 }

@@ -99,6 +99,6 @@ func TestReadsMustWriteBack(t *testing.T) {
 	outside := func(c lab.Class) bool { return c.Judge == lab.Outside }
 	hunted := lab.Hunt(t.Context(), slow(hasty), []lab.Protocol{p}, 1, lab.Budget{Runs: 100}, outside)
 	if hunted.Caught == nil || hunted.Caught.Failure.Invariant != "Linearizability" {
-		t.Errorf("found %+v", hunted.Caught)
+		t.Errorf("found %+v, want a linearizability violation", hunted.Caught)
 	}
 }

@@ -11,7 +11,7 @@ func runsSlowTests() bool { return os.Getenv("QUORUMLAB_SLOW") != "" }
 func onlySlow(t *testing.T) {
 	t.Helper()
 	if !runsSlowTests() {
-		t.Skip("only with QUORUMLAB_SLOW=1")
+		t.Skip("requires QUORUMLAB_SLOW=1")
 	}
 }
 

@@ -25,6 +25,6 @@ func TestWhy(t *testing.T) {
 	})
 	text := strings.ReplaceAll(results.String(), "\n", " ")
 	if !strings.Contains(text, "30 ms instead of 6 ms on messages in the network") || strings.Contains(text, "unassigned") {
-		t.Error("want six messages of 4 ms more each, and no time without a cause")
+		t.Error("want six message delays that each grow by 4 ms, and no unassigned time")
 	}
 }

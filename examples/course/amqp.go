@@ -44,7 +44,7 @@ func produce(channel *amqp.Channel) error {
 			return err
 		}
 		if !confirmation.Wait() {
-			return errors.New(order + " may not be stored")
+			return errors.New(order + " was not confirmed")
 		}
 		fmt.Println("confirmed", order)
 	}
@@ -70,5 +70,5 @@ func consume(channel *amqp.Channel) error {
 			return err
 		}
 	}
-	return errors.New("the connection has ended")
+	return errors.New("connection closed")
 }

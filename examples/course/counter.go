@@ -62,7 +62,7 @@ func runCounter() error {
 	world.At(1500*time.Millisecond, func() {
 		crashed = world.Leader()
 		world.Crash(crashed)
-		fmt.Println(sim.Name(crashed), "is the leader, and crashes")
+		fmt.Println(sim.Name(crashed), "(the leader) crashes")
 	})
 	world.At(4*time.Second, func() {
 		world.Restart(crashed)
@@ -112,7 +112,7 @@ func (c *client) Receive(from node.ID, m node.Message) {
 		c.take(next)
 		return
 	}
-	fmt.Printf("add %s: %s answers %s\n", c.commands[0], sim.Name(from), reply.Result)
+	fmt.Printf("add %s: %s returns %s\n", c.commands[0], sim.Name(from), reply.Result)
 	c.commands = c.commands[1:]
 	c.env.SetTimer(timer, time.Second)
 }

@@ -32,7 +32,7 @@ func main() {
 	case "consume":
 		err = withQueue(url, consume)
 	default:
-		fmt.Fprintln(os.Stderr, "type one of: counter, channel, produce [URL], consume [URL]")
+		fmt.Fprintln(os.Stderr, "usage: course counter | channel | produce [URL] | consume [URL]")
 		os.Exit(2)
 	}
 	if err != nil {

@@ -215,7 +215,7 @@ func command() []byte {
 func (c *cluster) commit(commands int) {
 	for goal := c.client.completed + commands; c.client.completed < goal; {
 		if !c.world.Step() {
-			panic("the world has ended")
+			panic("the simulation ran out of events")
 		}
 	}
 }

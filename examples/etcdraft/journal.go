@@ -106,7 +106,7 @@ func (p *persistent) replay(b []byte) error {
 	}
 	first := r.entries[0].index
 	if first <= p.base || first > p.base+uint64(len(p.entries))+1 {
-		return fmt.Errorf("%w: entries from index %d for a log from %d to %d",
+		return fmt.Errorf("%w: entries start at index %d, but the log covers %d to %d",
 			errCorrupt, first, p.base+1, p.base+uint64(len(p.entries)))
 	}
 	p.entries = append(p.entries[:first-p.base-1], r.entries...)
@@ -135,7 +135,7 @@ func (p *persistent) rebase(index, term uint64) bool {
 func (p *persistent) settle() (behind bool, err error) {
 	s := p.snapshot
 	if p.base > s.index {
-		return false, fmt.Errorf("%w: the log begins behind index %d, the snapshot ends at %d", errCorrupt, p.base, s.index)
+		return false, fmt.Errorf("%w: the log starts after index %d, but the snapshot ends at %d", errCorrupt, p.base, s.index)
 	}
 	behind = !p.rebase(s.index, s.term)
 	last, lastTerm := s.index, s.term

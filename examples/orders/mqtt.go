@@ -13,7 +13,7 @@ func mqttOptions(id string) *mqtt.ClientOptions {
 
 func await(t mqtt.Token) error {
 	if !t.WaitTimeout(20 * time.Second) {
-		return errors.New("no answer")
+		return errors.New("timed out waiting for the broker")
 	}
 	return t.Error()
 }

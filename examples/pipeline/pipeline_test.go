@@ -70,10 +70,10 @@ func crashAndRestart(t *testing.T, run program, requests int, options ...kgo.Opt
 	var instances sync.WaitGroup
 	instances.Go(func() { _ = run(alive, invoice, append(options, kgo.Dialer(first.dial), kgo.RequestRetries(0))...) })
 	<-alive.Done()
-	require.NoError(t, ctx.Err(), "the program has not crashed")
+	require.NoError(t, ctx.Err(), "the program did not crash")
 	instances.Go(func() {
 		err := run(ctx, invoice, options...)
-		assert.Error(t, ctx.Err(), "the program has ended by itself: %v", err)
+		assert.Error(t, ctx.Err(), "the program exited unexpectedly: %v", err)
 		stop()
 	})
 	defer instances.Wait()

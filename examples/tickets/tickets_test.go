@@ -16,7 +16,7 @@ import (
 	_ "quorumlab/report" // lets -artifacts write an HTML report with the player
 )
 
-var flawed = flag.Bool("flawed", false, "servers forget to sync their disks")
+var flawed = flag.Bool("flawed", false, "introduce a bug: servers do not sync their disks")
 
 func TestTickets(t *testing.T) {
 	lab.Test(t, lab.Scenario{
@@ -28,7 +28,7 @@ func TestTickets(t *testing.T) {
 		Guarantees: lab.Guarantees{NoLeader: true},
 		Workload: lab.Workload{
 			Name:     "tickets",
-			Promises: []node.Invariant{{Name: unique, Text: "No ticket is handed out twice."}},
+			Promises: []node.Invariant{{Name: unique, Text: "No ticket is issued twice."}},
 			Driver: func(ctx workload.Context) workload.Driver {
 				return &driver{Context: ctx, history: workload.NewRecorder(ctx)}
 			},
@@ -58,7 +58,7 @@ func (d *driver) Check(workload.End) workload.Findings {
 		if owner, taken := owners[o.Output]; taken && o.Outcome == linearizability.OutcomeOK {
 			found.Violations = append(found.Violations, workload.Violation{
 				Invariant: unique, At: o.Ended,
-				Detail: fmt.Sprintf("C%d got ticket %v at %v, but C%d had it already", o.Machine, o.Output, o.Ended, owner),
+				Detail: fmt.Sprintf("C%d received ticket %v at %v, but it had already been issued to C%d", o.Machine, o.Output, o.Ended, owner),
 			})
 		}
 		owners[o.Output] = o.Machine

@@ -24,12 +24,12 @@ func TestWhy(t *testing.T) {
 		Why:       true,
 	})
 	if want := "Raft spends 3 ms on syncs of a disk"; !strings.Contains(strings.ReplaceAll(results.String(), "\n", " "), want) {
-		t.Errorf("the results don't say %q", want)
+		t.Errorf("the results do not contain %q", want)
 	}
 	if got := results.Part(protocol, comparison.P50, "network").Value; math.Abs(got-4*2) > 1e-6 {
 		t.Errorf("an operation spends %v ms in the network, want four messages of 2 ms", got)
 	}
 	if got := results.Part(protocol, comparison.LongestGap, "noticing the failure"); got.Low < 100 {
-		t.Errorf("the failure is noticed after %v ms, want at least five ticks", got)
+		t.Errorf("failure detection takes %v ms, want at least five ticks", got)
 	}
 }

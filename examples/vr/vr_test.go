@@ -35,7 +35,7 @@ func TestPowerCut(t *testing.T) {
 		part.Seeds = 1
 		if part.Name == "power-cut" {
 			if wrong := part.Grade(undeclared).Wrong; !strings.Contains(wrong, "Liveness") {
-				t.Errorf("%s without the declaration: %q", part.Name, wrong)
+				t.Errorf("%s without NoDisk: got %q, want a liveness violation", part.Name, wrong)
 			}
 		}
 		if wrong := part.Grade(protocol).Wrong; wrong != "" {

@@ -52,7 +52,7 @@ func connectPaho(id string, handler mqtt.MessageHandler) (mqtt.Client, error) {
 
 func await(t mqtt.Token) error {
 	if !t.WaitTimeout(30 * time.Second) {
-		return errors.New("no answer")
+		return errors.New("timed out waiting for the broker")
 	}
 	return t.Error()
 }

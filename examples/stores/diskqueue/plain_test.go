@@ -29,7 +29,7 @@ func TestPlainKill(t *testing.T) {
 	}
 	for _, want := range messages {
 		if q.Depth() == 0 {
-			t.Fatalf("the synced message %q is lost", want)
+			t.Fatalf("synced message %q was lost", want)
 		}
 		if got := string(<-q.ReadChan()); got != want {
 			t.Fatalf("got %q, want %q", got, want)

@@ -19,7 +19,7 @@ func TestPlainKill(t *testing.T) {
 	cache, err := fastcache.LoadFromFile("cache")
 	must(t, err)
 	if !cache.Has([]byte("key")) {
-		t.Fatal("the cache loads without an error, but the saved value is lost")
+		t.Fatal("the cache loaded without an error, but the saved value was lost")
 	}
 }
 

@@ -71,7 +71,7 @@ func accept(t *testing.T, s raft.Server, index uint64) {
 		Term: 1, LeaderName: "leader", PrevLogIndex: index - 1, PrevLogTerm: min(index-1, 1),
 		Entries: []*protobuf.LogEntry{{Index: index, Term: 1, CommandName: "raft:nop"}},
 	}).Success() {
-		t.Fatalf("the follower refuses entry %d", index)
+		t.Fatalf("the follower rejected entry %d", index)
 	}
 }
 

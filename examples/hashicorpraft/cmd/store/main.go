@@ -10,9 +10,9 @@ import (
 )
 
 var (
-	number = flag.Int("number", 1, "of this server, counted from 1")
-	hosts  = flag.String("hosts", "localhost", "of all servers, with commas")
-	dir    = flag.String("folder", ".", "for the data")
+	number = flag.Int("number", 1, "index of this server in -hosts, starting at 1")
+	hosts  = flag.String("hosts", "localhost", "comma-separated host names of all servers")
+	dir    = flag.String("folder", ".", "data directory")
 )
 
 func main() {
