@@ -45,7 +45,8 @@ type InsightReporter interface{ Insight() Insight }
 // Explainer is implemented by messages that describe themselves in plain English.
 type Explainer interface {
 	// Explain returns a noun phrase, such as "a heartbeat", that completes the sentence "S1
-	// receives ... from S2".
+	// receives ... from S2". Put the noun directly after the article, because the player shortens
+	// the phrase to that word when there is no space for the whole label.
 	Explain() string
 }
 

@@ -35,9 +35,9 @@ func (s *Server) Insight() node.Insight {
 // Explain implements node.Explainer.
 func (m Prepare) Explain() string {
 	if m.Trial {
-		return fmt.Sprintf("a pre-vote request for ballot %v", m.Ballot)
+		return fmt.Sprintf("a request for a pre-vote on ballot %v", m.Ballot)
 	}
-	return fmt.Sprintf("a prepare request for ballot %v", m.Ballot)
+	return fmt.Sprintf("a request to prepare ballot %v", m.Ballot)
 }
 
 // Explain implements node.Explainer.
@@ -66,10 +66,10 @@ func (m Nack) Explain() string { return fmt.Sprintf("a rejection of ballot %v", 
 func (m Heartbeat) Explain() string { return "a heartbeat" }
 
 // Explain implements node.Explainer.
-func (m HeartbeatReply) Explain() string { return "a heartbeat response" }
+func (m HeartbeatReply) Explain() string { return "a response to a heartbeat" }
 
 // Explain implements node.Explainer.
-func (m CatchUp) Explain() string { return "chosen values" }
+func (m CatchUp) Explain() string { return "a catch-up with chosen values" }
 
 func slotRange(first, last Slot) string {
 	if last > first {

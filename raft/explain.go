@@ -41,25 +41,25 @@ func (s *Server) Insight() node.Insight {
 }
 
 // Explain implements node.Explainer.
-func (m RequestVote) Explain() string { return fmt.Sprintf("a vote request for term %d", m.Term) }
+func (m RequestVote) Explain() string { return fmt.Sprintf("a request for a vote in term %d", m.Term) }
 
 // Explain implements node.Explainer.
 func (m RequestVoteReply) Explain() string {
 	if m.Granted {
 		return fmt.Sprintf("a vote for term %d", m.Term)
 	}
-	return "a vote rejection"
+	return "a rejection of the vote request"
 }
 
 // Explain implements node.Explainer.
-func (m PreVote) Explain() string { return fmt.Sprintf("a pre-vote request for term %d", m.Term) }
+func (m PreVote) Explain() string { return fmt.Sprintf("a request for a pre-vote in term %d", m.Term) }
 
 // Explain implements node.Explainer.
 func (m PreVoteReply) Explain() string {
 	if m.Granted {
 		return "a pre-vote"
 	}
-	return "a pre-vote rejection"
+	return "a rejection of the pre-vote request"
 }
 
 // Explain implements node.Explainer.
@@ -82,7 +82,7 @@ func (m AppendEntriesReply) Explain() string {
 }
 
 // Explain implements node.Explainer.
-func (m InstallSnapshot) Explain() string { return "a snapshot chunk" }
+func (m InstallSnapshot) Explain() string { return "a chunk of a snapshot" }
 
 // Refuses implements node.Refuser.
 func (m RequestVoteReply) Refuses() bool { return !m.Granted }

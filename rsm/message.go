@@ -89,7 +89,7 @@ func (r Reply) Explain() string {
 	case r.Status == Refused:
 		return "a rejection"
 	case r.Leader == 0:
-		return `a "no leader" response`
+		return `the response "no leader"`
 	}
 	return fmt.Sprintf("a redirect to S%d", r.Leader)
 }

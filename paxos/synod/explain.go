@@ -59,7 +59,7 @@ func (p *Proposer) MessageTypes() []string {
 }
 
 // Explain implements node.Explainer.
-func (m Prepare) Explain() string { return fmt.Sprintf("a prepare request for %v", m.Number) }
+func (m Prepare) Explain() string { return fmt.Sprintf("a request to prepare %v", m.Number) }
 
 // Explain implements node.Explainer.
 func (m Promise) Explain() string {
