@@ -84,7 +84,8 @@ func (t ExchangeType) Matches(pattern, key string) bool {
 // matchFilter reports whether an MQTT topic filter matches a topic. A filter that starts with a
 // wildcard does not match topics that start with $ (MQTT 5 §4.7.2).
 func matchFilter(filter, topic string) bool {
-	if strings.HasPrefix(topic, "$") && (filter[0] == '+' || filter[0] == '#') {
+	startsWithWildcard := strings.HasPrefix(filter, "+") || strings.HasPrefix(filter, "#")
+	if startsWithWildcard && strings.HasPrefix(topic, "$") {
 		return false
 	}
 	return matchLevels(filter, topic)

@@ -56,6 +56,12 @@ func TestPatterns(t *testing.T) {
 	}
 }
 
+func TestEmptyMQTTFilterMatchesNoTopic(t *testing.T) {
+	for _, topic := range []string{"$x", "$", "x", "/"} {
+		assert.False(t, mq.MQTT.Matches("", topic), topic)
+	}
+}
+
 func TestAQueueGetsAMessageOnce(t *testing.T) {
 	s := newService()
 	s.must(t, mq.DeclareQueue{Queue: "q"}, mq.DeclareLog{Log: "l"}, mq.DeclareExchange{Exchange: "x", Type: mq.Topic})
