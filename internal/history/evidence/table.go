@@ -50,15 +50,12 @@ func summaryColumns(all []Evidence, unit string) (columns []column) {
 		columns = append(columns, counter("", unit+"s", func(e Evidence) int { return e.Runs }))
 	}
 	columns = append(columns, faultColumns(all, unit)...)
-	completed := counter("operations", "completed", func(e Evidence) int {
-		if len(e.Linearizable) > 0 {
-			return 0
-		}
-		return e.Answered
-	})
-	completed.always = !slices.ContainsFunc(all, func(e Evidence) bool { return len(e.Linearizable) > 0 })
+	if slices.ContainsFunc(all, func(e Evidence) bool { return len(e.Linearizable) == 0 }) {
+		completed := counter("operations", "completed", func(e Evidence) int { return e.Answered })
+		completed.always = true
+		columns = append(columns, completed)
+	}
 	return append(columns,
-		completed,
 		counter("operations", "linearizable", Evidence.linearizableOperations),
 		counter("writes", "read back", func(e Evidence) int { return e.WritesRead }),
 		counter("invariants", "held", func(e Evidence) int { return len(e.Invariants) }),
@@ -154,7 +151,7 @@ func footnote(all []Evidence) string {
 		checkers = append(checkers, fmt.Sprintf("%s (%s)", e.Protocol, e.describeCheckers()))
 		same = same && e.describeCheckers() == checked[0].describeCheckers()
 	}
-	if len(checked) > 0 && same {
+	if len(checked) == len(all) && same {
 		checkers = []string{checked[0].describeCheckers()}
 	}
 	if len(checked) > 0 {
