@@ -14,6 +14,7 @@ import (
 
 	"github.com/google/renameio/v2/maybe"
 
+	"quorumlab/internal/text/names"
 	"quorumlab/internal/text/shell"
 	"quorumlab/linearizability"
 )
@@ -299,9 +300,9 @@ func (o OpenFailure) Progress() string {
 	text := fmt.Sprintf("%s: %d of %d seeds failed previously, and %d have passed since. The failure is fixed with %s %% confidence", o.Kind(), o.Times, o.Runs, o.Clean, formatConfidence(confidence))
 	switch remaining := o.CleanFor(resolvedConfidence) - o.Clean; {
 	case more > 0:
-		return fmt.Sprintf("%s. Starting at seed %d, run %d more seeds to reach 95 %%, or %d to reach 99 %%", text, o.Highest+1, more, remaining)
+		return fmt.Sprintf("%s. Starting at seed %d, run %s to reach 95 %%, or %d to reach 99 %%", text, o.Highest+1, names.Count(more, "more seed"), remaining)
 	case remaining > 0:
-		return fmt.Sprintf("%s. Starting at seed %d, run %d more seeds to reach 99 %%", text, o.Highest+1, remaining)
+		return fmt.Sprintf("%s. Starting at seed %d, run %s to reach 99 %%", text, o.Highest+1, names.Count(remaining, "more seed"))
 	}
 	return text
 }
