@@ -78,11 +78,11 @@ func TestForeignPatches(t *testing.T) {
 	code, out, complaint := call("bugs", "--dir", dir, "--json")
 	assert.Equal(t, exitUsage, code)
 	assert.Contains(t, complaint, `told: protocol: "that" is unknown`)
-	assert.Contains(t, complaint, "told: changes no Go source but tests", "it is tried all the same")
-	assert.Contains(t, complaint, "words: no diff in it")
+	assert.Contains(t, complaint, "told: changes no Go files other than tests", "it is tried all the same")
+	assert.Contains(t, complaint, "words: no diff found")
 	assert.Contains(t, complaint, "moved-on: does not apply to raft/election.go")
 	assert.Contains(t, out, `"name":"moved-on"`)
-	assert.Contains(t, out, `only a test: changes no Go source but tests`)
+	assert.Contains(t, out, `only a test: changes no Go files other than tests`)
 	code, out, complaint = call("bugs", "vote-twice", "--list", "--json")
 	assert.Equal(t, exitOK, code, complaint)
 	assert.Contains(t, out, `"bugs":[{"name":"vote-twice","story":`)
@@ -90,5 +90,5 @@ func TestForeignPatches(t *testing.T) {
 
 func TestWhereCaught(t *testing.T) {
 	assert.Empty(t, whereCaught(hunt.Catch{}), "the run that ended the program is unknown")
-	assert.Equal(t, ", on raft from seed 3", whereCaught(hunt.Catch{Protocol: "raft", Seed: 3}))
+	assert.Equal(t, ", on raft with seed 3", whereCaught(hunt.Catch{Protocol: "raft", Seed: 3}))
 }

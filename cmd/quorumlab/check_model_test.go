@@ -25,8 +25,8 @@ func TestCheckFindsModel(t *testing.T) {
 		line("txn", `[["append","x",1]]`, `[["append","x",1]]`):                "--model list-append",
 		line("txn", `[["w","x",1],["r","y"]]`, `[["w","x",1],["r","y",null]]`): "--model rw-register",
 		`{"client":1,"op":"transfer","value":{"from":"a","to":"b","amount":5},"call":3,"return":4,"outcome":"ok"}`: "--model bank",
-		line("read", "null", "null"):   "say what",
-		line("enqueue", `"a"`, "null"): "if messages must keep their order",
+		line("read", "null", "null"):   "only reads",
+		line("enqueue", `"a"`, "null"): "if messages must stay in order",
 		line("fly", `"a"`, "null"):     "fly",
 	} {
 		file := historyFile(t, history)

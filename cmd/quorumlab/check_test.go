@@ -79,21 +79,21 @@ func TestCheckVerdicts(t *testing.T) {
 
 func TestCheckExplainsLostMessages(t *testing.T) {
 	_, out, _ := call("check", historyFile(t, enqueueA+openTake), "--model", "total-queue")
-	assert.Contains(t, out, `The enqueue("a") of client 0 was acknowledged at 2, but no dequeue returned the message.`)
+	assert.Contains(t, out, `The enqueue("a") by client 0 was acknowledged at 2, but no dequeue returned the message.`)
 	_, out, _ = call("check", historyFile(t, dequeueB), "--model", "total-queue")
-	assert.Contains(t, out, `The dequeue of client 1 returned "b" at 6, but no operation enqueued it.`)
+	assert.Contains(t, out, `The dequeue by client 1 returned "b" at 6, but no operation enqueued that message.`)
 }
 
 func TestCheckBadInput(t *testing.T) {
 	for _, c := range []struct {
 		name, model, content, want string
 	}{
-		{"empty", "queue", "", "line 1: missing, the file is empty"},
+		{"empty", "queue", "", "line 1: the file is empty"},
 		{"return before call", "register", writeA + backwards, "line 2: return: 2 is before call 3"},
-		{"other operations", "queue", enqueueA + strings.Replace(writeA, `"client":0`, `"client":9`, 1), "line 2: op: a queue has no write"},
-		{"no model", "", enqueueA, `--model: missing; add --model queue if messages must keep their order, or --model total-queue`},
-		{"no such model", "stack", enqueueA, `--model: "stack"`},
-		{"another name", "queue", `{"client":1,"op":"pull","out":"a","call":1,"return":2,"outcome":"ok"}` + "\n", "; if it is one of them, type --operations pull=NAME"},
+		{"other operations", "queue", enqueueA + strings.Replace(writeA, `"client":0`, `"client":9`, 1), "line 2: op: the queue model does not support write"},
+		{"no model", "", enqueueA, `--model: required; use --model queue if messages must stay in order, or --model total-queue`},
+		{"no such model", "stack", enqueueA, `--model: unknown model "stack"`},
+		{"another name", "queue", `{"client":1,"op":"pull","out":"a","call":1,"return":2,"outcome":"ok"}` + "\n", "use --operations pull=NAME"},
 		{"a long line", "queue", enqueueA + strings.Repeat("x", 1_000_000), "line 2: longer than"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
@@ -109,9 +109,9 @@ func TestCheckBadInput(t *testing.T) {
 		"check nowhere.jsonl --model queue":                                "nowhere.jsonl",
 		"check nowhere.jsonl other --model queue":                          "one file, but got 2",
 		"check nowhere.jsonl --model queue --jason":                        "--jason",
-		"check nowhere.jsonl --model queue --consistency eventual":         `--consistency: "eventual" is unknown; want one of linearizable, sequential`,
-		"check nowhere.jsonl --model total-queue --consistency sequential": "--consistency: does not apply to total-queue",
-		"check nowhere.jsonl --model queue --timeout 0s":                   "--timeout: 0s is not positive",
+		"check nowhere.jsonl --model queue --consistency eventual":         `--consistency: unknown level "eventual"; want one of linearizable, sequential`,
+		"check nowhere.jsonl --model total-queue --consistency sequential": "--consistency: does not apply to the total-queue model",
+		"check nowhere.jsonl --model queue --timeout 0s":                   "--timeout: invalid value 0s; want a positive",
 		"check nowhere.jsonl --model queue --annotations nowhere":          "--annotations: open nowhere",
 	} {
 		code, _, complaint := call(strings.Fields(arguments)...)
@@ -136,7 +136,7 @@ func TestCheckWritesTheCore(t *testing.T) {
 	assert.Len(t, entries, 6)
 	history := strings.TrimSuffix(filepath.Base(path), filepath.Ext(path))
 	own := filepath.Join(dir, "check-"+history+"-queue-linearizable.html")
-	assert.Contains(t, out, "To see it, open "+own)
+	assert.Contains(t, out, "For details, open "+own)
 	assert.FileExists(t, own)
 	for _, name := range []string{"core.png", "core.svg"} {
 		assert.FileExists(t, filepath.Join(dir, name))
@@ -159,7 +159,7 @@ func TestCheckShowsAnnotations(t *testing.T) {
 	assert.Contains(t, string(picture), "leader change")
 
 	_, _, complaint = call("check", path, "--model", "queue", "--annotations", historyFile(t, `{"lane":"faults","start":100,"end":200}`))
-	assert.Contains(t, complaint, "none is in the time range of the history")
+	assert.Contains(t, complaint, "no annotation falls within the history's time range")
 
 	for content, want := range map[string]string{
 		`{"description":"x","start":2}`:                       "line 1: lane: missing",
@@ -255,7 +255,7 @@ func TestCheckOtherFormats(t *testing.T) {
 		{"porcupine-events.jsonl --model kv --operations 0=read,1=write,2=cas", `client 3: read() returned 1 instead of 2`, exitViolation},
 		{"porcupine-events.jsonl --model kv", "line 1: op: 1 could be any operation; say which, for example --operations 0=read,1=write", exitUsage},
 		{"porcupine-operations.jsonl", "line 1: op: 1 could be any operation", exitUsage},
-		{"history.edn --model queue", "line 1: op: a queue has no write", exitUsage},
+		{"history.edn --model queue", "line 1: op: the queue model does not support write", exitUsage},
 		{"history.edn --model kv --operations read=look", `line 3: op: "look" is not one of`, exitUsage},
 	} {
 		code, out, complaint := call(append([]string{"check"}, strings.Fields(folder+c.arguments)...)...)
@@ -313,10 +313,10 @@ func TestCheckInitialState(t *testing.T) {
 	assert.Contains(t, string(j.Explanation.Wrong), `"op":"read"`)
 	assert.Equal(t, []json.RawMessage{json.RawMessage("null")}, j.Explanation.Instead)
 	for initial, want := range map[string]string{
-		"4":        `--initial: 4 is an integer, but the values in the file are texts; type '"4"'`,
-		`["4"]`:    `--initial: ["4"] is not a text or an integer`,
+		"4":        `--initial: 4 is an integer, but the values in the file are strings; use '"4"'`,
+		`["4"]`:    `--initial: ["4"] is not a string or an integer`,
 		`{"a":4`:   `--initial: {"a":4 is not valid JSON`,
-		`{"a":{}}`: `--initial: {} is not a text or an integer`,
+		`{"a":{}}`: `--initial: {} is not a string or an integer`,
 	} {
 		code, _, complaint := call("check", historyFile(t, read4), "--model", "kv", "--initial", initial)
 		assert.Equal(t, exitUsage, code, initial)

@@ -29,16 +29,16 @@ func TestCheckTransactions(t *testing.T) {
 	}{
 		{lists + " --model list-append --out " + dir, "", exitViolation, "T1 --wr--> T2 --ww--> T1"},
 		{lists + " --model list-append --consistency read-uncommitted", "", exitOK, "ok: read-uncommitted"},
-		{lists + " --model list-append --consistency eventual", "", exitUsage, `--consistency: "eventual" is unknown; want one of read-uncommitted`},
-		{lists + " --model rw-register", "", exitUsage, "line 1: value: append needs --model list-append"},
-		{"FILE --model rw-register", write + write, exitUsage, "line 2: steps: 1 is written to x twice, first in line 1"},
+		{lists + " --model list-append --consistency eventual", "", exitUsage, `--consistency: unknown level "eventual"; want one of read-uncommitted`},
+		{lists + " --model rw-register", "", exitUsage, "line 1: value: append requires --model list-append"},
+		{"FILE --model rw-register", write + write, exitUsage, "line 2: steps: value 1 is written to key x twice, first in line 1"},
 		{"FILE --model rw-register", strings.Replace(old, "5", "0", 1), exitViolation, `--initial '{"x":7}'`},
 		{`FILE --model rw-register --initial {"x":7}`, write + old, exitViolation, "G-single-realtime"},
 		{`FILE --model rw-register --initial {"x":7} --consistency serializable`, write + old, exitOK, "(2 transactions; checked in "},
 		{`FILE --model rw-register`, write, exitOK, "(1 transaction; checked in "},
 		{"FILE --model bank", money, exitOK, "ok: a bank with a constant total"},
 		{"FILE --model bank --initial 90", money, exitViolation, "T1 read a total of 100 instead of 90"},
-		{"FILE --model bank --consistency serializable", money, exitUsage, "--consistency: does not apply to bank"},
+		{"FILE --model bank --consistency serializable", money, exitUsage, "--consistency: does not apply to the bank model"},
 	} {
 		arguments := wordsOf(strings.Replace(c.arguments, "FILE", historyFile(t, c.content), 1))
 		code, out, complaint := call(append([]string{"check"}, arguments...)...)

@@ -67,19 +67,19 @@ func TestStudyWithAViolation(t *testing.T) {
 func TestInvalidStudies(t *testing.T) {
 	for line, want := range map[string]string{
 		"--vary servers=3":                                       "a study takes one scenario",
-		"steady --vary servers=3,x":                              `--vary: servers: "x" does not fit`,
+		"steady --vary servers=3,x":                              `--vary: servers: invalid value "x"`,
 		"steady --measure p5o":                                   "--measure: ",
-		"steady --vary servers --seeds 1":                        "--seeds: 1 are too few",
+		"steady --vary servers --seeds 1":                        "--seeds: 1 is too few",
 		"steady --vary servers --seed 0":                         "--seed: ",
-		"steady --group-by key":                                  `--group-by: "key" is unknown`,
-		"duels --group-by region --seeds 3":                      "--group-by: the runs of this scenario have no regions",
-		"steady --group-by=":                                     "--group-by: is empty",
+		"steady --group-by key":                                  `--group-by: unknown grouping "key"`,
+		"duels --group-by region --seeds 3":                      "--group-by: the scenario's runs have no regions",
+		"steady --group-by=":                                     "--group-by: empty value",
 		"steady --group-by region":                               "--group-by: the scenario has no regions; add --set regions=cloud",
-		"steady --group-by operation --measure p50,gap":          "--group-by: splits only",
+		"steady --group-by operation --measure p50,gap":          "--group-by: only the mean and percentile latencies",
 		"steady --group-by operation --vary servers --vary loss": "vary only one",
-		"queue-simple --group-by operation":                      "--group-by: the latency of a queue",
-		"transactions --group-by operation --set faults=crash,start=1s,target=leader --set duration=2s --set clients=1 --seeds 3 --protocol raft": "--group-by: the operations of this scenario have no kinds",
-		"steady --timeline": "--timeline: needs a fault",
+		"queue-simple --group-by operation":                      "--group-by: a queue's latency",
+		"transactions --group-by operation --set faults=crash,start=1s,target=leader --set duration=2s --set clients=1 --seeds 3 --protocol raft": "--group-by: the scenario's operations have no names",
+		"steady --timeline": "--timeline: requires a fault",
 	} {
 		code, _, complaint := call(append([]string{"compare", "--out", t.TempDir()}, strings.Fields(line)...)...)
 		assert.Equal(t, exitUsage, code, line)
@@ -93,8 +93,9 @@ func TestStudyOfTheManual(t *testing.T) {
 	page, err := os.ReadFile(filepath.Join(root(t), "docs", "reference", "studies.md"))
 	require.NoError(t, err)
 	_, out, _ := call("compare", "steady", "--vary", "servers=3,5,7,9", "--measure", "p50,p99", "--out", t.TempDir())
-	printed, _, _ := strings.Cut(out, "\nAll tables, the options")
-	assert.Contains(t, printed, "Raft and Paxos are alike in p50 latency and p99 latency.")
+	printed, _, found := strings.Cut(out, "\nFull report")
+	require.True(t, found, out)
+	assert.Contains(t, printed, "Raft and Paxos are equivalent in p50 latency and p99 latency.")
 	assert.True(t, strings.Contains(string(page), printed), "the page must show:\n%s", printed)
 }
 
@@ -102,8 +103,8 @@ func TestStudyOfTheManual(t *testing.T) {
 func TestSweepCountsSlowRuns(t *testing.T) {
 	code, out, complaint := call("run", "steady", "--set", "loss=1", "--seeds", "2")
 	require.Equal(t, exitUnknown, code, complaint)
-	assert.Contains(t, out, "No operation was answered")
-	assert.Contains(t, out, "2 runs missed the check of liveness")
+	assert.Contains(t, out, "No operation completed")
+	assert.Contains(t, out, "2 runs missed the liveness deadline")
 }
 
 func TestMergedViewsEqualThoseOfOneMachine(t *testing.T) {

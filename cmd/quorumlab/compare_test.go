@@ -75,12 +75,12 @@ func TestCompareFitsOnAScreen(t *testing.T) {
 		assert.True(t, strings.HasPrefix(out, "Raft and Paxos are within 10 % of each other in "), out)
 		assert.Contains(t, out, "PreVote")
 		assert.Contains(t, out, "Limits: ")
-		assert.Equal(t, strings.Contains(out, "SCENARIO"), strings.Contains(out, "the scenario's own options"), out)
+		assert.Equal(t, strings.Contains(out, "SCENARIO"), strings.Contains(out, "the scenario's options"), out)
 		assert.Contains(t, out, filepath.Join(dir, "index.html"))
 	}
 	page, err := os.ReadFile(filepath.Join(dir, "index.html"))
 	require.NoError(t, err)
-	assert.Regexp(t, `(?s)within 10 %.*Limits: .*are alike.*Prefer Paxos when.*Raft if that server is up to date</span><i class="control s0".*in 1 of 13 partitions`, string(page))
+	assert.Regexp(t, `(?s)within 10 %.*Limitations: .*are equivalent.*Prefer Paxos when.*Raft if that server is up to date</span><i class="control s0".*in 1 of 13 partitions`, string(page))
 	_, out, _ := call("compare", "cost", "--details", "--out", dir)
 	assert.Contains(t, out, "messages per")
 }
@@ -123,11 +123,11 @@ func TestOneCardForEachAdvice(t *testing.T) {
 func TestCompareBadInput(t *testing.T) {
 	for arguments, want := range map[string]string{
 		"compare weather":          "want one of cost, load",
-		"compare lod":              `"lod" is unknown; did you mean load?`,
-		"compare lossy --plain":    "name only aspects",
+		"compare lod":              `unknown scenario or aspect "lod"; did you mean load?`,
+		"compare lossy --plain":    "specify only built-in comparisons",
 		"compare cost cost":        "twice",
 		"compare cost --seed x":    "--seed",
-		"compare cost --workers 0": "--workers: 0 is not from 1 to 1000",
+		"compare cost --workers 0": "--workers: invalid value 0; want 1 to 1000",
 	} {
 		code, out, complaint := call(strings.Fields(arguments)...)
 		assert.Equal(t, exitUsage, code, arguments)
@@ -200,5 +200,5 @@ func TestCompare(t *testing.T) {
 		assert.Regexp(t, "^data:image/", source[1], "the report needs no other file")
 	}
 	first := strings.Index(string(report), "Nothing goes wrong")
-	assert.True(t, slices.IsSorted([]int{0, first, strings.Index(string(report), "A bad network")}), "in the order asked for")
+	assert.True(t, slices.IsSorted([]int{0, first, strings.Index(string(report), "An unreliable network")}), "in the order asked for")
 }

@@ -92,7 +92,7 @@ func TestDocumentedServe(t *testing.T) {
 
 	require.NoError(t, os.RemoveAll(filepath.Join(dir, "2")))
 	second := startServe(t, currentProgram(t), "--dir", dir)
-	second.await("this server votes again machine=2\n")
+	second.await("this server is voting again machine=2\n")
 	findPrinted(t, "server/repairs.md", "repair").compare(t, asDocumented(second, logTime))
 }
 

@@ -94,7 +94,7 @@ func checkCommand(t *testing.T, line []string, where any) {
 		}
 		return
 	}
-	if c.ValidArgsFunction == nil || strings.HasSuffix(c.Use, "FOLDER") || c.Flags().Changed("dir") {
+	if c.ValidArgsFunction == nil || strings.HasSuffix(c.Use, " DIR") || c.Flags().Changed("dir") {
 		return
 	}
 	words, _ := c.ValidArgsFunction(c, nil, "")

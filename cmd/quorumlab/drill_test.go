@@ -18,13 +18,13 @@ func TestDrillRefusesBadInput(t *testing.T) {
 	for arguments, want := range map[string]string{
 		"":                                "drill takes one broker",
 		"rabitmq":                         "neither a file nor a built-in broker",
-		"quorumlab --for 1s":              "--for: want 5s to",
-		"quorumlab --faults kil":          `--faults: "kil" is unknown`,
-		"quorumlab --faults=":             "--faults: want some",
-		"mosquitto --faults partition":    "needs several servers",
-		"quorumlab --set client=stomp":    `--set client: "stomp" is unknown`,
-		"quorumlab --schedule x --for 9s": "leave out --for",
-		"quorumlab --print --seed 2":      "--print: leave out",
+		"quorumlab --for 1s":              "--for: want a duration between 5s and",
+		"quorumlab --faults kil":          `--faults: unknown fault "kil"`,
+		"quorumlab --faults=":             "--faults: want one or more of",
+		"mosquitto --faults partition":    "requires more than one server",
+		"quorumlab --set client=stomp":    `--set client: unknown value "stomp"`,
+		"quorumlab --schedule x --for 9s": "--schedule: cannot be combined with --for",
+		"quorumlab --print --seed 2":      "--print: cannot be combined",
 	} {
 		code, _, complaint := call(append([]string{"drill"}, strings.Fields(arguments)...)...)
 		assert.Equal(t, exitUsage, code, arguments)

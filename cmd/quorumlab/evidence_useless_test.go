@@ -62,21 +62,21 @@ func uselessCases(t *testing.T) map[string]uselessCase {
 	}
 	const during = ",start=1s,end=2s"
 	return map[string]uselessCase{
-		"silent":         {lightScenario(pickyRaft(all, true)), "No operation was answered"},
-		"refuses-all":    {lightScenario(pickyRaft(all, false)), "No operation was answered"},
-		"refuses-writes": {lightScenario(pickyRaft(writes, false)), "No write was confirmed"},
-		"ignores-writes": {lightScenario(pickyRaft(writes, true)), "No write was confirmed"},
-		"refuses-reads":  {lightScenario(pickyRaft(reads, false)), "No read was answered"},
-		"always-down":    {faulty(lab.Raft, "crash,start=0s,target=all"), "No operation was answered"},
+		"silent":         {lightScenario(pickyRaft(all, true)), "No operation completed"},
+		"refuses-all":    {lightScenario(pickyRaft(all, false)), "No operation completed"},
+		"refuses-writes": {lightScenario(pickyRaft(writes, false)), "No write was acknowledged"},
+		"ignores-writes": {lightScenario(pickyRaft(writes, true)), "No write was acknowledged"},
+		"refuses-reads":  {lightScenario(pickyRaft(reads, false)), "No read completed"},
+		"always-down":    {faulty(lab.Raft, "crash,start=0s,target=all"), "No operation completed"},
 		"other-protocol": {faulty(lab.Paxos, "filter,drop=1,types=AppendEntries"+during), "Choose from: Accept, "},
 		"misspelled":     {faulty(lab.Raft, "restart,target=all,probability=1,length=1s,types=Vote"+during), "Choose from: AppendEntries, "},
-		"wrong-sender":   {faulty(lab.Raft, "filter,drop=1,types=Request,from=leader"+during), "don't travel between"},
-		"drops-nothing":  {faulty(lab.Raft, "filter,types=AppendEntries"+during), "change nothing"},
+		"wrong-sender":   {faulty(lab.Raft, "filter,drop=1,types=Request,from=leader"+during), "never sent between"},
+		"drops-nothing":  {faulty(lab.Raft, "filter,types=AppendEntries"+during), "all zero or neutral"},
 		"one-side":       {faulty(lab.Raft, "partition,side=all"+during), "no link"},
-		"nanoseconds":    {faulty(lab.Raft, "crash,start=1ns,end=2ns,target=leader"), "a unit"},
-		"too-late":       {faulty(lab.Raft, "crash,start=10m,target=leader"), "after the end"},
-		"no-such-file":   {faulty(lab.Paxos, "bit-rot,at=1s,target=S1,file=raft-vote-1"), "No server has the file"},
-		"no-such-timer":  {faulty(lab.Raft, "expiry,at=1s,target=S1,timer=egg"), "No machine has the timer"},
+		"nanoseconds":    {faulty(lab.Raft, "crash,start=1ns,end=2ns,target=leader"), "Add units"},
+		"too-late":       {faulty(lab.Raft, "crash,start=10m,target=leader"), "after the run ends"},
+		"no-such-file":   {faulty(lab.Paxos, "bit-rot,at=1s,target=S1,file=raft-vote-1"), "No server has a file named"},
+		"no-such-timer":  {faulty(lab.Raft, "expiry,at=1s,target=S1,timer=egg"), "No machine has a timer named"},
 		"no-disk":        {faulty(lab.Alone, "full-disk,target=all"+during), "don't use their disks"},
 		"not-promised":   {faulty(lab.Alone, "bit-rot,at=1s,target=S1"), "RepairsDisks"},
 	}
@@ -102,13 +102,13 @@ func TestNoPassWithoutEvidence(t *testing.T) {
 			case entry.name == "Study" && name == "always-down":
 				add(name, c.scenario) // an outage is a measurement
 			case entry.name == "Explore" && !uselessServers:
-				add(name, c.scenario, "can't be explored")
+				add(name, c.scenario, "cannot explore")
 				continue
 			case entry.name == "Script" && (uselessServers || name == "always-down"):
 				add(name, c.scenario, "") // Put or Get fails
 				continue
 			case entry.name == "Script" && name == "not-promised":
-				add(name, c.scenario, "can't hit anything") // a script does as it is told
+				add(name, c.scenario, "cannot take effect") // a script does as it is told
 			case entry.typed || entry.name == "merge":
 				add(name, c.scenario, c.reason, "exit code 3", "--allow-no-evidence")
 			default:
@@ -147,7 +147,7 @@ func TestNoQueuePassesWithoutEvidence(t *testing.T) {
 	cases := uselessCases(t)
 	cases["control"] = uselessCase{scenario: lightScenario(lab.Raft)}
 	// A queue may take ten minutes to empty, and Test would wait for a fault in that time.
-	cases["too-late"] = uselessCase{lightScenario(lab.Raft, sim.Crash{Span: sim.Between(time.Hour, 0), Target: sim.Leader}), "after the end"}
+	cases["too-late"] = uselessCase{lightScenario(lab.Raft, sim.Crash{Span: sim.Between(time.Hour, 0), Target: sim.Leader}), "after the run ends"}
 	entries := slices.DeleteFunc(slices.Clone(entryPoints), func(e entryPoint) bool {
 		return e.typed || e.name == "Script" || e.name == "Explore" // they bring their own clients
 	})
@@ -195,7 +195,7 @@ func uselessForQueue(s lab.Scenario, name string, c uselessCase) (_ lab.Scenario
 	s.Protocols = []lab.Protocol{p}
 	switch {
 	case p.Name == "picky" || name == "always-down":
-		return s, "(?i)no operation was answered|clients could not finish|unknown", true // sweeps give only the verdict
+		return s, "(?i)no operation completed|clients did not finish|unknown", true // sweeps give only the verdict
 	case name == "misspelled" && p.Name == lab.InSync.Name:
 		return s, "Choose from: ", true
 	}

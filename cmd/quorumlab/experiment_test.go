@@ -77,11 +77,11 @@ func TestExperimentBadInput(t *testing.T) {
 	}{
 		{"experiment figure-16", `"figure-16" is unknown`},
 		{"experiment split-votes split-votes", "twice"},
-		{"experiment --case 12-24", "--case: name the one experiment"},
+		{"experiment --case 12-24", "--case: requires exactly one experiment"},
 		{"experiment raft-figure-16 --case fast", "not a range"},
 		{"experiment raft-figure-16 --case 12-24 --case 12-24", "twice"},
-		{"experiment split-votes --trials 0", "--trials: 0"},
-		{"experiment split-votes --workers -1", "--workers: -1"},
+		{"experiment split-votes --trials 0", "--trials: invalid value 0"},
+		{"experiment split-votes --workers -1", "--workers: invalid value -1"},
 		{"experiment split-votes --seed x", "--seed"},
 	} {
 		code, out, complaint := call(strings.Fields(c.arguments)...)

@@ -26,14 +26,14 @@ func handIn(t *testing.T, files map[string]string) string {
 
 func TestGradeRefusesBadInput(t *testing.T) {
 	for want, arguments := range map[string][]string{
-		"want one FOLDER":          {"grade"},
-		"FOLDER: open nothing":     {"grade", "nothing"},
-		"is empty":                 {"grade", t.TempDir()},
-		"--out: ":                  {"grade", ".", "--out", t.TempDir()},
-		"--gradescope: ":           {"grade", ".", "--gradescope", t.TempDir()},
-		"--exercise: want accepto": {"grade", ".", "--exercise", "queue"},
-		"--timeout: want a posit":  {"grade", ".", "--timeout", "-1s"},
-		"--seeds: want a positiv":  {"grade", ".", "--seeds", "-1"},
+		"takes one directory":       {"grade"},
+		"submissions: open nothing": {"grade", "nothing"},
+		"is empty":                  {"grade", t.TempDir()},
+		"--out: ":                   {"grade", ".", "--out", t.TempDir()},
+		"--gradescope: ":            {"grade", ".", "--gradescope", t.TempDir()},
+		"--exercise: want accepto":  {"grade", ".", "--exercise", "queue"},
+		"--timeout: want a posit":   {"grade", ".", "--timeout", "-1s"},
+		"--seeds: want a positiv":   {"grade", ".", "--seeds", "-1"},
 	} {
 		code, _, complaint := call(arguments...)
 		assert.Equal(t, exitUsage, code)

@@ -83,11 +83,11 @@ func TestLimitsOfProducts(t *testing.T) {
 	const fault = `{"kind":"pause","start":"1s","end":"2s","target":"S1"}`
 	require.NoError(t, os.WriteFile(many, []byte(`{"version":1,"faults":[`+strings.Repeat(fault+",", 10_000)+fault+`]}`), 0o644))
 	for arguments, want := range map[string]string{
-		"run swarm --set transfers=1ns":                    "transfers: every 1ns is too often",
-		"run swarm --set transfers=1ms --set recovery=1h":  "transfers: every 1ms is too often",
-		"run swarm --set openRate=10000 --set recovery=1h": "more than 2000000 operations",
-		"run swarm --set echo=2ms/5s":                      "more than 100 last at once",
-		"run steady --schedule " + many:                    "more than 10000 last at once",
+		"run swarm --set transfers=1ns":                    "transfers: an interval of 1ns is too short",
+		"run swarm --set transfers=1ms --set recovery=1h":  "transfers: an interval of 1ms is too short",
+		"run swarm --set openRate=10000 --set recovery=1h": "limit of 2000000 operations",
+		"run swarm --set echo=2ms/5s":                      "more than 100 faults are active at the same time",
+		"run steady --schedule " + many:                    "more than 10000 faults are active at the same time",
 
 		"run steady/raft/1?faults=restart,start=1s,target=all,probability=1,after=0s,length=1ns,rest=0s": "more than 5000 crashes",
 		"run steady/raft/1?faults=flapping,start=1s,end=10m,side=S1,period=1us":                          "period: 1µs is too short",

@@ -29,18 +29,18 @@ func TestMaelstromCommands(t *testing.T) {
 	} {
 		code, _, complaint := call(strings.Fields("maelstrom test --bin ./missing " + flags)...)
 		assert.Equal(t, exitUsage, code, flags)
-		assert.Equal(t, "quorumlab: --bin: ./missing doesn't exist\n", complaint, flags)
+		assert.Equal(t, "quorumlab: --bin: ./missing does not exist\n", complaint, flags)
 	}
 	_, _, complaint := call("maelstrom", "test", "–-nemesis", "fire")
-	assert.Contains(t, complaint, `--nemesis: "fire" is unknown`)
+	assert.Contains(t, complaint, `--nemesis: unknown value "fire"`)
 }
 
 func TestMaelstromNodesFile(t *testing.T) {
 	file := filepath.Join(t.TempDir(), "nodes")
 	require.NoError(t, os.WriteFile(file, []byte("\ufeffleft\r\nn1\r\n"), 0o644))
 	for flags, want := range map[string]string{
-		"":                     "./missing doesn't exist", // the file replaces the default nodes
-		"--nodes left":         `--nodes: "left" can't be`,
+		"":                     "./missing does not exist", // the file replaces the default nodes
+		"--nodes left":         `--nodes: invalid node name "left"`,
 		"--nodes-file missing": "--nodes-file: open missing",
 	} {
 		code, _, complaint := call(append([]string{"maelstrom", "test", "--bin", "./missing", "--nodes-file", file}, strings.Fields(flags)...)...)

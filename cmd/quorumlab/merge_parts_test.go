@@ -63,8 +63,8 @@ func TestMergeFindsMissingSeeds(t *testing.T) {
 
 	const merge = "merge part-1.jsonl part-2.jsonl part-3.jsonl"
 	out := mustCall(t, exitUnknown, merge)
-	assert.Contains(t, out, "Part 2/3 lacks 2 of its seeds")
-	assert.Contains(t, out, "Part 3/3 lacks 1 of its seeds")
+	assert.Contains(t, out, "Shard 2/3 is missing 2 of its seeds")
+	assert.Contains(t, out, "Shard 3/3 is missing 1 of its seeds")
 	runAdvice(t, out, 2)
 
 	mustCall(t, exitOK, sweep+"--results whole.jsonl")
@@ -125,7 +125,7 @@ func TestTimedPartMustEnd(t *testing.T) {
 	killed := linesOf(t, "part-2.jsonl")[:2]
 	writeLines(t, "part-2.jsonl", killed...)
 	out := mustCall(t, exitUnknown, merge)
-	assert.Contains(t, out, "Part 2/2 has not run for its whole time")
+	assert.Contains(t, out, "Shard 2/2 did not run for its full duration")
 	runAdvice(t, out, 1)
 	mustCall(t, exitOK, merge)
 
@@ -185,10 +185,10 @@ func TestAdviceAvoidsFilesOfOtherSweeps(t *testing.T) {
 func TestMergeNamesAnotherBuild(t *testing.T) {
 	t.Chdir(t.TempDir())
 	mustCall(t, exitOK, shortSweep+"--seeds 1 --results sweep.jsonl")
-	assert.NotContains(t, mustCall(t, exitOK, "merge sweep.jsonl"), "another build")
+	assert.NotContains(t, mustCall(t, exitOK, "merge sweep.jsonl"), "different build")
 	lines := linesOf(t, "sweep.jsonl")
 	writeLines(t, "sweep.jsonl", strings.Replace(lines[0], quorumlab.ID(), "old", 1), lines[1])
-	assert.Contains(t, mustCall(t, exitOK, "merge sweep.jsonl"), "another build")
+	assert.Contains(t, mustCall(t, exitOK, "merge sweep.jsonl"), "different build")
 }
 
 // TestMergedStudyHidesNoResult: neither the order of the files nor joining them turns a problem into a pass.
@@ -238,5 +238,5 @@ func TestPartCountsOnlyItsOwnSeeds(t *testing.T) {
 	mustCall(t, exitOK, shortSweep+"--seeds 6 --results sweep.jsonl")
 	out := mustCall(t, exitOK, shortSweep+"--seed 3 --seeds 3 --shard 2/2 --results sweep.jsonl")
 	assert.Contains(t, out, ": 1 ok")
-	assert.Regexp(t, `part +2/2`, out)
+	assert.Regexp(t, `shard +2/2`, out)
 }

@@ -36,7 +36,7 @@ func TestOpenFailures(t *testing.T) {
 
 	code, out, _ = call("merge", sweepFile(t, 1, 0), "--open", open)
 	assert.Equal(t, exitOK, code)
-	assert.Regexp(t, `67 % sure; run \d more seeds`, out, "the chance of one clean run is 2/6")
+	assert.Regexp(t, `67 % confidence; run \d more seeds`, out, "the chance of one clean run is 2/6")
 
 	_, out, _ = call("merge", sweepFile(t, 9, 0), "--open", open)
 	assert.Contains(t, out, "fixed\n")
@@ -47,7 +47,7 @@ func TestOpenFailures(t *testing.T) {
 	require.NoError(t, os.WriteFile(open, []byte(`{"seed":1}`), 0o600))
 	code, _, errOut = call("merge", sweepFile(t, 1, 0), "--open", open)
 	assert.Equal(t, exitUsage, code)
-	assert.Contains(t, errOut, "line 1: not an open failure")
+	assert.Contains(t, errOut, "line 1: invalid open failure")
 }
 
 // TestMergeOfDifferingResults: a seed that has passed once and failed once is no pass.
@@ -58,7 +58,7 @@ func TestMergeOfDifferingResults(t *testing.T) {
 	require.NoError(t, os.WriteFile(path, append(text, `{"seed":1,"verdict":"violation","fingerprint":"b"}`+"\n"...), 0o600))
 	code, out, _ := call("merge", path)
 	assert.Equal(t, exitUnknown, code)
-	assert.Contains(t, out, "not the same")
+	assert.Contains(t, out, "seed 1 produced different results")
 }
 
 // TestMergePassesOnlyWhatHasPassed: no result is overlooked, and no result is no pass.

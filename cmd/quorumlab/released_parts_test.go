@@ -104,7 +104,7 @@ func TestReleasedPartsOfStudy(t *testing.T) {
 func checkReleasedStudy(t *testing.T, dir, job string) {
 	code, out, note := call(strings.Fields("merge --json --out " + t.TempDir() + " " + releasedParts(dir, job))...)
 	require.Equal(t, exitOK, code, note)
-	assert.Contains(t, note, "another build")
+	assert.Contains(t, note, "different build")
 	var got struct{ Study struct{ Points any } }
 	require.NoError(t, json.Unmarshal([]byte(out), &got))
 	requireFields(t, jsonLines(t, dir+"/"+job+"-points.jsonl"), got.Study.Points, dir+"/"+job)

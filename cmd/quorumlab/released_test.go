@@ -153,9 +153,9 @@ func TestReleasedResults(t *testing.T) {
 		code            int
 		wants           []string
 	}{
-		{"swarm-backup", "run swarm --protocol backup --seed 16 --seeds 2", exitViolation, []string{"2 seeds from 16 on: 1 ok, 1 violation,", "\nseed 17: violation: Linearizability"}},
-		{"queue-swarm-backup", "run queue-swarm --protocol backup --seed 10 --seeds 2", exitViolation, []string{"2 seeds from 10 on: 1 ok, 1 violation,"}},
-		{"duels-synod", "run duels --seeds 2", exitOK, []string{"2 seeds from 1 on: 2 ok"}},
+		{"swarm-backup", "run swarm --protocol backup --seed 16 --seeds 2", exitViolation, []string{"2 seeds starting at 16: 1 ok, 1 violation,", "\nseed 17: violation: Linearizability"}},
+		{"queue-swarm-backup", "run queue-swarm --protocol backup --seed 10 --seeds 2", exitViolation, []string{"2 seeds starting at 10: 1 ok, 1 violation,"}},
+		{"duels-synod", "run duels --seeds 2", exitOK, []string{"2 seeds starting at 1: 2 ok"}},
 	} {
 		t.Run(c.file, func(t *testing.T) {
 			before, err := os.ReadFile(filepath.Join(released, c.file+"-results.jsonl"))
@@ -246,7 +246,7 @@ func TestReleasedOpenFailures(t *testing.T) {
 	want := jsonLines(t, path)
 	code, out, complaint := call("merge", "--open", path, released+"/duels-synod-results.jsonl")
 	require.Equal(t, exitOK, code, complaint)
-	assert.Regexp(t, `outside: Linearizability +swarm on backup .* 1 +50 % sure`, out)
+	assert.Regexp(t, `outside: Linearizability +swarm on backup .* 1 +50 % confidence`, out)
 	requireFields(t, want, jsonLines(t, path), "")
 }
 

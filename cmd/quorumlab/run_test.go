@@ -47,12 +47,12 @@ func TestRunSaysWhatOKOmits(t *testing.T) {
 		code      int
 		want      string
 	}{
-		{[]string{withFault + "crash,start=0s,target=all"}, exitUnknown, "unknown steady, with your own faults .* no verdict No operation"},
+		{[]string{withFault + "crash,start=0s,target=all"}, exitUnknown, "unknown steady, with custom faults .* no verdict No operation"},
 		{[]string{"steady", "--set", "loss=100%", "--seeds", "2"}, exitUnknown, "0 ok, 0 violations, 2 unknown .* lost no verdict"},
-		{[]string{"steady", "--schedule", schedule, "--json"}, exitUnknown, "only the programs"},
+		{[]string{"steady", "--schedule", schedule, "--json"}, exitUnknown, "affects only programs"},
 		{[]string{withFault + "crash,start=1s,target=majority"}, exitOK, "Liveness was not checked .* too few servers"},
-		{[]string{withFault + "filter,start=1s,end=2s,drop=1,types=Accept+AppendEntries"}, exitOK, "1 filter fault hit"},
-		{[]string{"leader-crash", "--set", "duration=1s"}, exitOK, "after the end of the run. Set a longer duration"},
+		{[]string{withFault + "filter,start=1s,end=2s,drop=1,types=Accept+AppendEntries"}, exitOK, "1 filter fault took effect"},
+		{[]string{"leader-crash", "--set", "duration=1s"}, exitOK, "after the run ends.* Set a longer duration"},
 		{[]string{"leader-crash"}, exitOK, "2 leaders crashed, .* invariants held, service resumed fault"},
 	} {
 		code, out, complaint := call(append([]string{"run"}, c.arguments...)...)
@@ -241,7 +241,7 @@ func TestViolation(t *testing.T) {
 	for _, command := range []string{"replay", "shrink"} {
 		code, _, complaint = call(command, old)
 		assert.Equal(t, exitUsage, code)
-		assert.Contains(t, complaint, "version: 0 is older than 1")
+		assert.Contains(t, complaint, "version: 0 is too old; the oldest supported version is 1")
 	}
 }
 
@@ -260,7 +260,7 @@ func TestOthersConfiguration(t *testing.T) {
 		for _, command := range []string{"replay", "shrink"} {
 			code, _, complaint := call(command, file)
 			assert.Equal(t, exitUsage, code)
-			assert.Contains(t, complaint, "config: is of swarm, not of "+other)
+			assert.Contains(t, complaint, "config: applies to scenario swarm, but the file names scenario "+other)
 		}
 	}
 }
@@ -284,7 +284,7 @@ func TestResults(t *testing.T) {
 	require.NoError(t, os.WriteFile(path, []byte(other), 0o644))
 	code, _, complaint = call(append(run, "--seeds", "2")...)
 	assert.Equal(t, exitUsage, code)
-	assert.Contains(t, complaint, "another program")
+	assert.Contains(t, complaint, "a different program")
 	code, out, _ = call(run...)
 	assert.Equal(t, exitOK, code)
 	assert.Equal(t, first, out)

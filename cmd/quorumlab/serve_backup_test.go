@@ -83,6 +83,6 @@ func TestReleasedBackupCopiedOverFolder(t *testing.T) {
 
 		out, err := exec.Command("cp", "-r", unpackFolder(t, release, "raft", 0)+"/raft/.", dir).CombinedOutput()
 		require.NoError(t, err, "%s", out)
-		startServe(t, currentProgram(t), "--dir", dir).await("move the whole --dir away")
+		startServe(t, currentProgram(t), "--dir", dir).await("move the entire --dir aside")
 	}
 }

@@ -137,7 +137,7 @@ func (c crowd) burstToDevices() {
 		require.NoError(c.t, d.subscribe(1, "t"))
 		return func() error { return errors.Join(publish(), d.receive(4, payload)) }
 	})
-	c.await("consumers get fewer messages")
+	c.await("throttling consumers")
 }
 
 func (c crowd) broadcastMQTT() {

@@ -87,11 +87,11 @@ func TestTakenDefaultPort(t *testing.T) {
 	defer taken.Close()
 	o := newServeOptions(t, "none")
 	o.addresses["http"], o.explicit = new(taken.Addr().String()), map[string]bool{"http": true}
-	require.ErrorContains(t, o.run(t.Context(), io.Discard), "--http: another program uses this port")
+	require.ErrorContains(t, o.run(t.Context(), io.Discard), "--http: the port is in use")
 	o.addresses["kafka"], o.explicit = o.addresses["http"], nil
 	ctx, stop := context.WithCancel(t.Context())
 	out := &untilReady{stop: stop}
 	require.NoError(t, o.run(ctx, out))
-	assert.Contains(t, out.String(), "There is no port for HTTP")
-	assert.Contains(t, out.String(), "There is no port for Kafka")
+	assert.Contains(t, out.String(), "The HTTP listener is disabled")
+	assert.Contains(t, out.String(), "The Kafka listener is disabled")
 }

@@ -89,7 +89,7 @@ func (p *serveProcess) await(text string) {
 // address waits until the queue is ready, and returns the address for the clients of a protocol.
 func (p *serveProcess) address(protocol string) string {
 	p.t.Helper()
-	p.await("Stop it with Ctrl-C")
+	p.await("Press Ctrl-C to stop")
 	return regexp.MustCompile(protocol + ` clients connect to \S*?(127\.0\.0\.1:\d+)`).FindStringSubmatch(p.output())[1]
 }
 

@@ -74,11 +74,11 @@ func TestInsecureSaysWhoCanGetIn(t *testing.T) {
 		return []server.Port{{Protocol: p, Address: host + ":70000"}}
 	}
 	assert.Contains(t, logOf(server.Config{Ports: at(server.AMQP, "0.0.0.0")}),
-		"anybody who can reach --amqp 0.0.0.0:70000 can read and change all data as the user guest")
+		"anyone who can reach --amqp 0.0.0.0:70000 can read and modify all data by logging in as guest")
 	assert.Contains(t, logOf(server.Config{Ports: at(server.Kafka, "0.0.0.0")}), "without a password")
-	assert.Contains(t, logOf(server.Config{Ports: at(server.MQTT, "0.0.0.0"), Users: users}), "sent without encryption")
-	assert.Contains(t, logOf(server.Config{ID: 1, Peers: []string{"1=0.0.0.0:70000"}}), "can act as a server")
-	assert.Contains(t, logOf(server.Config{ID: 1, Peers: []string{"1=:70000"}, Users: users}), "any program on this computer can act as a server")
+	assert.Contains(t, logOf(server.Config{Ports: at(server.MQTT, "0.0.0.0"), Users: users}), "sent unencrypted")
+	assert.Contains(t, logOf(server.Config{ID: 1, Peers: []string{"1=0.0.0.0:70000"}}), "can impersonate a server")
+	assert.Contains(t, logOf(server.Config{ID: 1, Peers: []string{"1=:70000"}, Users: users}), "any program on this machine can impersonate a server")
 	assert.Empty(t, logOf(server.Config{ID: 1, Peers: []string{"1=:70000"}}))
 	assert.Empty(t, logOf(server.Config{Ports: at(server.AMQP, "127.0.0.1")}))
 }
@@ -96,12 +96,12 @@ func TestGreetingHasAddressesThatWork(t *testing.T) {
 		text := greeting(all, "")
 		assert.Contains(t, text, "amqp://guest:guest@127.0.0.1:5672.")
 		assert.Contains(t, text, "kcat -b 127.0.0.1:9092 ")
-		assert.Contains(t, text, "On other machines")
+		assert.Contains(t, text, "from another machine")
 	}
 	assert.Contains(t, greeting(net.IPv6unspecified, "broker:9092"), "Kafka clients connect to broker:9092.")
 	local := greeting(net.IPv6loopback, "")
 	assert.Contains(t, local, "amqp://guest:guest@[::1]:5672.")
-	assert.NotContains(t, local, "On other machines")
+	assert.NotContains(t, local, "from another machine")
 }
 
 func TestInsecureAdmitsNamesOfContainers(t *testing.T) {
@@ -126,9 +126,9 @@ func TestInsecureAdmitsNamesOfContainers(t *testing.T) {
 
 func TestServeRefusesBadUsers(t *testing.T) {
 	for text, want := range map[string]string{
-		"":                 "is empty",
-		"ann a\nbob":       "line 2: want a new name",
-		"ann a\nann other": "line 2: want a new name",
+		"":                 "contains no users",
+		"ann a\nbob":       "line 2: want a unique user name",
+		"ann a\nann other": "line 2: want a unique user name",
 	} {
 		path := filepath.Join(t.TempDir(), "users")
 		require.NoError(t, os.WriteFile(path, []byte(text), 0o600))
@@ -143,5 +143,5 @@ func TestServeRefusesBadUsers(t *testing.T) {
 	}
 	code, _, complaint := call("serve", "--dir", filepath.Join(t.TempDir(), "data"), "--tls", t.TempDir())
 	assert.Equal(t, exitUsage, code)
-	assert.Contains(t, complaint, "needs the files cert.pem, key.pem and ca.pem")
+	assert.Contains(t, complaint, "must contain cert.pem, key.pem and ca.pem")
 }

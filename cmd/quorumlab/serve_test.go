@@ -77,7 +77,7 @@ func TestServeRepairsItsOwnFolder(t *testing.T) {
 	path := filepath.Join(o.Dir, dataFile)
 	for _, wrong := range [][]byte{[]byte("{"), foreign} {
 		require.NoError(t, os.WriteFile(path, wrong, 0o600))
-		require.ErrorContains(t, start(o), "remove it, and the next start rebuilds it")
+		require.ErrorContains(t, start(o), "rebuilt at the next start")
 		require.NoError(t, os.Remove(path))
 		require.NoError(t, start(o))
 	}
@@ -143,26 +143,26 @@ func TestServeRefuses(t *testing.T) {
 		{unused, "--id 1", "add --peers"},
 		{unused, "--kafka-advertise PLAINTEXT://host:9092", "want the HOST:PORT that clients connect to"},
 		{unused, "--kafka-advertise 0.0.0.0:9092", "want the HOST:PORT that clients connect to"},
-		{unused, "--join", "add --id with a number higher than any before"},
+		{unused, "--join", "add --id with a higher ID than the cluster has ever used"},
 		{unused, "--join --id 4 --peers 4=:7001", "add the addresses of the other servers"},
-		{unused, "--peers 1=:7001", "--id: want the number of one of the --peers: 1"},
+		{unused, "--peers 1=:7001", "--id: want one of the server IDs in --peers: 1"},
 		{unused, "--id 1 --peers 1", "such as 1=127.0.0.1:7001"},
 		{unused, "--id 1 --peers 1=:0", "such as 1=127.0.0.1:7001"},
-		{unused, "--id 1 --peers 1=:7001,1=:7002", "server 1 is there twice"},
+		{unused, "--id 1 --peers 1=:7001,1=:7002", "server 1 is listed twice"},
 		{unused, "--id 1 --peers 1=192.0.2.1:7001", "add --users FILE and --tls DIR"},
-		{unused, "--id 1 --peers 1=" + taken.Addr().String(), "another program uses this port"},
+		{unused, "--id 1 --peers 1=" + taken.Addr().String(), "--peers: the port is in use"},
 		{folder(`{"format":4,"cluster":"c","servers":"new"}`), "", "install a newer release"},
-		{folder(`{"format":2,"cluster":"c","protocol":"raft","servers":[1,2,3],"checksum":"00000000"}`), "", "is damaged"},
-		{folder(`{"format":1,`), "", "is damaged"},
+		{folder(`{"format":2,"cluster":"c","protocol":"raft","servers":[1,2,3],"checksum":"00000000"}`), "", "is corrupt"},
+		{folder(`{"format":1,`), "", "is corrupt"},
 		{folder(`{"format":1,"cluster":"c","protocol":"paxos","servers":[1,2,3]}`), "", "add --protocol paxos"},
 		{folder(`{"format":1,"cluster":"c","protocol":"raft","servers":[1,2]}`), "", "[1 2], not [1 2 3]"},
-		{folder(`{"format":1,"cluster":"c","protocol":"raft","servers":[1,2,3],"started":true}`), "", "is lost, with its votes"},
-		{folder(`{"format":1,"cluster":"1=127.0.0.1:1,2=127.0.0.1:2","protocol":"raft","servers":[1,2]}`), "--id 1 --peers " + peersFlag(freeAddresses(t, 2)), "use its addresses"},
-		{withVote(folder(`{"format":1,"cluster":"c","protocol":"raft","servers":[1,2,3]}`)), "", "is lost, with its votes"},
-		{folder(`{"format":1,"cluster":"1=127.0.0.1:1,2=127.0.0.1:2,3=127.0.0.1:3","protocol":"raft","servers":[1,2,3]}`), "", "add its --id"},
-		{withVote(folder(`{"format":1,"cluster":"c","protocol":"raft","servers":[1,2]}`)), "--id 2 --peers " + peersFlag(freeAddresses(t, 2)), "has the data of server 1, not 2"},
+		{folder(`{"format":1,"cluster":"c","protocol":"raft","servers":[1,2,3],"started":true}`), "", "is missing, including the stored votes"},
+		{folder(`{"format":1,"cluster":"1=127.0.0.1:1,2=127.0.0.1:2","protocol":"raft","servers":[1,2]}`), "--id 1 --peers " + peersFlag(freeAddresses(t, 2)), "keep using those addresses"},
+		{withVote(folder(`{"format":1,"cluster":"c","protocol":"raft","servers":[1,2,3]}`)), "", "is missing, including the servers' votes"},
+		{folder(`{"format":1,"cluster":"1=127.0.0.1:1,2=127.0.0.1:2,3=127.0.0.1:3","protocol":"raft","servers":[1,2,3]}`), "", "add that server's --id"},
+		{withVote(folder(`{"format":1,"cluster":"c","protocol":"raft","servers":[1,2]}`)), "--id 2 --peers " + peersFlag(freeAddresses(t, 2)), "the data of server 1, not server 2"},
 		{withVote(t.TempDir()), "", "but no quorumlab.json"},
-		{filepath.Dir(folder("")), "", "has other files"},
+		{filepath.Dir(folder("")), "", "contains unrelated files"},
 	} {
 		arguments := append([]string{"serve", "--dir", c.dir}, closed...)
 		code, _, complaint := call(append(arguments, strings.Fields(c.arguments)...)...)
@@ -171,7 +171,7 @@ func TestServeRefuses(t *testing.T) {
 	}
 	for arguments, want := range map[string]string{
 		"--drill 1s":         "want at least 5s",
-		"--drill 5s --dir x": "--dir: a drill has its own servers",
+		"--drill 5s --dir x": "--dir: cannot be combined with --drill",
 	} {
 		code, _, complaint := call(append([]string{"serve"}, strings.Fields(arguments)...)...)
 		assert.Equal(t, exitUsage, code)

@@ -65,13 +65,13 @@ func TestInterruptible(t *testing.T) {
 func TestStoppedSweep(t *testing.T) {
 	part := partialSweep{Sweep: &lab.Sweep{Seeds: 3, OK: 3}, Left: 7}
 	assert.Equal(t, verdictError(exitUnknown), part.outcome())
-	assert.Equal(t, "7 of 10 seeds are left; to continue a sweep later, run it with --results FILE", part.text(""))
-	assert.Equal(t, "7 of 10 seeds are left; run the same command again to continue", part.text("sweep.jsonl"))
+	assert.Equal(t, "7 of 10 seeds remaining; to make a sweep resumable, run it with --results FILE", part.text(""))
+	assert.Equal(t, "7 of 10 seeds remaining; run the same command again to resume", part.text("sweep.jsonl"))
 	part.Violations = 1
 	assert.Equal(t, verdictError(exitViolation), part.outcome())
 	part = partialSweep{Sweep: &lab.Sweep{Seeds: 3, OK: 3}, time: 90 * time.Second}
 	assert.Equal(t, verdictError(exitUnknown), part.outcome())
-	assert.Equal(t, "1m30s before the end; run the same command again to continue", part.text("sweep.jsonl"))
+	assert.Equal(t, "1m30s remaining; run the same command again to resume", part.text("sweep.jsonl"))
 	part.Sweep, part.time = &lab.Sweep{Seeds: 10, OK: 10}, 0
 	assert.NoError(t, part.outcome())
 }

@@ -34,7 +34,7 @@ func TestStory(t *testing.T) {
 
 	code, out, _ = call("story", "figure-8")
 	assert.Equal(t, exitOK, code)
-	assert.Contains(t, out, "What to watch")
+	assert.Contains(t, out, "What to look for")
 	assert.Contains(t, out, told.Commands[0])
 	assert.Contains(t, out, "play step/figure-8-overwritten")
 }

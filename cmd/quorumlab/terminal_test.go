@@ -63,7 +63,7 @@ func TestSweepProgress(t *testing.T) {
 	p.before = 3
 	assert.Equal(t, "3 of 10 seeds: 1 violation, 0 unknown", p.line(&lab.Sweep{Seeds: 3, Violations: 1}))
 	marks := map[string]int{"split vote": 3, "split vote during crash": 2, "split vote during pause": 1}
-	assert.Equal(t, "3 of 10 seeds: 0 violations, 0 unknown; 1 situation reached, 2 during faults", p.line(&lab.Sweep{Seeds: 3, Marks: marks}))
+	assert.Equal(t, "3 of 10 seeds: 0 violations, 0 unknown; 1 coverage point reached, 2 during faults", p.line(&lab.Sweep{Seeds: 3, Marks: marks}))
 }
 
 func TestSpeed(t *testing.T) {
@@ -74,9 +74,9 @@ func TestSpeed(t *testing.T) {
 	}{
 		{0, 10, time.Second, ""},
 		{10, 0, 0, ""},
-		{10, 90, time.Second, ", 10 a second, 9s left"},
+		{10, 90, time.Second, ", 10 per second, 9s left"},
 		{3, 3, 30 * time.Second, ", 10.0 s each, 30s left"},
-		{1000, 60_000, time.Second, ", 1000 a second, 1m0s left"},
+		{1000, 60_000, time.Second, ", 1000 per second, 1m0s left"},
 	} {
 		assert.Equal(t, c.want, describeSpeed(c.done, c.left, c.took))
 	}

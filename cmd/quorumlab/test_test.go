@@ -77,7 +77,7 @@ func TestTestMergesShards(t *testing.T) {
 	_, want, _ := call(strings.Fields(whole)...)
 	call(append(strings.Fields(whole), "--shard", "1/2", "--results", first)...)
 	_, out, complaint := call("merge", first)
-	_, missing, found := strings.Cut(out, "Part 2/2 lacks its results. To finish it:\n    "+programName)
+	_, missing, found := strings.Cut(out, "Shard 2/2 has no results. To finish it:\n    "+programName)
 	require.True(t, found, out+complaint)
 	call(strings.Fields(strings.ReplaceAll(missing, "'", ""))...)
 	code, got, _ := call("merge", first, second)

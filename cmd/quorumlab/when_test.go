@@ -20,7 +20,7 @@ func TestWhen(t *testing.T) {
 	code, out, errOut := call("when", file)
 	require.Equal(t, exitOK, code, errOut)
 	assert.Contains(t, out, "outside: Linearizability\n  went wrong      at 0s: one cut off from the other servers, 0s to 500ms\n")
-	assert.Regexp(t, `failure rate    .* just before this moment, 100 %`, out)
+	assert.Regexp(t, `failure rate    .* just before this point, 100 %`, out)
 	assert.Regexp(t, `watch it .* play .*swarm-backup-15-shrunk.json --at 0s\n`, out)
 
 	code, out, errOut = call("when", file, "--json")
@@ -34,10 +34,10 @@ func TestWhen(t *testing.T) {
 	own := filepath.Join(t.TempDir(), "own.json") // as the test of a program writes it
 	require.NoError(t, os.WriteFile(own, bytes.Replace(text, []byte(`"protocol": "backup"`), []byte(`"protocol": "program"`), 1), 0o600))
 	for want, arguments := range map[string][]string{
-		"type go test -schedule FILE, which also says when": {own},
-		"the run does not fail":                             {"steady/raft/1"},
-		"--runs: 10 are too few":                            {file, "--runs", "10"},
-		"no such file":                                      {"missing.json"},
+		"run go test -schedule FILE, which also reports when": {own},
+		"the run does not fail":                               {"steady/raft/1"},
+		"--runs: invalid value 10; want at least":             {file, "--runs", "10"},
+		"no such file": {"missing.json"},
 	} {
 		code, _, errOut = call(append([]string{"when"}, arguments...)...)
 		assert.Equal(t, exitUsage, code)
