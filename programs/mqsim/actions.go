@@ -16,7 +16,7 @@ import (
 type verb string
 
 const (
-	refusePublishes verb = "refuse+publishes"
+	rejectPublishes verb = "refuse+publishes"
 	blockPublishers verb = "block+publishers"
 	delayConfirms   verb = "delay+confirms"
 	closeChannels   verb = "close+channels" // it has no length
@@ -24,7 +24,7 @@ const (
 
 // pastTenses are for reports.
 var pastTenses = map[verb]string{
-	refusePublishes: "refused publishes",
+	rejectPublishes: "refused publishes",
 	blockPublishers: "blocked publishers",
 	delayConfirms:   "delayed confirms",
 }
@@ -32,15 +32,15 @@ var pastTenses = map[verb]string{
 // lengthMark stands between the verb and the length, as in block+publishers+for+2s.
 const lengthMark = "+for+"
 
-// longestAction is within the time that a run has for its checks.
-const longestAction = time.Minute
+// maxActionLength is within the time that a run has for its checks.
+const maxActionLength = time.Minute
 
 // action is a fault of all servers of the broker.
 type action struct {
-	verb   verb
-	start  time.Duration
-	length time.Duration
-	struck bool // it has affected a program; run.mu protects it
+	verb       verb
+	start      time.Duration
+	length     time.Duration
+	tookEffect bool // it has affected a program; run.mu protects it
 }
 
 func (a *action) end() time.Duration { return a.start + a.length }
@@ -52,7 +52,7 @@ func parseAction(do string) *action {
 	}
 	name, text, _ := strings.Cut(do, lengthMark)
 	length, err := time.ParseDuration(text)
-	if pastTenses[verb(name)] == "" || err != nil || length <= 0 || length > longestAction {
+	if pastTenses[verb(name)] == "" || err != nil || length <= 0 || length > maxActionLength {
 		return nil
 	}
 	return &action{verb: verb(name), length: length}
@@ -89,16 +89,16 @@ func (r *run) ongoing(v verb) *action {
 	return nil
 }
 
-// strike is ongoing for a caller that will act on the result. The action then appears in the report.
-func (r *run) strike(v verb) *action {
+// trigger is ongoing for a caller that will act on the result. The action then appears in the report.
+func (r *run) trigger(v verb) *action {
 	a := r.ongoing(v)
 	if a == nil {
 		return nil
 	}
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	if !a.struck {
-		a.struck = true
+	if !a.tookEffect {
+		a.tookEffect = true
 		r.wire.noteBrokerFault(fmt.Sprintf("the broker %s for %v", pastTenses[v], a.length))
 	}
 	return a
@@ -111,13 +111,13 @@ func (g *generator) addBrokerActions() {
 	// the broker refuses one.
 	var adders []func()
 	if g.kinds.has(BlockedPublishers) {
-		adders = append(adders, func() { g.addAction(blockPublishers, g.drawWait()) })
+		adders = append(adders, func() { g.addAction(blockPublishers, g.randomWait()) })
 	}
 	if g.kinds.has(LateConfirms) {
-		adders = append(adders, func() { g.addAction(delayConfirms, g.drawWait()) })
+		adders = append(adders, func() { g.addAction(delayConfirms, g.randomWait()) })
 	}
 	if g.kinds.has(RefusedPublishes) {
-		adders = append(adders, func() { g.addAction(refusePublishes, 300*ms+g.upTo(time.Second)) })
+		adders = append(adders, func() { g.addAction(rejectPublishes, 300*ms+g.upTo(time.Second)) })
 	}
 	if g.kinds.has(ClosedChannels) {
 		adders = append(adders, g.addChannelCloses)
@@ -140,8 +140,8 @@ func (g *generator) addBrokerActions() {
 	g.end = g.now
 }
 
-// drawWait draws a time that is longer than one of the usual timeouts of publishers.
-func (g *generator) drawWait() time.Duration {
+// randomWait draws a time that is longer than one of the usual timeouts of publishers.
+func (g *generator) randomWait() time.Duration {
 	timeout := pick(g, time.Second, time.Second, 2*time.Second, 5*time.Second, 5*time.Second, 10*time.Second)
 	return timeout + 500*ms + g.upTo(time.Second)
 }

@@ -36,15 +36,15 @@ var adviceForLosses = map[lossKind]string{
 }
 
 // advise says what to do about a finding, or returns "".
-func (w *wire) advise(f *finding, lives []mqstory.Line) string {
-	if !f.isUsers {
+func (w *wire) advise(f *finding, lifecycles []mqstory.Line) string {
+	if !f.fromUser {
 		return cmp.Or(f.advice, adviceForChecks[f.Invariant])
 	}
 	headline, _, _ := strings.Cut(f.Detail, "\n")
 	if _, found := firstIdentifier(headline, w.hosts); !found {
 		return "Let the error of Check name the number or ID of a message. The report then follows that message."
 	}
-	named := namedMessages(lives, headline, w.hosts)
+	named := namedMessages(lifecycles, headline, w.hosts)
 	if len(named) == 0 {
 		return "If the application has accepted the request, store its message in the same transaction as the " +
 			"request, and publish it from there."
@@ -54,20 +54,20 @@ func (w *wire) advise(f *finding, lives []mqstory.Line) string {
 
 // adviseOn says what to do about a message that an error of Check names. It can't know what the error means, so it
 // goes by what has happened to the message. It returns "" if that is nothing special.
-func (w *wire) adviseOn(life mqstory.Line) string {
-	m := w.messages[life.Body]
+func (w *wire) adviseOn(lifecycle mqstory.Line) string {
+	m := w.messages[lifecycle.Body]
 	switch {
 	case m == nil:
 		return ""
-	case life.Deliveries == 0 && !m.confirmed:
+	case lifecycle.Deliveries == 0 && !m.confirmed:
 		return "The broker has never confirmed this message. Wait for its confirmation, and publish again after any error."
-	case life.Deliveries == 0:
+	case lifecycle.Deliveries == 0:
 		return "No consumer has got this message. Make it persistent, and use a queue, session or group " +
 			"that keeps messages while its consumer is away."
-	case life.Deliveries > 1:
+	case lifecycle.Deliveries > 1:
 		return "If the message had its effect twice, store its ID together with the effect, and skip known IDs.\n" +
 			"If it had no effect, sync your data before you acknowledge a message that you already know."
-	case life.Unusual && life.Ended:
+	case lifecycle.Unusual && lifecycle.Ended:
 		return "If the effect of this message is missing, acknowledge or commit it only after the effect is stored."
 	}
 	return ""

@@ -113,7 +113,7 @@ func (q *amqpQueue) wakeConsumers() {
 func (q *amqpQueue) Do(c mq.Command, done func([]byte, error)) {
 	switch c := c.(type) {
 	case mq.Publish:
-		q.publish(c, func(answer []byte, err error) { q.confirm(done, answer, err) })
+		q.publish(c, func(response []byte, err error) { q.confirm(done, response, err) })
 	case mq.Receive:
 		q.receive(c, c, []byte{0, 0, 0}, done)
 	case mq.ReceiveWithin:
@@ -124,8 +124,8 @@ func (q *amqpQueue) Do(c mq.Command, done func([]byte, error)) {
 }
 
 func (q *amqpQueue) publish(c mq.Publish, done func([]byte, error)) {
-	if q.refuses(c) {
-		q.answerInTurn([]byte{byte(mq.ErrQueueFull)}, done)
+	if q.rejects(c) {
+		q.replyInOrder([]byte{byte(mq.ErrQueueFull)}, done)
 		return
 	}
 	q.Server.Do(c, done)
@@ -133,17 +133,17 @@ func (q *amqpQueue) publish(c mq.Publish, done func([]byte, error)) {
 
 // confirm passes on the answer to a publish, now or in releaseConfirms. Answers keep their order, because one
 // basic.ack may confirm all earlier messages.
-func (q *amqpQueue) confirm(done func([]byte, error), answer []byte, err error) {
-	isLate := q.run.strike(delayConfirms) != nil
+func (q *amqpQueue) confirm(done func([]byte, error), response []byte, err error) {
+	isLate := q.run.trigger(delayConfirms) != nil
 	q.mu.Lock()
 	waits := isLate || len(q.confirms) > 0
 	if waits {
-		kept := slices.Clone(answer)
+		kept := slices.Clone(response)
 		q.confirms = append(q.confirms, func() { done(kept, err) })
 	}
 	q.mu.Unlock()
 	if !waits {
-		done(answer, err)
+		done(response, err)
 	}
 }
 
@@ -155,7 +155,7 @@ func (q *amqpQueue) releaseConfirms() {
 	if waiting == 0 || q.run.ongoing(delayConfirms) != nil {
 		return
 	}
-	q.answerInTurn(nil, func([]byte, error) {
+	q.replyInOrder(nil, func([]byte, error) {
 		q.mu.Lock()
 		confirms := q.confirms
 		q.confirms = nil
@@ -174,13 +174,13 @@ func (q *amqpQueue) receive(c front.Question[mq.Received], receive mq.Receive, e
 		q.Server.Do(c, done)
 		return
 	}
-	q.Server.Do(c, func(answer []byte, err error) {
-		received, _ := c.Result(answer) // an error has no deliveries
+	q.Server.Do(c, func(response []byte, err error) {
+		received, _ := c.Result(response) // an error has no deliveries
 		lost := q.loseTransient(receive, received)
 		if lost > 0 {
-			answer = empty // the crash returns the other messages to the queue
+			response = empty // the crash returns the other messages to the queue
 		}
-		done(answer, err)
+		done(response, err)
 	})
 }
 

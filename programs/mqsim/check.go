@@ -25,7 +25,7 @@ const (
 	queuesDrain       = "Queues Drain"
 	knownDeliveries   = "Known Deliveries"
 	noMessageLost     = "No Message Lost"
-	usersCheck        = "Check"
+	userCheck         = "Check"
 	checkReturns      = "Check Returns"
 )
 
@@ -38,17 +38,17 @@ const (
 	quietTime = 2 * time.Second
 	// maxSettleFactor limits how many times Settle a run waits for a backlog that keeps shrinking.
 	maxSettleFactor = 10
-	// Shrinking waits for one part in shrinkingPart of Settle.
-	shrinkingPart = 6
+	// Shrinking waits for one part in shrinkDivisor of Settle.
+	shrinkDivisor = 6
 )
 
 // finding is a violation with the messages that it is about.
 type finding struct {
 	node.Violation
-	isUsers bool // it comes from System.Check, so only its text can name messages
-	title   string
-	bodies  []string
-	advice  string // instead of the usual one for its check
+	fromUser bool // it comes from System.Check, so only its text can name messages
+	title    string
+	bodies   []string
+	advice   string // instead of the usual one for its check
 }
 
 func violation(check, format string, values ...any) *finding {
@@ -71,7 +71,7 @@ type recovery struct {
 	earlierRequests int           // those that began during the faults
 	lastWaiting     int           // the length of the backlog that failed the last round, or zero
 	passedAt        time.Duration // when the built-in checks first passed, or zero
-	nextUsersCheck  time.Duration
+	nextUserCheck   time.Duration
 }
 
 // check runs after the faults. It waits until all is well, and otherwise reports what is still wrong.
@@ -88,7 +88,7 @@ func (r *run) check(m *programs.Machine) error {
 		}
 		if v != nil && now() >= rec.deadlineFor(v) {
 			if v.Invariant == publishersReturn { // the user's Check may know more
-				v = cmp.Or(r.callUsersCheck(m), v)
+				v = cmp.Or(r.callUserCheck(m), v)
 			}
 			return r.wire.explain(v)
 		}
@@ -111,10 +111,10 @@ func (r *recovery) deadlineFor(v *finding) time.Duration {
 	switch {
 	case v.Invariant != r.expected:
 		return r.deadline
-	case v.isUsers || v.Invariant == noMessageLost: // the programs have recovered, and the queues are empty
+	case v.fromUser || v.Invariant == noMessageLost: // the programs have recovered, and the queues are empty
 		return r.began
 	}
-	return r.deadline - r.Settle + r.Settle/shrinkingPart
+	return r.deadline - r.Settle + r.Settle/shrinkDivisor
 }
 
 // checkOnce makes one round of all checks. It returns neither success nor a violation if the built-in checks
@@ -125,18 +125,18 @@ func (r *recovery) checkOnce(m *programs.Machine) (passed bool, v *finding) {
 	}
 	if r.passedAt == 0 {
 		r.passedAt = now()
-		r.nextUsersCheck = now() + quietTime
+		r.nextUserCheck = now() + quietTime
 		return false, nil
 	}
-	if now() < r.nextUsersCheck && now() < r.deadline {
+	if now() < r.nextUserCheck && now() < r.deadline {
 		return false, nil
 	}
-	v = r.callUsersCheck(m)
+	v = r.callUserCheck(m)
 	if v == nil && !r.AllowLoss { // second, because the user's error says what the loss means
 		v = r.losses.check()
 	}
 	// Each call may copy a database, so the calls become rarer.
-	r.nextUsersCheck = now() + 2*(now()-r.passedAt)
+	r.nextUserCheck = now() + 2*(now()-r.passedAt)
 	return v == nil, v
 }
 
@@ -267,8 +267,8 @@ func (r *recovery) checkBacklogs() (v *finding, waiting int) {
 	return nil, 0
 }
 
-// callUsersCheck calls System.Check. That runs in another goroutine, because it may never return.
-func (r *run) callUsersCheck(m *programs.Machine) *finding {
+// callUserCheck calls System.Check. That runs in another goroutine, because it may never return.
+func (r *run) callUserCheck(m *programs.Machine) *finding {
 	if r.Check == nil {
 		return nil
 	}
@@ -283,9 +283,9 @@ func (r *run) callUsersCheck(m *programs.Machine) *finding {
 			return nil
 		}
 		if v, ok := errors.AsType[*node.Violation](err); ok {
-			return &finding{Violation: *v, isUsers: true}
+			return &finding{Violation: *v, fromUser: true}
 		}
-		return &finding{Violation: node.Violation{Invariant: usersCheck, Detail: err.Error()}, isUsers: true}
+		return &finding{Violation: node.Violation{Invariant: userCheck, Detail: err.Error()}, fromUser: true}
 	case <-time.After(r.Settle):
 		return violation(checkReturns,
 			"Check has not returned after %v; it may wait for a lock that a crashed program holds", r.Settle)

@@ -43,18 +43,18 @@ const (
 
 func (f Faults) has(kind Faults) bool { return f&kind != 0 }
 
-// shareOfKills is the share of the crashes at a fixed time that lose no data.
-func (f Faults) shareOfKills() float64 {
+// killFraction is the share of the crashes at a fixed time that lose no data.
+func (f Faults) killFraction() float64 {
 	if f.has(PowerFailures) {
 		return 0.5
 	}
 	return 1
 }
 
-// themes are the kinds of faults that the seeds use in turn. Leaving kinds out finds more bugs (Groce et al.,
+// faultProfiles are the kinds of faults that the seeds use in turn. Leaving kinds out finds more bugs (Groce et al.,
 // "Swarm Testing", ISSTA 2012): a crash would restart a program that hangs, and so hide its bug. The number of
 // themes is odd, so that each gets both odd and even seeds, which schedule goroutines in different ways.
-var themes = []Faults{
+var faultProfiles = []Faults{
 	allFaults,
 	Disconnects,
 	Kills | PowerFailures,
@@ -64,18 +64,18 @@ var themes = []Faults{
 
 // ofSeed returns those of the allowed kinds that a seed uses.
 func (f Faults) ofSeed(seed uint64) Faults {
-	theme := themes[seed%uint64(len(themes))]
-	if theme&f == 0 {
+	profile := faultProfiles[seed%uint64(len(faultProfiles))]
+	if profile&f == 0 {
 		return f
 	}
-	return theme & f
+	return profile & f
 }
 
-// drawScenario returns a scenario with the faults, the load and the speeds of a seed.
-func (r *run) drawScenario(base lab.Scenario, seed uint64) lab.Scenario {
+// generateScenario returns a scenario with the faults, the load and the speeds of a seed.
+func (r *run) generateScenario(base lab.Scenario, seed uint64) lab.Scenario {
 	g := newGenerator(seed, r.Faults.ofSeed(seed), r.hosts, r.Startup)
 	s := base
-	s.World = g.drawSpeeds()
+	s.World = g.randomSpeeds()
 	g.addProgramFaults()
 	g.addSlowDisks()
 	g.addBrokerFaults()
@@ -128,8 +128,8 @@ func pick[T any](g *generator, choices ...T) T { return choices[g.IntN(len(choic
 func (g *generator) oneIn(n int) bool { return g.IntN(n) == 0 }
 
 // upTo draws a whole number of milliseconds, and at least one.
-func (g *generator) upTo(longest time.Duration) time.Duration {
-	return ms + time.Duration(g.Int64N(int64(longest))).Truncate(ms)
+func (g *generator) upTo(limit time.Duration) time.Duration {
+	return ms + time.Duration(g.Int64N(int64(limit))).Truncate(ms)
 }
 
 // nextSpan returns the span that begins now, and moves now to its end.
@@ -159,9 +159,9 @@ func (g *generator) addRequests(delays ...time.Duration) {
 	}
 }
 
-// drawSpeeds draws the speeds of the network and of the disks. Their ratio decides races, such as that between
+// randomSpeeds draws the speeds of the network and of the disks. Their ratio decides races, such as that between
 // a consumer's sync and its acknowledgement.
-func (g *generator) drawSpeeds() sim.Config {
+func (g *generator) randomSpeeds() sim.Config {
 	latency := pick(g, ms/5, ms, ms, 5*ms)
 	sync := pick(g, ms/5, ms, 5*ms, 10*ms)
 	return sim.Config{
@@ -218,10 +218,10 @@ func (g *generator) addFinalFailover() {
 
 // addLoad adds requests for the whole run. They come one by one, or in bursts, which leave a backlog.
 func (g *generator) addLoad() {
-	largestBurst := pick(g, 1, 1, 3, 6)
-	longestPause := time.Duration(1+largestBurst) * 500 * ms // so the rate is always the same
-	for at := g.start + g.upTo(100*ms); at < g.end; at += g.upTo(longestPause) {
-		burst := 1 + g.IntN(largestBurst)
+	maxBurst := pick(g, 1, 1, 3, 6)
+	maxPause := time.Duration(1+maxBurst) * 500 * ms // so the rate is always the same
+	for at := g.start + g.upTo(100*ms); at < g.end; at += g.upTo(maxPause) {
+		burst := 1 + g.IntN(maxBurst)
 		for range burst {
 			g.requests = append(g.requests, at)
 		}

@@ -42,8 +42,8 @@ const (
 // noProgram is the machine of an entry that concerns all programs.
 const noProgram node.ID = 0
 
-// recently is how long after its last step a message counts as affected by a fault or a sync.
-const recently = time.Second
+// recentWindow is how long after its last step a message counts as affected by a fault or a sync.
+const recentWindow = time.Second
 
 func (w *wire) add(e *entry) {
 	e.at = w.now
@@ -118,7 +118,7 @@ func (w *wire) currentDelivery(program node.ID) *entry {
 		return held[0]
 	}
 	last := w.abandoned[program]
-	if last != nil && w.now < last.at+recently {
+	if last != nil && w.now < last.at+recentWindow {
 		return last
 	}
 	return nil
@@ -129,7 +129,7 @@ func (w *wire) currentDelivery(program node.ID) *entry {
 func (w *wire) addFault(program node.ID, text string) {
 	var bodies []string
 	for _, e := range slices.Backward(w.journal) {
-		if e.at < w.now-recently {
+		if e.at < w.now-recentWindow {
 			break
 		}
 		if e.kind == stepEntry && (program == noProgram || e.machine == program) {
@@ -169,8 +169,8 @@ func withHostNames(text string, names hosts.Names) string {
 	return shown.Replace(text)
 }
 
-// strikeFormats says what has happened at a crash point. Each takes the name of the host.
-var strikeFormats = map[sim.Interruption]string{
+// crashPointFormats says what has happened at a crash point. Each takes the name of the host.
+var crashPointFormats = map[sim.Interruption]string{
 	"":               "%s crashed",
 	sim.ByDisconnect: "the connection of %s broke",
 	sim.ByKill:       "%s was killed",
@@ -183,7 +183,7 @@ func (w *wire) observeNote(program node.ID, note any) {
 	strike, isStrike := note.(hook.Strike)
 	// A lookup would find the same format. But in the process of the programs, ranging over a map takes random
 	// numbers from the run's stream. Without this loop, every seed would have another run.
-	for by, format := range strikeFormats {
+	for by, format := range crashPointFormats {
 		if isStrike && by == strike.Fault.By {
 			what := fmt.Sprintf(format, w.hostName(program))
 			w.addFault(program, what+" "+strike.Where)

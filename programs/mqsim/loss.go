@@ -177,9 +177,9 @@ func (l *losses) counts(one loss) bool {
 
 // describeMovement returns a step for the life of a message, or nothing if the wire shows enough.
 func describeMovement(m mq.Movement) string {
-	place := "the queue " + mqstory.Quote(m.Queue)
+	location := "the queue " + mqstory.Quote(m.Queue)
 	if client, ok := mqttOwner(m.Queue); ok {
-		place = "the MQTT session of " + mqstory.Quote(client)
+		location = "the MQTT session of " + mqstory.Quote(client)
 	}
 	switch {
 	case m.Fate == mq.FateUnrouted && m.Exchange == mqttExchange:
@@ -187,13 +187,13 @@ func describeMovement(m mq.Movement) string {
 	case m.Fate == mq.FateUnrouted:
 		return "reached no queue"
 	case m.Fate == mq.FatePurged:
-		return "purged from " + place
+		return "purged from " + location
 	case m.Fate == mq.FateDeleted:
-		return "deleted with " + place
+		return "deleted with " + location
 	case m.Fate == mq.FateGivenUp && m.DeadLettered:
-		return "dead-lettered by " + place + reasons[m.Reason]
+		return "dead-lettered by " + location + reasons[m.Reason]
 	case m.Fate == mq.FateGivenUp:
-		return "dropped by " + place + reasons[m.Reason]
+		return "dropped by " + location + reasons[m.Reason]
 	}
 	return ""
 }

@@ -34,13 +34,13 @@ func newStage(t *testing.T) *stage {
 
 func (s *stage) do(c mq.Command) []byte {
 	s.now += ms
-	answer := s.machine.Apply(s.machine.Stamp(mq.Encode(c), 1, s.now))
-	require.Zero(s.t, answer[0], "%T: %s", c, answer)
-	return answer
+	response := s.machine.Apply(s.machine.Stamp(mq.Encode(c), 1, s.now))
+	require.Zero(s.t, response[0], "%T: %s", c, response)
+	return response
 }
 
-func (s *stage) step(step mqstory.Step, body, place string) {
-	s.wire.addStep(&entry{machine: 1, Event: mqstory.Event{Step: step, Body: body, Place: place}})
+func (s *stage) step(step mqstory.Step, body, location string) {
+	s.wire.addStep(&entry{machine: 1, Event: mqstory.Event{Step: step, Body: body, Place: location}})
 }
 
 // subscribe declares the queue orders, and gives it a consumer.
@@ -53,11 +53,11 @@ func (s *stage) subscribe(o mq.QueueOptions) {
 func (s *stage) leave() { s.do(mq.Unsubscribe{Queue: "orders", Consumer: s.gateway.Consumer(1)}) }
 
 // publish publishes a message, and gives its publisher some answers.
-func (s *stage) publish(key, body string, answers ...mqstory.Step) {
+func (s *stage) publish(key, body string, responses ...mqstory.Step) {
 	s.step(mqstory.Published, body, "")
 	s.do(mq.Publish{Exchange: "shop", Key: key, Messages: [][]byte{[]byte(body)}})
-	for _, answer := range answers {
-		s.step(answer, body, "")
+	for _, response := range responses {
+		s.step(response, body, "")
 	}
 }
 
@@ -70,10 +70,10 @@ func TestLosses(t *testing.T) {
 		s.leave()
 	}
 	for name, c := range map[string]struct {
-		options mq.QueueOptions
-		do      func(*stage)
-		life    string
-		lost    bool
+		options   mq.QueueOptions
+		do        func(*stage)
+		lifecycle string
+		lost      bool
 	}{
 		"deleted": {autoDelete, leavesIt, "17 published, confirmed, deleted with the queue orders", true},
 		"missed": {autoDelete, func(s *stage) {
@@ -137,8 +137,8 @@ func TestLosses(t *testing.T) {
 			s.publish("order", "2")
 
 			assert.Equal(t, c.lost, s.check() != nil)
-			if c.life != "" {
-				assert.Equal(t, c.life, s.wire.story().Line("17"))
+			if c.lifecycle != "" {
+				assert.Equal(t, c.lifecycle, s.wire.story().Line("17"))
 			}
 		})
 	}

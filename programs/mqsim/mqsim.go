@@ -92,15 +92,15 @@ func (e End) Path(host, name string) string {
 
 // copyDiskOnce copies the files of a machine to a folder, unless that exists. Check gets copies because the
 // program still runs, and opening a database may change it.
-func copyDiskOnce(machine node.ID, folder string) error {
-	if _, err := os.Stat(folder); err == nil {
+func copyDiskOnce(machine node.ID, dir string) error {
+	if _, err := os.Stat(dir); err == nil {
 		return nil
 	}
 	files, err := hook.ReadDisk(machine)
 	if err != nil {
 		return err
 	}
-	return os.CopyFS(folder, files)
+	return os.CopyFS(dir, files)
 }
 
 // serverID returns the machine with an index in the list of hosts.
@@ -125,12 +125,12 @@ func Test(t *testing.T, s System) {
 			return nil
 		},
 		Check: r.check,
-		// Method drawScenario draws the faults instead.
+		// Method generateScenario draws the faults instead.
 		Faults: func(*rand.Rand, int) sim.Schedule { return nil },
 		// The checks of this package decide whether the programs recover. They may exit until the broker is back.
 		SafetyOnly: true,
 		Settle:     time.Millisecond,
-		Kills:      r.Faults.shareOfKills(),
+		Kills:      r.Faults.killFraction(),
 		Seeds:      r.Seeds,
 		Date:       runStart,
 

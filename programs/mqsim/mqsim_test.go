@@ -54,7 +54,7 @@ func TestNamedMessages(t *testing.T) {
 // The usual causes are a missing outbox, and a Request that takes the status 503 for a success.
 func TestErrorAboutAMessageThatWasNeverPublished(t *testing.T) {
 	lines := []mqstory.Line{{Body: "5", Text: "5 published"}}
-	text := new(wire).explainUsersError(lines, "order 6 was charged 0 times")
+	text := new(wire).explainUserError(lines, "order 6 was charged 0 times")
 	assert.Contains(t, text, "No message with the number or ID 6 has reached the broker.")
 	assert.Contains(t, text, "let System.Request return an error")
 }
@@ -328,9 +328,9 @@ func TestFailures(t *testing.T) {
 			if slices.Contains(nightlyFailures, name) {
 				testflags.OnlyNightly(t)
 			}
-			folder, arguments := t.TempDir(), []string{"-test.run=^TestFailing$", "-shrink=false", "-test.parallel=2"}
+			dir, arguments := t.TempDir(), []string{"-test.run=^TestFailing$", "-shrink=false", "-test.parallel=2"}
 			if name == "twice" {
-				arguments = append(arguments, "-test.artifacts", "-test.outputdir="+folder)
+				arguments = append(arguments, "-test.artifacts", "-test.outputdir="+dir)
 			} else if !slices.Contains([]string{"hangs", "transient", "transient-unchecked", "acks-twice"}, name) {
 				arguments = append(arguments, "-seeds=1")
 			}

@@ -76,16 +76,16 @@ func acceptedCommits(journal []*entry) (commits []*entry) {
 		case e.Step == mqstory.Committed && !e.Lost:
 			commits = append(commits, e)
 		case e.Step == mqstory.CommitRefused:
-			commits = withoutRefused(commits, e)
+			commits = withoutRejected(commits, e)
 		}
 	}
 	return commits
 }
 
-// withoutRefused removes the commit that a refusal answers.
-func withoutRefused(commits []*entry, refusal *entry) []*entry {
+// withoutRejected removes the commit that a refusal answers.
+func withoutRejected(commits []*entry, rejection *entry) []*entry {
 	for i, c := range slices.Backward(commits) {
-		if c.machine == refusal.machine && c.groupPartition() == refusal.groupPartition() && c.Offset == refusal.Offset {
+		if c.machine == rejection.machine && c.groupPartition() == rejection.groupPartition() && c.Offset == rejection.Offset {
 			return slices.Delete(commits, i, i+1)
 		}
 	}

@@ -71,9 +71,9 @@ func (d narratedDriver) Narrate(board *picture.Board) picture.Narrator {
 // narrator draws what the wire shows.
 type narrator struct {
 	*wire
-	board     *picture.Board
-	items     map[itemKey]picture.Item // the messages in the broker
-	lastPlace int64                    // orders them by their arrival
+	board        *picture.Board
+	items        map[itemKey]picture.Item // the messages in the broker
+	lastPosition int64                    // orders them by their arrival
 }
 
 // itemKey names a message in the broker. The wire doesn't show how the broker routes a message, so its queue is
@@ -161,8 +161,8 @@ func (n *narrator) showDelivery(e *entry, body string) {
 	// This is a redelivery, the first delivery, or that of a copy in a further queue.
 	inQueue := itemKey{body: body, queue: e.Place}
 	unrouted := itemKey{body: body}
-	furtherCopy := n.newItem(body)
-	item := cmp.Or(n.items[inQueue], n.items[unrouted], furtherCopy)
+	extraCopy := n.newItem(body)
+	item := cmp.Or(n.items[inQueue], n.items[unrouted], extraCopy)
 	item.Count++
 	item.Note = "at " + host
 	n.removeItem(unrouted)
@@ -206,8 +206,8 @@ func (n *narrator) showOutcome(e *entry) {
 
 // newItem returns an item for the end of the broker's box.
 func (n *narrator) newItem(body string) picture.Item {
-	n.lastPlace++
-	return picture.Item{Box: brokerBox, Message: mqstory.Quote(body), Place: n.lastPlace}
+	n.lastPosition++
+	return picture.Item{Box: brokerBox, Message: mqstory.Quote(body), Place: n.lastPosition}
 }
 
 func (n *narrator) showItem(key itemKey, item picture.Item) {

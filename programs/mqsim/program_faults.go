@@ -24,10 +24,10 @@ type programFault func(g *generator, program sim.Target)
 // addProgramFaults adds the faults of all programs. They usually take turns, so that each has recovered and gets
 // messages again when its next fault strikes.
 func (g *generator) addProgramFaults() {
-	longestGap := pick(g, 100*ms, 300*ms, time.Second)
+	maxGap := pick(g, 100*ms, 300*ms, time.Second)
 	simultaneous := g.oneIn(8)
 	rounds := max(minRounds, min(maxRounds, faultsPerRun/len(g.programs)))
-	g.now = g.start + g.upTo(longestGap)
+	g.now = g.start + g.upTo(maxGap)
 
 	// A program goes through a shuffled list before it gets a new one. So a few rounds have more different
 	// faults than independent draws would give.
@@ -47,7 +47,7 @@ func (g *generator) addProgramFaults() {
 			addFault(g, program)
 			g.end = max(g.end, began+time.Second)
 			g.now = min(g.now, began+2*time.Second) // the next fault may overlap a long one
-			g.now += g.upTo(longestGap)
+			g.now += g.upTo(maxGap)
 			if simultaneous && i < len(g.programs)-1 {
 				g.now = began
 			}
@@ -66,7 +66,7 @@ func (g *generator) shuffledFaults() []programFault {
 			atCrashPoint(sim.ByDisconnect),
 			atCrashPoint(sim.ByDisconnect),
 			disconnectRepeatedly,
-			whileDelayed(cutOffFromBroker, sim.ByDisconnect),
+			whileDelayed(isolateFromBroker, sim.ByDisconnect),
 			whileDelayed(stallSyncs, sim.ByDisconnect),
 		)
 	}
@@ -75,7 +75,7 @@ func (g *generator) shuffledFaults() []programFault {
 			atCrashPoint(sim.ByKill),
 			atCrashPoint(sim.ByKill),
 			atCrashPoint(sim.ByKill),
-			whileDelayed(cutOffFromBroker, sim.ByKill),
+			whileDelayed(isolateFromBroker, sim.ByKill),
 			restartGracefully,
 		)
 	}
@@ -122,8 +122,8 @@ func atCrashPoint(by sim.Interruption) programFault {
 // delay keeps what a program does in a span from taking effect.
 type delay func(g *generator, program sim.Target, span sim.Span)
 
-// cutOffFromBroker is a delay of the program's messages.
-func cutOffFromBroker(g *generator, program sim.Target, span sim.Span) {
+// isolateFromBroker is a delay of the program's messages.
+func isolateFromBroker(g *generator, program sim.Target, span sim.Span) {
 	g.add(sim.Partition{Span: span, Side: program, Other: sim.Machines(g.brokers...)})
 }
 
@@ -182,7 +182,7 @@ func restartThenLosePower(g *generator, program sim.Target) {
 
 func partitionFromBroker(g *generator, program sim.Target) {
 	span := g.nextOutage()
-	cutOffFromBroker(g, program, span)
+	isolateFromBroker(g, program, span)
 }
 
 // pause stops a program, as a long garbage collection does. It may wake up after its messages have gone to

@@ -27,7 +27,7 @@ func (r *run) withPublisherFaults(port server.Port) server.Port {
 
 // Blocked is what a front end asks before a publish.
 func (q *faultyQueue) Blocked() (reason string, changed <-chan struct{}) {
-	a := q.run.strike(blockPublishers)
+	a := q.run.trigger(blockPublishers)
 	if a == nil {
 		return q.Server.Blocked()
 	}
@@ -38,33 +38,33 @@ func (q *faultyQueue) Blocked() (reason string, changed <-chan struct{}) {
 
 // Do implements front.Queue for MQTT and Kafka.
 func (q *faultyQueue) Do(c mq.Command, done func([]byte, error)) {
-	if q.run.ongoing(refusePublishes) == nil {
+	if q.run.ongoing(rejectPublishes) == nil {
 		q.Server.Do(c, done)
 		return
 	}
 	switch c := c.(type) {
 	case mq.Fenced:
-		q.Server.Do(q.refuseMQTT(c), done)
+		q.Server.Do(q.rejectMQTT(c), done)
 	case mq.Topics:
-		q.refuseKafka(c, done)
+		q.rejectKafka(c, done)
 	default:
 		q.Server.Do(c, done)
 	}
 }
 
-// refuses reports whether the broker refuses a publish now. It refuses only what a program wants confirmed,
+// rejects reports whether the broker refuses a publish now. It refuses only what a program wants confirmed,
 // because no program could notice the loss of other messages, such as a will.
-func (q *faultyQueue) refuses(c mq.Publish) bool {
-	return q.run.ongoing(refusePublishes) != nil &&
+func (q *faultyQueue) rejects(c mq.Publish) bool {
+	return q.run.ongoing(rejectPublishes) != nil &&
 		q.run.wire.awaitsConfirmation(string(c.Messages[0])) &&
-		q.run.strike(refusePublishes) != nil
+		q.run.trigger(rejectPublishes) != nil
 }
 
-// refuseMQTT replaces the publishes among some commands by ones that fail.
-func (q *faultyQueue) refuseMQTT(c mq.Fenced) mq.Fenced {
+// rejectMQTT replaces the publishes among some commands by ones that fail.
+func (q *faultyQueue) rejectMQTT(c mq.Fenced) mq.Fenced {
 	var batch mq.Batch
 	for _, part := range c.Batch.Commands() {
-		if p, ok := part.(mq.Publish); ok && p.Exchange == mqttExchange && q.refuses(p) {
+		if p, ok := part.(mq.Publish); ok && p.Exchange == mqttExchange && q.rejects(p) {
 			part = mq.Publish{} // the queue refuses it, because it has no messages
 		}
 		batch.Add(part)
@@ -73,20 +73,20 @@ func (q *faultyQueue) refuseMQTT(c mq.Fenced) mq.Fenced {
 	return c
 }
 
-// refuseKafka refuses a command if it is a publish. The error is that of a cluster with too few replicas in
+// rejectKafka refuses a command if it is a publish. The error is that of a cluster with too few replicas in
 // sync. Libraries retry, and some give up.
-func (q *faultyQueue) refuseKafka(c mq.Topics, done func([]byte, error)) {
+func (q *faultyQueue) rejectKafka(c mq.Topics, done func([]byte, error)) {
 	if _, ok := topics.Decode(c.Command).(topics.Produce); !ok {
 		q.Server.Do(c, done)
 		return
 	}
-	q.run.strike(refusePublishes)
+	q.run.trigger(rejectPublishes)
 	const notEnoughReplicas topics.Code = 19
-	refusal := topics.NotProduced(topics.Refuse(notEnoughReplicas, "too few replicas are in sync"))
-	q.answerInTurn(topics.AppendAnswer([]byte{0}, refusal), done)
+	rejection := topics.NotProduced(topics.Refuse(notEnoughReplicas, "too few replicas are in sync"))
+	q.replyInOrder(topics.AppendAnswer([]byte{0}, rejection), done)
 }
 
-// answerInTurn passes an answer to done, after those to all earlier commands.
-func (q *faultyQueue) answerInTurn(answer []byte, done func([]byte, error)) {
-	q.Server.Do(mq.DescribeProducer{}, func(_ []byte, err error) { done(answer, err) }) // it has no effect
+// replyInOrder passes an answer to done, after those to all earlier commands.
+func (q *faultyQueue) replyInOrder(response []byte, done func([]byte, error)) {
+	q.Server.Do(mq.DescribeProducer{}, func(_ []byte, err error) { done(response, err) }) // it has no effect
 }

@@ -21,10 +21,10 @@ func (w *wire) explain(f *finding) *node.Violation {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	headline, details, _ := strings.Cut(f.Detail, "\n")
-	lives := w.story().Lines()
-	messages := section(f.title, describeMessages(livesOf(lives, f.bodies)))
-	if f.isUsers {
-		messages = w.explainUsersError(lives, headline)
+	lifecycles := w.story().Lines()
+	messages := section(f.title, describeMessages(lifecyclesOf(lifecycles, f.bodies)))
+	if f.fromUser {
+		messages = w.explainUserError(lifecycles, headline)
 	}
 	faults := w.faults()
 	if len(faults) == 1 { // among several, any might be the cause
@@ -34,18 +34,18 @@ func (w *wire) explain(f *finding) *node.Violation {
 	report := strings.TrimSpace(headline+"\n"+details) + messages
 	report += section("Offsets that went back:", w.rewinds())
 	report += section("The faults that struck:", describeFaults(faults))
-	report += adviceSection(w.advise(f, lives))
+	report += adviceSection(w.advise(f, lifecycles))
 	return &node.Violation{Invariant: f.Invariant, Detail: report}
 }
 
-// explainUsersError shows the messages that an error of Check names. If the error has no number or ID, it shows
+// explainUserError shows the messages that an error of Check names. If the error has no number or ID, it shows
 // the ones that are most likely to matter.
-func (w *wire) explainUsersError(lives []mqstory.Line, text string) string {
+func (w *wire) explainUserError(lifecycles []mqstory.Line, text string) string {
 	id, found := firstIdentifier(text, w.hosts)
 	if !found {
-		return section("Messages that took an unusual way:", describeMessages(unusualMessages(lives)))
+		return section("Messages that took an unusual way:", describeMessages(unusualMessages(lifecycles)))
 	}
-	named := namedMessages(lives, text, w.hosts)
+	named := namedMessages(lifecycles, text, w.hosts)
 	if len(named) == 0 {
 		return fmt.Sprintf("\nNo message with the number or ID %s has reached the broker.", id) +
 			"\nIf the application has refused this request, let System.Request return an error for it."
@@ -53,12 +53,12 @@ func (w *wire) explainUsersError(lives []mqstory.Line, text string) string {
 	return section("The messages that it names:", describeMessages(named))
 }
 
-// livesOf returns the lives of the messages with some bodies, in the order of those.
-func livesOf(lives []mqstory.Line, bodies []string) (chosen []mqstory.Line) {
+// lifecyclesOf returns the lives of the messages with some bodies, in the order of those.
+func lifecyclesOf(lifecycles []mqstory.Line, bodies []string) (chosen []mqstory.Line) {
 	for _, body := range bodies {
-		i := slices.IndexFunc(lives, func(life mqstory.Line) bool { return life.Body == body })
-		if i >= 0 && !slices.Contains(chosen, lives[i]) {
-			chosen = append(chosen, lives[i])
+		i := slices.IndexFunc(lifecycles, func(lifecycle mqstory.Line) bool { return lifecycle.Body == body })
+		if i >= 0 && !slices.Contains(chosen, lifecycles[i]) {
+			chosen = append(chosen, lifecycles[i])
 		}
 	}
 	return chosen
@@ -76,13 +76,13 @@ func section(title string, lines []string) string {
 	return "\n" + title + "\n  " + strings.Join(lines, "\n  ")
 }
 
-func describeMessages(lives []mqstory.Line) []string {
+func describeMessages(lifecycles []mqstory.Line) []string {
 	var lines []string
-	for _, life := range lives {
-		if life.Deliveries == 0 {
-			lines = append(lines, life.Text+", never delivered")
+	for _, lifecycle := range lifecycles {
+		if lifecycle.Deliveries == 0 {
+			lines = append(lines, lifecycle.Text+", never delivered")
 		} else {
-			lines = append(lines, life.Text)
+			lines = append(lines, lifecycle.Text)
 		}
 	}
 	return lines
@@ -141,15 +141,15 @@ func (w *wire) story() *mqstory.Story {
 
 // unusualMessages returns the messages for which something went wrong or was repeated. The stuck ones come
 // first, and among them those that were delivered most often, such as a poison message.
-func unusualMessages(lives []mqstory.Line) []mqstory.Line {
+func unusualMessages(lifecycles []mqstory.Line) []mqstory.Line {
 	var stuck, ended []mqstory.Line
-	for _, life := range lives {
+	for _, lifecycle := range lifecycles {
 		switch {
-		case !life.Unusual:
-		case life.Ended:
-			ended = append(ended, life)
+		case !lifecycle.Unusual:
+		case lifecycle.Ended:
+			ended = append(ended, lifecycle)
 		default:
-			stuck = append(stuck, life)
+			stuck = append(stuck, lifecycle)
 		}
 	}
 	mostDeliveriesFirst := func(a, b mqstory.Line) int { return cmp.Compare(b.Deliveries, a.Deliveries) }
@@ -160,7 +160,7 @@ func unusualMessages(lives []mqstory.Line) []mqstory.Line {
 
 // namedMessages returns the messages that the error of the user's Check is about, the unusual ones first. In
 // "order 17 was charged twice", those are the messages whose bodies contain 17.
-func namedMessages(lives []mqstory.Line, errorText string, hosts []string) []mqstory.Line {
+func namedMessages(lifecycles []mqstory.Line, errorText string, hosts []string) []mqstory.Line {
 	id, found := firstIdentifier(errorText, hosts)
 	if !found {
 		return nil
@@ -168,29 +168,29 @@ func namedMessages(lives []mqstory.Line, errorText string, hosts []string) []mqs
 	// A match is the ID with the text before it, such as `"id":17}`. Digits may not adjoin, so 170 is no match.
 	withContext := regexp.MustCompile(`(^|\PN{1,12})` + regexp.QuoteMeta(id) + `(\PN|$)`)
 	counts := map[string]int{}
-	for _, life := range lives {
-		for _, match := range withContext.FindAllString(life.Body, -1) {
+	for _, lifecycle := range lifecycles {
+		for _, match := range withContext.FindAllString(lifecycle.Body, -1) {
 			counts[match]++
 		}
 	}
 	// A match that most messages have is a constant, such as `"version":1,`. A few messages can't show that.
-	tooFewToTell := len(counts) == 1 && len(lives) <= 3
+	tooFewToTell := len(counts) == 1 && len(lifecycles) <= 3
 	identifies := func(match string) bool {
-		return tooFewToTell || counts[match] <= max(1, len(lives)*3/4)
+		return tooFewToTell || counts[match] <= max(1, len(lifecycles)*3/4)
 	}
 
-	var unusual, usual []mqstory.Line
-	for _, life := range lives {
-		matches := withContext.FindAllString(life.Body, -1)
+	var unusual, ordinary []mqstory.Line
+	for _, lifecycle := range lifecycles {
+		matches := withContext.FindAllString(lifecycle.Body, -1)
 		switch {
 		case !slices.ContainsFunc(matches, identifies):
-		case life.Unusual:
-			unusual = append(unusual, life)
+		case lifecycle.Unusual:
+			unusual = append(unusual, lifecycle)
 		default:
-			usual = append(usual, life)
+			ordinary = append(ordinary, lifecycle)
 		}
 	}
-	return append(unusual, usual...)
+	return append(unusual, ordinary...)
 }
 
 // identifier matches numbers and words with digits, such as 17, order-17 or a UUID.

@@ -99,7 +99,7 @@ func (r *run) extendScenario(s lab.Scenario, hosts []string) lab.Scenario {
 	s.Workload.Drain = r.Startup + (maxSettleFactor+1)*r.Settle + time.Minute
 
 	extended := s
-	extended.Vary = func(seed uint64) lab.Scenario { return r.drawScenario(s, seed) }
+	extended.Vary = func(seed uint64) lab.Scenario { return r.generateScenario(s, seed) }
 	return extended
 }
 
@@ -145,6 +145,6 @@ func brokerRestarts(faults sim.Schedule, hosts []string) []time.Duration {
 type invalidRun string
 
 // Advance implements sim.Driver.
-func (why invalidRun) Advance(uint64, time.Duration) (node.ID, error) {
-	return 1, &node.Violation{Invariant: programsRun, Detail: string(why)}
+func (r invalidRun) Advance(uint64, time.Duration) (node.ID, error) {
+	return 1, &node.Violation{Invariant: programsRun, Detail: string(r)}
 }

@@ -68,7 +68,7 @@ type connection struct {
 	inFlight []*entry // they count as lost until they arrive
 
 	// From the broker to the program:
-	answers      [][]byte // the segments that the broker has sent
+	responses    [][]byte // the segments that the broker has sent
 	received     uint64   // how many of them have reached the program
 	partReceived []byte   // the beginning of an incomplete frame
 }
@@ -159,8 +159,8 @@ func (w *wire) observeData(segment programs.Data) {
 		return
 	}
 	if !toBroker {
-		if segment.Number == uint64(len(c.answers)) {
-			c.answers = append(c.answers, segment.Bytes)
+		if segment.Number == uint64(len(c.responses)) {
+			c.responses = append(c.responses, segment.Bytes)
 		}
 		return
 	}
@@ -182,7 +182,7 @@ func (w *wire) observeAck(segment programs.Ack) {
 	case !toBroker:
 		w.markArrived(c, segment.Next)
 	case !c.closed:
-		w.receiveAnswers(c, segment.Next)
+		w.receiveResponses(c, segment.Next)
 	}
 }
 
@@ -197,12 +197,12 @@ func (w *wire) observeReset(segment programs.Reset) {
 	}
 }
 
-// receiveAnswers decodes the broker's segments before a number.
-func (w *wire) receiveAnswers(c *connection, end uint64) {
+// receiveResponses decodes the broker's segments before a number.
+func (w *wire) receiveResponses(c *connection, end uint64) {
 	const toBroker = false
-	end = min(end, uint64(len(c.answers)))
+	end = min(end, uint64(len(c.responses)))
 	for c.received < end {
-		c.partReceived = append(c.partReceived, c.answers[c.received]...)
+		c.partReceived = append(c.partReceived, c.responses[c.received]...)
 		c.partReceived = w.decodeFrames(c, toBroker, c.partReceived)
 		c.received++
 	}
@@ -261,7 +261,7 @@ func (w *wire) closeConnection(c *connection) {
 	if len(abandoned) > 0 && len(w.held[c.program]) > 0 {
 		w.abandoned[c.program] = w.held[c.program][0] // the program may still be working on it
 	}
-	w.receiveAnswers(c, uint64(len(c.answers)))
+	w.receiveResponses(c, uint64(len(c.responses)))
 	for _, event := range abandoned {
 		w.addStep(&entry{Event: event, machine: c.program})
 	}
