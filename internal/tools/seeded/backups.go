@@ -14,13 +14,13 @@ import (
 // backups has the files that the runs of a test have left. Any of them may have the only copy of a user's data, so
 // the command never removes them. Only a run that is alone changes this.
 type backups struct {
-	folder string // with a folder for each run, or empty
-	count  int
-	err    error // about the first file that was not saved
+	dir   string // with a folder for each run, or empty
+	count int
+	err   error // about the first file that was not saved
 }
 
-// clearAway moves the new files of a run into the backups. A file that can't be moved stays where it is.
-func (t *test) clearAway(seed uint64, temporary string, outside *outsideFiles) (err error) {
+// moveToBackups moves the new files of a run into the backups. A file that can't be moved stays where it is.
+func (t *test) moveToBackups(seed uint64, temporary string, outside *outsideFiles) (err error) {
 	created := slices.DeleteFunc(outside.created(), func(path string) bool {
 		_, err := os.Lstat(path)
 		return err != nil // the test has removed it
@@ -37,15 +37,15 @@ func (t *test) clearAway(seed uint64, temporary string, outside *outsideFiles) (
 			err = errors.Join(err, rescue(temporary))
 		}
 	}()
-	folder, err := t.backups.nextFolder(t.name, seed)
+	dir, err := t.backups.nextDir(t.name, seed)
 	if err != nil {
 		return err
 	}
 	for name, path := range stashed {
-		err = errors.Join(err, move(filepath.Join(folder, "tmp", name), path))
+		err = errors.Join(err, move(filepath.Join(dir, "tmp", name), path))
 	}
 	for _, path := range created {
-		err = errors.Join(err, move(filepath.Join(folder, t.nameOfCopy(path)), path))
+		err = errors.Join(err, move(filepath.Join(dir, t.nameOfCopy(path)), path))
 	}
 	return err
 }
@@ -53,14 +53,14 @@ func (t *test) clearAway(seed uint64, temporary string, outside *outsideFiles) (
 // rescue moves the temporary folder of a run out of the command's own, which will be removed. That needs no
 // space, so it works when the cache folder is full or read-only. The error says where the files are.
 func rescue(temporary string) error {
-	folder, err := os.MkdirTemp("", "quorumlab-backups-")
+	dir, err := os.MkdirTemp("", "quorumlab-backups-")
 	if err != nil {
 		return err
 	}
-	if err := os.Rename(temporary, filepath.Join(folder, "tmp")); err != nil {
+	if err := os.Rename(temporary, filepath.Join(dir, "tmp")); err != nil {
 		return err
 	}
-	return fmt.Errorf("temporary files are in %s instead", folder)
+	return fmt.Errorf("temporary files are in %s instead", dir)
 }
 
 // withBackups adds to an error where files were moved, because no report will say so.
@@ -69,25 +69,25 @@ func withBackups(err error, tallies []*tally) error {
 		return nil
 	}
 	for _, t := range tallies {
-		if t.backups.folder != "" {
-			err = fmt.Errorf("%w; the files that %s has left were moved to %s", err, t.name, t.backups.folder)
+		if t.backups.dir != "" {
+			err = fmt.Errorf("%w; the files that %s has left were moved to %s", err, t.name, t.backups.dir)
 		}
 		err = errors.Join(err, t.backups.err)
 	}
 	return err
 }
 
-// nextFolder returns an unused path for the files of a run.
-func (b *backups) nextFolder(test string, seed uint64) (string, error) {
+// nextDir returns an unused path for the files of a run.
+func (b *backups) nextDir(test string, seed uint64) (string, error) {
 	cache, err := os.UserCacheDir()
 	if err != nil {
 		return "", err
 	}
-	if b.folder == "" {
-		b.folder = filepath.Join(cache, "quorumlab", "backups", fmt.Sprintf("%.40s-%016x", test, rand.Uint64()))
+	if b.dir == "" {
+		b.dir = filepath.Join(cache, "quorumlab", "backups", fmt.Sprintf("%.40s-%016x", test, rand.Uint64()))
 	}
 	b.count++
-	return filepath.Join(b.folder, fmt.Sprintf("%d-seed-%d", b.count, seed)), nil
+	return filepath.Join(b.dir, fmt.Sprintf("%d-seed-%d", b.count, seed)), nil
 }
 
 // move moves a file, a link or an empty folder. A folder with content stays.

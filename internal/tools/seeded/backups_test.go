@@ -24,20 +24,20 @@ func TestKeptFilesSurviveOnceChanged(t *testing.T) {
 	for _, changed := range []string{"log", "notes"} {
 		tested, temporary := testWithLog(t, t.TempDir())
 		keep := func() string {
-			folder, err := tested.keepFiles(plan{}, temporary, nil)
+			dir, err := tested.keepFiles(plan{}, temporary, nil)
 			require.NoError(t, err)
-			return folder
+			return dir
 		}
-		folder := keep()
-		require.Equal(t, folder, keep())
-		require.NoDirExists(t, folder+".old-1")
+		dir := keep()
+		require.Equal(t, dir, keep())
+		require.NoDirExists(t, dir+".old-1")
 
-		require.NoError(t, os.WriteFile(filepath.Join(folder, changed), []byte("mine"), 0o644))
-		removeOlder(filepath.Dir(folder), -keptFor)
+		require.NoError(t, os.WriteFile(filepath.Join(dir, changed), []byte("mine"), 0o644))
+		removeOlder(filepath.Dir(dir), -retention)
 		keep()
-		removeOlder(filepath.Dir(folder), -keptFor)
-		assert.NoDirExists(t, folder)
-		content, err := os.ReadFile(filepath.Join(folder+".old-1", changed))
+		removeOlder(filepath.Dir(dir), -retention)
+		assert.NoDirExists(t, dir)
+		content, err := os.ReadFile(filepath.Join(dir+".old-1", changed))
 		require.NoError(t, err)
 		assert.Equal(t, "mine", string(content))
 	}
@@ -51,7 +51,7 @@ func TestBackupsWithoutCacheFolder(t *testing.T) {
 	var outside outsideFiles
 	outside.change("log", true)
 
-	failure := tested.clearAway(1, temporary, &outside)
+	failure := tested.moveToBackups(1, temporary, &outside)
 	rescued, err := filepath.Glob(filepath.Join(system, "*", "tmp", "log"))
 	require.NoError(t, err)
 	require.Len(t, rescued, 1)
@@ -59,7 +59,7 @@ func TestBackupsWithoutCacheFolder(t *testing.T) {
 }
 
 func TestBackupsAreNamedInErrors(t *testing.T) {
-	tallies := []*tally{{test: &test{name: "TestLog", backups: backups{folder: "there"}}}}
+	tallies := []*tally{{test: &test{name: "TestLog", backups: backups{dir: "there"}}}}
 	full := errors.New("the disk is full")
 	assert.ErrorIs(t, withBackups(full, tallies), full)
 	assert.ErrorContains(t, withBackups(full, tallies), "moved to there")

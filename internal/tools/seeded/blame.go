@@ -13,7 +13,7 @@ import (
 // after the one before them, so earlier ones can't pass the experiment either.
 func (s *shrinker) countCauses(ctx context.Context, switches []Switch) (causes int, err error) {
 	for i, one := range slices.Backward(switches) {
-		if causes == mostSwitches || s.runs >= 2*s.options.Shrink && causes > 0 {
+		if causes == maxSwitches || s.runs >= 2*s.options.Shrink && causes > 0 {
 			break
 		}
 		without := slices.Concat(switches[:i], switches[i+1:])
@@ -29,13 +29,13 @@ func (s *shrinker) countCauses(ctx context.Context, switches []Switch) (causes i
 // the same up to a position.
 func (s *shrinker) isCause(ctx context.Context, at position, failing, other plan) (bool, error) {
 	const (
-		mostSalts = 16
-		hopeless  = 6 // salts without any failure
+		maxSalts    = 16
+		giveUpAfter = 6 // salts without any failure
 	)
 	failing.saltFrom = at
 	other.saltFrom = at
 	var with, without int // failures
-	for salt := range mostSalts {
+	for salt := range maxSalts {
 		failing.salt = salt
 		other.salt = salt
 		first, err := s.attempt(ctx, failing)
@@ -57,7 +57,7 @@ func (s *shrinker) isCause(ctx context.Context, at position, failing, other plan
 			return with > without, nil
 		case isClearlyMore(with, without):
 			return true, nil
-		case with == 0 && salt+1 == hopeless || !isClearlyMore(with+mostSalts-salt-1, without):
+		case with == 0 && salt+1 == giveUpAfter || !isClearlyMore(with+maxSalts-salt-1, without):
 			return false, nil
 		}
 	}

@@ -24,16 +24,16 @@ var testingFile []byte
 
 // binary is the test binary of a package.
 type binary struct {
-	name      string // of the package, as the user would type it
-	folder    string
-	tests     []string
-	path      string
-	hash      string // of its source; it is the same in every folder
-	first     string // the packages that are initialised outside the bubble, each between commas
-	root      string // of the standard library
-	oldTimers bool   // its go line asks for the timer channels of Go 1.22
-	goNote    string // says that another Go than the user's has built it, or is empty
-	refusal   string // why its tests can't run, or empty
+	name              string // of the package, as the user would type it
+	dir               string
+	tests             []string
+	path              string
+	hash              string // of its source; it is the same in every folder
+	first             string // the packages that are initialised outside the bubble, each between commas
+	root              string // of the standard library
+	oldTimers         bool   // its go line asks for the timer channels of Go 1.22
+	goNote            string // says that another Go than the user's has built it, or is empty
+	unsupportedReason string // why its tests can't run, or empty
 
 	children *childBuilder // nil unless the system is Linux
 }
@@ -147,21 +147,21 @@ func (b *builder) writeOverlay(replace map[string]string) (string, error) {
 }
 
 // goCommand runs the go command in a folder, and returns its output.
-func (b *builder) goCommand(ctx context.Context, folder string, env []string, arguments ...string) ([]byte, error) {
+func (b *builder) goCommand(ctx context.Context, dir string, env []string, arguments ...string) ([]byte, error) {
 	c := b.toolchain.Command(ctx, arguments...)
-	c.Dir = folder
+	c.Dir = dir
 	c.Env = append(c.Env, env...)
 	if os.Getenv("GO111MODULE") == "" { // until 2020, the course had no go.mod
 		c.Env = append(c.Env, "GO111MODULE=auto")
 	}
-	var complaints bytes.Buffer
-	c.Stderr = &complaints
+	var stderr bytes.Buffer
+	c.Stderr = &stderr
 	out, err := c.Output()
 	switch {
 	case ctx.Err() != nil:
 		return nil, ctx.Err()
 	case err != nil:
-		return nil, fmt.Errorf("go %s: %w\n%s", arguments[0], err, bytes.TrimSpace(append(complaints.Bytes(), out...)))
+		return nil, fmt.Errorf("go %s: %w\n%s", arguments[0], err, bytes.TrimSpace(append(stderr.Bytes(), out...)))
 	}
 	return out, nil
 }
@@ -182,13 +182,13 @@ type listed struct {
 	EmbedFiles, Imports                          []string
 }
 
-func (b *builder) list(ctx context.Context, folder string, arguments ...string) (all []listed, err error) {
+func (b *builder) list(ctx context.Context, dir string, arguments ...string) (all []listed, err error) {
 	var env []string
 	if os.Getenv("CGO_ENABLED") != "0" { // to see the files that need it, even without a C compiler
 		env = []string{"CGO_ENABLED=1"}
 	}
 	fields := "-json=Dir,ImportPath,DefaultGODEBUG,Standard,GoFiles,CgoFiles,TestGoFiles,XTestGoFiles,EmbedFiles,Imports"
-	out, err := b.goCommand(ctx, folder, env, slices.Concat([]string{"list", fields}, b.tagsFlag(), arguments)...)
+	out, err := b.goCommand(ctx, dir, env, slices.Concat([]string{"list", fields}, b.tagsFlag(), arguments)...)
 	for lines := json.NewDecoder(bytes.NewReader(out)); err == nil && lines.More(); {
 		var p listed
 		err = lines.Decode(&p)
@@ -199,18 +199,18 @@ func (b *builder) list(ctx context.Context, folder string, arguments ...string) 
 
 // buildAll builds the packages of a folder or a pattern that have one of the wanted tests.
 func (b *builder) buildAll(ctx context.Context, pattern string, wanted func(test string) bool) (all []*binary, err error) {
-	typed, folder := pattern, ""
+	given, dir := pattern, ""
 	if info, err := os.Stat(pattern); err == nil && info.IsDir() { // it may be in another module
-		folder, pattern = pattern, "."
+		dir, pattern = pattern, "."
 	} else if strings.HasSuffix(pattern, ".go") {
 		return nil, fmt.Errorf("%s is a file; type its folder, and choose tests with --run", pattern)
 	}
-	packages, err := b.list(ctx, folder, "--", pattern)
+	packages, err := b.list(ctx, dir, "--", pattern)
 	if err != nil {
 		return nil, err
 	}
 	for _, p := range packages {
-		built := &binary{name: typed, folder: p.Dir, first: b.first, root: filepath.ToSlash(filepath.Join(b.toolchain.Root, "src")) + "/"}
+		built := &binary{name: given, dir: p.Dir, first: b.first, root: filepath.ToSlash(filepath.Join(b.toolchain.Root, "src")) + "/"}
 		built.goNote = b.goNote
 		target := pattern
 		if strings.Contains(pattern, "...") || len(packages) > 1 {
@@ -226,7 +226,7 @@ func (b *builder) buildAll(ctx context.Context, pattern string, wanted func(test
 		if len(built.tests) == 0 && wellFormed { // an error of syntax may hide a test, and the build reports it
 			continue
 		}
-		if err := b.build(ctx, folder, target, built); err != nil {
+		if err := b.build(ctx, dir, target, built); err != nil {
 			return nil, err
 		}
 		all = append(all, built)
@@ -235,8 +235,8 @@ func (b *builder) buildAll(ctx context.Context, pattern string, wanted func(test
 }
 
 // build builds the test binary of one package, unless it needs cgo.
-func (b *builder) build(ctx context.Context, folder, target string, built *binary) error {
-	needed, err := b.list(ctx, folder, "-deps", "-test", target)
+func (b *builder) build(ctx context.Context, dir, target string, built *binary) error {
+	needed, err := b.list(ctx, dir, "-deps", "-test", target)
 	if err != nil {
 		return err
 	}
@@ -246,7 +246,7 @@ func (b *builder) build(ctx context.Context, folder, target string, built *binar
 		case p.Standard:
 		case len(p.CgoFiles) > 0:
 			name, _, _ := strings.Cut(p.ImportPath, " ")
-			built.refusal = fmt.Sprintf("the package %s uses cgo, and C code can't run in virtual time. If it also works without, set CGO_ENABLED=0", name)
+			built.unsupportedReason = fmt.Sprintf("the package %s uses cgo, and C code can't run in virtual time. If it also works without, set CGO_ENABLED=0", name)
 			return nil
 		case strings.HasSuffix(p.ImportPath, ".test"):
 			built.oldTimers = strings.Contains(p.DefaultGODEBUG, "asynctimerchan=1")
@@ -256,8 +256,8 @@ func (b *builder) build(ctx context.Context, folder, target string, built *binar
 			}
 		}
 	}
-	built.path = filepath.Join(b.work, fmt.Sprintf("%x.test.exe", sha256.Sum256([]byte(built.folder)))) // Windows needs the ending
-	if err := b.compile(ctx, folder, replace, "test", "-c", "-vet=off", "-o", built.path, target); err != nil {
+	built.path = filepath.Join(b.work, fmt.Sprintf("%x.test.exe", sha256.Sum256([]byte(built.dir)))) // Windows needs the ending
+	if err := b.compile(ctx, dir, replace, "test", "-c", "-vet=off", "-o", built.path, target); err != nil {
 		return fmt.Errorf("%s doesn't compile: %w", built.name, err)
 	}
 	built.hash, err = b.hashSource(needed)
@@ -269,7 +269,7 @@ func (b *builder) build(ctx context.Context, folder, target string, built *binar
 
 // compile runs a verb of the go command with replaced files. An error is about the user's own files: our copies
 // have other names, and other text in some lines.
-func (b *builder) compile(ctx context.Context, folder string, replace map[string]string, verb string, arguments ...string) error {
+func (b *builder) compile(ctx context.Context, dir string, replace map[string]string, verb string, arguments ...string) error {
 	overlay, err := b.writeOverlay(replace)
 	if err != nil {
 		return err
@@ -280,11 +280,11 @@ func (b *builder) compile(ctx context.Context, folder string, replace map[string
 		flags = append(flags, "-race")
 		env = nil // it needs cgo
 	}
-	_, err = b.goCommand(ctx, folder, env, slices.Concat(flags, b.tagsFlag(), arguments)...)
+	_, err = b.goCommand(ctx, dir, env, slices.Concat(flags, b.tagsFlag(), arguments)...)
 	if err == nil || maps.Equal(replace, b.replace) {
 		return err
 	}
-	inUsersFiles := b.compile(ctx, folder, b.replace, verb, arguments...)
+	inUsersFiles := b.compile(ctx, dir, b.replace, verb, arguments...)
 	return cmp.Or(inUsersFiles, err)
 }
 

@@ -17,24 +17,24 @@ const (
 
 // cause is why a run has failed, or has no verdict.
 type cause struct {
-	verdict string
-	place   string // the file and line, if known
-	message string
+	verdict  string
+	location string // the file and line, if known
+	message  string
 }
 
-func violation(place, message string) cause {
+func violation(location, message string) cause {
 	// JSON has only valid UTF-8, and a cause must stay the same in a file of results.
 	message = strings.ToValidUTF8(strings.TrimSpace(message), "\ufffd")
-	return cause{VerdictViolation, place, fmt.Sprintf("%.200s", message)}
+	return cause{VerdictViolation, location, fmt.Sprintf("%.200s", message)}
 }
 
 func unknown(message string) cause { return cause{verdict: VerdictUnknown, message: message} }
 
 func (c cause) String() string {
-	if c.place == "" {
+	if c.location == "" {
 		return c.message
 	}
-	return c.place + ": " + c.message
+	return c.location + ": " + c.message
 }
 
 // values matches the parts of a message that differ between failures with one cause.
@@ -98,14 +98,14 @@ func (t *test) causeOfExit(o output, exitCode int) cause {
 		return violation("", fmt.Sprintf("timeout: the test has not ended after %v of virtual time", t.options.Timeout))
 	}
 	c := lastMessage(o.text)
-	return violation(c.place, strings.TrimSuffix(fmt.Sprintf("exit status %d: %s", exitCode, c.message), ": "))
+	return violation(c.location, strings.TrimSuffix(fmt.Sprintf("exit status %d: %s", exitCode, c.message), ": "))
 }
 
 // leakIn names the first of the goroutines that were stuck after the test.
 func (t *test) leakIn(o output) cause {
 	g := t.goroutinesOf(o)[0]
-	place, _, _ := strings.Cut(g.Calls[0], " in ")
-	return violation(place, "leak: after the test, a goroutine stays "+describeState(g.State))
+	location, _, _ := strings.Cut(g.Calls[0], " in ")
+	return violation(location, "leak: after the test, a goroutine stays "+describeState(g.State))
 }
 
 // flagError matches the errors of package flag.
@@ -139,9 +139,9 @@ func (t *test) raceIn(text string) cause {
 	_, report, _ := strings.Cut(text, raceWarning)
 	first, rest, _ := strings.Cut(report, "\n\n")
 	second, _, _ := strings.Cut(rest, "\n\n")
-	places := []string{t.firstOwn(first), t.firstOwn(second)}
-	slices.Sort(places)
-	return violation(strings.Join(places, " and "), "data race")
+	locations := []string{t.firstOwn(first), t.firstOwn(second)}
+	slices.Sort(locations)
+	return violation(strings.Join(locations, " and "), "data race")
 }
 
 // lastMessage returns the last message of a text. It may have further lines, which are indented.

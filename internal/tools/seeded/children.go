@@ -16,11 +16,11 @@ import (
 
 // childServer tells the kernel of one run which binary to start in place of a program, see added/kernel/start.go.txt.
 type childServer struct {
-	questions, answers *os.File
-	inherited          []*os.File
-	asked              atomic.Bool
-	serving            sync.WaitGroup
-	err                error
+	requests, responses *os.File
+	inherited           []*os.File
+	used                atomic.Bool
+	serving             sync.WaitGroup
+	err                 error
 }
 
 // serveChildren prepares the process of a run for children. Call the result after the process has ended.
@@ -29,9 +29,9 @@ func (t *test) serveChildren(ctx context.Context, c *exec.Cmd, limit *realLimit)
 		return func() error { return nil }, nil
 	}
 	s := &childServer{inherited: make([]*os.File, 2)}
-	s.questions, s.inherited[0], err = os.Pipe()
+	s.requests, s.inherited[0], err = os.Pipe()
 	if err == nil {
-		s.inherited[1], s.answers, err = os.Pipe()
+		s.inherited[1], s.responses, err = os.Pipe()
 	}
 	if err != nil {
 		return nil, errors.Join(err, s.stop())
@@ -39,8 +39,8 @@ func (t *test) serveChildren(ctx context.Context, c *exec.Cmd, limit *realLimit)
 	c.ExtraFiles = s.inherited
 	quit := c.Cancel
 	c.Cancel = func() error {
-		if s.asked.Load() && ctx.Err() == nil {
-			s.answers.Close() // if a child is stuck, the kernel now prints its stacks
+		if s.used.Load() && ctx.Err() == nil {
+			s.responses.Close() // if a child is stuck, the kernel now prints its stacks
 			time.Sleep(time.Second)
 		}
 		return quit()
@@ -50,12 +50,12 @@ func (t *test) serveChildren(ctx context.Context, c *exec.Cmd, limit *realLimit)
 }
 
 func (s *childServer) serve(ctx context.Context, children *childBuilder, limit *realLimit) {
-	for questions := bufio.NewReader(s.questions); ; {
-		path, err := questions.ReadString(0)
+	for requests := bufio.NewReader(s.requests); ; {
+		path, err := requests.ReadString(0)
 		if err != nil { // the run has ended
 			return
 		}
-		s.asked.Store(true)
+		s.used.Store(true)
 		path = strings.TrimSuffix(path, "\x00")
 		resume := limit.pause()
 		built, err := children.binaryFor(ctx, path)
@@ -63,24 +63,24 @@ func (s *childServer) serve(ctx context.Context, children *childBuilder, limit *
 		reason, refused := errors.AsType[unsupportedProgram](err)
 		switch {
 		case err == nil:
-			s.answer("built", built)
+			s.respond("built", built)
 		case err == fs.ErrNotExist:
-			s.answer("missing", "")
+			s.respond("missing", "")
 		case refused:
-			s.answer("refused", fmt.Sprintf("starts the program %s, which %s", path, reason))
+			s.respond("refused", fmt.Sprintf("starts the program %s, which %s", path, reason))
 		default:
 			s.err = err
-			s.answer("refused", "")
+			s.respond("refused", "")
 		}
 	}
 }
 
-// answer ignores errors, which mean that the run is ending.
-func (s *childServer) answer(kind, text string) { fmt.Fprintf(s.answers, "%s\t%s\x00", kind, text) }
+// respond ignores errors, which mean that the run is ending.
+func (s *childServer) respond(kind, text string) { fmt.Fprintf(s.responses, "%s\t%s\x00", kind, text) }
 
 // stop returns the error of a program that could not be built.
 func (s *childServer) stop() error {
-	for _, file := range append(s.inherited, s.questions, s.answers) {
+	for _, file := range append(s.inherited, s.requests, s.responses) {
 		file.Close()
 	}
 	s.serving.Wait()

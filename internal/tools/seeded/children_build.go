@@ -43,7 +43,7 @@ func (b *builder) allowChildren(test *binary, needed []listed) error {
 	if b.Portable {
 		return nil
 	}
-	module := moduleOf(test.folder)
+	module := moduleOf(test.dir)
 	test.children = &childBuilder{builder: b, test: test, module: module, byPath: map[string]knownProgram{}, built: map[string]string{}}
 	if !slices.ContainsFunc(needed, func(p listed) bool { return isInside(module, p.Dir) && slices.Contains(p.Imports, "os/exec") }) {
 		return nil
@@ -102,14 +102,14 @@ func (b *childBuilder) buildProgram(ctx context.Context, p program, output strin
 	if p.tags != "" {
 		flags = append(flags, "-tags="+p.tags+","+b.Tags)
 	}
-	needed, err := b.list(ctx, p.folder, slices.Concat(flags, []string{"-deps"}, targets)...)
+	needed, err := b.list(ctx, p.dir, slices.Concat(flags, []string{"-deps"}, targets)...)
 	if err != nil {
 		return err
 	}
 	// The added file is part of the base, which compile uses to repeat an error with the user's own files.
 	base := *b.builder
 	base.replace = maps.Clone(b.replace)
-	base.replace[filepath.Join(p.folder, added)], err = b.keep(importKernel("main"))
+	base.replace[filepath.Join(p.dir, added)], err = b.keep(importKernel("main"))
 	if err != nil {
 		return err
 	}
@@ -131,25 +131,25 @@ func (b *childBuilder) buildProgram(ctx context.Context, p program, output strin
 		targets = append([]string{added}, p.files...)
 	}
 	flags = append(flags, "-buildvcs=false", "-ldflags=-w "+p.linkerFlags, "-o", output)
-	return base.compile(ctx, p.folder, replace, "build", append(flags, targets...)...)
+	return base.compile(ctx, p.dir, replace, "build", append(flags, targets...)...)
 }
 
 // moduleOf returns the folder of the go.mod above a folder. In a GOPATH, it returns the folder src.
-func moduleOf(folder string) string {
-	withoutModule := folder
-	for at := folder; at != filepath.Dir(at); at = filepath.Dir(at) {
+func moduleOf(dir string) string {
+	withoutModule := dir
+	for at := dir; at != filepath.Dir(at); at = filepath.Dir(at) {
 		if _, err := os.Stat(filepath.Join(at, "go.mod")); err == nil {
 			return at
 		}
-		if filepath.Base(at) == "src" && withoutModule == folder {
+		if filepath.Base(at) == "src" && withoutModule == dir {
 			withoutModule = at
 		}
 	}
 	return withoutModule
 }
 
-func isInside(folder, path string) bool {
-	return path == folder || strings.HasPrefix(path, folder+string(filepath.Separator))
+func isInside(dir, path string) bool {
+	return path == dir || strings.HasPrefix(path, dir+string(filepath.Separator))
 }
 
 // sourceFiles returns the Go files of a module, without tests and what can't be read.

@@ -19,7 +19,7 @@ import (
 
 // program is the source of a binary that a test starts.
 type program struct {
-	folder            string
+	dir               string
 	files             []string // as in go build main/server.go; nil for the whole package
 	tags, linkerFlags string
 }
@@ -63,11 +63,11 @@ func programOfPackage(module, importPath string) (program, error) {
 		prefix = string(line[1]) + "/"
 	}
 	relative, inside := strings.CutPrefix(importPath+"/", prefix)
-	folder := filepath.Join(module, relative)
-	if info, err := os.Stat(folder); !inside || err != nil || !info.IsDir() {
+	dir := filepath.Join(module, relative)
+	if info, err := os.Stat(dir); !inside || err != nil || !info.IsDir() {
 		return program{}, notInModule
 	}
-	return program{folder: folder}, nil
+	return program{dir: dir}, nil
 }
 
 // programOfFiles returns the source of a binary that was built from a list of files.
@@ -130,15 +130,15 @@ func programByName(module, path string) (program, error) {
 // programAround returns the program whose main function is in a file. A course keeps many programs in one folder,
 // each with a file of its own. They may share the files of package main that have no such function.
 func programAround(main string) program {
-	p := program{folder: filepath.Dir(main), files: []string{filepath.Base(main)}}
-	entries, _ := os.ReadDir(p.folder) // the build reports what is missing
+	p := program{dir: filepath.Dir(main), files: []string{filepath.Base(main)}}
+	entries, _ := os.ReadDir(p.dir) // the build reports what is missing
 	for _, entry := range entries {
 		name := entry.Name()
-		matches, _ := build.Default.MatchFile(p.folder, name)
+		matches, _ := build.Default.MatchFile(p.dir, name)
 		if !matches || filepath.Ext(name) != ".go" || strings.HasSuffix(name, "_test.go") {
 			continue
 		}
-		if inMain, declares := readMain(filepath.Join(p.folder, name)); inMain && !declares {
+		if inMain, declares := readMain(filepath.Join(p.dir, name)); inMain && !declares {
 			p.files = append(p.files, name)
 		}
 	}

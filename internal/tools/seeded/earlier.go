@@ -56,7 +56,7 @@ func (t *tally) fixed() (lines []string, err error) {
 		if kind.verdict != VerdictViolation {
 			continue
 		}
-		kind.place = lineNumber.ReplaceAllString(kind.place, "")
+		kind.location = lineNumber.ReplaceAllString(kind.location, "")
 		class := lab.Class{Judge: lab.Judge(t.name), Invariant: kind.String()}
 		if at := slices.IndexFunc(kinds, func(k lab.FailureKind) bool { return k.Class == class }); at >= 0 {
 			kinds[at].Times += len(g.seeds)
@@ -71,7 +71,7 @@ func (t *tally) fixed() (lines []string, err error) {
 	if len(kinds) == 0 && !allPassed { // the seeds without a verdict may be those that would fail
 		return nil, nil
 	}
-	runs := lab.OpenFailure{Test: t.name, Scenario: t.folder, Protocol: "go test", Flags: t.flags() + t.options.Switches, Program: t.hash}
+	runs := lab.OpenFailure{Test: t.name, Scenario: t.dir, Protocol: "go test", Flags: t.flags() + t.options.Switches, Program: t.hash}
 	earlier, err := lab.SinceFailures(runs, kinds, t.lowest, t.highest, count)
 	for _, failure := range earlier {
 		lines = append(lines, failure.Progress())
@@ -94,7 +94,7 @@ func (t *test) remember(run *outcome, switches string) (string, error) {
 	if err != nil {
 		return "", err
 	}
-	key := sha256.Sum256(fmt.Appendln(nil, t.folder, t.flags(), run.seed, switches))
+	key := sha256.Sum256(fmt.Appendln(nil, t.dir, t.flags(), run.seed, switches))
 	path := filepath.Join(cache, "quorumlab", "runs", fmt.Sprintf("%x.json", key[:16]))
 	var before remembered
 	unread := readJSON(path, &before)

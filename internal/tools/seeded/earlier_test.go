@@ -20,11 +20,11 @@ func TestSometimes(t *testing.T) {
 	}
 }`
 	o := options(t)
-	folder := folderWith(t, map[string]string{"go.mod": "module raft\ngo 1.26\n"})
-	o.Packages = []string{folder}
+	dir := folderWith(t, map[string]string{"go.mod": "module raft\ngo 1.26\n"})
+	o.Packages = []string{dir}
 	o.Shrink = 0
 	claims := func(statement string) string {
-		require.NoError(t, os.WriteFile(filepath.Join(folder, "raft_test.go"), fmt.Appendf(nil, source, statement), 0o644))
+		require.NoError(t, os.WriteFile(filepath.Join(dir, "raft_test.go"), fmt.Appendf(nil, source, statement), 0o644))
 		report, err := Test(t.Context(), o)
 		require.NoError(t, err)
 		return fmt.Sprint(report.Tests[0].Fixed)

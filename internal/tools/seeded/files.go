@@ -30,15 +30,15 @@ func (f *outsideFiles) change(path string, exists bool) {
 		f.isNew = map[string]bool{}
 	}
 	if _, known := f.isNew[path]; !known {
-		f.isNew[path] = !exists && !f.inReplacedFolder(path)
+		f.isNew[path] = !exists && !f.inReplacedDir(path)
 	}
 }
 
-// inReplacedFolder reports whether the run has removed or renamed an old folder above a path. A file there may take
+// inReplacedDir reports whether the run has removed or renamed an old folder above a path. A file there may take
 // the place of an old one.
-func (f *outsideFiles) inReplacedFolder(path string) bool {
-	for folder := filepath.Dir(path); folder != path; path, folder = folder, filepath.Dir(folder) {
-		if isNew, known := f.isNew[folder]; known && !isNew {
+func (f *outsideFiles) inReplacedDir(path string) bool {
+	for dir := filepath.Dir(path); dir != path; path, dir = dir, filepath.Dir(dir) {
+		if isNew, known := f.isNew[dir]; known && !isNew {
 			return true
 		}
 	}
@@ -77,22 +77,22 @@ func (f *outsideFiles) created() (paths []string) {
 // changedOld reports whether the run has changed a path that was there before.
 func (f *outsideFiles) changedOld() bool { return len(f.created()) < len(f.isNew) }
 
-// removeFolder removes the folder of a run, even if the test has made parts of it read-only.
-func removeFolder(folder string) {
-	if os.RemoveAll(folder) == nil {
+// removeDir removes the folder of a run, even if the test has made parts of it read-only.
+func removeDir(dir string) {
+	if os.RemoveAll(dir) == nil {
 		return
 	}
-	_ = filepath.WalkDir(folder, func(path string, entry fs.DirEntry, err error) error {
+	_ = filepath.WalkDir(dir, func(path string, entry fs.DirEntry, err error) error {
 		if err == nil && entry.IsDir() {
 			_ = os.Chmod(path, 0o755)
 		}
 		return nil
 	})
-	_ = os.RemoveAll(folder) // no other run uses it
+	_ = os.RemoveAll(dir) // no other run uses it
 }
 
-// keptFor is how long the files of a run stay in the user's cache folder at least.
-const keptFor = 7 * 24 * time.Hour
+// retention is how long the files of a run stay in the user's cache folder at least.
+const retention = 7 * 24 * time.Hour
 
 // keepFiles copies the files that a run has left into a folder, and returns that, or "" if there are none.
 func (t *test) keepFiles(p plan, temporary string, outside []string) (string, error) {
@@ -105,15 +105,15 @@ func (t *test) keepFiles(p plan, temporary string, outside []string) (string, er
 		return "", err
 	}
 	all := filepath.Join(cache, "quorumlab", "files")
-	removeOlder(all, keptFor)
-	key := sha256.Sum256(fmt.Appendln(nil, t.folder, t.flags(), t.options.Switches))
-	folder := filepath.Join(all, fmt.Sprintf("%.40s-%d-%x", t.name, p.seed, key[:4]))
-	return folder, outfile.SaveFolder(folder, func(folder string) error { return copyFiles(folder, sources) })
+	removeOlder(all, retention)
+	key := sha256.Sum256(fmt.Appendln(nil, t.dir, t.flags(), t.options.Switches))
+	dir := filepath.Join(all, fmt.Sprintf("%.40s-%d-%x", t.name, p.seed, key[:4]))
+	return dir, outfile.SaveFolder(dir, func(dir string) error { return copyFiles(dir, sources) })
 }
 
-func copyFiles(folder string, sources map[string]string) (err error) {
+func copyFiles(dir string, sources map[string]string) (err error) {
 	for name, source := range sources {
-		err = errors.Join(err, copyFile(filepath.Join(folder, name), source))
+		err = errors.Join(err, copyFile(filepath.Join(dir, name), source))
 	}
 	return err
 }
@@ -138,7 +138,7 @@ func (t *test) filesLeft(temporary string, outside []string) map[string]string {
 
 // nameOfCopy returns the relative path under which a file from outside the temporary folder is kept.
 func (t *test) nameOfCopy(path string) string {
-	if name, inPackage := strings.CutPrefix(path, t.folder+string(filepath.Separator)); inPackage {
+	if name, inPackage := strings.CutPrefix(path, t.dir+string(filepath.Separator)); inPackage {
 		return filepath.Join("package", name)
 	}
 	volume := filepath.VolumeName(path)
@@ -146,11 +146,11 @@ func (t *test) nameOfCopy(path string) string {
 }
 
 // removeOlder removes the old entries of a folder, unless the user has changed them.
-func removeOlder(folder string, age time.Duration) {
-	entries, _ := os.ReadDir(folder)
+func removeOlder(dir string, age time.Duration) {
+	entries, _ := os.ReadDir(dir)
 	for _, entry := range entries {
 		if info, err := entry.Info(); err == nil && time.Since(info.ModTime()) > age {
-			_ = outfile.RemoveUnchanged(filepath.Join(folder, entry.Name()))
+			_ = outfile.RemoveUnchanged(filepath.Join(dir, entry.Name()))
 		}
 	}
 }

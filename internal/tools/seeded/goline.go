@@ -27,19 +27,19 @@ var goDirective = regexp.MustCompile(`(?m)^\s*go\s+(\d[\w.]*)`)
 
 // goLineOf reads the nearest go.mod. A pattern that is no folder gets that of the folders above it.
 func goLineOf(pattern string) string {
-	folder, err := filepath.Abs(pattern)
+	dir, err := filepath.Abs(pattern)
 	if err != nil {
 		return ""
 	}
 	for {
-		text, err := os.ReadFile(filepath.Join(folder, "go.mod"))
+		text, err := os.ReadFile(filepath.Join(dir, "go.mod"))
 		if found := goDirective.FindSubmatch(text); found != nil {
 			return string(found[1])
 		}
-		parent := filepath.Dir(folder)
-		if err == nil || parent == folder {
+		parent := filepath.Dir(dir)
+		if err == nil || parent == dir {
 			return ""
 		}
-		folder = parent
+		dir = parent
 	}
 }

@@ -107,18 +107,18 @@ func TestStaleChild(t *testing.T) {
 	o := options(t)
 	module := t.TempDir()
 	require.NoError(t, os.CopyFS(module, os.DirFS("testdata")))
-	folder := filepath.Join(module, "daemons")
+	dir := filepath.Join(module, "daemons")
 	for _, line := range []string{"build -o main/voterd main/voterd.go", "test -vet=off -run OK", "test -vet=off ../sockets"} {
 		c := exec.Command("go", strings.Fields(line)...)
-		c.Dir = folder
+		c.Dir = dir
 		out, err := c.CombinedOutput()
 		require.NoError(t, err, "%s", out)
 	}
-	o.Packages = []string{folder}
+	o.Packages = []string{dir}
 	o.Run = "VotesTwice"
 	before := results(t, o, VerdictViolation)["TestBugVotesTwice"]
 
-	file := filepath.Join(folder, "main", "voterd.go")
+	file := filepath.Join(dir, "main", "voterd.go")
 	source, err := os.ReadFile(file)
 	require.NoError(t, err)
 	fixed := strings.Replace(string(source), "\tmu.Unlock()\n\tmu.Lock()\n", "", 1)
@@ -162,7 +162,7 @@ func TestFindProgram(t *testing.T) {
 
 	p, err := programOfPackage(module, "course/cmd/b")
 	require.NoError(t, err)
-	assert.Equal(t, program{folder: filepath.Join(module, "cmd", "b")}, p)
+	assert.Equal(t, program{dir: filepath.Join(module, "cmd", "b")}, p)
 	_, err = programOfPackage(module, "cmd/b")
 	assert.Equal(t, notInModule, err)
 }

@@ -63,14 +63,14 @@ func Defaults() Options {
 	return Options{Seed: 1, Seeds: 20, Parallel: 8, Timeout: 10 * time.Minute, RealTimeout: 2 * time.Minute, Shrink: 100}
 }
 
-// mostSeeds limits Seeds. Even the shortest test would take hours for them.
-const mostSeeds = 10_000_000
+// maxSeeds limits Seeds. Even the shortest test would take hours for them.
+const maxSeeds = 10_000_000
 
 // Validate returns an error for the first invalid option.
 func (o Options) Validate() error {
 	switch {
-	case o.Seeds < 1 || o.Seeds > mostSeeds:
-		return fmt.Errorf("--seeds: %d is not between 1 and %d", o.Seeds, mostSeeds)
+	case o.Seeds < 1 || o.Seeds > maxSeeds:
+		return fmt.Errorf("--seeds: %d is not between 1 and %d", o.Seeds, maxSeeds)
 	case o.Seed > math.MaxUint64-uint64(o.Seeds-1):
 		return errors.New("--seeds: the last seed would be too large; use a smaller --seed")
 	case o.Shard.Count > o.Seeds:

@@ -12,8 +12,8 @@ import (
 // separate its fields.
 const mark = "\x00quorumlab\t"
 
-// mostOutput is how many bytes of a test's output are kept at least: the last ones.
-const mostOutput = 16 << 20
+// maxOutput is how many bytes of a test's output are kept at least: the last ones.
+const maxOutput = 16 << 20
 
 // output is what the process of a run has printed.
 type output struct {
@@ -52,7 +52,7 @@ type outputWriter struct {
 func (w *outputWriter) Write(b []byte) (int, error) {
 	for part := range bytes.Lines(b) {
 		w.line = append(w.line, part...)
-		if part[len(part)-1] == '\n' || len(w.line) > mostOutput {
+		if part[len(part)-1] == '\n' || len(w.line) > maxOutput {
 			w.endLine()
 		}
 	}
@@ -66,8 +66,8 @@ func (w *outputWriter) endLine() {
 	} else {
 		w.own = append(w.own, text...)
 	}
-	if len(w.own) > 2*mostOutput {
-		w.own = append(w.own[:0], w.own[len(w.own)-mostOutput:]...)
+	if len(w.own) > 2*maxOutput {
+		w.own = append(w.own[:0], w.own[len(w.own)-maxOutput:]...)
 		w.truncated = true
 	}
 	if marked {
@@ -78,7 +78,7 @@ func (w *outputWriter) endLine() {
 
 // read reads a line of the runtime.
 func (w *outputWriter) read(fields []string) {
-	const longestFailure = 64 << 10
+	const maxFailureLength = 64 << 10
 	number := func(i int) int64 {
 		n, _ := strconv.ParseInt(fields[i], 10, 64)
 		return n
@@ -90,7 +90,7 @@ func (w *outputWriter) read(fields []string) {
 	switch kind := fields[0]; {
 	case kind == "fails" && !w.failed:
 		w.failed = true
-		w.failure = w.repeatable(w.own[max(0, len(w.own)-longestFailure):])
+		w.failure = w.repeatable(w.own[max(0, len(w.own)-maxFailureLength):])
 	case kind == "deadlock" || kind == "timeout":
 		w.gaveUp = kind
 	case kind == "refused" && len(fields) > 1:

@@ -11,7 +11,7 @@ import (
 )
 
 // example is a test in the folder /src/raft.
-var example = &test{binary: &binary{folder: "/src/raft", root: "/go/src/"}, options: Defaults()}
+var example = &test{binary: &binary{dir: "/src/raft", root: "/go/src/"}, options: Defaults()}
 
 func parseOutput(pieces ...string) output {
 	w := &outputWriter{paths: strings.NewReplacer("/tmp/123", "$TMPDIR")}
@@ -50,7 +50,7 @@ func TestCauses(t *testing.T) {
 		assert.Equal(t, want, got.String())
 		assert.Equal(t, VerdictViolation, got.verdict, want)
 	}
-	kind := func(place, message string) cause { return violation(place, message).kind() }
+	kind := func(location, message string) cause { return violation(location, message).kind() }
 	assert.Equal(t, kind("a.go:1", "one(5) failed after 1.5s: [1 2]"), kind("a.go:1", "one(-71) failed after 20ms: [3]"))
 	assert.NotEqual(t, kind("a.go:1", "one(5) failed"), kind("a.go:2", "one(5) failed"))
 	assert.NotEqual(t, kind("a.go:1", "no leader"), kind("a.go:1", "two leaders"))

@@ -93,7 +93,7 @@ func (r *partReader) addRun(run *savedRun) error {
 }
 
 func (r *partReader) addReport(report *Report) error {
-	if len(report.Tests) == 0 || slices.ContainsFunc(report.Tests, isDamaged) {
+	if len(report.Tests) == 0 || slices.ContainsFunc(report.Tests, isCorrupt) {
 		return errors.New("a test or its seeds are missing")
 	}
 	if r.part.Report != nil && !report.hasSameCode(r.part.Report) {
@@ -104,7 +104,7 @@ func (r *partReader) addReport(report *Report) error {
 	return nil
 }
 
-func isDamaged(r *Result) bool {
+func isCorrupt(r *Result) bool {
 	return r == nil || slices.ContainsFunc(r.Causes, func(c *Cause) bool {
 		return c == nil || len(c.Seeds) == 0 || slices.ContainsFunc(c.Goroutines, func(g Goroutines) bool { return len(g.Calls) == 0 })
 	})

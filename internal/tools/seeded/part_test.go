@@ -36,9 +36,9 @@ func (p Part) save(path string) error {
 
 // saveParts writes a file for each report, and returns their paths.
 func saveParts(t *testing.T, shards int, reports ...*Report) (paths []string) {
-	folder := t.TempDir()
+	dir := t.TempDir()
 	for i, r := range reports {
-		path := filepath.Join(folder, fmt.Sprintf("raft-%d.jsonl", i+1))
+		path := filepath.Join(dir, fmt.Sprintf("raft-%d.jsonl", i+1))
 		part := partOf(i+1, shards)
 		part.Report = r
 		require.NoError(t, part.save(path))

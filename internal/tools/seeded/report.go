@@ -65,13 +65,13 @@ type Cause struct {
 	Shrunk     *Shrunk       `json:"shrunk,omitempty"`
 }
 
-// mostShrunk is how many causes may use up their runs for shrinking. If there are more, something basic is wrong.
-const mostShrunk = 5
+// maxShrunk is how many causes may use up their runs for shrinking. If there are more, something basic is wrong.
+const maxShrunk = 5
 
 // report explains the runs of a sweep.
 func (s *sweep) report(ctx context.Context) (*Report, error) {
 	r := &Report{allOutput: s.AllOutput}
-	runsLeft := mostShrunk * s.Shrink
+	runsLeft := maxShrunk * s.Shrink
 	for _, t := range s.tallies {
 		result := t.emptyResult()
 		t.sortGroups()
@@ -173,11 +173,11 @@ func (s *sweep) explain(ctx context.Context, t *tally, g *group, shrink bool) (*
 }
 
 // showFiles makes the paths in the output lead to the files that were kept.
-func (c *Cause) showFiles(folder string) {
-	if folder != "" {
-		c.Files = folder
-		c.Cause = strings.ReplaceAll(c.Cause, "$TMPDIR", folder)
-		c.Output = strings.ReplaceAll(c.Output, "$TMPDIR", folder)
+func (c *Cause) showFiles(dir string) {
+	if dir != "" {
+		c.Files = dir
+		c.Cause = strings.ReplaceAll(c.Cause, "$TMPDIR", dir)
+		c.Output = strings.ReplaceAll(c.Output, "$TMPDIR", dir)
 	}
 }
 
@@ -186,14 +186,14 @@ func (t *tally) conclude(r *Result) {
 	r.Failed, r.Unknown = t.count(VerdictViolation), t.count(VerdictUnknown)
 	r.Skipped = t.skipped
 	r.Seeds = t.passed + r.Skipped + r.Failed + r.Unknown
-	r.Problem = cmp.Or(t.refusal, t.differs)
+	r.Problem = cmp.Or(t.unsupportedReason, t.differs)
 	r.Verdict = r.verdict()
 }
 
 // describeFirstRun adds the output and the notes of the lowest seed.
 func (t *tally) describeFirstRun(r *Result) {
-	if t.backups.folder != "" { // also after an interrupt of the first run
-		r.Notes = append(r.Notes, "the files that its runs have left were moved, and stay until you remove them. They are in "+t.backups.folder)
+	if t.backups.dir != "" { // also after an interrupt of the first run
+		r.Notes = append(r.Notes, "the files that its runs have left were moved, and stay until you remove them. They are in "+t.backups.dir)
 	}
 	if t.backups.err != nil {
 		r.Notes = append(r.Notes, fmt.Sprintf("not all files that its runs have left could be moved: %v", t.backups.err))

@@ -79,7 +79,7 @@ func (s *sweep) save(id runID, run *outcome, differs string) error {
 		saved.Verdict = VerdictSkipped
 	case run.cause.verdict == VerdictViolation:
 		saved.Verdict = VerdictViolation
-		saved.Place = run.cause.place
+		saved.Place = run.cause.location
 		saved.Message = run.cause.message
 		saved.Command = s.tallies[id.Test].repeat(id.Seed, s.Switches)
 	}
@@ -97,7 +97,7 @@ func (r *savedRun) outcome() *outcome {
 		restored: true,
 	}
 	if r.Verdict == VerdictViolation {
-		run.cause = cause{verdict: r.Verdict, place: r.Place, message: r.Message}
+		run.cause = cause{verdict: r.Verdict, location: r.Place, message: r.Message}
 	}
 	return run
 }
@@ -106,33 +106,33 @@ func (r *savedRun) outcome() *outcome {
 type savedRuns map[runID]*savedRun
 
 // add adds a run. On a file system without locks, two processes may have made it. A pass then hides no failure.
-func (all savedRuns) add(run *savedRun) {
-	if all[run.runID] == nil || run.Verdict == VerdictViolation {
-		all[run.runID] = run
+func (s savedRuns) add(run *savedRun) {
+	if s[run.runID] == nil || run.Verdict == VerdictViolation {
+		s[run.runID] = run
 	}
 }
 
-func (all savedRuns) addTo(tallies []*tally) {
-	for id, run := range all {
+func (s savedRuns) addTo(tallies []*tally) {
+	for id, run := range s {
 		tallies[id.Test].add(run.outcome())
 		tallies[id.Test].noteDifference(id.Seed, run.Differs)
 	}
 }
 
 // report describes the runs of a part that has not ended. Its failures have no output, and are not shrunk.
-func (all savedRuns) report(tests []*Result) *Report {
+func (s savedRuns) report(tests []*Result) *Report {
 	var tallies []*tally
 	for _, t := range tests {
 		tallies = append(tallies, &tally{test: &test{name: t.Test, binary: &binary{name: t.Package, hash: t.Source}}})
 	}
-	all.addTo(tallies)
+	s.addTo(tallies)
 	r := &Report{Interrupted: true}
 	for i, t := range tallies {
 		result := t.emptyResult()
 		t.sortGroups()
 		for _, g := range t.groups {
 			c := g.describe()
-			c.Command = all[runID{i, c.Seed}].Command
+			c.Command = s[runID{i, c.Seed}].Command
 			result.Causes = append(result.Causes, c)
 		}
 		t.conclude(result)

@@ -63,9 +63,9 @@ func (t *test) run(ctx context.Context, p plan) (*outcome, error) {
 
 func (t *test) runProcess(ctx context.Context, p plan) (*outcome, error) {
 	// The length of the name is constant, so that it doesn't move the test's memory.
-	folder := filepath.Join(filepath.Dir(t.path), fmt.Sprintf("%016x", rand.Uint64()))
-	temporary, planFile := filepath.Join(folder, "tmp"), filepath.Join(folder, "plan")
-	defer removeFolder(folder)
+	dir := filepath.Join(filepath.Dir(t.path), fmt.Sprintf("%016x", rand.Uint64()))
+	temporary, planFile := filepath.Join(dir, "tmp"), filepath.Join(dir, "plan")
+	defer removeDir(dir)
 	if err := errors.Join(os.MkdirAll(temporary, 0o755), os.WriteFile(planFile, p.text(t), 0o644)); err != nil {
 		return nil, err
 	}
@@ -84,14 +84,14 @@ func (t *test) runProcess(ctx context.Context, p plan) (*outcome, error) {
 	}
 	_ = c.Wait() // its state says more
 	if p.alone {
-		defer func() { t.backups.err = cmp.Or(t.backups.err, t.clearAway(p.seed, temporary, &printed.outside)) }()
+		defer func() { t.backups.err = cmp.Or(t.backups.err, t.moveToBackups(p.seed, temporary, &printed.outside)) }()
 	}
 	if err := cmp.Or(ctx.Err(), stopServing()); err != nil {
 		return nil, err
 	}
 	o := &outcome{seed: p.seed, output: printed.close()}
-	if complaint := rejectedFlag(o.output, c.ProcessState.ExitCode()); complaint != "" {
-		return nil, fmt.Errorf("the tests of %s reject their arguments: %q", t.binary.name, complaint)
+	if message := rejectedFlag(o.output, c.ProcessState.ExitCode()); message != "" {
+		return nil, fmt.Errorf("the tests of %s reject their arguments: %q", t.binary.name, message)
 	}
 	if p.keepsFiles && !o.shares {
 		o.kept, o.keepErr = t.keepFiles(p, temporary, o.outside.created())
@@ -121,7 +121,7 @@ func (t *test) command(ctx context.Context) *exec.Cmd {
 		fmt.Sprint("-test.short=", o.Short), fmt.Sprint("-test.parallel=", o.Parallel), fmt.Sprint("-test.timeout=", o.Timeout),
 	}, o.Arguments)
 	c := exec.CommandContext(ctx, words[0], words[1:]...)
-	c.Dir = t.folder
+	c.Dir = t.dir
 	c.Env = append(c.Environ(),
 		"QUORUMLAB_FIRST="+t.first, "GOMAXPROCS=1", "GOTRACEBACK=single", "TZ=UTC",
 		"GOGC=off", "GOMEMLIMIT=2GiB", // the runtime collects while the test is idle; the limit is for one that never is

@@ -41,8 +41,8 @@ type Shrunk struct {
 	Order *Switch `json:"order,omitempty"`
 }
 
-// mostSwitches is how many switches a report lists.
-const mostSwitches = 8
+// maxSwitches is how many switches a report lists.
+const maxSwitches = 8
 
 // shrinker removes switches by delta debugging. It counts runs and not time, so its result can be repeated.
 type shrinker struct {
@@ -69,12 +69,12 @@ func (t *test) shrink(ctx context.Context, p plan, kind cause, progress func(run
 		result.Order, err = s.findOrder(ctx)
 	}
 	result.Runs = s.runs
-	for i := max(0, result.Left-mostSwitches); i < result.Left; i++ {
+	for i := max(0, result.Left-maxSwitches); i < result.Left; i++ {
 		one := t.shortened(s.switches[i])
 		one.Unconfirmed = i < result.Left-causes
 		result.Switches = append(result.Switches, one)
 	}
-	if result.Left <= mostSwitches && result.Left < result.Before {
+	if result.Left <= maxSwitches && result.Left < result.Before {
 		result.Command = t.repeat(p.seed, formatSwitches(s.switches))
 	}
 	return result, err

@@ -83,14 +83,14 @@ func (b *binary) goroutinesIn(stacks string) (all []Goroutines) {
 }
 
 func addGoroutine(all []Goroutines, g Goroutines) []Goroutines {
-	alike := slices.IndexFunc(all, func(other Goroutines) bool {
+	match := slices.IndexFunc(all, func(other Goroutines) bool {
 		return other.State == g.State && other.Started == g.Started && slices.Equal(other.Calls, g.Calls)
 	})
-	if alike < 0 {
+	if match < 0 {
 		return append(all, g)
 	}
-	all[alike].Count++
-	all[alike].Waited = min(all[alike].Waited, g.Waited)
+	all[match].Count++
+	all[match].Waited = min(all[match].Waited, g.Waited)
 	return all
 }
 
@@ -137,16 +137,16 @@ func (b *binary) firstOwn(stack string) string {
 	return ""
 }
 
-func (b *binary) isOwn(place string) bool {
-	return !strings.HasPrefix(place, b.root) && !strings.HasPrefix(place, "_testmain.go")
+func (b *binary) isOwn(location string) bool {
+	return !strings.HasPrefix(location, b.root) && !strings.HasPrefix(location, "_testmain.go")
 }
 
 // shorten returns a place as seen from the folder of the package, unless that is far away.
-func (b *binary) shorten(place string) string {
-	relative, err := filepath.Rel(b.folder, filepath.FromSlash(place))
+func (b *binary) shorten(location string) string {
+	relative, err := filepath.Rel(b.dir, filepath.FromSlash(location))
 	relative = filepath.ToSlash(relative)
 	if err != nil || strings.HasPrefix(relative, "../../../") {
-		return place
+		return location
 	}
 	return relative
 }

@@ -32,9 +32,9 @@ func TestLeaks(t *testing.T) {
 	o.Shrink = 0
 	o.Leaks = true
 	all := results(t, o, VerdictViolation)
-	for name, place := range map[string]string{"TestLeakInDeadlock": "stuck_test.go:17", "TestLeakLater": "stuck_test.go:61"} {
+	for name, location := range map[string]string{"TestLeakInDeadlock": "stuck_test.go:17", "TestLeakLater": "stuck_test.go:61"} {
 		require.Equal(t, 2, all[name].Failed, name)
-		assert.Contains(t, all[name].Causes[0].Cause, place+": leak")
+		assert.Contains(t, all[name].Causes[0].Cause, location+": leak")
 	}
 	assert.Equal(t, VerdictOK, all["TestLeakNoneWhileWorking"].Verdict)
 	assert.Equal(t, VerdictOK, all["TestLeakNoneWithTimers"].Verdict)

@@ -21,9 +21,9 @@ func folderWith(t *testing.T, files map[string]string) string {
 	for name, text := range files {
 		tree[name] = &fstest.MapFile{Data: []byte(text), Mode: 0o755}
 	}
-	folder := t.TempDir()
-	require.NoError(t, os.CopyFS(folder, tree))
-	return folder
+	dir := t.TempDir()
+	require.NoError(t, os.CopyFS(dir, tree))
+	return dir
 }
 
 func TestChoiceOfGo(t *testing.T) {
@@ -104,8 +104,8 @@ func TestTypo(*testing.T) {
 	atomic.LoadInt32()
 }`
 	o := options(t)
-	folder := folderWith(t, map[string]string{"go.mod": "module course\n", "raft/raft_test.go": source})
-	o.Packages = []string{filepath.Join(folder, "raft")}
+	dir := folderWith(t, map[string]string{"go.mod": "module course\n", "raft/raft_test.go": source})
+	o.Packages = []string{filepath.Join(dir, "raft")}
 	_, err := Test(t.Context(), o)
 	assert.ErrorContains(t, err, "raft_test.go:4:20: undefined: curentTerm")
 	assert.ErrorContains(t, err, "in call to atomic.LoadInt32")

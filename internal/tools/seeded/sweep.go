@@ -194,7 +194,7 @@ func (s *sweep) isOver() bool {
 func (s *sweep) givesUp(t *tally) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	return t.refusal != "" || t.count(VerdictUnknown) >= 2 && t.passed+t.count(VerdictViolation) == 0
+	return t.unsupportedReason != "" || t.count(VerdictUnknown) >= 2 && t.passed+t.count(VerdictViolation) == 0
 }
 
 // add counts a run. What the tally keeps doesn't depend on the order of the calls.

@@ -53,7 +53,7 @@ func results(t *testing.T, o Options, verdict string) map[string]*Result {
 func checkFlaky(t *testing.T, o Options) {
 	o.Seeds = 30
 	all := results(t, o, VerdictViolation)
-	bugs := map[string]struct{ cause, place string }{
+	bugs := map[string]struct{ cause, location string }{
 		"TestTwoLocks":        {"flaky_test.go:35: the count is 1, want 2", "(after flaky_test.go:27|before flaky_test.go:28)"},
 		"TestAtomicFunctions": {"an update is lost", "before flaky_test.go:41"},
 		"TestAtomicTypes":     {"an update is lost", "before flaky_test.go:50"},
@@ -75,11 +75,11 @@ func checkFlaky(t *testing.T, o Options) {
 		assert.Contains(t, r.Causes[0].Cause, want.cause, name)
 		shrunk := r.Causes[0].Shrunk
 		require.True(t, shrunk.Minimal, name)
-		if want.place == "" {
+		if want.location == "" {
 			assert.Empty(t, shrunk.Switches, name)
 		} else {
 			assert.LessOrEqual(t, shrunk.Left, 2, name) // one may decide which goroutine begins
-			assert.Regexp(t, want.place, fmt.Sprint(shrunk.Switches), name)
+			assert.Regexp(t, want.location, fmt.Sprint(shrunk.Switches), name)
 		}
 	}
 	assert.Contains(t, all["TestLockOrder"].Causes[0].Goroutines, Goroutines{
@@ -141,11 +141,11 @@ func TestNoVerdict(t *testing.T) {
 	o := options(t, "limits", "withc")
 	t.Setenv("CGO_ENABLED", "1")
 	o.Seed, o.Seeds, o.Skip = 2, 1, "Spins"
-	folder := t.TempDir()
+	dir := t.TempDir()
 	for _, name := range []string{"once", "printed"} {
-		require.NoError(t, os.WriteFile(filepath.Join(folder, name), nil, 0o644))
+		require.NoError(t, os.WriteFile(filepath.Join(dir, name), nil, 0o644))
 	}
-	o.Arguments = []string{"-folder", folder}
+	o.Arguments = []string{"-folder", dir}
 	all := results(t, o, VerdictUnknown)
 	assert.Contains(t, all["TestStartsProgram"].Causes[0].Cause, "the test starts the program ")
 	assert.Contains(t, all["TestHasBubble"].Causes[0].Cause, "run it with go test")
@@ -174,12 +174,12 @@ func TestCarelessMain(t *testing.T) {
 // TestSyntaxErrorHidesTest has its tag in GOFLAGS. Without the tag, the package would have no tests.
 func TestSyntaxErrorHidesTest(t *testing.T) {
 	o := options(t)
-	folder := t.TempDir()
+	dir := t.TempDir()
 	const source = "//go:build extra\n\npackage raft\nimport \"testing\"\nfunc open() {\nfunc TestHidden(*testing.T) {}\n"
-	require.NoError(t, os.WriteFile(filepath.Join(folder, "go.mod"), []byte("module raft\n"), 0o644))
-	require.NoError(t, os.WriteFile(filepath.Join(folder, "raft_test.go"), []byte(source), 0o644))
+	require.NoError(t, os.WriteFile(filepath.Join(dir, "go.mod"), []byte("module raft\n"), 0o644))
+	require.NoError(t, os.WriteFile(filepath.Join(dir, "raft_test.go"), []byte(source), 0o644))
 	t.Setenv("GOFLAGS", os.Getenv("GOFLAGS")+" -tags=extra")
-	o.Packages = []string{folder}
+	o.Packages = []string{dir}
 	_, err := Test(t.Context(), o)
 	assert.ErrorContains(t, err, "raft_test.go:6")
 }
@@ -187,9 +187,9 @@ func TestSyntaxErrorHidesTest(t *testing.T) {
 // TestEdits follows a student who repeats a failure, adds prints, and fixes the bug.
 func TestEdits(t *testing.T) {
 	o := options(t)
-	folder := t.TempDir()
-	require.NoError(t, os.CopyFS(folder, os.DirFS("testdata")))
-	file := filepath.Join(folder, "flaky", "flaky_test.go")
+	dir := t.TempDir()
+	require.NoError(t, os.CopyFS(dir, os.DirFS("testdata")))
+	file := filepath.Join(dir, "flaky", "flaky_test.go")
 	source, err := os.ReadFile(file)
 	require.NoError(t, err)
 	const between = "mu.Unlock() // another goroutine may run here\n\t\tmu.Lock()"

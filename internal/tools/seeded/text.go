@@ -21,10 +21,10 @@ const (
 // Print writes the report for people: a line for each test, and then its failures. Paint adds colours to a verdict.
 func (r *Report) Print(w io.Writer, paint func(verdict string) string) error {
 	p := &printer{allOutput: r.allOutput, paint: paint}
-	severalPackages := slices.ContainsFunc(r.Tests, func(t *Result) bool { return t.Package != r.Tests[0].Package })
+	multiplePackages := slices.ContainsFunc(r.Tests, func(t *Result) bool { return t.Package != r.Tests[0].Package })
 	for _, t := range r.Tests {
 		name := t.Test
-		if severalPackages {
+		if multiplePackages {
 			name = t.Package + " " + name
 		}
 		p.test(name, t)
@@ -87,21 +87,21 @@ func (p *printer) test(name string, t *Result) {
 }
 
 // summary counts the seeds of a test.
-func (t *Result) summary() string {
-	all := count(t.Seeds, "seed", "seeds")
+func (r *Result) summary() string {
+	all := count(r.Seeds, "seed", "seeds")
 	switch {
-	case t.Seeds == 0:
+	case r.Seeds == 0:
 		return "not run"
-	case t.Failed > 0 && t.Unknown > 0:
-		return fmt.Sprintf("%d of %s failed, and %d had no verdict", t.Failed, all, t.Unknown)
-	case t.Failed > 0:
-		return fmt.Sprintf("%d of %s failed", t.Failed, all)
-	case t.Unknown > 0:
-		return fmt.Sprintf("%d of %s had no verdict", t.Unknown, all)
-	case t.Skipped == t.Seeds:
+	case r.Failed > 0 && r.Unknown > 0:
+		return fmt.Sprintf("%d of %s failed, and %d had no verdict", r.Failed, all, r.Unknown)
+	case r.Failed > 0:
+		return fmt.Sprintf("%d of %s failed", r.Failed, all)
+	case r.Unknown > 0:
+		return fmt.Sprintf("%d of %s had no verdict", r.Unknown, all)
+	case r.Skipped == r.Seeds:
 		return all + " skipped"
-	case t.Skipped > 0:
-		return fmt.Sprintf("%d of %s passed, and %d skipped the test", t.Seeds-t.Skipped, all, t.Skipped)
+	case r.Skipped > 0:
+		return fmt.Sprintf("%d of %s passed, and %d skipped the test", r.Seeds-r.Skipped, all, r.Skipped)
 	}
 	return all + " passed"
 }
