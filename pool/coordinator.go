@@ -19,15 +19,15 @@ import (
 
 // coordinator hands out the seeds of a job and collects the results.
 type coordinator struct {
-	job       job
-	protocols []lab.Protocol
-	results   string
-	workers   int
-	listen    string
-	page      string
-	nats      string
-	patience  time.Duration // with a silent worker
-	out       io.Writer
+	job           job
+	protocols     []lab.Protocol
+	results       string
+	workers       int
+	listen        string
+	page          string
+	nats          string
+	leaseDuration time.Duration // with a silent worker
+	out           io.Writer
 
 	lock   sync.Mutex // of what follows
 	file   *resultsFile
@@ -35,8 +35,8 @@ type coordinator struct {
 	points []point
 }
 
-// mostWorkers limits --workers. One is enough, because it uses all cores.
-const mostWorkers = 256
+// maxWorkers limits --workers. One is enough, because it uses all cores.
+const maxWorkers = 256
 
 func (c *coordinator) run(interrupted context.Context) error {
 	if err := c.open(); err != nil {
@@ -75,7 +75,7 @@ func (c *coordinator) run(interrupted context.Context) error {
 	for !c.file.complete() {
 		select {
 		case m := <-requests:
-			if err := c.answer(m); err != nil {
+			if err := c.handle(m); err != nil {
 				return err
 			}
 		case <-ctx.Done():
@@ -93,8 +93,8 @@ func (c *coordinator) run(interrupted context.Context) error {
 
 // open checks the job and opens the file of results.
 func (c *coordinator) open() (err error) {
-	if c.workers < 0 || c.workers > mostWorkers {
-		return fmt.Errorf("--workers: %d is not between 0 and %d", c.workers, mostWorkers)
+	if c.workers < 0 || c.workers > maxWorkers {
+		return fmt.Errorf("--workers: %d is not between 0 and %d", c.workers, maxWorkers)
 	}
 	if err := (lab.Batch{Count: c.job.Seeds}).Validate(); err != nil {
 		return fmt.Errorf("--%w", err)
@@ -110,7 +110,7 @@ func (c *coordinator) open() (err error) {
 	if c.file, err = openResults(c.results, c.job, s, p); err != nil {
 		return fmt.Errorf("--results: %w", err)
 	}
-	c.leases = leases{duration: c.patience, ranges: c.job.ranges(), done: c.file.hasRange, open: make(map[int]*lease)}
+	c.leases = leases{duration: c.leaseDuration, ranges: c.job.ranges(), done: c.file.hasRange, open: make(map[int]*lease)}
 	return nil
 }
 
@@ -119,7 +119,7 @@ func (c *coordinator) merged() *lab.Merged { return c.file.merger.Sweeps()[0] }
 
 // subscribe offers the job, and returns the requests of its workers.
 func (c *coordinator) subscribe(nc *nats.Conn) (<-chan *nats.Msg, error) {
-	if other, err := askForJob(nc); err == nil {
+	if other, err := requestJob(nc); err == nil {
 		return nil, fmt.Errorf("another sweep is in progress: %s on %s, %d seeds; wait until it ends, or stop it", other.Scenario, other.Protocol, other.Seeds)
 	}
 	requests := make(chan *nats.Msg, 1<<14) // if it overflows, workers repeat their requests
@@ -129,21 +129,21 @@ func (c *coordinator) subscribe(nc *nats.Conn) (<-chan *nats.Msg, error) {
 	if _, err := nc.Subscribe(jobSubject, func(m *nats.Msg) { _ = m.Respond(c.job.encode()) }); err != nil {
 		return nil, err
 	}
-	if _, err := askForJob(nc); err != nil {
+	if _, err := requestJob(nc); err != nil {
 		return nil, fmt.Errorf("%w; allow this user to publish and subscribe to quorumlab.> and _INBOX.>", err)
 	}
 	return requests, nil
 }
 
-// answer handles a message of a worker.
-func (c *coordinator) answer(m *nats.Msg) (err error) {
+// handle handles a message of a worker.
+func (c *coordinator) handle(m *nats.Msg) (err error) {
 	c.lock.Lock()
 	defer c.lock.Unlock()
 	var reply []byte
 	switch now := time.Now(); strings.TrimPrefix(m.Subject, c.job.prefix()) {
 	case takeSubject:
 		if r, ok := c.leases.take(now); ok {
-			reply, err = json.Marshal(grant{r, c.patience})
+			reply, err = json.Marshal(grant{r, c.leaseDuration})
 		}
 	case renewSubject:
 		var r int

@@ -58,7 +58,7 @@ func newRoot(protocols []lab.Protocol) *cobra.Command {
 }
 
 func newRun(protocols []lab.Protocol) *cobra.Command {
-	c := coordinator{protocols: protocols, patience: 10 * time.Second}
+	c := coordinator{protocols: protocols, leaseDuration: 10 * time.Second}
 	command := &cobra.Command{
 		Use:   "run SCENARIO",
 		Short: "Hand out the seeds of a scenario, and collect the results",

@@ -50,8 +50,8 @@ func connect(url string, stop context.CancelCauseFunc) (*nats.Conn, error) {
 	}))
 }
 
-// askForJob returns the job of the sweep in progress, or nats.ErrNoResponders.
-func askForJob(nc *nats.Conn) (j job, err error) {
+// requestJob returns the job of the sweep in progress, or nats.ErrNoResponders.
+func requestJob(nc *nats.Conn) (j job, err error) {
 	m, err := nc.Request(jobSubject, nil, requestLimit)
 	if err != nil {
 		return j, err

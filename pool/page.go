@@ -65,12 +65,12 @@ func (c *coordinator) pages() http.Handler {
 		_, _ = w.Write(text)
 	})
 	pages.Handle("/play/", http.StripPrefix("/play", site.Handler()))
-	return refuseOtherSites(c.page, pages)
+	return rejectOtherSites(c.page, pages)
 }
 
-// refuseOtherSites refuses requests that other sites make through the user's browser. Such a site can
+// rejectOtherSites refuses requests that other sites make through the user's browser. Such a site can
 // give its own name our address, so the only names are localhost and that of --page.
-func refuseOtherSites(address string, next http.Handler) http.Handler {
+func rejectOtherSites(address string, next http.Handler) http.Handler {
 	given, _, _ := net.SplitHostPort(address)
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		name, origin := (&url.URL{Host: r.Host}).Hostname(), r.Header.Get("Origin")
@@ -86,9 +86,9 @@ func refuseOtherSites(address string, next http.Handler) http.Handler {
 	})
 }
 
-// mostPoints limits the points. At this number, every second one is dropped and the time between
+// maxPoints limits the points. At this number, every second one is dropped and the time between
 // new ones doubles.
-const mostPoints = 1000
+const maxPoints = 1000
 
 func (c *coordinator) record(ctx context.Context) {
 	started, pause := time.Now(), time.Second
@@ -96,11 +96,11 @@ func (c *coordinator) record(ctx context.Context) {
 		c.lock.Lock()
 		m := c.merged()
 		c.points = append(c.points, point{time.Since(started).Seconds(), m.Seeds, len(m.Marks)})
-		if len(c.points) == mostPoints {
-			for i := range mostPoints / 2 {
+		if len(c.points) == maxPoints {
+			for i := range maxPoints / 2 {
 				c.points[i] = c.points[2*i]
 			}
-			c.points, pause = c.points[:mostPoints/2], 2*pause
+			c.points, pause = c.points[:maxPoints/2], 2*pause
 		}
 		c.lock.Unlock()
 		select {

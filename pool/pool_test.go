@@ -59,7 +59,7 @@ func faulty(name string, oneIn int, fail func()) lab.Protocol {
 func newCoordinator(t *testing.T, j job) *coordinator {
 	return &coordinator{
 		job: j, protocols: faultyProtocols, results: filepath.Join(t.TempDir(), "sweep.jsonl"),
-		listen: "127.0.0.1:0", page: "127.0.0.1:0", patience: time.Second, out: io.Discard,
+		listen: "127.0.0.1:0", page: "127.0.0.1:0", leaseDuration: time.Second, out: io.Discard,
 	}
 }
 

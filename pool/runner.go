@@ -58,8 +58,8 @@ func (r runner) runRange(ctx context.Context, number int) ([]byte, error) {
 // processEnded begins the result of a seed that has ended its process.
 const processEnded = "the process ended"
 
-// lastWords finds the line in which Go or this command says why a process ends.
-var lastWords = regexp.MustCompile(`(?m)^(?:panic|fatal error|quorumlab-pool): (.{1,500})`)
+// fatalMessage finds the line in which Go or this command says why a process ends.
+var fatalMessage = regexp.MustCompile(`(?m)^(?:panic|fatal error|quorumlab-pool): (.{1,500})`)
 
 // runAlone returns lines with the result of one seed. It tries twice, because a signal from outside may
 // have ended the process.
@@ -71,7 +71,7 @@ func (r runner) runAlone(ctx context.Context, seed uint64) ([]byte, error) {
 		if err != nil || done.Has(seed) {
 			return lines, err
 		}
-		if m := lastWords.FindSubmatch(stderr.Bytes()); m != nil {
+		if m := fatalMessage.FindSubmatch(stderr.Bytes()); m != nil {
 			status = string(m[1])
 		}
 		if lines == nil {
@@ -97,9 +97,9 @@ func (r runner) runChild(ctx context.Context, first uint64, count int, stderr io
 		return nil, nil, "", err
 	}
 	defer os.RemoveAll(dir)
-	path, part := filepath.Join(dir, "results.jsonl"), r.job
-	part.First, part.Seeds = first, count
-	child := exec.CommandContext(ctx, r.executable, childCommand, string(part.encode()), path)
+	path, sub := filepath.Join(dir, "results.jsonl"), r.job
+	sub.First, sub.Seeds = first, count
+	child := exec.CommandContext(ctx, r.executable, childCommand, string(sub.encode()), path)
 	child.Args[0] = os.Args[0]
 	child.Stderr = stderr
 	child.WaitDelay = time.Second

@@ -34,7 +34,7 @@ func work(parent context.Context, url string, protocols []lab.Protocol) error {
 	}
 	defer nc.Close()
 	w := worker{nc: nc}
-	if w.job, err = askForJob(nc); errors.Is(err, nats.ErrNoResponders) {
+	if w.job, err = requestJob(nc); errors.Is(err, nats.ErrNoResponders) {
 		return errors.New("no sweep is in progress there")
 	} else if err != nil {
 		return err
@@ -75,16 +75,16 @@ const pollInterval = 250 * time.Millisecond
 
 // next takes a range and runs it.
 func (w *worker) next(ctx context.Context) error {
-	answer, err := w.request(ctx, takeSubject, nil)
+	reply, err := w.request(ctx, takeSubject, nil)
 	if err != nil {
 		return err
 	}
-	if len(answer) == 0 {
+	if len(reply) == 0 {
 		sleep(ctx, pollInterval)
 		return nil
 	}
 	var g grant
-	if err := json.Unmarshal(answer, &g); err != nil {
+	if err := json.Unmarshal(reply, &g); err != nil {
 		return err
 	}
 	ctx, stop := context.WithCancel(ctx)
