@@ -8,44 +8,47 @@ import (
 	"quorumlab/sim"
 )
 
-// The simulator has no faults for what a broker does while it runs, such as refusing a publish. So those are
-// actions (sim.Action) in a run's schedule, which the broker looks up. They can be shrunk and replayed like
-// other faults, and a replay file without them has none.
+// The simulator has no fault types for misbehaviour of a running broker, such as rejecting a
+// publish. We therefore encode these faults as sim.Action entries in the run's schedule, which the
+// broker consults. They can be shrunk and replayed like any other fault, and a replay file that
+// contains no actions runs without them.
 
-// verb says what the broker does in an action.
+// verb identifies the kind of a broker action.
 type verb string
 
 const (
 	rejectPublishes verb = "refuse+publishes"
 	blockPublishers verb = "block+publishers"
 	delayConfirms   verb = "delay+confirms"
-	closeChannels   verb = "close+channels" // it has no length
+	closeChannels   verb = "close+channels" // instantaneous, so it has no duration
 )
 
-// pastTenses are for reports.
+// pastTenses contains the description of each verb for failure reports.
 var pastTenses = map[verb]string{
 	rejectPublishes: "refused publishes",
 	blockPublishers: "blocked publishers",
 	delayConfirms:   "delayed confirms",
 }
 
-// lengthMark stands between the verb and the length, as in block+publishers+for+2s.
+// lengthMark separates an action's verb from its duration, as in "block+publishers+for+2s".
 const lengthMark = "+for+"
 
-// maxActionLength is within the time that a run has for its checks.
+// maxActionLength limits the duration of an action, so that it ends within the time allowed for a
+// run's checks.
 const maxActionLength = time.Minute
 
-// action is a fault of all servers of the broker.
+// action is a fault that affects all of the broker's servers.
 type action struct {
 	verb       verb
 	start      time.Duration
 	length     time.Duration
-	tookEffect bool // it has affected a program; run.mu protects it
+	tookEffect bool // the action has affected a program; guarded by run.mu
 }
 
 func (a *action) end() time.Duration { return a.start + a.length }
 
-// parseAction reads the field Do of a sim.Action. It returns nil if that is not for the broker.
+// parseAction parses the Do field of a sim.Action. It returns nil if the field does not describe a
+// broker action.
 func parseAction(do string) *action {
 	if verb(do) == closeChannels {
 		return &action{verb: closeChannels}
@@ -60,7 +63,7 @@ func parseAction(do string) *action {
 
 func isAction(do string) bool { return parseAction(do) != nil }
 
-// actionsOf returns the broker's actions in a schedule.
+// actionsOf returns the broker actions in a fault schedule.
 func actionsOf(faults sim.Schedule) (actions []*action) {
 	for _, f := range faults {
 		if a := parseAction(sim.TraitsOf(f).Does); a != nil {
@@ -71,7 +74,7 @@ func actionsOf(faults sim.Schedule) (actions []*action) {
 	return actions
 }
 
-// actionsEnd returns when the last action ends, or zero.
+// actionsEnd returns the time at which the last action ends, or zero if there are no actions.
 func (r *run) actionsEnd() (end time.Duration) {
 	for _, a := range r.actions {
 		end = max(end, a.end())
@@ -79,7 +82,7 @@ func (r *run) actionsEnd() (end time.Duration) {
 	return end
 }
 
-// ongoing returns an action with a verb that has begun and not ended, or nil.
+// ongoing returns a currently active action with the given verb, or nil if there is none.
 func (r *run) ongoing(v verb) *action {
 	for _, a := range r.actions {
 		if a.verb == v && a.start <= now() && now() < a.end() {
@@ -89,7 +92,8 @@ func (r *run) ongoing(v verb) *action {
 	return nil
 }
 
-// trigger is ongoing for a caller that will act on the result. The action then appears in the report.
+// trigger is like ongoing, but also records that the action took effect, so that it appears in the
+// failure report.
 func (r *run) trigger(v verb) *action {
 	a := r.ongoing(v)
 	if a == nil {
@@ -104,11 +108,12 @@ func (r *run) trigger(v verb) *action {
 	return a
 }
 
-// addBrokerActions adds the actions of the run's kinds. Some happen among the other faults. All happen once
-// more at the end, where no restart or new connection can hide what they have done to a program.
+// addBrokerActions adds an action for each enabled kind of broker fault. Some actions are mixed in
+// with the other faults. All of them are repeated at the end of the run, where no restart or
+// reconnection can hide their effect on a program.
 func (g *generator) addBrokerActions() {
-	// The order matters. A publisher that takes a late confirm for that of its next message loses nothing until
-	// the broker refuses one.
+	// The order matters: a publisher that mistakes a late confirm for the confirm of its next
+	// message loses nothing until the broker rejects a message.
 	var adders []func()
 	if g.kinds.has(BlockedPublishers) {
 		adders = append(adders, func() { g.addAction(blockPublishers, g.randomWait()) })
@@ -140,20 +145,22 @@ func (g *generator) addBrokerActions() {
 	g.end = g.now
 }
 
-// randomWait draws a time that is longer than one of the usual timeouts of publishers.
+// randomWait returns a random duration that slightly exceeds a common publisher timeout.
 func (g *generator) randomWait() time.Duration {
 	timeout := pick(g, time.Second, time.Second, 2*time.Second, 5*time.Second, 5*time.Second, 10*time.Second)
 	return timeout + 500*ms + g.upTo(time.Second)
 }
 
-// addAction adds an action with requests, and moves now to its end.
+// addAction adds an action, together with requests that it can affect, and advances g.now to the
+// end of the action.
 func (g *generator) addAction(v verb, length time.Duration) {
 	g.addRequests(ms, 100*ms)
 	g.add(sim.Action{Instant: sim.At(g.now), Target: sim.Machines(g.brokers...), Do: string(v) + lengthMark + length.String()})
 	g.now += length
 }
 
-// addChannelCloses closes the channels of the consumers, which may be working on a message.
+// addChannelCloses adds an action that closes the consumers' channels while they may be processing
+// a message.
 func (g *generator) addChannelCloses() {
 	g.addRequests(-g.upTo(30*ms), 100*ms)
 	g.add(sim.Action{Instant: sim.At(g.now), Target: sim.Machines(g.brokers...), Do: string(closeChannels)})

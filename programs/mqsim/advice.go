@@ -7,7 +7,8 @@ import (
 	"quorumlab/internal/server/mqstory"
 )
 
-// adviceSection returns the last section of a violation, or nothing if there is no advice.
+// adviceSection formats advice as the last section of a failure report. It returns "" if there is
+// no advice.
 func adviceSection(advice string) string {
 	if advice == "" {
 		return ""
@@ -17,7 +18,8 @@ func adviceSection(advice string) string {
 
 const adviceForPanics = "If the program is meant to panic and start again, set RestartAfterPanic in mqsim.System."
 
-// adviceForChecks says what to do about a built-in check. The others say it in their own text.
+// adviceForChecks contains the suggested fix for each built-in check. Checks that are not listed
+// include their advice in the violation message.
 var adviceForChecks = map[string]string{
 	requestsSucceed: "After an error, let the program connect to the broker again, and give each call a timeout.",
 	publishersReturn: "After an error, let the publisher connect again.\n" +
@@ -35,7 +37,7 @@ var adviceForLosses = map[lossKind]string{
 	skippedByGroup:   "Let a group without an offset begin at the oldest record, and commit only handled records.",
 }
 
-// advise says what to do about a finding, or returns "".
+// advise returns a suggested fix for a finding, or "" if there is none.
 func (w *wire) advise(f *finding, lifecycles []mqstory.Line) string {
 	if !f.fromUser {
 		return cmp.Or(f.advice, adviceForChecks[f.Invariant])
@@ -52,8 +54,9 @@ func (w *wire) advise(f *finding, lifecycles []mqstory.Line) string {
 	return w.adviseOn(named[0])
 }
 
-// adviseOn says what to do about a message that an error of Check names. It can't know what the error means, so it
-// goes by what has happened to the message. It returns "" if that is nothing special.
+// adviseOn returns a suggested fix for a message that an error from System.Check refers to. We
+// cannot know what the error means, so the advice is based on what happened to the message. It
+// returns "" if nothing unusual happened.
 func (w *wire) adviseOn(lifecycle mqstory.Line) string {
 	m := w.messages[lifecycle.Body]
 	switch {

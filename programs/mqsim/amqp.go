@@ -14,16 +14,19 @@ import (
 	"quorumlab/mq/front"
 )
 
-// Our broker replicates all queues and messages, so it forgives mistakes that RabbitMQ doesn't. This file
-// adds RabbitMQ's behaviour, so that a program which passes the test also works there:
+// Our broker replicates all queues and messages, so it tolerates mistakes that RabbitMQ does not.
+// This file emulates the following RabbitMQ behaviour, so that a program that passes the test also
+// works with RabbitMQ:
 //
-//   - When the node of a classic queue fails, RabbitMQ cancels its consumers with basic.cancel. Their
-//     connections stay open, and they have to subscribe again (rabbitmq.com/docs/consumer-cancel).
-//   - A restart loses the messages that aren't persistent, or whose queue isn't durable.
+//   - When the node that hosts a classic queue fails, RabbitMQ cancels the queue's consumers with
+//     basic.cancel. Their connections stay open, and they must subscribe again
+//     (rabbitmq.com/docs/consumer-cancel).
+//   - A restart loses messages that are not persistent, or whose queue is not durable.
 //   - The acknowledgement timeout closes a consumer's channel (rabbitmq.com/docs/consumers).
-//   - A slow disk delays confirms, while the connection works.
+//   - A slow disk delays publisher confirms, although the connection remains healthy.
 
-// cancelConsumers ends all subscriptions of AMQP if exactly one server has crashed since the last inspection.
+// cancelConsumers cancels all AMQP subscriptions if exactly one server has crashed since the last
+// inspection.
 func (r *run) cancelConsumers(listing mq.Listing, server *broker.Server) {
 	before := r.brokerCrashes
 	r.brokerCrashes = r.wire.brokerCrashes()
@@ -42,14 +45,16 @@ func (r *run) cancelConsumers(listing mq.Listing, server *broker.Server) {
 	}
 }
 
-// cancelledRecently reports whether a server may have yet to notice the end of a subscription.
+// cancelledRecently reports whether a subscription was cancelled so recently that a server may not
+// have noticed yet.
 func (r *run) cancelledRecently() bool {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	return r.cancelledAt > 0 && now() < r.cancelledAt+10*time.Second
 }
 
-// scheduleChannelCloses makes a server perform the actions that close channels, as long as it runs.
+// scheduleChannelCloses sets a timer for each future action that closes channels. The timers fire
+// only if the server is still running.
 func (r *run) scheduleChannelCloses(server roster.Lister) {
 	for _, a := range r.actions {
 		if a.verb == closeChannels && a.start >= now() {
@@ -60,28 +65,28 @@ func (r *run) scheduleChannelCloses(server roster.Lister) {
 
 func (r *run) closeChannels(server roster.Lister) {
 	for _, consumer := range roster.Consumers(server) {
-		if consumer.Acknowledges { // the timeout doesn't apply to the others
+		if consumer.Acknowledges { // the acknowledgement timeout does not apply to auto-ack consumers
 			r.wire.noteBrokerFault("the broker closed the channel of a consumer of " + mqstory.Quote(consumer.Queue))
 			consumer.TimeOut()
 		}
 	}
 }
 
-// amqpQueue stands between the AMQP front end of a server and the replicated queue.
+// amqpQueue injects faults between a server's AMQP front end and the replicated queue.
 type amqpQueue struct {
 	faultyQueue
 
 	mu        sync.Mutex
-	watches   map[int]func() // by their numbers
+	watches   map[int]func() // ready callbacks, keyed by watch number
 	lastWatch int
-	confirms  []func() // that are late, the oldest first
+	confirms  []func() // delayed publisher confirms, oldest first
 }
 
 func newAMQPQueue(r *run) *amqpQueue {
 	return &amqpQueue{faultyQueue: faultyQueue{run: r}, watches: make(map[int]func())}
 }
 
-// Watch implements amqp.Queue. It remembers the watch for wakeConsumers.
+// Watch implements amqp.Queue. It also saves the callback for use by wakeConsumers.
 func (q *amqpQueue) Watch(queue string, ready func()) (stop func()) {
 	stopServerWatch := q.Server.Watch(queue, ready)
 	q.mu.Lock()
@@ -97,8 +102,9 @@ func (q *amqpQueue) Watch(queue string, ready func()) (stop func()) {
 	}
 }
 
-// wakeConsumers makes the front end ask for the messages of all its consumers. Only then does it notice that a
-// subscription has ended, so the consumer of an idle queue would never be told otherwise.
+// wakeConsumers makes the front end poll for messages on behalf of all its consumers. The front end
+// notices a cancelled subscription only when it polls, so the consumer of an idle queue would
+// otherwise never be notified.
 func (q *amqpQueue) wakeConsumers() {
 	q.mu.Lock()
 	watches := maps.Clone(q.watches)
@@ -131,8 +137,9 @@ func (q *amqpQueue) publish(c mq.Publish, done func([]byte, error)) {
 	q.Server.Do(c, done)
 }
 
-// confirm passes on the answer to a publish, now or in releaseConfirms. Answers keep their order, because one
-// basic.ack may confirm all earlier messages.
+// confirm delivers the response to a publish, or queues it for releaseConfirms if confirms are
+// being delayed. Responses stay in order, because a single basic.ack may confirm all earlier
+// messages.
 func (q *amqpQueue) confirm(done func([]byte, error), response []byte, err error) {
 	isLate := q.run.trigger(delayConfirms) != nil
 	q.mu.Lock()
@@ -147,7 +154,7 @@ func (q *amqpQueue) confirm(done func([]byte, error), response []byte, err error
 	}
 }
 
-// releaseConfirms passes on the late answers if their time has come.
+// releaseConfirms delivers the delayed publisher confirms once the delay has ended.
 func (q *amqpQueue) releaseConfirms() {
 	q.mu.Lock()
 	waiting := len(q.confirms)
@@ -166,26 +173,27 @@ func (q *amqpQueue) releaseConfirms() {
 	})
 }
 
-// receive asks for messages. Shortly before a restart, it removes those that RabbitMQ would lose, instead
-// of delivering them. For the consumer, it looks as if they were still in the queue at the crash.
-// empty is the command's answer without deliveries.
+// receive fetches messages for a consumer. Shortly before a broker restart, it discards the
+// messages that RabbitMQ would lose instead of delivering them, so the consumer sees the same
+// result as if they had still been queued at the crash. The empty argument is the encoding of a
+// response with no deliveries.
 func (q *amqpQueue) receive(c front.Question[mq.Received], receive mq.Receive, empty []byte, done func([]byte, error)) {
 	if !q.run.brokerRestartsSoon() {
 		q.Server.Do(c, done)
 		return
 	}
 	q.Server.Do(c, func(response []byte, err error) {
-		received, _ := c.Result(response) // an error has no deliveries
+		received, _ := c.Result(response) // an error response has no deliveries
 		lost := q.loseTransient(receive, received)
 		if lost > 0 {
-			response = empty // the crash returns the other messages to the queue
+			response = empty // the crash will requeue the remaining messages
 		}
 		done(response, err)
 	})
 }
 
-// brokerRestartsSoon reports whether all servers are about to crash. The last 200 ms don't count, because
-// the broker needs time to remove a message.
+// brokerRestartsSoon reports whether all of the broker's servers will crash within the next two
+// seconds. It excludes the last 200 ms, because the broker needs time to remove a message.
 func (r *run) brokerRestartsSoon() bool {
 	for _, restart := range r.brokerRestarts {
 		if now() > restart-2*time.Second && now() < restart-200*ms {
@@ -195,7 +203,8 @@ func (r *run) brokerRestartsSoon() bool {
 	return false
 }
 
-// loseTransient removes those messages of an answer that would not survive a restart, and counts them.
+// loseTransient discards the received messages that would not survive a RabbitMQ restart, and
+// returns their number.
 func (q *amqpQueue) loseTransient(receive mq.Receive, received mq.Received) (lost int) {
 	stored, known := q.run.queueOptions.Load(receive.Queue)
 	if !known {

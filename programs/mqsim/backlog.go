@@ -13,36 +13,38 @@ import (
 	"quorumlab/mq/broker"
 )
 
-// backlog is what some consumers have to work off: an AMQP queue, the session of an MQTT client, or a topic as
-// a Kafka group sees it. With this one view, the checks are the same for all three protocols.
+// backlog is a sequence of messages that consumers must process: an AMQP queue, an MQTT client's
+// session, or a Kafka topic as seen by one consumer group. This common view lets the same checks
+// work for all three protocols.
 type backlog struct {
-	name      string // as a report calls it
-	waiting   int    // messages that are not acknowledged or committed
+	name      string // description used in reports
+	waiting   int    // number of messages not yet acknowledged or committed
 	consumers int
-	oldest    []string // the bodies of the first waiting messages
+	oldest    []string // bodies of the oldest waiting messages
 
-	consumersBefore int           // just before the faults
-	readSince       time.Duration // when it first had a consumer or a delivery, or zero
-	examined        []int64       // for Kafka: up to where noteSkippedRecords has read each partition
+	consumersBefore int           // number of consumers just before the faults began
+	readSince       time.Duration // time of the first consumer or delivery, or zero
+	examined        []int64       // Kafka only: offset up to which noteSkippedRecords has read each partition
 
-	// If programs keep publishing, a backlog may never be empty. It is enough that it flows: all messages that
-	// it had at some time get finished. The goal is the number of messages that had arrived at that time.
+	// If programs keep publishing, a backlog may never become empty, so we only require it to make
+	// progress: all messages that were present at some point must eventually be processed. The goal
+	// is the number of messages that had arrived by that point.
 	goal     int
-	flowedAt time.Duration // when it last reached its goal, and got a higher one
+	flowedAt time.Duration // time at which the goal was last reached and raised
 }
 
-// sample is the state of a backlog at one moment.
+// sample is a snapshot of a backlog's state.
 type sample struct {
 	name         string
 	waiting      int
 	oldest       []string
-	finished     int // the messages before the oldest one that is waiting
+	finished     int // number of messages that precede the oldest waiting message
 	consumers    int
-	hasDelivered bool // a consumer that polls has no subscription, and shows only in this
+	hasDelivered bool // the only evidence of a polling consumer, which has no subscription
 }
 
-// inspect notes the state of all backlogs. It runs inside the leader, which waits meanwhile. So it may send
-// commands to the server only from other goroutines.
+// inspect samples the state of all backlogs. It runs inside the leader's event loop, which is
+// blocked in the meantime, so it must send any commands to the server from other goroutines.
 func (r *run) inspect(state *mq.Machine, server *broker.Server) {
 	listing := state.List()
 	view := topicview.Of(state)
@@ -63,7 +65,7 @@ func (r *run) inspect(state *mq.Machine, server *broker.Server) {
 }
 
 func (r *run) updateBacklogs(samples []sample) {
-	for _, b := range r.backlogs { // one without a sample has been deleted
+	for _, b := range r.backlogs { // a backlog that has no sample has been deleted
 		b.waiting = 0
 		b.oldest = nil
 		b.consumers = 0
@@ -74,7 +76,8 @@ func (r *run) updateBacklogs(samples []sample) {
 		}
 		r.backlogs[s.name].update(s, r.inspectedAt)
 	}
-	// Only consumers that stay for the whole last second of Startup have to return after the faults.
+	// A consumer is required to return after the faults only if it was present for the entire last
+	// second of Startup.
 	for _, b := range r.backlogs {
 		switch {
 		case r.inspectedAt < r.Startup-time.Second:
@@ -99,7 +102,7 @@ func (b *backlog) update(s sample, at time.Duration) {
 	}
 }
 
-// sampleQueues describes the queues of AMQP and the subscriptions of MQTT.
+// sampleQueues samples the AMQP queues and the MQTT subscriptions.
 func (r *run) sampleQueues(state *mq.Machine, listing mq.Listing) []sample {
 	var samples []sample
 	for _, q := range listing.Queues {
@@ -114,7 +117,7 @@ func (r *run) sampleQueues(state *mq.Machine, listing mq.Listing) []sample {
 		}
 		if client, ok := mqttOwner(q.Name); ok {
 			if !hasMQTTSubscription(listing, q.Name) {
-				continue // it belongs to a publisher, or to the server itself
+				continue // the queue belongs to a publisher or to the server itself
 			}
 			s.name = "the MQTT subscription of " + mqstory.Quote(client)
 		}
@@ -123,7 +126,7 @@ func (r *run) sampleQueues(state *mq.Machine, listing mq.Listing) []sample {
 	return samples
 }
 
-// oldestBodies returns as many bodies from the head of a queue as a report shows.
+// oldestBodies returns the bodies of up to maxWaitingListed messages from the head of a queue.
 func oldestBodies(state *mq.Machine, queue string) (bodies []string) {
 	state.Peek(queue, func(p mq.Peeked) bool {
 		bodies = append(bodies, string(p.Body))
@@ -132,10 +135,11 @@ func oldestBodies(state *mq.Machine, queue string) (bodies []string) {
 	return bodies
 }
 
-// finishedMessages counts the messages of a queue that came before the oldest waiting one. Later messages
-// don't count even if they are acknowledged, so they can't make up for one that is stuck.
+// finishedMessages returns the number of messages that entered a queue before its oldest waiting
+// message. Later messages are not counted even if they have been acknowledged, so that they cannot
+// mask a stuck message.
 func finishedMessages(state *mq.Machine, q mq.ListedQueue) int {
-	finished := int(q.Acknowledged + q.DeadLettered + q.Discarded + q.Purged) // if none is waiting
+	finished := int(q.Acknowledged + q.DeadLettered + q.Discarded + q.Purged) // used if the queue is empty
 	state.Peek(q.Name, func(oldest mq.Peeked) bool {
 		finished = int(oldest.Message)
 		return false
@@ -143,23 +147,25 @@ func finishedMessages(state *mq.Machine, q mq.ListedQueue) int {
 	return finished
 }
 
-// mqttPrefix begins the names of the queues in which package mq/mqtt keeps its state.
+// mqttPrefix is the name prefix of the queues in which package mq/mqtt stores its state.
 const mqttPrefix = "mqtt-"
 
-// mqttExchange gets all messages of MQTT.
+// mqttExchange is the exchange to which all MQTT messages are published.
 const mqttExchange = "mqtt"
 
-// mqttOwner reports whether a queue is one of package mq/mqtt, such as mqtt-session/billing. It returns the
-// name of the client or of the shared subscription.
+// mqttOwner reports whether a queue is an internal queue of package mq/mqtt, such as
+// "mqtt-session/billing". If so, it returns the name of the client or shared subscription that owns
+// the queue.
 func mqttOwner(queue string) (owner string, ok bool) {
-	if queue == "mqtt-ended" { // the only one without an owner
+	if queue == "mqtt-ended" { // the only internal queue that has no owner
 		return "", true
 	}
 	kind, owner, _ := strings.Cut(queue, "/")
 	return owner, strings.HasPrefix(kind, mqttPrefix) && owner != ""
 }
 
-// hasMQTTSubscription reports whether a queue gets MQTT messages. Each subscription is a binding to one exchange.
+// hasMQTTSubscription reports whether a queue receives MQTT messages. Every MQTT subscription is a
+// binding to mqttExchange.
 func hasMQTTSubscription(listing mq.Listing, queue string) bool {
 	for _, exchange := range listing.Exchanges {
 		if exchange.Name != mqttExchange {
@@ -174,8 +180,8 @@ func hasMQTTSubscription(listing mq.Listing, queue string) bool {
 	return false
 }
 
-// sampleTopic describes how far a Kafka group has read a topic. A partition without a committed offset doesn't
-// count, because the program may keep its offsets elsewhere.
+// sampleTopic samples a Kafka consumer group's progress through a topic. It ignores partitions
+// without a committed offset, because the program may store its offsets elsewhere.
 func sampleTopic(state *mq.Machine, view topicview.View, group string, reading topicview.Reading) sample {
 	s := sample{
 		name:      topicBacklogName(reading.Topic, group),
@@ -202,8 +208,9 @@ func topicBacklogName(topic, group string) string {
 	return fmt.Sprintf("the topic %s of the group %s", mqstory.Quote(topic), mqstory.Quote(group))
 }
 
-// visitRecords visits the records that a consumer would get between two offsets. Their difference is not the
-// number of records, because markers and aborted records have offsets too, and a consumer need not commit those.
+// visitRecords calls visit for each record that a consumer would receive between two offsets. There
+// may be fewer such records than offsets, because transaction markers and aborted records also
+// occupy offsets, and consumers need not commit past them.
 func visitRecords(state *mq.Machine, partition topics.Partition, from, end int64, visit func(records.Record)) {
 	for from < end {
 		fetched := topicview.Fetch(state, partition, from)
@@ -215,12 +222,13 @@ func visitRecords(state *mq.Machine, partition topics.Partition, from, end int64
 	}
 }
 
-// removeCrashedMembers removes the members of a Kafka group whose programs have crashed. Their session timeouts
-// would do the same, but only after all other faults of the run, which would then hit an idle consumer. A
-// static member stays, because its program takes its place again (KIP-345).
+// removeCrashedMembers removes the members of a Kafka group whose programs have crashed. Their
+// session timeouts would eventually do the same, but only after the run's remaining faults, which
+// would then be wasted on an idle consumer. Static members are kept, because the restarted program
+// reclaims its membership (KIP-345).
 func (r *run) removeCrashedMembers(g topicview.Group, server *broker.Server) {
 	for _, member := range g.Members {
-		address := strings.TrimPrefix(member.Host, "/") // Kafka writes addresses as Java does
+		address := strings.TrimPrefix(member.Host, "/") // Kafka formats addresses as Java does, with a leading slash
 		crashes := r.wire.crashesAt(address)
 		crashesAtJoin, known := r.crashesAtJoin[member.ID]
 		switch {

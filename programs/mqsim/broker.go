@@ -17,26 +17,26 @@ import (
 
 const (
 	brokerName    = "broker"
-	brokerServers = 3 // the fewest that can go on when one crashes
+	brokerServers = 3 // minimum cluster size that tolerates one crash
 )
 
 func isBroker(host string) bool { return host == "broker1" || host == "broker2" || host == "broker3" }
 
-// wholeBroker returns the target for all servers of the broker.
+// wholeBroker returns a fault target that selects all of the broker's servers.
 func wholeBroker(hosts []string) sim.Target {
 	first := serverID(slices.IndexFunc(hosts, isBroker))
 	return sim.Machines(first, first+1, first+2)
 }
 
-// inspectInterval is how often the leader describes its queues.
+// inspectInterval is the interval at which the broker's leader samples its queues.
 const inspectInterval = 250 * ms
 
-// heartbeatInterval is eight times that of a real server. A failing run waits long for a recovery, and
-// heartbeats would be most of its work.
+// heartbeatInterval is eight times as long as on a real server. A failing run waits a long time for
+// recovery, and would otherwise spend most of its CPU time on heartbeats.
 const heartbeatInterval = 400 * ms
 
-// serveBroker is the program of the broker's machines. It runs a real server, and reports its state to the
-// checks.
+// serveBroker is the program that runs on the broker's machines. It runs a real server, and
+// periodically reports the server's state to the checks.
 func (r *run) serveBroker(m *programs.Machine) error {
 	setupAddress := m.Servers()[0]
 	queue := newAMQPQueue(r)
@@ -85,8 +85,8 @@ func (r *run) serveBroker(m *programs.Machine) error {
 			queue.wakeConsumers()
 		}
 		queue.releaseConfirms()
-		if s.Queue().Leads() { // a follower may be behind
-			// If the server has stopped, the next round returns its error.
+		if s.Queue().Leads() { // a follower's state may be stale
+			// If the server has stopped, the next iteration returns its error.
 			_ = s.Queue().Inspect(func(state *mq.Machine, _ broker.Status) { r.inspect(state, s.Queue()) })
 		}
 	}
@@ -106,12 +106,13 @@ func (r *run) isSetUp() bool {
 	return r.setupDone || r.Setup == nil
 }
 
-// setupListener makes the programs' connections wait until Setup has returned, so that they find their queues.
-// They wait in Read, because waiting in Accept would also hold up the connections of Setup.
+// setupListener blocks the programs' connections until Setup has returned, so that the programs
+// find their queues already declared. It blocks in Read, because blocking in Accept would also hold
+// up Setup's connections.
 type setupListener struct {
 	net.Listener
 	run          *run
-	setupAddress string // of the machine on which Setup runs; its connections must not wait
+	setupAddress string // address of the machine that runs Setup, whose connections are never blocked
 }
 
 // Accept implements net.Listener.
@@ -127,13 +128,13 @@ func (l setupListener) Accept() (net.Conn, error) {
 	return earlyConn{TCPConn: conn.(*net.TCPConn), run: l.run}, nil
 }
 
-// earlyConn is a connection that a program has opened during Setup.
+// earlyConn is a connection that a program opened before Setup had returned.
 type earlyConn struct {
 	*net.TCPConn
 	run *run
 }
 
-// Read waits for the end of Setup, and then reads.
+// Read blocks until Setup has returned, and then reads from the connection.
 func (c earlyConn) Read(p []byte) (int, error) {
 	for !c.run.isSetUp() {
 		time.Sleep(10 * ms)

@@ -14,7 +14,7 @@ import (
 	"quorumlab/programs"
 )
 
-// The names of the checks, as reports show them. The package comment says what they require.
+// Check names, as they appear in reports. The package comment describes what each check requires.
 const (
 	programsRun       = "Programs Run"
 	setupSucceeds     = "Setup"
@@ -30,69 +30,72 @@ const (
 )
 
 const (
-	// requestsAfterFaults is how many requests must succeed after the faults. A single one could
-	// succeed before the program has noticed that its connection is broken.
+	// requestsAfterFaults is the number of requests that must succeed after the faults. One is not
+	// enough, because it could succeed before the program has noticed that its connection is
+	// broken.
 	requestsAfterFaults = 3
-	// quietTime lies between the first success of the built-in checks and the user's Check. A duplicate
-	// may still be on its way when the queues are first empty.
+	// quietTime is the delay between the built-in checks first passing and the first call to the
+	// user's Check. A duplicate may still be in flight when the queues first become empty.
 	quietTime = 2 * time.Second
-	// maxSettleFactor limits how many times Settle a run waits for a backlog that keeps shrinking.
+	// maxSettleFactor limits how long a run waits for a backlog that keeps shrinking, as a multiple
+	// of Settle.
 	maxSettleFactor = 10
-	// Shrinking waits for one part in shrinkDivisor of Settle.
+	// While a failing run is being shrunk, the checks wait for only Settle/shrinkDivisor.
 	shrinkDivisor = 6
 )
 
-// finding is a violation with the messages that it is about.
+// finding is a violation, together with the messages that it concerns.
 type finding struct {
 	node.Violation
-	fromUser bool // it comes from System.Check, so only its text can name messages
+	fromUser bool // reported by System.Check, so the messages can be identified only from its text
 	title    string
 	bodies   []string
-	advice   string // instead of the usual one for its check
+	advice   string // overrides the check's default advice
 }
 
 func violation(check, format string, values ...any) *finding {
 	return &finding{Violation: node.Violation{Invariant: check, Detail: fmt.Sprintf(format, values...)}}
 }
 
-// about makes the report follow some messages, below a title.
+// about makes the report show the lifecycles of the given messages under a title. It returns f.
 func (f *finding) about(title string, bodies ...string) *finding {
 	f.title = title
 	f.bodies = bodies
 	return f
 }
 
-// recovery is the time after the faults. Most checks are about liveness: they say that something happens
-// eventually. So they are repeated, and a failure counts only if it lasts until the deadline.
+// recovery holds the state of the checks after the faults have ended. Most of them are liveness
+// checks, so they are retried, and a failure is reported only if it persists until the deadline.
 type recovery struct {
 	*run
 	began           time.Duration
 	deadline        time.Duration
-	earlierRequests int           // those that began during the faults
-	lastWaiting     int           // the length of the backlog that failed the last round, or zero
-	passedAt        time.Duration // when the built-in checks first passed, or zero
+	earlierRequests int           // number of requests that started before recovery began
+	lastWaiting     int           // length of the backlog that failed the previous round, or zero
+	passedAt        time.Duration // time at which the built-in checks first passed, or zero
 	nextUserCheck   time.Duration
 }
 
-// check runs after the faults. It waits until all is well, and otherwise reports what is still wrong.
+// check runs after the faults have ended. It retries the checks until they pass, or returns the
+// violation that remains at the deadline.
 func (r *run) check(m *programs.Machine) error {
-	time.Sleep(max(r.Startup, r.actionsEnd()) - now()) // a shrunk run may be shorter
+	time.Sleep(max(r.Startup, r.actionsEnd()) - now()) // a shrunk run may end earlier than this
 	rec := r.beginRecovery()
 	for {
 		if v := r.wire.checkDeliveryTags(); v != nil {
-			return r.wire.explain(v) // no waiting can undo this
+			return r.wire.explain(v) // this is a safety violation, so waiting cannot fix it
 		}
 		passed, v := rec.checkOnce(m)
 		if passed {
 			return nil
 		}
 		if v != nil && now() >= rec.deadlineFor(v) {
-			if v.Invariant == publishersReturn { // the user's Check may know more
+			if v.Invariant == publishersReturn { // the user's Check may give a more specific error
 				v = cmp.Or(r.callUserCheck(m), v)
 			}
 			return r.wire.explain(v)
 		}
-		// The pauses grow, so that a long wait needs few rounds and few requests.
+		// Back off gradually, so that a long wait needs few rounds and few requests.
 		time.Sleep(inspectInterval + (now()-rec.began)/8)
 	}
 }
@@ -100,25 +103,26 @@ func (r *run) check(m *programs.Machine) error {
 func (r *run) beginRecovery() *recovery {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	r.requestError = nil // it is no reason for what goes wrong after the faults
+	r.requestError = nil // errors during the faults do not explain failures after them
 	began := now()
 	return &recovery{run: r, began: began, deadline: began + r.Settle, earlierRequests: r.requests}
 }
 
-// deadlineFor returns until when a violation has to last. Shrinking makes many runs, so it waits less for the one
-// that it looks for. It repeats its smallest run with the whole wait.
+// deadlineFor returns the time until which a violation must persist before it is reported. The
+// shrinker performs many runs, so it uses a shorter deadline for the violation that it is looking
+// for, and then repeats its smallest run with the full deadline.
 func (r *recovery) deadlineFor(v *finding) time.Duration {
 	switch {
 	case v.Invariant != r.expected:
 		return r.deadline
-	case v.fromUser || v.Invariant == noMessageLost: // the programs have recovered, and the queues are empty
+	case v.fromUser || v.Invariant == noMessageLost: // the programs have already recovered and drained the queues
 		return r.began
 	}
 	return r.deadline - r.Settle + r.Settle/shrinkDivisor
 }
 
-// checkOnce makes one round of all checks. It returns neither success nor a violation if the built-in checks
-// pass, but it is too early for the user's Check.
+// checkOnce performs one round of all checks. It returns false and a nil finding if the built-in
+// checks pass but it is too early to call the user's Check.
 func (r *recovery) checkOnce(m *programs.Machine) (passed bool, v *finding) {
 	if v := r.checkBuiltIn(); v != nil {
 		return false, v
@@ -132,19 +136,19 @@ func (r *recovery) checkOnce(m *programs.Machine) (passed bool, v *finding) {
 		return false, nil
 	}
 	v = r.callUserCheck(m)
-	if v == nil && !r.AllowLoss { // second, because the user's error says what the loss means
+	if v == nil && !r.AllowLoss { // check this second, because the user's error better explains a loss
 		v = r.losses.check()
 	}
-	// Each call may copy a database, so the calls become rarer.
+	// Back off exponentially, because each call may copy a database.
 	r.nextUserCheck = now() + 2*(now()-r.passedAt)
 	return v == nil, v
 }
 
-// checkBuiltIn makes all checks that need no code from the user. It returns the violation that is most
-// likely the cause of the others: without requests there is no traffic, for example.
+// checkBuiltIn performs the checks that need no user code. If more than one fails, it returns the
+// most likely root cause. For example, failing requests would also explain a lack of traffic.
 func (r *recovery) checkBuiltIn() *finding {
 	ofBacklogs, waiting := r.checkBacklogs()
-	if waiting > 0 && waiting < r.lastWaiting { // the consumer is slow, but it works
+	if waiting > 0 && waiting < r.lastWaiting { // the consumer is slow but making progress, so extend the deadline
 		r.deadline = min(now()+r.Settle, r.began+maxSettleFactor*r.Settle)
 	}
 	r.lastWaiting = waiting
@@ -154,8 +158,8 @@ func (r *recovery) checkBuiltIn() *finding {
 	return cmp.Or(ofRequests, ofBacklogs, ofTraffic)
 }
 
-// checkRequests requires that Setup has succeeded, and that requests succeed again. If too few have, it starts
-// another one.
+// checkRequests verifies that Setup succeeded and that requests are succeeding again. If too few
+// requests have succeeded so far, it starts another request.
 func (r *recovery) checkRequests() *finding {
 	if v := r.checkSetup(); v != nil {
 		return v
@@ -187,7 +191,8 @@ func (r *run) checkSetup() *finding {
 	return nil
 }
 
-// requestOutcomes counts the requests that have succeeded: all, and those that began after the faults.
+// requestOutcomes returns the total number of successful requests, how many of them started after
+// the faults, and the most recent request error.
 func (r *recovery) requestOutcomes() (ever, afterFaults int, lastError error) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -199,7 +204,8 @@ func (r *recovery) requestOutcomes() (ever, afterFaults int, lastError error) {
 	return len(r.accepted), afterFaults, r.requestError
 }
 
-// checkTraffic requires that the run has tested something, and that a message is published after the faults.
+// checkTraffic verifies that at least one message was published and delivered, and that publishing
+// resumed after the faults.
 func (r *recovery) checkTraffic() *finding {
 	const arrived = true
 	published := r.wire.lastStep(mqstory.Published, arrived)
@@ -214,8 +220,9 @@ func (r *recovery) checkTraffic() *finding {
 	case published.at >= r.began:
 		return nil
 	}
-	// Programs that publish by themselves may have finished, and then Check knows whether they have done
-	// everything. But they have not finished if they still wait for a confirmation.
+	// Programs that publish on their own may simply have finished, in which case the user's Check
+	// decides whether they did all their work. However, a program that is still waiting for a
+	// publisher confirm has not finished.
 	last := r.wire.lastStep(mqstory.Published, !arrived)
 	if r.Request == nil && r.Check != nil && !r.wire.awaitsConfirmation(last.Body) {
 		return nil
@@ -225,9 +232,10 @@ func (r *recovery) checkTraffic() *finding {
 		about("The last message:", last.Body)
 }
 
-// checkBacklogs requires that the consumers are back, and that each backlog is empty or flows. It also returns
-// the length of the backlog that it complains about, so that the caller can see progress. Even a consumer that
-// is missing can make progress: after a cancellation, it may first work off what it has prefetched.
+// checkBacklogs verifies that the consumers have returned, and that every backlog is empty or
+// making progress. It also returns the length of the offending backlog, so that the caller can
+// detect progress. Even a missing consumer can make progress, because after a cancellation it may
+// still be processing prefetched messages.
 func (r *recovery) checkBacklogs() (v *finding, waiting int) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -238,9 +246,9 @@ func (r *recovery) checkBacklogs() (v *finding, waiting int) {
 		return cmp.Compare(a.name, b.name)
 	})
 
-	// A program may use a new queue after each start. Its old queue then stays behind, which is no mistake.
-	// So consumers are missing only if their total has fallen, and a backlog without consumers counts as
-	// replaced if a newer one has some.
+	// A program may legitimately declare a new queue each time it starts, and abandon its old
+	// queue. We therefore report missing consumers only if their total has fallen, and treat a
+	// backlog without consumers as replaced if a newer backlog has consumers.
 	missingConsumers := 0
 	var newestReadSince time.Duration
 	for _, b := range backlogs {
@@ -256,9 +264,9 @@ func (r *recovery) checkBacklogs() (v *finding, waiting int) {
 			return violation(consumersReturn, "%s has %d consumers, %v after the faults; before them, it had %d",
 				b.name, b.consumers, r.Settle, b.consumersBefore).about(waitingTitle, b.oldest...), b.waiting
 		}
-		neverRead := b.readSince == 0 // such as a queue of dead letters
+		neverRead := b.readSince == 0 // for example, a dead-letter queue
 		replaced := b.consumers == 0 && b.readSince <= newestReadSince
-		flows := b.flowedAt >= r.began+r.Settle/3 // flowing just after the faults proves little
+		flows := b.flowedAt >= r.began+r.Settle/3 // progress immediately after the faults proves little
 		if b.waiting > 0 && !neverRead && !replaced && !flows {
 			return violation(queuesDrain, "%s doesn't drain, %v after the faults; messages left: %d, consumers: %d",
 				b.name, r.Settle, b.waiting, b.consumers).about(waitingTitle, b.oldest...), b.waiting
@@ -267,7 +275,8 @@ func (r *recovery) checkBacklogs() (v *finding, waiting int) {
 	return nil, 0
 }
 
-// callUserCheck calls System.Check. That runs in another goroutine, because it may never return.
+// callUserCheck calls System.Check. It uses a separate goroutine, because the call may never
+// return.
 func (r *run) callUserCheck(m *programs.Machine) *finding {
 	if r.Check == nil {
 		return nil
@@ -298,7 +307,7 @@ func (r *run) newEnd(m *programs.Machine) End {
 	return End{
 		Accepted: slices.Sorted(slices.Values(r.accepted)),
 		hosts:    r.hosts,
-		// Check may leave a file open or locked, so each call gets new paths.
+		// Use a new directory for each call, because Check may leave files open or locked.
 		copies: fmt.Sprint(m.Folder(), "/copies/", now().Milliseconds()),
 	}
 }

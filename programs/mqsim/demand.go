@@ -11,17 +11,17 @@ import (
 	"quorumlab/mq/front"
 )
 
-// Each front end reports to the replicated queue every two seconds that it is alive. That is most of the work of
-// an idle broker, and most systems use only one of the three protocols. So the front ends of a protocol start
-// only when the first program connects to one of them.
+// Each front end sends a keep-alive command to the replicated queue every two seconds. These
+// commands are most of an idle broker's work, and most systems use only one of the three protocols,
+// so a protocol's front ends start only when a program first connects to one of them.
 
-// demand says whether a program has used a protocol in this run.
+// demand tracks whether any program has used a protocol in this run.
 type demand struct {
 	once sync.Once
-	used chan struct{} // closed by the first connection
+	used chan struct{} // closed when the first connection arrives
 }
 
-// newDemands returns a demand for each port of the broker.
+// newDemands returns a demand for each of the broker's ports.
 func newDemands() map[int]*demand {
 	return map[int]*demand{
 		server.AMQP.Port:  {used: make(chan struct{})},
@@ -30,7 +30,8 @@ func newDemands() map[int]*demand {
 	}
 }
 
-// onDemand makes a port wait for the first use of its protocol. Its listener must come from watchDemand.
+// onDemand delays the start of a port's front end until its protocol is first used. The port's
+// listener must be wrapped by watchDemand.
 func (r *run) onDemand(port server.Port) server.Port {
 	newFrontend := port.New
 	port.New = func(b server.Backend) server.Frontend {
@@ -50,7 +51,8 @@ func (f waitingFrontend) Serve(l net.Listener) error {
 	return f.Frontend.Serve(l)
 }
 
-// watchDemand accepts the first connection of a listener ahead of its front end.
+// watchDemand wraps a listener so that the first connection is accepted, and signals demand, before
+// the front end has started.
 func (r *run) watchDemand(l net.Listener) net.Listener {
 	d := r.demands[l.Addr().(*net.TCPAddr).Port]
 	first := make(chan net.Conn, 1)
@@ -58,7 +60,7 @@ func (r *run) watchDemand(l net.Listener) net.Listener {
 		defer close(first)
 		conn, err := l.Accept()
 		if err != nil {
-			return // the front end gets the error when it tries again
+			return // the front end gets the same error when it calls Accept
 		}
 		first <- conn
 		d.once.Do(func() { close(d.used) })
@@ -68,7 +70,7 @@ func (r *run) watchDemand(l net.Listener) net.Listener {
 
 type watchedListener struct {
 	net.Listener
-	first <-chan net.Conn // closed after the first connection
+	first <-chan net.Conn // delivers the first connection, and is then closed
 }
 
 // Accept implements net.Listener.
@@ -79,8 +81,8 @@ func (l watchedListener) Accept() (net.Conn, error) {
 	return l.Listener.Accept()
 }
 
-// declareMQTTExchange does what the front end of MQTT would do at its start. A program may bind an AMQP queue
-// to this exchange before any MQTT client has connected.
+// declareMQTTExchange declares the exchange that the MQTT front end would normally declare at
+// startup. A program may bind an AMQP queue to this exchange before any MQTT client has connected.
 func declareMQTTExchange(_ context.Context, queue *broker.Server) error {
 	_, err := front.Ask(queue, mq.DeclareExchange{Exchange: mqttExchange, Type: mq.MQTT})
 	return err

@@ -10,32 +10,35 @@ import (
 	"quorumlab/sim"
 )
 
-// Faults is a set of kinds of faults, such as Disconnects | Kills.
+// Faults is a bit set of fault kinds, such as Disconnects | Kills.
 type Faults uint
 
 const (
-	// Disconnects break a program's connections between two calls, perhaps again while it reconnects.
+	// Disconnects resets a program's connections between two calls, sometimes again while the
+	// program is reconnecting.
 	Disconnects Faults = 1 << iota
-	// Partitions cut a program off from the broker or pause it, or cut off a server of the broker.
+	// Partitions partitions a program from the broker, pauses a program, or partitions one of the
+	// broker's servers from the others.
 	Partitions
-	// BrokerCrashes crash one server of the broker, or all.
+	// BrokerCrashes crashes one of the broker's servers, or all of them.
 	BrokerCrashes
-	// Kills end a program between two calls, or with SIGTERM.
+	// Kills kills a program between two calls, or restarts it with SIGTERM.
 	Kills
-	// PowerFailures end a program too, and it loses data that it has not synced.
+	// PowerFailures crashes a program's machine, which loses any data that has not been synced.
 	PowerFailures
-	// Cancellations add to BrokerCrashes: if a single server crashes, the others cancel all AMQP consumers.
-	// RabbitMQ does that if the node of a classic queue fails.
+	// Cancellations makes the broker cancel all AMQP consumers when a single server crashes, as
+	// RabbitMQ does when the node that hosts a classic queue fails. It requires BrokerCrashes.
 	Cancellations
-	// RefusedPublishes make the broker refuse messages for a moment. AMQP sends basic.nack, MQTT 5 an error
-	// code, and Kafka NOT_ENOUGH_REPLICAS. MQTT 3 closes the connection.
+	// RefusedPublishes makes the broker reject published messages for a short time. The broker
+	// responds with basic.nack in AMQP, an error code in MQTT 5, and NOT_ENOUGH_REPLICAS in Kafka.
+	// In MQTT 3 it closes the connection.
 	RefusedPublishes
-	// BlockedPublishers have to wait for a while, as if the broker were short of memory.
+	// BlockedPublishers makes the broker block publishers temporarily, as if it were low on memory.
 	BlockedPublishers
-	// LateConfirms make AMQP publishers wait for the confirms of messages that the broker has stored.
+	// LateConfirms delays AMQP publisher confirms for messages that the broker has already stored.
 	LateConfirms
-	// ClosedChannels end the channels of the AMQP consumers that acknowledge, but not their connections.
-	// RabbitMQ does that if an acknowledgement takes too long.
+	// ClosedChannels closes the channels of AMQP consumers that use manual acknowledgements, but
+	// leaves their connections open. RabbitMQ does this when an acknowledgement times out.
 	ClosedChannels
 
 	allFaults = 1<<iota - 1
@@ -43,7 +46,8 @@ const (
 
 func (f Faults) has(kind Faults) bool { return f&kind != 0 }
 
-// killFraction is the share of the crashes at a fixed time that lose no data.
+// killFraction returns the fraction of fixed-time crashes that kill only the process, and so lose
+// no data.
 func (f Faults) killFraction() float64 {
 	if f.has(PowerFailures) {
 		return 0.5
@@ -51,9 +55,10 @@ func (f Faults) killFraction() float64 {
 	return 1
 }
 
-// faultProfiles are the kinds of faults that the seeds use in turn. Leaving kinds out finds more bugs (Groce et al.,
-// "Swarm Testing", ISSTA 2012): a crash would restart a program that hangs, and so hide its bug. The number of
-// themes is odd, so that each gets both odd and even seeds, which schedule goroutines in different ways.
+// faultProfiles lists the sets of fault kinds that successive seeds cycle through. Omitting some
+// kinds finds more bugs (Groce et al., "Swarm Testing", ISSTA 2012): for example, a crash would
+// restart a hung program and hide its bug. The number of profiles is odd so that each profile gets
+// both odd and even seeds, which schedule goroutines differently.
 var faultProfiles = []Faults{
 	allFaults,
 	Disconnects,
@@ -62,7 +67,8 @@ var faultProfiles = []Faults{
 	Kills | PowerFailures | Disconnects,
 }
 
-// ofSeed returns those of the allowed kinds that a seed uses.
+// ofSeed returns the subset of f that is in the seed's fault profile, or all of f if that subset is
+// empty.
 func (f Faults) ofSeed(seed uint64) Faults {
 	profile := faultProfiles[seed%uint64(len(faultProfiles))]
 	if profile&f == 0 {
@@ -71,7 +77,7 @@ func (f Faults) ofSeed(seed uint64) Faults {
 	return profile & f
 }
 
-// generateScenario returns a scenario with the faults, the load and the speeds of a seed.
+// generateScenario returns a scenario with the faults, requests and latencies for a seed.
 func (r *run) generateScenario(base lab.Scenario, seed uint64) lab.Scenario {
 	g := newGenerator(seed, r.Faults.ofSeed(seed), r.hosts, r.Startup)
 	s := base
@@ -83,7 +89,8 @@ func (r *run) generateScenario(base lab.Scenario, seed uint64) lab.Scenario {
 	g.addBrokerActions()
 	g.addLoad()
 
-	// The only faults of the base are the upgrades of UpgradeTo in package programs. They must wait for Startup.
+	// The base scenario's only faults are the rolling upgrades requested by Program.UpgradeTo.
+	// Delay them until after Startup.
 	for _, upgrade := range base.Faults(g.Rand, base.Servers) {
 		at, _ := upgrade.Window()
 		traits := sim.TraitsOf(upgrade)
@@ -94,19 +101,19 @@ func (r *run) generateScenario(base lab.Scenario, seed uint64) lab.Scenario {
 	return s.WithFaults(g.faults)
 }
 
-// generator draws the faults and the requests of a run. All its numbers come from one stream, so adding,
-// removing or reordering a draw changes the run of every seed.
+// generator generates the faults and requests for a run. It takes all its random numbers from a
+// single stream, so adding, removing or reordering a random choice changes the run for every seed.
 type generator struct {
 	*rand.Rand
 	kinds    Faults
 	brokers  []node.ID
 	programs []sim.Target
-	start    time.Duration // of the faults and the requests
+	start    time.Duration // time at which faults and requests begin
 
-	now      time.Duration // when the next fault begins
-	end      time.Duration // of the requests
+	now      time.Duration // start time of the next fault
+	end      time.Duration // time at which requests stop
 	faults   sim.Schedule
-	requests []time.Duration // their times, not sorted
+	requests []time.Duration // request times, unsorted
 }
 
 func newGenerator(seed uint64, kinds Faults, hosts []string, start time.Duration) *generator {
@@ -121,25 +128,26 @@ func newGenerator(seed uint64, kinds Faults, hosts []string, start time.Duration
 	return g
 }
 
-// pick draws one of the choices. One that is listed twice is twice as likely.
+// pick returns one of the choices at random. Listing a choice twice doubles its probability.
 func pick[T any](g *generator, choices ...T) T { return choices[g.IntN(len(choices))] }
 
-// oneIn draws true with the probability 1/n.
+// oneIn returns true with probability 1/n.
 func (g *generator) oneIn(n int) bool { return g.IntN(n) == 0 }
 
-// upTo draws a whole number of milliseconds, and at least one.
+// upTo returns a random duration from 1 ms up to limit, in whole milliseconds.
 func (g *generator) upTo(limit time.Duration) time.Duration {
 	return ms + time.Duration(g.Int64N(int64(limit))).Truncate(ms)
 }
 
-// nextSpan returns the span that begins now, and moves now to its end.
+// nextSpan returns a span of the given length that starts at g.now, and advances g.now to its end.
 func (g *generator) nextSpan(length time.Duration) sim.Span {
 	span := sim.Between(g.now, g.now+length)
 	g.now += length
 	return span
 }
 
-// nextOutage draws a span that is short, or so long that connections and sessions time out.
+// nextOutage is like nextSpan with a random length, which is either short, or long enough for
+// connections and sessions to time out.
 func (g *generator) nextOutage() sim.Span {
 	length := pick(g,
 		g.upTo(500*ms),
@@ -152,15 +160,15 @@ func (g *generator) nextOutage() sim.Span {
 
 func (g *generator) add(f sim.Fault) { g.faults = append(g.faults, f) }
 
-// addRequests adds requests at some distances from now.
+// addRequests adds a request at each of the given offsets from g.now.
 func (g *generator) addRequests(delays ...time.Duration) {
 	for _, delay := range delays {
 		g.requests = append(g.requests, g.now+delay)
 	}
 }
 
-// randomSpeeds draws the speeds of the network and of the disks. Their ratio decides races, such as that between
-// a consumer's sync and its acknowledgement.
+// randomSpeeds chooses the network latency and disk sync time. Their ratio decides the outcome of
+// races, such as the race between a consumer's sync and its acknowledgement.
 func (g *generator) randomSpeeds() sim.Config {
 	latency := pick(g, ms/5, ms, ms, 5*ms)
 	sync := pick(g, ms/5, ms, 5*ms, 10*ms)
@@ -170,8 +178,8 @@ func (g *generator) randomSpeeds() sim.Config {
 	}
 }
 
-// addSlowDisks slows down some programs for the whole run. The next message then arrives while they still work
-// on the last one.
+// addSlowDisks slows down the disks of some programs for the whole run, so that the next message
+// arrives while they are still processing the previous message.
 func (g *generator) addSlowDisks() {
 	for _, program := range g.programs {
 		if g.oneIn(4) {
@@ -180,7 +188,7 @@ func (g *generator) addSlowDisks() {
 	}
 }
 
-// addBrokerFaults spreads faults of the broker over the time of the programs' faults.
+// addBrokerFaults spreads broker faults over the period in which the programs' faults occur.
 func (g *generator) addBrokerFaults() {
 	g.now = g.start + g.upTo(g.end-g.start)
 	for g.now < g.end {
@@ -189,7 +197,7 @@ func (g *generator) addBrokerFaults() {
 	}
 }
 
-// addBrokerFault adds a fault of the broker, if the run has such kinds.
+// addBrokerFault adds a broker partition or crash, if the run's fault kinds allow it.
 func (g *generator) addBrokerFault() {
 	one := sim.Machine(pick(g, g.brokers...))
 	all := sim.Machines(g.brokers...)
@@ -203,8 +211,8 @@ func (g *generator) addBrokerFault() {
 	}
 }
 
-// addFinalFailover crashes one server after all other faults. If a program doesn't survive a failover, no later
-// restart of the program can hide that.
+// addFinalFailover crashes one of the broker's servers after the other faults. If a program cannot
+// survive a failover, there is then no later restart of the program to hide the bug.
 func (g *generator) addFinalFailover() {
 	if !g.kinds.has(BrokerCrashes) {
 		return
@@ -216,10 +224,10 @@ func (g *generator) addFinalFailover() {
 	g.add(sim.Crash{Span: span, Target: sim.Machine(pick(g, g.brokers...))})
 }
 
-// addLoad adds requests for the whole run. They come one by one, or in bursts, which leave a backlog.
+// addLoad adds requests throughout the run, either singly or in bursts that build up a backlog.
 func (g *generator) addLoad() {
 	maxBurst := pick(g, 1, 1, 3, 6)
-	maxPause := time.Duration(1+maxBurst) * 500 * ms // so the rate is always the same
+	maxPause := time.Duration(1+maxBurst) * 500 * ms // keeps the mean request rate independent of the burst size
 	for at := g.start + g.upTo(100*ms); at < g.end; at += g.upTo(maxPause) {
 		burst := 1 + g.IntN(maxBurst)
 		for range burst {
@@ -228,7 +236,7 @@ func (g *generator) addLoad() {
 	}
 }
 
-// calls returns all requests in the order of their times.
+// calls returns all requests in chronological order.
 func (g *generator) calls() []lab.Call {
 	var calls []lab.Call
 	for i, at := range slices.Sorted(slices.Values(g.requests)) {

@@ -14,35 +14,36 @@ import (
 	"quorumlab/sim"
 )
 
-// entry is an item in the journal of a run. A message is known by its body, because that is all that stays the
-// same when a program publishes it again.
+// entry is one event in a run's journal. Messages are identified by their bodies, because only the
+// body stays the same when a program republishes a message.
 type entry struct {
 	kind    entryKind
 	at      time.Duration
-	machine node.ID  // the program, or noProgram
-	bodies  []string // of the messages that it is about
-	text    string   // unless it is a step
+	machine node.ID  // the program's machine, or noProgram
+	bodies  []string // bodies of the messages that the entry concerns
+	text    string   // description; empty for a step
 
-	// Only for a step:
+	// The remaining fields are set only for a stepEntry.
 	mqstory.Event
-	segment uint64 // in which the program has sent it
-	written bool   // for a delivery: the program has synced a file for it
+	segment uint64 // number of the TCP segment in which the program sent the step
+	written bool   // for a delivery: the program has synced a file while processing it
 }
 
-// entryKind says what an entry is about.
+// entryKind identifies the type of a journal entry.
 type entryKind int
 
 const (
-	stepEntry  entryKind = iota // a message is published, delivered, acknowledged and so on
-	writeEntry                  // a consumer has synced a file for a message
+	stepEntry  entryKind = iota // a protocol step, such as a publish, delivery or acknowledgement
+	writeEntry                  // a consumer synced a file while processing a message
 	faultEntry
-	noteEntry // something else has happened to a message
+	noteEntry // any other event that affected a message
 )
 
-// noProgram is the machine of an entry that concerns all programs.
+// noProgram is the machine ID for an entry that applies to all programs.
 const noProgram node.ID = 0
 
-// recentWindow is how long after its last step a message counts as affected by a fault or a sync.
+// recentWindow is how long after its last step a message can still be associated with a fault or a
+// sync.
 const recentWindow = time.Second
 
 func (w *wire) add(e *entry) {
@@ -51,7 +52,8 @@ func (w *wire) add(e *entry) {
 	w.onEntry(e)
 }
 
-// addStep adds a step of a message, and keeps track of the deliveries that its program holds.
+// addStep adds a protocol step to the journal, and tracks which unsettled deliveries each program
+// holds.
 func (w *wire) addStep(e *entry) {
 	w.summarize(e)
 	switch e.Step {
@@ -68,18 +70,19 @@ func (w *wire) addStep(e *entry) {
 	w.add(e)
 }
 
-// settles reports whether a step ends a delivery.
+// settles reports whether step e settles the given delivery.
 func (e *entry) settles(delivery *entry) bool {
 	if delivery.Place != e.Place {
 		return false
 	}
-	if e.Step == mqstory.Committed { // a Kafka offset covers all earlier records of its partition
+	if e.Step == mqstory.Committed { // a Kafka commit covers all earlier records in its partition
 		return delivery.Partition == e.Partition && delivery.Offset < e.Offset
 	}
 	return delivery.Body == e.Body
 }
 
-// releaseDeliveries removes the deliveries that a step settles, and makes the step be about their messages.
+// releaseDeliveries removes the deliveries that a step settles, and associates their messages with
+// the step.
 func (w *wire) releaseDeliveries(e *entry) {
 	held := w.held[e.machine]
 	oldest := slices.IndexFunc(held, e.settles)
@@ -94,15 +97,15 @@ func (w *wire) releaseDeliveries(e *entry) {
 	w.held[e.machine] = slices.DeleteFunc(held, e.settles)
 }
 
-// lacksWrite reports whether a delivery should have had a sync by now. A repeated one needs none, because the
-// program may know it as a duplicate.
+// lacksWrite reports whether the program was expected to sync a file for a delivery, but has not. A
+// redelivery needs no sync, because the program may recognise it as a duplicate.
 func (w *wire) lacksWrite(delivery *entry) bool {
 	return !delivery.written && w.messages[delivery.Body].deliveries == 1
 }
 
-// observeSync counts a sync as the work on the program's current delivery. That is a guess, which is right for a
-// consumer that writes and settles one message after the other. Other consumers show themselves by settling a
-// delivery without a sync, and the journal then stops guessing.
+// observeSync attributes a sync to the program's current delivery. This heuristic is correct for a
+// consumer that writes and settles one message at a time. If a consumer settles a delivery without
+// a sync, it evidently works differently, and we stop attributing its syncs.
 func (w *wire) observeSync(program node.ID) {
 	delivery := w.currentDelivery(program)
 	if delivery == nil || delivery.written || w.syncsUnclear[program] {
@@ -112,7 +115,8 @@ func (w *wire) observeSync(program node.ID) {
 	w.add(&entry{kind: writeEntry, machine: program, text: "written", bodies: delivery.bodies})
 }
 
-// currentDelivery returns the oldest delivery that a program holds, or one that it has just lost, or nil.
+// currentDelivery returns the oldest unsettled delivery that a program holds. If there is none, it
+// returns a delivery that the program recently lost with its connection, or nil.
 func (w *wire) currentDelivery(program node.ID) *entry {
 	if held := w.held[program]; len(held) > 0 {
 		return held[0]
@@ -124,8 +128,9 @@ func (w *wire) currentDelivery(program node.ID) *entry {
 	return nil
 }
 
-// addFault adds a fault of a program, or of the broker. It is about the messages that it may have affected: those
-// that the program holds, and those with a recent step.
+// addFault adds a program fault or broker fault to the journal. It associates the fault with the
+// messages that may have been affected: the program's unsettled deliveries, and any message with a
+// recent step.
 func (w *wire) addFault(program node.ID, text string) {
 	var bodies []string
 	for _, e := range slices.Backward(w.journal) {
@@ -143,8 +148,8 @@ func (w *wire) addFault(program node.ID, text string) {
 	w.add(&entry{kind: faultEntry, machine: program, text: text, bodies: slices.Compact(bodies)})
 }
 
-// observeFault adds partitions, pauses and a crash of the whole broker when they begin. Other crashes and crash
-// points are added when they strike.
+// observeFault records partitions, pauses and crashes of the whole broker when they begin. Other
+// crashes and crash points are recorded when they take effect.
 func (w *wire) observeFault(f sim.Fault) {
 	traits := sim.TraitsOf(f)
 	switch {
@@ -156,8 +161,9 @@ func (w *wire) observeFault(f sim.Fault) {
 	}
 }
 
-// withHostNames returns a text of the simulator with the names that the user has chosen. The user hasn't named
-// the servers of the broker, and can't tell them apart.
+// withHostNames replaces the server IDs in a simulator message with the user's host names. The
+// broker's servers get a generic description, because the user did not name them and cannot tell
+// them apart.
 func withHostNames(text string, names hosts.Names) string {
 	text = strings.ReplaceAll(text, string(wholeBroker(names)), "the broker")
 	shown := slices.Clone(names)
@@ -169,7 +175,8 @@ func withHostNames(text string, names hosts.Names) string {
 	return shown.Replace(text)
 }
 
-// crashPointFormats says what has happened at a crash point. Each takes the name of the host.
+// crashPointFormats describes the effect of each kind of crash point. Each format string takes the
+// host name.
 var crashPointFormats = map[sim.Interruption]string{
 	"":               "%s crashed",
 	sim.ByDisconnect: "the connection of %s broke",
@@ -178,11 +185,12 @@ var crashPointFormats = map[sim.Interruption]string{
 	sim.ByTotalLoss:  "%s lost power",
 }
 
-// observeNote adds a crash point that has struck, and ignores all other notes.
+// observeNote records a crash point that has triggered. It ignores all other notes.
 func (w *wire) observeNote(program node.ID, note any) {
 	strike, isStrike := note.(hook.Strike)
-	// A lookup would find the same format. But in the process of the programs, ranging over a map takes random
-	// numbers from the run's stream. Without this loop, every seed would have another run.
+	// Do not replace this loop with a map lookup. In the process that hosts the programs, ranging
+	// over a map consumes numbers from the run's random stream, so removing the loop would change
+	// the run for every seed.
 	for by, format := range crashPointFormats {
 		if isStrike && by == strike.Fault.By {
 			what := fmt.Sprintf(format, w.hostName(program))
@@ -192,7 +200,8 @@ func (w *wire) observeNote(program node.ID, note any) {
 	}
 }
 
-// observeCrash adds the end of a process, and forgets what that held.
+// observeCrash records that a process has crashed or exited, and discards its connections and
+// unsettled deliveries.
 func (w *wire) observeCrash(e *sim.Event) {
 	id := e.Machine
 	host := w.hostName(id)
@@ -213,16 +222,19 @@ func (w *wire) observeCrash(e *sim.Event) {
 	w.crashNoted[id] = false
 }
 
-// The broker and the checks call the methods below from their own goroutines, so these take the lock.
+// The methods below acquire the lock, because the broker and the checks call them from other
+// goroutines.
 
-// noteBrokerFault adds a fault that the simulator doesn't know of.
+// noteBrokerFault records a fault that the broker injected itself, and that the simulator therefore
+// does not see.
 func (w *wire) noteBrokerFault(text string) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	w.addFault(noProgram, text)
 }
 
-// noteAbout adds what has happened to a message inside the broker. It ignores the broker's own messages.
+// noteAbout records something that happened to a message inside the broker. It ignores the broker's
+// internal messages.
 func (w *wire) noteAbout(body, text string) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -231,7 +243,7 @@ func (w *wire) noteAbout(body, text string) {
 	}
 }
 
-// crashesAt counts the crashes of the machine with an IP address.
+// crashesAt returns the number of times that the machine with the given IP address has crashed.
 func (w *wire) crashesAt(address string) int {
 	ip, err := netip.ParseAddr(address)
 	if err != nil {
@@ -246,7 +258,7 @@ func (w *wire) crashesAt(address string) int {
 	return w.crashes[id]
 }
 
-// brokerCrashes counts the crashes of the broker's servers.
+// brokerCrashes returns the total number of crashes of the broker's servers.
 func (w *wire) brokerCrashes() int {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -259,7 +271,8 @@ func (w *wire) brokerCrashes() int {
 	return total
 }
 
-// lastStep returns the last entry with a step, or nil. If arrived is true, it ignores lost steps.
+// lastStep returns the most recent journal entry for the given step, or nil if there is none. If
+// arrived is true, it skips steps that were lost in transit.
 func (w *wire) lastStep(step mqstory.Step, arrived bool) *entry {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -271,9 +284,9 @@ func (w *wire) lastStep(step mqstory.Step, arrived bool) *entry {
 	return nil
 }
 
-// checkDeliveryTags finds a consumer that has settled a delivery which its channel doesn't have. In AMQP 0-9-1,
-// a delivery tag is valid only on the channel of the delivery. The same tag on a new channel may name another
-// message, which would then be lost.
+// checkDeliveryTags detects a consumer that settled a delivery tag which is not outstanding on its
+// channel. In AMQP 0-9-1, a delivery tag is valid only on the channel that received the delivery.
+// On a new channel, the same tag may refer to a different message, which would then be lost.
 func (w *wire) checkDeliveryTags() *finding {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -289,7 +302,8 @@ func (w *wire) checkDeliveryTags() *finding {
 	return nil
 }
 
-// lastReleased returns the body of the last delivery that a program no longer holds, if there is one.
+// lastReleased returns the body of the last delivery that a program settled, requeued or abandoned,
+// or nil if there is none.
 func lastReleased(journal []*entry, program node.ID) []string {
 	for _, e := range slices.Backward(journal) {
 		released := isSettlement(e.Event) || e.Step == mqstory.Abandoned || e.Step == mqstory.Requeued

@@ -10,35 +10,38 @@ import (
 	"quorumlab/mq"
 )
 
-// losses notes in the journal what the broker does with messages, and collects those that it drops by accident.
+// losses records in the journal what the broker does with each message, and collects the messages
+// that it drops unintentionally.
 //
-// A broker drops many messages because a program has asked for it: they expire, overflow, are rejected or purged,
-// have no subscriber, or their queue or session lasts only as long as its client. None of that is a loss. These are:
+// Many messages are dropped at a program's request: they expire, overflow a queue, are rejected or
+// purged, have no subscriber, or belong to a queue or session that lasts only as long as its
+// client. Only the following cases count as losses:
 //
-//   - A durable queue deletes itself with its last consumer, although the program declares it again. Its messages
-//     are lost, and so are those that find no queue until it is back.
-//   - A restart loses a message in a queue that is meant to stay.
-//   - A Kafka group moves past a record that no consumer has got, see offsets.go.
+//   - A durable queue is auto-deleted when its last consumer leaves, and the program later declares
+//     it again. The queue's messages are lost, as are messages published before the queue is
+//     recreated.
+//   - A broker restart loses a message from a queue that is meant to be permanent.
+//   - A Kafka group commits past a record that no consumer received; see offsets.go.
 type losses struct {
 	wire *wire
 
 	mu       sync.Mutex
-	seen     map[mq.Movement]bool // each server reports a movement, and again when it replays its log
-	receives map[route][]string   // the queues that a route has led to
-	absent   map[string]bool      // for the queues that have deleted themselves: whether no message has come since
-	cameBack map[string]bool      // the queues that have been absent, and have then got a message
+	seen     map[mq.Movement]bool // removes duplicates: every server reports each movement, and again on log replay
+	receives map[route][]string   // queues that each route has delivered to
+	absent   map[string]bool      // auto-deleted queues; true until the queue stores a message again
+	cameBack map[string]bool      // queues that were auto-deleted and later stored a message again
 	all      []loss
 }
 
-// route is where a message is published to.
+// route is the exchange and routing key with which a message is published.
 type route struct{ exchange, key string }
 
-// loss is a message that the broker has dropped by accident. It counts only if a publisher has a confirmation,
-// and no consumer gets a copy.
+// loss is a message that the broker dropped unintentionally. It is a violation only if the message
+// was confirmed to its publisher and no consumer processed a copy.
 type loss struct {
 	kind  lossKind
 	body  string
-	queue string // or topic
+	queue string // name of the queue or Kafka topic
 	cause string
 }
 
@@ -61,7 +64,7 @@ func newLosses(w *wire) *losses {
 	}
 }
 
-// observe handles what a server's state machine does.
+// observe handles a message movement that a server's state machine has reported.
 func (l *losses) observe(m mq.Movement) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -88,8 +91,9 @@ func (l *losses) observe(m mq.Movement) {
 	}
 }
 
-// isAccident reports whether a deletion contradicts the declaration of its queue. A durable queue says that it
-// keeps its messages. One that is exclusive, expires or isn't durable says that it doesn't.
+// isAccident reports whether a queue's automatic deletion contradicts its declaration. Declaring a
+// queue durable signals that its messages should be kept, whereas an exclusive, expiring or
+// non-durable queue is meant to be temporary.
 func isAccident(m mq.Movement) bool {
 	o := m.Options
 	return !m.Explicit && o.AutoDelete && o.Owner == 0 && o.Expires == 0 && mqstory.IsDurable(o.Arguments)
@@ -109,7 +113,8 @@ func (l *losses) observeStored(queue string, to route) {
 	}
 }
 
-// observeUnrouted notes a loss if the route led to a queue that is absent now.
+// observeUnrouted records a loss if the message's route previously led to a queue that has since
+// been auto-deleted.
 func (l *losses) observeUnrouted(body string, to route) {
 	for _, queue := range l.receives[to] {
 		if l.absent[queue] {
@@ -119,7 +124,8 @@ func (l *losses) observeUnrouted(body string, to route) {
 	}
 }
 
-// observeRestart handles a message that a restart of RabbitMQ would lose, for a reason.
+// observeRestart records a message that a RabbitMQ restart would lose. The why argument gives the
+// reason.
 func (l *losses) observeRestart(queue string, o mq.QueueOptions, body, why string) {
 	l.wire.noteAbout(body, "lost in the broker's next restart "+why)
 	isTemporary := o.AutoDelete || o.Owner != 0 || o.Expires > 0 || o.TTL > 0
@@ -134,7 +140,7 @@ func (l *losses) add(one loss) {
 	l.all = append(l.all, one)
 }
 
-// check requires that no loss counts.
+// check returns a finding if any confirmed message has been lost.
 func (l *losses) check() *finding {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -142,7 +148,8 @@ func (l *losses) check() *finding {
 	if len(lost) == 0 {
 		return nil
 	}
-	// A consumer may have handled a message that it has got, so the clearest cases are those without a delivery.
+	// List undelivered messages first. They are the clearest cases, because a consumer may have
+	// processed a message that was delivered.
 	slices.SortStableFunc(lost, func(a, b loss) int {
 		return cmp.Compare(l.wire.summary(a.body).deliveries, l.wire.summary(b.body).deliveries)
 	})
@@ -156,10 +163,11 @@ func (l *losses) check() *finding {
 	return f.about("The lost messages:", bodies...)
 }
 
-// counts reports whether a publisher relies on a dropped message, and no consumer has finished a copy of it.
+// counts reports whether a dropped message is a real loss: its publisher received a confirm, and no
+// consumer has settled a copy of it.
 func (l *losses) counts(one loss) bool {
 	m := l.wire.summary(one.body)
-	// A consumer may leave out the name of the queue that its channel has just declared.
+	// An AMQP consumer may use an empty name for the queue that its channel last declared.
 	settled := slices.Contains(m.settledIn, one.queue) || slices.Contains(m.settledIn, "")
 	if !m.confirmed || settled {
 		return false
@@ -175,7 +183,8 @@ func (l *losses) counts(one loss) bool {
 	return true
 }
 
-// describeMovement returns a step for the life of a message, or nothing if the wire shows enough.
+// describeMovement describes a movement as a step in the message's lifecycle. It returns "" if the
+// step is already visible in the network traffic.
 func describeMovement(m mq.Movement) string {
 	location := "the queue " + mqstory.Quote(m.Queue)
 	if client, ok := mqttOwner(m.Queue); ok {
@@ -198,7 +207,8 @@ func describeMovement(m mq.Movement) string {
 	return ""
 }
 
-// reasons say why a queue has given up a message. A rejection is in the message's life already.
+// reasons explains why a queue dropped or dead-lettered a message. Rejections are omitted, because
+// they already appear in the message's lifecycle.
 var reasons = map[mq.Reason]string{
 	mq.ReasonDeliveryLimit: " at its delivery limit",
 	mq.ReasonTTL:           " because it had expired",

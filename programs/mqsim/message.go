@@ -7,23 +7,24 @@ import (
 	"quorumlab/internal/server/mqstory"
 )
 
-// message sums up what the wire has shown of all messages with one body.
+// message summarises the observed traffic for all messages with the same body.
 type message struct {
-	publishedAt time.Duration // first
-	unconfirmed bool          // its last publish wants a confirmation, and has had none yet
-	confirmed   bool          // a publisher has got a confirmation
-	returned    bool          // a publisher has heard that it reached no queue
-	deliveries  int           // that have reached a consumer, and need a settlement
-	settledIn   []string      // the queues whose consumers have finished it
+	publishedAt time.Duration // time of the first publish
+	unconfirmed bool          // the latest publish requested a confirm, and has had no response yet
+	confirmed   bool          // a publisher has received a confirm
+	returned    bool          // the message was returned to a publisher as unroutable
+	deliveries  int           // number of deliveries that reached a consumer and require settlement
+	settledIn   []string      // queues in which a consumer has settled the message
 }
 
-// isSettlement reports whether a consumer is done with a message of AMQP or MQTT. That holds even if the step is
-// lost. Without acknowledgements, the consumer has asked the broker to forget a message when it sends it.
+// isSettlement reports whether an event shows that a consumer is done with an AMQP or MQTT message,
+// even if the event is then lost in transit. A delivery without acknowledgements counts too,
+// because the consumer asked the broker to forget each message as it is sent.
 func isSettlement(e mqstory.Event) bool {
 	return e.Step == mqstory.Acknowledged || e.Step == mqstory.Rejected || e.Step == mqstory.Delivered && e.Unanswered
 }
 
-// summarize adds a step to its message.
+// summarize updates the summary of the message that a step concerns.
 func (w *wire) summarize(e *entry) {
 	m := w.messages[e.Body]
 	if m == nil && (e.Step == mqstory.Published || e.Step == mqstory.Delivered) {
@@ -51,7 +52,7 @@ func (w *wire) summarize(e *entry) {
 	}
 }
 
-// summary returns what is known of a body.
+// summary returns the summary for a message body, or the zero value if the body has not been seen.
 func (w *wire) summary(body string) message {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -61,5 +62,6 @@ func (w *wire) summary(body string) message {
 	return message{}
 }
 
-// awaitsConfirmation reports whether the last publish of a body still lacks its answer.
+// awaitsConfirmation reports whether the latest publish of a message body is still waiting for a
+// response.
 func (w *wire) awaitsConfirmation(body string) bool { return w.summary(body).unconfirmed }

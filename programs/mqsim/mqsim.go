@@ -20,61 +20,71 @@ import (
 	"quorumlab/sim"
 )
 
-// A test has three parts, and a good order to read them is:
+// The implementation has three parts, which are best read in this order:
 //
-//   - The run: run.go makes the requests. broker.go is the program of the broker's machines, and amqp.go and
-//     publishers.go make it fail as other brokers do. faults.go, program_faults.go and actions.go draw what
-//     goes wrong. demand.go starts only the protocols that the programs use.
-//   - The verdict: backlog.go watches the queues from inside the broker, loss.go notes the messages that it
-//     drops, and check.go waits until all is well.
-//   - The explanation: wire.go decodes what programs and broker send, and journal.go lists the steps of each
-//     message. report.go turns those into text, and picture.go into the page's picture. advice.go says what to do.
+//   - Running the system: run.go issues the requests. broker.go is the program on the broker's
+//     machines, and amqp.go and publishers.go make it fail in the ways that other brokers do.
+//     faults.go, program_faults.go and actions.go generate the faults. demand.go starts only the
+//     protocols that the programs use.
+//   - Reaching a verdict: backlog.go monitors the queues from inside the broker, loss.go records
+//     dropped messages, and check.go waits for the system to recover.
+//   - Explaining a failure: wire.go decodes the traffic between the programs and the broker, and
+//     journal.go records the steps of each message. report.go turns these steps into text,
+//     picture.go turns them into the diagram in the HTML report, and advice.go suggests fixes.
 
-// System is an application with producers and consumers. It needs Programs.
+// System describes an application that consists of producers and consumers. Only Programs is
+// required.
 type System struct {
-	// Programs run on machines with these host names, and start again when they crash or end.
+	// Programs specifies the application's programs, by host name. Each program is restarted if it
+	// crashes or exits.
 	Programs programs.Named
-	// Setup runs once, before the broker answers the programs. It can declare queues or create topics.
+	// Setup runs once, before the broker starts to serve the programs. Use it to declare queues or
+	// create topics.
 	Setup func() error
-	// Request makes the application do something, such as taking order n. It gets 1, 2, 3 and so on, on a
-	// machine that never fails. Calls may overlap. An error means that the request may or may not have had
-	// an effect. Return one for any refusal, such as the HTTP status 503, which http.Post doesn't count as
-	// an error. Without Request, the programs must publish by themselves, also after the faults.
+	// Request makes the application perform one unit of work, such as placing order n. It is called
+	// with n = 1, 2, 3 and so on, possibly concurrently, on a machine that never fails. An error
+	// means that the request may or may not have taken effect. Return an error for every rejected
+	// request, including HTTP status 503, which http.Post does not treat as an error. If Request is
+	// nil, the programs must publish on their own, both during and after the faults.
 	Request func(n int) error
-	// Check examines the result, after the faults and when the queues are empty. It is repeated while it
-	// returns an error, for up to Settle. Name the message in the error, as in "order 17 was charged twice":
-	// the report follows the messages whose bodies contain its first number or ID.
+	// Check verifies the final state, once the faults have ended and the queues have drained. If it
+	// returns an error, it is retried for up to Settle. The error should identify the affected
+	// message, as in "order 17 was charged twice", because the failure report traces the messages
+	// whose bodies contain the first number or ID in the error.
 	Check func(End) error
 
-	// AllowLoss switches off the check No Message Lost, for programs that may miss confirmed messages.
+	// AllowLoss disables the No Message Lost check, for applications that can tolerate losing
+	// confirmed messages.
 	AllowLoss bool
-	// RestartAfterPanic makes a panic end only its program, which starts again. Otherwise it fails the run.
+	// RestartAfterPanic restarts a program that panics. By default, a panic fails the run.
 	RestartAfterPanic bool
 
-	// Faults are the kinds that may happen. The default is all.
+	// Faults specifies which kinds of faults may be injected. If zero, all kinds are enabled.
 	Faults Faults
-	// Startup is the time that the programs get to subscribe, before the first request and the first fault.
-	// The default is 6 seconds.
+	// Startup is the time that the programs are given to subscribe, before the first request and
+	// the first fault. If zero, it defaults to 6 seconds.
 	Startup time.Duration
-	// Settle is the time that they get to recover after the faults. The default is 90 seconds. A consumer
-	// that works off a backlog gets up to ten times as long.
+	// Settle is the time that the programs are given to recover after the faults. If zero, it
+	// defaults to 90 seconds. A consumer that is steadily reducing a backlog is given up to ten
+	// times as long.
 	Settle time.Duration
-	// Seeds is the number of runs; zero means 20.
+	// Seeds is the number of runs. If zero, it defaults to 20.
 	Seeds int
 }
 
-// End is what Check knows of a run.
+// End describes the final state of a run, for use by [System.Check].
 type End struct {
-	// Accepted lists the requests that have returned nil, in ascending order.
+	// Accepted lists the request numbers for which Request returned nil, in ascending order.
 	Accepted []int
 
-	hosts  []string // from S1 on
-	copies string   // the folder for the copies of their disks
+	hosts  []string // host names, starting with S1
+	copies string   // directory for the copies of the hosts' disks
 }
 
-// Path returns the path of a copy of a program's file or folder, as it is now. The host is the program's
-// name, or one such as billing2. A relative name begins in the folder in which the program starts. The
-// files beside it are copied too, so SQLite finds its log.
+// Path returns the path of a snapshot of one of a program's files or directories. The host is the
+// program's name, or a machine name such as billing2. A relative name is resolved against the
+// program's initial working directory. Neighbouring files are copied too, so that SQLite can find
+// its journal. Path panics if the host does not exist.
 func (e End) Path(host, name string) string {
 	i := slices.Index(e.hosts, host)
 	if i < 0 {
@@ -90,8 +100,8 @@ func (e End) Path(host, name string) string {
 	return path.Join(root, "srv", host, name)
 }
 
-// copyDiskOnce copies the files of a machine to a folder, unless that exists. Check gets copies because the
-// program still runs, and opening a database may change it.
+// copyDiskOnce copies a machine's files to dir, unless dir already exists. Check works on copies
+// because the program is still running, and opening a database may modify it.
 func copyDiskOnce(machine node.ID, dir string) error {
 	if _, err := os.Stat(dir); err == nil {
 		return nil
@@ -103,10 +113,10 @@ func copyDiskOnce(machine node.ID, dir string) error {
 	return os.CopyFS(dir, files)
 }
 
-// serverID returns the machine with an index in the list of hosts.
+// serverID returns the machine ID for an index into the list of hosts.
 func serverID(index int) node.ID { return node.ID(index + 1) }
 
-// Test runs the system with many seeds. It has the flags of [programs.Test].
+// Test runs the system with many seeds. It supports the same flags as [programs.Test].
 func Test(t *testing.T, s System) {
 	t.Helper()
 	if err := s.validate(); err != nil {
@@ -125,9 +135,10 @@ func Test(t *testing.T, s System) {
 			return nil
 		},
 		Check: r.check,
-		// Method generateScenario draws the faults instead.
+		// The faults come from generateScenario instead.
 		Faults: func(*rand.Rand, int) sim.Schedule { return nil },
-		// The checks of this package decide whether the programs recover. They may exit until the broker is back.
+		// This package has its own liveness checks, which allow programs to keep exiting until the
+		// broker is available again.
 		SafetyOnly: true,
 		Settle:     time.Millisecond,
 		Kills:      r.Faults.killFraction(),
@@ -140,7 +151,7 @@ func Test(t *testing.T, s System) {
 	hook.Extend(&cluster, hook.Extension{
 		Scenario:    r.extendScenario,
 		Program:     brokerName,
-		Aliases:     []string{"rabbitmq", "mosquitto", "kafka"}, // as Compose files call their brokers
+		Aliases:     []string{"rabbitmq", "mosquitto", "kafka"}, // typical service names in Docker Compose files
 		Performs:    isAction,
 		Rename:      func(text string) string { return withHostNames(text, r.hosts) },
 		PanicAdvice: strings.TrimSpace(adviceSection(adviceForPanics)),
@@ -177,5 +188,6 @@ func (s System) validate() error {
 	return nil
 }
 
-// validWait checks Startup or Settle. The lower limit catches a number without a unit, such as 30.
+// validWait reports whether d is a valid value for Startup or Settle. The lower limit catches a
+// number that lacks a unit, such as 30.
 func validWait(d time.Duration) bool { return d == 0 || time.Second <= d && d <= time.Hour }

@@ -11,14 +11,16 @@ import (
 	"quorumlab/mq"
 )
 
-// Kafka keeps a record whatever its consumers do. What can go wrong is the offset of their group: it moves past
-// records that they never got, or it moves back.
+// Kafka retains records regardless of what consumers do, so the errors to look for are in a group's
+// committed offset. It may skip records that no consumer received, or it may move backwards.
 
-// noteSkippedRecords finds the records that a group has committed since the last inspection, although no consumer
-// has got them. The usual cause is a restart before the first commit, with the setting to begin at the end.
+// noteSkippedRecords detects records that a group has committed past since the last inspection,
+// although no consumer received them. This usually happens when a consumer restarts before its
+// first commit and is configured to start at the latest offset.
 //
-// A new group may begin at the end on purpose. So this concerns only groups that had members before the faults,
-// and records that were published later. A group that keeps its offsets elsewhere commits nothing.
+// A new group may start at the latest offset on purpose, so the check applies only to groups that
+// had members before the faults, and to records published after Startup. It does not affect groups
+// that store their offsets elsewhere, because they never commit.
 func (r *run) noteSkippedRecords(state *mq.Machine, view topicview.View, group string, reading topicview.Reading) {
 	b := r.backlogs[topicBacklogName(reading.Topic, group)]
 	if b == nil || b.consumersBefore == 0 || now() < r.Startup {
@@ -44,7 +46,8 @@ func (r *run) noteSkippedRecords(state *mq.Machine, view topicview.View, group s
 	}
 }
 
-// groupPartition is what a committed offset belongs to.
+// groupPartition identifies a consumer group and a topic partition, which together have one
+// committed offset.
 type groupPartition struct {
 	group, topic string
 	index        int32
@@ -52,8 +55,8 @@ type groupPartition struct {
 
 func (e *entry) groupPartition() groupPartition { return groupPartition{e.Group, e.Place, e.Partition} }
 
-// rewinds describes the commits that were lower than the one before. The group then reads records again, or never
-// seems to finish.
+// rewinds describes each commit that moved a group's offset backwards. Such a commit makes the
+// group reprocess records, or appear never to catch up.
 func (w *wire) rewinds() (lines []string) {
 	offsets := map[groupPartition]int64{}
 	for _, e := range acceptedCommits(w.journal) {
@@ -67,8 +70,8 @@ func (w *wire) rewinds() (lines []string) {
 	return lines
 }
 
-// acceptedCommits returns the commits that have reached the broker and were not refused. It leaves out those in
-// transactions, which may have been aborted.
+// acceptedCommits returns the offset commits that reached the broker and were not rejected. It
+// omits transactional commits, which may have been aborted.
 func acceptedCommits(journal []*entry) (commits []*entry) {
 	for _, e := range journal {
 		switch {
@@ -82,7 +85,7 @@ func acceptedCommits(journal []*entry) (commits []*entry) {
 	return commits
 }
 
-// withoutRejected removes the commit that a refusal answers.
+// withoutRejected removes the commit that the given rejection responds to.
 func withoutRejected(commits []*entry, rejection *entry) []*entry {
 	for i, c := range slices.Backward(commits) {
 		if c.machine == rejection.machine && c.groupPartition() == rejection.groupPartition() && c.Offset == rejection.Offset {

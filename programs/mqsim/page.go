@@ -2,5 +2,6 @@
 
 package mqsim
 
-// With -artifacts, a run gets its page. The process of the programs is built without this, which saves time.
+// Importing package report enables HTML reports for -artifacts. The process that hosts the programs
+// is built without this file, to save time.
 import _ "quorumlab/report"

@@ -11,26 +11,27 @@ import (
 	"quorumlab/node"
 )
 
-// Messages flow through the picture from left to right.
+// Diagram columns. Messages flow from left to right.
 const (
 	producerColumn = 0
 	brokerColumn   = 1
 	consumerColumn = 2
 )
 
-// brokerBox is the ID of the box with the messages in the broker. No host can have this name.
+// brokerBox is the ID of the box that shows the messages in the broker. It is not a valid host
+// name, so it cannot collide with one.
 const brokerBox = "the broker"
 
-// narratedDriver is a driver whose runs have a picture: the producers, the messages in the broker, and the
-// consumers.
+// narratedDriver wraps a workload driver to add a diagram of the producers, the messages in the
+// broker, and the consumers.
 type narratedDriver struct {
 	workload.Driver
 	hosts   []string
 	startup time.Duration
 }
 
-// Check dates a violation back to the end of the faults. A page shows the time before a violation, and nothing
-// happens while the checks wait.
+// Check backdates each violation to shortly after the end of the faults. The HTML report shows the
+// period leading up to a violation, and nothing of interest happens while the checks are waiting.
 func (d narratedDriver) Check(end workload.End) workload.Findings {
 	findings := d.Driver.Check(end)
 	faultsEnd := d.startup
@@ -61,32 +62,33 @@ func (d narratedDriver) Narrate(board *picture.Board) picture.Narrator {
 		if isBroker(host) {
 			n.showMachine(serverID(i), picture.Below, brokerColumn)
 		} else {
-			n.showMachine(serverID(i), picture.Process, producerColumn) // until its first delivery
+			n.showMachine(serverID(i), picture.Process, producerColumn) // moved to the consumer column on its first delivery
 		}
 	}
 	board.Say(picture.Step{Text: "The broker and the programs start."})
 	return n
 }
 
-// narrator draws what the wire shows.
+// narrator updates the diagram from the traffic that the wire observes.
 type narrator struct {
 	*wire
 	board        *picture.Board
-	items        map[itemKey]picture.Item // the messages in the broker
-	lastPosition int64                    // orders them by their arrival
+	items        map[itemKey]picture.Item // messages currently in the broker
+	lastPosition int64                    // counter that orders the items by arrival
 }
 
-// itemKey names a message in the broker. The wire doesn't show how the broker routes a message, so its queue is
-// empty until its first delivery.
+// itemKey identifies a message in the broker. Routing is not visible in the network traffic, so the
+// queue field is empty until the message is first delivered.
 type itemKey struct {
 	body  string
 	queue string
 }
 
-// group returns the name under which the board keeps the item.
+// group returns the name under which the board stores the item.
 func (k itemKey) group() string { return fmt.Sprintf("item %q %q", k.body, k.queue) }
 
-// Look implements picture.Narrator. The programs have no handlers whose state it could show.
+// Look implements picture.Narrator. It does nothing, because programs have no handler state to
+// display.
 func (n *narrator) Look(node.ID, node.Handler) {}
 
 func (n *narrator) showMachine(id node.ID, shape picture.Shape, column int) {
@@ -102,7 +104,8 @@ func (n *narrator) showMachine(id node.ID, shape picture.Shape, column int) {
 	n.board.Show(name, box)
 }
 
-// showEntry shows a fault, or what a program does or notices. What it sends is shown later, by showOutcome.
+// showEntry displays a fault, or something that a program has done or received. Steps that a
+// program sends are displayed later, by showOutcome.
 func (n *narrator) showEntry(e *entry) {
 	if e.kind == faultEntry {
 		n.showFault(e)
@@ -123,17 +126,17 @@ func (n *narrator) showEntry(e *entry) {
 }
 
 func (n *narrator) showFault(e *entry) {
-	if n.board.Opening == 0 { // the page opens at the first fault
+	if n.board.Opening == 0 { // open the player at the first fault
 		n.board.Opening = len(n.board.Steps)
 	}
-	if e.machine != noProgram { // the board shows the other faults by itself
+	if e.machine != noProgram { // the board already displays the other faults
 		step := picture.Via("", "", n.board.Name(e.machine))
 		n.board.Say(step.Says("A fault strikes: %s.", e.text))
 	}
 }
 
 func (n *narrator) showProducer(id node.ID) {
-	if n.isClient(id) { // it has a box only if Request publishes by itself
+	if n.isClient(id) { // the client machine gets a box only if Request publishes directly
 		n.showMachine(id, picture.Process, producerColumn)
 	}
 	box := n.board.Name(id)
@@ -158,7 +161,7 @@ func (n *narrator) showDelivery(e *entry, body string) {
 	n.showMachine(e.machine, picture.Process, consumerColumn)
 	n.board.Show("to "+box, picture.Link{From: brokerBox, To: box})
 
-	// This is a redelivery, the first delivery, or that of a copy in a further queue.
+	// This is a redelivery, a first delivery, or the delivery of a copy from an additional queue.
 	inQueue := itemKey{body: body, queue: e.Place}
 	unrouted := itemKey{body: body}
 	extraCopy := n.newItem(body)
@@ -166,7 +169,7 @@ func (n *narrator) showDelivery(e *entry, body string) {
 	item.Count++
 	item.Note = "at " + host
 	n.removeItem(unrouted)
-	if !e.Unanswered { // without acknowledgements, the broker forgets a message when it sends it
+	if !e.Unanswered { // without acknowledgements, the broker forgets a message as soon as it is sent
 		n.showItem(inQueue, item)
 	}
 
@@ -175,7 +178,7 @@ func (n *narrator) showDelivery(e *entry, body string) {
 	n.board.Say(step.Says("%s gets %s from %s.", host, message, mqstory.Quote(e.Place)))
 }
 
-// verbs says what a program does in a step that it sends.
+// verbs contains the caption verb for each step that a program can send.
 var verbs = map[mqstory.Step]string{
 	mqstory.Published:    "publishes",
 	mqstory.Acknowledged: "acknowledges",
@@ -184,7 +187,8 @@ var verbs = map[mqstory.Step]string{
 	mqstory.Requeued:     "requeues",
 }
 
-// showOutcome shows a step of a program when it reaches the broker, or is lost.
+// showOutcome displays a step that a program has sent, once the step has reached the broker or been
+// lost.
 func (n *narrator) showOutcome(e *entry) {
 	for _, body := range e.bodies {
 		message := mqstory.Quote(body)
@@ -204,7 +208,7 @@ func (n *narrator) showOutcome(e *entry) {
 	}
 }
 
-// newItem returns an item for the end of the broker's box.
+// newItem returns an item that is positioned at the end of the broker's box.
 func (n *narrator) newItem(body string) picture.Item {
 	n.lastPosition++
 	return picture.Item{Box: brokerBox, Message: mqstory.Quote(body), Place: n.lastPosition}

@@ -7,30 +7,33 @@ import (
 	"quorumlab/sim"
 )
 
-// Most bugs of producers and consumers lie between two calls, such as a write and its acknowledgement. A fault
-// at a random time rarely hits that moment. So most faults here are crash points, which wait for a call. A
-// fault of an idle program shows little, so each brings its own requests.
+// Most producer and consumer bugs require a fault between two specific calls, such as a write and
+// its acknowledgement. A fault at a random time rarely lands in that window, so most faults in this
+// file are crash points, which wait for a call. Each fault also adds requests, because faults in an
+// idle program reveal little.
 
-// Each program gets one fault in each round. With many programs there are fewer rounds, to keep the run short.
+// Each program gets one fault per round. Systems with many programs have fewer rounds, to keep runs
+// short.
 const (
 	minRounds    = 3
 	maxRounds    = 6
-	faultsPerRun = 18 // the aim, for all programs together
+	faultsPerRun = 18 // target number of faults across all programs
 )
 
-// programFault adds a fault of a program to the run. The fault begins at the generator's time, and advances it.
+// programFault adds one fault that targets a program. The fault starts at g.now, which the function
+// then advances.
 type programFault func(g *generator, program sim.Target)
 
-// addProgramFaults adds the faults of all programs. They usually take turns, so that each has recovered and gets
-// messages again when its next fault strikes.
+// addProgramFaults adds the faults for all programs. Programs usually take turns, so that each has
+// recovered and is receiving messages again before its next fault.
 func (g *generator) addProgramFaults() {
 	maxGap := pick(g, 100*ms, 300*ms, time.Second)
 	simultaneous := g.oneIn(8)
 	rounds := max(minRounds, min(maxRounds, faultsPerRun/len(g.programs)))
 	g.now = g.start + g.upTo(maxGap)
 
-	// A program goes through a shuffled list before it gets a new one. So a few rounds have more different
-	// faults than independent draws would give.
+	// Each program works through a shuffled list of faults before it gets a new list. Over a few
+	// rounds, this gives more variety than independent random choices would.
 	remaining := make([][]programFault, len(g.programs))
 	for range rounds {
 		for i, program := range g.programs {
@@ -38,7 +41,7 @@ func (g *generator) addProgramFaults() {
 				remaining[i] = g.shuffledFaults()
 			}
 			if len(remaining[i]) == 0 {
-				continue // the run has only faults of the broker
+				continue // only broker faults are enabled in this run
 			}
 			addFault := remaining[i][0]
 			remaining[i] = remaining[i][1:]
@@ -46,7 +49,7 @@ func (g *generator) addProgramFaults() {
 			began := g.now
 			addFault(g, program)
 			g.end = max(g.end, began+time.Second)
-			g.now = min(g.now, began+2*time.Second) // the next fault may overlap a long one
+			g.now = min(g.now, began+2*time.Second) // let the next fault overlap a long fault
 			g.now += g.upTo(maxGap)
 			if simultaneous && i < len(g.programs)-1 {
 				g.now = began
@@ -55,8 +58,8 @@ func (g *generator) addProgramFaults() {
 	}
 }
 
-// shuffledFaults returns the faults of the run's kinds, in a random order. Some are listed several times, so
-// that they happen more often.
+// shuffledFaults returns the program faults that are enabled in this run, in random order. Some
+// faults are listed more than once to make them more frequent.
 func (g *generator) shuffledFaults() []programFault {
 	powerLoss := pick(g, sim.ByPower, sim.ByTotalLoss)
 	var faults []programFault
@@ -103,7 +106,8 @@ func atCrashPoint(by sim.Interruption) programFault {
 		g.addRequests(ms, g.upTo(200*ms))
 		point := sim.CrashPoint{Span: g.nextSpan(500 * ms), Target: program, By: by}
 
-		// Most crash points aim at a call site, so that a rare call is as likely as a frequent one.
+		// Most crash points select a call site, so that rare calls are chosen as often as frequent
+		// calls.
 		sites := pick(g, 2, 4, 8)
 		point.Site = 1 + g.IntN(sites)
 		point.Call = pick(g, 1, 1, 1, 2)
@@ -119,25 +123,26 @@ func atCrashPoint(by sim.Interruption) programFault {
 	}
 }
 
-// delay keeps what a program does in a span from taking effect.
+// delay adds a fault that stops a program's actions from taking effect during a span.
 type delay func(g *generator, program sim.Target, span sim.Span)
 
-// isolateFromBroker is a delay of the program's messages.
+// isolateFromBroker is a delay that partitions the program from the broker.
 func isolateFromBroker(g *generator, program sim.Target, span sim.Span) {
 	g.add(sim.Partition{Span: span, Side: program, Other: sim.Machines(g.brokers...)})
 }
 
-// stallSyncs is a delay of the program's syncs, perhaps for longer than it needs to reconnect.
+// stallSyncs is a delay that slows the program's disk syncs, possibly for longer than the program
+// takes to reconnect.
 func stallSyncs(g *generator, program sim.Target, span sim.Span) {
 	perSync := pick(g, 500*ms, 2*time.Second, 6*time.Second)
 	g.add(sim.SlowDisk{Span: span, Target: program, PerSync: sim.Constant(perSync)})
 }
 
-// whileDelayed returns a fault that interrupts a program while its messages or syncs are delayed. That finds a
-// program which reports success without waiting for a confirmation or a sync.
+// whileDelayed returns a fault that interrupts a program while its messages or syncs are delayed.
+// This catches programs that report success without waiting for a publisher confirm or a sync.
 func whileDelayed(addDelay delay, by sim.Interruption) programFault {
 	return func(g *generator, program sim.Target) {
-		g.addRequests(ms, 200*ms) // the first is at stake, and the second reaches the crash point
+		g.addRequests(ms, 200*ms) // the first request is at risk, and the second triggers the crash point
 		point := sim.CrashPoint{Span: sim.Between(g.now+200*ms, g.now+600*ms), Target: program, By: by}
 		span := g.nextSpan(600 * ms)
 		addDelay(g, program, span)
@@ -145,8 +150,9 @@ func whileDelayed(addDelay delay, by sim.Interruption) programFault {
 	}
 }
 
-// disconnectRepeatedly breaks a program's connections, and again while it reconnects. Call sites are numbered in
-// the order in which they appear, so the higher ones are those of reconnecting.
+// disconnectRepeatedly resets a program's connections, and resets them again while the program is
+// reconnecting. Call sites are numbered in order of first appearance, so the higher numbers belong
+// to the reconnection code.
 func disconnectRepeatedly(g *generator, program sim.Target) {
 	g.addRequests(ms, time.Second, 2*time.Second)
 	point := sim.CrashPoint{Span: g.nextSpan(4 * time.Second), Target: program, By: sim.ByDisconnect}
@@ -157,7 +163,7 @@ func disconnectRepeatedly(g *generator, program sim.Target) {
 	}
 }
 
-// restartGracefully sends SIGTERM, as a deployment does.
+// restartGracefully restarts a program with SIGTERM, as a deployment would.
 func restartGracefully(g *generator, program sim.Target) {
 	g.add(programs.Restart(g.now, program))
 	g.now += time.Second
@@ -168,8 +174,9 @@ func crashAtFixedTime(g *generator, program sim.Target) {
 	g.add(sim.Crash{Span: g.nextSpan(downtime), Target: program})
 }
 
-// restartThenLosePower ends a process during a sync. The next process can read the data, although that isn't
-// durable. If it acknowledges the message as a duplicate without a sync, the power failure loses it.
+// restartThenLosePower terminates a process during a sync, and later cuts the power. The restarted
+// process can read the data although it is not durable. If that process acknowledges the message as
+// a duplicate without syncing, the power failure loses the data.
 func restartThenLosePower(g *generator, program sim.Target) {
 	g.addRequests(ms)
 	g.add(sim.SlowDisk{Span: g.nextSpan(200 * ms), Target: program, PerSync: sim.Constant(6 * time.Second)})
@@ -185,8 +192,8 @@ func partitionFromBroker(g *generator, program sim.Target) {
 	isolateFromBroker(g, program, span)
 }
 
-// pause stops a program, as a long garbage collection does. It may wake up after its messages have gone to
-// another consumer.
+// pause suspends a program, like a long garbage collection pause. By the time it resumes, its
+// messages may have been redelivered to another consumer.
 func pause(g *generator, program sim.Target) {
 	g.add(sim.Pause{Span: g.nextOutage(), Target: program})
 }

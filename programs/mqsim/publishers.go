@@ -9,13 +9,14 @@ import (
 	"quorumlab/mq/broker"
 )
 
-// faultyQueue stands between a front end and the replicated queue. It refuses and blocks publishes.
+// faultyQueue sits between a front end and the replicated queue, where it rejects or blocks
+// publishes during faults.
 type faultyQueue struct {
 	*broker.Server
 	run *run
 }
 
-// withPublisherFaults puts a faultyQueue behind a port of MQTT or Kafka.
+// withPublisherFaults makes an MQTT or Kafka front end use a faultyQueue.
 func (r *run) withPublisherFaults(port server.Port) server.Port {
 	newFrontend := port.New
 	port.New = func(b server.Backend) server.Frontend {
@@ -25,7 +26,7 @@ func (r *run) withPublisherFaults(port server.Port) server.Port {
 	return port
 }
 
-// Blocked is what a front end asks before a publish.
+// Blocked reports why publishers must wait, if they must. Front ends call it before each publish.
 func (q *faultyQueue) Blocked() (reason string, changed <-chan struct{}) {
 	a := q.run.trigger(blockPublishers)
 	if a == nil {
@@ -52,20 +53,21 @@ func (q *faultyQueue) Do(c mq.Command, done func([]byte, error)) {
 	}
 }
 
-// rejects reports whether the broker refuses a publish now. It refuses only what a program wants confirmed,
-// because no program could notice the loss of other messages, such as a will.
+// rejects reports whether the broker should reject a publish now. It rejects only messages for
+// which a program expects a confirm, because no program could notice the loss of other messages,
+// such as an MQTT will.
 func (q *faultyQueue) rejects(c mq.Publish) bool {
 	return q.run.ongoing(rejectPublishes) != nil &&
 		q.run.wire.awaitsConfirmation(string(c.Messages[0])) &&
 		q.run.trigger(rejectPublishes) != nil
 }
 
-// rejectMQTT replaces the publishes among some commands by ones that fail.
+// rejectMQTT replaces each publish that should be rejected in a batch with a command that fails.
 func (q *faultyQueue) rejectMQTT(c mq.Fenced) mq.Fenced {
 	var batch mq.Batch
 	for _, part := range c.Batch.Commands() {
 		if p, ok := part.(mq.Publish); ok && p.Exchange == mqttExchange && q.rejects(p) {
-			part = mq.Publish{} // the queue refuses it, because it has no messages
+			part = mq.Publish{} // the queue rejects a publish that contains no messages
 		}
 		batch.Add(part)
 	}
@@ -73,8 +75,8 @@ func (q *faultyQueue) rejectMQTT(c mq.Fenced) mq.Fenced {
 	return c
 }
 
-// rejectKafka refuses a command if it is a publish. The error is that of a cluster with too few replicas in
-// sync. Libraries retry, and some give up.
+// rejectKafka rejects produce requests and passes other commands through. It returns the error for
+// too few in-sync replicas, which client libraries retry, although some eventually give up.
 func (q *faultyQueue) rejectKafka(c mq.Topics, done func([]byte, error)) {
 	if _, ok := topics.Decode(c.Command).(topics.Produce); !ok {
 		q.Server.Do(c, done)
@@ -86,7 +88,7 @@ func (q *faultyQueue) rejectKafka(c mq.Topics, done func([]byte, error)) {
 	q.replyInOrder(topics.AppendAnswer([]byte{0}, rejection), done)
 }
 
-// replyInOrder passes an answer to done, after those to all earlier commands.
+// replyInOrder passes a response to done after the responses to all earlier commands.
 func (q *faultyQueue) replyInOrder(response []byte, done func([]byte, error)) {
-	q.Server.Do(mq.DescribeProducer{}, func(_ []byte, err error) { done(response, err) }) // it has no effect
+	q.Server.Do(mq.DescribeProducer{}, func(_ []byte, err error) { done(response, err) }) // a no-op command
 }

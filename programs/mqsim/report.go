@@ -12,11 +12,12 @@ import (
 )
 
 const (
-	maxListed        = 6 // lines in a section of a report
-	maxWaitingListed = 3 // messages of a backlog; the first one is usually what the others wait for
+	maxListed        = 6 // maximum number of items in a report section
+	maxWaitingListed = 3 // maximum number of messages listed per backlog; the first usually blocks the rest
 )
 
-// explain adds the faults and the lives of some messages to a finding.
+// explain turns a finding into a failure report by adding the lifecycles of the affected messages,
+// the faults that took effect, and advice.
 func (w *wire) explain(f *finding) *node.Violation {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -27,7 +28,7 @@ func (w *wire) explain(f *finding) *node.Violation {
 		messages = w.explainUserError(lifecycles, headline)
 	}
 	faults := w.faults()
-	if len(faults) == 1 { // among several, any might be the cause
+	if len(faults) == 1 { // with multiple faults, we cannot tell which was the cause
 		headline += "; " + faults[0].text
 	}
 
@@ -38,8 +39,8 @@ func (w *wire) explain(f *finding) *node.Violation {
 	return &node.Violation{Invariant: f.Invariant, Detail: report}
 }
 
-// explainUserError shows the messages that an error of Check names. If the error has no number or ID, it shows
-// the ones that are most likely to matter.
+// explainUserError describes the messages that an error from System.Check refers to. If the error
+// contains no number or ID, it describes the messages that are most likely to be relevant.
 func (w *wire) explainUserError(lifecycles []mqstory.Line, text string) string {
 	id, found := firstIdentifier(text, w.hosts)
 	if !found {
@@ -53,7 +54,8 @@ func (w *wire) explainUserError(lifecycles []mqstory.Line, text string) string {
 	return section("The messages that it names:", describeMessages(named))
 }
 
-// lifecyclesOf returns the lives of the messages with some bodies, in the order of those.
+// lifecyclesOf returns the lifecycles of the messages with the given bodies, in the same order as
+// bodies.
 func lifecyclesOf(lifecycles []mqstory.Line, bodies []string) (chosen []mqstory.Line) {
 	for _, body := range bodies {
 		i := slices.IndexFunc(lifecycles, func(lifecycle mqstory.Line) bool { return lifecycle.Body == body })
@@ -64,7 +66,8 @@ func lifecyclesOf(lifecycles []mqstory.Line, bodies []string) (chosen []mqstory.
 	return chosen
 }
 
-// section returns a title with the first few lines below it, or nothing if there are no lines.
+// section formats a report section with a title and at most maxListed items. It returns "" if there
+// are no lines.
 func section(title string, lines []string) string {
 	if len(lines) == 0 {
 		return ""
@@ -88,7 +91,8 @@ func describeMessages(lifecycles []mqstory.Line) []string {
 	return lines
 }
 
-// describeFaults has one line for equal faults, such as the exits of a program that publishes one message.
+// describeFaults returns one line for each distinct fault. It merges repeated faults, such as the
+// exits of a program that publishes one message each time it starts.
 func describeFaults(faults []*entry) []string {
 	var firsts []*entry
 	counts := map[string]int{}
@@ -119,7 +123,8 @@ func (w *wire) faults() []*entry {
 	return faults
 }
 
-// story sorts the journal by message. It is built only at the end, when it is known which steps were lost.
+// story groups the journal entries by message. It is called only at the end of the run, when we
+// know which steps were lost.
 func (w *wire) story() *mqstory.Story {
 	story := new(mqstory.Story)
 	for _, e := range w.journal {
@@ -139,8 +144,8 @@ func (w *wire) story() *mqstory.Story {
 	return story
 }
 
-// unusualMessages returns the messages for which something went wrong or was repeated. The stuck ones come
-// first, and among them those that were delivered most often, such as a poison message.
+// unusualMessages returns the messages for which a step failed or was repeated. Stuck messages come
+// first, sorted by descending number of deliveries, which puts a poison message at the top.
 func unusualMessages(lifecycles []mqstory.Line) []mqstory.Line {
 	var stuck, ended []mqstory.Line
 	for _, lifecycle := range lifecycles {
@@ -158,14 +163,16 @@ func unusualMessages(lifecycles []mqstory.Line) []mqstory.Line {
 	return append(stuck, ended...)
 }
 
-// namedMessages returns the messages that the error of the user's Check is about, the unusual ones first. In
-// "order 17 was charged twice", those are the messages whose bodies contain 17.
+// namedMessages returns the messages that an error from System.Check refers to, with unusual
+// messages first. For "order 17 was charged twice", it returns the messages whose bodies contain
+// 17.
 func namedMessages(lifecycles []mqstory.Line, errorText string, hosts []string) []mqstory.Line {
 	id, found := firstIdentifier(errorText, hosts)
 	if !found {
 		return nil
 	}
-	// A match is the ID with the text before it, such as `"id":17}`. Digits may not adjoin, so 170 is no match.
+	// Match the ID together with its context, such as `"id":17}`. Adjacent digits are not allowed,
+	// so 17 does not match 170.
 	withContext := regexp.MustCompile(`(^|\PN{1,12})` + regexp.QuoteMeta(id) + `(\PN|$)`)
 	counts := map[string]int{}
 	for _, lifecycle := range lifecycles {
@@ -173,7 +180,8 @@ func namedMessages(lifecycles []mqstory.Line, errorText string, hosts []string) 
 			counts[match]++
 		}
 	}
-	// A match that most messages have is a constant, such as `"version":1,`. A few messages can't show that.
+	// A match that occurs in most messages is a constant, such as `"version":1,`. With only a few
+	// messages, we cannot tell.
 	tooFewToTell := len(counts) == 1 && len(lifecycles) <= 3
 	identifies := func(match string) bool {
 		return tooFewToTell || counts[match] <= max(1, len(lifecycles)*3/4)
@@ -193,11 +201,11 @@ func namedMessages(lifecycles []mqstory.Line, errorText string, hosts []string) 
 	return append(unusual, ordinary...)
 }
 
-// identifier matches numbers and words with digits, such as 17, order-17 or a UUID.
+// identifier matches numbers and words that contain digits, such as 17, order-17 or a UUID.
 var identifier = regexp.MustCompile(`[\pL\pN-]*\pN[\pL\pN-]*`)
 
-// firstIdentifier returns the first identifier of a text that is not a host, such as billing2. Later ones are
-// often counts.
+// firstIdentifier returns the first identifier in text, skipping host names such as billing2. It
+// ignores later identifiers, which are often counts.
 func firstIdentifier(text string, hosts []string) (id string, found bool) {
 	for _, id := range identifier.FindAllString(text, -1) {
 		if !slices.Contains(hosts, id) {

@@ -14,39 +14,42 @@ import (
 
 const ms = time.Millisecond
 
-// runStart is what the clocks of all machines show when a run begins.
+// runStart is the time on every machine's clock at the start of a run.
 var runStart = time.Date(2026, time.December, 1, 0, 0, 0, 0, time.UTC)
 
-// now returns the time of the run. No fault changes a clock, so all machines can compare their times.
+// now returns the virtual time since the start of the run. This package injects no clock faults, so
+// times are comparable across machines.
 func now() time.Duration { return time.Since(runStart) }
 
-// run is what the brokers, the requests and the checks of a run share. Each run has a process of its own,
-// and so its own copy. The copy belongs to no machine, and survives all crashes.
+// run holds the state that the broker, the requests and the checks share. Each run has a separate
+// process, and therefore a separate copy. The state belongs to no machine, so it survives all
+// crashes.
 type run struct {
 	System
-	hosts          []string // from S1 on
+	hosts          []string // host names, starting with S1
 	wire           *wire
-	brokerRestarts []time.Duration // when all servers of the broker crash
+	brokerRestarts []time.Duration // times at which all of the broker's servers crash
 	actions        []*action
-	queueOptions   sync.Map // by the names of the queues
+	queueOptions   sync.Map // maps queue names to mq.QueueOptions
 	losses         *losses
-	expected       string          // the check whose failure shrinking looks for, or empty
-	demands        map[int]*demand // by port
+	expected       string          // name of the failing check that the shrinker is trying to reproduce, if any
+	demands        map[int]*demand // keyed by port
 
-	mu sync.Mutex // protects the fields below
+	mu sync.Mutex // guards the fields below
 
 	setupDone  bool
 	setupError error
 
-	requests     int   // how many have begun
-	accepted     []int // those that have succeeded
-	requestError error // of the last one that has failed
+	requests     int   // number of requests started
+	accepted     []int // numbers of the requests that succeeded
+	requestError error // error from the most recent failed request
 
-	backlogs      map[string]*backlog // by their names
-	inspectedAt   time.Duration       // when the broker's leader last described them
-	brokerCrashes int                 // until then
-	cancelledAt   time.Duration       // when the broker last cancelled a consumer, or zero
-	// crashesAtJoin has, for each member of a Kafka group, how often its machine had crashed before it joined.
+	backlogs      map[string]*backlog // keyed by name
+	inspectedAt   time.Duration       // time at which the broker's leader last sampled the backlogs
+	brokerCrashes int                 // number of broker crashes as of the last inspection
+	cancelledAt   time.Duration       // time at which the broker last cancelled a consumer, or zero
+	// crashesAtJoin records, for each Kafka group member, how many times its machine had crashed
+	// when the member joined.
 	crashesAtJoin map[string]int
 }
 
@@ -54,13 +57,13 @@ func newRun(s System) *run {
 	return &run{System: s, backlogs: make(map[string]*backlog), crashesAtJoin: make(map[string]int)}
 }
 
-// startRequest begins the next request. It doesn't wait for the result, because a request that hangs must
-// not hold up the later ones.
+// startRequest starts the next request in a new goroutine, so that a request that hangs does not
+// block later requests.
 func (r *run) startRequest() {
 	if r.Request == nil {
 		return
 	}
-	time.Sleep(r.Startup - now()) // shrinking may have moved the request to an earlier time
+	time.Sleep(r.Startup - now()) // the shrinker may have moved the request to before the end of Startup
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.requests++
@@ -78,8 +81,8 @@ func (r *run) makeRequest(n int) {
 	r.accepted = append(r.accepted, n)
 }
 
-// extendScenario adds the faults, the load, the picture and the watching of the wire to the scenario of
-// package programs.
+// extendScenario adds this package's faults, requests, diagram and traffic observer to the scenario
+// built by package programs.
 func (r *run) extendScenario(s lab.Scenario, hosts []string) lab.Scenario {
 	r.hosts = hosts
 
@@ -95,7 +98,7 @@ func (r *run) extendScenario(s lab.Scenario, hosts []string) lab.Scenario {
 		return narratedDriver{Driver: newDriver(ctx), hosts: hosts, startup: r.Startup}
 	}
 
-	// The simulator must not end the run while check still waits for a backlog, or for the user's Check.
+	// Keep the run alive for as long as check may wait for a backlog or for the user's Check.
 	s.Workload.Drain = r.Startup + (maxSettleFactor+1)*r.Settle + time.Minute
 
 	extended := s
@@ -103,11 +106,12 @@ func (r *run) extendScenario(s lab.Scenario, hosts []string) lab.Scenario {
 	return extended
 }
 
-// begin prepares a run whose faults are known.
+// begin initialises the state for a run, once its fault schedule is known.
 func (r *run) begin(w *sim.World, replay lab.Replay) {
 	faults := replay.Schedule
-	// Shrinking proposes runs with earlier faults. Even correct programs may fail in those, for example by
-	// missing a message that is published before they have subscribed.
+	// The shrinker may propose faults that start during Startup. Reject these runs, because even a
+	// correct program can fail in them, for example by missing a message that was published before
+	// it subscribed.
 	for _, f := range faults {
 		if start, _ := f.Window(); start < r.Startup {
 			why := fmt.Sprintf("the fault %q begins while the programs start; let it begin at %v or later",
@@ -116,7 +120,8 @@ func (r *run) begin(w *sim.World, replay lab.Replay) {
 			return
 		}
 	}
-	// The simulator runs twice: in the test's process, and beside the programs. The checks run in the second.
+	// The simulator runs both in the test process and in the process that hosts the programs. The
+	// checks run only in the latter.
 	if expect.Enabled {
 		r.wire = newWire(r.hosts)
 		r.brokerRestarts = brokerRestarts(faults, r.hosts)
@@ -128,7 +133,7 @@ func (r *run) begin(w *sim.World, replay lab.Replay) {
 	}
 }
 
-// brokerRestarts returns when all servers of the broker crash together.
+// brokerRestarts returns the times at which all of the broker's servers crash simultaneously.
 func brokerRestarts(faults sim.Schedule, hosts []string) []time.Duration {
 	var times []time.Duration
 	for _, f := range faults {
@@ -140,8 +145,8 @@ func brokerRestarts(faults sim.Schedule, hosts []string) []time.Duration {
 	return times
 }
 
-// invalidRun is a sim.Driver that ends a run at once, for a reason. Its violation is not that of the failing
-// run, so shrinking discards the run.
+// invalidRun is a sim.Driver that fails a run immediately, with the string as the reason. The
+// violation differs from that of the original failure, so the shrinker discards the run.
 type invalidRun string
 
 // Advance implements sim.Driver.

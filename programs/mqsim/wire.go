@@ -11,32 +11,33 @@ import (
 	"quorumlab/sim"
 )
 
-// wire follows the messages of a run, as a packet sniffer would. So the programs need no changes, and may use
-// any client library. It reads each connection from the program's side, and therefore also sees what a program
-// has sent in vain.
+// wire traces a run's messages by decoding network traffic, like a packet sniffer, so programs need
+// no changes and can use any client library. It observes each connection from the program's side,
+// and therefore also sees data that a program sent but that never arrived.
 //
-// This file turns the simulator's TCP segments into steps of messages. journal.go keeps those steps.
+// This file decodes the simulator's TCP segments into protocol steps, and journal.go records them.
 type wire struct {
 	hosts []string
-	// onEntry and onOutcome are for the picture. The first gets each new entry of the journal. The second gets a
-	// step that a program has sent, once it is known whether that has reached the broker.
+	// onEntry and onOutcome are callbacks for the diagram. onEntry receives each new journal entry.
+	// onOutcome receives each step that a program has sent, once we know whether the step reached
+	// the broker.
 	onEntry   func(*entry)
 	onOutcome func(*entry)
 
-	mu          sync.Mutex // the simulator writes the fields below, and the broker and the checks read them
+	mu          sync.Mutex // guards the fields below, which the simulator writes and the broker and checks read
 	now         time.Duration
 	connections []*connection
-	byEnd       map[uint64]*connection // by the number of the program's end
+	byEnd       map[uint64]*connection // keyed by the ID of the program's endpoint
 
 	journal      []*entry
-	messages     map[string]*message  // by body
-	held         map[node.ID][]*entry // the deliveries that a program has not settled, the oldest first
-	abandoned    map[node.ID]*entry   // the oldest one that it held when a connection ended
-	syncsUnclear map[node.ID]bool     // it is not known which delivery a sync of the program is for
+	messages     map[string]*message  // keyed by message body
+	held         map[node.ID][]*entry // each program's unsettled deliveries, oldest first
+	abandoned    map[node.ID]*entry   // oldest delivery that each program held when a connection closed
+	syncsUnclear map[node.ID]bool     // the program's syncs cannot be attributed to specific deliveries
 	crashes      map[node.ID]int
-	crashNoted   map[node.ID]bool // the journal has the program's next crash already, as a crash point
+	crashNoted   map[node.ID]bool // the program's next crash is already in the journal, as a crash point
 
-	brokerCrashedAt time.Duration // when all its servers last crashed together
+	brokerCrashedAt time.Duration // time at which all of the broker's servers last crashed together
 }
 
 func newWire(hosts []string) *wire {
@@ -54,36 +55,36 @@ func newWire(hosts []string) *wire {
 	}
 }
 
-// connection is a TCP connection between a program and the broker. Each direction is a stream of numbered
-// segments, which the network may lose or repeat.
+// connection tracks a TCP connection between a program and the broker. Each direction is a stream
+// of numbered segments, which may be lost or retransmitted.
 type connection struct {
 	program node.ID
 	broker  node.ID
 	decoder mqstory.Decoder
-	closed  bool // by the program
+	closed  bool // the program has closed its end
 
-	// From the program to the broker:
-	sent     uint64   // the number of segments
-	partSent []byte   // the beginning of an incomplete frame
-	inFlight []*entry // they count as lost until they arrive
+	// Traffic from the program to the broker.
+	sent     uint64   // number of segments sent
+	partSent []byte   // buffered bytes of an incomplete frame
+	inFlight []*entry // steps that are considered lost until they are acknowledged
 
-	// From the broker to the program:
-	responses    [][]byte // the segments that the broker has sent
-	received     uint64   // how many of them have reached the program
-	partReceived []byte   // the beginning of an incomplete frame
+	// Traffic from the broker to the program.
+	responses    [][]byte // segments sent by the broker
+	received     uint64   // number of segments that have reached the program
+	partReceived []byte   // buffered bytes of an incomplete frame
 }
 
-// decoders has the protocol of each port of the broker.
+// decoders maps each broker port to the constructor of its protocol decoder.
 var decoders = map[uint16]func() mqstory.Decoder{
 	uint16(server.AMQP.Port):  mqstory.AMQP,
 	uint16(server.MQTT.Port):  mqstory.MQTT,
 	uint16(server.Kafka.Port): mqstory.Kafka,
 }
 
-// isClient reports whether a machine is the one that calls System.Request.
+// isClient reports whether id is the client machine, which calls System.Request.
 func (w *wire) isClient(id node.ID) bool { return int(id) > len(w.hosts) }
 
-// hostName returns what reports call a machine.
+// hostName returns a machine's name as it appears in reports.
 func (w *wire) hostName(id node.ID) string {
 	if w.isClient(id) {
 		return "Request"
@@ -112,10 +113,12 @@ func (w *wire) Observe(e *sim.Event) {
 	}
 }
 
-// otherEnd returns the opposite end of a connection. In package programs, their numbers differ in the last bit.
+// otherEnd returns the ID of the opposite endpoint of a connection. In package programs, the two
+// IDs differ only in the lowest bit.
 func otherEnd(end uint64) uint64 { return end ^ 1 }
 
-// connectionOf returns the connection of a segment that goes to an end, or nil if the wire doesn't follow it.
+// connectionOf returns the connection and direction of a segment addressed to the given endpoint.
+// The connection is nil if the wire does not track it.
 func (w *wire) connectionOf(to uint64) (c *connection, toBroker bool) {
 	if c := w.byEnd[to]; c != nil {
 		return c, false
@@ -123,8 +126,8 @@ func (w *wire) connectionOf(to uint64) (c *connection, toBroker bool) {
 	return w.byEnd[otherEnd(to)], true
 }
 
-// observeSegment handles what a machine sends. That a segment has arrived shows only in its Ack, because a
-// machine may get it while its program is down.
+// observeSegment handles a segment when a machine sends it. Only an Ack proves that a segment has
+// arrived, because a machine may receive the segment while its program is down.
 func (w *wire) observeSegment(e *sim.Event) {
 	switch segment := e.Message.(type) {
 	case programs.Connect:
@@ -145,14 +148,14 @@ func (w *wire) observeConnect(from, to node.ID, segment programs.Connect) {
 	}
 	programsEnd := otherEnd(segment.To)
 	if w.byEnd[programsEnd] != nil {
-		return // a retransmission
+		return // ignore a retransmission
 	}
 	c := &connection{program: from, broker: to, decoder: newDecoder()}
 	w.connections = append(w.connections, c)
 	w.byEnd[programsEnd] = c
 }
 
-// observeData handles the next segment of a stream, and ignores retransmissions.
+// observeData handles the next data segment of a stream. It ignores retransmissions.
 func (w *wire) observeData(segment programs.Data) {
 	c, toBroker := w.connectionOf(segment.To)
 	if c == nil {
@@ -197,7 +200,7 @@ func (w *wire) observeReset(segment programs.Reset) {
 	}
 }
 
-// receiveResponses decodes the broker's segments before a number.
+// receiveResponses decodes the broker's segments whose sequence numbers are below end.
 func (w *wire) receiveResponses(c *connection, end uint64) {
 	const toBroker = false
 	end = min(end, uint64(len(c.responses)))
@@ -208,7 +211,8 @@ func (w *wire) receiveResponses(c *connection, end uint64) {
 	}
 }
 
-// decodeFrames adds the steps in all complete frames to the journal, and returns the remaining bytes.
+// decodeFrames decodes all complete frames in data, adds their steps to the journal, and returns
+// the remaining bytes.
 func (w *wire) decodeFrames(c *connection, toBroker bool, data []byte) (rest []byte) {
 	for {
 		length, events := c.decoder.Next(toBroker, data)
@@ -220,9 +224,9 @@ func (w *wire) decodeFrames(c *connection, toBroker bool, data []byte) (rest []b
 			e := &entry{Event: event, machine: c.program}
 			switch {
 			case e.Step == mqstory.Abandoned:
-				e.Lost = false // the deliveries of a closed channel are gone, whatever happens to the frame
+				e.Lost = false // closing a channel abandons its deliveries even if the frame is lost
 			case toBroker:
-				e.Lost = true // until its Ack
+				e.Lost = true // assume that the step is lost until its segment is acknowledged
 				e.segment = c.sent - 1
 				c.inFlight = append(c.inFlight, e)
 			default:
@@ -233,7 +237,8 @@ func (w *wire) decodeFrames(c *connection, toBroker bool, data []byte) (rest []b
 	}
 }
 
-// markArrived notes that the broker has got the program's segments before a number.
+// markArrived records that the broker has received the program's segments with sequence numbers
+// below end.
 func (w *wire) markArrived(c *connection, end uint64) {
 	for len(c.inFlight) > 0 && c.inFlight[0].segment < end {
 		e := c.inFlight[0]
@@ -243,7 +248,7 @@ func (w *wire) markArrived(c *connection, end uint64) {
 	}
 }
 
-// markLost notes that the broker will get nothing more on a connection.
+// markLost records that the steps in flight on a connection will never reach the broker.
 func (w *wire) markLost(c *connection) {
 	for _, e := range c.inFlight {
 		w.onOutcome(e)
@@ -251,7 +256,8 @@ func (w *wire) markLost(c *connection) {
 	c.inFlight = nil
 }
 
-// closeConnection ends a connection for its program. What the broker has sent meanwhile is lost.
+// closeConnection records that the program's end of a connection has closed. Responses that the
+// program has not yet received are marked as lost.
 func (w *wire) closeConnection(c *connection) {
 	if c.closed {
 		return
@@ -259,7 +265,7 @@ func (w *wire) closeConnection(c *connection) {
 	c.closed = true
 	abandoned := c.decoder.End()
 	if len(abandoned) > 0 && len(w.held[c.program]) > 0 {
-		w.abandoned[c.program] = w.held[c.program][0] // the program may still be working on it
+		w.abandoned[c.program] = w.held[c.program][0] // the program may still be processing this delivery
 	}
 	w.receiveResponses(c, uint64(len(c.responses)))
 	for _, event := range abandoned {
@@ -267,7 +273,7 @@ func (w *wire) closeConnection(c *connection) {
 	}
 }
 
-// endConnectionsOf ends the connections of a machine that has crashed.
+// endConnectionsOf ends all connections of a machine that has crashed.
 func (w *wire) endConnectionsOf(id node.ID) {
 	for _, c := range w.connections {
 		switch id {
