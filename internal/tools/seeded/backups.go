@@ -11,22 +11,24 @@ import (
 	"slices"
 )
 
-// backups has the files that the runs of a test have left. Any of them may have the only copy of a user's data, so
-// the command never removes them. Only a run that is alone changes this.
+// backups stores the files that a test's runs have left behind. Any of them may contain the only
+// copy of a user's data, so the command never deletes them. Only a run that holds the fileSystem
+// lock exclusively may modify a backups value.
 type backups struct {
-	dir   string // with a folder for each run, or empty
+	dir   string // contains a subdirectory for each run; empty if nothing has been saved
 	count int
-	err   error // about the first file that was not saved
+	err   error // first error from saving a file
 }
 
-// moveToBackups moves the new files of a run into the backups. A file that can't be moved stays where it is.
+// moveToBackups moves the files that a run created into the backup directory. Files that cannot be
+// moved are left in place.
 func (t *test) moveToBackups(seed uint64, temporary string, outside *outsideFiles) (err error) {
 	created := slices.DeleteFunc(outside.created(), func(path string) bool {
 		_, err := os.Lstat(path)
-		return err != nil // the test has removed it
+		return err != nil // the test has already removed the file
 	})
 	var stashed map[string]string
-	if outside.changedOld() { // its content may be in the temporary folder now
+	if outside.changedOld() { // the test may have moved the original contents into its temporary directory
 		stashed = t.filesLeft(temporary, nil)
 	}
 	if len(created)+len(stashed) == 0 {
@@ -50,8 +52,9 @@ func (t *test) moveToBackups(seed uint64, temporary string, outside *outsideFile
 	return err
 }
 
-// rescue moves the temporary folder of a run out of the command's own, which will be removed. That needs no
-// space, so it works when the cache folder is full or read-only. The error says where the files are.
+// rescue moves a run's temporary directory out of the command's work directory, which is about to
+// be removed. A rename needs no disk space, so this works even if the cache directory is full or
+// read-only. The returned error tells the user where the files are.
 func rescue(temporary string) error {
 	dir, err := os.MkdirTemp("", "quorumlab-backups-")
 	if err != nil {
@@ -63,7 +66,8 @@ func rescue(temporary string) error {
 	return fmt.Errorf("temporary files are in %s instead", dir)
 }
 
-// withBackups adds to an error where files were moved, because no report will say so.
+// withBackups adds the location of any backed-up files to err, because there will be no report to
+// mention them.
 func withBackups(err error, tallies []*tally) error {
 	if err == nil {
 		return nil
@@ -77,7 +81,7 @@ func withBackups(err error, tallies []*tally) error {
 	return err
 }
 
-// nextDir returns an unused path for the files of a run.
+// nextDir returns an unused directory path for a run's backups.
 func (b *backups) nextDir(test string, seed uint64) (string, error) {
 	cache, err := os.UserCacheDir()
 	if err != nil {
@@ -90,11 +94,11 @@ func (b *backups) nextDir(test string, seed uint64) (string, error) {
 	return filepath.Join(b.dir, fmt.Sprintf("%d-seed-%d", b.count, seed)), nil
 }
 
-// move moves a file, a link or an empty folder. A folder with content stays.
+// move moves a file, a symbolic link or an empty directory. A non-empty directory is left in place.
 func move(target, source string) error {
 	info, err := os.Lstat(source)
 	if errors.Is(err, fs.ErrNotExist) {
-		return nil // it was moved under another name, through a link
+		return nil // already moved under another name, through a symbolic link
 	}
 	if err := cmp.Or(err, os.MkdirAll(filepath.Dir(target), 0o700)); err != nil {
 		return err
@@ -109,14 +113,15 @@ func move(target, source string) error {
 	return moveByCopy(target, source, info.Mode())
 }
 
-// moveByCopy moves a file to another file system. Sockets and pipes have nothing to copy.
+// moveByCopy moves a file across file systems. Sockets and named pipes have no contents, so they
+// are simply removed.
 func moveByCopy(target, source string, mode fs.FileMode) error {
 	switch {
 	case mode.IsRegular():
 		if err := copyFile(target, source); err != nil {
 			return err
 		}
-		_ = os.Chmod(target, mode.Perm()) // not every file system has permissions
+		_ = os.Chmod(target, mode.Perm()) // some file systems do not support permissions
 	case mode.Type() == fs.ModeSymlink:
 		destination, err := os.Readlink(source)
 		if err != nil {

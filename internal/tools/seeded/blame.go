@@ -5,12 +5,14 @@ import (
 	"slices"
 )
 
-// A failure may need a switch only because the switch changes which random numbers are drawn later, and so which
-// message is lost a minute later. Such a switch explains nothing. This file tells it from a cause by an experiment:
-// with other random numbers from the switch on, a cause still makes the test fail more often.
+// A failure may depend on a goroutine switch only because the switch changes later random numbers,
+// and hence which message is lost a minute later. Such a switch explains nothing. This file
+// distinguishes it from a real cause with an experiment: if the random numbers are varied from the
+// switch onwards, a real cause still makes the test fail more often.
 
-// countCauses returns how many of the last switches of a failing run are shown to be causes. The failure needs luck
-// after the one before them, so earlier ones can't pass the experiment either.
+// countCauses returns how many switches at the end of a failing run are confirmed as causes. It
+// stops at the first unconfirmed switch, because the failure then depends on later random numbers,
+// so no earlier switch could pass the experiment.
 func (s *shrinker) countCauses(ctx context.Context, switches []Switch) (causes int, err error) {
 	for i, one := range slices.Backward(switches) {
 		if causes == maxSwitches || s.runs >= 2*s.options.Shrink && causes > 0 {
@@ -25,16 +27,16 @@ func (s *shrinker) countCauses(ctx context.Context, switches []Switch) (causes i
 	return causes, nil
 }
 
-// isCause reports whether the difference between a failing plan and another one causes the failure. Their runs are
-// the same up to a position.
+// isCause reports whether the difference between two plans causes the failure. The plans must
+// produce identical runs up to position at.
 func (s *shrinker) isCause(ctx context.Context, at position, failing, other plan) (bool, error) {
 	const (
 		maxSalts    = 16
-		giveUpAfter = 6 // salts without any failure
+		giveUpAfter = 6 // give up after this many salts without a failure
 	)
 	failing.saltFrom = at
 	other.saltFrom = at
-	var with, without int // failures
+	var with, without int // number of failures for each plan
 	for salt := range maxSalts {
 		failing.salt = salt
 		other.salt = salt
@@ -53,7 +55,7 @@ func (s *shrinker) isCause(ctx context.Context, at position, failing, other plan
 			without++
 		}
 		switch {
-		case !first.salted && !second.salted: // the program draws no more numbers
+		case !first.salted && !second.salted: // the program uses no random numbers after this position
 			return with > without, nil
 		case isClearlyMore(with, without):
 			return true, nil
@@ -64,12 +66,14 @@ func (s *shrinker) isCause(ctx context.Context, at position, failing, other plan
 	return false, nil
 }
 
-// isClearlyMore compares the failures in two equally long series of runs. If both fail equally often, isCause is
-// misled in at most about one case in twenty.
+// isClearlyMore reports whether the first of two equally long series of runs has significantly more
+// failures. If both plans are equally likely to fail, isCause has a false positive rate of at most
+// about 5%.
 func isClearlyMore(failures, others int) bool { return failures >= 5+2*others }
 
-// findOrder explains a failure that no switch causes. It looks for two goroutines that were ready at once, and
-// whose order decides the test. It returns nil if it finds none.
+// findOrder tries to explain a failure that no forced switch causes. It looks for two goroutines
+// that were runnable at the same time and whose order determines the outcome. It returns nil if it
+// finds no such pair.
 func (s *shrinker) findOrder(ctx context.Context) (*Switch, error) {
 	p := s.allowing(s.switches)
 	p.trace = traceChoices

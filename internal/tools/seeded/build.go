@@ -22,31 +22,31 @@ import (
 //go:embed added/testing.go.txt
 var testingFile []byte
 
-// binary is the test binary of a package.
+// binary describes the compiled test binary of a package.
 type binary struct {
-	name              string // of the package, as the user would type it
+	name              string // package name, as the user would write it on the command line
 	dir               string
 	tests             []string
 	path              string
-	hash              string // of its source; it is the same in every folder
-	first             string // the packages that are initialised outside the bubble, each between commas
-	root              string // of the standard library
-	oldTimers         bool   // its go line asks for the timer channels of Go 1.22
-	goNote            string // says that another Go than the user's has built it, or is empty
-	unsupportedReason string // why its tests can't run, or empty
+	hash              string // hash of the source code, independent of its location
+	first             string // packages initialised outside the bubble, each enclosed in commas
+	root              string // source directory of the standard library
+	oldTimers         bool   // the module's go directive selects Go 1.22's asynchronous timer channels
+	goNote            string // non-empty if a different Go toolchain from the user's built the binary
+	unsupportedReason string // reason why the tests cannot run, or empty
 
-	children *childBuilder // nil unless the system is Linux
+	children *childBuilder // nil in portable mode, which cannot start child processes
 }
 
-// builder builds test binaries in a folder that is removed afterwards.
+// builder builds test binaries in a temporary work directory.
 type builder struct {
 	Options
 	toolchain toolchain.Go
 	work      string
-	replace   map[string]string // the overlay of the standard library
-	modules   string            // the module cache, whose files can't be replaced
-	first     string            // see binary
-	goNote    string            // see binary
+	replace   map[string]string // overlay for the standard library
+	modules   string            // path of the module cache, whose files cannot be overlaid
+	first     string            // see binary.first
+	goNote    string            // see binary.goNote
 }
 
 func newBuilder(ctx context.Context, o Options, work string) (*builder, error) {
@@ -90,14 +90,14 @@ func newBuilder(ctx context.Context, o Options, work string) (*builder, error) {
 	return b, err
 }
 
-// testingHooks makes package testing call added/testing.go.txt.
+// testingHooks patches package testing to call the hooks in added/testing.go.txt.
 var testingHooks = strings.NewReplacer(
 	"func (c *common) Fail() {", "func (c *common) Fail() { labFails()",
 	"deadline := m.startAlarm()", "deadline := m.startAlarm(); m.labBeginTests()",
 	"removeAll(c.tempDir)", "c.labRemoveAll(c.tempDir)",
 )
 
-// changeStandardLibrary adds our files to the overlay of package toolchain.
+// changeStandardLibrary extends the overlay from package toolchain with this package's files.
 func (b *builder) changeStandardLibrary(cache string) error {
 	write := b.toolchain.Overlay
 	if b.Portable {
@@ -135,23 +135,23 @@ func (b *builder) changeStandardLibrary(cache string) error {
 	return nil
 }
 
-// keep writes a file, and returns its path.
+// keep writes text to a content-addressed file in the work directory, and returns its path.
 func (b *builder) keep(text []byte) (string, error) {
 	path := filepath.Join(b.work, fmt.Sprintf("%x", sha256.Sum256(text)))
 	return path, os.WriteFile(path, text, 0o644)
 }
 
 func (b *builder) writeOverlay(replace map[string]string) (string, error) {
-	text, _ := json.Marshal(map[string]any{"Replace": replace}) // it has only strings
+	text, _ := json.Marshal(map[string]any{"Replace": replace}) // cannot fail: the value contains only strings
 	return b.keep(text)
 }
 
-// goCommand runs the go command in a folder, and returns its output.
+// goCommand runs the go command in dir and returns its standard output.
 func (b *builder) goCommand(ctx context.Context, dir string, env []string, arguments ...string) ([]byte, error) {
 	c := b.toolchain.Command(ctx, arguments...)
 	c.Dir = dir
 	c.Env = append(c.Env, env...)
-	if os.Getenv("GO111MODULE") == "" { // until 2020, the course had no go.mod
+	if os.Getenv("GO111MODULE") == "" { // support GOPATH mode, because course labs had no go.mod until 2020
 		c.Env = append(c.Env, "GO111MODULE=auto")
 	}
 	var stderr bytes.Buffer
@@ -166,7 +166,8 @@ func (b *builder) goCommand(ctx context.Context, dir string, env []string, argum
 	return out, nil
 }
 
-// tagsFlag returns the flag of the go command for --tags. An empty one would cancel the tags in GOFLAGS.
+// tagsFlag returns the go command's -tags flag for the --tags option. It returns nil if the option
+// is empty, because an empty flag would override the tags in GOFLAGS.
 func (b *builder) tagsFlag() []string {
 	if b.Tags == "" {
 		return nil
@@ -174,7 +175,7 @@ func (b *builder) tagsFlag() []string {
 	return []string{"-tags=" + b.Tags}
 }
 
-// listed is what go list says about a package.
+// listed is the output of "go list -json" for a package.
 type listed struct {
 	Dir, ImportPath, DefaultGODEBUG              string
 	Standard                                     bool
@@ -184,7 +185,7 @@ type listed struct {
 
 func (b *builder) list(ctx context.Context, dir string, arguments ...string) (all []listed, err error) {
 	var env []string
-	if os.Getenv("CGO_ENABLED") != "0" { // to see the files that need it, even without a C compiler
+	if os.Getenv("CGO_ENABLED") != "0" { // list cgo files even if no C compiler is installed
 		env = []string{"CGO_ENABLED=1"}
 	}
 	fields := "-json=Dir,ImportPath,DefaultGODEBUG,Standard,GoFiles,CgoFiles,TestGoFiles,XTestGoFiles,EmbedFiles,Imports"
@@ -197,10 +198,11 @@ func (b *builder) list(ctx context.Context, dir string, arguments ...string) (al
 	return all, err
 }
 
-// buildAll builds the packages of a folder or a pattern that have one of the wanted tests.
+// buildAll builds a test binary for each package that matches a directory or pattern and contains
+// at least one wanted test.
 func (b *builder) buildAll(ctx context.Context, pattern string, wanted func(test string) bool) (all []*binary, err error) {
 	given, dir := pattern, ""
-	if info, err := os.Stat(pattern); err == nil && info.IsDir() { // it may be in another module
+	if info, err := os.Stat(pattern); err == nil && info.IsDir() { // the directory may be in another module
 		dir, pattern = pattern, "."
 	} else if strings.HasSuffix(pattern, ".go") {
 		return nil, fmt.Errorf("%s is a file; type its folder, and choose tests with --run", pattern)
@@ -223,7 +225,7 @@ func (b *builder) buildAll(ctx context.Context, pattern string, wanted func(test
 			wellFormed = wellFormed && err == nil
 		}
 		built.tests = slices.DeleteFunc(built.tests, func(test string) bool { return !wanted(test) })
-		if len(built.tests) == 0 && wellFormed { // an error of syntax may hide a test, and the build reports it
+		if len(built.tests) == 0 && wellFormed { // a syntax error may hide a test, so let the build report it
 			continue
 		}
 		if err := b.build(ctx, dir, target, built); err != nil {
@@ -234,7 +236,8 @@ func (b *builder) buildAll(ctx context.Context, pattern string, wanted func(test
 	return all, nil
 }
 
-// build builds the test binary of one package, unless it needs cgo.
+// build builds the test binary for one package. If the package needs cgo, build sets
+// built.unsupportedReason instead.
 func (b *builder) build(ctx context.Context, dir, target string, built *binary) error {
 	needed, err := b.list(ctx, dir, "-deps", "-test", target)
 	if err != nil {
@@ -256,7 +259,8 @@ func (b *builder) build(ctx context.Context, dir, target string, built *binary) 
 			}
 		}
 	}
-	built.path = filepath.Join(b.work, fmt.Sprintf("%x.test.exe", sha256.Sum256([]byte(built.dir)))) // Windows needs the ending
+	// Windows requires the .exe extension
+	built.path = filepath.Join(b.work, fmt.Sprintf("%x.test.exe", sha256.Sum256([]byte(built.dir))))
 	if err := b.compile(ctx, dir, replace, "test", "-c", "-vet=off", "-o", built.path, target); err != nil {
 		return fmt.Errorf("%s doesn't compile: %w", built.name, err)
 	}
@@ -267,8 +271,9 @@ func (b *builder) build(ctx context.Context, dir, target string, built *binary) 
 	return b.allowChildren(built, needed)
 }
 
-// compile runs a verb of the go command with replaced files. An error is about the user's own files: our copies
-// have other names, and other text in some lines.
+// compile runs a go subcommand with an overlay. If the build fails, it is repeated with the user's
+// original files, because errors in our rewritten copies would show the wrong file names and source
+// text.
 func (b *builder) compile(ctx context.Context, dir string, replace map[string]string, verb string, arguments ...string) error {
 	overlay, err := b.writeOverlay(replace)
 	if err != nil {
@@ -278,7 +283,7 @@ func (b *builder) compile(ctx context.Context, dir string, replace map[string]st
 	env := []string{"CGO_ENABLED=0"}
 	if b.Race {
 		flags = append(flags, "-race")
-		env = nil // it needs cgo
+		env = nil // the race detector requires cgo
 	}
 	_, err = b.goCommand(ctx, dir, env, slices.Concat(flags, b.tagsFlag(), arguments)...)
 	if err == nil || maps.Equal(replace, b.replace) {
@@ -288,12 +293,13 @@ func (b *builder) compile(ctx context.Context, dir string, replace map[string]st
 	return cmp.Or(inUsersFiles, err)
 }
 
-// hashSource identifies the release of Go, and the files of the packages that a test binary needs.
+// hashSource returns a hash of the Go version and the source files of all packages that a test
+// binary needs.
 func (b *builder) hashSource(needed []listed) (string, error) {
 	hash := sha256.New()
 	fmt.Fprintln(hash, b.toolchain.Version)
 	for _, p := range needed {
-		if p.Standard || strings.HasSuffix(p.ImportPath, ".test") { // the go command writes the latter
+		if p.Standard || strings.HasSuffix(p.ImportPath, ".test") { // the .test package is generated by the go command
 			continue
 		}
 		for _, name := range slices.Concat(p.GoFiles, p.EmbedFiles) {
@@ -307,7 +313,8 @@ func (b *builder) hashSource(needed []listed) (string, error) {
 	return fmt.Sprintf("%x", hash.Sum(nil)[:16]), nil
 }
 
-// addAtomicPoints replaces the files of a package that call functions of sync/atomic.
+// addAtomicPoints adds a rewritten copy of each file that calls sync/atomic functions to the
+// overlay, so that those calls become scheduling points.
 func (b *builder) addAtomicPoints(p listed, replace map[string]string) error {
 	for _, name := range p.GoFiles {
 		path := filepath.Join(p.Dir, name)

@@ -7,23 +7,24 @@ import (
 	"strings"
 )
 
-// The verdicts.
+// Verdicts for runs, tests and reports.
 const (
 	VerdictOK        = "ok"
 	VerdictViolation = "violation"
 	VerdictUnknown   = "unknown"
-	VerdictSkipped   = "skipped" // only of a test
+	VerdictSkipped   = "skipped" // used for individual tests, but never for a whole report
 )
 
-// cause is why a run has failed, or has no verdict.
+// cause explains why a run failed or has no verdict.
 type cause struct {
 	verdict  string
-	location string // the file and line, if known
+	location string // file and line, if known
 	message  string
 }
 
 func violation(location, message string) cause {
-	// JSON has only valid UTF-8, and a cause must stay the same in a file of results.
+	// Sanitise the message now. JSON allows only valid UTF-8, and a cause must not change when it
+	// is saved to a results file.
 	message = strings.ToValidUTF8(strings.TrimSpace(message), "\ufffd")
 	return cause{VerdictViolation, location, fmt.Sprintf("%.200s", message)}
 }
@@ -37,13 +38,15 @@ func (c cause) String() string {
 	return c.location + ": " + c.message
 }
 
-// values matches the parts of a message that differ between failures with one cause.
+// values matches the parts of a message that vary between failures with the same cause, such as
+// numbers and quoted strings.
 var values = regexp.MustCompile(`-?\b\d[\w.µ]*|\[.*|\{.*|".*"`)
 
 // temporaryPath matches the path of a temporary file, whose name is often random.
 var temporaryPath = regexp.MustCompile(`\$TMPDIR\S*`)
 
-// kind is the same for failures with one cause.
+// kind returns the cause with its variable parts masked, so that failures with the same cause
+// compare equal.
 func (c cause) kind() cause {
 	c.message = temporaryPath.ReplaceAllString(c.message, "…")
 	if c.verdict == VerdictViolation {
@@ -55,18 +58,20 @@ func (c cause) kind() cause {
 var (
 	crash     = regexp.MustCompile(`(?m)(panic|fatal error): .*$`)
 	recovered = regexp.MustCompile(` \[recovered.*\]$`)
-	// logged matches a line of t.Log or t.Error, and dated the beginning of a line of package log.
+	// logged matches a line written by t.Log or t.Error, and dated matches the timestamp prefix of
+	// package log.
 	logged = regexp.MustCompile(`^\s*(\S+\.go:\d+): ?(.*)`)
 	dated  = regexp.MustCompile(`^(\d{4}/\d\d/\d\d )?\d\d:\d\d:\d\d(\.\d+)? `)
-	// testifyError matches the line with which package testify names a failure.
+	// testifyError matches the line in which testify describes a failed assertion.
 	testifyError = regexp.MustCompile(`\tError: +\t(.*)`)
 )
 
-// causeOf explains a process that has ended with an error.
+// causeOf determines why a test process failed.
 func (t *test) causeOf(o output, exitCode int) cause {
 	c := t.causeOfExit(o, exitCode)
 	if o.passed && len(o.leaked) == 0 && c.verdict == VerdictViolation && !strings.Contains(o.text, raceWarning) {
-		// With go test, the process would have ended before. The cause may be a watchdog that the test hasn't stopped.
+		// Under go test, the process would already have exited, so this is not a real failure. The
+		// likely cause is a watchdog timer that the test did not stop.
 		c.verdict = VerdictUnknown
 		c.message += ". This happened after the test had passed, and ended the check for leaks"
 	}
@@ -90,7 +95,7 @@ func (t *test) causeOfExit(o output, exitCode int) cause {
 		return violation(t.firstOwn(stack), message)
 	case len(o.leaked) > 0:
 		return t.leakIn(o)
-	case o.failed: // if it hangs after that, the first failure says more
+	case o.failed: // even if the test hung afterwards, its first failure is more informative
 		return lastMessage(o.failure)
 	case o.gaveUp == "deadlock":
 		return violation("", "deadlock: all goroutines wait for each other")
@@ -101,17 +106,19 @@ func (t *test) causeOfExit(o output, exitCode int) cause {
 	return violation(c.location, strings.TrimSuffix(fmt.Sprintf("exit status %d: %s", exitCode, c.message), ": "))
 }
 
-// leakIn names the first of the goroutines that were stuck after the test.
+// leakIn returns a cause that describes the first goroutine that was still blocked after the test
+// ended.
 func (t *test) leakIn(o output) cause {
 	g := t.goroutinesOf(o)[0]
 	location, _, _ := strings.Cut(g.Calls[0], " in ")
 	return violation(location, "leak: after the test, a goroutine stays "+describeState(g.State))
 }
 
-// flagError matches the errors of package flag.
+// flagError matches the error messages of package flag.
 var flagError = regexp.MustCompile(`(?m)^(flag provided but not defined: |flag needs an argument: |bad flag syntax: |invalid (boolean )?value .* for (flag )?-|invalid boolean flag ).*`)
 
-// rejectedFlag returns the error of a test binary that has ended before its test because of a flag, or "".
+// rejectedFlag returns the error message if the test binary rejected a flag before running any
+// test, and "" otherwise.
 func rejectedFlag(o output, exitCode int) string {
 	if exitCode != 2 || o.truncated || strings.Contains(o.text, "=== RUN") {
 		return ""
@@ -119,10 +126,12 @@ func rejectedFlag(o output, exitCode int) string {
 	return flagError.FindString(o.text)
 }
 
-// crashIn returns the message and the stack of a panic or a fatal error that has ended the process.
+// crashIn extracts the message and stack trace of the panic or fatal error that terminated the
+// process, if any.
 func crashIn(text string) (message, stack string) {
 	at := strings.LastIndex(text, "\n\ngoroutine ")
-	if fatal := strings.Index(text, "\n\nruntime stack:\n"); fatal >= 0 { // all goroutines follow
+	// the stacks of all goroutines follow the runtime stack
+	if fatal := strings.Index(text, "\n\nruntime stack:\n"); fatal >= 0 {
 		at = fatal
 	}
 	found := crash.FindAllString(text[:max(at, 0)], -1)
@@ -134,7 +143,7 @@ func crashIn(text string) (message, stack string) {
 
 const raceWarning = "WARNING: DATA RACE\n"
 
-// raceIn names the two accesses of the first data race.
+// raceIn returns a cause that identifies the two conflicting accesses of the first data race.
 func (t *test) raceIn(text string) cause {
 	_, report, _ := strings.Cut(text, raceWarning)
 	first, rest, _ := strings.Cut(report, "\n\n")
@@ -144,7 +153,8 @@ func (t *test) raceIn(text string) cause {
 	return violation(strings.Join(locations, " and "), "data race")
 }
 
-// lastMessage returns the last message of a text. It may have further lines, which are indented.
+// lastMessage returns a cause that contains the last log message in text, ignoring its indented
+// continuation lines.
 func lastMessage(text string) cause {
 	lines := strings.Split(strings.TrimRight(text, "\n"), "\n")
 	for i, line := range slices.Backward(lines) {
@@ -166,7 +176,8 @@ func lastMessage(text string) cause {
 	return violation("", "the test fails without a message")
 }
 
-// tooSlow explains a run that was ended in real time. It takes the stacks out of the output.
+// tooSlow explains a run that exceeded the real-time limit. It also moves the stack traces from
+// o.text to o.stacks.
 func (t *test) tooSlow(o *output) cause {
 	var stacks string
 	o.text, stacks, _ = strings.Cut(o.text, "SIGQUIT: quit\n")

@@ -14,7 +14,8 @@ import (
 	"time"
 )
 
-// childServer tells the kernel of one run which binary to start in place of a program, see added/kernel/start.go.txt.
+// childServer tells a run's simulated kernel which binary to execute when the test starts a
+// program. See added/kernel/start.go.txt.
 type childServer struct {
 	requests, responses *os.File
 	inherited           []*os.File
@@ -23,7 +24,8 @@ type childServer struct {
 	err                 error
 }
 
-// serveChildren prepares the process of a run for children. Call the result after the process has ended.
+// serveChildren lets a run's process start child processes. The caller must call stop after the
+// process has exited.
 func (t *test) serveChildren(ctx context.Context, c *exec.Cmd, limit *realLimit) (stop func() error, err error) {
 	if t.children == nil {
 		return func() error { return nil }, nil
@@ -40,7 +42,7 @@ func (t *test) serveChildren(ctx context.Context, c *exec.Cmd, limit *realLimit)
 	quit := c.Cancel
 	c.Cancel = func() error {
 		if s.used.Load() && ctx.Err() == nil {
-			s.responses.Close() // if a child is stuck, the kernel now prints its stacks
+			s.responses.Close() // this makes the kernel print the stack traces of a stuck child
 			time.Sleep(time.Second)
 		}
 		return quit()
@@ -75,10 +77,11 @@ func (s *childServer) serve(ctx context.Context, children *childBuilder, limit *
 	}
 }
 
-// respond ignores errors, which mean that the run is ending.
+// respond sends a response to the kernel. It ignores errors, which occur only when the run is
+// ending.
 func (s *childServer) respond(kind, text string) { fmt.Fprintf(s.responses, "%s\t%s\x00", kind, text) }
 
-// stop returns the error of a program that could not be built.
+// stop shuts down the server. It returns an error if a requested program failed to build.
 func (s *childServer) stop() error {
 	for _, file := range append(s.inherited, s.requests, s.responses) {
 		file.Close()
@@ -87,7 +90,8 @@ func (s *childServer) stop() error {
 	return s.err
 }
 
-// realLimit ends a run after its real time, which doesn't include building its children.
+// realLimit enforces a run's real-time limit. It can be paused, so that the time spent building
+// child programs is excluded.
 type realLimit struct {
 	timer *time.Timer
 	end   time.Time

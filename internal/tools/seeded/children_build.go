@@ -14,31 +14,35 @@ import (
 	"sync"
 )
 
-// childBuilder builds the programs that the tests of a package start. It does so when a test first asks for one,
-// because tests compute the paths, and a course's module has many programs that don't compile.
+// childBuilder builds the programs that a package's tests start. It builds them on demand, because
+// tests compute their paths at run time, and because the module of a course lab often contains many
+// programs that do not compile.
 type childBuilder struct {
 	*builder
 	test   *binary
-	module string // its folder
+	module string // root directory of the module
 
 	mu     sync.Mutex
 	byPath map[string]knownProgram
-	built  map[string]string // by the text of a program
+	built  map[string]string // binary paths, keyed by the formatted program value
 }
 
-// knownProgram is the program at a path, as long as the file stays the same.
+// knownProgram caches the binary for a path. It remains valid while the file's size and
+// modification time are unchanged.
 type knownProgram struct {
 	version string
 	binary  string
 }
 
-// unsupportedProgram says why a program can't run from a seed. It follows the word "which".
+// unsupportedProgram explains why a program cannot run deterministically. Its text completes the
+// sentence "the test starts the program X, which ...".
 type unsupportedProgram string
 
 func (u unsupportedProgram) Error() string { return string(u) }
 
-// allowChildren lets the tests of a binary start programs. These may be anywhere in the module, so if the tests can
-// start any, all of the module counts as their source.
+// allowChildren lets the tests in a binary start other programs. These programs may be anywhere in
+// the module, so if the tests depend on os/exec, the source hash is extended to cover the whole
+// module.
 func (b *builder) allowChildren(test *binary, needed []listed) error {
 	if b.Portable {
 		return nil
@@ -61,8 +65,9 @@ func (b *builder) allowChildren(test *binary, needed []listed) error {
 	return nil
 }
 
-// binaryFor returns the binary that runs in place of the one at a path. The latter never runs, so it may be stale or
-// missing. The error is fs.ErrNotExist if there is neither a file nor its source.
+// binaryFor returns the instrumented binary to run instead of the binary at path. The original is
+// never executed, so it may be stale or missing. The error is fs.ErrNotExist if neither the file
+// nor its source code exists.
 func (b *childBuilder) binaryFor(ctx context.Context, path string) (string, error) {
 	if path == b.test.path || path == "/proc/self/exe" {
 		return b.test.path, nil
@@ -106,7 +111,8 @@ func (b *childBuilder) buildProgram(ctx context.Context, p program, output strin
 	if err != nil {
 		return err
 	}
-	// The added file is part of the base, which compile uses to repeat an error with the user's own files.
+	// Put the added file in the base overlay, which compile uses when it repeats a failed build
+	// with the user's original files.
 	base := *b.builder
 	base.replace = maps.Clone(b.replace)
 	base.replace[filepath.Join(p.dir, added)], err = b.keep(importKernel("main"))
@@ -134,7 +140,8 @@ func (b *childBuilder) buildProgram(ctx context.Context, p program, output strin
 	return base.compile(ctx, p.dir, replace, "build", append(flags, targets...)...)
 }
 
-// moduleOf returns the folder of the go.mod above a folder. In a GOPATH, it returns the folder src.
+// moduleOf returns the root of the module that contains dir. In GOPATH mode, it returns the
+// enclosing src directory.
 func moduleOf(dir string) string {
 	withoutModule := dir
 	for at := dir; at != filepath.Dir(at); at = filepath.Dir(at) {
@@ -152,7 +159,7 @@ func isInside(dir, path string) bool {
 	return path == dir || strings.HasPrefix(path, dir+string(filepath.Separator))
 }
 
-// sourceFiles returns the Go files of a module, without tests and what can't be read.
+// sourceFiles returns a module's Go files, excluding tests and unreadable directories.
 func sourceFiles(module string) (paths []string) {
 	_ = fs.WalkDir(os.DirFS(module), ".", func(path string, file fs.DirEntry, err error) error {
 		if err != nil || path == "." {

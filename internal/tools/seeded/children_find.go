@@ -17,19 +17,21 @@ import (
 	"strings"
 )
 
-// program is the source of a binary that a test starts.
+// program describes how to build a binary that a test starts.
 type program struct {
 	dir               string
-	files             []string // as in go build main/server.go; nil for the whole package
+	files             []string // explicit file list, as in "go build main/server.go"; nil for a whole package
 	tags, linkerFlags string
 }
 
 const notInModule unsupportedProgram = "is not a Go program of this module"
 
-// findProgram returns the source of the binary at a path. A binary says how it was built. Without one, the name decides.
+// findProgram returns the source code of the binary at path. It uses the binary's build information
+// if the file exists, and otherwise infers the source from the file name.
 func findProgram(module, path string) (p program, err error) {
 	path = filepath.Clean(path)
-	if real, err := filepath.EvalSymlinks(module); err == nil && isInside(real, path) { // the user may have come through a link
+	// the module may have been reached through a symbolic link
+	if real, err := filepath.EvalSymlinks(module); err == nil && isInside(real, path) {
 		path = module + strings.TrimPrefix(path, real)
 	}
 	info, err := buildinfo.ReadFile(path)
@@ -58,7 +60,7 @@ var moduleLine = regexp.MustCompile(`(?m)^\s*module\s+"?([^\s"]+)`)
 
 func programOfPackage(module, importPath string) (program, error) {
 	var prefix string
-	text, _ := os.ReadFile(filepath.Join(module, "go.mod")) // a GOPATH has none
+	text, _ := os.ReadFile(filepath.Join(module, "go.mod")) // there is no go.mod in GOPATH mode
 	if line := moduleLine.FindSubmatch(text); line != nil {
 		prefix = string(line[1]) + "/"
 	}
@@ -70,19 +72,20 @@ func programOfPackage(module, importPath string) (program, error) {
 	return program{dir: dir}, nil
 }
 
-// programOfFiles returns the source of a binary that was built from a list of files.
+// programOfFiles returns the source of a binary that was built from an explicit list of files.
 func programOfFiles(module, path string) (program, error) {
 	if file := mainFileOf(path); isInside(module, file) && hasMain(file) {
 		return programAround(file), nil
 	}
-	p, err := programByName(module, path) // the module has moved, or the binary is for another system
+	p, err := programByName(module, path) // the module has moved, or the binary was built for another platform
 	if err == fs.ErrNotExist || !isInside(module, path) {
 		return p, notInModule
 	}
 	return p, err
 }
 
-// mainFileOf returns the file that had the main function of a binary, or "".
+// mainFileOf returns the source file that defined a binary's main function, or "" if it cannot be
+// determined.
 func mainFileOf(binary string) string {
 	file, err := elf.Open(binary)
 	if err != nil {
@@ -105,7 +108,8 @@ func mainFileOf(binary string) string {
 	return path
 }
 
-// programByName returns the program that go build would give the name of a binary.
+// programByName returns the program whose default output name under go build matches the base name
+// of path.
 func programByName(module, path string) (program, error) {
 	if !isInside(module, path) {
 		return program{}, fs.ErrNotExist
@@ -127,11 +131,12 @@ func programByName(module, path string) (program, error) {
 	return program{}, unsupportedProgram("has to be built first, because several programs have its name")
 }
 
-// programAround returns the program whose main function is in a file. A course keeps many programs in one folder,
-// each with a file of its own. They may share the files of package main that have no such function.
+// programAround returns the program whose main function is in the given file. Course labs often
+// keep many single-file programs in one directory, so the program also includes only those files of
+// package main that have no main function.
 func programAround(main string) program {
 	p := program{dir: filepath.Dir(main), files: []string{filepath.Base(main)}}
-	entries, _ := os.ReadDir(p.dir) // the build reports what is missing
+	entries, _ := os.ReadDir(p.dir) // on error, the build reports the missing files
 	for _, entry := range entries {
 		name := entry.Name()
 		matches, _ := build.Default.MatchFile(p.dir, name)
@@ -150,8 +155,9 @@ func hasMain(path string) bool {
 	return declares
 }
 
-// readMain reports whether a file belongs to package main, and has its main function. An error of syntax may hide
-// that function, so such a file counts, and its build reports the error.
+// readMain reports whether a file belongs to package main, and whether it declares the main
+// function. A syntax error may hide that function, so a malformed file is assumed to declare it,
+// and the build then reports the error.
 func readMain(path string) (inMain, declares bool) {
 	file, err := parser.ParseFile(token.NewFileSet(), path, nil, parser.SkipObjectResolution)
 	if file == nil || file.Name.Name != "main" {

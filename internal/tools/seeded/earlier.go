@@ -16,8 +16,9 @@ import (
 	"quorumlab/lab"
 )
 
-// compareWithEarlier says what has changed since earlier commands, which have left notes in the user's cache
-// folder. A single seed says nothing about how often a test fails, so it is compared with its last run.
+// compareWithEarlier compares the results with those that earlier invocations saved in the user's
+// cache directory. A single seed reveals nothing about the failure rate, so it is compared only
+// with the previous run of the same seed.
 func (s *sweep) compareWithEarlier(t *tally, r *Result) (err error) {
 	if t.first == nil {
 		return nil
@@ -35,7 +36,7 @@ func (s *sweep) compareWithEarlier(t *tally, r *Result) (err error) {
 	return err
 }
 
-// flags returns the options that, with the seed and the switches, decide a run.
+// flags returns the options that determine a run, apart from the seed and the allowed switches.
 func (t *test) flags() string {
 	o := t.options
 	flags := fmt.Sprintf("%q", []any{t.pattern, o.Skip, o.Tags, o.Arguments, fmt.Sprint(o.Short, o.Race, o.Parallel, o.Timeout)})
@@ -45,10 +46,11 @@ func (t *test) flags() string {
 	return flags
 }
 
-// lineNumber matches the line of a place, which any edit may change.
+// lineNumber matches the line number in a source location, which any edit may change.
 var lineNumber = regexp.MustCompile(`:\d+`)
 
-// fixed notes the failures of a test, and says how sure one can be that earlier ones are fixed.
+// fixed records a test's failures, and returns a line for each earlier failure that states how
+// confident we are that it has been fixed.
 func (t *tally) fixed() (lines []string, err error) {
 	var kinds []lab.FailureKind
 	for _, g := range t.groups {
@@ -68,7 +70,7 @@ func (t *tally) fixed() (lines []string, err error) {
 	}
 	count := t.passed + t.count(VerdictViolation)
 	allPassed := t.passed > 0 && t.skipped == 0 && len(t.groups) == 0 && t.differs == ""
-	if len(kinds) == 0 && !allPassed { // the seeds without a verdict may be those that would fail
+	if len(kinds) == 0 && !allPassed { // the seeds without a verdict may be exactly those that would fail
 		return nil, nil
 	}
 	runs := lab.OpenFailure{Test: t.name, Scenario: t.dir, Protocol: "go test", Flags: t.flags() + t.options.Switches, Program: t.hash}
@@ -79,13 +81,14 @@ func (t *tally) fixed() (lines []string, err error) {
 	return lines, err
 }
 
-// remembered is the note about a run.
+// remembered is the cached record of a run.
 type remembered struct {
 	Program     string `json:"program"`
 	Fingerprint string `json:"fingerprint"`
 }
 
-// remember notes a run. If other code has made a run of the same seed before, it says whether that was the same run.
+// remember caches a run's fingerprint. If the same seed was previously run with different code, it
+// returns a message that says whether the run has changed.
 func (t *test) remember(run *outcome, switches string) (string, error) {
 	if run.fingerprint == "" {
 		return "", nil
@@ -98,7 +101,7 @@ func (t *test) remember(run *outcome, switches string) (string, error) {
 	path := filepath.Join(cache, "quorumlab", "runs", fmt.Sprintf("%x.json", key[:16]))
 	var before remembered
 	unread := readJSON(path, &before)
-	now, _ := json.Marshal(remembered{t.hash, run.fingerprint}) // it has only strings
+	now, _ := json.Marshal(remembered{t.hash, run.fingerprint}) // cannot fail: the value contains only strings
 	err = errors.Join(os.MkdirAll(filepath.Dir(path), 0o755), maybe.WriteFile(path, now, 0o644))
 	switch {
 	case errors.Is(unread, fs.ErrNotExist) || before.Program == t.hash:

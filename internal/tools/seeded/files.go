@@ -16,15 +16,17 @@ import (
 	"quorumlab/internal/system/outfile"
 )
 
-// outsideFiles follows what a run does to files outside its temporary folder. The next run of the seed draws the
-// same names, so the new files are moved away. A file that was there before stays.
+// outsideFiles tracks a run's changes to files outside its temporary directory. Newly created files
+// must be moved away afterwards, because the next run of the same seed would generate the same
+// names. Pre-existing files are left in place.
 type outsideFiles struct {
-	isNew map[string]bool // by path
-	// movedOld is set once the run has renamed a file that was there before. Any later target may be that file.
+	isNew map[string]bool // whether each changed path was created by the run
+	// movedOld is set once the run has renamed a pre-existing file. From then on, the target of any
+	// rename might be that file.
 	movedOld bool
 }
 
-// change notes that the run is about to change a path.
+// change records that the run is about to modify a path.
 func (f *outsideFiles) change(path string, exists bool) {
 	if f.isNew == nil {
 		f.isNew = map[string]bool{}
@@ -34,8 +36,8 @@ func (f *outsideFiles) change(path string, exists bool) {
 	}
 }
 
-// inReplacedDir reports whether the run has removed or renamed an old folder above a path. A file there may take
-// the place of an old one.
+// inReplacedDir reports whether the run has removed or renamed a pre-existing ancestor directory of
+// path. A file created there may be replacing a pre-existing file.
 func (f *outsideFiles) inReplacedDir(path string) bool {
 	for dir := filepath.Dir(path); dir != path; path, dir = dir, filepath.Dir(dir) {
 		if isNew, known := f.isNew[dir]; known && !isNew {
@@ -45,7 +47,8 @@ func (f *outsideFiles) inReplacedDir(path string) bool {
 	return false
 }
 
-// move notes a new name. Both paths were passed to change before, unless they are temporary.
+// move records a rename or link. Both paths must already have been passed to change, unless they
+// are in the temporary directory.
 func (f *outsideFiles) move(from, to string) {
 	if isNew, outside := f.isNew[from]; outside && !isNew {
 		f.movedOld = true
@@ -57,14 +60,15 @@ func (f *outsideFiles) move(from, to string) {
 		if f.movedOld && (path == to || strings.HasPrefix(path, to+string(filepath.Separator))) {
 			f.isNew[path] = false
 		}
-		// The content of a folder moves with it. The call may fail, so the target must be new too.
+		// A directory's contents move with it. The rename may fail, so treat them as new only if
+		// the target is new too.
 		if rest, inside := strings.CutPrefix(path, from+string(filepath.Separator)); inside && f.isNew[to] && !f.movedOld {
 			f.change(filepath.Join(to, rest), !isNew)
 		}
 	}
 }
 
-// created returns the new paths, each folder after its content.
+// created returns the paths that the run created, with each directory listed after its contents.
 func (f *outsideFiles) created() (paths []string) {
 	for _, path := range slices.Backward(slices.Sorted(maps.Keys(f.isNew))) {
 		if f.isNew[path] {
@@ -74,10 +78,10 @@ func (f *outsideFiles) created() (paths []string) {
 	return paths
 }
 
-// changedOld reports whether the run has changed a path that was there before.
+// changedOld reports whether the run has modified a pre-existing path.
 func (f *outsideFiles) changedOld() bool { return len(f.created()) < len(f.isNew) }
 
-// removeDir removes the folder of a run, even if the test has made parts of it read-only.
+// removeDir removes a run's directory, even if the test has made parts of it read-only.
 func removeDir(dir string) {
 	if os.RemoveAll(dir) == nil {
 		return
@@ -88,13 +92,14 @@ func removeDir(dir string) {
 		}
 		return nil
 	})
-	_ = os.RemoveAll(dir) // no other run uses it
+	_ = os.RemoveAll(dir) // leftovers are harmless, because no other run uses this directory
 }
 
-// retention is how long the files of a run stay in the user's cache folder at least.
+// retention is the minimum time for which a run's files are kept in the user's cache directory.
 const retention = 7 * 24 * time.Hour
 
-// keepFiles copies the files that a run has left into a folder, and returns that, or "" if there are none.
+// keepFiles copies the files that a run left behind into the user's cache directory. It returns the
+// directory that contains the copies, or "" if there are no files.
 func (t *test) keepFiles(p plan, temporary string, outside []string) (string, error) {
 	sources := t.filesLeft(temporary, outside)
 	if len(sources) == 0 {
@@ -118,14 +123,15 @@ func copyFiles(dir string, sources map[string]string) (err error) {
 	return err
 }
 
-// filesLeft returns the regular files that a run has left, by the names of their copies.
+// filesLeft returns the paths of the regular files that a run left behind, keyed by the relative
+// names for their copies.
 func (t *test) filesLeft(temporary string, outside []string) map[string]string {
 	sources := map[string]string{}
 	_ = filepath.WalkDir(temporary, func(path string, entry fs.DirEntry, err error) error {
 		if err == nil && entry.Type().IsRegular() {
 			sources[strings.TrimPrefix(path, temporary)] = path
 		}
-		return nil // the other files are still of use
+		return nil // keep going after an error, because the remaining files are still useful
 	})
 	for _, path := range outside {
 		if info, err := os.Lstat(path); err != nil || !info.Mode().IsRegular() {
@@ -136,7 +142,8 @@ func (t *test) filesLeft(temporary string, outside []string) map[string]string {
 	return sources
 }
 
-// nameOfCopy returns the relative path under which a file from outside the temporary folder is kept.
+// nameOfCopy returns the relative path under which to save a file from outside the temporary
+// directory.
 func (t *test) nameOfCopy(path string) string {
 	if name, inPackage := strings.CutPrefix(path, t.dir+string(filepath.Separator)); inPackage {
 		return filepath.Join("package", name)
@@ -145,7 +152,8 @@ func (t *test) nameOfCopy(path string) string {
 	return filepath.Join("elsewhere", strings.Trim(volume, `\/?.:`), path[len(volume):])
 }
 
-// removeOlder removes the old entries of a folder, unless the user has changed them.
+// removeOlder removes the entries of dir that are older than age, unless the user has modified
+// them.
 func removeOlder(dir string, age time.Duration) {
 	entries, _ := os.ReadDir(dir)
 	for _, entry := range entries {
@@ -169,5 +177,5 @@ func copyFile(target, source string) error {
 		return err
 	}
 	_, err = io.Copy(to, from)
-	return errors.Join(err, to.Sync(), to.Close()) // the original may be removed next
+	return errors.Join(err, to.Sync(), to.Close()) // sync, because the original may be removed next
 }

@@ -9,15 +9,17 @@ import (
 	"quorumlab/internal/testing/testflags"
 )
 
-// filter is the value of -run or -skip: alternatives, each with a pattern for each level of subtests.
+// filter is a parsed -run or -skip value: a list of alternatives, each with one pattern per subtest
+// level.
 type filter []alternative
 
 type alternative struct {
 	test     *regexp.Regexp
-	subtests string // the patterns of the other levels, each after a slash
+	subtests string // patterns for the subtest levels, each preceded by a slash
 }
 
-// parseFilter reads a value as go test does. Bars and slashes in brackets belong to a pattern.
+// parseFilter parses a -run or -skip value in the same way as go test. Bars and slashes inside
+// brackets are part of a pattern.
 func parseFilter(flag, text string) (f filter, err error) {
 	for _, part := range testflags.SplitPattern(text, '|') {
 		levels := testflags.SplitPattern(part, '/')
@@ -31,7 +33,8 @@ func parseFilter(flag, text string) (f filter, err error) {
 	return f, nil
 }
 
-// only returns a value of -run that selects what the filter selects of one test, or "" if that is nothing.
+// only returns a -run value that restricts the filter to the named test, or "" if the filter does
+// not match that test.
 func (f filter) only(test string) string {
 	var parts []string
 	for _, a := range f {
@@ -42,7 +45,7 @@ func (f filter) only(test string) string {
 	return strings.Join(slices.Compact(parts), "|")
 }
 
-// covers reports whether the filter matches a test with all its subtests.
+// covers reports whether the filter matches a test and all its subtests.
 func (f filter) covers(test string) bool {
 	return slices.ContainsFunc(f, func(a alternative) bool { return a.subtests == "" && a.test.MatchString(test) })
 }

@@ -7,8 +7,9 @@ import (
 	"regexp"
 )
 
-// newestGoLine returns the newest release of Go that the modules of some packages ask for, or "". It doesn't
-// ask the go command, which may be too old to read their go.mod.
+// newestGoLine returns the highest go directive among the modules that contain the packages, or ""
+// if there is none. It reads go.mod directly, because the installed go command may be too old to
+// parse the file.
 func newestGoLine(packages []string) string {
 	if len(packages) == 0 {
 		return goLineOf(".")
@@ -25,7 +26,8 @@ func newestGoLine(packages []string) string {
 
 var goDirective = regexp.MustCompile(`(?m)^\s*go\s+(\d[\w.]*)`)
 
-// goLineOf reads the nearest go.mod. A pattern that is no folder gets that of the folders above it.
+// goLineOf returns the go directive of the nearest go.mod. If the pattern is not a directory, the
+// search continues in its parent directories.
 func goLineOf(pattern string) string {
 	dir, err := filepath.Abs(pattern)
 	if err != nil {

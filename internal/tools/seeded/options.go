@@ -1,12 +1,14 @@
-// Package seeded runs the existing tests of any Go package in virtual time, from a seed. It does the work
-// of quorumlab test.
+// Package seeded implements "quorumlab test", which runs the existing tests of any Go package
+// deterministically, in virtual time.
 //
-// [Test] builds the test binary with the overlay of package toolchain (build.go), and starts one process for
-// each test and seed (run.go). The whole process runs in a testing/synctest bubble (added/testing.go.txt).
-// Its runtime reports in marked lines of the output (output.go). Failures are grouped by cause (cause.go), and
-// one of each is run again and shrunk (shrink.go, blame.go).
-// [Merge] puts the reports of several machines together (part.go).
-// Each of them saves its runs in a file (part_file.go), from which it can continue (resume.go).
+// [Test] builds the test binary with the overlay from package toolchain (build.go), and starts one
+// process for each test and seed (run.go). The entire process runs in a testing/synctest bubble
+// (added/testing.go.txt), and its runtime reports events through specially marked output lines
+// (output.go). Failures are grouped by cause (cause.go), and one example of each cause is rerun and
+// shrunk (shrink.go, blame.go).
+//
+// [Merge] combines the reports of shards that ran on different machines (part.go). Each shard saves
+// its runs in a results file (part_file.go), from which it can resume (resume.go).
 package seeded
 
 import (
@@ -23,47 +25,53 @@ import (
 	"quorumlab/internal/system/shard"
 )
 
-// Options says which tests run, and how. Errors name the fields as flags.
+// Options specifies which tests to run, and how. Error messages refer to the fields by the names of
+// their command-line flags.
 type Options struct {
-	Packages  []string // folders or patterns of the go command; none means the current folder
-	Run, Skip string   // as for go test
+	Packages  []string // directories or package patterns; defaults to the current directory
+	Run, Skip string   // same syntax as the go test flags
 	Short     bool
-	Parallel  int      // subtests that may run at once
-	Arguments []string // for the test binary
-	Leaks     bool     // a test fails if one of its goroutines is stuck after it
+	Parallel  int      // maximum number of parallel subtests
+	Arguments []string // additional arguments for the test binary
+	Leaks     bool     // fail a test if any of its goroutines is still blocked after it ends
 
 	Race bool
 	Tags string
-	Exec string // a program that runs the test binary, with its arguments
-	// Portable builds as for macOS and Windows, where only the runtime is changed.
+	Exec string // command, with optional arguments, through which to run the test binary
+	// Portable uses the same overlay as on macOS and Windows, which does not simulate sockets,
+	// signals or child processes.
 	Portable bool
 
 	Seed     uint64
 	Seeds    int
 	Shard    shard.Shard
-	Switches string // empty for those of the seed, "none", or IDs with commas
+	Switches string // allowed switches: "" for all, "none", or comma-separated IDs
 
-	Timeout     time.Duration // of virtual time
+	Timeout     time.Duration // limit on each run's virtual time
 	RealTimeout time.Duration
-	Shrink      int // runs for each cause
+	Shrink      int // number of runs to spend on shrinking each cause
 	FailFast    bool
-	AllOutput   bool // of one seed of each test; otherwise the text has only the end of the output of failures
-	Workers     int  // zero means one for each core
+	AllOutput   bool // show one seed's full output for each test, not just the end of each failure's output
+	Workers     int  // if zero, one worker per core
 
-	// Command returns the command line that runs one seed of a test, with more flags.
+	// Command returns the command line that runs one seed of a test with the given additional
+	// flags.
 	Command func(pkg, run string, seed uint64, flags ...string) string
-	// Progress, if set, hears what is being done. The goroutines that call it take turns.
+	// Progress, if not nil, is called with progress updates. Calls may come from different
+	// goroutines, but never concurrently.
 	Progress func(what string, done, all int)
-	// Results, if set, gets each run and the report. The runs that it has already are not made again.
+	// Results, if not nil, is the file to which each run and the final report are saved. Runs that
+	// are already in the file are not repeated.
 	Results *PartFile
 }
 
-// Defaults returns the options of the command without flags.
+// Defaults returns the options that apply if no flags are given.
 func Defaults() Options {
 	return Options{Seed: 1, Seeds: 20, Parallel: 8, Timeout: 10 * time.Minute, RealTimeout: 2 * time.Minute, Shrink: 100}
 }
 
-// maxSeeds limits Seeds. Even the shortest test would take hours for them.
+// maxSeeds is the upper limit for Options.Seeds. This many seeds would take hours even for the
+// shortest test.
 const maxSeeds = 10_000_000
 
 // Validate returns an error for the first invalid option.
@@ -98,7 +106,7 @@ func (o Options) Validate() error {
 	return err
 }
 
-// seeds returns the seeds to run.
+// seeds iterates over the seeds in this shard.
 func (o Options) seeds() iter.Seq[uint64] {
 	return func(yield func(uint64) bool) {
 		for i := range o.Seeds {
@@ -109,10 +117,10 @@ func (o Options) seeds() iter.Seq[uint64] {
 	}
 }
 
-// firstSeed returns the lowest seed to run.
+// firstSeed returns the lowest seed in this shard.
 func (o Options) firstSeed() uint64 { return o.Seed + uint64(max(o.Shard.Number-1, 0)) }
 
-// countSeeds returns the number of seeds to run.
+// countSeeds returns the number of seeds in this shard.
 func (o Options) countSeeds() int {
 	if o.Shard.Count == 0 {
 		return o.Seeds
@@ -120,10 +128,10 @@ func (o Options) countSeeds() int {
 	return (o.Seeds - o.Shard.Number + o.Shard.Count) / o.Shard.Count
 }
 
-// noSwitches is the value of --switches that allows none.
+// noSwitches is the --switches value that disables all forced switches.
 const noSwitches = "none"
 
-// parseSwitches reads the value of --switches. Nil allows all.
+// parseSwitches parses the value of --switches. A nil result means that all switches are allowed.
 func parseSwitches(text string) ([]uint64, error) {
 	if text == "" {
 		return nil, nil
@@ -142,7 +150,7 @@ func parseSwitches(text string) ([]uint64, error) {
 	return ids, nil
 }
 
-// formatSwitches returns the value of --switches that allows some switches.
+// formatSwitches returns the --switches value that allows exactly the given switches.
 func formatSwitches(switches []Switch) string {
 	if len(switches) == 0 {
 		return noSwitches

@@ -8,44 +8,45 @@ import (
 	"time"
 )
 
-// mark begins a line in which the runtime reports, see runtime.tests.go.txt in package toolchain. Tabs
-// separate its fields.
+// mark is the prefix of the report lines that the patched runtime prints, which consist of
+// tab-separated fields. See runtime.tests.go.txt in package toolchain.
 const mark = "\x00quorumlab\t"
 
-// maxOutput is how many bytes of a test's output are kept at least: the last ones.
+// maxOutput is the number of bytes that are always kept from the end of a test's output. Earlier
+// output may be discarded.
 const maxOutput = 16 << 20
 
-// output is what the process of a run has printed.
+// output is the parsed output of a run's process.
 type output struct {
-	text      string // by the test
-	truncated bool   // its beginning is missing
-	failure   string // the last part of the text before the test first failed
+	text      string // text printed by the test
+	truncated bool   // the beginning of text has been discarded
+	failure   string // tail of the text at the time of the test's first failure
 	failed    bool
 	gaveUp    string // "deadlock" or "timeout"
-	stacks    string // of all goroutines, after the runtime has given up
-	refused   string // what the test has tried to do
+	stacks    string // stack traces of all goroutines, after a deadlock or timeout
+	refused   string // unsupported operation that the test attempted
 	switches  []Switch
-	salted    bool     // the program has drawn a random number that the plan has changed
-	stuck     []waiter // when the test first failed
+	salted    bool     // the program used a random number that the plan's salt had changed
+	stuck     []waiter // goroutines that were stuck when the test first failed
 	leaked    []waiter
-	passed    bool // and the check for leaks has begun
-	shares    bool // the run has stopped, because it has to be alone
+	passed    bool // the test passed, and the leak check has started
+	shares    bool // the run stopped because it needs exclusive access to the file system
 	outside   outsideFiles
 
-	// These are missing after a fatal error.
+	// The remaining fields are not set after a fatal error.
 	fingerprint string
 	virtual     time.Duration
-	busy        time.Duration // the part of that which work has taken
+	busy        time.Duration // portion of the virtual time spent on simulated computation
 	switchCount int
-	busyAt      string // where a goroutine kept running until time had to pass
+	busyAt      string // location at which a goroutine ran until it was forced to sleep
 }
 
-// outputWriter separates the runtime's lines from the test's.
+// outputWriter separates the runtime's report lines from the test's output.
 type outputWriter struct {
-	paths *strings.Replacer // of the test's folder and binary, which differ between runs
+	paths *strings.Replacer // masks the temporary directory and binary path, which differ between runs
 	output
-	line      []byte // that isn't complete yet
-	own, rest []byte // the test's text, and the stacks
+	line      []byte // incomplete last line
+	own, rest []byte // the test's output, and the stack traces that follow a deadlock or timeout
 }
 
 // Write implements io.Writer.
@@ -76,7 +77,7 @@ func (w *outputWriter) endLine() {
 	w.line = w.line[:0]
 }
 
-// read reads a line of the runtime.
+// read handles the fields of one report line from the runtime.
 func (w *outputWriter) read(fields []string) {
 	const maxFailureLength = 64 << 10
 	number := func(i int) int64 {
@@ -121,17 +122,18 @@ func (w *outputWriter) read(fields []string) {
 	}
 }
 
-// close returns all output.
+// close flushes any incomplete line and returns the parsed output.
 func (w *outputWriter) close() output {
 	w.endLine()
 	w.text, w.stacks = w.repeatable(w.own), string(w.rest)
 	return w.output
 }
 
-// addresses matches where memory is, and the arguments in a stack trace that may be stale.
+// addresses matches memory addresses, and stack trace arguments that are marked as possibly
+// inaccurate.
 var addresses = regexp.MustCompile(`0x([0-9a-f]{10,12}\b\??|[0-9a-f]+\?)`)
 
-// repeatable returns a text without what differs between two runs of a seed.
+// repeatable masks the addresses and paths in text that differ between runs of the same seed.
 func (w *outputWriter) repeatable(text []byte) string {
 	return w.paths.Replace(string(addresses.ReplaceAll(text, []byte("0x…"))))
 }

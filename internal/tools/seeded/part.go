@@ -10,20 +10,20 @@ import (
 	"quorumlab/internal/text/shell"
 )
 
-// Part is a shard of the seeds. It is the first line of its file.
+// Part describes one shard of a sweep. It is stored as the first line of the shard's results file.
 type Part struct {
 	Format    string   `json:"format"`
 	Version   int      `json:"version"`
-	Program   string   `json:"program"`   // identifies the build of quorumlab
-	Plan      []string `json:"plan"`      // the words of the command that all parts have in common
-	Arguments []string `json:"arguments"` // for the test binary
+	Program   string   `json:"program"`   // identifies the quorumlab build
+	Plan      []string `json:"plan"`      // command-line arguments that all shards have in common
+	Arguments []string `json:"arguments"` // additional arguments for the test binary
 	Shard     int      `json:"shard"`
 	Shards    int      `json:"shards"`
 
 	Report *Report `json:"-"`
 }
 
-// CommandLine returns a call of quorumlab, with arguments for the test binary.
+// CommandLine returns a quorumlab command line, followed by any arguments for the test binary.
 func CommandLine(words, arguments []string) string {
 	if len(arguments) > 0 {
 		words = slices.Concat(words, []string{"--"}, arguments)
@@ -31,10 +31,10 @@ func CommandLine(words, arguments []string) string {
 	return shell.Quorumlab(words...)
 }
 
-// isComplete reports whether the part has ended by itself.
+// isComplete reports whether the shard ran to completion without being interrupted.
 func (p Part) isComplete() bool { return p.Report != nil && !p.Report.Interrupted }
 
-// matches returns an error unless two parts have the same plan.
+// matches returns an error unless both shards come from the same build and the same command.
 func (p Part) matches(other Part) error {
 	switch {
 	case p.Program != other.Program:
@@ -45,7 +45,8 @@ func (p Part) matches(other Part) error {
 	return nil
 }
 
-// Merge reads the files of parts, and returns the report on all their seeds.
+// Merge reads the results files of multiple shards, and returns a combined report for all their
+// seeds.
 func Merge(paths []string) (*Report, error) {
 	plan, parts, files, err := readParts(paths)
 	if err != nil {
@@ -67,11 +68,12 @@ func Merge(paths []string) (*Report, error) {
 	return all, nil
 }
 
-// readParts reads the files of one plan. A shard that is in several of them counts once.
+// readParts reads results files that belong to the same sweep. If a shard appears in more than one
+// file, only one copy is used.
 func readParts(paths []string) (first Part, parts map[int]Part, files shard.Files, err error) {
 	parts = map[int]Part{}
 	files = shard.NewFiles()
-	var tested *Report // any report so far
+	var tested *Report // first report seen so far
 	err = files.Read(paths, PartFormat, func(r shard.Results) error {
 		part, err := parsePart(r.Text)
 		if err != nil {
@@ -99,7 +101,8 @@ func readParts(paths []string) (first Part, parts map[int]Part, files shard.File
 	return first, parts, files, err
 }
 
-// rank says which of several files of one shard counts. A pass never hides a run that has not passed.
+// rank decides which copy of a shard is used if there are duplicates: the highest rank wins. The
+// ranking ensures that a passing copy never hides a failure.
 func (p Part) rank() int {
 	switch {
 	case p.Report == nil:
@@ -116,16 +119,16 @@ func (p Part) rank() int {
 	return 2
 }
 
-// hasSameCode reports whether two reports are about the same tests and the same source.
+// hasSameCode reports whether two reports cover the same tests and the same source code.
 func (r *Report) hasSameCode(other *Report) bool {
 	return slices.EqualFunc(r.Tests, other.Tests, func(a, b *Result) bool { return a.Test == b.Test && a.Source == b.Source })
 }
 
-// add adds the report of the next shard, which has tested the same code.
+// add merges in the report of the next shard, which must have tested the same code.
 func (r *Report) add(part *Report) {
 	if len(r.Tests) == 0 {
 		r.Notes = part.Notes
-		for _, t := range part.Tests { // the first seed decides the output and the notes
+		for _, t := range part.Tests { // take the output and notes from the shard that has the first seed
 			r.Tests = append(r.Tests, &Result{Package: t.Package, Test: t.Test, Source: t.Source, Output: t.Output, Notes: t.Notes, Causes: []*Cause{}})
 		}
 	}
@@ -149,7 +152,8 @@ func (r *Result) add(part *Result) {
 		}
 		known := r.Causes[at]
 		seeds := slices.Sorted(slices.Values(slices.Concat(known.Seeds, c.Seeds)))
-		if cmp.Or(cmp.Compare(c.Switches, known.Switches), cmp.Compare(c.Seed, known.Seed)) < 0 { // as in tally.add
+		// choose the example in the same way as tally.add
+		if cmp.Or(cmp.Compare(c.Switches, known.Switches), cmp.Compare(c.Seed, known.Seed)) < 0 {
 			r.Causes[at] = c
 		}
 		r.Causes[at].Seeds = seeds

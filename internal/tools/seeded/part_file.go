@@ -10,24 +10,24 @@ import (
 	"quorumlab/internal/system/shard"
 )
 
-// The file of a part has one JSON object in each line:
+// A shard's results file contains one JSON object per line:
 //
 //  1. The Part.
-//  2. An interrupted Report without any seeds. It names the tests and their source.
-//  3. A savedRun for each run with a verdict, and a Report at the end of each attempt.
+//  2. An interrupted Report with no seeds, which identifies the tests and their source code.
+//  3. A savedRun for each run that has a verdict, and a Report at the end of each attempt.
 //
-// Version 1 has only the Part, and the Report once the part has ended.
+// A version 1 file contains only the Part, followed by the Report once the shard has finished.
 
-// PartFormat is in the first line of the file of a part.
+// PartFormat is the value of the "format" field in the first line of a shard's results file.
 const PartFormat = "quorumlab test"
 
 const partVersion = 2
 
-// partReader collects the lines of a file.
+// partReader parses a shard's results file line by line.
 type partReader struct {
-	part     Part // with the last report
+	part     Part // includes the most recent report
 	runs     savedRuns
-	outdated bool // runs have ended since that report
+	outdated bool // more runs were saved after the most recent report
 }
 
 func parsePart(text []byte) (Part, error) {
@@ -110,14 +110,14 @@ func isCorrupt(r *Result) bool {
 	})
 }
 
-// PartFile is the file of a part that runs.
+// PartFile is the open results file of a running shard.
 type PartFile struct {
 	path    string
 	journal *shard.Journal
 	earlier partReader
 }
 
-// Open creates the file of the part, or reads what earlier attempts have left there.
+// Open creates the shard's results file, or reads the runs that earlier attempts saved in it.
 func (p Part) Open(path string) (*PartFile, error) {
 	p.Format = PartFormat
 	p.Version = partVersion
@@ -138,7 +138,7 @@ func (p Part) Open(path string) (*PartFile, error) {
 	return f, nil
 }
 
-// checkContinues returns an error unless the part can continue the file of an earlier one.
+// checkContinues returns an error unless p can resume from the results file of an earlier attempt.
 func (p Part) checkContinues(earlier Part) error {
 	switch {
 	case earlier.Format == "": // the file is new
@@ -151,8 +151,8 @@ func (p Part) checkContinues(earlier Part) error {
 	return earlier.matches(p)
 }
 
-// begin prepares the file for the runs of some tests. It is called after they were built, so that a mistyped
-// command doesn't take the file for itself.
+// begin prepares the file to receive the runs of the given tests. It is called only after the tests
+// have been built, so that a mistyped command does not claim the file.
 func (f *PartFile) begin(tests []*Result) error {
 	empty := savedRuns{}.report(tests)
 	earlier := f.earlier.part.Report
@@ -168,7 +168,8 @@ func (f *PartFile) begin(tests []*Result) error {
 	return f.append(empty)
 }
 
-// finalReport returns the report of an earlier attempt that has ended with a verdict, or nil.
+// finalReport returns the report of an earlier attempt that completed with a verdict, or nil if
+// there is none.
 func (f *PartFile) finalReport() *Report {
 	part := f.earlier.part
 	if f.earlier.outdated || !part.isComplete() || part.Report.verdict() == VerdictUnknown {
@@ -177,7 +178,7 @@ func (f *PartFile) finalReport() *Report {
 	return part.Report
 }
 
-// EarlierRuns returns the number of runs that the file had when it was opened.
+// EarlierRuns returns the number of runs that the file contained when it was opened.
 func (f *PartFile) EarlierRuns() int { return len(f.earlier.runs) }
 
 func (f *PartFile) append(line any) error { return f.named(f.journal.Append(line)) }
@@ -185,7 +186,8 @@ func (f *PartFile) append(line any) error { return f.named(f.journal.Append(line
 // Close closes and unlocks the file.
 func (f *PartFile) Close() error { return f.named(f.journal.Close()) }
 
-// named adds the flag and the path to an error.
+// named prefixes an error with the --results flag and the file's path. It returns nil if err is
+// nil.
 func (f *PartFile) named(err error) error {
 	if err == nil {
 		return nil

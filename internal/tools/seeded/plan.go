@@ -8,43 +8,45 @@ import (
 	"time"
 )
 
-// plan is what a seed decides before its run. The runtime draws the rest.
+// plan contains the parameters that are derived from a seed before its run starts. The runtime
+// makes the remaining random choices.
 type plan struct {
 	seed   uint64
-	start  time.Time     // programs make seeds of the time, so it differs
-	ranked bool          // goroutines have the priorities of PCT
-	every  uint64        // points between two forced switches or changes of priority; zero for none
-	pause  time.Duration // for which a switch can stop a goroutine
-	grid   time.Duration // timers expire at its multiples
+	start  time.Time     // varies by seed, because programs derive their own seeds from the time
+	ranked bool          // schedule goroutines by PCT priority
+	every  uint64        // mean number of points between forced switches or priority changes; zero disables them
+	pause  time.Duration // maximum time for which a switch can pause a goroutine
+	grid   time.Duration // timer expiry times are rounded up to multiples of this value
 
-	allowed []uint64 // switches; nil allows all
+	allowed []uint64 // IDs of the allowed switches; nil allows all
 	trace   trace
 
-	// These are for the experiments of blame.go.
-	reverseFrom position // the goroutine that became ready last runs first
-	saltFrom    position // the program draws other random numbers
+	// These fields are used by the experiments in blame.go.
+	reverseFrom position // from here on, the goroutine that became runnable last runs first
+	saltFrom    position // from here on, the salt changes the program's random numbers
 	salt        int
 
-	keepsFiles bool // that the test has written
-	alone      bool // no other run is under way, so the test may change files outside its temporary folder
+	keepsFiles bool // save the files that the test writes
+	alone      bool // no other run is in progress, so the test may modify files outside its temporary directory
 }
 
-// trace says what a run reports, with the numbers of runtime.trace.go.txt in package toolchain.
+// trace selects which scheduling events a run reports. Its values must match runtime.trace.go.txt
+// in package toolchain.
 type trace int
 
 const (
 	traceSwitches trace = iota + 1
-	traceChoices        // between goroutines that are ready at once
+	traceChoices        // choices between goroutines that are runnable at the same time
 )
 
-// position is a place in a run. The zero value is never reached.
+// position identifies a scheduling step in a run. The zero value is never reached.
 type position struct {
 	at   time.Duration
-	step uint64 // at that moment
+	step uint64 // step number within that instant of virtual time
 }
 
-// planOf draws the plan of a seed. No single one finds every bug: some need many switches close together, and
-// others a goroutine that is left alone.
+// planOf generates the plan for a seed. Plans vary because no single plan finds every bug: some
+// bugs need many switches close together, while others need a goroutine to run uninterrupted.
 func planOf(seed uint64) plan {
 	const day = 24 * 60 * 60
 	r := rand.New(rand.NewPCG(seed, 0))
@@ -60,16 +62,17 @@ func planOf(seed uint64) plan {
 
 func pick[T any](r *rand.Rand, choices ...T) T { return choices[r.IntN(len(choices))] }
 
-// firstPid is above the IDs of all real processes.
+// firstPid is the lowest simulated process ID, which is higher than any real process ID.
 const firstPid = 1<<22 + 1
 
-// text returns the file that added/testing.go.txt reads.
+// text encodes the plan in the format that added/testing.go.txt reads.
 func (p plan) text(t *test) []byte {
 	timeout := t.options.Timeout
-	if timeout == 0 { // no limit, as for go test
+	if timeout == 0 { // zero means no limit, as with go test
 		timeout = 100 * 365 * 24 * time.Hour
 	}
-	// Tests name files by random numbers and by the process ID, so these differ between tests too.
+	// Vary the seed and process ID by test as well, because tests use random numbers and process
+	// IDs in file names.
 	seed := p.seed ^ uint64(crc32.ChecksumIEEE([]byte(t.name)))<<32
 	pid := firstPid + rand.New(rand.NewPCG(seed, 1)).IntN(1<<29)
 	text := fmt.Appendln(nil, seed, p.ranked, p.every, p.start.UnixNano(), int64(timeout), int64(p.grid), int64(p.pause), p.trace, p.allowed != nil)

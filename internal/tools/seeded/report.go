@@ -11,64 +11,70 @@ import (
 	"quorumlab/internal/system/shard"
 )
 
-// Report is the result of all tests. Its JSON is the output of --json.
+// Report contains the results of all tests. The --json flag prints its JSON encoding.
 type Report struct {
 	Verdict     string    `json:"verdict"`
 	Interrupted bool      `json:"interrupted,omitempty"`
 	Tests       []*Result `json:"tests"`
 	Notes       []string  `json:"notes,omitempty"`
-	// Missing are the parts that a merged report lacks.
+	// Missing lists the shards that are absent or incomplete in a merged report.
 	Missing []shard.Missing `json:"missing,omitempty"`
 
 	allOutput bool
 }
 
-// Result is the result of one test.
+// Result summarises all the runs of one test.
 type Result struct {
 	Package string `json:"package"`
 	Test    string `json:"test"`
-	Source  string `json:"source"` // a hash of the code and of Go's release
+	Source  string `json:"source"` // hash of the source code and the Go version
 	Verdict string `json:"verdict"`
-	// These count seeds.
+	// Number of seeds, in total and by outcome.
 	Seeds   int `json:"seeds"`
 	Failed  int `json:"failed"`
 	Unknown int `json:"unknown"`
 	Skipped int `json:"skipped"`
 
 	Causes []*Cause `json:"causes"`
-	// Problem is a reason for no verdict that doesn't belong to a cause.
+	// Problem describes an issue that prevents a verdict but is not tied to a Cause, such as
+	// nondeterminism.
 	Problem string `json:"problem,omitempty"`
-	// Output is that of the first seed, if it has passed. It needs the option AllOutput.
+	// Output is the output of the first seed, if that seed passed. It is set only if
+	// Options.AllOutput is true.
 	Output string `json:"output,omitempty"`
-	// Fixed says for each earlier failure how sure one can be that it is fixed.
+	// Fixed states, for each earlier failure, how confident we are that it has been fixed.
 	Fixed []string `json:"fixed,omitempty"`
-	// Changed compares a single run with the last run of its seed, if the code has changed since.
+	// Changed compares a single run with the previous run of the same seed. It is set only if the
+	// code has changed in between.
 	Changed string   `json:"changed,omitempty"`
 	Notes   []string `json:"notes,omitempty"`
 }
 
-// Cause describes the seeds that have failed, or have no verdict, for one reason.
+// Cause describes a group of seeds that failed, or had no verdict, for the same reason.
 type Cause struct {
 	Verdict string   `json:"verdict"`
 	Cause   string   `json:"cause"`
-	Kind    string   `json:"kind"` // the cause without the values that differ between seeds
+	Kind    string   `json:"kind"` // Cause with the values that vary between seeds masked
 	Seeds   []uint64 `json:"seeds"`
-	// The other fields are about one of these seeds.
-	Seed       uint64        `json:"seed"`
-	Virtual    time.Duration `json:"virtual"`  // zero after a fatal error
-	Switches   int           `json:"switches"` // that were forced; zero after a fatal error
-	Output     string        `json:"output"`
-	Goroutines []Goroutines  `json:"goroutines,omitempty"` // all after a deadlock or a timeout, or else the stuck ones
-	Files      string        `json:"files,omitempty"`      // the folder with the files that the test has written
-	Busy       bool          `json:"busy,omitempty"`       // work has taken most of the virtual time
-	Command    string        `json:"command"`
-	Shrunk     *Shrunk       `json:"shrunk,omitempty"`
+	// The remaining fields describe one example seed from the group.
+	Seed     uint64        `json:"seed"`
+	Virtual  time.Duration `json:"virtual"`  // virtual duration of the run; zero after a fatal error
+	Switches int           `json:"switches"` // number of forced switches; zero after a fatal error
+	Output   string        `json:"output"`
+	// Goroutines lists all goroutines after a deadlock or timeout, and otherwise only the stuck
+	// goroutines.
+	Goroutines []Goroutines `json:"goroutines,omitempty"`
+	Files      string       `json:"files,omitempty"` // directory with the files that the test wrote
+	Busy       bool         `json:"busy,omitempty"`  // computation took most of the virtual time
+	Command    string       `json:"command"`
+	Shrunk     *Shrunk      `json:"shrunk,omitempty"`
 }
 
-// maxShrunk is how many causes may use up their runs for shrinking. If there are more, something basic is wrong.
+// maxShrunk limits the total shrinking effort to the budget for this many causes. More causes than
+// this usually indicate a more basic problem.
 const maxShrunk = 5
 
-// report explains the runs of a sweep.
+// report builds the report for a sweep, rerunning and shrinking one example of each cause.
 func (s *sweep) report(ctx context.Context) (*Report, error) {
 	r := &Report{allOutput: s.AllOutput}
 	runsLeft := maxShrunk * s.Shrink
@@ -91,7 +97,7 @@ func (s *sweep) report(ctx context.Context) (*Report, error) {
 			result.Notes = append(result.Notes, "not all switches in your list have happened, so this is not the run that failed. "+
 				"Run many seeds without --switches")
 		}
-		if err := s.compareWithEarlier(t, result); err != nil { // the results don't depend on it
+		if err := s.compareWithEarlier(t, result); err != nil { // not fatal, because the results do not depend on it
 			result.Notes = append(result.Notes, fmt.Sprintf("earlier runs are not known: %v", err))
 		}
 		r.Tests = append(r.Tests, result)
@@ -119,7 +125,7 @@ func (t *tally) sortGroups() {
 	slices.SortFunc(t.groups, func(a, b *group) int { return mostFrequentFirst(a.seeds, b.seeds) })
 }
 
-// describe returns what is known about a group without its test.
+// describe returns the information about a group that is available without rerunning its test.
 func (g *group) describe() *Cause {
 	run := g.example
 	return &Cause{
@@ -128,12 +134,14 @@ func (g *group) describe() *Cause {
 	}
 }
 
-// mostFrequentFirst compares causes by their sorted seeds.
+// mostFrequentFirst orders two causes by descending number of seeds, and then by lowest seed. Both
+// lists must be sorted.
 func mostFrequentFirst(a, b []uint64) int {
 	return cmp.Or(cmp.Compare(len(b), len(a)), cmp.Compare(a[0], b[0]))
 }
 
-// explain describes a group. It runs its example again, to confirm the failure and to keep its files.
+// explain describes a group of failures. It reruns the group's example to confirm the failure and
+// save the test's files, and optionally shrinks it.
 func (s *sweep) explain(ctx context.Context, t *tally, g *group, shrink bool) (*Cause, error) {
 	run := g.example
 	c := g.describe()
@@ -172,7 +180,8 @@ func (s *sweep) explain(ctx context.Context, t *tally, g *group, shrink bool) (*
 	return c, err
 }
 
-// showFiles makes the paths in the output lead to the files that were kept.
+// showFiles rewrites the temporary paths in the cause and output to point to the saved files in
+// dir.
 func (c *Cause) showFiles(dir string) {
 	if dir != "" {
 		c.Files = dir
@@ -181,7 +190,7 @@ func (c *Cause) showFiles(dir string) {
 	}
 }
 
-// conclude fills in the counts and the verdict of a test.
+// conclude fills in a test's seed counts and verdict.
 func (t *tally) conclude(r *Result) {
 	r.Failed, r.Unknown = t.count(VerdictViolation), t.count(VerdictUnknown)
 	r.Skipped = t.skipped
@@ -190,9 +199,9 @@ func (t *tally) conclude(r *Result) {
 	r.Verdict = r.verdict()
 }
 
-// describeFirstRun adds the output and the notes of the lowest seed.
+// describeFirstRun adds the output and notes of the test's lowest seed to the result.
 func (t *tally) describeFirstRun(r *Result) {
-	if t.backups.dir != "" { // also after an interrupt of the first run
+	if t.backups.dir != "" { // report backups even if the first run was interrupted
 		r.Notes = append(r.Notes, "the files that its runs have left were moved, and stay until you remove them. They are in "+t.backups.dir)
 	}
 	if t.backups.err != nil {
@@ -230,7 +239,8 @@ func (r *Result) verdict() string {
 	return VerdictOK
 }
 
-// verdict is ok only if some test has passed, and all others have passed or were skipped.
+// verdict returns the overall verdict, which is "ok" only if at least one test passed and all other
+// tests passed or were skipped.
 func (r *Report) verdict() string {
 	has := func(verdict string) bool {
 		return slices.ContainsFunc(r.Tests, func(t *Result) bool { return t.Verdict == verdict })

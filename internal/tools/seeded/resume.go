@@ -5,14 +5,15 @@ import (
 	"time"
 )
 
-// runID identifies a run of a part.
+// runID identifies a run within a shard.
 type runID struct {
-	Test int    `json:"test"` // an index into the tests of the report
+	Test int    `json:"test"` // index into Report.Tests
 	Seed uint64 `json:"seed"`
 }
 
-// savedRun is what a tally needs of a run. The output of a failure is left out, because it can have megabytes, and
-// the report runs one seed of each cause again anyway.
+// savedRun contains the information about a run that a tally needs. It omits the output of
+// failures, which can be megabytes long, and which the report regenerates anyway by rerunning one
+// seed per cause.
 type savedRun struct {
 	runID
 	Verdict     string        `json:"verdict"`
@@ -20,21 +21,22 @@ type savedRun struct {
 	Virtual     time.Duration `json:"virtual,omitempty"`
 	Switches    int           `json:"switches,omitempty"`
 	BusyAt      string        `json:"busyAt,omitempty"`
-	Differs     string        `json:"differs,omitempty"` // from a second run of the seed
-	Output      string        `json:"output,omitempty"`  // of the first seed, if the report shows it
+	Differs     string        `json:"differs,omitempty"` // how a second run of the same seed differed
+	Output      string        `json:"output,omitempty"`  // saved only for the first seed, and only if the report shows it
 
-	// These describe a failure.
+	// These fields are set only for a failure.
 	Place   string `json:"place,omitempty"`
 	Message string `json:"message,omitempty"`
 	Command string `json:"command,omitempty"`
 }
 
-// runLine is a run in the file of a part.
+// runLine is the line that stores a run in a shard's results file.
 type runLine struct {
 	Run *savedRun `json:"run"`
 }
 
-// resume makes the runs that the file of results doesn't have yet, and reports on all.
+// resume performs the runs that are not yet in the results file, and returns a report that covers
+// all runs.
 func (s *sweep) resume(ctx context.Context) (*Report, error) {
 	var tests []*Result
 	for _, t := range s.tallies {
@@ -59,8 +61,8 @@ func (s *sweep) resume(ctx context.Context) (*Report, error) {
 	return report, s.Results.append(report)
 }
 
-// save adds a run to the file of results, if there is one. A run without a verdict is left for the next attempt:
-// a scheduler may have ended its process.
+// save appends a run to the results file, if there is one. A run without a verdict is not saved, so
+// that the next attempt retries it, because a job scheduler may have killed its process.
 func (s *sweep) save(id runID, run *outcome, differs string) error {
 	if s.Results == nil || run.cause.verdict == VerdictUnknown {
 		return nil
@@ -102,10 +104,11 @@ func (r *savedRun) outcome() *outcome {
 	return run
 }
 
-// savedRuns are the runs in the file of a part.
+// savedRuns contains the runs that were read from a shard's results file.
 type savedRuns map[runID]*savedRun
 
-// add adds a run. On a file system without locks, two processes may have made it. A pass then hides no failure.
+// add adds a run. On a file system without locking, two processes may have saved the same run, in
+// which case a failure takes precedence over a pass.
 func (s savedRuns) add(run *savedRun) {
 	if s[run.runID] == nil || run.Verdict == VerdictViolation {
 		s[run.runID] = run
@@ -119,7 +122,7 @@ func (s savedRuns) addTo(tallies []*tally) {
 	}
 }
 
-// report describes the runs of a part that has not ended. Its failures have no output, and are not shrunk.
+// report builds a report for an unfinished shard. Its failures have no output and are not shrunk.
 func (s savedRuns) report(tests []*Result) *Report {
 	var tallies []*tally
 	for _, t := range tests {

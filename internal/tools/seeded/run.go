@@ -17,13 +17,13 @@ import (
 	"time"
 )
 
-// test is a test that can be run.
+// test is a top-level test function in a compiled test binary.
 type test struct {
 	*binary
 	options Options
 	name    string
-	pattern string // for -test.run
-	// sharesFiles is set once the test has tried to change a file outside its temporary folder.
+	pattern string // value for -test.run
+	// sharesFiles is set once the test has tried to modify a file outside its temporary directory.
 	sharesFiles atomic.Bool
 	backups     backups
 }
@@ -32,19 +32,22 @@ type test struct {
 type outcome struct {
 	seed uint64
 	output
-	cause   cause // the zero value if the test has passed
+	cause   cause // zero if the test passed
 	skipped bool
-	// restored means that the run is from a file of results, which doesn't have all of its output.
+	// restored indicates that the run was read from a results file, so its output is incomplete.
 	restored bool
-	// kept is the folder with the files that the test has written, if the plan asks for it and there are any.
+	// kept is the directory that contains the files that the test wrote. It is empty if there were
+	// no files, or if the plan did not request them.
 	kept    string
 	keepErr error
 }
 
-// fileSystem is held by each run, and exclusively by one that changes files outside its temporary folder.
+// fileSystem is read-locked by every run, and write-locked by a run that modifies files outside its
+// temporary directory.
 var fileSystem sync.RWMutex
 
-// run runs the test in a new process. Errors are about this machine or the arguments, not about the test.
+// run runs the test in a new process. An error indicates a problem with the environment or the
+// arguments; test failures are reported in the outcome.
 func (t *test) run(ctx context.Context, p plan) (*outcome, error) {
 	if !t.sharesFiles.Load() {
 		fileSystem.RLock()
@@ -62,7 +65,7 @@ func (t *test) run(ctx context.Context, p plan) (*outcome, error) {
 }
 
 func (t *test) runProcess(ctx context.Context, p plan) (*outcome, error) {
-	// The length of the name is constant, so that it doesn't move the test's memory.
+	// Use a fixed-length name, so that the path does not affect the test's memory layout.
 	dir := filepath.Join(filepath.Dir(t.path), fmt.Sprintf("%016x", rand.Uint64()))
 	temporary, planFile := filepath.Join(dir, "tmp"), filepath.Join(dir, "plan")
 	defer removeDir(dir)
@@ -82,7 +85,7 @@ func (t *test) runProcess(ctx context.Context, p plan) (*outcome, error) {
 	if err := c.Start(); err != nil {
 		return nil, errors.Join(ctx.Err(), stopServing(), fmt.Errorf("the test binary can't be started: %w", err))
 	}
-	_ = c.Wait() // its state says more
+	_ = c.Wait() // ProcessState is more informative than the error
 	if p.alone {
 		defer func() { t.backups.err = cmp.Or(t.backups.err, t.moveToBackups(p.seed, temporary, &printed.outside)) }()
 	}
@@ -97,9 +100,11 @@ func (t *test) runProcess(ctx context.Context, p plan) (*outcome, error) {
 		o.kept, o.keepErr = t.keepFiles(p, temporary, o.outside.created())
 	}
 	switch {
-	case c.ProcessState.Success() && o.failed && strings.Contains(o.text, "--- FAIL: "+t.name+" ("): // TestMain has dropped the result
+	// The test failed, but TestMain discarded the exit code.
+	case c.ProcessState.Success() && o.failed && strings.Contains(o.text, "--- FAIL: "+t.name+" ("):
 		o.cause = t.causeOf(o.output, 0)
-	case c.ProcessState.Success() && t.options.Race && strings.Contains(o.text, raceWarning): // in a child
+	// the race was in a child process
+	case c.ProcessState.Success() && t.options.Race && strings.Contains(o.text, raceWarning):
 		o.cause = t.raceIn(o.text)
 	case c.ProcessState.Success():
 		o.skipped = t.wasSkipped(o.output)
@@ -113,7 +118,7 @@ func (t *test) runProcess(ctx context.Context, p plan) (*outcome, error) {
 	return o, nil
 }
 
-// command returns the process of a run, without its plan.
+// command returns the command for a run's process. The caller adds the plan.
 func (t *test) command(ctx context.Context) *exec.Cmd {
 	o := t.options
 	words := slices.Concat(strings.Fields(o.Exec), []string{
@@ -124,13 +129,15 @@ func (t *test) command(ctx context.Context) *exec.Cmd {
 	c.Dir = t.dir
 	c.Env = append(c.Environ(),
 		"QUORUMLAB_FIRST="+t.first, "GOMAXPROCS=1", "GOTRACEBACK=single", "TZ=UTC",
-		"GOGC=off", "GOMEMLIMIT=2GiB", // the runtime collects while the test is idle; the limit is for one that never is
-		"GODEBUG="+os.Getenv("GODEBUG")+",asynctimerchan=0,invalidptr=0", // the kernel passes numbers as pointers
+		// the runtime collects while the test is idle; the limit covers tests that are never idle
+		"GOGC=off", "GOMEMLIMIT=2GiB",
+		// the simulated kernel stores integers in pointer variables
+		"GODEBUG="+os.Getenv("GODEBUG")+",asynctimerchan=0,invalidptr=0",
 		"GORACE=atexit_sleep_ms=0 "+os.Getenv("GORACE"),
 	)
 	c.WaitDelay = 5 * time.Second
 	c.Cancel = func() error {
-		if err := c.Process.Signal(syscall.SIGQUIT); err != nil { // it prints the goroutines; Windows has no such signal
+		if err := c.Process.Signal(syscall.SIGQUIT); err != nil { // SIGQUIT dumps the goroutines, but Windows lacks it
 			return c.Process.Kill()
 		}
 		return nil

@@ -8,17 +8,18 @@ import (
 	"quorumlab/internal/system/parallel"
 )
 
-// Switch is a moment at which a goroutine was forced to let others run.
+// Switch describes a point at which a goroutine was forced to yield to other goroutines.
 type Switch struct {
-	At        time.Duration `json:"at"`        // virtual time
-	Goroutine string        `json:"goroutine"` // where it was started
+	At        time.Duration `json:"at"`        // virtual time of the switch
+	Goroutine string        `json:"goroutine"` // source location at which the goroutine was started
 	Side      string        `json:"side"`      // "before" or "after" the operation at Place
 	Place     string        `json:"place"`
-	Pause     time.Duration `json:"pause,omitempty"` // for which it stood still
-	// Overtaker is where the goroutine was started that ran first, although this one was ready. It is empty if this
-	// one was interrupted.
+	Pause     time.Duration `json:"pause,omitempty"` // how long the goroutine was paused
+	// Overtaker is the start location of the goroutine that was scheduled ahead of this runnable
+	// goroutine. It is empty if this goroutine was preempted instead.
 	Overtaker string `json:"overtaker,omitempty"`
-	// Unconfirmed means that the switch wasn't shown to cause the failure. It may only change later random numbers.
+	// Unconfirmed indicates that the switch has not been shown to cause the failure. It may merely
+	// change later random numbers.
 	Unconfirmed bool `json:"unconfirmed,omitempty"`
 
 	id   uint64
@@ -27,34 +28,39 @@ type Switch struct {
 
 func (s Switch) position() position { return position{s.At, s.step} }
 
-// Shrunk is a failing run with as few forced switches as were found.
+// Shrunk describes the failing run with the fewest forced switches that the shrinker found.
 type Shrunk struct {
-	Before int `json:"before"` // the number of switches of the seed
+	Before int `json:"before"` // number of switches in the original run
 	Left   int `json:"left"`
-	// Switches are those that are left, or the last of them.
+	// Switches lists the remaining switches, or only the last few if there are many.
 	Switches []Switch `json:"switches"`
-	// Minimal means that the failure needs each of them. Otherwise the search has used up its runs.
-	Minimal bool   `json:"minimal"`
-	Runs    int    `json:"runs"`
-	Command string `json:"command,omitempty"` // repeats this run, unless too many switches are left
-	// Order names two goroutines whose order decides the test, if no switch was shown to do so.
+	// Minimal indicates that the failure needs every remaining switch. If false, a run with fewer
+	// switches may exist.
+	Minimal bool `json:"minimal"`
+	Runs    int  `json:"runs"`
+	// reproduces the shrunk run; empty if too many switches remain, or none was removed
+	Command string `json:"command,omitempty"`
+	// Order identifies two goroutines whose order determines the outcome. It is set only if no
+	// switch was confirmed as a cause.
 	Order *Switch `json:"order,omitempty"`
 }
 
-// maxSwitches is how many switches a report lists.
+// maxSwitches is the maximum number of switches that a report lists.
 const maxSwitches = 8
 
-// shrinker removes switches by delta debugging. It counts runs and not time, so its result can be repeated.
+// shrinker removes switches by delta debugging. Its budget is a number of runs rather than a time
+// limit, so its result is reproducible.
 type shrinker struct {
 	*test
 	plan     plan
 	kind     cause
-	switches []Switch // of the smallest run so far
+	switches []Switch // switches of the smallest failing run so far
 	runs     int
 	progress func(runs int)
 }
 
-// shrink looks for the switches that a failure needs. It returns nil if the failure depends on being traced.
+// shrink searches for the switches that a failure needs. It returns nil if the failure does not
+// reproduce with tracing enabled.
 func (t *test) shrink(ctx context.Context, p plan, kind cause, progress func(runs int)) (*Shrunk, error) {
 	traced := p
 	traced.trace = traceSwitches
@@ -80,7 +86,7 @@ func (t *test) shrink(ctx context.Context, p plan, kind cause, progress func(run
 	return result, err
 }
 
-// shortened returns a switch with its places as seen from the folder of the package.
+// shortened returns a copy of s whose source locations are relative to the package directory.
 func (b *binary) shortened(s Switch) Switch {
 	s.Goroutine = b.shorten(s.Goroutine)
 	s.Place = b.shorten(s.Place)
@@ -88,8 +94,9 @@ func (b *binary) shortened(s Switch) Switch {
 	return s
 }
 
-// search removes switches, and says how many of the last that are left are causes. It begins at the end of the run,
-// because removing a switch changes all that follows.
+// search removes unnecessary switches, and returns how many of the last remaining switches are
+// confirmed causes. It starts at the end of the run, because removing a switch changes everything
+// that follows.
 func (s *shrinker) search(ctx context.Context) (minimal bool, causes int, err error) {
 	needed, err := s.bisect(ctx, len(s.switches), func(n int) plan { return s.allowing(s.switches[:n]) })
 	if err != nil {
@@ -104,7 +111,8 @@ func (s *shrinker) search(ctx context.Context) (minimal bool, causes int, err er
 	if err != nil || causes > 0 || len(s.switches) == len(beginning) {
 		return minimal, causes, err
 	}
-	// The smaller run may fail by luck, and at another moment.
+	// The smaller run may fail only by chance, and at a different time, so try the larger set of
+	// switches too.
 	if causes, err = s.countCauses(ctx, beginning); causes > 0 {
 		s.switches = beginning
 		minimal = false
@@ -112,8 +120,9 @@ func (s *shrinker) search(ctx context.Context) (minimal bool, causes int, err er
 	return minimal, causes, err
 }
 
-// bisect searches a series of plans, of which the last one fails. It returns the number of a failing plan that is
-// the first, or follows one that doesn't fail.
+// bisect performs a binary search over the plans numbered 0 to last, where plan last is known to
+// fail. It returns the number of a failing plan that is either plan 0 or directly follows a plan
+// that does not fail.
 func (s *shrinker) bisect(ctx context.Context, last int, planAt func(int) plan) (int, error) {
 	passing, failing := -1, last
 	for next := 0; passing+1 < failing; next = (passing + failing) / 2 {
@@ -130,7 +139,7 @@ func (s *shrinker) bisect(ctx context.Context, last int, planAt func(int) plan) 
 	return failing, nil
 }
 
-// allowing returns the plan of the seed with only some of its switches.
+// allowing returns a copy of the seed's plan that allows only the given switches.
 func (s *shrinker) allowing(switches []Switch) plan {
 	p := s.plan
 	p.allowed = make([]uint64, len(switches))
@@ -140,7 +149,7 @@ func (s *shrinker) allowing(switches []Switch) plan {
 	return p
 }
 
-// attempt makes a run, and counts it.
+// attempt performs one run and counts it against the budget.
 func (s *shrinker) attempt(ctx context.Context, p plan) (*outcome, error) {
 	s.runs++
 	s.progress(s.runs)
@@ -149,7 +158,8 @@ func (s *shrinker) attempt(ctx context.Context, p plan) (*outcome, error) {
 
 func (s *shrinker) fails(run *outcome) bool { return run.cause.kind() == s.kind }
 
-// minimize removes halves of the switches, then quarters and so on. It reports whether it has come to an end.
+// minimize tries to remove halves of the switches, then quarters, and so on. It reports whether it
+// finished within the budget.
 func (s *shrinker) minimize(ctx context.Context) (minimal bool, err error) {
 	for size := (len(s.switches) + 1) / 2; len(s.switches) > 1; {
 		parts := (len(s.switches) + size - 1) / size
@@ -171,7 +181,8 @@ func (s *shrinker) minimize(ctx context.Context) (minimal bool, err error) {
 	return true, nil
 }
 
-// removeOne removes the first part of the switches that the failure doesn't need.
+// removeOne removes the first chunk of switches that the failure does not need, trying the given
+// number of chunks of the given size.
 func (s *shrinker) removeOne(ctx context.Context, size, parts int) (removed bool, err error) {
 	type attempt struct {
 		part int
@@ -189,7 +200,7 @@ func (s *shrinker) removeOne(ctx context.Context, size, parts int) (removed bool
 		return false, found.err
 	case removed:
 		s.runs += found.part + 1
-		s.switches = found.run.switches // some that were allowed may not have happened
+		s.switches = found.run.switches // some of the allowed switches may not have occurred
 	default:
 		s.runs += parts
 	}

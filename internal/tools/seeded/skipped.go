@@ -5,7 +5,8 @@ import (
 	"strings"
 )
 
-// wasSkipped reports whether a process has succeeded without running what the user has asked for.
+// wasSkipped reports whether a process succeeded without running the test or subtests that the user
+// selected.
 func (t *test) wasSkipped(o output) bool {
 	switch {
 	case strings.Contains(o.text, "--- SKIP: "+t.name+" ("), strings.Contains(o.text, "testing: warning: no tests to run"):
@@ -15,14 +16,17 @@ func (t *test) wasSkipped(o output) bool {
 	case !strings.Contains(o.text, "=== RUN   "+t.name+"\n"):
 		return true
 	}
-	// A test may have checks of its own. So its subtests decide only if the user has asked for subtests.
+	// A test may perform checks outside its subtests, so skipped subtests matter only if the user
+	// selected subtests explicitly.
 	return strings.Contains(t.pattern, "/") && allSubtestsSkipped(o.text)
 }
 
-// subtestResult matches the result of a subtest in the output of -test.v. Those of its own subtests follow it.
+// subtestResult matches a subtest's result line in -test.v output. The results of nested subtests
+// follow that of their parent.
 var subtestResult = regexp.MustCompile(`(?m)^ +--- (PASS|SKIP): (\S+) \(`)
 
-// allSubtestsSkipped reports whether there are subtests, and the innermost ones were all skipped.
+// allSubtestsSkipped reports whether there is at least one subtest and all leaf subtests were
+// skipped.
 func allSubtestsSkipped(text string) bool {
 	results := subtestResult.FindAllStringSubmatch(text, -1)
 	for i, result := range results {

@@ -11,7 +11,8 @@ import (
 	"unicode/utf8"
 )
 
-// testsIn returns the names of the tests in a file. After an error of syntax, some may be missing.
+// testsIn returns the names of the test functions in a file. If the file has a syntax error, the
+// list may be incomplete.
 func testsIn(path string) (names []string, err error) {
 	file, err := parser.ParseFile(token.NewFileSet(), path, nil, parser.SkipObjectResolution)
 	if file == nil {
@@ -31,11 +32,12 @@ func isTest(f *ast.FuncDecl) bool {
 	return found && !unicode.IsLower(next) && rest != "Main"
 }
 
-// atomicFunction matches the functions of sync/atomic that the overlay has a second time, with Lab in front.
+// atomicFunction matches the sync/atomic functions for which the overlay provides a wrapper with
+// the prefix "Lab".
 var atomicFunction = regexp.MustCompile(`^(Load|Store|Swap|CompareAndSwap|Add)(Int32|Int64|Uint32|Uint64|Pointer)$`)
 
-// withAtomicPoints returns a source whose calls of functions such as atomic.AddInt32 can be interrupted, or nil
-// if it has none. Every line keeps its number.
+// withAtomicPoints rewrites source so that calls to functions such as atomic.AddInt32 become
+// scheduling points, preserving line numbers. It returns nil if there are no such calls.
 func withAtomicPoints(source []byte) []byte {
 	files := token.NewFileSet()
 	file, err := parser.ParseFile(files, "", source, parser.SkipObjectResolution)

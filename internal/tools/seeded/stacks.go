@@ -9,14 +9,14 @@ import (
 	"time"
 )
 
-// Goroutines are goroutines of the user that are in the same state at the same place.
+// Goroutines describes a group of user goroutines that have the same state and call stack.
 type Goroutines struct {
 	Count   int      `json:"count"`
-	State   string   `json:"state"`             // as in a stack trace, such as "chan send"
-	Calls   []string `json:"calls"`             // outside the standard library, the innermost first
-	Started string   `json:"started,omitempty"` // the go statement
-	// Waited is for how long all of them had been stuck when the test failed. It is zero after a deadlock, a timeout
-	// or a leak.
+	State   string   `json:"state"`             // as shown in a stack trace, such as "chan send"
+	Calls   []string `json:"calls"`             // frames outside the standard library, innermost first
+	Started string   `json:"started,omitempty"` // location of the go statement
+	// Waited is the minimum time for which these goroutines had been blocked when the test failed.
+	// It is zero after a deadlock, a timeout or a leak.
 	Waited time.Duration `json:"waited,omitempty"`
 }
 
@@ -25,17 +25,17 @@ type waiter struct {
 	waited  time.Duration
 	state   string
 	started string
-	calls   []string // the place and the function of each
+	calls   []string // alternating source locations and function names
 }
 
-// goroutinesOf returns the goroutines that may explain a failure.
+// goroutinesOf returns the goroutines that may help to explain a failure.
 func (b *binary) goroutinesOf(o output) []Goroutines {
 	all := b.goroutinesIn(o.stacks)
 	waiters := o.stuck
 	if len(o.leaked) > 0 {
 		waiters = o.leaked
 	}
-	if o.failed && len(waiters) > 0 { // the stacks are from later
+	if o.failed && len(waiters) > 0 { // the stack traces were taken later than the failure
 		all = nil
 	}
 	for _, w := range waiters {
@@ -51,11 +51,11 @@ func (b *binary) goroutinesOf(o output) []Goroutines {
 
 var (
 	goroutineHead = regexp.MustCompile(`^goroutine \d+ .*\[([^,\]]*).*synctest bubble`)
-	// frame matches a call in a stack trace or in a report of the race detector.
+	// frame matches one frame of a stack trace or a race detector report.
 	frame = regexp.MustCompile(`(?m)^\s*(\S.*)\n\s+(\S.*\.go:\d+)`)
 )
 
-// goroutinesIn summarises the stack traces of all goroutines.
+// goroutinesIn parses a dump of all goroutine stacks, and groups identical goroutines.
 func (b *binary) goroutinesIn(stacks string) (all []Goroutines) {
 	for stack := range strings.SplitSeq(stacks, "\n\n") {
 		head := goroutineHead.FindStringSubmatch(stack)
@@ -94,7 +94,8 @@ func addGoroutine(all []Goroutines, g Goroutines) []Goroutines {
 	return all
 }
 
-// sortGoroutines puts those first that wait to send or for a lock. The others often only wait for work.
+// sortGoroutines lists goroutines that are blocked on a send or a lock first, because other
+// goroutines are often just waiting for work.
 func sortGoroutines(all []Goroutines) {
 	rank := func(g Goroutines) int {
 		switch {
@@ -104,7 +105,7 @@ func sortGoroutines(all []Goroutines) {
 			return 1
 		case g.State == "IO wait":
 			return 4
-		case strings.HasPrefix(g.Calls[0], "../"): // as in the tester of a course
+		case strings.HasPrefix(g.Calls[0], "../"): // in another package, such as a course's test harness
 			return 3
 		}
 		return 2
@@ -114,7 +115,7 @@ func sortGoroutines(all []Goroutines) {
 	})
 }
 
-// functionName returns the function of a call in a stack trace, without its package and arguments.
+// functionName extracts the function name from a stack frame, omitting the package and arguments.
 func functionName(call string) string {
 	if at := strings.LastIndexByte(call, '('); at > 0 {
 		call = call[:at]
@@ -127,7 +128,8 @@ func withoutPackage(function string) string {
 	return name
 }
 
-// firstOwn returns the innermost place of a stack trace that is outside the standard library, or "".
+// firstOwn returns the innermost source location in a stack trace that is outside the standard
+// library, or "" if there is none.
 func (b *binary) firstOwn(stack string) string {
 	for _, call := range frame.FindAllStringSubmatch(stack, -1) {
 		if b.isOwn(call[2]) {
@@ -141,7 +143,8 @@ func (b *binary) isOwn(location string) bool {
 	return !strings.HasPrefix(location, b.root) && !strings.HasPrefix(location, "_testmain.go")
 }
 
-// shorten returns a place as seen from the folder of the package, unless that is far away.
+// shorten makes a source location relative to the package directory, unless the relative path would
+// climb three or more levels.
 func (b *binary) shorten(location string) string {
 	relative, err := filepath.Rel(b.dir, filepath.FromSlash(location))
 	relative = filepath.ToSlash(relative)

@@ -14,8 +14,9 @@ import (
 	"quorumlab/internal/system/parallel"
 )
 
-// Test builds the tests and runs their seeds. If the context ends after the build, the report has what has run.
-// If the report can't be saved, Test returns both it and the error.
+// Test builds the selected tests and runs each of them with every seed. If ctx is cancelled after
+// the build, the report covers the runs that have completed. If the report cannot be saved, Test
+// returns both the report and the error.
 func Test(ctx context.Context, o Options) (*Report, error) {
 	if err := o.Validate(); err != nil {
 		return nil, err
@@ -34,7 +35,7 @@ func Test(ctx context.Context, o Options) (*Report, error) {
 		return nil, err
 	}
 	s := &sweep{Options: o, tallies: tallies}
-	s.allowed, _ = parseSwitches(o.Switches) // it is valid
+	s.allowed, _ = parseSwitches(o.Switches) // already validated
 	run := s.runAndReport
 	if o.Results != nil {
 		run = s.resume
@@ -52,7 +53,7 @@ func (s *sweep) runAndReport(ctx context.Context) (*Report, error) {
 
 // buildTests returns an empty tally for each test that the options select.
 func buildTests(ctx context.Context, o Options, work string) (all []*tally, err error) {
-	// Both are valid.
+	// Both filters have already been validated.
 	run, _ := parseFilter("run", o.Run)
 	skip, _ := parseFilter("skip", o.Skip)
 	b, err := newBuilder(ctx, o, work)
@@ -87,32 +88,33 @@ type sweep struct {
 	Options
 	tallies []*tally
 	allowed []uint64
-	saved   savedRuns // by earlier attempts
+	saved   savedRuns // runs saved by earlier attempts
 
 	mu           sync.Mutex
 	done, failed int
 	err          error
 }
 
-// tally collects the runs of one test.
+// tally accumulates the results of one test's runs.
 type tally struct {
 	*test
 	passed, skipped int
-	lowest, highest uint64 // seeds that have run
+	lowest, highest uint64 // lowest and highest seeds that have run
 	first           *outcome
 	groups          []*group
-	differs         string // how two runs of a seed have differed
-	differingSeed   uint64 // the lowest such seed
-	keepErr         error  // about the files of a failure
+	differs         string // description of how two runs of the same seed differed
+	differingSeed   uint64 // lowest seed whose runs differed
+	keepErr         error  // error from saving the files of a failed run
 }
 
-// group is the runs of a test that have one cause.
+// group contains the runs of a test that share the same cause.
 type group struct {
 	seeds   []uint64
 	example *outcome
 }
 
-// repeatEvery says which seeds run twice: 1, 26, 51 and so on, and a single one.
+// repeatEvery selects the seeds that run twice to check determinism: 1, 26, 51 and so on. If there
+// is only one seed, it always runs twice.
 const repeatEvery = 25
 
 func (s *sweep) planOf(seed uint64) plan {
@@ -121,7 +123,8 @@ func (s *sweep) planOf(seed uint64) plan {
 	return p
 }
 
-// remainingRuns returns the first seed of every test, then the second, and so on.
+// remainingRuns iterates over the runs that are still to be done: the first seed of every test,
+// then the second seed, and so on.
 func (s *sweep) remainingRuns(ctx context.Context) iter.Seq[runID] {
 	return func(yield func(runID) bool) {
 		for seed := range s.seeds() {
@@ -138,7 +141,8 @@ func (s *sweep) remainingRuns(ctx context.Context) iter.Seq[runID] {
 	}
 }
 
-// runSeed makes a run, and saves it. Some seeds run twice; it then says how the two runs differ.
+// runSeed performs a run and saves it. Some seeds run twice, in which case differs describes any
+// difference between the two runs.
 func (s *sweep) runSeed(ctx context.Context, id runID) (run *outcome, differs string, err error) {
 	t := s.tallies[id.Test]
 	p := s.planOf(id.Seed)
@@ -157,7 +161,7 @@ func (s *sweep) runSeed(ctx context.Context, id runID) (run *outcome, differs st
 	return run, differs, s.save(id, run, differs)
 }
 
-// runSeeds makes the remaining runs, and adds them to the tallies.
+// runSeeds performs the remaining runs and adds them to the tallies.
 func (s *sweep) runSeeds(ctx context.Context) error {
 	all := len(s.tallies)*s.countSeeds() - len(s.saved)
 	s.Progress(fmt.Sprintf("%d failed", s.failed), 0, all)
@@ -183,21 +187,22 @@ func (s *sweep) runSeeds(ctx context.Context) error {
 	return s.err
 }
 
-// isOver reports whether no more runs should begin.
+// isOver reports whether the sweep should stop starting new runs.
 func (s *sweep) isOver() bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return s.err != nil || s.FailFast && s.failed > 0
 }
 
-// givesUp reports whether more seeds of a test would only take time: it can't run, or none has had a verdict.
+// givesUp reports whether more seeds of a test would be a waste of time, because the test is
+// unsupported or its runs never reach a verdict.
 func (s *sweep) givesUp(t *tally) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return t.unsupportedReason != "" || t.count(VerdictUnknown) >= 2 && t.passed+t.count(VerdictViolation) == 0
 }
 
-// add counts a run. What the tally keeps doesn't depend on the order of the calls.
+// add records a run. The resulting tally does not depend on the order of the calls.
 func (t *tally) add(run *outcome) {
 	if t.first == nil || run.seed < t.first.seed {
 		t.first = run
@@ -218,13 +223,14 @@ func (t *tally) add(run *outcome) {
 	}
 	g := t.groups[at]
 	g.seeds = append(g.seeds, run.seed)
-	// A run with fewer switches is easier to shrink, and to understand.
+	// Prefer the run with fewer switches, which is easier to shrink and to understand.
 	if cmp.Or(cmp.Compare(run.switchCount, g.example.switchCount), cmp.Compare(run.seed, g.example.seed)) < 0 {
 		g.example = run
 	}
 }
 
-// count returns the number of runs that have not passed, with a verdict.
+// count returns the number of runs with the given verdict, which must be VerdictViolation or
+// VerdictUnknown.
 func (t *tally) count(verdict string) (n int) {
 	for _, g := range t.groups {
 		if g.example.cause.verdict == verdict {
@@ -234,7 +240,8 @@ func (t *tally) count(verdict string) (n int) {
 	return n
 }
 
-// noteDifference notes how two runs of a seed differ, if they do.
+// noteDifference records how two runs of a seed differed, keeping the difference for the lowest
+// seed. It ignores an empty text.
 func (t *tally) noteDifference(seed uint64, text string) {
 	if text != "" && (t.differs == "" || seed < t.differingSeed) {
 		t.differs = text
@@ -242,7 +249,8 @@ func (t *tally) noteDifference(seed uint64, text string) {
 	}
 }
 
-// difference says how two runs of a seed differ, or returns "".
+// difference describes how two runs of the same seed differ. It returns "" if they match, or if the
+// second run has no verdict.
 func difference(a, b *outcome) string {
 	if b.cause.verdict == VerdictUnknown || a.fingerprint == b.fingerprint && a.cause == b.cause && a.text == b.text {
 		return ""
@@ -259,7 +267,8 @@ func difference(a, b *outcome) string {
 	return text + ". The test depends on something outside its run, such as a file that it changes, an address in memory, or the order of a map whose keys are pointers"
 }
 
-// fromDifference shortens two lines that begin alike, so that they differ near their beginning.
+// fromDifference trims the long common prefix of two lines, so that their first difference appears
+// near the start.
 func fromDifference(a, b string) (string, string) {
 	const kept = 60
 	same := 0
@@ -272,18 +281,18 @@ func fromDifference(a, b string) (string, string) {
 	return "…" + a[same-kept:], "…" + b[same-kept:]
 }
 
-// repeat returns the command line that runs a seed of the test.
+// repeat returns the command line that reproduces one seed of the test.
 func (t *test) repeat(seed uint64, switches string) string {
 	var flags []string
 	if switches != "" {
 		flags = []string{"--switches", switches}
 	}
 	run := t.pattern
-	if run == "^"+t.name+"$" { // a name begins with Test, so it is rarely the end of another
+	if run == "^"+t.name+"$" { // omit the ^, because one test name is rarely a suffix of another
 		run = t.name + "$"
 	}
 	return t.options.Command(t.binary.name, run, seed, flags...)
 }
 
-// isInterrupt reports whether an error only says that the user has stopped the command.
+// isInterrupt reports whether an error merely indicates that the user interrupted the command.
 func isInterrupt(err error) bool { return errors.Is(err, context.Canceled) }

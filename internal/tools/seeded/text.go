@@ -10,7 +10,7 @@ import (
 	"unicode"
 )
 
-// The limits of a summary.
+// Limits on how many items the text report shows.
 const (
 	shownLines = 20
 	shownSeeds = 10
@@ -18,7 +18,8 @@ const (
 	shownStuck = 8
 )
 
-// Print writes the report for people: a line for each test, and then its failures. Paint adds colours to a verdict.
+// Print writes a human-readable report, with a summary line for each test followed by its failures.
+// The paint function adds colour to a verdict.
 func (r *Report) Print(w io.Writer, paint func(verdict string) string) error {
 	p := &printer{allOutput: r.allOutput, paint: paint}
 	multiplePackages := slices.ContainsFunc(r.Tests, func(t *Result) bool { return t.Package != r.Tests[0].Package })
@@ -48,7 +49,8 @@ type printer struct {
 	text      strings.Builder
 }
 
-// line prints an indented line. Control characters come from the test, and a terminal would obey them.
+// line prints an indented line. It escapes control characters, which come from the test's output
+// and which a terminal would interpret.
 func (p *printer) line(depth int, format string, arguments ...any) {
 	p.text.WriteString(strings.Repeat("  ", depth))
 	for _, r := range fmt.Sprintf(format, arguments...) {
@@ -86,7 +88,7 @@ func (p *printer) test(name string, t *Result) {
 	}
 }
 
-// summary counts the seeds of a test.
+// summary returns a phrase such as "3 of 20 seeds failed".
 func (r *Result) summary() string {
 	all := count(r.Seeds, "seed", "seeds")
 	switch {
@@ -142,7 +144,7 @@ func (p *printer) cause(c *Cause) {
 
 func (p *printer) outputOf(c *Cause) {
 	switch {
-	case c.Output == "": // a part that was stopped has not saved it
+	case c.Output == "": // an interrupted shard does not save the output
 		return
 	case c.Virtual > 0:
 		p.line(2, "Output of seed %d, which ended after %v of virtual time:", c.Seed, rounded(c.Virtual))
@@ -163,7 +165,7 @@ func (p *printer) output(depth int, text string) {
 	}
 }
 
-// waits says in words what a goroutine in some state of a stack trace does.
+// waits maps goroutine states from stack traces to plain English descriptions.
 var waits = map[string]string{
 	"sync.Mutex.Lock":         "waiting for a lock",
 	"sync.RWMutex.Lock":       "waiting for a lock",
@@ -254,7 +256,7 @@ func (p *printer) shrunk(s *Shrunk) {
 	}
 }
 
-// String describes the switch in a sentence.
+// String describes the switch in plain English.
 func (s Switch) String() string {
 	if s.Overtaker != "" {
 		where := "when it was ready to go on from " + s.Place
