@@ -17,7 +17,7 @@ import (
 	"quorumlab/lab"
 )
 
-// coordinator hands out the seeds of a job and collects the results.
+// coordinator distributes a job's seeds to workers and collects their results.
 type coordinator struct {
 	job           job
 	protocols     []lab.Protocol
@@ -26,16 +26,17 @@ type coordinator struct {
 	listen        string
 	page          string
 	nats          string
-	leaseDuration time.Duration // with a silent worker
+	leaseDuration time.Duration // time after which a silent worker's range is reassigned
 	out           io.Writer
 
-	lock   sync.Mutex // of what follows
+	lock   sync.Mutex // guards the fields below
 	file   *resultsFile
 	leases leases
 	points []point
 }
 
-// maxWorkers limits --workers. One is enough, because it uses all cores.
+// maxWorkers is the upper limit for --workers. One worker is normally enough, because it uses all
+// cores.
 const maxWorkers = 256
 
 func (c *coordinator) run(interrupted context.Context) error {
@@ -70,7 +71,7 @@ func (c *coordinator) run(interrupted context.Context) error {
 	}
 	fmt.Fprintf(c.out, "To add another computer, type there: quorumlab-pool work %s\n", url)
 	for range c.workers {
-		workers.Go(func() { stop(work(ctx, url, c.protocols)) }) // it ends early only with an error
+		workers.Go(func() { stop(work(ctx, url, c.protocols)) }) // a worker returns early only on error
 	}
 	for !c.file.complete() {
 		select {
@@ -86,12 +87,12 @@ func (c *coordinator) run(interrupted context.Context) error {
 		}
 	}
 	if nc.Publish(c.job.prefix()+endSubject, nil) == nil {
-		_ = nc.FlushTimeout(requestLimit) // a worker that misses it gives up after a while
+		_ = nc.FlushTimeout(requestLimit) // a worker that misses the message eventually times out
 	}
 	return c.report()
 }
 
-// open checks the job and opens the file of results.
+// open validates the job and opens the results file.
 func (c *coordinator) open() (err error) {
 	if c.workers < 0 || c.workers > maxWorkers {
 		return fmt.Errorf("--workers: %d is not between 0 and %d", c.workers, maxWorkers)
@@ -114,15 +115,15 @@ func (c *coordinator) open() (err error) {
 	return nil
 }
 
-// merged is the summary of the job's results. Call it with the lock.
+// merged returns the summary of the job's results. The caller must hold c.lock.
 func (c *coordinator) merged() *lab.Merged { return c.file.merger.Sweeps()[0] }
 
-// subscribe offers the job, and returns the requests of its workers.
+// subscribe advertises the job, and returns a channel that receives the workers' requests.
 func (c *coordinator) subscribe(nc *nats.Conn) (<-chan *nats.Msg, error) {
 	if other, err := requestJob(nc); err == nil {
 		return nil, fmt.Errorf("another sweep is in progress: %s on %s, %d seeds; wait until it ends, or stop it", other.Scenario, other.Protocol, other.Seeds)
 	}
-	requests := make(chan *nats.Msg, 1<<14) // if it overflows, workers repeat their requests
+	requests := make(chan *nats.Msg, 1<<14) // on overflow, NATS drops requests and the workers retry
 	if _, err := nc.ChanSubscribe(c.job.prefix()+"*", requests); err != nil {
 		return nil, err
 	}
@@ -135,7 +136,7 @@ func (c *coordinator) subscribe(nc *nats.Conn) (<-chan *nats.Msg, error) {
 	return requests, nil
 }
 
-// handle handles a message of a worker.
+// handle processes a message from a worker.
 func (c *coordinator) handle(m *nats.Msg) (err error) {
 	c.lock.Lock()
 	defer c.lock.Unlock()
@@ -157,16 +158,16 @@ func (c *coordinator) handle(m *nats.Msg) (err error) {
 		}
 		if lines := c.leases.assemble(p, now); lines != nil {
 			err = c.file.add(lines)
-			c.leases.renew(p.Range, now) // ends the lease, unless results are missing
+			c.leases.renew(p.Range, now) // releases the lease if the range is now complete
 		}
 	}
 	if err == nil && m.Reply != "" {
-		_ = m.Respond(reply) // the worker repeats its request
+		_ = m.Respond(reply) // if the reply is lost, the worker retries
 	}
 	return err
 }
 
-// report prints the result of a complete sweep.
+// report prints the summary of a completed sweep. It returns errFailed if any seed failed.
 func (c *coordinator) report() error {
 	c.lock.Lock()
 	defer c.lock.Unlock()

@@ -1,21 +1,23 @@
-// Package pool runs one sweep on many machines. It is a module of its own, so that testing a protocol
-// doesn't need NATS.
+// Package pool distributes a sweep across many machines. It is a separate module, so that testing a
+// protocol does not require NATS.
 //
-// [Main] is a command with two parts. The coordinator divides the seeds into ranges and hands them out
-// through NATS. Workers on any machine run them. The command quorumlab-pool has the protocols of package
-// lab. For your own protocol, call Main with it:
+// [Main] implements a command with two roles. The coordinator divides the seeds into ranges and
+// distributes them through NATS, and workers on any machine run them. The quorumlab-pool command
+// includes the protocols of package lab. To use a custom protocol, pass it to Main:
 //
 //	func main() { pool.Main(myProtocol) }
 //
 // # No result is lost or counted twice
 //
-// The file of --results is the only state of a sweep; NATS stores nothing. A worker has a lease on its range.
-// If the lease expires before the results are in the file, another worker gets the range. The coordinator
-// ignores results that the file already has, and ends when it has one for every seed. So the file contains
-// each seed once, whichever program is killed at whatever moment.
+// The --results file is the only persistent state of a sweep; NATS stores nothing. Each worker
+// holds a lease on its range, and if the lease expires before the results are in the file, the
+// range is reassigned to another worker. The coordinator ignores duplicate results, and exits once
+// it has a result for every seed. The file therefore contains each seed exactly once, even if the
+// coordinator or a worker is killed at any point.
 //
-// A handler may end its process, so workers run the seeds in child processes. A seed that ends its process
-// even when it runs alone has failed, with the verdict unknown.
+// Workers run seeds in child processes, because a handler may crash its process. A seed that
+// crashes the process even when it runs alone is recorded as failed, with the verdict "unknown".
 //
-// A run depends on the program, so workers whose program differs from the coordinator's get no work.
+// Runs depend on the exact program, so a worker gets no work if its program differs from the
+// coordinator's.
 package pool

@@ -17,18 +17,18 @@ import (
 type job struct {
 	Scenario string            `json:"scenario"`
 	Protocol string            `json:"protocol"`
-	Set      map[string]string `json:"set,omitempty"` // fields of the random configuration
+	Set      map[string]string `json:"set,omitempty"` // overrides for fields of the random configuration
 	First    uint64            `json:"first"`
 	Seeds    int               `json:"seeds"`
-	Program  string            `json:"program"` // see identity
+	Program  string            `json:"program"` // identifies the build; see identity
 }
 
 func (j job) encode() []byte {
-	text, _ := json.Marshal(j) // it has only strings and numbers
+	text, _ := json.Marshal(j) // cannot fail: a job contains only strings and numbers
 	return text
 }
 
-// prefix begins the subjects of this job.
+// prefix returns the prefix for this job's NATS subjects.
 func (j job) prefix() string {
 	sum := sha256.Sum256(j.encode())
 	return fmt.Sprintf("quorumlab.%x.", sum[:8])
@@ -37,19 +37,19 @@ func (j job) prefix() string {
 // has reports whether a seed belongs to the job.
 func (j job) has(seed uint64) bool { return seed-j.First < uint64(j.Seeds) }
 
-// rangeSize is the number of seeds that a worker gets at once. Starting their process takes as long as a
-// few of them.
+// rangeSize is the number of seeds that are assigned to a worker at a time. Starting the process
+// for a range takes as long as running a few seeds.
 const rangeSize = 100
 
-// ranges returns the number of ranges. They are numbered from 0.
+// ranges returns the number of seed ranges in the job. Ranges are numbered from 0.
 func (j job) ranges() int { return (j.Seeds + rangeSize - 1) / rangeSize }
 
-// seedsOf returns the seeds of a range.
+// seedsOf returns the first seed and the number of seeds in range r.
 func (j job) seedsOf(r int) (first uint64, count int) {
 	return j.First + uint64(r*rangeSize), min(rangeSize, j.Seeds-r*rangeSize)
 }
 
-// setting finds the scenario and the protocol.
+// setting looks up the job's scenario and protocol.
 func (j job) setting(protocols []lab.Protocol) (s lab.Scenario, p lab.Protocol, err error) {
 	switch {
 	case len(j.Set) == 0:
@@ -77,8 +77,9 @@ func (j job) setting(protocols []lab.Protocol) (s lab.Scenario, p lab.Protocol, 
 	return s, p, s.Suits(p)
 }
 
-// identity identifies this program. Programs with the same identity have the same runs. The source of
-// quorumlab does for its own protocols, so that each machine may build the command itself.
+// identity returns an ID for this program, such that programs with the same ID produce the same
+// runs. Without custom protocols, the ID depends only on Quorumlab's source code, so each machine
+// can build the command itself. Otherwise it is a hash of the executable.
 func identity(protocols []lab.Protocol) (string, error) {
 	if len(protocols) == 0 {
 		return quorumlab.ID(), nil

@@ -2,23 +2,24 @@ package pool
 
 import "time"
 
-// leases says which ranges workers are running.
+// leases tracks which seed ranges are assigned to workers.
 type leases struct {
 	duration time.Duration
 	ranges   int
-	done     func(r int) bool // whether the file has all results of a range
+	done     func(r int) bool // reports whether the results file has every seed in range r
 
-	next int // the first range that has not been looked at
+	next int // first range that take has not yet considered
 	open map[int]*lease
 }
 
-// lease is a range that was handed out and lacks results.
+// lease is the state of a range that has been assigned but is not yet complete.
 type lease struct {
 	expires time.Time
-	uploads map[string][]byte // after a lease has expired, several workers may send results
+	uploads map[string][]byte // partial uploads by ID; multiple workers may upload after a lease expires
 }
 
-// take chooses a range for a worker.
+// take leases a range to a worker, preferring ranges whose leases have expired. It returns false if
+// no range is available.
 func (l *leases) take(now time.Time) (r int, ok bool) {
 	for r, held := range l.open {
 		if now.After(held.expires) {
@@ -33,8 +34,8 @@ func (l *leases) take(now time.Time) (r int, ok bool) {
 	return 0, false
 }
 
-// renew extends the lease of a range, which may be from an earlier coordinator. It returns nil if the
-// range needs no results.
+// renew extends the lease on a range, creating the lease if necessary because an earlier
+// coordinator may have granted it. It returns nil if the range is invalid or already complete.
 func (l *leases) renew(r int, now time.Time) *lease {
 	if r < 0 || r >= l.ranges || l.done(r) {
 		delete(l.open, r)
@@ -47,8 +48,8 @@ func (l *leases) renew(r int, now time.Time) *lease {
 	return l.open[r]
 }
 
-// assemble adds a piece. With the last one, it returns the results. If one is missing, the lease expires
-// and the range runs again.
+// assemble adds a piece to its upload, and returns the complete results once the last piece has
+// arrived. If a piece is missing, the lease eventually expires and the range is run again.
 func (l *leases) assemble(p piece, now time.Time) (results []byte) {
 	held := l.renew(p.Range, now)
 	if held == nil || p.Offset < 0 || p.Offset > len(held.uploads[p.Upload]) {

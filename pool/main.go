@@ -14,8 +14,9 @@ import (
 	"quorumlab/lab"
 )
 
-// Main runs the command with the arguments of the program, and exits. It knows the protocols of package lab
-// and those given.
+// Main runs the quorumlab-pool command with the process's command-line arguments, and exits with a
+// non-zero status on failure. The command supports the given protocols in addition to those of
+// package lab.
 func Main(protocols ...lab.Protocol) {
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	defer stop()
@@ -30,7 +31,8 @@ var (
 	errStopped = errors.New("stopped; run the same command again to continue")
 )
 
-// exitCode returns the same codes as the command quorumlab.
+// exitCode returns the exit code for an error, following the same conventions as the quorumlab
+// command.
 func exitCode(err error) int {
 	switch {
 	case errors.Is(err, errFailed):

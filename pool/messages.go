@@ -10,39 +10,41 @@ import (
 	"github.com/nats-io/nats.go"
 )
 
-// jobSubject is where the coordinator answers with its job.
+// jobSubject is the NATS subject on which the coordinator replies with its job.
 const jobSubject = "quorumlab.job"
 
-// All other subjects begin with [job.prefix], so messages of one sweep never reach another.
+// These subjects are appended to [job.prefix], so that messages from one sweep never reach another
+// sweep.
 const (
-	takeSubject   = "take"   // a worker asks for a range; the answer is a grant, or empty if none is free
-	renewSubject  = "renew"  // a worker still runs the range with this number
-	resultSubject = "result" // a worker sends a piece
-	endSubject    = "end"    // the coordinator has all results
+	takeSubject   = "take"   // a worker requests a range; the reply is a grant, or empty if no range is free
+	renewSubject  = "renew"  // a worker renews its lease on the range with the given number
+	resultSubject = "result" // a worker uploads a piece of its results
+	endSubject    = "end"    // the coordinator announces that the sweep is complete
 )
 
-// grant gives a range to a worker.
+// grant assigns a seed range to a worker.
 type grant struct {
 	Range int           `json:"range"`
 	Lease time.Duration `json:"lease"`
 }
 
-// piece is a part of the results of a range. They can be larger than a message of NATS.
+// piece is one chunk of a range's results, which can exceed the maximum size of a NATS message.
 type piece struct {
 	Range  int    `json:"range"`
-	Upload string `json:"upload"` // the same in all pieces of one worker
+	Upload string `json:"upload"` // random ID shared by all pieces of one upload
 	Offset int    `json:"offset"`
 	Data   []byte `json:"data"`
 	Last   bool   `json:"last"`
 }
 
-// outageLimit is how long NATS or the coordinator may be away before the others give up.
+// outageLimit is how long NATS or the coordinator may be unreachable before the other processes
+// give up.
 var outageLimit = time.Minute
 
-// requestLimit is how long an answer may take before the request is repeated.
+// requestLimit is the timeout for a single NATS request.
 const requestLimit = 5 * time.Second
 
-// connect connects to NATS, and calls stop if the connection is lost for good.
+// connect connects to NATS. It calls stop if the connection is lost permanently.
 func connect(url string, stop context.CancelCauseFunc) (*nats.Conn, error) {
 	const attempts = 60
 	return nats.Connect(url, nats.MaxReconnects(attempts), nats.ReconnectWait(outageLimit/attempts), nats.ClosedHandler(func(*nats.Conn) {
@@ -50,7 +52,8 @@ func connect(url string, stop context.CancelCauseFunc) (*nats.Conn, error) {
 	}))
 }
 
-// requestJob returns the job of the sweep in progress, or nats.ErrNoResponders.
+// requestJob returns the job of the sweep in progress. If there is no such sweep, it returns
+// nats.ErrNoResponders.
 func requestJob(nc *nats.Conn) (j job, err error) {
 	m, err := nc.Request(jobSubject, nil, requestLimit)
 	if err != nil {

@@ -19,23 +19,23 @@ import (
 //go:embed page.html
 var pageHTML []byte
 
-// point is a moment of the sweep.
+// point is one sample of the sweep's progress.
 type point struct {
-	Seconds    float64 `json:"seconds"` // since the start
+	Seconds    float64 `json:"seconds"` // time since the coordinator started
 	Seeds      int     `json:"seeds"`
 	Situations int     `json:"situations"`
 }
 
-// status is what the page shows.
+// status is the data that the progress page displays.
 type status struct {
-	Seeds  int         `json:"seeds"` // of the whole sweep
+	Seeds  int         `json:"seeds"` // total number of seeds in the sweep
 	Points []point     `json:"points"`
 	Sweep  *lab.Merged `json:"sweep"`
-	// Playable says whether the player has this scenario and protocol.
+	// Playable reports whether the player can replay this scenario and protocol.
 	Playable bool `json:"playable"`
 }
 
-// serve starts the page and records the points for it.
+// serve starts the HTTP server for the progress page, and begins to sample the sweep's progress.
 func (c *coordinator) serve(ctx context.Context) error {
 	listener, err := net.Listen("tcp", c.page)
 	if err != nil {
@@ -68,8 +68,8 @@ func (c *coordinator) pages() http.Handler {
 	return rejectOtherSites(c.page, pages)
 }
 
-// rejectOtherSites refuses requests that other sites make through the user's browser. Such a site can
-// give its own name our address, so the only names are localhost and that of --page.
+// rejectOtherSites rejects cross-origin requests made through the user's browser. To prevent DNS
+// rebinding, it accepts only IP addresses, localhost and the host name given in --page.
 func rejectOtherSites(address string, next http.Handler) http.Handler {
 	given, _, _ := net.SplitHostPort(address)
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
@@ -79,15 +79,15 @@ func rejectOtherSites(address string, next http.Handler) http.Handler {
 			http.Error(w, "open this page with its IP address, or with the host name that --page has", http.StatusForbidden)
 			return
 		}
-		r = r.Clone(r.Context()) // the player's own rule allows only this computer
+		r = r.Clone(r.Context()) // rewrite the request, because the player's handler accepts only localhost
 		r.Host = "localhost"
 		r.Header.Del("Origin")
 		next.ServeHTTP(w, r)
 	})
 }
 
-// maxPoints limits the points. At this number, every second one is dropped and the time between
-// new ones doubles.
+// maxPoints limits the number of progress samples. When the limit is reached, every other sample is
+// dropped and the sampling interval doubles.
 const maxPoints = 1000
 
 func (c *coordinator) record(ctx context.Context) {

@@ -17,21 +17,22 @@ import (
 	"quorumlab/lab"
 )
 
-// resultsFile is the file of results, and a summary of those that belong to the job. It may also have
-// seeds of other jobs.
+// resultsFile manages the results file, and summarises the results that belong to the job. The file
+// may also contain seeds from other jobs.
 type resultsFile struct {
 	job     job
 	file    *os.File
 	lock    *flock.Flock
-	head    []byte // the first line, which describes the runs
+	head    []byte // header line, which describes the runs
 	merger  lab.Merger
 	summary *lab.Merged
-	crashes map[uint64]string // why these seeds ended their process
+	crashes map[uint64]string // crash reason for each seed that terminated its process
 }
 
-// openResults opens or creates the file, and reads what earlier calls have left there.
+// openResults opens or creates the results file, and reads any results saved by earlier
+// invocations.
 func openResults(path string, j job, s lab.Scenario, p lab.Protocol) (*resultsFile, error) {
-	// A batch that is stopped before it begins only checks and prepares the file.
+	// With a cancelled context, RunBatch only validates and initialises the file.
 	stopped, stop := context.WithCancel(context.Background())
 	stop()
 	before, err := lab.RunBatch(stopped, s, p, lab.Batch{First: j.First, Count: j.Seeds, Results: path, Program: j.Program}, nil)
@@ -42,7 +43,7 @@ func openResults(path string, j job, s lab.Scenario, p lab.Protocol) (*resultsFi
 		return nil, fmt.Errorf("%s has the results of %s; choose another file", path, before.WrittenBy)
 	}
 	f := &resultsFile{job: j, lock: flock.New(path), crashes: make(map[uint64]string)}
-	if runtime.GOOS != "windows" { // there, the lock would keep us from reading
+	if runtime.GOOS != "windows" { // on Windows, the lock would prevent us from reading the file
 		if locked, err := f.lock.TryLock(); err == nil && !locked {
 			return nil, fmt.Errorf("another process is writing to %s; wait until it ends, or use a new file", path)
 		}
@@ -58,7 +59,7 @@ func openResults(path string, j job, s lab.Scenario, p lab.Protocol) (*resultsFi
 }
 
 func (f *resultsFile) close() {
-	f.file.Close() // all of it is synced
+	f.file.Close() // every write has already been synced
 	f.lock.Close()
 }
 
@@ -83,7 +84,7 @@ func (f *resultsFile) read() (err error) {
 	return err
 }
 
-// count adds a line to the summary if it is a new result of the job.
+// count adds a result line to the summary if it belongs to the job and is not a duplicate.
 func (f *resultsFile) count(line []byte) (added bool, err error) {
 	var result struct {
 		Seed      *uint64
@@ -101,7 +102,7 @@ func (f *resultsFile) count(line []byte) (added bool, err error) {
 	return true, f.merger.Add(io.MultiReader(bytes.NewReader(f.head), bytes.NewReader(line)))
 }
 
-// add saves the new results among some lines.
+// add appends the lines that contain new results to the file, and syncs it.
 func (f *resultsFile) add(lines []byte) error {
 	var fresh []byte
 	for line := range bytes.Lines(wholeLines(lines)) {
@@ -119,7 +120,7 @@ func (f *resultsFile) add(lines []byte) error {
 	return f.file.Sync()
 }
 
-// hasRange reports whether every seed of a range has a result.
+// hasRange reports whether every seed in range r has a result.
 func (f *resultsFile) hasRange(r int) bool {
 	first, count := f.job.seedsOf(r)
 	for i := range count {
@@ -132,5 +133,5 @@ func (f *resultsFile) hasRange(r int) bool {
 
 func (f *resultsFile) complete() bool { return f.summary.Seeds == f.job.Seeds }
 
-// wholeLines removes an incomplete last line.
+// wholeLines returns text without its last line if that line is incomplete.
 func wholeLines(text []byte) []byte { return text[:bytes.LastIndexByte(text, '\n')+1] }

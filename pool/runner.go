@@ -18,7 +18,7 @@ import (
 	"quorumlab/linearizability"
 )
 
-// runner runs seeds in child processes, because a handler may hang or end its process.
+// runner runs seeds in child processes, because a handler may hang or crash its process.
 type runner struct {
 	job        job
 	executable string
@@ -26,7 +26,7 @@ type runner struct {
 }
 
 func newRunner(j job) (r runner, err error) {
-	r = runner{job: j, executable: "/proc/self/exe"} // works on Linux even if the file is replaced
+	r = runner{job: j, executable: "/proc/self/exe"} // on Linux, this path works even if the executable is replaced
 	info, err := os.Stat(r.executable)
 	if err != nil {
 		if r.executable, err = os.Executable(); err != nil {
@@ -40,8 +40,8 @@ func newRunner(j job) (r runner, err error) {
 	return r, nil
 }
 
-// runRange returns lines with a result for each seed of a range. If the process ends early, the
-// remaining seeds run one at a time.
+// runRange runs a seed range and returns the result lines. If the child process exits early, the
+// remaining seeds are run one at a time.
 func (r runner) runRange(ctx context.Context, number int) ([]byte, error) {
 	first, count := r.job.seedsOf(number)
 	lines, done, _, err := r.runChild(ctx, first, count, os.Stderr)
@@ -55,14 +55,15 @@ func (r runner) runRange(ctx context.Context, number int) ([]byte, error) {
 	return lines, err
 }
 
-// processEnded begins the result of a seed that has ended its process.
+// processEnded is the prefix of the violation text for a seed that crashed its process.
 const processEnded = "the process ended"
 
-// fatalMessage finds the line in which Go or this command says why a process ends.
+// fatalMessage matches the line in which the Go runtime or this command explains why a process is
+// exiting.
 var fatalMessage = regexp.MustCompile(`(?m)^(?:panic|fatal error|quorumlab-pool): (.{1,500})`)
 
-// runAlone returns lines with the result of one seed. It tries twice, because a signal from outside may
-// have ended the process.
+// runAlone runs a single seed in a child process, and returns the result lines. It retries once,
+// because an external signal may have killed the process.
 func (r runner) runAlone(ctx context.Context, seed uint64) ([]byte, error) {
 	var reason string
 	for range 2 {
@@ -86,8 +87,8 @@ func (r runner) runAlone(ctx context.Context, seed uint64) ([]byte, error) {
 	return append(line, '\n'), err
 }
 
-// runChild runs seeds in one process, and returns what it has saved and how it ended. The lines are nil if
-// it ended before its first seed.
+// runChild runs seeds in one child process, and returns the saved results and the process's exit
+// status. The lines are nil if the process exited before it started its first seed.
 func (r runner) runChild(ctx context.Context, first uint64, count int, stderr io.Writer) (lines []byte, done *lab.Merged, status string, err error) {
 	if info, err := os.Stat(r.executable); err != nil || !info.ModTime().Equal(r.modified) {
 		return nil, nil, "", errors.New("the program's file has changed during the sweep; run a copy of it")
@@ -121,10 +122,11 @@ func (r runner) runChild(ctx context.Context, first uint64, count int, stderr io
 	return lines, m.Sweeps()[0], status, nil
 }
 
-// childCommand is the hidden command that calls runJob.
+// childCommand is the name of the hidden subcommand that calls runJob.
 const childCommand = "seeds"
 
-// runJob is the child process. It runs all seeds of a job and saves their results.
+// runJob is the main function of a child process. It runs all of a job's seeds and saves their
+// results.
 func runJob(ctx context.Context, text, path string, protocols []lab.Protocol) error {
 	var j job
 	if err := json.Unmarshal([]byte(text), &j); err != nil {

@@ -10,13 +10,14 @@ import (
 	"github.com/nats-io/nats-server/v2/server"
 )
 
-// embedded is a NATS server in this process.
+// embedded is a NATS server that runs inside this process.
 type embedded struct {
 	server *server.Server
-	url    string // with the password, if there is one
+	url    string // includes the authentication token
 }
 
-// startServer starts a server. Only workers that know the URL may use it from other computers.
+// startServer starts an embedded NATS server. Clients must present the random token that is
+// included in the server's URL.
 func startServer(address string) (e embedded, err error) {
 	host, text, err := net.SplitHostPort(address)
 	port, err2 := strconv.Atoi(text)

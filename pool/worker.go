@@ -15,7 +15,7 @@ import (
 	"quorumlab/lab"
 )
 
-// worker takes ranges of seeds from the coordinator and sends it their results.
+// worker requests seed ranges from the coordinator, runs them, and uploads the results.
 type worker struct {
 	nc     *nats.Conn
 	job    job
@@ -24,7 +24,7 @@ type worker struct {
 
 var errEnded = errors.New("the sweep has ended")
 
-// work runs ranges until the sweep ends.
+// work connects to the coordinator and runs seed ranges until the sweep ends.
 func work(parent context.Context, url string, protocols []lab.Protocol) error {
 	ctx, stop := context.WithCancelCause(parent)
 	defer stop(nil)
@@ -52,7 +52,7 @@ func work(parent context.Context, url string, protocols []lab.Protocol) error {
 	if w.runner, err = newRunner(w.job); err != nil {
 		return err
 	}
-	// Two ranges at a time: cores that are done with one begin the next.
+	// Run two ranges at a time, so that cores stay busy while the last seeds of a range finish.
 	var both sync.WaitGroup
 	for range 2 {
 		both.Go(func() {
@@ -70,10 +70,10 @@ func work(parent context.Context, url string, protocols []lab.Protocol) error {
 	return nil
 }
 
-// pollInterval is the pause before a worker asks again.
+// pollInterval is the delay before a worker retries a request.
 const pollInterval = 250 * time.Millisecond
 
-// next takes a range and runs it.
+// next requests a seed range, runs it, and uploads the results.
 func (w *worker) next(ctx context.Context) error {
 	reply, err := w.request(ctx, takeSubject, nil)
 	if err != nil {
@@ -91,7 +91,7 @@ func (w *worker) next(ctx context.Context) error {
 	defer stop()
 	go func() {
 		for sleep(ctx, g.Lease/3) {
-			// If this fails, another worker runs the range too.
+			// Errors are harmless: if the lease expires, another worker also runs the range.
 			_ = w.nc.Publish(w.job.prefix()+renewSubject, []byte(strconv.Itoa(g.Range)))
 		}
 	}()
@@ -102,9 +102,9 @@ func (w *worker) next(ctx context.Context) error {
 	return w.upload(ctx, g.Range, results)
 }
 
-// upload sends the results of a range.
+// upload sends a range's results to the coordinator, in pieces if necessary.
 func (w *worker) upload(ctx context.Context, r int, results []byte) error {
-	size := int(w.nc.MaxPayload() / 2) // leaves room for base64 and the other fields
+	size := int(w.nc.MaxPayload() / 2) // leave space for base64 encoding and the other fields
 	for p := (piece{Range: r, Upload: rand.Text()}); !p.Last; p.Offset += size {
 		end := min(p.Offset+size, len(results))
 		p.Data, p.Last = results[p.Offset:end], end == len(results)
@@ -119,7 +119,8 @@ func (w *worker) upload(ctx context.Context, r int, results []byte) error {
 	return nil
 }
 
-// request repeats a request until the coordinator answers, because it or NATS may be restarting.
+// request sends a request to the coordinator. It retries for up to outageLimit, because the
+// coordinator or NATS may be restarting.
 func (w *worker) request(ctx context.Context, subject string, data []byte) ([]byte, error) {
 	for deadline := time.Now().Add(outageLimit); ; {
 		attempt, stop := context.WithTimeout(ctx, requestLimit)
@@ -134,7 +135,7 @@ func (w *worker) request(ctx context.Context, subject string, data []byte) ([]by
 	}
 }
 
-// sleep waits, and reports whether the context is still alive.
+// sleep waits for d or until ctx is done, and reports whether ctx is still active.
 func sleep(ctx context.Context, d time.Duration) bool {
 	select {
 	case <-time.After(d):

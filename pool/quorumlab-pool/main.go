@@ -1,4 +1,4 @@
-// Command quorumlab-pool runs one sweep on many machines.
+// Command quorumlab-pool distributes a sweep across many machines.
 package main
 
 import "quorumlab/pool"
