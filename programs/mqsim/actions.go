@@ -25,7 +25,7 @@ const (
 
 // pastTenses contains the description of each verb for failure reports.
 var pastTenses = map[verb]string{
-	rejectPublishes: "refused publishes",
+	rejectPublishes: "rejected publishes",
 	blockPublishers: "blocked publishers",
 	delayConfirms:   "delayed confirms",
 }

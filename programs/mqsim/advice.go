@@ -13,28 +13,28 @@ func adviceSection(advice string) string {
 	if advice == "" {
 		return ""
 	}
-	return section("What to do:", strings.Split(advice, "\n"))
+	return section("Suggested fix:", strings.Split(advice, "\n"))
 }
 
-const adviceForPanics = "If the program is meant to panic and start again, set RestartAfterPanic in mqsim.System."
+const adviceForPanics = "If the program is expected to panic and restart, set RestartAfterPanic in mqsim.System."
 
 // adviceForChecks contains the suggested fix for each built-in check. Checks that are not listed
 // include their advice in the violation message.
 var adviceForChecks = map[string]string{
-	requestsSucceed: "After an error, let the program connect to the broker again, and give each call a timeout.",
-	publishersReturn: "After an error, let the publisher connect again.\n" +
-		"Give it a timeout for each confirmation, and then let it publish again.",
-	consumersReturn: "When deliveries end or the channel closes, let the consumer connect, declare and subscribe again.",
-	queuesDrain: "Acknowledge, reject or commit each message, also if its handler fails.\n" +
-		"If the consumer is only slow, raise Settle in mqsim.System.",
-	knownDeliveries: "Settle each delivery once, and only on the channel on which it came.",
+	requestsSucceed: "Reconnect to the broker after an error, and set a timeout on every call.",
+	publishersReturn: "Reconnect the publisher after an error.\n" +
+		"Set a timeout for each publisher confirm, and republish the message if it expires.",
+	consumersReturn: "When deliveries stop or the channel closes, make the consumer reconnect, redeclare its queue and resubscribe.",
+	queuesDrain: "Acknowledge, reject or commit every message, even if its handler fails.\n" +
+		"If the consumer is just slow, increase Settle in mqsim.System.",
+	knownDeliveries: "Settle each delivery exactly once, on the channel that received it.",
 }
 
 var adviceForLosses = map[lossKind]string{
 	deletedWithQueue: "Declare the queue without auto-delete.",
 	missedQueue:      "Declare the queue without auto-delete.",
 	lostInRestart:    "Declare the queue as durable, and publish persistent messages.",
-	skippedByGroup:   "Let a group without an offset begin at the oldest record, and commit only handled records.",
+	skippedByGroup:   "Start from the earliest offset if the group has no committed offset, and commit only records that have been processed.",
 }
 
 // advise returns a suggested fix for a finding, or "" if there is none.
@@ -44,12 +44,12 @@ func (w *wire) advise(f *finding, lifecycles []mqstory.Line) string {
 	}
 	headline, _, _ := strings.Cut(f.Detail, "\n")
 	if _, found := firstIdentifier(headline, w.hosts); !found {
-		return "Let the error of Check name the number or ID of a message. The report then follows that message."
+		return "Include a message's number or ID in the error that Check returns, so that this report can trace the message."
 	}
 	named := namedMessages(lifecycles, headline, w.hosts)
 	if len(named) == 0 {
-		return "If the application has accepted the request, store its message in the same transaction as the " +
-			"request, and publish it from there."
+		return "If the application accepted the request, store the outgoing message in the same transaction as the " +
+			"request, and publish it from there (the outbox pattern)."
 	}
 	return w.adviseOn(named[0])
 }
@@ -63,15 +63,15 @@ func (w *wire) adviseOn(lifecycle mqstory.Line) string {
 	case m == nil:
 		return ""
 	case lifecycle.Deliveries == 0 && !m.confirmed:
-		return "The broker has never confirmed this message. Wait for its confirmation, and publish again after any error."
+		return "The broker never confirmed this message. Wait for the publisher confirm, and republish after any error."
 	case lifecycle.Deliveries == 0:
-		return "No consumer has got this message. Make it persistent, and use a queue, session or group " +
-			"that keeps messages while its consumer is away."
+		return "No consumer received this message. Make it persistent, and use a queue, session or group " +
+			"that retains messages while its consumer is offline."
 	case lifecycle.Deliveries > 1:
-		return "If the message had its effect twice, store its ID together with the effect, and skip known IDs.\n" +
-			"If it had no effect, sync your data before you acknowledge a message that you already know."
+		return "If the message took effect twice, store its ID atomically with its effect, and skip IDs that you have seen.\n" +
+			"If it had no effect, sync your data before you acknowledge a duplicate."
 	case lifecycle.Unusual && lifecycle.Ended:
-		return "If the effect of this message is missing, acknowledge or commit it only after the effect is stored."
+		return "If this message's effect is missing, acknowledge or commit the message only after the effect is durable."
 	}
 	return ""
 }

@@ -205,7 +205,7 @@ func sampleTopic(state *mq.Machine, view topicview.View, group string, reading t
 }
 
 func topicBacklogName(topic, group string) string {
-	return fmt.Sprintf("the topic %s of the group %s", mqstory.Quote(topic), mqstory.Quote(group))
+	return fmt.Sprintf("the topic %s for the group %s", mqstory.Quote(topic), mqstory.Quote(group))
 }
 
 // visitRecords calls visit for each record that a consumer would receive between two offsets. There

@@ -170,18 +170,18 @@ func (r *recovery) checkRequests() *finding {
 	}
 	r.startRequest()
 	if lastError == nil {
-		lastError = errors.New("none; they hang")
+		lastError = errors.New("none, because the requests hang")
 	}
 	if ever == 0 {
-		return violation(somethingIsTested, "no request has succeeded\nThe last error: %v", lastError)
+		return violation(somethingIsTested, "no request succeeded\nLast error: %v", lastError)
 	}
 	return violation(requestsSucceed,
-		"requests still fail or hang, %v after the faults\nThe last error: %v", r.Settle, lastError)
+		"requests are still failing or hanging %v after the faults\nLast error: %v", r.Settle, lastError)
 }
 
 func (r *run) checkSetup() *finding {
 	if !r.isSetUp() {
-		return violation(setupSucceeds, "it has not returned")
+		return violation(setupSucceeds, "Setup did not return")
 	}
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -215,8 +215,8 @@ func (r *recovery) checkTraffic() *finding {
 			"the broker is at localhost:5672 (user guest, password guest), localhost:1883 and localhost:9092")
 	case r.wire.lastStep(mqstory.Delivered, arrived) == nil:
 		return violation(somethingIsTested,
-			"no message was delivered; add a consumer, and look at its log with -artifacts").
-			about("The last message:", published.Body)
+			"no message was delivered; add a consumer, or inspect its log with -artifacts").
+			about("Last message published:", published.Body)
 	case published.at >= r.began:
 		return nil
 	}
@@ -228,8 +228,8 @@ func (r *recovery) checkTraffic() *finding {
 		return nil
 	}
 	r.startRequest()
-	return violation(publishersReturn, "no message is published any more, %v after the faults", r.Settle).
-		about("The last message:", last.Body)
+	return violation(publishersReturn, "publishing has not resumed %v after the faults", r.Settle).
+		about("Last message published:", last.Body)
 }
 
 // checkBacklogs verifies that the consumers have returned, and that every backlog is empty or
@@ -240,7 +240,7 @@ func (r *recovery) checkBacklogs() (v *finding, waiting int) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if now() > r.inspectedAt+2*inspectInterval {
-		return violation(programsRun, "the broker has no leader; let its faults end"), 0
+		return violation(programsRun, "the broker has no leader; make sure that the faults affecting it end"), 0
 	}
 	backlogs := slices.SortedFunc(maps.Values(r.backlogs), func(a, b *backlog) int {
 		return cmp.Compare(a.name, b.name)
@@ -258,17 +258,17 @@ func (r *recovery) checkBacklogs() (v *finding, waiting int) {
 		}
 	}
 
-	const waitingTitle = "The first messages that wait there:"
+	const waitingTitle = "Oldest waiting messages:"
 	for _, b := range backlogs {
 		if missingConsumers > 0 && b.consumers < b.consumersBefore {
-			return violation(consumersReturn, "%s has %d consumers, %v after the faults; before them, it had %d",
+			return violation(consumersReturn, "%s has %d consumers %v after the faults, but had %d before the faults",
 				b.name, b.consumers, r.Settle, b.consumersBefore).about(waitingTitle, b.oldest...), b.waiting
 		}
 		neverRead := b.readSince == 0 // for example, a dead-letter queue
 		replaced := b.consumers == 0 && b.readSince <= newestReadSince
 		flows := b.flowedAt >= r.began+r.Settle/3 // progress immediately after the faults proves little
 		if b.waiting > 0 && !neverRead && !replaced && !flows {
-			return violation(queuesDrain, "%s doesn't drain, %v after the faults; messages left: %d, consumers: %d",
+			return violation(queuesDrain, "%s has not drained %v after the faults (messages left: %d, consumers: %d)",
 				b.name, r.Settle, b.waiting, b.consumers).about(waitingTitle, b.oldest...), b.waiting
 		}
 	}
@@ -297,7 +297,7 @@ func (r *run) callUserCheck(m *programs.Machine) *finding {
 		return &finding{Violation: node.Violation{Invariant: userCheck, Detail: err.Error()}, fromUser: true}
 	case <-time.After(r.Settle):
 		return violation(checkReturns,
-			"Check has not returned after %v; it may wait for a lock that a crashed program holds", r.Settle)
+			"Check did not return within %v; it may be waiting for a lock held by a crashed program", r.Settle)
 	}
 }
 

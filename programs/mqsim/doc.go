@@ -82,7 +82,7 @@
 //
 // A failing run is shrunk, and the report traces the messages that the error refers to:
 //
-//	17 published, confirmed, delivered, written, (the connection of billing broke after a sync at
+//	17 published, confirmed, delivered, written, (billing lost its connection after a sync at
 //	orders.go:89), left unacknowledged, delivered again, written again, acknowledged
 //
 // The report also shows what the broker did, such as "reached no queue" or "deleted with the queue

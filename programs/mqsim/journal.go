@@ -169,7 +169,7 @@ func withHostNames(text string, names hosts.Names) string {
 	shown := slices.Clone(names)
 	for i, name := range shown {
 		if isBroker(name) {
-			shown[i] = "one server of the broker"
+			shown[i] = "one broker server"
 		}
 	}
 	return shown.Replace(text)
@@ -179,7 +179,7 @@ func withHostNames(text string, names hosts.Names) string {
 // host name.
 var crashPointFormats = map[sim.Interruption]string{
 	"":               "%s crashed",
-	sim.ByDisconnect: "the connection of %s broke",
+	sim.ByDisconnect: "%s lost its connection",
 	sim.ByKill:       "%s was killed",
 	sim.ByPower:      "%s lost power",
 	sim.ByTotalLoss:  "%s lost power",
@@ -208,7 +208,7 @@ func (w *wire) observeCrash(e *sim.Event) {
 	switch {
 	case isBroker(host) && w.now == w.brokerCrashedAt:
 	case isBroker(host):
-		w.addFault(noProgram, "one server of the broker crashed")
+		w.addFault(noProgram, "one broker server crashed")
 	case e.Kind == sim.Exited:
 		w.addFault(id, host+" exited")
 	case !w.crashNoted[id]:
@@ -292,11 +292,11 @@ func (w *wire) checkDeliveryTags() *finding {
 	defer w.mu.Unlock()
 	for i, e := range w.journal {
 		if e.Step == mqstory.UnknownTag {
-			return violation(knownDeliveries, "%s has settled an unknown delivery\n"+
-				"At %v, its channel had no open delivery with the tag %d. "+
-				"It was settled before, came on another channel, or needs no acknowledgement.",
+			return violation(knownDeliveries, "%s settled an unknown delivery\n"+
+				"At %v, its channel had no outstanding delivery with tag %d. "+
+				"The delivery was already settled, arrived on another channel, or required no acknowledgement.",
 				w.hostName(e.machine), e.at.Round(ms), e.Offset).
-				about("The message that it last settled or lost:", lastReleased(w.journal[:i], e.machine)...)
+				about("Last message that the consumer settled or lost:", lastReleased(w.journal[:i], e.machine)...)
 		}
 	}
 	return nil

@@ -130,7 +130,7 @@ func (l *losses) observeRestart(queue string, o mq.QueueOptions, body, why strin
 	l.wire.noteAbout(body, "lost in the broker's next restart "+why)
 	isTemporary := o.AutoDelete || o.Owner != 0 || o.Expires > 0 || o.TTL > 0
 	if !isTemporary {
-		l.add(loss{kind: lostInRestart, body: body, queue: queue, cause: "a restart of the broker lost it, " + why})
+		l.add(loss{kind: lostInRestart, body: body, queue: queue, cause: "a broker restart discarded it " + why})
 	}
 }
 
@@ -158,9 +158,9 @@ func (l *losses) check() *finding {
 		bodies = append(bodies, one.body)
 	}
 	first := lost[0]
-	f := violation(noMessageLost, "the confirmed message %s is lost: %s", mqstory.Quote(first.body), first.cause)
+	f := violation(noMessageLost, "the confirmed message %s was lost: %s", mqstory.Quote(first.body), first.cause)
 	f.advice = adviceForLosses[first.kind] + "\nIf the loss is intended, set AllowLoss in mqsim.System."
-	return f.about("The lost messages:", bodies...)
+	return f.about("Lost messages:", bodies...)
 }
 
 // counts reports whether a dropped message is a real loss: its publisher received a confirm, and no

@@ -88,11 +88,11 @@ type End struct {
 func (e End) Path(host, name string) string {
 	i := slices.Index(e.hosts, host)
 	if i < 0 {
-		panic(fmt.Sprintf("mqsim: there is no host %q; use one of %v", host, e.hosts))
+		panic(fmt.Sprintf("mqsim: unknown host %q; want one of %v", host, e.hosts))
 	}
 	root := path.Join(e.copies, host)
 	if err := copyDiskOnce(serverID(i), root); err != nil {
-		panic(fmt.Sprintf("mqsim: the files of %s can't be copied: %v", host, err))
+		panic(fmt.Sprintf("mqsim: cannot copy the files of %s: %v", host, err))
 	}
 	if path.IsAbs(name) {
 		return path.Join(root, name)
@@ -170,20 +170,20 @@ func (s System) validate() error {
 	_, usesBrokerName := s.Programs[brokerName]
 	switch {
 	case len(s.Programs) == 0:
-		return errors.New("the field Programs is empty; " +
+		return errors.New("the Programs field is empty; " +
 			"add your producers and consumers with programs.Func or programs.Command")
 	case usesBrokerName:
-		return errors.New("the field Programs has the name broker, which the test uses itself; choose another")
+		return errors.New(`the name "broker" in Programs is reserved for the simulated broker; choose another name`)
 	case s.Faults&^allFaults != 0:
-		return fmt.Errorf("the field Faults is %d; combine constants such as mqsim.Disconnects | mqsim.Kills", s.Faults)
+		return fmt.Errorf("invalid Faults value %d; want a combination of constants, such as mqsim.Disconnects | mqsim.Kills", s.Faults)
 	case s.Faults.has(Cancellations) && !s.Faults.has(BrokerCrashes):
-		return errors.New("the field Faults has Cancellations, which happen only when a server crashes; " +
+		return errors.New("the Faults field includes Cancellations, which occur only when a broker server crashes; " +
 			"add mqsim.BrokerCrashes")
 	case !validWait(s.Startup) || !validWait(s.Settle):
-		return fmt.Errorf("the field Startup is %v, and Settle is %v; "+
-			"want times from time.Second to time.Hour, or 0 for the defaults", s.Startup, s.Settle)
+		return fmt.Errorf("invalid Startup %v or Settle %v; "+
+			"want durations from time.Second to time.Hour, or 0 for the defaults", s.Startup, s.Settle)
 	case s.Seeds < 0:
-		return fmt.Errorf("the field Seeds is %d; want a positive number, or 0 for the default", s.Seeds)
+		return fmt.Errorf("invalid Seeds value %d; want a positive number, or 0 for the default", s.Seeds)
 	}
 	return nil
 }

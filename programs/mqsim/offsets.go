@@ -39,7 +39,7 @@ func (r *run) noteSkippedRecords(state *mq.Machine, view topicview.View, group s
 				return
 			}
 			r.wire.noteAbout(body, "skipped by the group "+mqstory.Quote(group))
-			cause := fmt.Sprintf("no consumer got its offset %d in partition %d of %s, but the group %s has committed %d",
+			cause := fmt.Sprintf("no consumer received offset %d in partition %d of %s, but the group %s has committed offset %d",
 				record.Offset, i, mqstory.Quote(reading.Topic), mqstory.Quote(group), reading.Offsets[i])
 			r.losses.add(loss{kind: skippedByGroup, body: body, queue: reading.Topic, cause: cause})
 		})

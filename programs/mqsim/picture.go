@@ -131,7 +131,7 @@ func (n *narrator) showFault(e *entry) {
 	}
 	if e.machine != noProgram { // the board already displays the other faults
 		step := picture.Via("", "", n.board.Name(e.machine))
-		n.board.Say(step.Says("A fault strikes: %s.", e.text))
+		n.board.Say(step.Says("Fault: %s.", e.text))
 	}
 }
 
@@ -148,7 +148,7 @@ func (n *narrator) showConfirmation(e *entry, body string) {
 	message := mqstory.Quote(body)
 	if e.Lost {
 		step := picture.Via(picture.Dropped, message, brokerBox, box).As("confirm")
-		n.board.Say(step.Says("The confirmation of %s is lost.", message))
+		n.board.Say(step.Says("The publisher confirm for %s is lost.", message))
 		return
 	}
 	step := picture.Via(picture.Stored, message, brokerBox, box).As("confirm")
@@ -175,7 +175,7 @@ func (n *narrator) showDelivery(e *entry, body string) {
 
 	message := mqstory.Quote(body)
 	step := picture.Via(picture.Delivered, message, brokerBox, box)
-	n.board.Say(step.Says("%s gets %s from %s.", host, message, mqstory.Quote(e.Place)))
+	n.board.Say(step.Says("%s receives %s from %s.", host, message, mqstory.Quote(e.Place)))
 }
 
 // verbs contains the caption verb for each step that a program can send.
@@ -197,7 +197,7 @@ func (n *narrator) showOutcome(e *entry) {
 		switch {
 		case e.Lost:
 			step.Kind = picture.Dropped
-			step.Text += " The broker never hears of it."
+			step.Text += " This never reaches the broker."
 		case e.Step == mqstory.Published:
 			step.Kind = picture.Published
 			n.showItem(itemKey{body: body}, n.newItem(body))

@@ -33,8 +33,8 @@ func (w *wire) explain(f *finding) *node.Violation {
 	}
 
 	report := strings.TrimSpace(headline+"\n"+details) + messages
-	report += section("Offsets that went back:", w.rewinds())
-	report += section("The faults that struck:", describeFaults(faults))
+	report += section("Offsets that moved backwards:", w.rewinds())
+	report += section("Faults that took effect:", describeFaults(faults))
 	report += adviceSection(w.advise(f, lifecycles))
 	return &node.Violation{Invariant: f.Invariant, Detail: report}
 }
@@ -44,14 +44,14 @@ func (w *wire) explain(f *finding) *node.Violation {
 func (w *wire) explainUserError(lifecycles []mqstory.Line, text string) string {
 	id, found := firstIdentifier(text, w.hosts)
 	if !found {
-		return section("Messages that took an unusual way:", describeMessages(unusualMessages(lifecycles)))
+		return section("Messages with an unusual history:", describeMessages(unusualMessages(lifecycles)))
 	}
 	named := namedMessages(lifecycles, text, w.hosts)
 	if len(named) == 0 {
-		return fmt.Sprintf("\nNo message with the number or ID %s has reached the broker.", id) +
-			"\nIf the application has refused this request, let System.Request return an error for it."
+		return fmt.Sprintf("\nNo message with the number or ID %s reached the broker.", id) +
+			"\nIf the application rejected this request, make System.Request return an error for it."
 	}
-	return section("The messages that it names:", describeMessages(named))
+	return section("Messages that the error refers to:", describeMessages(named))
 }
 
 // lifecyclesOf returns the lifecycles of the messages with the given bodies, in the same order as
@@ -106,7 +106,7 @@ func describeFaults(faults []*entry) []string {
 	for _, f := range firsts {
 		line := fmt.Sprintf("%v: %s", f.at.Round(ms), f.text)
 		if n := counts[f.text]; n > 1 {
-			line += fmt.Sprintf(" (the first of %d times)", n)
+			line += fmt.Sprintf(" (first of %d occurrences)", n)
 		}
 		lines = append(lines, line)
 	}

@@ -114,7 +114,7 @@ func (r *run) begin(w *sim.World, replay lab.Replay) {
 	// it subscribed.
 	for _, f := range faults {
 		if start, _ := f.Window(); start < r.Startup {
-			why := fmt.Sprintf("the fault %q begins while the programs start; let it begin at %v or later",
+			why := fmt.Sprintf("the fault %q begins while the programs are still starting; schedule it at %v or later",
 				f, r.Startup)
 			w.Drive(invalidRun(why))
 			return
