@@ -27,7 +27,7 @@ func (a *assertions) do(r record) {
 
 func (a *assertions) Fail(name string, details []any) {
 	_, file, line, _ := runtime.Caller(2)
-	text := fmt.Sprintf("%s\nthe assertion at %s:%d is broken", strings.ReplaceAll(name, "\n", " "), filepath.Base(file), line)
+	text := fmt.Sprintf("%s\nassertion failed at %s:%d", strings.ReplaceAll(name, "\n", " "), filepath.Base(file), line)
 	if len(details) > 0 {
 		text += ": " + strings.TrimSuffix(fmt.Sprintln(details...), "\n")
 	}

@@ -124,11 +124,11 @@ func newBuilder() (b builder, err error) {
 // needsLinux returns an error that explains how to run the test on an operating system other than
 // Linux.
 func needsLinux(system string) error {
-	advice := "In the folder of your go.mod, type this. If go.mod replaces modules by folders outside of it, add a -v for each.\n\t" + dockerCommand
+	advice := "Run the following command in the directory that contains your go.mod. If go.mod replaces modules with directories outside it, add a -v flag for each.\n\t" + dockerCommand
 	if system == "windows" {
-		advice = "Type wsl --install, install Go in that Linux, and run the test there."
+		advice = "Run wsl --install, install Go inside WSL, and run the test there."
 	}
-	return fmt.Errorf("package programs needs Linux, and this is %s. %s", system, advice)
+	return fmt.Errorf("package programs requires Linux, but the operating system is %s. %s", system, advice)
 }
 
 // dockerCommand runs the tests in a Linux container. It keeps Go's caches in volumes, because the
@@ -148,7 +148,7 @@ func (b builder) run(ctx context.Context, verb string, arguments ...string) (str
 	out, err := command.Output()
 	switch {
 	case ctx.Err() != nil:
-		return "", errors.New("the first build takes longer than this test may. Run it again: the build goes on from there. Or add -timeout 1h")
+		return "", errors.New("the first build did not finish before the test timeout; run the test again to resume the build, or add -timeout 1h")
 	case err != nil:
 		return "", fmt.Errorf("go %s: %w\n%s%s", verb, err, out, &stderr)
 	}
@@ -229,7 +229,7 @@ func removeUnused(dir string, before time.Time) error {
 func (b builder) usingCgo(ctx context.Context, pkg ...string) string {
 	b.env = append(slices.Clip(b.env), "CGO_ENABLED=1")
 	if out, _ := b.run(ctx, "list", append([]string{"-e", "-deps", "-f", "{{if and .CgoFiles (not .Standard)}}{{.ImportPath}}{{end}}"}, pkg...)...); out != "" {
-		return fmt.Sprintf("The simulator can't run C code. Replace these packages, which use cgo: %s", strings.Join(strings.Fields(out), ", "))
+		return fmt.Sprintf("The simulator cannot run C code. Replace these packages, which use cgo: %s", strings.Join(strings.Fields(out), ", "))
 	}
 	return ""
 }

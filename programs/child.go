@@ -188,9 +188,9 @@ type exitStatus syscall.WaitStatus
 
 func (s exitStatus) Error() string {
 	if status := syscall.WaitStatus(s); status.Signaled() {
-		return fmt.Sprintf("its process has ended by the signal %q", status.Signal())
+		return fmt.Sprintf("its process was terminated by signal %q", status.Signal())
 	}
-	return fmt.Sprintf("its process has ended with status %d", syscall.WaitStatus(s).ExitStatus())
+	return fmt.Sprintf("its process exited with status %d", syscall.WaitStatus(s).ExitStatus())
 }
 
 func init() {

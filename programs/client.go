@@ -132,7 +132,7 @@ func (c *client) performed(r record) {
 		return
 	}
 	c.env.Note(string(r.Data)) // r.Data is the error message
-	c.run.log(c.env.ID(), "--- an operation fails: "+string(r.Data))
+	c.run.log(c.env.ID(), "--- operation failed: "+string(r.Data))
 	if r.Number == outcomeNoEffect {
 		c.attempts[a.attempt] = hadNoEffect
 	}

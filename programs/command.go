@@ -114,7 +114,7 @@ func (b *builder) find(ctx context.Context, pkg, work string) (p listed, err err
 			path = pkg
 		}
 		if info, err := os.Stat(path); err != nil || !info.IsDir() {
-			return p, fmt.Errorf("there is no folder %s; name that of a main package, from the folder of the test", path)
+			return p, fmt.Errorf("directory %s does not exist; specify the directory of a main package, relative to the test's directory", path)
 		}
 	case versioned:
 		if err = os.WriteFile(filepath.Join(work, "go.mod"), []byte("module "+temporaryModule+"\n"), 0o644); err == nil {
@@ -137,9 +137,9 @@ func (b *builder) find(ctx context.Context, pkg, work string) (p listed, err err
 	case err != nil:
 		return p, err
 	case p.Name == "" && p.Error != nil:
-		return p, fmt.Errorf("%s\n%s", p.Error.Err, cmp.Or(b.usingCgo(ctx, path), "Name a main package: a folder, such as ./cmd/db, an import path, or one with @version."))
+		return p, fmt.Errorf("%s\n%s", p.Error.Err, cmp.Or(b.usingCgo(ctx, path), "Specify a main package as a directory such as ./cmd/db, an import path, or an import path with @version."))
 	case p.Name != "main":
-		return p, fmt.Errorf("this is package %s; name a main package, or use programs.Func", p.Name)
+		return p, fmt.Errorf("package %s is not a main package; specify a main package, or use programs.Func", p.Name)
 	}
 	modules, err := b.run(ctx, "env", "GOMODCACHE")
 	if err != nil || p.Module == nil {

@@ -201,7 +201,7 @@ func (d *disk) descriptor(f *inode) int {
 // must panics if an operation on the real file system has failed, which ends the run.
 func must(err error) {
 	if err != nil {
-		panic("the simulator can't use its temporary folder: " + err.Error())
+		panic("the simulator cannot use its temporary directory: " + err.Error())
 	}
 }
 

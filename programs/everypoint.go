@@ -57,7 +57,7 @@ func (c Cluster) tryEveryCrashPoint(t *testing.T, s lab.Scenario) lab.Scenario {
 			f := sim.CrashPoint{Span: sim.Between(start, c.Duration), Target: sim.Machine(id), Length: sim.Duration(100 * time.Millisecond)}
 			f.Call, f.By = maxCrashPoints+1, sim.ByKill
 			if r, _ := try(seed, f); r.triggered {
-				t.Fatalf("programs.Test: EveryCrashPoint: %s has more than %d crash points; want a shorter Duration or fewer calls of Clients", r.name(id), maxCrashPoints)
+				t.Fatalf("programs.Test: EveryCrashPoint: %s has more than %d crash points; reduce Duration or the request rate in Clients", r.name(id), maxCrashPoints)
 			}
 		calls:
 			for f.Call = 1; ; f.Call++ {
@@ -73,8 +73,8 @@ func (c Cluster) tryEveryCrashPoint(t *testing.T, s lab.Scenario) lab.Scenario {
 		}
 	}
 	if points == 0 {
-		t.Fatalf("programs.Test: EveryCrashPoint: no server has a crash point within %v; want a longer Duration", c.Duration)
+		t.Fatalf("programs.Test: EveryCrashPoint: no server reached a crash point within %v; increase Duration", c.Duration)
 	}
-	t.Logf("%d crash points passed, each with %v", points, interruptions)
+	t.Logf("%d crash points passed, each tested with the crash types %v", points, interruptions)
 	return s.WithFaults(nil)
 }

@@ -44,9 +44,9 @@ func (r *run) countExit(h *host) {
 	if r.loops.count[id] < exitsInLoop || since < r.cluster.Settle {
 		return
 	}
-	detail := fmt.Sprintf("%s keeps exiting, %v after the last fault: %v", r.name(id), r.cluster.Settle, h)
+	detail := fmt.Sprintf("%s is still exiting repeatedly %v after the last fault: %v", r.name(id), r.cluster.Settle, h)
 	if h.first != h.line {
-		detail += "\nIts first line: " + h.first
+		detail += "\nFirst line of output: " + h.first
 	}
 	if r.cluster.version(id, 0).main == nil {
 		r.fail(id, "Servers Stay Up", detail)

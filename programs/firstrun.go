@@ -115,9 +115,9 @@ func (c Cluster) tryWithoutFaults(t *testing.T, b *testBinary) *lab.Result {
 		if err != nil {
 			t.Error(err)
 		}
-		t.Logf("The first run: wrote %s", strings.Join(written, " "))
+		t.Logf("Initial fault-free run: wrote %s", strings.Join(written, " "))
 	}
-	t.Fatalf("%s\nThe runs with faults were left out, so there is no verdict on them.", firstReport(t, result))
+	t.Fatalf("%s\nThe runs with faults were skipped, so they have no verdict.", firstReport(t, result))
 	return nil
 }
 
@@ -146,7 +146,7 @@ func (r *run) neverSucceeded(operations []lab.Operation) string {
 		if !slices.ContainsFunc(operations, succeeded) && r.cluster.Step == nil {
 			kind, sameKind = "operation", operations
 		}
-		return fmt.Sprintf("No %s has succeeded, although there are no faults. Clients have tried %d in %v.\n%s",
+		return fmt.Sprintf("No %s succeeded, even without faults. Clients made %d attempts in %v.\n%s",
 			kind, len(sameKind), last.Ended.Round(time.Second), r.explainFailed(sameKind))
 	}
 	return ""
@@ -162,7 +162,7 @@ func (r *run) explainFailed(operations []lab.Operation) string {
 		return r.ExplainUnanswered(operations[len(operations)/2])
 	}
 	if len(r.failedAttempts) == 0 {
-		return "None has returned."
+		return "None of the steps returned."
 	}
-	return "The last error: " + r.failedAttempts[len(r.failedAttempts)-1].err
+	return "Last error: " + r.failedAttempts[len(r.failedAttempts)-1].err
 }

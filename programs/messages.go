@@ -78,7 +78,7 @@ func (c Connect) Brief() string { return fmt.Sprintf("Connect port %d", c.Port) 
 // if it is text.
 func (d Data) Brief() string {
 	if d.Last {
-		return "Data: the end"
+		return "Data: end of stream"
 	}
 	return "Data " + excerpt(d.Bytes)
 }

@@ -98,7 +98,7 @@ func (b *builder) moveTo(ctx context.Context, dir, work string) (original string
 	original = cmp.Or(given, original)
 	text, err := os.ReadFile(original)
 	if err != nil || len(text) == 0 {
-		return "", fmt.Errorf("%s is in no module; add a go.mod", dir)
+		return "", fmt.Errorf("%s is not in a Go module; add a go.mod file", dir)
 	}
 	// A missing go.sum is not an error here, because the go command deals with missing checksums.
 	sums, _ := os.ReadFile(strings.TrimSuffix(original, ".mod") + ".sum")

@@ -110,7 +110,7 @@ func (n Named) Target(names ...string) sim.Target {
 	for _, name := range names {
 		found := all.named(name)
 		if found == nil {
-			panic(fmt.Sprintf("programs: there is no program or machine %q; use one of %s", name, all))
+			panic(fmt.Sprintf("programs: unknown program or machine %q; want one of %s", name, all))
 		}
 		ids = append(ids, found...)
 	}
@@ -150,9 +150,9 @@ func (n Named) layout() (all layout, err error) {
 			}
 			for _, host := range []string{name, s.Name} {
 				if other, taken := owners[host]; taken && other != name {
-					return nil, fmt.Errorf("program %q: the name %s belongs to %q too; rename one of them", name, host, other)
+					return nil, fmt.Errorf("program %q: host name %s is also used by program %q; rename one of them", name, host, other)
 				} else if reservedName.MatchString(host) {
-					return nil, fmt.Errorf("program %q: the simulator uses the name %s itself; choose another", name, host)
+					return nil, fmt.Errorf("program %q: host name %s is reserved by the simulator; choose another name", name, host)
 				}
 				owners[host] = name
 			}
@@ -160,7 +160,7 @@ func (n Named) layout() (all layout, err error) {
 		}
 	}
 	if len(all) > maxServers {
-		return nil, fmt.Errorf("the programs have %d machines; use at most %d", len(all), maxServers)
+		return nil, fmt.Errorf("the programs need %d machines, but the maximum is %d", len(all), maxServers)
 	}
 	return all, nil
 }
@@ -168,26 +168,26 @@ func (n Named) layout() (all layout, err error) {
 func (p Program) validate(name string) error {
 	switch {
 	case !hostName.MatchString(name):
-		return errors.New("this is no host name; begin with a small letter, and use at most 60 small letters, digits and hyphens")
+		return errors.New("invalid host name; start with a lower-case letter, and use at most 60 lower-case letters, digits and hyphens")
 	case len(p.versions) == 0:
-		return errors.New("the program is missing; use programs.Command or programs.Func")
+		return errors.New("the Program value is empty; create it with programs.Command or programs.Func")
 	case p.numbered && (p.times < 1 || p.times > maxServers):
 		return fmt.Errorf("Times is %d; want 1 to %d", p.times, maxServers)
 	}
 	for _, v := range p.versions {
 		switch {
 		case v.main == nil && (v.pkg == "" || strings.HasPrefix(v.pkg, "-") || strings.Contains(v.pkg, "...")):
-			return fmt.Errorf("%q is not one package; name a main package, such as ./cmd/db, or a function", v.pkg)
+			return fmt.Errorf("%q is not a single package; specify a main package, such as ./cmd/db, or a function", v.pkg)
 		case (v.main == nil) != (p.versions[0].main == nil):
-			return errors.New("UpgradeTo mixes a Command and a Func; use one kind")
+			return errors.New("UpgradeTo cannot mix a Command with a Func; use the same kind for all versions")
 		case v.main != nil && v.moreArgs != nil:
-			return errors.New("a Func has no arguments; leave out Args, and let the function look at its Machine")
+			return errors.New("a Func takes no arguments; remove Args, and use the function's Machine parameter instead")
 		case slices.ContainsFunc(v.moreArgs, func(f func(*Machine) []string) bool { return f == nil }):
-			return errors.New("the function of Args is nil")
+			return errors.New("the function passed to Args is nil")
 		}
 		for _, variable := range v.env {
 			if strings.Index(variable, "=") < 1 {
-				return fmt.Errorf("Env has %q; write NAME=value", variable)
+				return fmt.Errorf("invalid Env entry %q; want NAME=value", variable)
 			}
 		}
 	}

@@ -62,7 +62,7 @@ func (o Operation) line(outcome linearizability.Outcome, output any) []byte {
 		Key: o.Key, Input: o.Input, Output: output, Outcome: outcome, Call: 1, Return: 2,
 	}})
 	if err != nil {
-		panic(fmt.Sprintf("programs: the operation %v has the answer %v: %v", o, output, err))
+		panic(fmt.Sprintf("programs: operation %v returned the invalid result %v: %v", o, output, err))
 	}
 	return b.Bytes()
 }
@@ -81,7 +81,7 @@ func readLine(line []byte) (linearizability.Operation, error) {
 	lineBuffer.Reset(bytes.NewReader(line))
 	h, err := linearizability.ReadHistory(lineBuffer.Reader)
 	if err == nil && len(h) != 1 {
-		err = errors.New("not a single operation")
+		err = errors.New("want exactly one operation")
 	}
 	if err != nil {
 		return linearizability.Operation{}, err

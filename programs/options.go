@@ -40,19 +40,19 @@ func (c Cluster) parseBreakpoint(text string) (b breakpoint, err error) {
 		return b, nil
 	}
 	if testflags.Schedule == "" && (!testflags.Given("seed") || testflags.Seeds > 1) {
-		return b, errors.New("-debug stops a single run; add -seed or -schedule")
+		return b, errors.New("-debug requires a single run; add -seed or -schedule")
 	}
 	name, at, timed := strings.Cut(text, "@")
 	if timed {
 		if b.At, err = time.ParseDuration(at); err != nil {
-			return b, fmt.Errorf("-debug: %q is no time; type something like %s@3.5s", at, name)
+			return b, fmt.Errorf("-debug: invalid time %q; want a value such as %s@3.5s", at, name)
 		}
 	}
 	if a, found := c.layout.lookUp(name); found {
 		b.Machine, _ = machineAt(a)
 	}
 	if b.Machine == 0 || int(b.Machine) > c.Servers && (b.Machine < firstClient || int(b.Machine) >= firstClient+max(len(c.Clients), 1)) {
-		return b, fmt.Errorf("-debug: there is no machine %q; type a server such as %s, or a client such as C1", name, (&Machine{id: 1, layout: c.layout}).Name())
+		return b, fmt.Errorf("-debug: unknown machine %q; want a server such as %s, or a client such as C1", name, (&Machine{id: 1, layout: c.layout}).Name())
 	}
 	return b, nil
 }

@@ -127,15 +127,15 @@ func (d *difference) Error() string { return "the programs are not deterministic
 // describe explains the action that each run took, and in which goroutine. The machine function
 // maps an incarnation to its machine, and name returns a machine's display name.
 func (d *difference) describe(machine func(incarnation int32) node.ID, name func(node.ID) string) string {
-	text := d.Error() + ". Of two runs with the same seed,"
+	text := d.Error() + ". Two runs with the same seed diverged:"
 	for i, r := range d.records {
 		if r.Kind == 0 {
-			text += fmt.Sprintf("\n  one does nothing more at %v", d.at[i])
+			text += fmt.Sprintf("\n  one run takes no further action at %v", d.at[i])
 			continue
 		}
-		text += fmt.Sprintf("\n  one does this on %s at %v: %v\n    in goroutine %d, which began with %s", name(machine(r.Life)), d.at[i], r, r.Goroutine, functionAt(d.binary(machine(r.Life)), r.Function))
+		text += fmt.Sprintf("\n  one run takes this action on %s at %v: %v\n    in goroutine %d, which started in %s", name(machine(r.Life)), d.at[i], r, r.Goroutine, functionAt(d.binary(machine(r.Life)), r.Function))
 	}
-	return text + "\nMemory addresses differ between runs. Does that goroutine range over a map whose keys are pointers or channels? Then sort them, or use numbers as keys."
+	return text + "\nMemory addresses differ between runs. If that goroutine ranges over a map whose keys are pointers or channels, sort the keys or use numbers instead."
 }
 
 // functionAt returns the name of the function that starts at the given address in a binary.

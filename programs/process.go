@@ -79,7 +79,7 @@ type process struct {
 func (b *testBinary) start(r lab.Replay, first bool) *process {
 	p := &process{ended: make(chan struct{}), binaryOf: b.binaryOf}
 	if named := len(b.cluster.layout); named > 0 && r.Servers != named { // the shrinker tries to remove servers
-		p.failed = fmt.Errorf("the run has %d servers, but Programs names %d", r.Servers, named)
+		p.failed = fmt.Errorf("the run has %d servers, but Programs defines %d", r.Servers, named)
 		return p
 	}
 	p.failed = p.start(b, r, first)
@@ -174,7 +174,7 @@ func (p *process) advance(turn uint64, _, until time.Duration, _ []record) (batc
 	case p.over || p.next.Turn > turn || p.next.Turn == turn && p.next.At > until:
 		return batch{}, nil
 	case p.next.Turn < turn:
-		return batch{}, fmt.Errorf("the run in the process of the programs went another way after event %d", p.next.Turn)
+		return batch{}, fmt.Errorf("the process that runs the programs diverged from the test process after event %d", p.next.Turn)
 	}
 	p.read = false
 	return p.next, nil
@@ -222,7 +222,7 @@ func newEarlyExit(printed string, ended error) *earlyExit {
 		return e
 	}
 	if strings.HasSuffix(strings.TrimSpace(printed), "PASS") {
-		e.text = "the test calls programs.Test, but did not do so in the process of the programs. Up to this call, it must not depend on flags or on other tests."
+		e.text = "the test did not call programs.Test when it was rerun in a subprocess. The code before that call must not depend on flags or on other tests."
 		return e
 	}
 	if at := strings.Index(printed, "panic: "); at > 0 {
@@ -238,7 +238,7 @@ func sharedStateAdvice(panicked string) string {
 	if !sharedStatePanic.MatchString(panicked) {
 		return ""
 	}
-	return "\nThe servers of a run share the variables of packages, and so do their restarts. Give each server its own, such as a flag.FlagSet instead of flag.CommandLine, or use programs.Command."
+	return "\nPackage variables are shared between the servers of a run, and survive restarts. Give each server separate state, such as a flag.FlagSet instead of flag.CommandLine, or use programs.Command."
 }
 
 func (e *earlyExit) Error() string { return e.text }

@@ -20,7 +20,7 @@ func showProgress(out io.Writer, test string) (stop func()) {
 	go func() {
 		defer close(stopped)
 		began := time.Now()
-		line := "building your packages and the standard library for the simulator. The first time, this takes a few minutes."
+		line := "building your packages and the standard library for the simulator. The first build takes a few minutes."
 		for wait := quietFor; ; wait = progressEvery {
 			select {
 			case <-done:

@@ -51,9 +51,9 @@ func (d *Deliveries) Check(m *Machine) error {
 		detail := "no message was acknowledged or received, so nothing was tested"
 		if len(r.Anomalies) > 0 {
 			a := r.Anomalies[0]
-			detail = fmt.Sprintf("%q was received, but not sent, or its sender was told that it had no effect", a.Element)
+			detail = fmt.Sprintf("%q was received, but it was never sent, or its sender was told that the send had no effect", a.Element)
 			if sent := h[a.Operations[0]]; a.Name == "lost" {
-				detail = fmt.Sprintf("%s was acknowledged to %s, but never received; messages lost: %d", a.Element, sent.Client, a.Count)
+				detail = fmt.Sprintf("%s was acknowledged to %s, but never received (%d lost in total)", a.Element, sent.Client, a.Count)
 			}
 			return &node.Violation{Invariant: "At Least Once", Detail: detail}
 		}
@@ -84,7 +84,7 @@ func (c *Convergence) Check(hosts []string, read func(host string) (elements []s
 		for _, host := range hosts {
 			elements, err := read(host)
 			if err != nil {
-				return fmt.Errorf("%s can't be read: %w", host, err)
+				return fmt.Errorf("cannot read %s: %w", host, err)
 			}
 			reads[host] = slices.Compact(slices.Sorted(slices.Values(elements)))
 		}
@@ -92,17 +92,17 @@ func (c *Convergence) Check(hosts []string, read func(host string) (elements []s
 		if added := len(h) > len(reads); added && len(r.Anomalies) > 0 {
 			a := r.Anomalies[0]
 			if a.Name == "lost" {
-				return broken("%s lacks %s, although %s had added or read it", h[a.Operations[1]].Client, a.Element, h[a.Operations[0]].Client)
+				return broken("%s is missing %s, although %s had already added or read it", h[a.Operations[1]].Client, a.Element, h[a.Operations[0]].Client)
 			}
-			return broken("%s has %q, which no client has added", h[a.Operations[0]].Client, a.Element)
+			return broken("%s contains %q, which no client added", h[a.Operations[0]].Client, a.Element)
 		}
 		for _, host := range hosts {
 			if !slices.Equal(reads[host], reads[hosts[0]]) {
-				return broken("%s has %.300s, but %s has %.300s", hosts[0], fmt.Sprint(reads[hosts[0]]), host, fmt.Sprint(reads[host]))
+				return broken("%s contains %.300s, but %s contains %.300s", hosts[0], fmt.Sprint(reads[hosts[0]]), host, fmt.Sprint(reads[host]))
 			}
 		}
 		if len(hosts) == 0 || len(reads[hosts[0]]) == 0 {
-			return errors.New("no replica has an element, so nothing was tested")
+			return errors.New("all replicas are empty, so nothing was tested")
 		}
 		return nil
 	})

@@ -75,7 +75,7 @@ func (r *run) DescribeNote(e *sim.Event) (sentence string, isFault bool) {
 		note.Fault.Target = sim.Target(name)
 		return fmt.Sprintf("Fault: %v.", note), true
 	case string:
-		return fmt.Sprintf("%s says: %s", name, note), false
+		return fmt.Sprintf("%s logs: %s", name, note), false
 	}
 	return "", false
 }
@@ -115,14 +115,14 @@ type failedAttempt struct {
 	err          string // empty if the attempt succeeded too late
 }
 
-const timeoutAdvice = "If the service may be that slow, set Timeout in programs.Cluster."
+const timeoutAdvice = "If the service can legitimately be this slow, increase Timeout in programs.Cluster."
 
 // ExplainUnanswered explains what happened to an operation that did not complete before its
 // timeout.
 func (r *run) ExplainUnanswered(o lab.Operation) string {
 	client := firstClient - 1 + node.ID(o.Machine)
 	operation := Operation{o.Key, o.Input}
-	subject := fmt.Sprintf("The operation was %v, on %s.", operation, r.name(client))
+	subject := fmt.Sprintf("The operation was %v, issued by %s.", operation, r.name(client))
 	command := string(operation.command())
 	for _, s := range slices.Backward(r.failedAttempts) {
 		if s.client != client || s.command != command || s.began < o.Called || s.began >= o.Ended {
@@ -131,13 +131,13 @@ func (r *run) ExplainUnanswered(o lab.Operation) string {
 		took := (s.ended - o.Called).Round(time.Millisecond)
 		switch {
 		case s.err == "":
-			return fmt.Sprintf("%s Its answer came after %v. %s", subject, took, timeoutAdvice)
+			return fmt.Sprintf("%s Its response arrived after %v. %s", subject, took, timeoutAdvice)
 		case s.ended >= o.Ended:
-			return fmt.Sprintf("%s Its error came after %v: %s\n%s", subject, took, s.err, timeoutAdvice)
+			return fmt.Sprintf("%s It returned an error after %v: %s\n%s", subject, took, s.err, timeoutAdvice)
 		}
-		return fmt.Sprintf("%s Its last error came after %v: %s", subject, took, s.err)
+		return fmt.Sprintf("%s Its last attempt failed after %v: %s", subject, took, s.err)
 	}
-	return fmt.Sprintf("%s It has not returned. %s", subject, timeoutAdvice)
+	return fmt.Sprintf("%s It never returned. %s", subject, timeoutAdvice)
 }
 
 // errorText sanitises an error message for a report. It truncates long messages, and replaces
@@ -151,7 +151,7 @@ func errorText(text string) string {
 		return r
 	}, text)
 	if text = strings.TrimSpace(text); text == "" {
-		return "an error without a text"
+		return "an error with an empty message"
 	}
 	if len(text) > maxLength {
 		return strings.ToValidUTF8(text[:maxLength], "") + "…"

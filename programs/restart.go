@@ -74,12 +74,12 @@ func (h *host) act(action string) {
 		return
 	}
 	if id >= firstClient || action != restartAction && action != upgradeAction {
-		h.run.fail(id, "Programs Run", fmt.Sprintf("%s can't do the action %q; servers can restart and upgrade", h.run.name(id), action))
+		h.run.fail(id, "Programs Run", fmt.Sprintf("%s does not support the action %q; servers support only restart and upgrade", h.run.name(id), action))
 		return
 	}
 	if action == upgradeAction {
 		h.sendRecord(record{Kind: upgrade})
 	}
-	h.run.log(id, "--- SIGTERM, to "+action)
+	h.run.log(id, "--- SIGTERM for "+action)
 	h.sendRecord(record{Kind: terminate, Number: int64(syscall.SIGTERM)})
 }

@@ -50,9 +50,9 @@ func (s *steps) Done() bool { return s.checked }
 
 func (s *steps) Check(workload.End) workload.Findings {
 	found := workload.Findings{Operations: s.recorder.Operations(), Violations: s.violations, Complete: s.checked && s.worked}
-	found.Unfinished = "Check has not returned"
+	found.Unfinished = "Check did not return"
 	if i := slices.IndexFunc(s.clients, (*stepper).busy); i >= 0 {
-		found.Unfinished = fmt.Sprintf("step %d of C%d has not returned", s.clients[i].call.Number, i+1)
+		found.Unfinished = fmt.Sprintf("step %d of C%d did not return", s.clients[i].call.Number, i+1)
 	}
 	return found
 }

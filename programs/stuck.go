@@ -111,10 +111,10 @@ func explainStuck(printed string) (text string, stuck bool) {
 	if !found {
 		return "", false
 	}
-	text = "virtual time stands still. A program waits in a loop without sleeping or synchronising, or for something outside the simulator. Use a channel, a sync.Cond or time.Sleep to wait."
+	text = "virtual time has stopped advancing. A program is spinning in a loop without sleeping or synchronising, or is blocked on something outside the simulator. Use a channel, a sync.Cond or time.Sleep to wait."
 	for _, goroutine := range strings.Split(trace, "\n\n") {
 		if runningGoroutine.MatchString(goroutine) {
-			return text + " This was running:\n" + firstLines(withoutKernel(goroutine), 20), true
+			return text + " This goroutine was running:\n" + firstLines(withoutKernel(goroutine), 20), true
 		}
 	}
 	return text, true

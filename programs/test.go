@@ -175,19 +175,19 @@ func Test(t *testing.T, c Cluster) {
 	calls.Unlock()
 	switch {
 	case (c.Main == nil) == (len(c.Programs) == 0) || (c.Client == nil) == (c.Step == nil):
-		t.Fatal("programs.Test: the cluster needs either Programs or Main, and either Client or Step")
+		t.Fatal("programs.Test: set exactly one of Programs and Main, and exactly one of Client and Step")
 	case !c.Date.IsZero() && (c.Date.Year() < 2001 || c.Date.Year() > 2150):
 		t.Fatalf("programs.Test: Date is %v; want a year from 2001 to 2150", c.Date)
 	case !(c.Kills >= 0 && c.Kills <= 1):
-		t.Fatalf("programs.Test: Kills is %v; want a share from 0 to 1", c.Kills)
+		t.Fatalf("programs.Test: Kills is %v; want a fraction from 0 to 1", c.Kills)
 	case c.ValueSize < 0 || c.ValueSize > 16<<20:
 		t.Fatalf("programs.Test: ValueSize is %d; want a number of bytes up to %d", c.ValueSize, 16<<20)
 	case c.EveryCrashPoint && c.Faults != nil:
-		t.Fatal("programs.Test: EveryCrashPoint replaces the faults; leave out Faults")
+		t.Fatal("programs.Test: EveryCrashPoint cannot be combined with Faults; remove one of them")
 	case c.Duration < 0 || c.Settle < 0:
-		t.Fatalf("programs.Test: Duration is %v, and Settle is %v; want positive times, or 0 for the defaults", c.Duration, c.Settle)
+		t.Fatalf("programs.Test: Duration is %v and Settle is %v; want positive durations, or 0 for the defaults", c.Duration, c.Settle)
 	case c.Timeout != 0 && (c.Timeout < 10*time.Millisecond || c.Timeout > time.Hour):
-		t.Fatalf("programs.Test: Timeout is %v; want a time from 10*time.Millisecond to time.Hour, or 0 for the default", c.Timeout)
+		t.Fatalf("programs.Test: Timeout is %v; want a duration from 10*time.Millisecond to time.Hour, or 0 for the default", c.Timeout)
 	case c.DiskSize < 0:
 		t.Fatalf("programs.Test: DiskSize is %d; want a number of bytes, or 0 for no limit", c.DiskSize)
 	}
@@ -224,12 +224,12 @@ func Test(t *testing.T, c Cluster) {
 	// Report this failure only with the default faults. A test with custom Faults may depend on
 	// them, and legitimately fail without them.
 	if failedFirst != nil && c.randomized.faults && !t.Failed() {
-		t.Errorf("The seeds pass, but the first run, without faults, has failed: %s", firstReport(t, failedFirst))
+		t.Errorf("All seeds passed, but the initial fault-free run failed: %s", firstReport(t, failedFirst))
 	}
 	if b.started.Load() > 0 { // nothing was started if the -run flag excluded all subtests
 		c.conclude(t, &seen, assertions)
 		for _, pkg := range b.oldTimers {
-			note(t, fmt.Sprintf("The go.mod of %s selects the timers of Go 1.22, but virtual time needs asynctimerchan=0. This test misses bugs in which a timer's channel has a stale value after Stop or Reset.", pkg))
+			note(t, fmt.Sprintf("The go.mod of %s selects Go 1.22 timer semantics, but virtual time requires asynctimerchan=0. This test cannot find bugs in which a timer's channel holds a stale value after Stop or Reset.", pkg))
 		}
 	}
 }
@@ -241,23 +241,23 @@ func (c Cluster) conclude(t *testing.T, seen *reach, assertions []assertion) {
 	missed := seen.missed(assertions, c.MayMiss)
 	oneSeed := testflags.Schedule == "" && testflags.Given("seed") && testflags.Seeds == 0
 	if missed != nil && !oneSeed && testflags.Schedule == "" && !t.Failed() {
-		t.Errorf("No run has reached these assertions. Add seeds or faults, or list the names in MayMiss:\n  %s", strings.Join(missed, "\n  "))
+		t.Errorf("No run satisfied these assertions. Add seeds or faults, or list their names in MayMiss:\n  %s", strings.Join(missed, "\n  "))
 	}
 	for _, line := range slices.Sorted(maps.Keys(seen.targetLines)) {
 		if !seen.targetLines[line] && !oneSeed && !t.Failed() {
-			t.Errorf("No crash point has struck after %s, so it was not tested. If the source has changed, correct the line; it needs a call that changes a file, syncs, sends or receives.", line)
+			t.Errorf("The crash point after %s never triggered, so it was not tested. If the source code has changed, update the line number. The line must contain a call that modifies a file, syncs, sends or receives.", line)
 		}
 	}
 	// Users of mqsim do not write fault schedules, so they need this mapping only to read
 	// artifacts.
 	if c.layout != nil && t.Failed() && (c.extension.Program == "" || testflags.Artifacts()) {
-		t.Logf("After -schedule and in replay files, the servers have numbers: %v", c.layout)
+		t.Logf("The -schedule flag and replay files identify the servers by number: %v", c.layout)
 	}
 	if seen.loop != "" && !t.Failed() {
 		note(t, fmt.Sprintf("With seed %d, %s", seen.seed, seen.loop))
 	}
 	if c.hasFunctions() {
-		note(t, "Servers that are functions share their package variables, also across crashes. If they keep state there, this test misses its loss; use programs.Command.")
+		note(t, "Servers that are functions share package variables, which also survive crashes. If your server keeps state in them, this test cannot detect the loss of that state; use programs.Command instead.")
 	}
 }
 
@@ -283,14 +283,14 @@ func (c *Cluster) layOut() (err error) {
 	}
 	for _, port := range slices.Sorted(maps.Keys(c.Localhost)) {
 		if port < 1 || port > 65535 || c.layout.named(c.Localhost[port]) == nil {
-			return fmt.Errorf("port %d of Localhost leads to %q; want a port from 1 to 65535, and a name from Programs", port, c.Localhost[port])
+			return fmt.Errorf("invalid Localhost entry %d: %q; want a port from 1 to 65535 and a name from Programs", port, c.Localhost[port])
 		}
 	}
 	if c.layout != nil && c.Servers != 0 {
-		return errors.New("the named programs decide how many servers there are; leave out Servers, and use Times")
+		return errors.New("cannot set both Servers and Programs; remove Servers, and use Program.Times instead")
 	}
 	if c.EveryCrashPoint && slices.ContainsFunc(c.layout, func(s server) bool { return len(s.versions) > 1 }) {
-		return errors.New("EveryCrashPoint replaces all faults, also upgrades; leave out UpgradeTo")
+		return errors.New("EveryCrashPoint replaces all faults, including upgrades; remove UpgradeTo")
 	}
 	for _, id := range c.layout.named(c.extension.Program) {
 		c.layout.at(id).Aliases = c.extension.Aliases

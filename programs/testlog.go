@@ -49,7 +49,7 @@ func (tl testLogs) failure() []record {
 		}
 		text := strings.ReplaceAll(strings.TrimSpace(string(added)), "\n    ", "\n")
 		if text == "" {
-			text = "the test has failed without a message"
+			text = "the test failed without a message"
 		}
 		return []record{{Kind: failed, Data: withoutAddresses([]byte(testFailed + "\n" + text))}}
 	}

@@ -49,7 +49,7 @@ func (k *kernel) awaitDebugger(now time.Duration, commands []record) {
 	// ancestors.
 	const setTracer, anyOfThisUser = 0x59616d61, ^uintptr(0)
 	_, _, _ = syscall.RawSyscall(syscall.SYS_PRCTL, setTracer, anyOfThisUser, 0)
-	fmt.Fprintf(os.Stderr, "%s waits at %v. In another terminal, type this, set breakpoints, and continue:\n\tdlv attach %d\n",
+	fmt.Fprintf(os.Stderr, "%s is waiting for a debugger at %v. Run this command in another terminal, set breakpoints, and continue:\n\tdlv attach %d\n",
 		k.machine(stop.Machine).Name(), now, syscall.Getpid())
 	for {
 		status, err := os.ReadFile("/proc/self/status")

@@ -73,7 +73,7 @@ func (r *run) Checking() bool {
 	}
 	switch incarnation := r.current[firstClient]; {
 	case r.incarnations[incarnation] == nil || r.world.Paused(firstClient):
-		r.fail(firstClient, "Programs Run", "Check can't run, because C1 is down or paused; end its faults earlier")
+		r.fail(firstClient, "Programs Run", "Check cannot run because C1 is down or paused; end the faults that affect C1 earlier")
 	case incarnation != r.checker:
 		r.checker = incarnation
 		r.incarnations[incarnation].sendRecord(record{Kind: check})

@@ -69,10 +69,10 @@ const (
 )
 
 var kindNames = map[kind]string{
-	listen: "listen", unlisten: "stop listening", dial: "connect", send: "send", shutdown: "send the end", hangUp: "close",
-	failed: "fail", reached: "reach an assertion", published: "publish", checked: "end Check",
-	abort: "reset", congested: "change its window",
-	transmit: "send a datagram", syncing: "sync", response: "answer", exit: "exit", leads: "lead", output: "print",
+	listen: "listen", unlisten: "stop listening", dial: "connect", send: "send", shutdown: "shut down for writing", hangUp: "close",
+	failed: "fail", reached: "reach an assertion", published: "publish", checked: "return from Check",
+	abort: "reset", congested: "update the receive window",
+	transmit: "send a datagram", syncing: "sync", response: "respond", exit: "exit", leads: "lead", output: "print",
 	trapped: "reach a crash point",
 }
 
@@ -126,7 +126,7 @@ func (b batch) pack(buf []byte) []byte {
 	return buf
 }
 
-var errTruncated = errors.New("a record ends too early")
+var errTruncated = errors.New("truncated record")
 
 // unpack decodes a batch that pack encoded, without the length prefix. The returned records alias
 // buf.

@@ -16,7 +16,7 @@ func Connect(r receiver) { simulator = r }
 // initialisation.
 type outside struct{}
 
-func (outside) Fail(name string, _ []any) { panic("the assertion is broken: " + name) }
+func (outside) Fail(name string, _ []any) { panic("assertion failed: " + name) }
 func (outside) Reach(string, bool)        {}
 func (outside) Publish(string, any)       {}
 func (outside) Leads(uint64, bool)        {}

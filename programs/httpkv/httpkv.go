@@ -94,10 +94,10 @@ func (s Store) newClient(m *programs.Machine) (*client, error) {
 		hosts = m.Hosts(s.Program)
 	}
 	if len(hosts) == 0 {
-		return nil, fmt.Errorf("the field Program is %q; want a name from Programs", s.Program)
+		return nil, fmt.Errorf("invalid Program %q; want a name from Cluster.Programs", s.Program)
 	}
 	if s.Port < 0 || s.Port > 65535 {
-		return nil, fmt.Errorf("the field Port is %d; want 1 to 65535", s.Port)
+		return nil, fmt.Errorf("invalid Port %d; want 1 to 65535", s.Port)
 	}
 	for _, host := range hosts {
 		c.servers = append(c.servers, net.JoinHostPort(host, strconv.Itoa(cmp.Or(s.Port, 80))))
@@ -111,7 +111,7 @@ func (s Store) newClient(m *programs.Machine) (*client, error) {
 		return nil, err
 	}
 	if !strings.Contains(c.write.path+c.write.body, "{value}") {
-		return nil, fmt.Errorf("the field Write is %q; add {value} to its path or its body", s.Write)
+		return nil, fmt.Errorf("invalid Write %q; add {value} to its path or body", s.Write)
 	}
 	timeout := hook.Timeout(m)
 	c.http = &http.Client{
@@ -131,7 +131,7 @@ var requestText = regexp.MustCompile(`(?s)^([A-Z]+) (/\S*)(?: (.*))?$`)
 func parseRequest(field, text string, firstServer int) (*request, error) {
 	parts := requestText.FindStringSubmatch(text)
 	if parts == nil {
-		return nil, fmt.Errorf(`the field %s is %q; want a method, a path and maybe a body, such as "PUT /kv/{key} {value}"`, field, text)
+		return nil, fmt.Errorf(`invalid %s %q; want a method, a path and an optional body, such as "PUT /kv/{key} {value}"`, field, text)
 	}
 	r := &request{method: parts[1], path: parts[2], body: parts[3]}
 	r.server.Store(int64(firstServer))
@@ -141,7 +141,7 @@ func parseRequest(field, text string, firstServer int) (*request, error) {
 func parsePattern(field, text string) (*regexp.Regexp, error) {
 	pattern, err := regexp.Compile(text)
 	if err != nil {
-		return nil, fmt.Errorf("the field %s: %w", field, err)
+		return nil, fmt.Errorf("invalid %s: %w", field, err)
 	}
 	return pattern, nil
 }
@@ -162,7 +162,7 @@ func (c *client) perform(o programs.Operation) (any, error) {
 		_, err := c.do(c.write, key, fmt.Sprint(input.Value))
 		return nil, err
 	}
-	return nil, fmt.Errorf("httpkv.Store can't perform %v; use a workload of reads and writes, or a Client of your own", o.Input)
+	return nil, fmt.Errorf("httpkv.Store does not support %v; use a workload of reads and writes, or write a custom Client", o.Input)
 }
 
 // get returns the value of a key, or "" if the key does not exist.
@@ -173,19 +173,19 @@ func (c *client) get(key string) (string, error) {
 	}
 	var value any
 	if err := json.Unmarshal([]byte(body), &value); err != nil {
-		return "", fmt.Errorf("the answer %.200q is no JSON; leave out Field, or set NotFound", body)
+		return "", fmt.Errorf("response %.200q is not valid JSON; omit Field, or set NotFound", body)
 	}
 	for name := range strings.SplitSeq(c.field, ".") {
 		object, _ := value.(map[string]any)
 		inner, found := object[strings.ReplaceAll(name, "{key}", key)]
 		if !found {
-			return "", fmt.Errorf("the answer %.200q has no field %s; correct Field, or set NotFound", body, c.field)
+			return "", fmt.Errorf("response %.200q has no field %s; fix Field, or set NotFound", body, c.field)
 		}
 		value = inner
 	}
 	text, isText := value.(string)
 	if !isText && value != nil {
-		return "", fmt.Errorf("the field %s of the answer %.200q is no string; correct Field", c.field, body)
+		return "", fmt.Errorf("field %s in response %.200q is not a string; fix Field", c.field, body)
 	}
 	return text, nil
 }

@@ -40,8 +40,8 @@ var random = []change{
 		"\tif gp := getg(); gp.goid == 1 || labOn && gp.bubble != nil {\n\t\treturn labNext() ^ labNoise()\n\t}\n"),
 	replaceText("constant hash seeds", "runtime/rand.go", "\tglobalRand.state.Init(*seed)\n",
 		"\tclear(seed[:])\n\tseed[0] = 1\n\tglobalRand.state.Init(*seed)\n"),
-	replaceText("select from the seed", "runtime/select.go", "cheaprandn(uint32(norder + 1))", "labRandn(uint32(norder + 1))"),
-	replaceText("order of simultaneous timers from the seed", "runtime/time.go", "t.rand = cheaprand()", "t.rand = labRandn(1<<32 - 1)"),
+	replaceText("seeded select order", "runtime/select.go", "cheaprandn(uint32(norder + 1))", "labRandn(uint32(norder + 1))"),
+	replaceText("seeded order of simultaneous timers", "runtime/time.go", "t.rand = cheaprand()", "t.rand = labRandn(1<<32 - 1)"),
 	insert("constant random bytes during initialisation", "crypto/internal/sysrand/rand.go", "func Read(b []byte) {\n",
 		"\tif labRead(b) {\n\t\treturn\n\t}\n"),
 }
@@ -51,29 +51,29 @@ var random = []change{
 var scheduling = []change{
 	// sync.Mutex switches to starvation mode once a goroutine has waited for a millisecond, which
 	// changes the order in which waiters acquire the lock.
-	insert("no real time for locks and packages that read the monotonic clock", "runtime/time_nofake.go", "func nanotime() int64 {\n",
+	insert("virtual monotonic clock", "runtime/time_nofake.go", "func nanotime() int64 {\n",
 		"\tif gp := getg(); gp.machine != 0 && gp.bubble != nil {\n\t\treturn gp.bubble.now\n\t}\n"),
-	insert("priorities of goroutines", "runtime/runtime2.go", "\tbubble  *synctestBubble\n", "\tpriority uint64\n"),
-	insert("priorities of goroutines", "runtime/proc.go", "\t\tnewg.bubble = callergp.bubble\n", "\t\tlabInherit(newg, callergp)\n\t\tnewg.priority = labPriority(newg)\n"),
-	insert("priorities of goroutines", "runtime/proc.go", "func runqget(pp *p) (gp *g, inheritTime bool) {\n",
+	insert("goroutine priorities", "runtime/runtime2.go", "\tbubble  *synctestBubble\n", "\tpriority uint64\n"),
+	insert("goroutine priorities", "runtime/proc.go", "\t\tnewg.bubble = callergp.bubble\n", "\t\tlabInherit(newg, callergp)\n\t\tnewg.priority = labPriority(newg)\n"),
+	insert("goroutine priorities", "runtime/proc.go", "func runqget(pp *p) (gp *g, inheritTime bool) {\n",
 		"\tif labTest.on {\n\t\tlabChoose(pp)\n\t} else if labRanked {\n\t\tlabPromote(pp)\n\t}\n"),
-	insert("no preemption by real time", "runtime/proc.go", "func retake(now int64) uint32 {\n", "\tif labOn {\n\t\treturn 0\n\t}\n"),
-	replaceText("no time slices", "runtime/proc.go", "const forcePreemptNS = 10 * 1000 * 1000", "const forcePreemptNS = 1 << 60"),
-	insert("no scavenging by real time", "runtime/mgcscavenge.go", "func (s *scavengerState) wake() {\n", "\tif labOn {\n\t\treturn\n\t}\n"),
+	insert("disable time-based preemption", "runtime/proc.go", "func retake(now int64) uint32 {\n", "\tif labOn {\n\t\treturn 0\n\t}\n"),
+	replaceText("disable time slices", "runtime/proc.go", "const forcePreemptNS = 10 * 1000 * 1000", "const forcePreemptNS = 1 << 60"),
+	insert("disable the background scavenger", "runtime/mgcscavenge.go", "func (s *scavengerState) wake() {\n", "\tif labOn {\n\t\treturn\n\t}\n"),
 	// Goroutines outside the bubble also increment schedtick, so its value is not deterministic.
-	replaceText("no regular look into the global queue", "runtime/proc.go", "if pp.schedtick%61 == 0 && ", "if !labOn && pp.schedtick%61 == 0 && "),
+	replaceText("disable periodic polling of the global run queue", "runtime/proc.go", "if pp.schedtick%61 == 0 && ", "if !labOn && pp.schedtick%61 == 0 && "),
 	replaceText("different schedules for different seeds", "runtime/proc.go", "if randomizeScheduler && next && randn(2) == 0 {",
 		"if labOn && next && gp.bubble != nil && labNext()&3 == 0 {"),
-	replaceText("no shuffling by -race", "runtime/proc.go", "const randomizeScheduler = raceenabled", "const randomizeScheduler = false"),
-	insert("goroutines belong to machines", "runtime/runtime2.go", "\tbubble  *synctestBubble\n", "\tmachine int32 // of the simulator\n"),
+	replaceText("disable scheduler randomisation under -race", "runtime/proc.go", "const randomizeScheduler = raceenabled", "const randomizeScheduler = false"),
+	insert("assign goroutines to machines", "runtime/runtime2.go", "\tbubble  *synctestBubble\n", "\tmachine int32 // of the simulator\n"),
 	insert("goroutines inherit their machine", "runtime/proc.go", "\t\tnewg.bubble = callergp.bubble\n", "\t\tnewg.machine = callergp.machine\n"),
 	insert("paused and ended machines", "runtime/proc.go", "func ready(gp *g, traceskip int, next bool) {\n",
 		"\tif gp.machine != 0 && labHolds(gp) {\n\t\treturn\n\t}\n"),
-	insert("panics name their machine", "runtime/panic.go", "func fatalpanic(msgs *_panic) {\n", "\tlabPanics()\n"),
-	replaceText("functions of timers belong to machines", "time/sleep.go", "return newTimer(when(d), 0, goFunc, f, nil)", "return newTimer(when(d), 0, goFunc, labBind(f), nil)"),
+	insert("identify the machine in panics", "runtime/panic.go", "func fatalpanic(msgs *_panic) {\n", "\tlabPanics()\n"),
+	replaceText("assign timer callbacks to machines", "time/sleep.go", "return newTimer(when(d), 0, goFunc, f, nil)", "return newTimer(when(d), 0, goFunc, labBind(f), nil)"),
 	// A bubble must count as idle in these states too, because real programs sleep while holding
 	// locks, and block on package-level channels that were created outside the bubble.
-	insert("waiting for locks is idle", "runtime/runtime2.go", "\twaitReasonSynctestSelect:        true,\n",
+	insert("treat waiting for a lock as idle", "runtime/runtime2.go", "\twaitReasonSynctestSelect:        true,\n",
 		"\twaitReasonSyncMutexLock: true, waitReasonSyncRWMutexRLock: true, waitReasonSyncRWMutexLock: true,\n"+
 			"\twaitReasonSyncWaitGroupWait: true, waitReasonChanReceive: true, waitReasonChanSend: true, waitReasonSelect: true,\n"),
 }
@@ -83,10 +83,10 @@ var scheduling = []change{
 var settings = []change{
 	insert("one processor", "runtime/debug.go", "func NumCPU() int {\n", "\tif labOne {\n\t\treturn 1\n\t}\n"),
 	insert("one processor", "runtime/debug.go", "func GOMAXPROCS(n int) int {\n", onMachine("return int(labSetting(&labProcessors, int64(n), n > 0))")),
-	insert("no garbage collection by programs", "runtime/mgc.go", "func GC() {\n", onMachine("labCollect()\n\t\treturn")),
-	insert("no garbage collection by programs", "runtime/mgcpacer.go", "func setGCPercent(in int32) (out int32) {\n", onMachine("return int32(labSetting(&labGCPercent, int64(in), true))")),
-	insert("no garbage collection by programs", "runtime/mgcpacer.go", "func setMemoryLimit(in int64) (out int64) {\n", onMachine("return labSetting(&labMemoryLimit, in, in >= 0)")),
-	insert("no threads of their own", "runtime/proc.go", "func LockOSThread() {\n", onMachine("return")),
+	insert("ignore garbage collector settings and requests", "runtime/mgc.go", "func GC() {\n", onMachine("labCollect()\n\t\treturn")),
+	insert("ignore garbage collector settings and requests", "runtime/mgcpacer.go", "func setGCPercent(in int32) (out int32) {\n", onMachine("return int32(labSetting(&labGCPercent, int64(in), true))")),
+	insert("ignore garbage collector settings and requests", "runtime/mgcpacer.go", "func setMemoryLimit(in int64) (out int64) {\n", onMachine("return labSetting(&labMemoryLimit, in, in >= 0)")),
+	insert("ignore LockOSThread", "runtime/proc.go", "func LockOSThread() {\n", onMachine("return")),
 }
 
 // onMachine returns Go source code that executes the statement do only if the calling goroutine
@@ -96,7 +96,7 @@ func onMachine(do string) string { return "\tif getg().machine != 0 {\n\t\t" + d
 // clocks gives each simulated machine a separate clock. As in production, a time.Time includes a
 // monotonic reading that is unaffected by clock jumps.
 var clocks = []change{
-	insert("clocks of machines", "runtime/time.go", "\tif bubble := getg().bubble; bubble != nil {\n\t\tsec = bubble.now / (1000 * 1000 * 1000)\n",
+	insert("per-machine clocks", "runtime/time.go", "\tif bubble := getg().bubble; bubble != nil {\n\t\tsec = bubble.now / (1000 * 1000 * 1000)\n",
 		"\t\tif labTest.on {\n\t\t\treturn labTestNow()\n\t\t}\n"+
 			"\t\tif gp := getg(); gp.machine != 0 {\n\t\t\tnow := labTick(gp.machine, bubble.now+labClocks[gp.machine]+labDrifted(gp.machine, bubble.now))\n"+
 			"\t\t\treturn now / (1000 * 1000 * 1000), int32(now % (1000 * 1000 * 1000)), labMonotonic(gp.machine, bubble.now)\n\t\t}\n"),
@@ -138,8 +138,8 @@ var network = []change{
 	inSocket("net/fd_posix.go", "SetWriteDeadline(t time.Time) error", "fd.lab.SetDeadline(t, false, true)"),
 	inSocket("net/fd_unix.go", "dup() (f *os.File, err error)", "fd.labDup()"),
 	inSocket("net/writev_unix.go", "writeBuffers(v *Buffers) (n int64, err error)", "fd.labWriteBuffers(v)"),
-	insert("options of simulated sockets", "internal/poll/sockopt.go", "func (fd *FD) SetsockoptInt(level, name, arg int) error {\n", "\tif fd.Sysfd == LabSocket {\n\t\treturn nil\n\t}\n"),
-	insert("options of simulated sockets", "net/sockopt_posix.go", "func setLinger(fd *netFD, sec int) error {\n", "\tif fd.lab != nil {\n\t\treturn fd.lab.SetLinger(sec)\n\t}\n"),
+	insert("simulated socket options", "internal/poll/sockopt.go", "func (fd *FD) SetsockoptInt(level, name, arg int) error {\n", "\tif fd.Sysfd == LabSocket {\n\t\treturn nil\n\t}\n"),
+	insert("simulated socket options", "net/sockopt_posix.go", "func setLinger(fd *netFD, sec int) error {\n", "\tif fd.lab != nil {\n\t\treturn fd.lab.SetLinger(sec)\n\t}\n"),
 	rawSocket("Control(f func(uintptr)) error", "Control(f)"),
 	rawSocket("Read(f func(uintptr) bool) error", "RawRead(f)"),
 	rawSocket("Write(f func(uintptr) bool) error", "RawWrite(f)"),
@@ -147,19 +147,19 @@ var network = []change{
 	insert("no splice", "net/tcpsock_posix.go", "func (c *TCPConn) writeTo(w io.Writer) (int64, error) {\n", "\tif c.fd.lab != nil {\n\t\treturn genericWriteTo(c, w)\n\t}\n"),
 	insert("host names", "net/lookup.go", "func (r *Resolver) lookupIPAddr(ctx context.Context, network, host string) ([]IPAddr, error) {\n", "\tif LabLookup != nil {\n\t\treturn labLookup(host)\n\t}\n"),
 	insert("host names", "net/lookup_unix.go", "func (r *Resolver) lookupHost(ctx context.Context, host string) (addrs []string, err error) {\n", "\tif LabLookup != nil {\n\t\treturn labLookupHost(host)\n\t}\n"),
-	insert("no questions to real name servers", "net/dnsclient_unix.go", "name string, qtype dnsmessage.Type) (dnsmessage.Parser, string, error) {\n",
+	insert("disable real DNS queries", "net/dnsclient_unix.go", "name string, qtype dnsmessage.Type) (dnsmessage.Parser, string, error) {\n",
 		"\tif LabLookup != nil {\n\t\treturn dnsmessage.Parser{}, \"\", newDNSError(errNoSuchHost, name, \"\")\n\t}\n"),
-	insert("addresses of the machine", "net/interface.go", "func Interfaces() ([]Interface, error) {\n", "\tif LabAddress != nil {\n\t\treturn labInterfaces(), nil\n\t}\n"),
-	insert("addresses of the machine", "net/interface.go", "func InterfaceAddrs() ([]Addr, error) {\n", "\tif LabAddress != nil {\n\t\treturn labAddresses(), nil\n\t}\n"),
-	insert("addresses of the machine", "net/interface.go", "func (ifi *Interface) Addrs() ([]Addr, error) {\n", "\tif LabAddress != nil {\n\t\treturn labAddresses(), nil\n\t}\n"),
+	insert("simulated network interfaces", "net/interface.go", "func Interfaces() ([]Interface, error) {\n", "\tif LabAddress != nil {\n\t\treturn labInterfaces(), nil\n\t}\n"),
+	insert("simulated network interfaces", "net/interface.go", "func InterfaceAddrs() ([]Addr, error) {\n", "\tif LabAddress != nil {\n\t\treturn labAddresses(), nil\n\t}\n"),
+	insert("simulated network interfaces", "net/interface.go", "func (ifi *Interface) Addrs() ([]Addr, error) {\n", "\tif LabAddress != nil {\n\t\treturn labAddresses(), nil\n\t}\n"),
 }
 
 // defaults gives each machine private instances of the standard library's global defaults.
 // Otherwise machines would share the pooled connections of http.DefaultTransport, and requests
 // would hang after one of the machines crashed.
 var defaults = []change{
-	insert("connections of http.DefaultTransport", "net/http/transport.go", "type connectMethodKey struct {\n", "\tmachine int32\n"),
-	insert("connections of http.DefaultTransport", "net/http/transport.go", "\treturn connectMethodKey{\n", "\t\tmachine: labMachine(),\n"),
+	insert("per-machine http.DefaultTransport connections", "net/http/transport.go", "type connectMethodKey struct {\n", "\tmachine int32\n"),
+	insert("per-machine http.DefaultTransport connections", "net/http/transport.go", "\treturn connectMethodKey{\n", "\t\tmachine: labMachine(),\n"),
 	insert("http.DefaultServeMux", "net/http/server.go", "func (mux *ServeMux) registerErr(patstr string, handler Handler) error {\n", "\tmux = mux.labRegister(patstr, handler)\n"),
 	insert("http.DefaultServeMux", "net/http/server.go", "func (mux *ServeMux) findHandler(r *Request) (h Handler, patStr string, _ *pattern, matches []string) {\n", "\tmux = mux.lab()\n"),
 	replaceText("rpc.DefaultServer", "net/rpc/server.go", "server.serviceMap.LoadOrStore(", "server.lab().serviceMap.LoadOrStore("),
@@ -174,17 +174,17 @@ var files = []change{
 	systemCall("Syscall6(trap, a1, a2, a3, a4, a5, a6 uintptr)", "labPointer(a4), labPointer(a5), labPointer(a6)"),
 	// Disable zero-copy I/O, because the kernel would transfer data without the simulator seeing
 	// it.
-	insert("no copying by the kernel", "os/zero_copy_linux.go", "func (f *File) writeTo(w io.Writer) (written int64, handled bool, err error) {\n", notHandled),
-	insert("no copying by the kernel", "os/zero_copy_linux.go", "func (f *File) readFrom(r io.Reader) (written int64, handled bool, err error) {\n", notHandled),
-	insert("environments of machines", "syscall/env_unix.go", "func runtime_envs() []string // in package runtime\n", "\nfunc copyenv() {\n\tcopyOnce()\n\tlabSwapEnvironment()\n}\n"),
-	replaceText("environments of machines", "syscall/env_unix.go", "var copyenv = sync.OnceFunc(", "var copyOnce = sync.OnceFunc("),
-	insert("the same memory everywhere", "syscall/zsyscall_linux_ARCH.go", "func Sysinfo(info *Sysinfo_t) (err error) {\n",
+	insert("disable zero-copy I/O", "os/zero_copy_linux.go", "func (f *File) writeTo(w io.Writer) (written int64, handled bool, err error) {\n", notHandled),
+	insert("disable zero-copy I/O", "os/zero_copy_linux.go", "func (f *File) readFrom(r io.Reader) (written int64, handled bool, err error) {\n", notHandled),
+	insert("per-machine environment variables", "syscall/env_unix.go", "func runtime_envs() []string // in package runtime\n", "\nfunc copyenv() {\n\tcopyOnce()\n\tlabSwapEnvironment()\n}\n"),
+	replaceText("per-machine environment variables", "syscall/env_unix.go", "var copyenv = sync.OnceFunc(", "var copyOnce = sync.OnceFunc("),
+	insert("constant memory size", "syscall/zsyscall_linux_ARCH.go", "func Sysinfo(info *Sysinfo_t) (err error) {\n",
 		"\tif LabCall != nil {\n\t\t*info = labMemory\n\t\treturn nil\n\t}\n"),
 }
 
 // systemCall returns a change that redirects a system call entry point to the simulator.
 func systemCall(function, rest string) change {
-	return insert("system calls of programs", "syscall/syscall_linux.go", "func "+function+" (r1, r2 uintptr, err Errno) {\n",
+	return insert("intercept system calls", "syscall/syscall_linux.go", "func "+function+" (r1, r2 uintptr, err Errno) {\n",
 		"\tif labTakes() {\n\t\treturn labCall(trap, labPointer(a1), labPointer(a2), labPointer(a3), "+rest+")\n\t}\n")
 }
 
@@ -193,9 +193,9 @@ const notHandled = "\tif LabExit != nil || LabTemporary != \"\" {\n\t\treturn 0,
 // system virtualises the remaining process state that differs between runs or machines: the host
 // name, the process ID, exiting, and starting other programs.
 var system = []change{
-	insert("name of the machine", "os/sys.go", "func Hostname() (name string, err error) {\n", "\tif LabHostname != nil {\n\t\treturn LabHostname(), nil\n\t}\n"),
-	insert("end of a program", "os/proc.go", "func Exit(code int) {\n", "\tif LabExit != nil {\n\t\tLabExit(code)\n\t}\n"),
-	insert("no other programs", "os/exec_posix.go", "func startProcess(name string, argv []string, attr *ProcAttr) (p *Process, err error) {\n",
+	insert("simulated host name", "os/sys.go", "func Hostname() (name string, err error) {\n", "\tif LabHostname != nil {\n\t\treturn LabHostname(), nil\n\t}\n"),
+	insert("intercept os.Exit", "os/proc.go", "func Exit(code int) {\n", "\tif LabExit != nil {\n\t\tLabExit(code)\n\t}\n"),
+	insert("prevent starting other programs", "os/exec_posix.go", "func startProcess(name string, argv []string, attr *ProcAttr) (p *Process, err error) {\n",
 		"\tif LabExit != nil {\n\t\treturn nil, &PathError{Op: \"fork/exec\", Path: name, Err: errLabStart}\n\t}\n"),
 	replaceText("simulated process ID", "os/exec.go", "func Getpid() int { return syscall.Getpid() }", "func Getpid() int { return labPid() }"),
 }

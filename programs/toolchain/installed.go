@@ -19,7 +19,7 @@ type Go struct{ Root, Version string }
 // Installed returns the toolchain that the go command in PATH uses in the current directory.
 func Installed() (Go, error) { return queryGo(context.Background()) }
 
-var errNoGo = errors.New("this needs the go command, which is not in the PATH; install it from https://go.dev/dl")
+var errNoGo = errors.New("this requires the go command, which is not in PATH; install it from https://go.dev/dl")
 
 // queryGo is like Installed, but runs the go command with additional environment variables.
 func queryGo(ctx context.Context, env ...string) (Go, error) {
@@ -67,7 +67,7 @@ func (g Go) OutsideModuleCache(dir string) (Go, error) {
 	hash := sha256.Sum256([]byte(g.Root))
 	link := filepath.Join(dir, fmt.Sprintf("goroot-%x", hash[:8]))
 	if err := os.Symlink(g.Root, link); err != nil && !errors.Is(err, os.ErrExist) {
-		return g, fmt.Errorf("the go command has downloaded %s, and Quorumlab can't link to it; install that release from go.dev/dl: %w", g.Version, err)
+		return g, fmt.Errorf("cannot create a symbolic link to the downloaded %s toolchain; install that release from go.dev/dl: %w", g.Version, err)
 	}
 	return Go{link, g.Version}, nil
 }

@@ -44,32 +44,32 @@ func Supported(ctx context.Context, goLine string) (g Go, note string, err error
 	case !installed.isSupported():
 		reason = installed.describeUnsupported()
 	case !installed.accepts(goLine):
-		reason = fmt.Sprintf("your go.mod needs Go %s, but the go command is %s", goLine, installed.Version)
+		reason = fmt.Sprintf("your go.mod requires Go %s, but the go command is %s", goLine, installed.Version)
 	case runtime.GOOS == "linux" && !installed.accepts(minLinuxVersion):
-		reason = fmt.Sprintf("on Linux, this needs Go %s or later, but the go command is %s", minLinuxVersion, installed.Version)
+		reason = fmt.Sprintf("on Linux, Quorumlab requires Go %s or later, but the go command is %s", minLinuxVersion, installed.Version)
 	default:
 		return installed, "", nil
 	}
 	if !(Go{Version: fallbackVersion}).accepts(goLine) {
-		return Go{}, "", fmt.Errorf("your go.mod needs Go %s, but this version of Quorumlab would use %s. In your module, type: go mod edit -go %s -toolchain none",
+		return Go{}, "", fmt.Errorf("your go.mod requires Go %s, but this version of Quorumlab would use %s. In your module, run: go mod edit -go %s -toolchain none",
 			goLine, fallbackVersion, releases[0])
 	}
 	g, err = fetchFallback(ctx)
 	if err != nil {
-		return Go{}, "", fmt.Errorf("%s, and it could not switch to %s: %w\n%s", reason, fallbackVersion, err, adviceToInstall)
+		return Go{}, "", fmt.Errorf("%s, and switching to %s failed: %w\n%s", reason, fallbackVersion, err, adviceToInstall)
 	}
-	return g, fmt.Sprintf("These runs use %s, through GOTOOLCHAIN: %s.", g.Version, reason), nil
+	return g, fmt.Sprintf("These runs use %s, selected through GOTOOLCHAIN, because %s.", g.Version, reason), nil
 }
 
 // adviceToInstall explains how to install Go manually, because releases before 1.21 do not support
 // GOTOOLCHAIN.
-const adviceToInstall = "Install " + fallbackVersion + " from https://go.dev/dl, and put its bin folder first in PATH. On Linux and macOS, type:\n" +
+const adviceToInstall = "Install " + fallbackVersion + " from https://go.dev/dl, and put its bin directory first in PATH. On Linux and macOS, run:\n" +
 	"\texport PATH=/usr/local/go/bin:$PATH"
 
 func fetchFallback(ctx context.Context) (Go, error) {
 	g, err := queryGo(ctx, "GOTOOLCHAIN="+fallbackVersion)
 	if err == nil && g.number() != fallbackVersion {
-		return Go{}, errors.New("it ignores GOTOOLCHAIN")
+		return Go{}, errors.New("the go command ignores GOTOOLCHAIN")
 	}
 	return g, err
 }
@@ -93,12 +93,12 @@ func (g Go) isSupported() bool {
 }
 
 func (g Go) describeUnsupported() string {
-	return fmt.Sprintf("this version of Quorumlab works with Go %s, but the go command is %s", strings.Join(releases, " and "), g.Version)
+	return fmt.Sprintf("this version of Quorumlab supports Go %s, but the go command is %s", strings.Join(releases, " and "), g.Version)
 }
 
 func (g Go) checkRelease() error {
 	if g.isSupported() {
 		return nil
 	}
-	return fmt.Errorf("%s. Put GOTOOLCHAIN=%s before your command in bash or zsh, and Go downloads that release", g.describeUnsupported(), fallbackVersion)
+	return fmt.Errorf("%s. In bash or zsh, prefix your command with GOTOOLCHAIN=%s to download and use that release", g.describeUnsupported(), fallbackVersion)
 }

@@ -20,7 +20,7 @@ const (
 	call
 )
 
-const switchesName = "switches of goroutines"
+const switchesName = "goroutine preemption"
 
 // switches returns the changes that add scheduling points: the calls at which the runtime may
 // preempt a goroutine.

@@ -12,9 +12,9 @@ var tests = slicesOf(testProcess, testOrder, testPoints(), testFiles(), testPipe
 // testProcess lets an entire test binary run inside a synctest bubble. See
 // added/runtime.tests.go.txt.
 var testProcess = []change{
-	insert("deadlocks and garbage of tests", "runtime/synctest.go", "\t\tgopark(synctestidle_c, nil, waitReasonSynctestRun, traceBlockSynctest, 0)\n", "\t\tlabIdle()\n"),
-	insert("end of a test", "runtime/proc.go", "func os_beforeExit(exitCode int) {\n", "\tlabExit(exitCode)\n"),
-	insert("no other programs", "os/exec_posix.go", "func startProcess(name string, argv []string, attr *ProcAttr) (p *Process, err error) {\n",
+	insert("deadlock detection and garbage collection in tests", "runtime/synctest.go", "\t\tgopark(synctestidle_c, nil, waitReasonSynctestRun, traceBlockSynctest, 0)\n", "\t\tlabIdle()\n"),
+	insert("test exit hook", "runtime/proc.go", "func os_beforeExit(exitCode int) {\n", "\tlabExit(exitCode)\n"),
+	insert("prevent starting other programs", "os/exec_posix.go", "func startProcess(name string, argv []string, attr *ProcAttr) (p *Process, err error) {\n",
 		"\tlabRefuse(\"starts the program \" + name)\n"),
 	atStart("stuck goroutines", "runtime/panic.go", "preprintpanics(p *_panic)", "labReportStuck()"),
 	atStart("stuck goroutines", "runtime/panic.go", "internal_sync_fatal(s string)", "labReportStuck()"),
@@ -24,13 +24,13 @@ var testProcess = []change{
 	atStart("no benchmarks", "testing/benchmark.go", "Benchmark(f func(b *B)) BenchmarkResult", `labRefuse("runs a benchmark")`),
 	// Hide the goroutine that started the bubble, because a library such as goleak would report it
 	// as a leak.
-	insert("stacks of a test", "runtime/traceback.go", "func tracebackothers(me *g) {\n",
+	insert("stack traces in tests", "runtime/traceback.go", "func tracebackothers(me *g) {\n",
 		"\tif labTest.on {\n\t\ttracebacksomeothers(me, func(gp *g) bool { return gp != labTest.bubble.root })\n\t\treturn\n\t}\n"),
 	// Printing also consumes random numbers, for maps and, under -race, for sync.Pool. Use separate
 	// streams for these, so that adding a print statement does not change the run.
-	insert("printing doesn't change a test", "runtime/rand.go", "func maps_rand() uint64 {\n",
+	insert("keep printing from affecting a test", "runtime/rand.go", "func maps_rand() uint64 {\n",
 		"\tif labTest.on && getg().bubble != nil {\n\t\treturn labOwnNext(labForMaps)\n\t}\n"),
-	insert("printing doesn't change a test", "runtime/rand.go", "func randn(n uint32) uint32 {\n",
+	insert("keep printing from affecting a test", "runtime/rand.go", "func randn(n uint32) uint32 {\n",
 		"\tif labTest.on {\n\t\tlabTest.aside++\n\t\treturn uint32(labHash(labTest.aside, 0) % uint64(n))\n\t}\n"),
 }
 
@@ -44,10 +44,10 @@ var noSockets = []change{
 // testOrder controls the order of goroutines, so that a failure can be traced to a scheduling
 // decision. See added/runtime.order.go.txt.
 var testOrder = []change{
-	atStart("order of a test's goroutines", "runtime/proc.go", "runqput(pp *p, gp *g, next bool)", "if labTest.on { labEnqueue(gp); next = false }"),
-	atStart("order of a test's goroutines", "runtime/proc.go", "execute(gp *g, inheritTime bool)", "labExecute(gp)"),
-	replaceText("other random numbers", "math/rand/rng.go", "\treturn uint64(x)\n", "\treturn uint64(x) ^ labNoise()\n"),
-	replaceText("other random numbers", "math/rand/v2/pcg.go", "\treturn hi\n", "\treturn hi ^ labNoise()\n"),
+	atStart("goroutine order in tests", "runtime/proc.go", "runqput(pp *p, gp *g, next bool)", "if labTest.on { labEnqueue(gp); next = false }"),
+	atStart("goroutine order in tests", "runtime/proc.go", "execute(gp *g, inheritTime bool)", "labExecute(gp)"),
+	replaceText("salted random numbers", "math/rand/rng.go", "\treturn uint64(x)\n", "\treturn uint64(x) ^ labNoise()\n"),
+	replaceText("salted random numbers", "math/rand/v2/pcg.go", "\treturn hi\n", "\treturn hi ^ labNoise()\n"),
 }
 
 // atStart returns a change that inserts a statement at the start of a function. The statement goes
@@ -94,7 +94,7 @@ func testFiles() (all []change) {
 	)
 	in := func(file, statement string, functions ...string) {
 		for _, f := range functions {
-			all = append(all, atStart("files of tests", "os/"+file, f, statement))
+			all = append(all, atStart("file operations in tests", "os/"+file, f, statement))
 		}
 	}
 	in("file.go", uses, "(f *File) Read(b []byte) (n int, err error)", "(f *File) ReadAt(b []byte, off int64) (n int, err error)",
@@ -130,7 +130,7 @@ func testFiles() (all []change) {
 
 // testSystemCalls returns the Linux-only changes for tests that call package syscall directly.
 func testSystemCalls() (all []change) {
-	const name = "system calls of tests"
+	const name = "system calls in tests"
 	in := func(file, statement string, functions ...string) {
 		for _, f := range functions {
 			all = append(all, atStart(name, "syscall/"+file, f, statement))
@@ -155,12 +155,12 @@ func testSystemCalls() (all []change) {
 
 // testPipes lets virtual time advance while a goroutine is blocked on an os.Pipe.
 var testPipes = []change{
-	replaceText("pipes of tests", "runtime/synctest.go", "\t\tlabIdle()\n", "\t\tif labPollFiles() {\n\t\t\tlock(&bubble.mu)\n\t\t\tcontinue\n\t\t}\n\t\tlabIdle()\n"),
-	atStart("pipes of tests", "runtime/netpoll_epoll.go", "netpoll(delay int64) (gList, int32)", onlyPoller),
-	atStart("pipes of tests", "runtime/netpoll_kqueue.go", "netpoll(delay int64) (gList, int32)", onlyPoller),
-	atStart("pipes of tests", "runtime/netpoll.go", "poll_runtime_pollSetDeadline(pd *pollDesc, d int64, mode int)",
+	replaceText("pipes in tests", "runtime/synctest.go", "\t\tlabIdle()\n", "\t\tif labPollFiles() {\n\t\t\tlock(&bubble.mu)\n\t\t\tcontinue\n\t\t}\n\t\tlabIdle()\n"),
+	atStart("pipes in tests", "runtime/netpoll_epoll.go", "netpoll(delay int64) (gList, int32)", onlyPoller),
+	atStart("pipes in tests", "runtime/netpoll_kqueue.go", "netpoll(delay int64) (gList, int32)", onlyPoller),
+	atStart("pipes in tests", "runtime/netpoll.go", "poll_runtime_pollSetDeadline(pd *pollDesc, d int64, mode int)",
 		"if labInTest(getg()) { pd.rt.isFake = true; pd.wt.isFake = true }"),
-	atStart("pipes of tests", "runtime/sema.go", "poll_runtime_Semacquire(addr *uint32)",
+	atStart("pipes in tests", "runtime/sema.go", "poll_runtime_Semacquire(addr *uint32)",
 		"if labInTest(getg()) { semacquire1(addr, false, 0, 0, waitReasonSyncMutexLock); return }"),
 }
 
@@ -172,10 +172,10 @@ const onlyPoller = "if labTest.on && getg() != labPoller.ptr() { if delay != 0 {
 // added/runtime.work.go.txt). It includes package gob because distributed systems course labs spend
 // most of their time there.
 var testWork = []change{
-	atStart("work takes time", "runtime/malloc.go", "mallocgcLarge(size uintptr, typ *_type, needzero bool) (unsafe.Pointer, uintptr)", "labChargeMemory(size)"),
+	atStart("charge virtual time for computation", "runtime/malloc.go", "mallocgcLarge(size uintptr, typ *_type, needzero bool) (unsafe.Pointer, uintptr)", "labChargeMemory(size)"),
 	// Clear sync.Pools only when the test requests a collection. Otherwise the timing of garbage
 	// collections would determine which allocations happen.
-	replaceText("work takes time", "runtime/mgc.go", "\tif poolcleanup != nil {\n", "\tif poolcleanup != nil && (!labTest.on || labTest.collect) {\n"),
+	replaceText("charge virtual time for computation", "runtime/mgc.go", "\tif poolcleanup != nil {\n", "\tif poolcleanup != nil && (!labTest.on || labTest.collect) {\n"),
 	costs("encoding/gob/encoder.go", "NewEncoder(w io.Writer) *Encoder", 20*time.Microsecond),
 	costs("encoding/gob/decoder.go", "NewDecoder(r io.Reader) *Decoder", 150*time.Microsecond),
 	costs("encoding/gob/encode.go", "(state *encoderState) encodeUint(x uint64)", 150*time.Nanosecond),
@@ -184,5 +184,5 @@ var testWork = []change{
 
 // costs returns a change that charges the given amount of virtual time for each call to a function.
 func costs(file, function string, cost time.Duration) change {
-	return atStart("work takes time", file, function, fmt.Sprintf("labCharge(%d)", cost))
+	return atStart("charge virtual time for computation", file, function, fmt.Sprintf("labCharge(%d)", cost))
 }
