@@ -63,7 +63,7 @@ func rescue(temporary string) error {
 	if err := os.Rename(temporary, filepath.Join(dir, "tmp")); err != nil {
 		return err
 	}
-	return fmt.Errorf("temporary files are in %s instead", dir)
+	return fmt.Errorf("the temporary files were moved to %s instead", dir)
 }
 
 // withBackups adds the location of any backed-up files to err, because there will be no report to
@@ -74,7 +74,7 @@ func withBackups(err error, tallies []*tally) error {
 	}
 	for _, t := range tallies {
 		if t.backups.dir != "" {
-			err = fmt.Errorf("%w; the files that %s has left were moved to %s", err, t.name, t.backups.dir)
+			err = fmt.Errorf("%w; the files left behind by %s were moved to %s", err, t.name, t.backups.dir)
 		}
 		err = errors.Join(err, t.backups.err)
 	}

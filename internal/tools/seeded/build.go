@@ -71,7 +71,7 @@ func newBuilder(ctx context.Context, o Options, work string) (*builder, error) {
 	system, architecture := env[0], env[1]
 	b.modules = env[2]
 	if architecture != "amd64" && architecture != "arm64" {
-		return nil, fmt.Errorf("GOARCH is %s; tests run from a seed on amd64 and arm64", architecture)
+		return nil, fmt.Errorf("GOARCH is %s, but deterministic tests require amd64 or arm64", architecture)
 	}
 	b.Portable = o.Portable || system != "linux" || architecture != runtime.GOARCH
 	if err := b.changeStandardLibrary(cache); err != nil {
@@ -205,7 +205,7 @@ func (b *builder) buildAll(ctx context.Context, pattern string, wanted func(test
 	if info, err := os.Stat(pattern); err == nil && info.IsDir() { // the directory may be in another module
 		dir, pattern = pattern, "."
 	} else if strings.HasSuffix(pattern, ".go") {
-		return nil, fmt.Errorf("%s is a file; type its folder, and choose tests with --run", pattern)
+		return nil, fmt.Errorf("%s is a file; pass its directory instead, and select tests with --run", pattern)
 	}
 	packages, err := b.list(ctx, dir, "--", pattern)
 	if err != nil {
@@ -249,7 +249,7 @@ func (b *builder) build(ctx context.Context, dir, target string, built *binary) 
 		case p.Standard:
 		case len(p.CgoFiles) > 0:
 			name, _, _ := strings.Cut(p.ImportPath, " ")
-			built.unsupportedReason = fmt.Sprintf("the package %s uses cgo, and C code can't run in virtual time. If it also works without, set CGO_ENABLED=0", name)
+			built.unsupportedReason = fmt.Sprintf("package %s uses cgo, and C code cannot run in virtual time. If the package also works without cgo, set CGO_ENABLED=0", name)
 			return nil
 		case strings.HasSuffix(p.ImportPath, ".test"):
 			built.oldTimers = strings.Contains(p.DefaultGODEBUG, "asynctimerchan=1")
@@ -262,7 +262,7 @@ func (b *builder) build(ctx context.Context, dir, target string, built *binary) 
 	// Windows requires the .exe extension
 	built.path = filepath.Join(b.work, fmt.Sprintf("%x.test.exe", sha256.Sum256([]byte(built.dir))))
 	if err := b.compile(ctx, dir, replace, "test", "-c", "-vet=off", "-o", built.path, target); err != nil {
-		return fmt.Errorf("%s doesn't compile: %w", built.name, err)
+		return fmt.Errorf("%s does not compile: %w", built.name, err)
 	}
 	built.hash, err = b.hashSource(needed)
 	if err != nil {

@@ -73,7 +73,7 @@ func (t *test) causeOf(o output, exitCode int) cause {
 		// Under go test, the process would already have exited, so this is not a real failure. The
 		// likely cause is a watchdog timer that the test did not stop.
 		c.verdict = VerdictUnknown
-		c.message += ". This happened after the test had passed, and ended the check for leaks"
+		c.message += ". This happened after the test had passed, and interrupted the leak check"
 	}
 	return c
 }
@@ -82,13 +82,13 @@ func (t *test) causeOfExit(o output, exitCode int) cause {
 	message, stack := crashIn(o.text)
 	switch {
 	case o.refused != "":
-		return unknown("the test " + o.refused + "; that can't run from a seed")
+		return unknown("the test " + o.refused + "; this cannot be simulated")
 	case strings.Contains(message, "synctest.Run called from within"):
-		return unknown("the test uses testing/synctest, so it has virtual time already; run it with go test")
+		return unknown("the test uses testing/synctest, so it already runs in virtual time; run it with go test")
 	case strings.Contains(message, "from outside bubble") || strings.Contains(message, "outside synctest bubble"):
-		return unknown("a finalizer or cleanup uses a channel or a timer; that can't run from a seed")
+		return unknown("a finalizer or cleanup function uses a channel or a timer; this cannot be simulated")
 	case strings.Contains(message, "out of memory"):
-		return unknown("the memory is full")
+		return unknown("the test ran out of memory")
 	case strings.Contains(o.text, raceWarning):
 		return t.raceIn(o.text)
 	case message != "":
@@ -98,9 +98,9 @@ func (t *test) causeOfExit(o output, exitCode int) cause {
 	case o.failed: // even if the test hung afterwards, its first failure is more informative
 		return lastMessage(o.failure)
 	case o.gaveUp == "deadlock":
-		return violation("", "deadlock: all goroutines wait for each other")
+		return violation("", "deadlock: all goroutines are blocked")
 	case o.gaveUp == "timeout":
-		return violation("", fmt.Sprintf("timeout: the test has not ended after %v of virtual time", t.options.Timeout))
+		return violation("", fmt.Sprintf("timeout: the test did not finish within %v of virtual time", t.options.Timeout))
 	}
 	c := lastMessage(o.text)
 	return violation(c.location, strings.TrimSuffix(fmt.Sprintf("exit status %d: %s", exitCode, c.message), ": "))
@@ -111,7 +111,7 @@ func (t *test) causeOfExit(o output, exitCode int) cause {
 func (t *test) leakIn(o output) cause {
 	g := t.goroutinesOf(o)[0]
 	location, _, _ := strings.Cut(g.Calls[0], " in ")
-	return violation(location, "leak: after the test, a goroutine stays "+describeState(g.State))
+	return violation(location, "leak: after the test, a goroutine is still "+describeState(g.State))
 }
 
 // flagError matches the error messages of package flag.
@@ -173,7 +173,7 @@ func lastMessage(text string) cause {
 		}
 		return violation(parts[1], parts[2])
 	}
-	return violation("", "the test fails without a message")
+	return violation("", "the test failed without a message")
 }
 
 // tooSlow explains a run that exceeded the real-time limit. It also moves the stack traces from
@@ -183,9 +183,9 @@ func (t *test) tooSlow(o *output) cause {
 	o.text, stacks, _ = strings.Cut(o.text, "SIGQUIT: quit\n")
 	o.stacks = stacks
 	if slices.ContainsFunc(t.goroutinesIn(stacks), func(g Goroutines) bool { return g.State == "syscall" }) {
-		return unknown(fmt.Sprintf("the run has not ended after %v of real time. A goroutine is in a system call, "+
-			"and virtual time stands still until that returns. If the test only needs longer, raise --real-timeout", t.options.RealTimeout))
+		return unknown(fmt.Sprintf("the run did not finish within %v of real time. A goroutine is in a system call, "+
+			"and virtual time cannot advance until the call returns. If the test just needs more time, increase --real-timeout", t.options.RealTimeout))
 	}
-	return unknown(fmt.Sprintf("the run has not ended after %v of real time. If it only needs longer, raise --real-timeout. "+
-		"Otherwise a loop neither sleeps nor synchronises, or the test waits for something outside", t.options.RealTimeout))
+	return unknown(fmt.Sprintf("the run did not finish within %v of real time. If it just needs more time, increase --real-timeout. "+
+		"Otherwise, a loop is spinning without sleeping or synchronising, or the test is waiting for something outside the simulator", t.options.RealTimeout))
 }

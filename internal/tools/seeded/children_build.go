@@ -89,7 +89,7 @@ func (b *childBuilder) binaryFor(ctx context.Context, path string) (string, erro
 	if b.built[key] == "" {
 		output := filepath.Join(b.work, fmt.Sprintf("%x.child", sha256.Sum256([]byte(b.test.path+key))))
 		if err := b.buildProgram(ctx, p, output); err != nil {
-			return "", fmt.Errorf("the test starts %s, which doesn't compile: %w", b.test.shorten(path), err)
+			return "", fmt.Errorf("the test starts %s, which does not compile: %w", b.test.shorten(path), err)
 		}
 		b.built[key] = output
 	}

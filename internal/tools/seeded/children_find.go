@@ -24,7 +24,7 @@ type program struct {
 	tags, linkerFlags string
 }
 
-const notInModule unsupportedProgram = "is not a Go program of this module"
+const notInModule unsupportedProgram = "is not a Go program in this module"
 
 // findProgram returns the source code of the binary at path. It uses the binary's build information
 // if the file exists, and otherwise infers the source from the file name.
@@ -128,7 +128,7 @@ func programByName(module, path string) (program, error) {
 	case 1:
 		return programAround(files[0]), nil
 	}
-	return program{}, unsupportedProgram("has to be built first, because several programs have its name")
+	return program{}, unsupportedProgram("must be built first, because multiple programs have that name")
 }
 
 // programAround returns the program whose main function is in the given file. Course labs often

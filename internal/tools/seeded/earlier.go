@@ -109,8 +109,8 @@ func (t *test) remember(run *outcome, switches string) (string, error) {
 	case unread != nil:
 		return "", unread
 	case before.Fingerprint == run.fingerprint:
-		return "Your code has changed, and this is still the same run.", err
+		return "Your code has changed, but this seed still produces the same run.", err
 	}
-	return "Your change has changed this run: its goroutines synchronise in another order or at other times. " +
-		"So a pass doesn't show that a bug is fixed; run many seeds. If you only wanted to print, do so without a lock, a channel or an atomic.", err
+	return "Your change has altered this run: its goroutines now synchronise in a different order or at different times. " +
+		"A pass therefore does not prove that the bug is fixed, so run many seeds. To add debug output without changing a run, avoid locks, channels and atomics.", err
 }

@@ -82,7 +82,7 @@ func (o Options) Validate() error {
 	case o.Seed > math.MaxUint64-uint64(o.Seeds-1):
 		return errors.New("--seeds: the last seed would be too large; use a smaller --seed")
 	case o.Shard.Count > o.Seeds:
-		return fmt.Errorf("--shard: %d parts are more than the %d seeds; raise --seeds", o.Shard.Count, o.Seeds)
+		return fmt.Errorf("--shard: there are more shards (%d) than seeds (%d); increase --seeds", o.Shard.Count, o.Seeds)
 	case o.Timeout < 0:
 		return fmt.Errorf("--timeout: %v is negative", o.Timeout)
 	case o.RealTimeout <= 0:
@@ -90,7 +90,7 @@ func (o Options) Validate() error {
 	case o.Parallel < 1:
 		return fmt.Errorf("--parallel: %d is not positive", o.Parallel)
 	case o.Shrink < 0:
-		return fmt.Errorf("--shrink: %d is negative; 0 turns shrinking off", o.Shrink)
+		return fmt.Errorf("--shrink: %d is negative; use 0 to disable shrinking", o.Shrink)
 	case o.Workers < 0:
 		return fmt.Errorf("--workers: %d is negative", o.Workers)
 	}
@@ -101,7 +101,7 @@ func (o Options) Validate() error {
 	}
 	allowed, err := parseSwitches(o.Switches)
 	if len(allowed) > 0 && o.Seeds > 1 {
-		return errors.New("--switches: these belong to one run; add its --seed, and leave out --seeds")
+		return errors.New("--switches: switch IDs apply to a single run; specify its --seed, and omit --seeds")
 	}
 	return err
 }
@@ -143,7 +143,7 @@ func parseSwitches(text string) ([]uint64, error) {
 	for field := range strings.SplitSeq(text, ",") {
 		id, err := strconv.ParseUint(field, 16, 40)
 		if err != nil {
-			return nil, fmt.Errorf("--switches: %.40q is not the ID of a switch; want none, or the list that a failure has printed", field)
+			return nil, fmt.Errorf(`--switches: invalid switch ID %.40q; want "none", or the list printed in a failure report`, field)
 		}
 		ids = append(ids, id)
 	}

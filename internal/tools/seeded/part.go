@@ -38,9 +38,9 @@ func (p Part) isComplete() bool { return p.Report != nil && !p.Report.Interrupte
 func (p Part) matches(other Part) error {
 	switch {
 	case p.Program != other.Program:
-		return errors.New("another program has written it; use the same build of quorumlab everywhere")
+		return errors.New("the file was written by a different build of quorumlab; use the same build everywhere")
 	case !slices.Equal(p.Plan, other.Plan) || !slices.Equal(p.Arguments, other.Arguments) || p.Shards != other.Shards:
-		return fmt.Errorf("it belongs to another command: %s, in %d parts", CommandLine(p.Plan, p.Arguments), p.Shards)
+		return fmt.Errorf("the file belongs to a different command: %s, with %d shards", CommandLine(p.Plan, p.Arguments), p.Shards)
 	}
 	return nil
 }
@@ -87,7 +87,7 @@ func readParts(paths []string) (first Part, parts map[int]Part, files shard.File
 		}
 		tested = cmp.Or(tested, part.Report)
 		if part.Report != nil && !part.Report.hasSameCode(tested) {
-			return errors.New("it has tested other code than the other files, or with another release of Go; run all parts with the same")
+			return errors.New("this shard tested different code or used a different Go version from the other files; run all shards with the same code and version")
 		}
 		if part.rank() < parts[part.Shard].rank() {
 			return nil

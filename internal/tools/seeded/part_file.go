@@ -45,7 +45,7 @@ func parsePart(text []byte) (Part, error) {
 	return r.part, nil
 }
 
-var errNoPart = fmt.Errorf("not the results of quorumlab test: want %q in the field format", PartFormat)
+var errNoPart = fmt.Errorf(`not a results file from quorumlab test: want %q in the "format" field`, PartFormat)
 
 func (r *partReader) readLine(text []byte) error {
 	if r.part.Format == "" {
@@ -61,7 +61,7 @@ func (r *partReader) readLine(text []byte) error {
 	}
 	switch {
 	case line.Format != "":
-		return errors.New("it has the results of several parts")
+		return errors.New("the file contains the results of multiple shards")
 	case line.Run != nil:
 		return r.addRun(line.Run)
 	}
@@ -82,10 +82,10 @@ func (r *partReader) readHead(text []byte) error {
 
 func (r *partReader) addRun(run *savedRun) error {
 	if r.part.Report == nil || run.Test < 0 || run.Test >= len(r.part.Report.Tests) {
-		return errors.New("not a run of this part")
+		return errors.New("the run does not belong to this shard")
 	}
 	if !slices.Contains([]string{VerdictOK, VerdictSkipped, VerdictViolation}, run.Verdict) {
-		return fmt.Errorf("verdict: %.40q is not that of a saved run", run.Verdict)
+		return fmt.Errorf("verdict: invalid value %.40q for a saved run", run.Verdict)
 	}
 	r.runs.add(run)
 	r.outdated = true
@@ -97,7 +97,7 @@ func (r *partReader) addReport(report *Report) error {
 		return errors.New("a test or its seeds are missing")
 	}
 	if r.part.Report != nil && !report.hasSameCode(r.part.Report) {
-		return errors.New("it has tested other code than the lines before")
+		return errors.New("this report covers different code from the earlier lines")
 	}
 	r.part.Report = report
 	r.outdated = false
@@ -144,9 +144,9 @@ func (p Part) checkContinues(earlier Part) error {
 	case earlier.Format == "": // the file is new
 		return nil
 	case earlier.Version != p.Version:
-		return errors.New("an earlier release has written it, so only merge can read it")
+		return errors.New("the file was written by an earlier release, so only quorumlab merge can read it")
 	case earlier.Shard != p.Shard:
-		return fmt.Errorf("it belongs to part %d", earlier.Shard)
+		return fmt.Errorf("the file belongs to shard %d", earlier.Shard)
 	}
 	return earlier.matches(p)
 }
@@ -157,7 +157,7 @@ func (f *PartFile) begin(tests []*Result) error {
 	empty := savedRuns{}.report(tests)
 	earlier := f.earlier.part.Report
 	if earlier != nil && !earlier.hasSameCode(empty) {
-		return f.named(errors.New("it has tested other code, or with another release of Go; choose a new file"))
+		return f.named(errors.New("the file contains results for different code or a different Go version; choose a new file"))
 	}
 	if err := f.journal.Begin(); err != nil {
 		return f.named(err)

@@ -94,16 +94,16 @@ func (s *sweep) report(ctx context.Context) (*Report, error) {
 		t.conclude(result)
 		t.describeFirstRun(result)
 		if result.Verdict == VerdictOK && t.first.switchCount < len(s.allowed) {
-			result.Notes = append(result.Notes, "not all switches in your list have happened, so this is not the run that failed. "+
+			result.Notes = append(result.Notes, "some of the listed switches did not occur, so this is not the run that failed. "+
 				"Run many seeds without --switches")
 		}
 		if err := s.compareWithEarlier(t, result); err != nil { // not fatal, because the results do not depend on it
-			result.Notes = append(result.Notes, fmt.Sprintf("earlier runs are not known: %v", err))
+			result.Notes = append(result.Notes, fmt.Sprintf("cannot compare with earlier runs: %v", err))
 		}
 		r.Tests = append(r.Tests, result)
 		if t.oldTimers {
-			r.Notes = []string{"Timers behave as in Go 1.23, although your go.mod names an older release. " +
-				"So these runs miss bugs in which a timer's channel still has a value after Stop or Reset."}
+			r.Notes = []string{"Timers behave as in Go 1.23, although your go.mod specifies an older version. " +
+				"These runs therefore cannot find bugs in which a timer's channel holds a stale value after Stop or Reset."}
 		}
 	}
 	if len(s.tallies) > 0 && s.tallies[0].goNote != "" {
@@ -161,7 +161,7 @@ func (s *sweep) explain(ctx context.Context, t *tally, g *group, shrink bool) (*
 	if again.cause == (cause{}) {
 		run.cause.verdict = VerdictUnknown
 		c.Verdict = VerdictUnknown
-		c.Cause += fmt.Sprintf(". But seed %d passes when it runs again. The test depends on something outside its run, such as a file that it changes", run.seed)
+		c.Cause += fmt.Sprintf(". However, seed %d passed when it was rerun, so the test depends on external state, such as a file that it modifies", run.seed)
 		return c, nil
 	}
 	if run.restored {
@@ -202,10 +202,10 @@ func (t *tally) conclude(r *Result) {
 // describeFirstRun adds the output and notes of the test's lowest seed to the result.
 func (t *tally) describeFirstRun(r *Result) {
 	if t.backups.dir != "" { // report backups even if the first run was interrupted
-		r.Notes = append(r.Notes, "the files that its runs have left were moved, and stay until you remove them. They are in "+t.backups.dir)
+		r.Notes = append(r.Notes, "the files that this test left behind were moved, and are kept until you delete them. They are in "+t.backups.dir)
 	}
 	if t.backups.err != nil {
-		r.Notes = append(r.Notes, fmt.Sprintf("not all files that its runs have left could be moved: %v", t.backups.err))
+		r.Notes = append(r.Notes, fmt.Sprintf("some files that this test left behind could not be moved: %v", t.backups.err))
 	}
 	if t.first == nil {
 		return
@@ -214,16 +214,16 @@ func (t *tally) describeFirstRun(r *Result) {
 		r.Output = t.first.text
 	}
 	if t.first.kept != "" && t.first.cause.verdict != VerdictViolation {
-		r.Notes = append(r.Notes, "the files that the test has written are in "+t.first.kept)
+		r.Notes = append(r.Notes, "the files that the test wrote are in "+t.first.kept)
 	}
 	if err := cmp.Or(t.keepErr, t.first.keepErr); err != nil {
-		r.Notes = append(r.Notes, fmt.Sprintf("not all files of the test were kept: %v", err))
+		r.Notes = append(r.Notes, fmt.Sprintf("some of the test's files could not be saved: %v", err))
 	}
 	if t.sharesFiles.Load() {
 		r.Notes = append(r.Notes, "the test writes files outside os.TempDir(), so its seeds run one at a time")
 	}
 	if t.first.busyAt != "" {
-		r.Notes = append(r.Notes, fmt.Sprintf("a goroutine ran for long without sleeping, at %s. If that loop polls, a sleep makes runs faster", t.shorten(t.first.busyAt)))
+		r.Notes = append(r.Notes, fmt.Sprintf("a goroutine ran for a long time without sleeping, at %s. If that is a polling loop, adding a sleep will speed up the runs", t.shorten(t.first.busyAt)))
 	}
 }
 

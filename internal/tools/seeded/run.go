@@ -83,7 +83,7 @@ func (t *test) runProcess(ctx context.Context, p plan) (*outcome, error) {
 		return nil, err
 	}
 	if err := c.Start(); err != nil {
-		return nil, errors.Join(ctx.Err(), stopServing(), fmt.Errorf("the test binary can't be started: %w", err))
+		return nil, errors.Join(ctx.Err(), stopServing(), fmt.Errorf("cannot start the test binary: %w", err))
 	}
 	_ = c.Wait() // ProcessState is more informative than the error
 	if p.alone {
@@ -94,7 +94,7 @@ func (t *test) runProcess(ctx context.Context, p plan) (*outcome, error) {
 	}
 	o := &outcome{seed: p.seed, output: printed.close()}
 	if message := rejectedFlag(o.output, c.ProcessState.ExitCode()); message != "" {
-		return nil, fmt.Errorf("the tests of %s reject their arguments: %q", t.binary.name, message)
+		return nil, fmt.Errorf("the test binary for %s rejected its arguments: %q", t.binary.name, message)
 	}
 	if p.keepsFiles && !o.shares {
 		o.kept, o.keepErr = t.keepFiles(p, temporary, o.outside.created())
@@ -111,7 +111,7 @@ func (t *test) runProcess(ctx context.Context, p plan) (*outcome, error) {
 	case limited.Err() != nil && o.fingerprint == "":
 		o.cause = t.tooSlow(&o.output)
 	case !c.ProcessState.Exited():
-		o.cause = unknown(fmt.Sprintf("its process was ended from outside (%v)", c.ProcessState))
+		o.cause = unknown(fmt.Sprintf("the test process was killed externally (%v)", c.ProcessState))
 	default:
 		o.cause = t.causeOf(o.output, c.ProcessState.ExitCode())
 	}

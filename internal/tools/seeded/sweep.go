@@ -29,7 +29,7 @@ func Test(ctx context.Context, o Options) (*Report, error) {
 		return nil, err
 	}
 	defer os.RemoveAll(work)
-	o.Progress("building; the first time takes a minute", 0, 0)
+	o.Progress("building; the first build takes about a minute", 0, 0)
 	tallies, err := buildTests(ctx, o, work)
 	if err != nil {
 		return nil, err
@@ -76,9 +76,9 @@ func buildTests(ctx context.Context, o Options, work string) (all []*tally, err 
 		}
 	}
 	if len(all) == 0 && o.Run+o.Skip != "" {
-		return nil, fmt.Errorf("--run, --skip: these select no test in %s; go test -list . shows the names", strings.Join(patterns, " "))
+		return nil, fmt.Errorf("--run, --skip: no test in %s matches; list the test names with go test -list .", strings.Join(patterns, " "))
 	} else if len(all) == 0 {
-		return nil, fmt.Errorf("there are no tests in %s; type the folder of a package with tests", strings.Join(patterns, " "))
+		return nil, fmt.Errorf("there are no tests in %s; pass the directory of a package that has tests", strings.Join(patterns, " "))
 	}
 	return all, nil
 }
@@ -260,11 +260,11 @@ func difference(a, b *outcome) string {
 	for i := range min(len(lines), len(others)) {
 		if lines[i] != others[i] {
 			one, other := fromDifference(lines[i], others[i])
-			text += fmt.Sprintf(": one prints %.100q, and the other %.100q", one, other)
+			text += fmt.Sprintf(": one printed %.100q, and the other printed %.100q", one, other)
 			break
 		}
 	}
-	return text + ". The test depends on something outside its run, such as a file that it changes, an address in memory, or the order of a map whose keys are pointers"
+	return text + ". The test depends on something that the seed does not control, such as a file that it modifies, a memory address, or the iteration order of a map with pointer keys"
 }
 
 // fromDifference trims the long common prefix of two lines, so that their first difference appears

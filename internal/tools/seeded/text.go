@@ -37,7 +37,7 @@ func (r *Report) Print(w io.Writer, paint func(verdict string) string) error {
 		p.line(0, "Interrupted: not all seeds have run.")
 	}
 	if len(r.Tests) > 0 && !slices.ContainsFunc(r.Tests, func(t *Result) bool { return t.Verdict != VerdictSkipped }) {
-		p.line(0, "No verdict: all tests were skipped, or --run selects none of their subtests.")
+		p.line(0, "No verdict: all tests were skipped, or --run matches none of their subtests.")
 	}
 	_, err := io.WriteString(w, p.text.String())
 	return err
@@ -126,17 +126,17 @@ func (p *printer) cause(c *Cause) {
 	p.outputOf(c)
 	p.allGoroutines(c.Goroutines)
 	if c.Busy {
-		p.line(2, "Work took most of its time, and is slower here. If it has only missed a time limit, check it with go test.")
+		p.line(2, "Most of this run was spent computing, which is slower in the simulator. If the test only missed a deadline, confirm the failure with go test.")
 	}
 	if c.Files != "" {
-		p.line(2, "The files that it has written are in %s", c.Files)
+		p.line(2, "The files that the test wrote are in %s", c.Files)
 	}
-	p.line(2, "To repeat it:")
+	p.line(2, "To reproduce it:")
 	p.line(3, "%s", c.Command)
 	if c.Shrunk != nil {
 		p.shrunk(c.Shrunk)
 		if c.Virtual > 0 && slices.ContainsFunc(c.Shrunk.Switches, func(s Switch) bool { return s.At > c.Virtual }) {
-			p.line(2, "The run with fewer switches fails later than the one whose output is shown.")
+			p.line(2, "The run with fewer switches fails later than the run shown above.")
 		}
 	}
 	p.line(0, "")
@@ -157,7 +157,7 @@ func (p *printer) outputOf(c *Cause) {
 func (p *printer) output(depth int, text string) {
 	lines := strings.Split(strings.TrimRight(text, "\n"), "\n")
 	if !p.allOutput && len(lines) > shownLines {
-		p.line(depth, "… %s before these", count(len(lines)-shownLines, "line", "lines"))
+		p.line(depth, "… %s omitted", count(len(lines)-shownLines, "line", "lines"))
 		lines = lines[len(lines)-shownLines:]
 	}
 	for _, line := range lines {
@@ -170,13 +170,13 @@ var waits = map[string]string{
 	"sync.Mutex.Lock":         "waiting for a lock",
 	"sync.RWMutex.Lock":       "waiting for a lock",
 	"sync.RWMutex.RLock":      "waiting for a read lock",
-	"sync.Cond.Wait":          "waiting for a condition",
+	"sync.Cond.Wait":          "waiting on a sync.Cond",
 	"sync.WaitGroup.Wait":     "waiting for a WaitGroup",
 	"chan send":               "waiting to send",
 	"chan receive":            "waiting to receive",
 	"select":                  "waiting in a select",
 	"select (no cases)":       "waiting in an empty select",
-	"IO wait":                 "waiting for a socket, a pipe or a program",
+	"IO wait":                 "waiting for a socket, a pipe or a child process",
 	"chan send (nil chan)":    "waiting to send on a nil channel",
 	"chan receive (nil chan)": "waiting to receive from a nil channel",
 	"sleep":                   "sleeping",
@@ -186,7 +186,7 @@ func describeState(state string) string {
 	if words, known := waits[state]; known {
 		return words
 	}
-	return "in the state " + strconv.Quote(state)
+	return "in state " + strconv.Quote(state)
 }
 
 func (p *printer) allGoroutines(all []Goroutines) {
@@ -197,7 +197,7 @@ func (p *printer) allGoroutines(all []Goroutines) {
 	if slices.ContainsFunc(all, func(g Goroutines) bool { return g.Waited == 0 }) {
 		p.line(2, "Your goroutines:")
 	} else {
-		p.line(2, "Your goroutines that had long been waiting when it failed:")
+		p.line(2, "Your goroutines that had been blocked for a long time when the test failed:")
 		if !p.allOutput {
 			shown = all[:min(len(all), shownStuck)]
 		}
@@ -206,7 +206,7 @@ func (p *printer) allGoroutines(all []Goroutines) {
 		p.goroutines(g)
 	}
 	if len(shown) < len(all) {
-		p.line(3, "… and others at %s, which a single seed shows", count(len(all)-len(shown), "place", "places"))
+		p.line(3, "… and more at %s; run a single seed to list them all", count(len(all)-len(shown), "other location", "other locations"))
 	}
 }
 
@@ -229,29 +229,29 @@ func (p *printer) shrunk(s *Shrunk) {
 	before := count(s.Before, "forced switch", "forced switches")
 	switch {
 	case s.Left == 0:
-		p.line(2, "It fails without any forced switch.")
+		p.line(2, "The test fails even without forced goroutine switches.")
 	case len(causes) == 0:
-		p.line(2, "It still fails with %d of its %s. None was shown to be the cause: they may only change later random numbers.", s.Left, before)
+		p.line(2, "The run still fails with %d of its %s. None was confirmed as the cause; they may only change later random numbers.", s.Left, before)
 	case len(causes) < s.Left:
-		p.line(2, "It still fails with %d of its %s. Of these, the following were shown to cause the failure:", s.Left, before)
+		p.line(2, "The run still fails with %d of its %s, of which the following were confirmed as causes:", s.Left, before)
 	case s.Before == 1:
-		p.line(2, "It needs its only forced switch:")
+		p.line(2, "The failure requires the run's only forced switch:")
 	case s.Minimal && s.Left == s.Before:
-		p.line(2, "It needs its %s:", before)
+		p.line(2, "The failure requires all %s:", before)
 	case s.Minimal:
-		p.line(2, "It needs %d of its %s:", s.Left, before)
+		p.line(2, "The failure requires %d of the run's %s:", s.Left, before)
 	default:
-		p.line(2, "It still fails with %d of its %s, after %s to remove them:", s.Left, before, count(s.Runs, "attempt", "attempts"))
+		p.line(2, "The run still fails with %d of its %s, after %s to remove them:", s.Left, before, count(s.Runs, "attempt", "attempts"))
 	}
 	for _, one := range causes {
 		p.line(3, "%v", one)
 	}
 	if s.Order != nil {
-		p.line(2, "It depends on the order of goroutines that were ready at once:")
+		p.line(2, "The failure depends on the order of goroutines that were runnable at the same time:")
 		p.line(3, "%v", *s.Order)
 	}
 	if s.Command != "" {
-		p.line(2, "To repeat it without the switches that it doesn't need:")
+		p.line(2, "To reproduce it without the unnecessary switches:")
 		p.line(3, "%s", s.Command)
 	}
 }
@@ -259,13 +259,13 @@ func (p *printer) shrunk(s *Shrunk) {
 // String describes the switch in plain English.
 func (s Switch) String() string {
 	if s.Overtaker != "" {
-		where := "when it was ready to go on from " + s.Place
+		where := "although it was ready to resume from " + s.Place
 		if s.Side == "before" {
-			where = "before it began"
+			where = "before it had started"
 		}
-		return fmt.Sprintf("at %v, the goroutine started at %s was overtaken by the one started at %s, %s", rounded(s.At), s.Goroutine, s.Overtaker, where)
+		return fmt.Sprintf("at %v, the goroutine started at %s was passed over in favour of the goroutine started at %s, %s", rounded(s.At), s.Goroutine, s.Overtaker, where)
 	}
-	text := fmt.Sprintf("at %v, the goroutine started at %s was interrupted %s %s", rounded(s.At), s.Goroutine, s.Side, s.Place)
+	text := fmt.Sprintf("at %v, the goroutine started at %s was preempted %s %s", rounded(s.At), s.Goroutine, s.Side, s.Place)
 	if s.Pause > 0 {
 		text += fmt.Sprintf(", for %v", s.Pause.Round(time.Microsecond))
 	}
