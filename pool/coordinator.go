@@ -69,7 +69,7 @@ func (c *coordinator) run(interrupted context.Context) error {
 	if err := c.serve(ctx); err != nil {
 		return err
 	}
-	fmt.Fprintf(c.out, "To add another computer, type there: quorumlab-pool work %s\n", url)
+	fmt.Fprintf(c.out, "To add another machine, run this command on it: quorumlab-pool work %s\n", url)
 	for range c.workers {
 		workers.Go(func() { stop(work(ctx, url, c.protocols)) }) // a worker returns early only on error
 	}
@@ -121,7 +121,7 @@ func (c *coordinator) merged() *lab.Merged { return c.file.merger.Sweeps()[0] }
 // subscribe advertises the job, and returns a channel that receives the workers' requests.
 func (c *coordinator) subscribe(nc *nats.Conn) (<-chan *nats.Msg, error) {
 	if other, err := requestJob(nc); err == nil {
-		return nil, fmt.Errorf("another sweep is in progress: %s on %s, %d seeds; wait until it ends, or stop it", other.Scenario, other.Protocol, other.Seeds)
+		return nil, fmt.Errorf("another sweep is in progress (%s on %s, %d seeds); wait for it to finish, or stop it", other.Scenario, other.Protocol, other.Seeds)
 	}
 	requests := make(chan *nats.Msg, 1<<14) // on overflow, NATS drops requests and the workers retry
 	if _, err := nc.ChanSubscribe(c.job.prefix()+"*", requests); err != nil {
@@ -172,11 +172,11 @@ func (c *coordinator) report() error {
 	c.lock.Lock()
 	defer c.lock.Unlock()
 	m := c.merged()
-	fmt.Fprintf(c.out, "%d seeds, %d failed; true rate %v\n", m.Seeds, m.Failing.Times, m.Failing)
+	fmt.Fprintf(c.out, "%d seeds, %d failed; failure rate %v\n", m.Seeds, m.Failing.Times, m.Failing)
 	for _, seed := range slices.Sorted(maps.Keys(c.file.crashes)) {
 		fmt.Fprintf(c.out, "seed %d: %s\n", seed, c.file.crashes[seed])
 	}
-	fmt.Fprintln(c.out, "To see the kinds of failures:", shell.Line("quorumlab", "merge", shell.File(c.results)))
+	fmt.Fprintln(c.out, "To list the failures by kind, run:", shell.Line("quorumlab", "merge", shell.File(c.results)))
 	if m.Failing.Times > 0 {
 		return errFailed
 	}

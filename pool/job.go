@@ -59,7 +59,7 @@ func (j job) setting(protocols []lab.Protocol) (s lab.Scenario, p lab.Protocol, 
 	case j.Scenario == "queue-swarm":
 		s, err = lab.QueueSwarmScenario(j.Set)
 	default:
-		err = errors.New("--set: works only with the scenarios swarm and queue-swarm")
+		err = errors.New("--set: supported only by the swarm and queue-swarm scenarios")
 	}
 	if err != nil {
 		return s, p, err

@@ -46,7 +46,7 @@ func exitCode(err error) int {
 func newRoot(protocols []lab.Protocol) *cobra.Command {
 	root := &cobra.Command{
 		Use:           "quorumlab-pool",
-		Short:         "Run one sweep on many machines",
+		Short:         "Distribute a sweep across many machines",
 		SilenceErrors: true,
 		SilenceUsage:  true,
 	}
@@ -63,13 +63,13 @@ func newRun(protocols []lab.Protocol) *cobra.Command {
 	c := coordinator{protocols: protocols, leaseDuration: 10 * time.Second}
 	command := &cobra.Command{
 		Use:   "run SCENARIO",
-		Short: "Hand out the seeds of a scenario, and collect the results",
-		Long: `Hand out the seeds of a scenario to workers, and collect the results in a file.
-The file has the format of "quorumlab run --results". If you stop the command,
-run it again to continue.
+		Short: "Distribute a scenario's seeds to workers and collect the results",
+		Long: `Distribute a scenario's seeds to workers, and collect the results in a file
+that has the same format as "quorumlab run --results". If you stop the command,
+run it again to resume.
 
-This computer works too. To let others join, choose the address on which they
-reach it with --listen. The command then prints what to type there.`,
+This machine also runs seeds. To let other machines join, set --listen to an
+address that they can reach. The command then prints what to run on them.`,
 		Example: `  quorumlab-pool run swarm --protocol raft --seeds 1000000 --results sweep.jsonl
   quorumlab-pool run swarm --seeds 1000000 --results sweep.jsonl --listen 192.168.1.5:4222`,
 		Args: cobra.ExactArgs(1),
@@ -79,14 +79,14 @@ reach it with --listen. The command then prints what to type there.`,
 		},
 	}
 	flags := command.Flags()
-	flags.StringVar(&c.job.Protocol, "protocol", "", "protocol to run (default: the first that suits)")
+	flags.StringVar(&c.job.Protocol, "protocol", "", "protocol to run (default: the first that supports the scenario)")
 	flags.StringToStringVar(&c.job.Set, "set", nil, "set `FIELD=VALUE` in the random configuration; repeatable")
 	flags.Uint64Var(&c.job.First, "seed", 1, "first seed")
 	flags.IntVar(&c.job.Seeds, "seeds", 100_000, "number of seeds")
 	flags.StringVar(&c.results, "results", "sweep.jsonl", "save the summary of each seed to `FILE`")
-	flags.IntVar(&c.workers, "workers", 1, "number of workers on this computer; one uses all cores")
-	flags.StringVar(&c.listen, "listen", "127.0.0.1:0", "`ADDRESS` for the workers")
-	flags.StringVar(&c.page, "page", "127.0.0.1:0", "`ADDRESS` of the page that shows the progress")
+	flags.IntVar(&c.workers, "workers", 1, "number of workers on this machine; each uses all cores")
+	flags.StringVar(&c.listen, "listen", "127.0.0.1:0", "`ADDRESS` on which to listen for workers")
+	flags.StringVar(&c.page, "page", "127.0.0.1:0", "`ADDRESS` on which to serve the progress page")
 	flags.StringVar(&c.nats, "nats", "", "`URL` of a NATS server or cluster to use instead of an embedded server")
 	return command
 }

@@ -48,7 +48,7 @@ const requestLimit = 5 * time.Second
 func connect(url string, stop context.CancelCauseFunc) (*nats.Conn, error) {
 	const attempts = 60
 	return nats.Connect(url, nats.MaxReconnects(attempts), nats.ReconnectWait(outageLimit/attempts), nats.ClosedHandler(func(*nats.Conn) {
-		stop(errors.New("the connection to NATS is lost; when its server runs again, run the same command to continue"))
+		stop(errors.New("lost the connection to NATS; once the NATS server is back, run the same command to resume"))
 	}))
 }
 
@@ -60,7 +60,7 @@ func requestJob(nc *nats.Conn) (j job, err error) {
 		return j, err
 	}
 	if err := json.Unmarshal(m.Data, &j); err != nil {
-		return j, fmt.Errorf("the answer on %s is no job: %w", jobSubject, err)
+		return j, fmt.Errorf("the reply on %s is not a valid job: %w", jobSubject, err)
 	}
 	return j, nil
 }

@@ -76,7 +76,7 @@ func rejectOtherSites(address string, next http.Handler) http.Handler {
 		name, origin := (&url.URL{Host: r.Host}).Hostname(), r.Header.Get("Origin")
 		known := name == "localhost" || strings.EqualFold(name, given) || net.ParseIP(name) != nil
 		if !known || origin != "" && origin != "http://"+r.Host {
-			http.Error(w, "open this page with its IP address, or with the host name that --page has", http.StatusForbidden)
+			http.Error(w, "open this page by its IP address, or by the host name given in --page", http.StatusForbidden)
 			return
 		}
 		r = r.Clone(r.Context()) // rewrite the request, because the player's handler accepts only localhost

@@ -40,12 +40,12 @@ func openResults(path string, j job, s lab.Scenario, p lab.Protocol) (*resultsFi
 		return nil, err
 	}
 	if before.WrittenBy != "" {
-		return nil, fmt.Errorf("%s has the results of %s; choose another file", path, before.WrittenBy)
+		return nil, fmt.Errorf("%s contains results from %s; choose another file", path, before.WrittenBy)
 	}
 	f := &resultsFile{job: j, lock: flock.New(path), crashes: make(map[uint64]string)}
 	if runtime.GOOS != "windows" { // on Windows, the lock would prevent us from reading the file
 		if locked, err := f.lock.TryLock(); err == nil && !locked {
-			return nil, fmt.Errorf("another process is writing to %s; wait until it ends, or use a new file", path)
+			return nil, fmt.Errorf("another process is writing to %s; wait for it to finish, or use a new file", path)
 		}
 	}
 	if f.file, err = os.OpenFile(path, os.O_RDWR|os.O_APPEND, 0); err == nil {
@@ -108,7 +108,7 @@ func (f *resultsFile) add(lines []byte) error {
 	for line := range bytes.Lines(wholeLines(lines)) {
 		added, err := f.count(line)
 		if err != nil {
-			return fmt.Errorf("a worker has sent an invalid result: %w", err)
+			return fmt.Errorf("a worker sent an invalid result: %w", err)
 		}
 		if added {
 			fresh = append(fresh, line...)

@@ -76,7 +76,7 @@ func (r runner) runAlone(ctx context.Context, seed uint64) ([]byte, error) {
 			status = string(m[1])
 		}
 		if lines == nil {
-			return nil, fmt.Errorf("can't run seeds in a child process: %s", status)
+			return nil, fmt.Errorf("cannot run seeds in a child process: %s", status)
 		}
 		reason = processEnded + ": " + status
 	}
@@ -91,7 +91,7 @@ func (r runner) runAlone(ctx context.Context, seed uint64) ([]byte, error) {
 // status. The lines are nil if the process exited before it started its first seed.
 func (r runner) runChild(ctx context.Context, first uint64, count int, stderr io.Writer) (lines []byte, done *lab.Merged, status string, err error) {
 	if info, err := os.Stat(r.executable); err != nil || !info.ModTime().Equal(r.modified) {
-		return nil, nil, "", errors.New("the program's file has changed during the sweep; run a copy of it")
+		return nil, nil, "", errors.New("the executable changed during the sweep; run a copy of it instead")
 	}
 	dir, err := os.MkdirTemp("", "quorumlab-")
 	if err != nil {

@@ -22,7 +22,7 @@ func startServer(address string) (e embedded, err error) {
 	host, text, err := net.SplitHostPort(address)
 	port, err2 := strconv.Atoi(text)
 	if err != nil || err2 != nil || host == "" {
-		return e, fmt.Errorf("--listen: %q is not an address with a port, such as 192.168.1.5:4222", address)
+		return e, fmt.Errorf("--listen: invalid address %q; want a host and port, such as 192.168.1.5:4222", address)
 	}
 	if port == 0 {
 		port = server.RANDOM_PORT
@@ -35,7 +35,7 @@ func startServer(address string) (e embedded, err error) {
 	e.server.Start()
 	if !e.server.ReadyForConnections(10 * time.Second) {
 		e.stop()
-		return e, fmt.Errorf("--listen: can't listen on %s; choose another port", address)
+		return e, fmt.Errorf("--listen: cannot listen on %s; choose another port", address)
 	}
 	e.url = fmt.Sprintf("nats://%s@%s", token, e.server.Addr())
 	return e, nil

@@ -35,7 +35,7 @@ func work(parent context.Context, url string, protocols []lab.Protocol) error {
 	defer nc.Close()
 	w := worker{nc: nc}
 	if w.job, err = requestJob(nc); errors.Is(err, nats.ErrNoResponders) {
-		return errors.New("no sweep is in progress there")
+		return errors.New("no sweep is in progress at that URL")
 	} else if err != nil {
 		return err
 	}
@@ -47,7 +47,7 @@ func work(parent context.Context, url string, protocols []lab.Protocol) error {
 		return err
 	}
 	if program != w.job.Program {
-		return errors.New("the coordinator runs another program; build this one from the same source")
+		return errors.New("the coordinator is running a different build; rebuild this worker from the same source")
 	}
 	if w.runner, err = newRunner(w.job); err != nil {
 		return err
@@ -130,7 +130,7 @@ func (w *worker) request(ctx context.Context, subject string, data []byte) ([]by
 		case err == nil:
 			return m.Data, nil
 		case time.Now().After(deadline) || !sleep(ctx, pollInterval):
-			return nil, fmt.Errorf("the coordinator doesn't answer any more (%w); check that it and NATS run, and run the same command again", err)
+			return nil, fmt.Errorf("the coordinator has stopped responding (%w); check that the coordinator and NATS are running, then run the same command again", err)
 		}
 	}
 }
