@@ -85,7 +85,7 @@ type checkedExpectation struct {
 }
 
 func (e checkedExpectation) violation() string {
-	return visible(fmt.Sprintf("expected %s, but %s", e.text, e.Text))
+	return visible(fmt.Sprintf("expected %s, but %s", e.label(), e.Text))
 }
 
 // brokenExpectations returns the violated expectations in chronological order.
@@ -101,7 +101,7 @@ func (r *Result) BrokenSpans() (bands []data.Band) {
 	for _, x := range r.brokenExpectations() {
 		if x.isTimed() {
 			start, end := expect.Window(x.span, r.plan.Duration)
-			bands = append(bands, data.Band{Start: start, End: end, Label: "not met: " + x.text, Broken: true})
+			bands = append(bands, data.Band{Start: start, End: end, Label: "not met: " + x.label(), Broken: true})
 		}
 		if x.Subject != "" {
 			bands = append(bands, data.Band{Start: x.Since, End: x.At, Label: visible(x.Subject), Broken: true})

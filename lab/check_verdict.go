@@ -22,6 +22,22 @@ const (
 	Expected Judge = "expected" // the scenario's user-defined expectations
 )
 
+// label returns the display name of the check. Other values, such as the test names that the seeded
+// tool stores in a Judge, are returned unchanged.
+func (j Judge) label() string {
+	switch j {
+	case Inside:
+		return "invariant check"
+	case Outside:
+		return "history check"
+	case Live:
+		return "liveness check"
+	case Expected:
+		return "expectation"
+	}
+	return string(j)
+}
+
 // Class identifies a kind of failure by the check that found it and the invariant that was
 // violated. Runs that fail with the same class probably expose the same bug.
 type Class struct {
@@ -29,11 +45,21 @@ type Class struct {
 	Invariant string `json:"invariant"`
 }
 
+// String describes the class for display, such as "history check: Linearizability". Programs should
+// compare the fields instead, because the wording may change.
 func (c Class) String() string {
 	if c.Judge == "" {
 		return "none"
 	}
-	return fmt.Sprintf("%s: %s", c.Judge, c.Invariant)
+	return c.Judge.label() + ": " + c.invariantLabel()
+}
+
+// invariantLabel returns the display name of the violated invariant or expectation.
+func (c Class) invariantLabel() string {
+	if c.Judge == Expected {
+		return expectationLabel(c.Invariant)
+	}
+	return c.Invariant
 }
 
 // classOf returns the class of a failure. Malformed responses are classified as Outside because

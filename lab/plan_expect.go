@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
+	"regexp"
 	"slices"
 	"time"
 
@@ -25,7 +26,7 @@ import (
 // minority that a fault selected. If no fault targets the leader, sim.Leader is the leader at the
 // start of the span. See also [sim.HitBy].
 type Expectation struct {
-	text    string // description that follows "expected"; also identifies the expectation in replays
+	text    string // identifies the expectation in replays, so it must not change; see label
 	scope   scope
 	span    sim.Span
 	servers sim.Target    // may be empty
@@ -50,9 +51,21 @@ const (
 	thisRun               // requires the same faults, servers and clients
 )
 
-// String returns the description of the expectation, such as "no answers from S1 or S2 between 1 s
-// and 4 s".
+// String returns the text that identifies the expectation in [Class.Invariant] and in replay files,
+// such as "the same leader between 1 s and 4 s". Reports may word the expectation differently.
 func (e Expectation) String() string { return e.text }
+
+// label returns the description that follows "expected" in reports.
+func (e Expectation) label() string { return expectationLabel(e.text) }
+
+// responseClaim matches the text of [AnswersWithin] and [NoAnswersFrom]. It includes the time span
+// so that the wording of a user's [Check] is left alone. Package evidence contains a copy.
+var responseClaim = regexp.MustCompile(`^(no )?answers ((?:within|from) .+ (?:and \S+ m?s|from \S+ m?s on))$`)
+
+// expectationLabel converts the text that identifies an expectation to its display form.
+func expectationLabel(text string) string {
+	return responseClaim.ReplaceAllString(text, "${1}responses $2")
+}
 
 func (e Expectation) class() Class { return Class{Expected, visible(e.text)} }
 
@@ -183,11 +196,11 @@ func (p *plan) validateExpectations() error {
 			return fmt.Errorf("expectation %d is empty; create it with a function such as lab.AnswersWithin", i+1)
 		}
 		if x.invalid != nil {
-			return fmt.Errorf("expectation %d (%q): %w", i+1, x, x.invalid)
+			return fmt.Errorf("expectation %d (%q): %w", i+1, x.label(), x.invalid)
 		}
 		if named, _ := x.servers.Machines(); len(named) > 0 && int(slices.Max(named)) > p.Servers+p.Spares {
 			return fmt.Errorf("expectation %d (%q): server %s does not exist; want S1 to S%d",
-				i+1, x, sim.Name(slices.Max(named)), p.Servers+p.Spares)
+				i+1, x.label(), sim.Name(slices.Max(named)), p.Servers+p.Spares)
 		}
 	}
 	return nil

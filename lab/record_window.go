@@ -102,7 +102,7 @@ func (r *Result) focus(w Window) (time.Duration, string) {
 		return w.At, fmt.Sprintf("%v", w.At)
 	}
 	if r.Violation != "" {
-		name := r.Failure.Invariant
+		name := r.Failure.invariantLabel()
 		if name == "" {
 			name = "violation"
 		}

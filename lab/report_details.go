@@ -25,7 +25,7 @@ func (r *Result) Details() string {
 		}
 	}
 	if r.Violation != "" {
-		part(fmt.Sprintf("Failed check (%v):", r.Failure), r.Violation)
+		part(fmt.Sprintf("Violation (%v):", r.Failure), r.Violation)
 	}
 	part("Stack trace (innermost call first):", strings.Join(r.PanicCalls(), "\n"))
 	if r.Report.Verdict == linearizability.VerdictViolation {

@@ -3,6 +3,7 @@ package evidence
 import (
 	"cmp"
 	"fmt"
+	"regexp"
 	"slices"
 )
 
@@ -16,9 +17,15 @@ type Expectation struct {
 	Why string `json:"why,omitempty"`
 }
 
+// responseClaim matches the claims of lab.AnswersWithin and lab.NoAnswersFrom. Saved results are
+// merged by claim, so these keep their released wording and are reworded only for display, as in
+// package lab.
+var responseClaim = regexp.MustCompile(`^(no )?answers ((?:within|from) .+ (?:and \S+ m?s|from \S+ m?s on))$`)
+
 // WhyUnchecked returns a message that explains why the expectation was not checked.
 func (e Expectation) WhyUnchecked() string {
-	return fmt.Sprintf("The expectation %q was not checked. %s", e.Claim, e.Why)
+	label := responseClaim.ReplaceAllString(e.Claim, "${1}responses $2")
+	return fmt.Sprintf("The expectation %q was not checked. %s", label, e.Why)
 }
 
 // AddExpectation merges x's counts into the entry with the same claim, creating the entry if

@@ -1,0 +1,68 @@
+package lab
+
+import (
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
+	"quorumlab/sim"
+)
+
+func TestClassString(t *testing.T) {
+	for class, want := range map[Class]string{
+		{}:                           "none",
+		{Inside, "Election Safety"}:  "invariant check: Election Safety",
+		{Outside, "Linearizability"}: "history check: Linearizability",
+		{Live, "Liveness"}:           "liveness check: Liveness",
+		{Expected, "no lost orders"}: "expectation: no lost orders",
+		{"TestOrders", "panic"}:      "TestOrders: panic",
+	} {
+		assert.Equal(t, want, class.String())
+	}
+}
+
+// Replays and saved results identify an expectation by its released text, so only the displayed
+// form may change.
+func TestExpectationLabels(t *testing.T) {
+	bounded, endless := sim.Between(time.Second, 4*time.Second), sim.Between(500*time.Millisecond, 0)
+	for _, c := range []struct {
+		expectation   Expectation
+		stored, shown string
+	}{
+		{AnswersWithin(bounded, 50*time.Millisecond), "answers within 50 ms between 1 s and 4 s", "responses within 50 ms between 1 s and 4 s"},
+		{AnswersWithin(endless, time.Second), "answers within 1 s from 500 ms on", "responses within 1 s from 500 ms on"},
+		{NoAnswersFrom(bounded, "S1+S2"), "no answers from S1 or S2 between 1 s and 4 s", "no responses from S1 or S2 between 1 s and 4 s"},
+		{NoAnswersFrom(endless, sim.Leader), "no answers from the leader from 500 ms on", "no responses from the leader from 500 ms on"},
+		{Check("answers from the cache", func(*CheckT, *Result) {}), "answers from the cache", "answers from the cache"},
+	} {
+		assert.Equal(t, Class{Expected, c.stored}, c.expectation.class())
+		assert.Equal(t, "expectation: "+c.shown, c.expectation.class().String())
+
+		saved := checkedExpectation{Expectation: c.expectation}.evidence()
+		assert.Equal(t, c.stored, saved.Claim)
+		assert.Contains(t, saved.WhyUnchecked(), `"`+c.shown+`"`)
+	}
+}
+
+func TestFailedExpectationIsShownWithItsLabel(t *testing.T) {
+	const stored, shown = "answers within 1 ms between 1 s and 2 s", "responses within 1 ms between 1 s and 2 s"
+	span := sim.Between(time.Second, 2*time.Second)
+	s := Scenario{Duration: 2 * time.Second, Clients: []Load{{Rate: 20}}, Expect: []Expectation{AnswersWithin(span, time.Millisecond)}}
+	r := Run(s, Raft, 1)
+	require.Equal(t, Class{Expected, stored}, r.Failure)
+	assert.Equal(t, stored, r.Summary().Invariant)
+
+	_, focus := r.focus(Window{})
+	for name, text := range map[string]string{
+		"violation": r.Violation,
+		"report":    r.Account(),
+		"details":   r.Details(),
+		"band":      r.BrokenSpans()[0].Label,
+		"focus":     focus,
+	} {
+		assert.Contains(t, text, shown, name)
+		assert.NotContains(t, text, stored, name)
+	}
+}
