@@ -56,9 +56,9 @@ func Wanted(t reflect.Type) string {
 	case kind == reflect.Bool:
 		return "true or false"
 	case kind == reflect.Int64 && DecodesItself(t): // a duration
-		return `a text, such as "20ms"`
+		return `a string, such as "20ms"`
 	case DecodesItself(t):
-		return "a text"
+		return "a string"
 	case kind == reflect.Int || kind == reflect.Int64:
 		return "a whole number"
 	case kind == reflect.Uint64 || kind == reflect.Uint32:
@@ -72,5 +72,5 @@ func Wanted(t reflect.Type) string {
 	case kind == reflect.Struct || kind == reflect.Map:
 		return "an object"
 	}
-	return "a text"
+	return "a string"
 }
