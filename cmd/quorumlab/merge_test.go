@@ -32,7 +32,7 @@ func TestOpenFailures(t *testing.T) {
 	code, out, errOut := call("merge", sweepFile(t, 4, 3), "--open", open)
 	assert.Equal(t, exitViolation, code, errOut)
 	assert.Contains(t, out, "4 seeds, 3 failed")
-	assert.Regexp(t, `outside: Linearizability +steady on raft .* no\n`, out)
+	assert.Regexp(t, `history check: Linearizability +steady on raft .* no\n`, out)
 
 	code, out, _ = call("merge", sweepFile(t, 1, 0), "--open", open)
 	assert.Equal(t, exitOK, code)

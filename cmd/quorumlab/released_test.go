@@ -246,7 +246,7 @@ func TestReleasedOpenFailures(t *testing.T) {
 	want := jsonLines(t, path)
 	code, out, complaint := call("merge", "--open", path, released+"/duels-synod-results.jsonl")
 	require.Equal(t, exitOK, code, complaint)
-	assert.Regexp(t, `outside: Linearizability +swarm on backup .* 1 +50 % confidence`, out)
+	assert.Regexp(t, `history check: Linearizability +swarm on backup .* 1 +50 % confidence`, out)
 	requireFields(t, want, jsonLines(t, path), "")
 }
 

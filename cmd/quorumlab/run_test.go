@@ -224,7 +224,7 @@ func TestViolation(t *testing.T) {
 
 	code, out, complaint = call("shrink", file, "--runs", "10")
 	require.Equal(t, exitOK, code, complaint)
-	assert.Contains(t, out, "live: Liveness")
+	assert.Contains(t, out, "liveness check: Liveness")
 	assert.Contains(t, out, "faults          2 of 3\n")
 	shrunk := filepath.Join(dir, "steady-alone-1-shrunk.json")
 	code, out, complaint = call("replay", shrunk, "--json")

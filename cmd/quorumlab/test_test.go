@@ -29,8 +29,8 @@ func TestTestRejectsBadFlags(t *testing.T) {
 	for typed, want := range map[string]string{
 		"-count 0":              "--seeds: 0 is not between 1 and",
 		"-run (":                "--run: error parsing regexp",
-		"--switches all":        `--switches: "all" is not the ID of a switch`,
-		"--switches ab":         "add its --seed",
+		"--switches all":        `--switches: invalid switch ID "all"`,
+		"--switches ab":         "specify its --seed",
 		"--shard 3/2":           "--shard",
 		"--shard 1/30":          "raise --seeds",
 		"-timeout -1s":          "--timeout: -1s is negative",
@@ -59,13 +59,13 @@ func TestTestRepeatsFailure(t *testing.T) {
 	assert.Equal(t, exitViolation, code)
 	assert.Contains(t, first, "1 of 1 seed failed")
 	assert.Contains(t, first, "1 waiting for a lock at flaky_test.go:86")
-	assert.Contains(t, first, "the goroutine started at flaky_test.go:16 was interrupted before flaky_test.go:86")
+	assert.Contains(t, first, "the goroutine started at flaky_test.go:16 was preempted before flaky_test.go:86")
 	_, second, _ := call(words...)
-	assert.Equal(t, strings.ReplaceAll(first, "  Your code has changed, and this is still the same run.\n", ""), second)
+	assert.Equal(t, strings.ReplaceAll(first, "  Your code has changed, but this seed still produces the same run.\n", ""), second)
 
 	code, _, complaint = call("test", flaky, "-run", "Nothing")
 	assert.Equal(t, exitUsage, code)
-	assert.Contains(t, complaint, "select no test")
+	assert.Contains(t, complaint, "--run, --skip: no test in")
 }
 
 // TestTestMergesShards runs the command that merge prints for a missing part.
