@@ -66,7 +66,7 @@ func TestEndings(t *testing.T) {
 				assert.Contains(t, report, fmt.Sprintf("(in end.go:%d)", firstEndingLine+i))
 				assert.Contains(t, report, e.cause)
 			}
-			assert.Contains(t, grade("ENDING=0", "EARLY=1"), "0 points: before the first part, your code ends the program (in end.go:5)")
+			assert.Contains(t, grade("ENDING=0", "EARLY=1"), "0 points: before grading began, your code terminated the process (in end.go:5)")
 		})
 	}
 }

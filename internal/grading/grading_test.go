@@ -21,7 +21,7 @@ func Example() {
 	// Output:
 	// 10 of 40 points
 	//
-	// PART     POINTS    WHAT IS ASKED
+	// PART     POINTS    TASK
 	// answers  10 of 10  It answers.
 	// counts   0 of 20   It counts.
 	// stands   0 of 5    It never panics.
@@ -32,7 +32,7 @@ func Example() {
 	//
 	// stands: panic: what now?
 	//
-	// crowned: not tried before counts is done
+	// crowned: not tried until part "counts" passes
 }
 
 // TestHalfPointsAndWarnings: simple cases earn half, also after a part that has earned only half.

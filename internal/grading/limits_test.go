@@ -32,7 +32,7 @@ func TestEndlessCall(t *testing.T) {
 		}
 		return nil
 	}})
-	assert.EqualError(t, err, "stopped: a call of your code doesn't end")
+	assert.EqualError(t, err, "stopped: a call to your code did not return")
 	assert.True(t, abandoned)
 }
 

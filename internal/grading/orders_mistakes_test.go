@@ -73,11 +73,11 @@ func untilNil(call func() error) {
 // What the report says about each kind of mistake.
 const (
 	twice        = `Charged at Most Once: order \d+ is charged twice`
-	notPublished = `order \d+ is lost: it was removed from the outbox, but the queue has never stored it`
-	notCharged   = `order \d+ is lost: it was acknowledged, but the bank has not charged it`
-	sameKey      = `order \d+ is never charged: its charge had the same key as that of order`
-	notDeclined  = `order \d+ is a dead letter, although the bank has not declined it`
-	redelivered  = `(?s)order \d+ is delivered again and again.*`
+	notPublished = `order \d+ is lost: it was removed from the outbox, but the queue never stored it`
+	notCharged   = `order \d+ is lost: it was acknowledged, but never charged`
+	sameKey      = `order \d+ is never charged, because it used the same idempotency key as order`
+	notDeclined  = `order \d+ was dead-lettered, although the bank did not decline it`
+	redelivered  = `(?s)order \d+ is redelivered forever.*`
 )
 
 // wrongProducers are graded with the consumer of the solution.
@@ -85,14 +85,14 @@ var wrongProducers = []struct {
 	stage, name, report string
 	produce             producer
 }{
-	{"delivery", "never removes", `stays in the outbox for ever`, forEachOrder(func(_ shop.Outbox, q shop.Queue, o shop.Order) {
+	{"delivery", "never removes", `remains in the outbox forever`, forEachOrder(func(_ shop.Outbox, q shop.Queue, o shop.Order) {
 		untilNil(func() error { return q.Publish(o) })
 	})},
 	{"delivery", "changes the order", `which is not an order from the outbox`, forEachOrder(func(b shop.Outbox, q shop.Queue, o shop.Order) {
 		_ = q.Publish(shop.Order{ID: o.ID})
 		b.Remove(o)
 	})},
-	{"delivery", "waits for a full batch", `stays in the outbox, and the queue never gets it`, func(b shop.Outbox, q shop.Queue) {
+	{"delivery", "waits for a full batch", `remains in the outbox and never reaches the queue`, func(b shop.Outbox, q shop.Queue) {
 		for {
 			for _, o := range []shop.Order{b.Next(), b.Next()} {
 				_ = q.Publish(o)
@@ -100,12 +100,12 @@ var wrongProducers = []struct {
 			}
 		}
 	}},
-	{"delivery", "blocks", `C1 waits for something that can never happen`, func(shop.Outbox, shop.Queue) { select {} }},
+	{"delivery", "blocks", `C1 is deadlocked`, func(shop.Outbox, shop.Queue) { select {} }},
 	{"lost-publishes", "ignores the error", notPublished, forEachOrder(func(b shop.Outbox, q shop.Queue, o shop.Order) {
 		_ = q.Publish(o)
 		b.Remove(o)
 	})},
-	{"lost-publishes", "goes on with the next order", `stays in the outbox, and the queue never gets it`, forEachOrder(func(b shop.Outbox, q shop.Queue, o shop.Order) {
+	{"lost-publishes", "goes on with the next order", `remains in the outbox and never reaches the queue`, forEachOrder(func(b shop.Outbox, q shop.Queue, o shop.Order) {
 		if q.Publish(o) == nil {
 			b.Remove(o)
 		}
@@ -150,8 +150,8 @@ var wrongConsumers = []struct {
 	{"delivery", "key of a sum", sameKey, chargeWith(func(d shop.Delivery) string { return fmt.Sprint(d.Order.ID + d.Order.Cents) })},
 	{"delivery", "key of six digits", sameKey, chargeWith(func(d shop.Delivery) string { return fmt.Sprint(d.Order.ID % 1_000_000) })},
 	{"delivery", "key of a rune", sameKey, chargeWith(func(d shop.Delivery) string { return string(rune(d.Order.ID)) })},
-	{"delivery", "panics", `each time that C2 starts, it panics: assignment to entry in nil map`, func(shop.Queue, shop.Bank) { panic("assignment to entry in nil map") }},
-	{"delivery", "starts a goroutine", `C2 calls Charge in a goroutine of its own`, forEachDelivery(func(_ shop.Queue, b shop.Bank, d shop.Delivery) {
+	{"delivery", "panics", `every time C2 starts, it panics: assignment to entry in nil map`, func(shop.Queue, shop.Bank) { panic("assignment to entry in nil map") }},
+	{"delivery", "starts a goroutine", `C2 calls Charge from a separate goroutine`, forEachDelivery(func(_ shop.Queue, b shop.Bank, d shop.Delivery) {
 		var workers sync.WaitGroup
 		workers.Go(func() { _ = b.Charge(d.Order, keyOf(d)) })
 		workers.Wait()
@@ -211,12 +211,12 @@ var wrongConsumers = []struct {
 		}
 		return b.Charge(d.Order, keyOf(d))
 	})},
-	{"lost-confirmations", "leaves copies in the queue", redelivered + `already charged`, forEachDelivery(func(q shop.Queue, b shop.Bank, d shop.Delivery) {
+	{"lost-confirmations", "leaves copies in the queue", redelivered + `already been charged`, forEachDelivery(func(q shop.Queue, b shop.Bank, d shop.Delivery) {
 		if paid, _ := b.Charged(d.Order); !paid && b.Charge(d.Order, keyOf(d)) == nil {
 			_ = q.Ack(d)
 		}
 	})},
-	{"lost-confirmations", "repeats Ack after any error", `C2 calls Ack for order \d+ again and again`, afterCharge(func(q shop.Queue, d shop.Delivery, err error) {
+	{"lost-confirmations", "repeats Ack after any error", `C2 keeps calling Ack for order \d+`, afterCharge(func(q shop.Queue, d shop.Delivery, err error) {
 		if err == nil {
 			untilNil(func() error { return q.Ack(d) })
 		}
@@ -252,22 +252,22 @@ var wrongConsumers = []struct {
 			_ = q.Ack(d)
 		}
 	})},
-	{"slow-consumer", "never extends", redelivered + `ask for more time`, chargeWith(keyOf)},
-	{"slow-consumer", "extends too little", redelivered + `ask for more time`, settleAfter(func(q shop.Queue, b shop.Bank, d shop.Delivery) error {
+	{"slow-consumer", "never extends", redelivered + `extend its lease`, chargeWith(keyOf)},
+	{"slow-consumer", "extends too little", redelivered + `extend its lease`, settleAfter(func(q shop.Queue, b shop.Bank, d shop.Delivery) error {
 		_ = q.Extend(d, 8*time.Second)
 		return b.Charge(d.Order, keyOf(d))
 	})},
 
-	{"poison", "waits for the bank to change its mind", redelivered + `Reject takes it out`, afterCharge(func(q shop.Queue, d shop.Delivery, err error) {
+	{"poison", "waits for the bank to change its mind", redelivered + `Use Reject to remove it`, afterCharge(func(q shop.Queue, d shop.Delivery, err error) {
 		if err == nil {
 			_ = q.Ack(d)
 		}
 	})},
-	{"poison", "repeats Charge after any error", `calls Charge for order \d+ again and again`, settleAfter(func(_ shop.Queue, b shop.Bank, d shop.Delivery) error {
+	{"poison", "repeats Charge after any error", `keeps calling Charge for order \d+`, settleAfter(func(_ shop.Queue, b shop.Bank, d shop.Delivery) error {
 		untilNil(func() error { return b.Charge(d.Order, keyOf(d)) })
 		return nil
 	})},
-	{"poison", "asks first instead of extending", redelivered + `each Reject comes too late`, forEachDelivery(func(q shop.Queue, b shop.Bank, d shop.Delivery) {
+	{"poison", "asks first instead of extending", redelivered + `every Reject arrives too late`, forEachDelivery(func(q shop.Queue, b shop.Bank, d shop.Delivery) {
 		if paid, _ := b.Charged(d.Order); paid {
 			_ = q.Ack(d)
 		} else if b.Charge(d.Order, keyOf(d)) == shop.ErrDeclined {

@@ -168,7 +168,7 @@ func TestOrdersSkeletonEarnsNothing(t *testing.T) {
 	earned, most := report.Points()
 	assert.Zero(t, earned)
 	assert.Equal(t, 100, most)
-	assert.Contains(t, report[0].Wrong, "each time that C1 starts, it returns from its function")
+	assert.Contains(t, report[0].Wrong, "every time C1 starts, it returns from its main function")
 }
 
 func TestOrdersWithPackageLevelVariables(t *testing.T) {

@@ -175,11 +175,11 @@ func TestUnansweredOperation(t *testing.T) {
 	t.Chdir(t.TempDir())
 	err := paxosgrader.Exercise.Parts(dropsCommands.server)[1].Try()
 	require.ErrorContains(t, err, "Liveness: an operation")
-	call := regexp.MustCompile(`The operation: (.*)\.`).FindStringSubmatch(err.Error())
+	call := regexp.MustCompile(`Operation without a response: (.*)\.`).FindStringSubmatch(err.Error())
 	require.NotNil(t, call, err)
 	assert.Contains(t, err.Error(), " ms  "+call[1]+"\n")
-	assert.Regexp(t, `The servers at the end:\n  S1: .*\n  S2: .*\n  S3: `, err.Error())
-	assert.NotContains(t, err.Error(), "The last step")
+	assert.Regexp(t, `Final server states:\n  S1: .*\n  S2: .*\n  S3: `, err.Error())
+	assert.NotContains(t, err.Error(), "Last step")
 }
 
 func TestMistakesOfLeaderless(t *testing.T) {

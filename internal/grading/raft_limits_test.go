@@ -67,7 +67,7 @@ func TestMistakeBeyondALimit(t *testing.T) {
 	})[1].Try()
 	require.ErrorContains(t, wrong, "What a Follower Commits")
 	t.Log(wrong)
-	assert.Contains(t, wrong.Error(), "more steps like these")
+	assert.Contains(t, wrong.Error(), "similar steps omitted")
 	assert.Less(t, strings.Count(wrong.Error(), "\n"), 70)
 }
 

@@ -17,12 +17,12 @@ import (
 
 // staleMistakes are those of a server that is out of date, with the sentence that their report must begin with.
 var staleMistakes = map[string]string{
-	"learns from another ballot where it has proposed nothing":               `A Leader Announces Only Its Own Choices: S\d learns from S\d what another ballot has chosen`,
-	"installs a snapshot as an idle leader":                                  `A Leader Announces Only Its Own Choices: S\d learns from S\d what another ballot has chosen`,
+	"learns from another ballot where it has proposed nothing":               `A Leader Announces Only Its Own Choices: S\d learns from S\d that another ballot has chosen`,
+	"installs a snapshot as an idle leader":                                  `A Leader Announces Only Its Own Choices: S\d learns from S\d that another ballot has chosen`,
 	"checks the ballot of a promise only after its first attempt":            `What a Proposer May Propose: S\d counts a promise for ballot`,
-	"takes the term of a late refusal of its candidacy, and goes on leading": `A Higher Term Wins: S\d moves to term \d, and stays leader`,
-	"numbers its questions from 1 again after a restart":                     `An Answer Belongs to One Question: S\d takes TellIndex.* for the answer to its AskIndex`,
-	"confirms reads with numbers that begin again after a restart":           `An Answer Belongs to One Question: S\d takes Confirmed.* for the answer to its Confirm`,
+	"takes the term of a late refusal of its candidacy, and goes on leading": `A Higher Term Wins: S\d advances to term \d, but remains a leader`,
+	"numbers its questions from 1 again after a restart":                     `An Answer Belongs to One Question: S\d treats TellIndex.* as the reply to its AskIndex`,
+	"confirms reads with numbers that begin again after a restart":           `An Answer Belongs to One Question: S\d treats Confirmed.* as the reply to its Confirm`,
 }
 
 // reportsMain is a program that grades one stage of each answer, and prints the reports.
@@ -79,8 +79,8 @@ func TestReportsOfStaleServers(t *testing.T) {
 	for i, report := range strings.Split(string(out), "\f")[:len(names)] {
 		t.Logf("%s:\n%s", names[i], report)
 		assert.Regexp(t, "^"+staleMistakes[names[i]], report)
-		assert.Contains(t, report, "The wrong step:")
-		assert.Contains(t, report, "The rule:")
+		assert.Contains(t, report, "Incorrect step:")
+		assert.Contains(t, report, "\nRule: ")
 		assert.Less(t, strings.Count(report, "\n"), 50, names[i])
 	}
 }

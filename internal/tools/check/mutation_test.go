@@ -180,7 +180,7 @@ func verdictOf(examined, correct bool) string {
 // should have been is right in the whole history up to its return.
 func (s *subject) checkExplanation(t *testing.T, h []op, write format, result *Result) {
 	e := result.Explanation
-	if e == nil || len(e.Instead) == 0 || write(h) != asLines(h) || strings.HasPrefix(e.Text, "If only") || slices.ContainsFunc(h, func(o op) bool { return o.name == "drain" }) {
+	if e == nil || len(e.Instead) == 0 || write(h) != asLines(h) || strings.HasPrefix(e.Text, "Considering only") || slices.ContainsFunc(h, func(o op) bool { return o.name == "drain" }) {
 		return
 	}
 	var shown struct {

@@ -34,11 +34,11 @@ func TestOldQueueRuns(t *testing.T) {
 		first, second = "work enqueue C1-1", "work enqueue C1-2"
 		receive       = "work receive C1-1"
 		acknowledge   = "work acknowledge C1-1"
-		writeAgain    = "Write it again"
+		writeAgain    = "Regenerate it with run --out"
 	)
 	redelivery := oldQueueRun(first, receive, receive, acknowledge)
 	checkExamples(t, map[string]example{
-		"redelivery":           {redelivery, "", "ok", "ends of leases"},
+		"redelivery":           {redelivery, "", "ok", "did not record lease expiries"},
 		"late acknowledgement": {oldQueueRun(first, receive, receive, "work refused C1-1", acknowledge), "", "ok", ""},
 
 		"unanswered receive": {oldQueueRun(first, second, "work receive C1-2", receive), "", "unknown", writeAgain},

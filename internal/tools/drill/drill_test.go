@@ -55,27 +55,27 @@ func TestPlantedBugs(t *testing.T) {
 		faults    []*kind
 		want      []string // patterns; the first is for the verdict
 	}{
-		{"none", "", []*kind{kill, pause, power}, []string{`^ok: none of \d+ confirmed messages was lost in 3 faults`, "The order of messages was not checked", "Not tested: torn writes"}},
-		{"never-syncs", "", []*kind{kill, pause}, []string{"^ok", "Not tested: a late or missing sync"}},
+		{"none", "", []*kind{kill, pause, power}, []string{`^ok: none of \d+ confirmed messages was lost across 3 faults`, "Message order was not checked", "Not tested: torn writes"}},
+		{"never-syncs", "", []*kind{kill, pause}, []string{"^ok", "Not tested: late or missing file and directory syncs"}},
 		{"never-syncs", "", []*kind{kill, power, pause}, []string{"^violation: toy lost", "After the power failure of S1 at .*, the broker had lost", "Buy a real one"}},
 		{"never-writes", "", []*kind{pause, kill, pause}, []string{"^violation: toy lost", "After the kill of S1 at .*, the broker had lost"}},
-		{"repeats", "", []*kind{kill}, []string{"^ok", `After the kill of S1 at .*, the broker repeated \d+ message`}},
+		{"repeats", "", []*kind{kill}, []string{"^ok", `After the kill of S1 at .*, the broker duplicated \d+ message`}},
 		{"holds-back", `patience = "20s"`, []*kind{kill}, []string{"^ok"}},
 		{"syncs-folder", "", []*kind{power}, []string{"^ok"}},
-		{"invents", "", []*kind{kill}, []string{"^violation: toy delivered something that was never sent", `"\\x1b\[2J<script>\\xff" in drill-live`}},
-		{"writes-elsewhere", "", []*kind{power}, []string{"^unknown: the power failure was only a kill"}},
-		{"never-starts", "", []*kind{kill}, []string{"^unknown: the cluster never came up: S1 has ended by itself .*status 7.*out of cheese"}},
+		{"invents", "", []*kind{kill}, []string{"^violation: toy delivered a message that was never sent", `"\\x1b\[2J<script>\\xff" in drill-live`}},
+		{"writes-elsewhere", "", []*kind{power}, []string{"^unknown: the power failure acted only as a kill"}},
+		{"never-starts", "", []*kind{kill}, []string{"^unknown: the cluster did not start: S1 exited unexpectedly .*status 7.*out of cheese"}},
 		{"never-restarts", "", []*kind{kill}, []string{"^unknown: the cluster did not recover from the kill of S1.*out of cheese"}},
 		{"daemon", "", []*kind{kill}, []string{"^unknown: .*must stay in the foreground"}},
 		// These end with their timeout. On a slow machine, it may come earlier in the drill.
-		{"never-confirms", `timeout = "2s"`, []*kind{kill}, []string{"^unknown: .*after the timeout of 2s"}},
-		{"stops-delivering", `timeout = "2s"`, []*kind{kill}, []string{"^unknown: .*after the timeout of 2s"}},
-		{"none", "servers = 2\ntimeout = '2s'", []*kind{kill}, []string{"^unknown: the cluster never came up"}}, // They are no cluster.
+		{"never-confirms", `timeout = "2s"`, []*kind{kill}, []string{"^unknown: .*timed out after 2s"}},
+		{"stops-delivering", `timeout = "2s"`, []*kind{kill}, []string{"^unknown: .*timed out after 2s"}},
+		{"none", "servers = 2\ntimeout = '2s'", []*kind{kill}, []string{"^unknown: the cluster did not start"}}, // They are no cluster.
 	} {
 		t.Run(c.bug, func(t *testing.T) {
 			t.Parallel()
 			r := runToyDrill(t, t.Context(), toyFile(t, c.bug, cmp.Or(c.more, `patience = "1s"`)), Config{Schedule: scheduleOf(c.faults...)})
-			if strings.Contains(r.Reason, "this system doesn't allow") {
+			if strings.Contains(r.Reason, "this system does not support") {
 				t.Skip(r.Reason)
 			}
 			text := strings.Join(r.Sentences, "\n")
@@ -107,7 +107,7 @@ func TestPowerFailsRightAfterAConfirmation(t *testing.T) {
 			for try := 0; try < 5 && (r == nil || r.Verdict == "ok"); try++ { // A busy machine may miss the moment.
 				r = runToyDrill(t, t.Context(), toyFile(t, bug, `patience = "1s"`), Config{Schedule: scheduleOf(power)})
 			}
-			if strings.Contains(r.Reason, "this system doesn't allow") {
+			if strings.Contains(r.Reason, "this system does not support") {
 				t.Skip(r.Reason)
 			}
 			assert.Regexp(t, `^violation: toy lost .* waited \d+ s.*\nAfter the power failure`, strings.Join(r.Sentences, "\n"))
@@ -122,7 +122,7 @@ func TestReturnedMessages(t *testing.T) {
 		return runToyDrill(t, t.Context(), toyFile(t, bug, `patience = "1s"`), Config{Schedule: scheduleOf(pause)})
 	}
 	r := run("drops-unacknowledged")
-	assert.Regexp(t, "(?s)^violation.*After a consumer closed its connection without acknowledging.*overtaken it for 3 s", strings.Join(r.Sentences, "\n"))
+	assert.Regexp(t, "(?s)^violation.*After a consumer closed its connection without acknowledging.*keep arriving without it for 3 s", strings.Join(r.Sentences, "\n"))
 	assert.GreaterOrEqual(t, r.Waited, 3.0)
 
 	defer func(usual time.Duration) { minRedeliveryPatience = usual }(minRedeliveryPatience)
@@ -138,11 +138,11 @@ func TestSystemWithoutNamespaces(t *testing.T) {
 	file := toyFile(t, "never-syncs", "")
 
 	r := runToyDrill(t, t.Context(), file, Config{Length: Shortest, Faults: []string{"kill", "power"}})
-	assert.Equal(t, []string{"unknown: this system doesn't allow the fault power: it needs luck"}, r.Sentences)
+	assert.Equal(t, []string{"unknown: this system does not support power faults: it needs luck"}, r.Sentences)
 
 	r = runToyDrill(t, t.Context(), file, Config{Length: time.Second})
-	assert.Regexp(t, "^ok: .* in 2 faults", r.Sentences[0])
-	assert.Contains(t, r.Sentences, "The fault power was left out: it needs luck.")
+	assert.Regexp(t, "^ok: .* across 2 faults", r.Sentences[0])
+	assert.Contains(t, r.Sentences, "Skipped power faults: it needs luck.")
 }
 
 // The broker is the helper, so the kill hits another process.
@@ -188,6 +188,6 @@ func TestMissingBroker(t *testing.T) {
 	file := toyFile(t, "none", "needs = ['no-such-broker']\ninstall = 'ask for it'")
 	out := filepath.Join(t.TempDir(), "out")
 	_, err := Run(t.Context(), Config{Broker: must(Load(file, nil)), Length: Shortest, Out: out})
-	assert.ErrorContains(t, err, `"no-such-broker" is not installed, or not in PATH; to install it: ask for it`)
+	assert.ErrorContains(t, err, `"no-such-broker" is not installed or not in PATH; to install it: ask for it`)
 	assert.NoDirExists(t, out)
 }

@@ -50,9 +50,9 @@ func TestSchedulesOfUsers(t *testing.T) {
 		``: "no faults",
 		`{"kind":"crash","start":"1s","target":"S1"}`:                                           "with an end",
 		`{"kind":"wipe",` + span + `"target":"S1"}`:                                             "want a crash",
-		`{"kind":"partition",` + span + `"side":"S1","direction":"inward"}`:                     "only a side",
-		`{"kind":"partition",` + span + `"side":"all"}`:                                         "affects nothing",
-		`{"kind":"pause",` + span + `"target":"S1+leader"}`:                                     "name them",
+		`{"kind":"partition",` + span + `"side":"S1","direction":"inward"}`:                     `a partition with only "side"`,
+		`{"kind":"partition",` + span + `"side":"all"}`:                                         "the target is empty",
+		`{"kind":"pause",` + span + `"target":"S1+leader"}`:                                     "name the servers explicitly",
 		`{"kind":"pause",` + span + `"target":"S4"}`:                                            "no S4",
 		`{"kind":"pause",` + span + `"target":"S1"},{"kind":"crash",` + span + `"target":"S2"}`: "overlap",
 	} {

@@ -141,7 +141,7 @@ func TestPartitionAndPauseHoldMessagesBack(t *testing.T) {
 	require.Eventually(t, connects, patience, 10*time.Millisecond)
 	_, doubt, err := c.begin(step{kind: partition, servers: servers(1)})
 	require.NoError(t, err)
-	assert.Contains(t, doubt, "the partition may have cut nothing")
+	assert.Contains(t, doubt, "the partition may have had no effect")
 	require.NoError(t, c.end(step{kind: partition}))
 
 	text = machine.Marker
@@ -156,7 +156,7 @@ func TestPartitionAndPauseHoldMessagesBack(t *testing.T) {
 		assert.True(t, echoes(patience), s.name)
 	}
 	_, err = config.Dial(t.Context(), 27003)
-	assert.ErrorContains(t, err, "not one of the drill")
+	assert.ErrorContains(t, err, "does not belong to the drill")
 }
 
 // The server starts a daemon. Both hold a pipe open as long as they live.

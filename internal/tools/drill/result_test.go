@@ -80,27 +80,27 @@ func TestLossBeforeAFaultIsNotBlamedOnIt(t *testing.T) {
 	s.publish(client.NoOffset)
 	s.fault(kill)
 	s.publish(client.NoOffset)
-	assert.Regexp(t, `\nAlready before the kill .*message 1".*\nAfter the kill .*message 3".*\nWithout a further fault.*message 4"`, s.end(t))
+	assert.Regexp(t, `\nBefore the kill .*message 1".*\nAfter the kill .*message 3".*\nWith no subsequent fault.*message 4"`, s.end(t))
 	assert.Equal(t, 1, s.result.Faults[0].Lost)
 }
 
 func TestOffsets(t *testing.T) {
 	s := newScript("kafka")
 	a, b := s.publish(0), s.publish(2)
-	assert.Regexp(t, "(?s)^ok.*repeated 1 message.*The model kafka checked", s.end(t, a, b, b))
+	assert.Regexp(t, "(?s)^ok.*duplicated 1 message.*The kafka model checked", s.end(t, a, b, b))
 
 	s = newScript("kafka")
 	a, b = s.publish(0), s.publish(1)
-	assert.Regexp(t, "^violation.*\n.*Offset 0 .* has the value", s.end(t, b, a))
+	assert.Regexp(t, "^violation.*\n.*Offset 0 .* holds .* according to", s.end(t, b, a))
 
 	s = newScript("kafka")
 	a, b = s.publish(1), s.publish(0)
-	assert.Regexp(t, "^violation.*\nBefore the first fault, the offsets were wrong. The send .* its earlier send", s.end(t, b, a))
+	assert.Regexp(t, "^violation.*\nBefore the first fault, the log's offsets were inconsistent. The send .* the same client's earlier send", s.end(t, b, a))
 
 	s = newScript("kafka") // A record that was read, but never confirmed, is replaced.
 	a = s.work.send(liveQueue, 0).Value
 	s.read(a, 0)
-	assert.Regexp(t, "^violation.*\n.*Offset 0 .* has the value", s.end(t, s.publish(0)))
+	assert.Regexp(t, "^violation.*\n.*Offset 0 .* holds .* according to", s.end(t, s.publish(0)))
 }
 
 func TestOKSaysWhatCouldHaveHidden(t *testing.T) {
@@ -113,10 +113,10 @@ func TestOKSaysWhatCouldHaveHidden(t *testing.T) {
 	s.fault(pause)
 	s.fault(pause)
 	text := s.end(t)
-	assert.Contains(t, text, "less than 1 message in 1001 could have gone unnoticed")
+	assert.Contains(t, text, "below 1 in 1001 messages could have gone undetected")
 	assert.InEpsilon(t, 0.05, math.Pow(1-s.result.LossBound, 3000), 1e-9)
-	assert.Contains(t, text, "The drill had 2 pauses, 1 power failure.")
-	assert.Regexp(t, "Not tested: a late or missing sync.*; messages that are only in memory.*; partitions; torn", text)
+	assert.Contains(t, text, "This drill injected 2 pauses, 1 power failure.")
+	assert.Regexp(t, "Not tested: late or missing file and directory syncs.*; messages held only in memory.*; partitions; torn", text)
 
 	s.result.Faults[0].affectsAll = true
 	assert.Equal(t, "partitions", s.notTested()[0])
@@ -128,7 +128,7 @@ func TestPageListsLostMessages(t *testing.T) {
 	s.read(arrived, client.NoOffset)
 	lost := s.publish(client.NoOffset)
 	s.fault(kill)
-	assert.NotContains(t, s.end(t), "unnoticed")
+	assert.NotContains(t, s.end(t), "undetected")
 	path := filepath.Join(t.TempDir(), "page.html")
 	require.NoError(t, s.writePage(path))
 	page := string(must(os.ReadFile(path)))
@@ -163,5 +163,5 @@ func TestIncompleteDrillSaysWhatIsMissing(t *testing.T) {
 	s.publish(client.NoOffset)
 	s.drained = false
 	require.NoError(t, s.computeVerdict(errors.New("it broke")))
-	assert.Regexp(t, "^unknown: it broke 1 confirmed message had not arrived .* not checked.$", strings.Join(s.result.Sentences, " "))
+	assert.Regexp(t, "^unknown: it broke 1 confirmed message had not been delivered .* could not be checked.$", strings.Join(s.result.Sentences, " "))
 }

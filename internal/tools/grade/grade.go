@@ -59,7 +59,7 @@ func Folder(ctx context.Context, dir string, o Options) (scores []Score, err err
 		all[i].keepOnly(o.Exercise)
 	}
 	if _, err := exec.LookPath("go"); err != nil {
-		return nil, errors.New("grading needs the go command, which is not in the PATH; install it from https://go.dev/dl")
+		return nil, errors.New("grading requires the go command, which was not found in PATH; install it from https://go.dev/dl")
 	}
 	if err := cli.MakeFolder(g.pages); err != nil {
 		return nil, err

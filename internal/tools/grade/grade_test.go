@@ -48,15 +48,15 @@ func TestSubmissions(t *testing.T) {
 	}
 	require.Len(t, got, 6)
 	assert.Equal(t, []string{"anna: raft++", "ben: lease+", "carl:carl.zip: zip: not a valid zip file"}, got[:3])
-	assert.Contains(t, got[3], "dora:empty.go has no package; want a Go file that begins with package")
-	assert.Contains(t, got[4], "emil:several folders have package commit")
+	assert.Contains(t, got[3], "dora:empty.go has no package clause; want a Go file in package")
+	assert.Contains(t, got[4], "emil:multiple directories contain package commit")
 	assert.Equal(t, "flora: lease+ raft+", got[5])
 }
 
 func TestWithoutGo(t *testing.T) {
 	t.Setenv("PATH", t.TempDir())
 	_, err := Folder(t.Context(), handIn(t, map[string]string{"anna.go": "package raft"}), Options{Out: filepath.Join(t.TempDir(), "grades.csv")})
-	assert.ErrorContains(t, err, "grading needs the go command")
+	assert.ErrorContains(t, err, "grading requires the go command")
 }
 
 // TestOtherPackages: files of other packages are left out, unless there is nothing else.
@@ -66,7 +66,7 @@ func TestOtherPackages(t *testing.T) {
 	assert.Equal(t, []string{"main.go (package main)"}, w.others)
 	all, err := readSubmissions(handIn(t, map[string]string{"anna/commit.go": "package Commit"}))
 	require.NoError(t, err)
-	assert.Contains(t, all[0].problem, "commit.go begins with package Commit; want a Go file that begins with package acceptor, ")
+	assert.Contains(t, all[0].problem, "commit.go is in package Commit; want a Go file in package acceptor, ")
 }
 
 // TestCompileErrors: the compiler's messages name the student's files, and never the grader's.
@@ -79,10 +79,10 @@ func TestCompileErrors(t *testing.T) {
 		output, want string
 	}{
 		{alone, "# quorumlab/docs/exercises/commit\n" + path + "commit.go:7:2: undefined: retrun\n", "anna.go:7:2: undefined: retrun"},
-		{alone, path + "grade_test.go:12:3: undefined: Index\n", "your code doesn't fit the grader: undefined: Index; keep the names and types of the exercise"},
+		{alone, path + "grade_test.go:12:3: undefined: Index\n", "your code does not match what the grader expects: undefined: Index; do not change the exercise's names or types"},
 		{alone, path + "commit.go:5:8: no required module provides package a.org/b; to add it:\n\tgo get a.org/b\n", "anna.go:5:8: use only the standard library and quorumlab, not a.org/b"},
-		{dir, path + "more.go:1:2: x\n" + path + "grade_test.go:1:2: y\n", "more.go:1:2: x\nThese files were left out, because they don't begin with package commit: main.go (package main)"},
-		{dir, `docs\exercises\commit\commit.go:1:2: x`, "commit.go:1:2: x\nThese files were left out, because they don't begin with package commit: main.go (package main)"},
+		{dir, path + "more.go:1:2: x\n" + path + "grade_test.go:1:2: y\n", "more.go:1:2: x\nThese files were ignored because they are not in package commit: main.go (package main)"},
+		{dir, `docs\exercises\commit\commit.go:1:2: x`, "commit.go:1:2: x\nThese files were ignored because they are not in package commit: main.go (package main)"},
 		{alone, "go: something else", "go: something else"},
 	} {
 		assert.Equal(t, c.want, c.work.compileErrors(c.output))
@@ -105,7 +105,7 @@ func TestExplanationInOneLine(t *testing.T) {
 	for why, want := range map[string]string{
 		"one\ntwo":                      "one",
 		"# a/package\nx.go:1: a typo\n": "x.go:1: a typo",
-		"a leader of term 3,\nhas the new commit index 0; want 1\nmore": "a leader of term 3, has the new commit index 0; want 1",
+		"with Term=3,\nIndex returned 0; want 1\nmore": "with Term=3, Index returned 0; want 1",
 	} {
 		assert.Equal(t, want, summaryLine(why))
 	}

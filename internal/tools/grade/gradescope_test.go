@@ -34,7 +34,7 @@ func TestSingleSubmission(t *testing.T) {
 
 	s, err = readSubmission(t.TempDir())
 	require.NoError(t, err)
-	assert.Contains(t, s.problem, "has no Go file")
+	assert.Contains(t, s.problem, "contains no Go files")
 }
 
 // TestOnlyTheExerciseThatWasSet: ten lines of another exercise must not earn the points for Raft.
@@ -49,5 +49,5 @@ func TestOnlyTheExerciseThatWasSet(t *testing.T) {
 
 	s.keepOnly("paxos")
 	assert.Empty(t, s.work)
-	assert.Equal(t, "has a solution of the exercise raft, but none of paxos", s.problem)
+	assert.Equal(t, "the submission contains the raft exercise, but not paxos", s.problem)
 }

@@ -77,8 +77,8 @@ func TestExportsOfPlatforms(t *testing.T) {
 		"Élève Größe_101": "raft a", "Élève Größe_111": "raft namesake", "Zip Inside_102": "raft b",
 		"zipalone_103": "raft later graded lab-1.zip/réft instead of lab.zip/réft", "twofiles_106": "raft e d",
 		"again":  "raft newest graded raft (2).go instead of raft (1).go graded raft (2).go instead of raft.go",
-		"report": "raft i not read: report.zip: zip: not a valid zip file", "broken": "broken.zip: zip: not a valid zip file",
-		"parts": "raft f g", "both": "raft h", "rar": "lab.rar is no zip file; unpack it first",
+		"report": "raft i skipped: report.zip: zip: not a valid zip file", "broken": "broken.zip: zip: not a valid zip file",
+		"parts": "raft f g", "both": "raft h", "rar": "lab.rar is not a zip file; extract it first",
 	}
 	assert.Equal(t, want, graded(t, handIn(t, export)))
 	wrapped := make(map[string]string)
@@ -94,7 +94,7 @@ func TestWholeCloneHasOnlyChangedExercises(t *testing.T) {
 		require.NoError(t, os.CopyFS(filepath.Join(dir, student), quorumlab.Exercises))
 	}
 	require.NoError(t, os.WriteFile(filepath.Join(dir, "lab-anna/docs/exercises/raft/raft.go"), []byte("package raft //mine"), 0o644))
-	assert.Equal(t, map[string]string{"lab-anna": "raft mine", "lab-ben": "has several exercises, but none is changed"}, graded(t, dir))
+	assert.Equal(t, map[string]string{"lab-anna": "raft mine", "lab-ben": "the submission contains multiple exercises, but all are unmodified"}, graded(t, dir))
 }
 
 func TestArchivesHaveLimits(t *testing.T) {
@@ -103,7 +103,7 @@ func TestArchivesHaveLimits(t *testing.T) {
 		nested = zipped(t, map[string]string{name: nested})
 	}
 	got := graded(t, handIn(t, map[string]string{"deep.zip": nested, "large.zip": zipped(t, map[string]string{"raft.go": strings.Repeat("\n", maxFileBytes+1)})}))
-	assert.Contains(t, got["deep"], "is inside 3 other zip files")
+	assert.Contains(t, got["deep"], "nested inside 3 other zip files")
 	assert.Contains(t, got["large"], "large.zip: raft.go: ")
 }
 
@@ -114,8 +114,8 @@ func TestImportsOfOurSolutionAreRefused(t *testing.T) {
 	assert.ErrorContains(t, check("raft", "import s `quorumlab/docs/exercises/grading/raft/solution`"), "x.go imports quorumlab/docs/exercises/grading/raft/solution; ")
 	assert.Error(t, check("raft", `import "quorumlab/raft"`))
 	assert.Error(t, check("paxos", `import "quorumlab/lab"`))
-	assert.ErrorContains(t, check("acceptor", "import s \"quorumlab/paxos/synod\"\nvar New = s.NewAcceptor"), "which is the solution")
-	assert.ErrorContains(t, check("lease", "import \"quorumlab/mq\"\nvar ours = mq.New()"), "only the errors of quorumlab/mq")
+	assert.ErrorContains(t, check("acceptor", "import s \"quorumlab/paxos/synod\"\nvar New = s.NewAcceptor"), "which is the reference solution")
+	assert.ErrorContains(t, check("lease", "import \"quorumlab/mq\"\nvar ours = mq.New()"), "only the errors from quorumlab/mq")
 	assert.Error(t, check("lease", `import . "quorumlab/mq"`))
 	assert.NoError(t, check("lease", "import \"quorumlab/mq\"\nfunc late() error { return mq.ErrLeaseExpired }"), "the task asks for this")
 	assert.NoError(t, check("lease", "import \"quorumlab/mq\"\nfunc (mq *Queue) size() int { return len(mq.messages) }"))

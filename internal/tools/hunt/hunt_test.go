@@ -73,7 +73,7 @@ func TestSuddenEnd(t *testing.T) {
 	assert.Equal(t, 9, caught.Seeds)
 	assert.True(t, strings.HasSuffix(caught.Violation, "without a message: fatal error: stack overflow"), caught.Violation)
 	_, err = found.afterCrash(Search{Bug: "deep", Judge: lab.Outside}, nil, "")
-	assert.ErrorContains(t, err, "deep: the program with the bug in it failed: it exited")
+	assert.ErrorContains(t, err, "deep: the build with the bug crashed: it exited")
 }
 
 // TestProgressOfShrinking: bugs sees how far shrinking is, and keeps the run that is in a file.
@@ -93,7 +93,7 @@ func TestInterruptedHunt(t *testing.T) {
 	apply := func(string) (map[string][]byte, error) { return map[string][]byte{"raft/log.go": nil}, nil }
 	chosen := []Bug{{Name: "one", Apply: apply}, {Name: "two", Apply: apply}}
 	report, err := Bugs(ctx, t.TempDir(), chosen, f)
-	require.EqualError(t, err, "interrupted: 0 of 2 bugs were tried")
+	require.EqualError(t, err, "interrupted after testing 0 of 2 bugs")
 	assert.Empty(t, report.Bugs)
 }
 

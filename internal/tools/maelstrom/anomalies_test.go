@@ -230,17 +230,17 @@ var anomalies = []struct {
 	options        func(*Options)
 }{
 	// The checkers stats and availability.
-	{workload: "g-set", name: "no add succeeds", behaviour: sometimes("add", 1, refusing(10)), want: "No request of the type add succeeded"},
-	{workload: "lin-kv", name: "no cas succeeds", behaviour: sometimes("cas", 1, refusing(22)), want: "No request of the type cas succeeded", options: func(o *Options) { o.Rate = 200 }},
-	{workload: "kafka", name: "no commit succeeds", behaviour: sometimes("commit_offsets", 1, refusing(10)), want: "No request of the type commit_offsets succeeded"},
-	{workload: "echo", name: "all replies malformed", behaviour: setting("echo", "msg_id", "null"), want: `has a "msg_id" that is not an integer`},
-	{workload: "unique-ids", name: "total availability", behaviour: sometimes("generate", 50, refusing(11)), want: "but 100 % must", options: func(o *Options) { o.Availability = "total" }},
-	{workload: "unique-ids", name: "some availability", behaviour: sometimes("generate", 2, refusing(13)), want: "but 60 % must", options: func(o *Options) { o.Availability = "0.6" }},
-	{workload: "unique-ids", name: "late is unavailable", behaviour: sometimes("generate", 50, delaying(5*time.Second, correct)), want: "came after the client's timeout of 5s", options: func(o *Options) { o.Availability = "total" }},
-	{workload: "kafka", name: "poll without commit is unavailable", behaviour: sometimes("commit_offsets", 2, refusing(13)), want: "only if its commit succeeds too", options: func(o *Options) { o.Availability = "0.99" }},
+	{workload: "g-set", name: "no add succeeds", behaviour: sometimes("add", 1, refusing(10)), want: "No add request succeeded"},
+	{workload: "lin-kv", name: "no cas succeeds", behaviour: sometimes("cas", 1, refusing(22)), want: "No cas request succeeded", options: func(o *Options) { o.Rate = 200 }},
+	{workload: "kafka", name: "no commit succeeds", behaviour: sometimes("commit_offsets", 1, refusing(10)), want: "No commit_offsets request succeeded"},
+	{workload: "echo", name: "all replies malformed", behaviour: setting("echo", "msg_id", "null"), want: `has a non-integer "msg_id" field`},
+	{workload: "unique-ids", name: "total availability", behaviour: sometimes("generate", 50, refusing(11)), want: "but 100 % are required", options: func(o *Options) { o.Availability = "total" }},
+	{workload: "unique-ids", name: "some availability", behaviour: sometimes("generate", 2, refusing(13)), want: "but 60 % are required", options: func(o *Options) { o.Availability = "0.6" }},
+	{workload: "unique-ids", name: "late is unavailable", behaviour: sometimes("generate", 50, delaying(5*time.Second, correct)), want: "arrived after the client's timeout of 5s", options: func(o *Options) { o.Availability = "total" }},
+	{workload: "kafka", name: "poll without commit is unavailable", behaviour: sometimes("commit_offsets", 2, refusing(13)), want: "only if its commit also succeeds", options: func(o *Options) { o.Availability = "0.99" }},
 
 	{workload: "echo", name: "wrong echo", behaviour: sometimes("echo", 50, setting("echo", "echo", `"x"`)), want: "wrong-echo"},
-	{workload: "echo", name: "missing echo", behaviour: sometimes("echo", 50, silent), want: "but 100 % must", options: func(o *Options) { o.Availability = "0.5" }},
+	{workload: "echo", name: "missing echo", behaviour: sometimes("echo", 50, silent), want: "but 100 % are required", options: func(o *Options) { o.Availability = "0.5" }},
 	{workload: "unique-ids", name: "duplicated", behaviour: unreplicated, want: "duplicate"},
 	{workload: "unique-ids", name: "duplicated late", behaviour: sometimes("generate", 20, delaying(5*time.Second, setting("generate", "id", "1"))), want: "duplicate", stricter: true, options: func(o *Options) { o.TimeLimit, o.Rate = 10, 10 }},
 
@@ -274,7 +274,7 @@ var anomalies = []struct {
 		n.shared.values[r["key"]] = r["to"]
 		return object{}
 	})},
-	{workload: "lin-kv", name: "value as a float", behaviour: editing("read", func(_ *fakeNode, r object) { r["value"] = asFloat(r["value"]) }), want: "not an integer"},
+	{workload: "lin-kv", name: "value as a float", behaviour: editing("read", func(_ *fakeNode, r object) { r["value"] = asFloat(r["value"]) }), want: "not a 64-bit integer"},
 	{workload: "lin-kv", name: "value as a string", behaviour: editing("read", func(_ *fakeNode, r object) { r["value"] = fmt.Sprint(r["value"]) }), want: "not linearizable"},
 	{workload: "lin-kv", name: "0 for a missing key", want: "not linearizable", behaviour: sometimes("read", 1, func(n *fakeNode, r object) object {
 		value, _ := n.shared.values[r["key"]].(float64)
@@ -305,7 +305,7 @@ var anomalies = []struct {
 		return mapped(elements, asFloat)
 	})},
 	{workload: "txn-rw-register", name: "value in a list", want: "internal", behaviour: editingReads(func(value any) any { return []any{value} })},
-	{workload: "txn-list-append", name: "other steps", want: "has other steps than the request", stricter: true, behaviour: editing("txn", func(_ *fakeNode, r object) {
+	{workload: "txn-list-append", name: "other steps", want: "has different steps from the request", stricter: true, behaviour: editing("txn", func(_ *fakeNode, r object) {
 		if steps := r["txn"].([]any); len(steps) == 4 {
 			r["txn"] = steps[1:]
 		}
@@ -331,7 +331,7 @@ var anomalies = []struct {
 	{workload: "kafka", name: "nonmonotonic-poll", behaviour: shiftingPolls(-1), want: "nonmonotonic-poll"},
 	{workload: "kafka", name: "int-nonmonotonic-poll", want: "int-nonmonotonic-poll", behaviour: editingPolls(func(records [][]any) [][]any { return append(records, records[len(records)-1]) })},
 	{workload: "kafka", name: "nonmonotonic-send", want: "nonmonotonic-send", behaviour: editing("send", func(_ *fakeNode, r object) { r["offset"] = 100 - r["offset"].(int) })},
-	{workload: "kafka", name: "poll-skip after a refused commit", behaviour: sometimes("commit_offsets", 3, refusing(22)), want: "refused a commit", options: func(o *Options) { o.Rate = 100 }},
+	{workload: "kafka", name: "poll-skip after a refused commit", behaviour: sometimes("commit_offsets", 3, refusing(22)), want: "rejected a commit", options: func(o *Options) { o.Rate = 100 }},
 	{workload: "kafka", name: "invented commit", behaviour: setting("list_committed_offsets", "offsets", `{"9":1000}`), want: "no client had committed", stricter: true},
 	{workload: "kafka", name: "end of the log as its commit", want: "no client had committed", stricter: true, behaviour: editing("send", func(n *fakeNode, _ object) {
 		for key, log := range n.shared.logs {

@@ -218,7 +218,7 @@ func TestFlagsAreMaelstroms(t *testing.T) {
 	o = small("lin-kv")
 	o.Concurrency = "1n"
 	_, text := runFakesOnce(t, o, correct)
-	assert.Contains(t, text, "Warning: Maelstrom runs lin-kv only with a multiple of two clients for each node")
+	assert.Contains(t, text, "Warning: Maelstrom requires the number of lin-kv clients to be a multiple of twice the node count")
 }
 
 func TestKeysNeedNotBeReplaced(t *testing.T) {
@@ -254,15 +254,15 @@ func TestLinesThatMaelstromRefuses(t *testing.T) {
 	const body = `"body":{"type":"gossip"}`
 	for line, want := range map[string]string{
 		`{"src":"n0","dest":"n1","id":7,` + body + `}`:     `seed 1: ok`,
-		`{"src":"n0","dest":"n1","id":null,` + body + `}`:  `"id" that is not an integer`,
-		`{"src":"n0","dest":"n1","id":"7",` + body + `}`:   `"id" that is not an integer`,
-		`{"src":"n0","dest":"n1","sent":1,` + body + `}`:   `has the field "sent" beside`,
-		`{"src":"n0","dest":"n1","Dest":"",` + body + `}`:  `has the field "Dest" beside`,
+		`{"src":"n0","dest":"n1","id":null,` + body + `}`:  `non-integer "id" field`,
+		`{"src":"n0","dest":"n1","id":"7",` + body + `}`:   `non-integer "id" field`,
+		`{"src":"n0","dest":"n1","sent":1,` + body + `}`:   `unexpected top-level field "sent"`,
+		`{"src":"n0","dest":"n1","Dest":"",` + body + `}`:  `unexpected top-level field "Dest"`,
 		`{"src":null,"dest":"n1",` + body + `}`:            `has no "src"`,
 		`{"src":"n0","dest":1,` + body + `}`:               `has no "dest"`,
-		`{"src":"n7","dest":"n1",` + body + `}`:            `has the "src" "n7"`,
-		`{"src":"n0","dest":"n1","body":[]}`:               `has no object "body"`,
-		`{"src":"n0","dest":"n1","body":{"value":NaN}}`:    `is not one JSON object`,
+		`{"src":"n7","dest":"n1",` + body + `}`:            `unknown "src", "n7"`,
+		`{"src":"n0","dest":"n1","body":[]}`:               `has no "body" object`,
+		`{"src":"n0","dest":"n1","body":{"value":NaN}}`:    `is not a single JSON object`,
 		`{"src":"n0","dest":"n1",` + body + `}` + "\n":     `is empty`,
 		`{"src":"n0","dest":"n1",` + body + `}` + "\r\n\r": `is empty`,
 	} {
@@ -295,10 +295,10 @@ func TestSetupIsMaelstroms(t *testing.T) {
 	}{
 		{setting("init", "node_id", `"n0"`), "seed 1: ok"},
 		{setting("topology", "msg_id", `1`), "seed 1: ok"},
-		{setting("topology", "topology", `{}`), `It has the field "topology", which it must not have`},
-		{setting("topology", "msg_id", `null`), `It has a "msg_id" that is not an integer`},
-		{slow("init", 11*time.Second), "did not answer init within 10 seconds"},
-		{slow("topology", 6*time.Second), "did not answer topology within 5 seconds"},
+		{setting("topology", "topology", `{}`), `This reply has an unexpected "topology" field`},
+		{setting("topology", "msg_id", `null`), `This reply has a non-integer "msg_id" field`},
+		{slow("init", 11*time.Second), "did not reply to init within 10 seconds"},
+		{slow("topology", 6*time.Second), "did not reply to topology within 5 seconds"},
 	} {
 		_, text := runFakesOnce(t, small("broadcast"), c.behaviour)
 		assert.Contains(t, text, c.want)

@@ -137,7 +137,7 @@ func TestPlantedBugs(t *testing.T) {
 			require.Equal(t, workloads[c.workload].promise, r.Invariant, text)
 			require.NotNil(t, r.Shrunk, text)
 			assert.LessOrEqual(t, r.Shrunk.Operations.OK, c.operations, text)
-			assert.Contains(t, text, "These operations of shrunk/history.jsonl show it:\n  line ")
+			assert.Contains(t, text, "These operations in shrunk/history.jsonl demonstrate the violation:\n  line ")
 
 			checked, err := check.File(filepath.Join(r.Folder, "history.jsonl"), check.Options{
 				Model: c.workload, Consistency: "linearizable", Timeout: time.Hour, Note: func(string) {}, Working: func(string) func() { return func() {} },
@@ -171,14 +171,14 @@ func TestMistakesOfBeginners(t *testing.T) {
 	for bug, want := range map[string]string{
 		"print":       `(?s)violation.*is not JSON.*standard error.*got a \x{fffd}\[31mrequest`,
 		"panic":       `(?s)violation.*exited with code 2.*"type":"generate".*panic: out of ideas`,
-		"extra":       `(?s)violation.*has the field "debug", which it must not have.*"type":"generate_ok","in_reply_to":1,"id":123`,
-		"no-reply-id": `(?s)violation.*No request of the type generate succeeded.*needs the msg_id of its request in in_reply_to`,
-		"exception":   `(?s)violation.*no reply within 5s.*standard error of n\d:.*KeyError in a handler`,
-		"stranger":    `(?s)violation.*"n99", which doesn't exist`,
+		"extra":       `(?s)violation.*has an unexpected "debug" field.*"type":"generate_ok","in_reply_to":1,"id":123`,
+		"no-reply-id": `(?s)violation.*No generate request succeeded.*in_reply_to field must contain the request's msg_id`,
+		"exception":   `(?s)violation.*no reply within 5s.*standard error from n\d:.*KeyError in a handler`,
+		"stranger":    `(?s)violation.*"n99", which does not exist`,
 		"refuse":      `(?s)violation.*Availability: Only \d+ of \d+ operations succeeded`,
-		"outside":     `(?s)seed 1: ok.*Warning: Two runs of this seed differ.*std::random_device`,
-		"allocate":    `(?s)violation.*computed for 1s without waiting.*endless loop`,
-		"loop":        `(?s)violation.*computed for 1s without waiting.*--real-time`,
+		"outside":     `(?s)seed 1: ok.*Warning: Two runs of this seed produced different output.*std::random_device`,
+		"allocate":    `(?s)violation.*ran for 1s without blocking.*infinite loop`,
+		"loop":        `(?s)violation.*ran for 1s without blocking.*--real-time`,
 	} {
 		t.Run(bug, func(t *testing.T) {
 			o := short(t, "unique-ids", bug)
@@ -200,10 +200,10 @@ func TestWrongReplies(t *testing.T) {
 		rate                        float64
 		want                        string
 	}{
-		{"g-counter", "omitempty", "", 30, `(?s)seed \d: ok.*Warning: A malformed reply.*no field "value"`},
-		{"g-counter", "omitempty", "total", 30, `(?s): violation.*Well-Formed Reply: .*no field "value"`},
-		{"unique-ids", "same-reply-id", "", 30, `(?s)seed 1: ok.*Warning: This request got no reply.*"msg_id":2.*"in_reply_to":1`},
-		{"txn-rw-register", "fewer-steps", "", 30, `(?s)seed 1: violation.*has other steps than the request`},
+		{"g-counter", "omitempty", "", 30, `(?s)seed \d: ok.*Warning: A malformed reply.*no "value" field`},
+		{"g-counter", "omitempty", "total", 30, `(?s): violation.*Well-Formed Reply: .*no "value" field`},
+		{"unique-ids", "same-reply-id", "", 30, `(?s)seed 1: ok.*Warning: This request timed out.*"msg_id":2.*"in_reply_to":1`},
+		{"txn-rw-register", "fewer-steps", "", 30, `(?s)seed 1: violation.*has different steps from the request`},
 	} {
 		o := short(t, c.workload, c.bug)
 		if o.Rate, o.Availability = c.rate, c.availability; c.bug == "omitempty" {
@@ -240,12 +240,12 @@ func TestWrapperScripts(t *testing.T) {
 func TestNodesThatDontStart(t *testing.T) {
 	needTracing(t)
 	for text, want := range map[string]string{
-		`read line; sleep 1000`:              "did not answer init within 10 seconds. Reply to it, and flush",
+		`read line; sleep 1000`:              "did not reply to init within 10 seconds. Send a reply, and flush",
 		`printf '{"src":"n0"}'; sleep 1000`:  "End each message with a newline",
 		`echo "{'src': 'n0'}"; cat`:          "Encode each message with a JSON library",
 		`no-such-program`:                    "exited with code 127",
-		`kill -SEGV $$`:                      "was ended by the signal SIGSEGV",
-		`echo '{"Src":"n0","Body":{}}'; cat`: `has no object "body"`,
+		`kill -SEGV $$`:                      "was terminated by signal SIGSEGV",
+		`echo '{"Src":"n0","Body":{}}'; cat`: `has no "body" object`,
 		`echo '{"src":"n0","dest":"c0","body":{"type":"init_ok"}}'; cat`: `{"type":"init_ok","in_reply_to":1}`,
 	} {
 		o := short(t, "echo")
@@ -302,7 +302,7 @@ func TestRealTime(t *testing.T) {
 	o := short(t, "unique-ids")
 	o.RealTime, o.TimeLimit, o.Out = true, 0.5, t.TempDir()
 	r := passes(t, o)
-	assert.Contains(t, r.Text(strings.ToLower), "can't be repeated")
+	assert.Contains(t, r.Text(strings.ToLower), "cannot be reproduced")
 	log, err := os.ReadFile(filepath.Join(r.Folder, "node-logs", "n1.log"))
 	require.NoError(t, err)
 	assert.Equal(t, "this is n1\n", string(log))
@@ -333,7 +333,7 @@ func TestSchedule(t *testing.T) {
 	o.Args, o.Out = o.Args[:1], t.TempDir()
 	passes(t, with(`{"kind":"partition","start":"0s","side":"n0"}`)) // it is healed before the final reads
 	_, err := Test(t.Context(), with(`{"kind":"full-disk","start":"0s","target":"S1"}`))
-	assert.Regexp(t, `\bn0\b.*doesn't apply to these nodes`, err)
+	assert.Regexp(t, `\bn0\b.*is not supported for Maelstrom nodes`, err)
 }
 
 func TestLatencyIsOnlyBetweenServers(t *testing.T) {

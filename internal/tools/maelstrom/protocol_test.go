@@ -95,18 +95,18 @@ func TestBadOptions(t *testing.T) {
 		return path
 	}
 	cases := map[string]func(o *Options){
-		`--workload: "brodcast" is unknown`: func(o *Options) { o.Workload = "brodcast" },
-		"--nemesis: ":                       func(o *Options) { o.Nemesis = []string{"partition", "fire"} },
-		"--concurrency: ":                   func(o *Options) { o.Concurrency = "n2" },
-		"--availability: ":                  func(o *Options) { o.Availability = "NaN" },
-		"--consistency-models: ":            func(o *Options) { o.ConsistencyModels = []string{"nice"} },
-		"--rate: NaN":                       func(o *Options) { o.Rate = math.NaN() },
-		"more than 1000000 operations":      func(o *Options) { o.Rate = 50_000 },
-		`--nodes: "../n1"`:                  func(o *Options) { o.Nodes = []string{"../n1"} },
-		`--nodes: "c1"`:                     func(o *Options) { o.Nodes = []string{"c1"} },
-		"--bin: missing":                    func(*Options) {},
-		"doesn't exist":                     func(o *Options) { o.Bin = "./missing" },
-		"is not a module for wasip1": func(o *Options) {
+		`--workload: unknown value "brodcast"`: func(o *Options) { o.Workload = "brodcast" },
+		"--nemesis: ":                          func(o *Options) { o.Nemesis = []string{"partition", "fire"} },
+		"--concurrency: ":                      func(o *Options) { o.Concurrency = "n2" },
+		"--availability: ":                     func(o *Options) { o.Availability = "NaN" },
+		"--consistency-models: ":               func(o *Options) { o.ConsistencyModels = []string{"nice"} },
+		"--rate: invalid value NaN":            func(o *Options) { o.Rate = math.NaN() },
+		"limit of 1000000 operations":          func(o *Options) { o.Rate = 50_000 },
+		`--nodes: invalid node name "../n1"`:   func(o *Options) { o.Nodes = []string{"../n1"} },
+		`--nodes: invalid node name "c1"`:      func(o *Options) { o.Nodes = []string{"c1"} },
+		"--bin: required":                      func(*Options) {},
+		"does not exist":                       func(o *Options) { o.Bin = "./missing" },
+		"is not a wasip1 module": func(o *Options) {
 			o.Bin = filepath.Join(t.TempDir(), "node.wasm")
 			require.NoError(t, os.WriteFile(o.Bin, nil, 0o644))
 		},
@@ -114,7 +114,7 @@ func TestBadOptions(t *testing.T) {
 	if os.PathSeparator == '/' {
 		cases["chmod +x"] = func(o *Options) { o.Bin = file("#!/bin/sh\n", 0o644) }
 		cases["Unix line endings"] = func(o *Options) { o.Bin = file("#!/bin/sh\r\n", 0o755) }
-		cases["begin it with a line"] = func(o *Options) { o.Bin = file("import sys\n", 0o755) }
+		cases["has no shebang line"] = func(o *Options) { o.Bin = file("import sys\n", 0o755) }
 	}
 	for want, change := range cases {
 		o := Defaults()

@@ -21,7 +21,7 @@ func TestWorseOfTwoRunsSaysThatTheyDiffer(t *testing.T) {
 	for _, r := range []*run{worseOf(runOf(correct), runOf(wrongEcho)), worseOf(runOf(wrongEcho), runOf(correct))} {
 		assert.Equal(t, "violation", r.verdict().String())
 		assert.True(t, r.twice)
-		assert.Contains(t, strings.Join(r.warnings(), ""), "Two runs of this seed differ")
+		assert.Contains(t, strings.Join(r.warnings(), ""), "Two runs of this seed produced different output")
 	}
 }
 
@@ -43,7 +43,7 @@ func TestDifferenceCountsForAllSeeds(t *testing.T) {
 		}
 	}))
 	assert.Contains(t, text, "seed 2: violation")
-	assert.Contains(t, text, "Warning: Two runs of seed 1 differ, so seed 2 may not repeat")
+	assert.Contains(t, text, "Warning: Two runs of seed 1 produced different output, so seed 2 may not be reproducible")
 	assert.NotContains(t, text, "To run it again")
 	assert.Nil(t, r.Shrunk)
 }

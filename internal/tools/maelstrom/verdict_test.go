@@ -121,7 +121,7 @@ func TestUnknownWritesMoveToAnotherKey(t *testing.T) {
 func TestWhatMaelstromFailsIsNeverOK(t *testing.T) {
 	r, text := runFakesOnce(t, small("lin-kv"), sometimes("cas", 1, refusing(22)))
 	assert.Equal(t, "unknown", r.verdict().String(), text)
-	assert.Contains(t, text, "it may be bad luck")
+	assert.Contains(t, text, "may be due to chance")
 
 	// Only the reads of missing keys fail.
 	o := small("lin-kv")
@@ -149,8 +149,8 @@ func TestStricterRulesHideNothing(t *testing.T) {
 	zeros := editingReads(zeroForNull)
 	r, text := runFakes(t, o, zeros)
 	assert.Equal(t, newKeysAreNull, r.Invariant)
-	assert.Contains(t, text, "This is stricter than Maelstrom, which may pass it.")
-	assert.Contains(t, text, "apart from what follows, the history is read")
+	assert.Contains(t, text, "This check is stricter than Maelstrom, which may pass this run.")
+	assert.Contains(t, text, "apart from the violations below, the history is read")
 
 	o.Availability = "total"
 	r, text = runFakes(t, o, func(n *fakeNode, request object) object {
@@ -178,20 +178,20 @@ func TestAdviceIsTrueOfTheRun(t *testing.T) {
 		behaviour behaviour
 		says, not string
 	}{
-		"wrong in_reply_to": {"echo", setting("echo", "in_reply_to", "1"), `(?s)Availability.*here the integer 2.*"in_reply_to":1`, "Warning"},
+		"wrong in_reply_to": {"echo", setting("echo", "in_reply_to", "1"), `(?s)Availability.*in this case the integer 2.*"in_reply_to":1`, "Warning"},
 		"second replies": {"echo", func(n *fakeNode, request object) object {
 			if n.nth(request, "echo", 50) {
 				return nil
 			}
 			return repeating(n, request)
-		}, "no reply within 5s", "in_reply_to, here"},
+		}, "no reply within 5s", "in_reply_to field must contain"},
 		"null for an object": {"kafka", sometimes("poll", 5, setting("poll", "msgs", "null")), `(?s)seed 1: ok.*Warning: A malformed reply.*"msgs"`, "violation"},
 		"another type is malformed": {"g-set", func(n *fakeNode, request object) object {
 			if request["type"] == "add" {
 				return failure(10)
 			}
 			return sometimes("read", 5, setting("read", "value", "1"))(n, request)
-		}, `(?s)Warning: A malformed reply.*Requests Succeed: No request of the type add`, "Well-Formed Reply:"},
+		}, `(?s)Warning: A malformed reply.*Requests Succeed: No add request`, "Well-Formed Reply:"},
 		"objects as IDs": {"unique-ids", editing("generate", func(_ *fakeNode, r object) { r["id"] = object{"n": r["id"]} }), `(?s)seed 1: ok.*Warning: .*\{"n":1\} and \{"n":2\}`, "violation"},
 		"lists as IDs":   {"unique-ids", editing("generate", func(_ *fakeNode, r object) { r["id"] = []any{"n", r["id"]} }), "seed 1: ok", "Warning"},
 		"stricter, but Maelstrom fails it too": {"lin-kv", func(n *fakeNode, request object) object {
@@ -199,8 +199,8 @@ func TestAdviceIsTrueOfTheRun(t *testing.T) {
 				return failure(preconditionFailed)
 			}
 			return sometimes("read", 10, refusing(keyDoesNotExist))(n, request)
-		}, `(?s)Warning: No request of the type cas.*Maelstrom fails such a run.*This is stricter`, "Another violation"},
-		"late error":                {"lin-kv", sometimes("write", 2, denying(time.Second)), `(?s)violation.*asks n\d: write.*"code":11.*stricter.*after the client's timeout`, "error 20"},
+		}, `(?s)Warning: No cas request.*Maelstrom would fail this run.*This check is stricter`, "Another violation"},
+		"late error":                {"lin-kv", sometimes("write", 2, denying(time.Second)), `(?s)violation.*→ n\d: write.*"code":11.*stricter.*after the client's timeout`, "error 20"},
 		"garbage is no placeholder": {"txn-rw-register", editingReads(func(any) any { return 999 }), "999", "must return null"},
 	} {
 		_, text := runFakesOnce(t, small(c.workload), c.behaviour)
@@ -215,7 +215,7 @@ func TestCrashOfClientHasNoLatency(t *testing.T) {
 	r, text := runFakesOnce(t, o, correct)
 	require.Contains(t, string(r.driver.history(asObserved)), `"f":"crash"`)
 	assert.Contains(t, text, " 0 unknown")
-	assert.NotContains(t, text, "no answer")
+	assert.NotContains(t, text, "no response")
 }
 
 // proxy passes the requests of lin-kv to a service.
@@ -243,7 +243,7 @@ func TestStaleServicesAreNamed(t *testing.T) {
 	o.Rate = 100
 	for _, service := range []string{"seq-kv", "lww-kv"} {
 		_, text := runFakesOnce(t, o, proxy(service, func(object) {}))
-		assert.Regexp(t, service+` gave n\d a stale answer`, text)
+		assert.Regexp(t, service+` sent n\d a stale reply`, text)
 	}
 	o.Nodes = o.Nodes[:1] // so seq-kv is never stale
 	_, text := runFakesOnce(t, o, proxy("seq-kv", func(reply object) {
@@ -363,7 +363,7 @@ func TestPage(t *testing.T) {
 	_, below, _ := strings.Cut(string(page), `<section id="report">`)
 	below, _, _ = strings.Cut(below, "</section>")
 	assert.Contains(t, below, "msgs-per-op")
-	assert.Contains(t, below, "right cut off")
+	assert.Contains(t, below, "right partitioned from the other servers")
 	assert.Empty(t, regexp.MustCompile(`.{0,40}[ >(][SC]\d[ <):].{0,40}`).FindAllString(below, 3))
 
 	packed, err := base64.StdEncoding.DecodeString(string(regexp.MustCompile(`class="recording" data-name="">([^<]*)`).FindSubmatch(page)[1]))

@@ -5,6 +5,7 @@ import (
 	"maps"
 	"os"
 	"path"
+	"regexp"
 	"slices"
 	"strings"
 	"time"
@@ -206,9 +207,9 @@ func harmMajority(o *operator) {
 		folder     func(i int, right files) files
 		recipe     bool // the right folders are gone
 	}{
-		{name: "folders of an earlier cluster", says: "belongs to the cluster with the ID", folder: func(i int, _ files) files { return earlier[i] }},
-		{name: "backups of different times", says: "give each a copy", folder: func(i int, _ files) files { return backups[i] }},
-		{name: "different files are lost", says: "give each a copy", recipe: true, folder: func(i int, right files) files {
+		{name: "folders of an earlier cluster", says: "its cluster ID is", folder: func(i int, _ files) files { return earlier[i] }},
+		{name: "backups of different times", says: "copy that --dir to each of them", folder: func(i int, _ files) files { return backups[i] }},
+		{name: "different files are lost", says: "copy that --dir to each of them", recipe: true, folder: func(i int, right files) files {
 			return without(right, []string{"/" + o.protocol + ".", map[string]string{"raft": "vote", "paxos": "promise"}[o.protocol]}[i])
 		}},
 	} {
@@ -241,6 +242,9 @@ func harmSnapshot(o *operator) {
 	o.swapSnapshotFiles(o.members[1])
 }
 
+// corruption matches the log messages that report corrupt or unusable data.
+var corruption = regexp.MustCompile(`cannot use|cannot load|corrupt`)
+
 func (o *operator) startOnFullDisk(m *machine) {
 	o.announce("a start on a full disk")
 	o.stop(m)
@@ -256,7 +260,7 @@ func (o *operator) startOnFullDisk(m *machine) {
 	})
 	o.start(m)
 	o.awaitLog("free some space")
-	if said := m.log.String(); strings.Contains(said, "can't be used") || strings.Contains(said, "damaged") {
+	if said := m.log.String(); corruption.MatchString(said) {
 		o.fail("Server Explains", "S%d reports damage, although there is none: %s", m.id, &m.log)
 	}
 	m.do(func() { must(os.Remove("filler")) })
@@ -307,7 +311,7 @@ func restartWithWrongClock(o *operator) {
 		o.checkSession(first)
 		o.publish(first, 1, 100)
 		o.checkMessages(first)
-		o.awaitLog("check the clocks")
+		o.awaitLog("check the system clocks")
 		stopAll()
 	}
 	if led == [2]bool{} {

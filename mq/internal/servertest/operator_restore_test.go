@@ -116,7 +116,7 @@ func mixUpBackups(o *operator) {
 	o.stop(o.members...)
 	wrong.restore(wednesday.folders[2])
 	o.start(wrong, first)
-	o.awaitLog("so that the majority decides")
+	o.awaitLog("so that the majority can decide")
 	if wrong.ready || first.ready || first.refusal != nil {
 		o.fail("Server Explains", "S1 and S3 don't both wait")
 	}
@@ -168,7 +168,7 @@ func restoreThreeBackups(o *operator) {
 	time.Sleep(10 * time.Second)
 	o.checkReplicaIsHidden(right)
 	o.checkReplicaIsHidden(wrong)
-	o.awaitLog("choose the right folder")
+	o.awaitLog("choose the correct data directory")
 
 	o.stop(o.members...)
 	kept := right.backup()

@@ -246,7 +246,7 @@ func (o *operator) try(wrong mistake, m *machine) {
 }
 
 // advice matches a text that tells the operator what to do.
-var advice = regexp.MustCompile(`[;.] (add|check|choose|copy|correct|free|give|install|leave|move|put|restore|start|stop|use) `)
+var advice = regexp.MustCompile(`[;.] (add|check|choose|copy|correct|free|give|install|keep|move|remove|restore|specify|start|stop|use) `)
 
 // awaitOutcome waits until a server is ready, or has told the operator what to do.
 func (o *operator) awaitOutcome(m *machine, mayWait bool) (ready bool) {
