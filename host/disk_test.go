@@ -150,10 +150,10 @@ func TestFolderOfAnotherServer(t *testing.T) {
 	dir := t.TempDir()
 	d, _ := testDisk(t, dir)
 	_, err := openDisk(dir, 1, nil)
-	assert.ErrorContains(t, err, "another server uses the folder")
+	assert.ErrorContains(t, err, "is in use by another server")
 	require.NoError(t, d.shutdown())
 	_, err = openDisk(dir, 2, nil)
-	assert.ErrorContains(t, err, "belongs to server 1, this is server 2; use its own folder")
+	assert.ErrorContains(t, err, "belongs to server 1, not server 2; use the correct directory")
 	d, _ = testDisk(t, dir)
 	require.NoError(t, d.shutdown())
 }

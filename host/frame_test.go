@@ -51,8 +51,8 @@ func TestForeignFrame(t *testing.T) {
 	require.NoError(t, err)
 	sent := encoded(t, types, appendEntries)
 	for name, change := range map[string]func(b []byte){
-		"speaks another protocol":                       func(b []byte) { copy(b, "GET / HTTP/1.1\r\n") },
-		"uses version 9 of the message format":          func(b []byte) { b[3] = 9 },
+		"using a different protocol":                    func(b []byte) { copy(b, "GET / HTTP/1.1\r\n") },
+		"uses message format version 9":                 func(b []byte) { b[3] = 9 },
 		"4294967295 bytes exceeds the limit":            func(b []byte) { copy(b[8:], "\xff\xff\xff\xff") },
 		"unknown message type 00000000":                 func(b []byte) { clear(b[20:24]); sign(b) },
 		"raft.AppendEntries: cbor decode error [pos 1]": func(b []byte) { b[24] = 0xff; sign(b) },

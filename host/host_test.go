@@ -157,7 +157,7 @@ func TestWrongAddress(t *testing.T) {
 	s, _ := startProbe(t, Config{ID: 1, Peers: map[node.ID]string{2: listener.Addr().String()}}, nil)
 	require.Eventually(t, func() bool {
 		s.Do(func(h node.Handler) { h.(*probe).env.Send(2, ping{"hello"}) })
-		return bytes.Contains(log.content(), []byte("machine 1 sends to machine 2, but this is machine 3; check the addresses"))
+		return bytes.Contains(log.content(), []byte("machine 1 sent a message for machine 2, but this is machine 3; check the peer addresses"))
 	}, patience, time.Millisecond)
 	assert.Empty(t, p.calls)
 }
@@ -188,7 +188,7 @@ func TestListen(t *testing.T) {
 		require.NoError(t, l.Close())
 	}
 	_, err := Listen("7001")
-	assert.EqualError(t, err, `address "7001": write it as HOST:PORT, such as 127.0.0.1:7001`)
+	assert.EqualError(t, err, `invalid address "7001"; want HOST:PORT, such as 127.0.0.1:7001`)
 }
 
 // TestCallerKeepsItsConnection: a caller still gets answers after a later connection with its ID has ended.

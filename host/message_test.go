@@ -119,7 +119,7 @@ func TestMessagesThatCannotTravel(t *testing.T) {
 	_, err = newMessageTypes(Config{Messages: []node.Message{nil}})
 	assert.ErrorContains(t, err, "nil")
 	_, err = newMessageTypes(Config{Messages: []node.Message{impostor{}}})
-	assert.ErrorContains(t, err, "host.impostor has the same number as host.hello")
+	assert.ErrorContains(t, err, "host.impostor has the same wire number as host.hello")
 
 	types, err := newMessageTypes(Config{})
 	require.NoError(t, err)

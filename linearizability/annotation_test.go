@@ -20,16 +20,16 @@ func TestReadAnnotations(t *testing.T) {
 		require.Equal(t, want, found, name)
 	}
 	for _, c := range []struct{ line, want string }{
-		{second + second, "more than one JSON object; write one per line"},
-		{second + " garbage", "more than one JSON object"},
-		{`{"lane":"faults","Start":1,"start":5}`, "start: given twice"},
+		{second + second, "multiple JSON objects on one line"},
+		{second + " garbage", "multiple JSON objects on one line"},
+		{`{"lane":"faults","Start":1,"start":5}`, "start: duplicate field"},
 		{"{\"lane\":\"Z\xfcrich\",\"start\":1}", "not valid UTF-8; save the file as UTF-8"},
 		{`{"lane":"faults","begin":5}`, `unknown field "begin"`},
 		{`{"lane":"faults","start":null}`, "start: missing"},
-		{`{"lane":"faults","start":"1"}`, "start: a JSON string does not fit; want a whole number"},
+		{`{"lane":"faults","start":"1"}`, "start: a JSON string is not allowed here; want a whole number"},
 		{`{"lane":"faults","start":2,"end":1}`, "end: 1 is before start 2"},
-		{`{"lane":"faults",`, "the JSON object must end on the same line"},
-		{`["faults"]`, "a JSON array is not an object"},
+		{`{"lane":"faults",`, "incomplete JSON object; each object must be on a single line"},
+		{`["faults"]`, "got a JSON array; want an object"},
 	} {
 		_, err := ReadAnnotations(strings.NewReader(first + "\n" + c.line))
 		require.ErrorContains(t, err, "line 2: "+c.want)

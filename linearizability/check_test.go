@@ -255,10 +255,10 @@ func TestCheckRefuses(t *testing.T) {
 		{"no model", Model{}, nil, 0, "model: missing"},
 		{"timeout", Register(), nil, -time.Second, "timeout: -1s is negative"},
 		{"invalid history", Register(), History{{Client: -1}}, 0, "operation 1: client: -1 is negative"},
-		{"register adds", Register(), History{open(0, 1, Add{1})}, 0, "operation 1: op: a register has no add"},
-		{"counter writes", Counter(), History{open(0, 1, Write{"a"})}, 0, "operation 1: op: a counter has no write"},
-		{"counter has text", Counter(), read("1"), 0, `operation 1: out: a counter returns an integer, not "1"`},
-		{"counter has nothing", Counter(), read(nil), 0, "operation 1: out: a counter returns an integer, not null"},
+		{"register adds", Register(), History{open(0, 1, Add{1})}, 0, "operation 1: op: the register model does not support add"},
+		{"counter writes", Counter(), History{open(0, 1, Write{"a"})}, 0, "operation 1: op: the counter model does not support write"},
+		{"counter has text", Counter(), read("1"), 0, `operation 1: out: a counter must return an integer, not "1"`},
+		{"counter has nothing", Counter(), read(nil), 0, "operation 1: out: a counter must return an integer, not null"},
 	}
 	for _, test := range tests {
 		t.Run(test.name, func(t *testing.T) {

@@ -43,10 +43,10 @@ func TestDisagreementIsAnError(t *testing.T) {
 	accusing.monitor = func(part) finding { return finding{verdict: VerdictViolation, core: disagreeingReads} }
 	_, err := CheckerBoth.Check(accusing, disagreeingReads[:3], 0)
 	require.ErrorIs(t, err, ErrCertificate)
-	require.ErrorContains(t, err, "the fast checker says violation, and Porcupine says ok")
+	require.ErrorContains(t, err, "the fast checker reports violation, but Porcupine reports ok")
 
 	_, err = Register().crossCheck(disagreeingReads, Report{Verdict: VerdictOK, Judge: JudgeMonitor}, porcupineSteps)
-	require.ErrorContains(t, err, "the fast checker says ok, and Porcupine says violation")
+	require.ErrorContains(t, err, "the fast checker reports ok, but Porcupine reports violation")
 }
 
 // TestBudgetOfSteps: wherever Porcupine is stopped, its "no order found" is not taken for a verdict.
@@ -64,8 +64,8 @@ func TestBudgetOfSteps(t *testing.T) {
 func TestReadsMustAgree(t *testing.T) {
 	report, err := Check(Register(), disagreeingReads, 0)
 	require.NoError(t, err)
-	require.Equal(t, `The read() of client 4, called at 16, returned "b". It should have returned "a", as the read() of client 3 did. `+
-		`The writes had ended before both reads began, so the reads must agree.`, report.Explain().String())
+	require.Equal(t, `The read() by client 4, called at 16, returned "b". It should have returned "a", as the read() by client 3 did. `+
+		`The two reads must agree, because all earlier writes had completed before either read began.`, report.Explain().String())
 	require.Contains(t, report.Details(), `client 4: read() returned "b" instead of "a"`)
 	require.NotContains(t, report.Details(), "client 3: read() returned")
 }

@@ -51,5 +51,5 @@ func TestCheckDeliveries(t *testing.T) {
 		})
 	}
 	_, err := CheckDeliveries(History{done(0, 1, 2, Dequeue{}, nil)}, rules)
-	require.EqualError(t, err, "operation 1: op: a leased queue has no dequeue")
+	require.EqualError(t, err, "operation 1: op: the leased queue model does not support dequeue")
 }

@@ -37,13 +37,13 @@ func ExampleCheck() {
 	}
 	fmt.Print(report)
 	// Output:
-	// violation: key "x": no order of these 3 operations explains their answers (reduced from 4)
-	// call  return  client  operation     answer  order
-	// 1     2       0       write("old")  ok      1
-	// 3     6       0       write("new")  ok      2
-	// 7     8       1       read()        "old"   -
-	// If only the operations in the table are counted:
-	// No operation can follow those numbered under "order", after which the value is "new":
+	// violation: key "x": no ordering of these 3 operations explains their responses (reduced from 4)
+	// call  return  client  operation     response  order
+	// 1     2       0       write("old")  ok        1
+	// 3     6       0       write("new")  ok        2
+	// 7     8       1       read()        "old"     -
+	// Considering only the operations in the table:
+	// No operation can extend the sequence in the "order" column, after which the value is "new":
 	//   client 1: read() returned "old" instead of "new"
 	// Stale reads: 1
 	//   client 1 key "x": read() → "old", called at 7, is 1 write behind: write("new") was acknowledged at 6

@@ -24,20 +24,20 @@ func TestExplain(t *testing.T) {
 	}{
 		{
 			Register(), writes + `{"client":1,"op":"read","out":"a","call":5,"return":6,"outcome":"ok"}`,
-			`The read() of client 1, called at 5, returned "a". It should have returned "b", because the write("b") of client 0 had returned ok at 4.`,
+			`The read() by client 1, called at 5, returned "a". It should have returned "b", because the write("b") by client 0 had returned ok at 4.`,
 		},
 		{
 			Register(), `{"client":1,"op":"read","out":"4","call":5,"return":6,"outcome":"ok"}`,
-			`The read() of client 1, called at 5, returned "4". No operation wrote that value. It should have returned null.`,
+			`The read() by client 1, called at 5, returned "4". No operation wrote that value. It should have returned null.`,
 		},
 		{
 			Register(), `{"client":0,"op":"cas","in":[null,1],"out":true,"call":1,"return":2,"outcome":"ok"}
 {"client":1,"op":"cas","in":[null,2],"out":true,"call":5,"return":6,"outcome":"ok"}`,
-			`The cas(null, 2) of client 1, called at 5, returned true. It should have returned false, because the cas(null, 1) of client 0 had returned true at 2.`,
+			`The cas(null, 2) by client 1, called at 5, returned true. It should have returned false, because the cas(null, 1) by client 0 had returned true at 2.`,
 		},
 		{
 			Queue(), enqueues + `{"client":1,"op":"dequeue","out":"b","call":5,"return":6,"outcome":"ok"}`,
-			`The dequeue() of client 1, called at 5, returned "b". It should have returned "a", because the enqueue("a") of client 0 had returned ok at 2.`,
+			`The dequeue() by client 1, called at 5, returned "b". It should have returned "a", because the enqueue("a") by client 0 had returned ok at 2.`,
 		},
 		{
 			Queue(), enqueues + `{"client":1,"op":"dequeue","out":null,"call":5,"return":6,"outcome":"ok"}`,
@@ -46,18 +46,18 @@ func TestExplain(t *testing.T) {
 		{
 			Counter(), `{"client":0,"op":"add","in":2,"call":1,"return":2,"outcome":"ok"}
 {"client":1,"op":"read","out":0,"call":5,"return":6,"outcome":"ok"}`,
-			`The read() of client 1, called at 5, returned 0. It should have returned 2, because the add(2) of client 0 had returned ok at 2.`,
+			`The read() by client 1, called at 5, returned 0. It should have returned 2, because the add(2) by client 0 had returned ok at 2.`,
 		},
 		{
 			Lock(), `{"client":0,"op":"acquire","in":"x","out":true,"call":1,"return":2,"outcome":"ok"}
 {"client":1,"op":"acquire","in":"y","out":true,"call":5,"return":6,"outcome":"ok"}`,
-			`The acquire("y") of client 1, called at 5, returned true. It should have returned false, because the acquire("x") of client 0 had returned true at 2.`,
+			`The acquire("y") by client 1, called at 5, returned true. It should have returned false, because the acquire("x") by client 0 had returned true at 2.`,
 		},
 		{
 			Text(), `{"client":0,"op":"append","in":"a","call":1,"return":2,"outcome":"ok"}
 {"client":0,"op":"append","in":"b","call":3,"return":4,"outcome":"ok"}
 {"client":1,"op":"read","out":"a","call":5,"return":6,"outcome":"ok"}`,
-			`The read() of client 1, called at 5, returned "a". It should have returned "ab", because the append("b") of client 0 had returned ok at 4.`,
+			`The read() by client 1, called at 5, returned "a". It should have returned "ab", because the append("b") by client 0 had returned ok at 4.`,
 		},
 	} {
 		h, err := ReadHistory(strings.NewReader(c.history))
@@ -80,7 +80,7 @@ func TestExplainLargeCore(t *testing.T) {
 	report, err := Check(Lock(), h, 0)
 	require.NoError(t, err)
 	require.Greater(t, len(report.Core), largeCore)
-	assert.Equal(t, `The acquire("y") of client 1, called at 1002, returned true. It should have returned false, because the acquire("x") of client 0 had returned true at 1001.`,
+	assert.Equal(t, `The acquire("y") by client 1, called at 1002, returned true. It should have returned false, because the acquire("x") by client 0 had returned true at 1001.`,
 		report.Explain().String())
 }
 
@@ -91,8 +91,8 @@ func TestExplainLog(t *testing.T) {
 		found Record
 		want  string
 	}{
-		{Record{2, "a"}, `The poll(2) of client 1, called at 7, returned "a". It should have returned "c", because the send("c") of client 0 had returned 2 at 6.`},
-		{Record{0, "c"}, `The poll(0) of client 1, called at 7, returned "c". It should have returned "a", because the send("a") of client 0 had returned 0 at 2.`},
+		{Record{2, "a"}, `The poll(2) by client 1, called at 7, returned "a". It should have returned "c", because the send("c") by client 0 had returned 2 at 6.`},
+		{Record{0, "c"}, `The poll(0) by client 1, called at 7, returned "c". It should have returned "a", because the send("a") by client 0 had returned 0 at 2.`},
 	} {
 		h := History{
 			done(0, 1, 2, Send{"a"}, int64(0)), done(0, 3, 4, Send{"b"}, int64(1)), done(0, 5, 6, Send{"c"}, int64(2)),

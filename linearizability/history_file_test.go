@@ -115,64 +115,64 @@ func TestReadHistoryRefuses(t *testing.T) {
 	tests := []struct{ name, line, want string }{
 		{"empty line", "\n" + with(`"client":0`, `"client":1`), "empty"},
 		{"not JSON", "read x", "invalid character 'r' looking for beginning of value"},
-		{"cut off", good[:30], "must end on the same line"},
-		{"not an object", "[]", "a JSON array is not an object"},
-		{"two objects", good + good, "more than one JSON object"},
-		{"rubbish behind", good + "}", "more than one JSON object"},
+		{"cut off", good[:30], "each object must be on a single line"},
+		{"not an object", "[]", "got a JSON array; want an object"},
+		{"two objects", good + good, "multiple JSON objects on one line"},
+		{"rubbish behind", good + "}", "multiple JSON objects on one line"},
 		{"not UTF-8", with("null", "\"\xff\""), "not valid UTF-8"},
-		{"half a character", with("null", `"a\uD800b"`), `out: \uD800 is only half of a surrogate pair`},
-		{"the other half", with(`"read"`, `"write","in":"\udc00"`), `in: \udc00 is only half of a surrogate pair`},
-		{"halves the wrong way round", with(`"read"`, `"read","key":"\udc00\ud800"`), `key: \udc00 is only half`},
-		{"a half and another escape", with(`"read"`, `"read","key":"\ud800\u0041"`), `key: \ud800 is only half`},
-		{"half a character within", with(`"read"`, `"cas","in":{"old":"\ud834","new":"b"}`), `in: \ud834 is only half of a surrogate pair`},
+		{"half a character", with("null", `"a\uD800b"`), `out: \uD800 is an unpaired UTF-16 surrogate`},
+		{"the other half", with(`"read"`, `"write","in":"\udc00"`), `in: \udc00 is an unpaired UTF-16 surrogate`},
+		{"halves the wrong way round", with(`"read"`, `"read","key":"\udc00\ud800"`), `key: \udc00 is an unpaired`},
+		{"a half and another escape", with(`"read"`, `"read","key":"\ud800\u0041"`), `key: \ud800 is an unpaired`},
+		{"half a character within", with(`"read"`, `"cas","in":{"old":"\ud834","new":"b"}`), `in: \ud834 is an unpaired UTF-16 surrogate`},
 		{"unknown field", with(`"call"`, `"cal"`), `unknown field "cal"`},
 		{"no client", with(`"client":0,`, ``), "client: missing"},
 		{"client", with(`"client":0`, `"client":-1`), "client: -1 is negative"},
-		{"type of client", with(`"client":0`, `"client":"a"`), "client: a JSON string does not fit; want a whole number"},
+		{"type of client", with(`"client":0`, `"client":"a"`), "client: a JSON string is not allowed here; want a whole number"},
 		{"no call", with(`"call":1,`, ``), "call: missing"},
-		{"type of call", with(`"call":1`, `"call":1.5`), "call: a JSON number 1.5 does not fit; want a whole number"},
+		{"type of call", with(`"call":1`, `"call":1.5`), "call: a JSON number 1.5 is not allowed here; want a whole number"},
 		{"no return", with(`"return":2,`, ``), "return: missing with outcome ok"},
 		{"return", with(`"return":2`, `"return":0`), "return: 0 is before call 1"},
 		{"return of unknown", with(`"ok"`, `"unknown"`), "return: not allowed with outcome unknown"},
 		{"no outcome", with(`,"outcome":"ok"`, ``), `outcome: "" is not one of ok, failed, unknown`},
 		{"outcome", with(`"ok"`, `"fine"`), `outcome: "fine" is not one of ok, failed, unknown`},
 		{"no op", with(`"op":"read",`, ``), "op: missing"},
-		{"op", with(`"read"`, `"peek"`), `op: "peek" is not one of acknowledge, acquire, add, append, cas, command, contains, delete, dequeue, enqueue, expire, incr, insert, poll, read, receive, release, remove, send, write`},
+		{"op", with(`"read"`, `"peek"`), `op: unknown operation "peek"; want one of acknowledge, acquire, add, append, cas, command, contains, delete, dequeue, enqueue, expire, incr, insert, poll, read, receive, release, remove, send, write`},
 		{"in of a read", with(`"out"`, `"in":"x","out"`), "in: read takes no input"},
 		{"no out", with(`"out":null,`, ``), "out: missing with outcome ok; want the value, or null if there was none"},
 		{"no out of an insert", strings.Replace(with(`"out":null,`, ``), `"read"`, `"insert","in":"a"`, 1), "out: missing with outcome ok; want true or false"},
 		{"out of failed", strings.Replace(with(`"ok"`, `"failed"`), `null`, `"a"`, 1), "out: not allowed with outcome failed"},
 		{"type of out", with(`null`, `true`), "out: true is not a string, an integer or null"},
-		{"out is no integer", with(`null`, `1e3`), "out: 1e3 is not an integer of 64 bits"},
-		{"out is not a plain value", with(`null`, `{}`), "out: {} is not a plain value"},
-		{"no in", with(`"read"`, `"write"`), "in: missing with op write"},
-		{"no owner", with(`"read"`, `"acquire"`), "in: missing with op acquire; want the owner"},
+		{"out is no integer", with(`null`, `1e3`), "out: 1e3 is not a 64-bit integer"},
+		{"out is not a scalar value", with(`null`, `{}`), "out: {} is not a scalar value"},
+		{"no in", with(`"read"`, `"write"`), "in: missing for op write"},
+		{"no owner", with(`"read"`, `"acquire"`), "in: missing for op acquire; want the lock owner"},
 		{"in of a write", with(`"read"`, `"write","in":true`), "in: true is not a string, an integer or null"},
-		{"answer to a write", strings.Replace(with(`"read"`, `"write","in":"a"`), `null`, `"b"`, 1), `out: write returns null, not "b"`},
+		{"answer to a write", strings.Replace(with(`"read"`, `"write","in":"a"`), `null`, `"b"`, 1), `out: write must return null, not "b"`},
 		{"in of an add", with(`"read"`, `"add","in":"5"`), `in: "5" is not an integer`},
-		{"add out of range", with(`"read"`, `"add","in":9223372036854775808`), "in: 9223372036854775808 is not an integer of 64 bits"},
+		{"add out of range", with(`"read"`, `"add","in":9223372036854775808`), "in: 9223372036854775808 is not a 64-bit integer"},
 		{"in of a cas", with(`"read"`, `"cas","in":"a"`), `in: cas takes [old, new], not "a"`},
 		{"three values of a cas", with(`"read"`, `"cas","in":["a","b","c"]`), `in: cas takes [old, new], not ["a","b","c"]`},
-		{"old of a cas", with(`"read"`, `"cas","in":[[],"b"]`), `in (old): [] is not a plain value`},
-		{"new of a cas", with(`"read"`, `"cas","in":["a",{}]`), `in (new): {} is not a plain value`},
+		{"old of a cas", with(`"read"`, `"cas","in":[[],"b"]`), `in (old): [] is not a scalar value`},
+		{"new of a cas", with(`"read"`, `"cas","in":["a",{}]`), `in (new): {} is not a scalar value`},
 		{"an object of a cas", with(`"read"`, `"cas","in":{"old":"a","to":"b"}`), `in: cas takes [old, new], not {"old":"a","to":"b"}`},
 		{"half an object of a cas", with(`"read"`, `"cas","in":{"old":"a"}`), `in: cas takes [old, new], not {"old":"a"}`},
 		{"an object of a cas with a name twice", with(`"read"`, `"cas","in":{"old":"a","old":"c","new":"b"}`), `in: cas takes [old, new]`},
-		{"out of a cas", strings.Replace(with(`"read"`, `"cas","in":["a","b"]`), `null`, `"a"`, 1), `out: cas returns a boolean, not "a"`},
-		{"a name twice", with(`"call":1`, `"call":1,"call":1`), "call: given twice"},
-		{"a name twice, once with a capital", with(`"call":1`, `"call":1,"Call":1`), "Call: given twice"},
+		{"out of a cas", strings.Replace(with(`"read"`, `"cas","in":["a","b"]`), `null`, `"a"`, 1), `out: cas must return a boolean, not "a"`},
+		{"a name twice", with(`"call":1`, `"call":1,"call":1`), "call: duplicate key"},
+		{"a name twice, once with a capital", with(`"call":1`, `"call":1,"Call":1`), "Call: duplicate field"},
 		{"not a number", with(`null`, `NaN`), "invalid character 'N'"},
-		{"in of an enqueue", with(`"read"`, `"enqueue","in":5.5`), "in: 5.5 is not an integer of 64 bits"},
+		{"in of an enqueue", with(`"read"`, `"enqueue","in":5.5`), "in: 5.5 is not a 64-bit integer"},
 		{"in of a send", with(`"read"`, `"send","in":null`), "in: null is neither a string nor an integer"},
 		{"in of a poll", with(`"read"`, `"poll","in":"5"`), `in: "5" is not an integer`},
-		{"out of a poll without an offset", strings.Replace(with(`"read"`, `"poll"`), `null`, `"a"`, 1), "out: a poll without in returns [offset, value]"},
-		{"half a record", strings.Replace(with(`"read"`, `"poll"`), `null`, `[1]`, 1), "out: [1] is not [offset, value]"},
+		{"out of a poll without an offset", strings.Replace(with(`"read"`, `"poll"`), `null`, `"a"`, 1), `out: a poll without "in" must return [offset, value]`},
+		{"half a record", strings.Replace(with(`"read"`, `"poll"`), `null`, `[1]`, 1), "out: [1] is not an [offset, value] pair"},
 		{"a wrong record", strings.Replace(with(`"read"`, `"poll"`), `null`, `[[1,"a"],[2,null]]`, 1), "out: null is neither a string nor an integer"},
 		{"a negative offset", strings.Replace(with(`"read"`, `"poll"`), `null`, `[-1,"a"]`, 1), "out: offset -1 is negative"},
 		{"offset of a poll", with(`"read"`, `"poll","in":-5`), "in: offset -5 is negative"},
 		{"in of a lock", with(`"read"`, `"acquire","in":true`), "in: true is neither a string nor an integer"},
 		{"in of a dequeue", with(`"read"`, `"dequeue","in":"5"`), "in: dequeue takes no input"},
-		{"overlap", good, "call: 1 is before return 2 of line 1 of the same client 0"},
+		{"overlap", good, "call: 1 is before return 2 of line 1; operations by client 0 must not overlap"},
 		{"too long", with(`null`, `"`+strings.Repeat("a", maxLineBytes)+`"`), "longer than 262144 bytes"},
 	}
 	for _, test := range tests {
@@ -244,14 +244,14 @@ func TestReadHistoryRefusesToGuess(t *testing.T) {
 	_, err := ReadHistory(strings.NewReader(number + text))
 	require.NoError(t, err)
 	_, err = ReadHistory(strings.NewReader(number + text + digits))
-	require.EqualError(t, err, `line 3: out: "7": values are integers in line 1, but strings of digits in line 3; use only one type`)
+	require.EqualError(t, err, `line 3: out: "7": the file has an integer value on line 1 but a string of digits on line 3; use a single type`)
 }
 
 func TestReadHistoryRefusesNothing(t *testing.T) {
 	_, err := ReadHistory(strings.NewReader(""))
-	require.EqualError(t, err, "line 1: missing, the file is empty")
+	require.EqualError(t, err, "line 1: the file is empty")
 	_, err = ReadHistory(strings.NewReader("\n\n"))
-	require.EqualError(t, err, "line 1: missing, the file is empty")
+	require.EqualError(t, err, "line 1: the file is empty")
 }
 
 func TestWriteHistoryRefuses(t *testing.T) {

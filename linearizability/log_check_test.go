@@ -57,5 +57,5 @@ func TestCheckLog(t *testing.T) {
 		})
 	}
 	_, err := CheckLog(History{done(0, 1, 2, Read{}, nil)})
-	require.EqualError(t, err, "operation 1: op: a log has no read")
+	require.EqualError(t, err, "operation 1: op: the log model does not support read")
 }

@@ -165,7 +165,7 @@ func TestUnitsAreSound(t *testing.T) {
 func TestModelsRefuseOthersOperations(t *testing.T) {
 	for _, m := range []Model{Queue(), Log(), LeasedQueue(), Set(), Lock()} {
 		_, err := Check(m, History{done(0, 1, 2, Read{}, nil)}, 0)
-		require.EqualError(t, err, fmt.Sprintf("operation 1: op: a %v has no read", m))
+		require.EqualError(t, err, fmt.Sprintf("operation 1: op: the %v model does not support read", m))
 		require.Panics(t, func() { m.apply(m.initial, Read{}) })
 	}
 }

@@ -53,9 +53,9 @@ func TestOwn(t *testing.T) {
 	}
 
 	_, err := Check(stack(), History{done(0, 1, 2, Read{}, nil)}, 0)
-	require.EqualError(t, err, "operation 1: op: a stack accepts only commands, not read")
+	require.EqualError(t, err, "operation 1: op: the stack model accepts only commands, not read")
 	_, err = Check(stack(), History{done(0, 1, 2, Command{"pop"}, nil)}, 0)
-	require.EqualError(t, err, "operation 1: out: command returns a string, not <nil>")
+	require.EqualError(t, err, "operation 1: out: command must return a string, not <nil>")
 }
 
 // TestOwnCore checks that cores omit commands that change nothing.
@@ -89,11 +89,11 @@ func ExampleOwn() {
 	}, 0)
 	fmt.Println(report)
 	// Output:
-	// violation: no order of these 3 operations explains their answers (reduced from 3)
-	// call  return  client  operation   answer  order
-	// 1     2       1       deposit 5   "done"  1
-	// 3     6       1       withdraw 5  "done"  -
-	// 4     5       2       withdraw 5  "done"  2
-	// No operation can follow those numbered under "order", after which the value is 0:
+	// violation: no ordering of these 3 operations explains their responses (reduced from 3)
+	// call  return  client  operation   response  order
+	// 1     2       1       deposit 5   "done"    1
+	// 3     6       1       withdraw 5  "done"    -
+	// 4     5       2       withdraw 5  "done"    2
+	// No operation can extend the sequence in the "order" column, after which the value is 0:
 	//   client 1: withdraw 5 returned "done" instead of "refused"
 }

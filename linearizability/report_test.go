@@ -33,13 +33,13 @@ func TestVerdicts(t *testing.T) {
 func TestReportString(t *testing.T) {
 	report, err := Check(KeyValue(), stale(), 0)
 	require.NoError(t, err)
-	require.Equal(t, `violation: key "x": no order of these 3 operations explains their answers (reduced from 4)
-call  return  client  operation   answer  order
-1     2       7       write("a")  ok      1
-3     4       7       write("b")  ok      2
-7     8       90      read()      "a"     -
-If only the operations in the table are counted:
-No operation can follow those numbered under "order", after which the value is "b":
+	require.Equal(t, `violation: key "x": no ordering of these 3 operations explains their responses (reduced from 4)
+call  return  client  operation   response  order
+1     2       7       write("a")  ok        1
+3     4       7       write("b")  ok        2
+7     8       90      read()      "a"       -
+Considering only the operations in the table:
+No operation can extend the sequence in the "order" column, after which the value is "b":
   client 90: read() returned "a" instead of "b"
 Stale reads: 1
   client 90 key "x": read() → "a", called at 7, is 1 write behind: write("b") was acknowledged at 4
@@ -47,7 +47,7 @@ Stale reads: 1
 
 	report, err = Check(Queue(), History{done(0, 1, 2, Dequeue{}, "a")}, 0)
 	require.NoError(t, err)
-	require.Contains(t, report.String(), "violation: the answer of this operation is impossible (reduced from 1)\n")
+	require.Contains(t, report.String(), "violation: this operation's response is impossible (reduced from 1)\n")
 
 	report, err = Check(Register(), nil, 0)
 	require.NoError(t, err)
@@ -94,8 +94,8 @@ func TestReasonNamesOnlyWhatCanComeNext(t *testing.T) {
 	report.explain(startBudget(0))
 	require.Equal(t, []int{}, report.Order)
 	require.Contains(t, report.String(), `client 0: read() returned "a" instead of null`)
-	require.NotContains(t, report.String(), `was answered "b"`)
-	require.NotContains(t, report.String(), "was answered ?")
+	require.NotContains(t, report.String(), `read() returned "b"`)
+	require.NotContains(t, report.String(), "client 1: ")
 }
 
 func TestOperationString(t *testing.T) {
@@ -195,7 +195,7 @@ func TestHTMLRefuses(t *testing.T) {
 	var html bytes.Buffer
 	ok, err := Check(Register(), nil, 0)
 	require.NoError(t, err)
-	require.EqualError(t, ok.WriteHTML(&html), "the verdict is ok: there is no violation to draw")
+	require.EqualError(t, ok.WriteHTML(&html), "no violation to visualise: the verdict is ok")
 
 	violation, err := Check(KeyValue(), stale(), 0)
 	require.NoError(t, err)
@@ -210,9 +210,9 @@ func TestHTMLRefuses(t *testing.T) {
 	violation = Report{Verdict: VerdictViolation, Core: large, model: Counter()}
 	violation.explain(budget{})
 	require.Nil(t, violation.Order)
-	require.ErrorContains(t, violation.WriteHTML(&html), "a core of 3001 operations is too large to draw")
+	require.ErrorContains(t, violation.WriteHTML(&html), "cannot visualise a core of 3001 operations")
 	require.Empty(t, html.String())
-	require.NotContains(t, violation.String(), "does not fit")
+	require.NotContains(t, violation.String(), "No operation can extend")
 
 	broken := errors.New("disk is full")
 	violation, err = Check(KeyValue(), stale(), 0)

@@ -65,13 +65,13 @@ func TestCheckSequential(t *testing.T) {
 			require.True(t, report.Sequential)
 			if test.want == VerdictViolation {
 				require.Equal(t, JudgeSearch, report.Judge)
-				require.Contains(t, report.String(), "keeps the order of each client")
+				require.Contains(t, report.String(), "preserves each client's order")
 				require.NotNil(t, report.Order)
 			}
 		})
 	}
 	_, err := CheckSequential(Register(), History{open(0, 1, Add{1})}, 0)
-	require.EqualError(t, err, "operation 1: op: a register has no add")
+	require.EqualError(t, err, "operation 1: op: the register model does not support add")
 }
 
 // Only the order of each client counts.

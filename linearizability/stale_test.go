@@ -45,7 +45,7 @@ func TestStaleReads(t *testing.T) {
 		})
 	}
 	_, err := StaleReads(History{open(0, 1, Add{1})})
-	require.EqualError(t, err, "operation 1: op: a register has no add")
+	require.EqualError(t, err, "operation 1: op: the register model does not support add")
 }
 
 // The counts agree with the definition on all histories, and only violations have stale

@@ -26,7 +26,7 @@ func TestTimeout(t *testing.T) {
 	require.NoError(t, err)
 	require.Equal(t, VerdictUnknown, report.Verdict)
 	require.Empty(t, report.Core)
-	require.Contains(t, report.String(), "no verdict on 61 operations")
+	require.Contains(t, report.String(), "ran out of time or memory while checking 61 operations")
 }
 
 // A search that would fill the memory ends without a verdict.

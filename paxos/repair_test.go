@@ -139,7 +139,7 @@ func TestThePromiseIsPrecious(t *testing.T) {
 	}
 	l.kill()
 	l.start()
-	require.ErrorContains(t, l.exited, "must not vote")
+	require.ErrorContains(t, l.exited, "must not rejoin the cluster")
 }
 
 // An unreadable snapshot is damage too, because the log begins after it.

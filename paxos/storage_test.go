@@ -75,7 +75,7 @@ func TestAPromiseOfTheWrongLengthEndsTheServer(t *testing.T) {
 		l.server.log.Flush()
 		l.sync()
 		l.restart()
-		require.ErrorContains(t, l.exited, fmt.Sprintf("%d bytes long", length))
+		require.ErrorContains(t, l.exited, fmt.Sprintf("has %d bytes, want 16", length))
 	}
 }
 

@@ -28,10 +28,10 @@ func TestWriteLog(t *testing.T) {
 func TestWriteLogRefuses(t *testing.T) {
 	l := boot(t, 1, 3)
 	for names, past := range map[string][]Proposal{
-		"accepted[1] is of slot 2: it has to be more than 2": {{2, b(1, 1), request(5)}, {2, b(1, 1), request(5)}},
-		"accepted[0] is of slot 0":                           {{0, b(1, 1), request(5)}},
-		"accepted[0] has no ballot":                          {{1, 0, request(5)}},
-		"chosen is 9: the last slot is 3":                    {{3, b(1, 1), request(5)}},
+		"accepted[1] has slot 2: it must be greater than 2":          {{2, b(1, 1), request(5)}, {2, b(1, 1), request(5)}},
+		"accepted[0] has slot 0":                                     {{0, b(1, 1), request(5)}},
+		"accepted[0] has no ballot":                                  {{1, 0, request(5)}},
+		"chosen is 9: it must not exceed the last accepted slot (3)": {{3, b(1, 1), request(5)}},
 	} {
 		require.ErrorContains(t, WriteLog(l, 9, past...), names)
 	}

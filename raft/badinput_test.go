@@ -79,7 +79,7 @@ func TestSnapshotOfAnotherCluster(t *testing.T) {
 	f.receive(1, InstallSnapshot{Term: 1, LastIndex: 4, LastTerm: 1, Data: foreign, Done: true})
 	f.sync()
 	require.Equal(t, []any{SnapshotRefused{1, &ClusterError{What: "the snapshot", Server: "north", Other: "south"}}}, f.env.notes)
-	require.Equal(t, `refused the snapshot of server 1: the snapshot belongs to cluster "south", this server to "north"`,
+	require.Equal(t, `refused the snapshot of server 1: the snapshot belongs to cluster "south", but this server belongs to "north"`,
 		f.env.notes[0].(SnapshotRefused).String())
 	require.NoError(t, f.env.exit)
 	require.Equal(t, Index(2), f.LastApplied())

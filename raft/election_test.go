@@ -174,7 +174,7 @@ func TestCandidateFollowsLeaderOfItsTerm(t *testing.T) {
 func TestTwoLeadersOfOneTermPanic(t *testing.T) {
 	f := boot(t, 1, 3)
 	f.elect()
-	require.PanicsWithError(t, "Election Safety: servers 1 and 2 both lead term 1", func() {
+	require.PanicsWithError(t, "Election Safety: servers 1 and 2 are both leaders in term 1", func() {
 		f.Receive(2, AppendEntries{Term: 1})
 	})
 }

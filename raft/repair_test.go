@@ -274,7 +274,7 @@ func TestTermAndVoteAreKeptTwice(t *testing.T) {
 			f.crash()
 			if test.lost {
 				require.ErrorIs(t, f.env.exit, wal.ErrCorrupt)
-				require.ErrorContains(t, f.env.exit, "term and vote are lost")
+				require.ErrorContains(t, f.env.exit, "currentTerm and votedFor are lost")
 				return
 			}
 			require.NoError(t, f.env.exit)
@@ -289,7 +289,7 @@ func TestTermAndVoteAreKeptTwice(t *testing.T) {
 		require.NoError(t, f.env.disk.Remove(voteName+"-1"))
 		require.NoError(t, f.env.disk.Remove(voteName+"-2"))
 		f.restart()
-		require.ErrorContains(t, f.env.exit, "term and vote are lost")
+		require.ErrorContains(t, f.env.exit, "currentTerm and votedFor are lost")
 	})
 }
 

@@ -27,7 +27,7 @@ func TestWriteLog(t *testing.T) {
 
 func TestWriteLogRefuses(t *testing.T) {
 	f := &fixture{t: t, env: newFakeEnv(1)}
-	require.ErrorContains(t, WriteLog(f.env, 4, Entry{Term: 2}, Entry{Term: 1}), "entries[1] is of term 1")
-	require.ErrorContains(t, WriteLog(f.env, 4, Entry{}), "entries[0] is of term 0")
+	require.ErrorContains(t, WriteLog(f.env, 4, Entry{Term: 2}, Entry{Term: 1}), "entries[1] has term 1")
+	require.ErrorContains(t, WriteLog(f.env, 4, Entry{}), "entries[0] has term 0")
 	require.ErrorContains(t, WriteLog(f.env, 1, Entry{Term: 2}), "term is 1")
 }

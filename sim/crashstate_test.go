@@ -98,7 +98,7 @@ func TestCrashStatesAreBounded(t *testing.T) {
 	require.NoError(t, s.disk.Append("f", make([]byte, 9))) // or the file is not created
 	require.Len(t, crashStates(t, w), 11, "zeros look alike, however they came about")
 	require.NoError(t, s.disk.Append("f", make([]byte, 7)))
-	require.PanicsWithValue(t, "sim: there are more than 65536 ways in which S1 may crash", func() {
+	require.PanicsWithValue(t, "sim: more than 65536 possible crash states for S1", func() {
 		for range w.CrashStates(1) {
 		}
 	})

@@ -173,7 +173,7 @@ func TestSendToAMachineThatIsNotThere(t *testing.T) {
 			p.receive = func(node.ID, node.Message) { p.env.Send(9, "anybody there?") }
 		}))
 		callAt(w, 0, id, func(env node.Env) { env.Send(id, "go") })
-		require.EqualError(t, w.Run(time.Second), "panic: S2 sends to machine 9, which does not exist (at 0s on S2)")
+		require.EqualError(t, w.Run(time.Second), "panic: S2 sent a message to machine 9, which does not exist (at 0s on S2)")
 	}
 }
 

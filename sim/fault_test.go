@@ -130,13 +130,13 @@ func TestScheduleValidate(t *testing.T) {
 		{Crash{Between(-ms, ms), "S1"}, "fault 2 (crash): start: -1ms is negative"},
 		{Crash{Between(2*ms, ms), "S1"}, "end: 1ms is not after the start, 2ms"},
 		{Crash{Between(ms, ms), "S1"}, "end: 1ms is not after the start, 1ms"},
-		{Crash{Between(0, ms), "nobody"}, `target: "nobody" is neither a machine such as S1 or C1 nor one of [all one leader`},
+		{Crash{Between(0, ms), "nobody"}, `target: "nobody" is not a machine such as S1 or C1, or one of [all one leader`},
 		{Crash{Span: Between(0, ms)}, "target: missing; want a machine such as S1 or C1, or one of [all one"},
 		{Partition{Span: Between(0, ms)}, "side: missing"},
-		{Partition{Span: Between(0, ms), Side: "S1", Other: "X"}, `other: "X" is neither`},
-		{Partition{Span: Between(0, ms), Side: "S1", Direction: "up"}, `direction: "up" is neither empty nor "outward" nor "inward"`},
+		{Partition{Span: Between(0, ms), Side: "S1", Other: "X"}, `other: "X" is not a machine`},
+		{Partition{Span: Between(0, ms), Side: "S1", Direction: "up"}, `direction: invalid value "up"; want "outward", "inward", or empty`},
 		{Partition{Span: Between(-1, ms), Side: "S1"}, "start: -1ns is negative"},
-		{Disturbance{Span: Between(0, ms), Target: "X"}, `target: "X" is neither`},
+		{Disturbance{Span: Between(0, ms), Target: "X"}, `target: "X" is not a machine`},
 		{Disturbance{Span: Between(0, ms), Loss: 1.1}, "loss: 1.1 is not a probability between 0 and 1"},
 		{Disturbance{Span: Between(0, ms), Duplication: -1}, "duplication: -1 is not a probability"},
 		{Disturbance{Span: Between(0, ms), Reordering: 7}, "reordering: 7 is not a probability"},
@@ -153,17 +153,17 @@ func TestScheduleValidate(t *testing.T) {
 
 func TestFaultsPrint(t *testing.T) {
 	tests := map[string]Fault{
-		"crash of leader, 1s to 2s":                                              Crash{Between(time.Second, 2*time.Second), Leader},
-		"crash of S1, from 1ms on":                                               Crash{Between(ms, 0), "S1"},
-		"loss 0.5, duplication 0, reordering 0.1 on all links, 0s to 1ms":        Disturbance{Span: Between(0, ms), Loss: 0.5, Reordering: 0.1},
-		"loss 0.5, duplication 0, reordering 0 on the links of leader, 0s to 1s": Disturbance{Span: Between(0, time.Second), Target: Leader, Loss: 0.5},
+		"crash of leader, 1s to 2s": Crash{Between(time.Second, 2*time.Second), Leader},
+		"crash of S1, from 1ms on":  Crash{Between(ms, 0), "S1"},
+		"message loss 0.5, duplication 0, reordering 0.1 on all links, 0s to 1ms":             Disturbance{Span: Between(0, ms), Loss: 0.5, Reordering: 0.1},
+		"message loss 0.5, duplication 0, reordering 0 on links to and from leader, 0s to 1s": Disturbance{Span: Between(0, time.Second), Target: Leader, Loss: 0.5},
 	}
 	filter := Filter{Span: Between(0, ms), Types: "Vote"}
 	tests["Vote dropped with probability 0, 0s to 1ms"] = filter
 	filter.Drop = 0.5
 	tests["Vote dropped with probability 0.5, 0s to 1ms"] = filter
 	filter.Delay = Constant(ms)
-	tests["Vote dropped with probability 0.5, else delayed by constant(1ms), 0s to 1ms"] = filter
+	tests["Vote dropped with probability 0.5, otherwise delayed by constant(1ms), 0s to 1ms"] = filter
 	filter.Drop = 0
 	tests["Vote delayed by constant(1ms), 0s to 1ms"] = filter
 	for want, f := range tests {
@@ -211,5 +211,5 @@ func TestMachineAddedUnderAFault(t *testing.T) {
 func TestInjectRefusesThePast(t *testing.T) {
 	w := New(Config{})
 	require.NoError(t, w.Run(time.Second))
-	require.PanicsWithValue(t, "sim: At(1ms) is past: it is 1s", func() { w.Inject(Schedule{Crash{Between(ms, 0), "S1"}}) })
+	require.PanicsWithValue(t, "sim: At(1ms) is in the past; the current time is 1s", func() { w.Inject(Schedule{Crash{Between(ms, 0), "S1"}}) })
 }

@@ -58,10 +58,10 @@ func TestHitMissOrObstacle(t *testing.T) {
 		"bandwidth,bytesPerSecond=1125899906842624": {},
 		"filter,types=Rare,drop=1":                  {},
 		"disk-errors,target=all,sync=1e-9":          {},
-		"partition,side=all,other=leader":           {obstacle: "no link"},
-		"filter,from=S1,to=S1,drop=1":               {obstacle: "no link"},
+		"partition,side=all,other=leader":           {obstacle: "does not select any link"},
+		"filter,from=S1,to=S1,drop=1":               {obstacle: "does not select any link"},
 		"filter,types=Rumour,drop=1":                {obstacle: "Choose from: Rare, rumour."},
-		"filter,to=S1":                              {obstacle: "change nothing"},
+		"filter,to=S1":                              {obstacle: "all zero or neutral"},
 		"stale-file,target=S1,file=rumors":          {obstacle: "Choose from: rumours."},
 	} {
 		f, err := ParseFault(text + ",start=10ms,end=200ms")

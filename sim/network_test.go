@@ -292,7 +292,7 @@ func TestNetworkValidate(t *testing.T) {
 		{Network{Reordering: 2}, "network: reordering: 2 is not a probability between 0 and 1"},
 		{Network{Corruption: -2}, "network: corruption: -2 is not a probability between 0 and 1"},
 		{Network{Bandwidth: -1}, "network: bandwidth: -1 is negative"},
-		{Network{Latency: Constant(-1)}, "network: latency: constant(-1ns): parameters must be finite and not negative"},
+		{Network{Latency: Constant(-1)}, "network: latency: constant(-1ns): parameters must be finite and non-negative"},
 	}
 	for _, test := range tests {
 		require.EqualError(t, Config{Network: test.network}.Validate(), test.want)

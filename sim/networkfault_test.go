@@ -123,14 +123,14 @@ func TestNetworkFaultsAsText(t *testing.T) {
 		Filter{Between(second, 0), "Snapshot", Leader, "", 0.25, Constant(second)},
 		Disturbance{Span: Between(second, 0), Corruption: 0.5},
 	}, schedule)
-	require.Equal(t, `partition majorities-ring with clients, 1s to 2s
-nothing passes from leader to the other servers, from 1s on, on and off with a period of 100ms
-constrained election, one server lagging for 500ms, from 1s on
-each message takes uniform(1ms,2ms) longer on the links of S1, from 1s on
-1000 bytes per second on all links, from 1s on
+	require.Equal(t, `majorities-ring partition (including clients), 1s to 2s
+one-way partition blocking messages from leader to the other servers, flapping with a period of 100ms, from 1s on
+constrained election with one server lagging for 500ms, from 1s on
+extra latency of uniform(1ms,2ms) on links to and from S1, from 1s on
+bandwidth limited to 1000 bytes/s on all links, from 1s on
 messages from S1 to S2+S3 held back, from 1s on
-Snapshot from leader dropped with probability 0.25, else delayed by constant(1s), from 1s on
-loss 0, duplication 0, reordering 0, corruption 0.5 on all links, from 1s on
+Snapshot from leader dropped with probability 0.25, otherwise delayed by constant(1s), from 1s on
+message loss 0, duplication 0, reordering 0, corruption 0.5 on all links, from 1s on
 `, schedule.String())
 }
 
@@ -149,12 +149,12 @@ func TestNetworkFaultsValidate(t *testing.T) {
 		{Flapping{Partition{Span: span, Side: "S1"}, -1}, "period: -1ns is shorter than 1µs"},
 		{ConstrainedElection{Span: early, Lag: 1}, "start: -1ns is negative"},
 		{ConstrainedElection{Span: span}, "lag: 0s is not positive"},
-		{ConstrainedElection{Span: span, Lag: Duration(ms)}, "lag: 1ms is not shorter than the fault, 0s to 1ms"},
+		{ConstrainedElection{Span: span, Lag: Duration(ms)}, "lag: 1ms is not shorter than the fault's span, 0s to 1ms"},
 		{SlowNetwork{Span: early}, "start: -1ns is negative"},
-		{SlowNetwork{Span: span, Target: "X"}, `target: "X" is neither`},
+		{SlowNetwork{Span: span, Target: "X"}, `target: "X" is not a machine`},
 		{SlowNetwork{Span: span, Latency: Constant(-1)}, "latency: constant(-1ns): parameters must be"},
 		{Bandwidth{Span: early, BytesPerSecond: 1}, "start: -1ns is negative"},
-		{Bandwidth{Span: span, Target: "X", BytesPerSecond: 1}, `target: "X" is neither`},
+		{Bandwidth{Span: span, Target: "X", BytesPerSecond: 1}, `target: "X" is not a machine`},
 		{Bandwidth{Span: span}, "bytesPerSecond: 0 is not positive"},
 		{Clog{Span: early, From: "S1", To: "S2"}, "start: -1ns is negative"},
 		{Clog{Span: span, To: "S2"}, "from: missing"},
@@ -167,25 +167,25 @@ func TestNetworkFaultsValidate(t *testing.T) {
 		{Stragglers{Limit: -1}, "limit: -1 is negative"},
 		{OneMessage{From: "S1", To: "S2"}, `is: "" is not one of`},
 		{OneMessage{From: "S1", To: "S2", Is: Late}, "after: missing"},
-		{OneMessage{From: "S1", To: "S2", Is: Lost, After: 1}, "after: a lost message"},
+		{OneMessage{From: "S1", To: "S2", Is: Lost, After: 1}, "after: not allowed for a lost message"},
 		{Echo{Probability: 2}, "probability: 2 is"},
 		{Downfall{Span: early, By: ByCrash}, "start: -1ns is negative"},
 		{Downfall{By: "fire"}, `by: "fire" is not one of "crash", "pause", "isolation"`},
 		{Downfall{By: ByIsolation, Spared: -1}, "spared: -1 is negative"},
-		{Downfall{By: ByPause, Spared: 1}, `spared: only "isolation" spares any`},
-		{Downfall{By: ByCrash, Direction: Inward}, `direction: only "isolation" has one`},
+		{Downfall{By: ByPause, Spared: 1}, `spared: valid only if by is "isolation"`},
+		{Downfall{By: ByCrash, Direction: Inward}, `direction: valid only if by is "isolation"`},
 		{Restart{Span: early, Target: All}, "start: -1ns is negative"},
 		{Restart{Span: span}, "target: missing"},
 		{Restart{Span: span, Target: All, Probability: 2}, "probability: 2 is"},
-		{Restart{Span: span, Target: All, Types: "a.B"}, `types: "a.B" is not the name of a type`},
+		{Restart{Span: span, Target: All, Types: "a.B"}, `types: "a.B" is not an unqualified type name`},
 		{Restart{Span: span, Target: All, Rest: -1}, "rest: -1ns is negative"},
-		{Filter{Span: span, From: "X"}, `from: "X" is neither`},
-		{Filter{Span: span, To: "X"}, `to: "X" is neither`},
+		{Filter{Span: span, From: "X"}, `from: "X" is not a machine`},
+		{Filter{Span: span, To: "X"}, `to: "X" is not a machine`},
 		{Filter{Span: span, Drop: 2}, "drop: 2 is not a probability"},
 		{Filter{Span: span, Delay: Pareto(0, 1)}, "delay: pareto(0s,1): minimum"},
-		{Filter{Span: span, Types: "raft.RequestVote"}, `types: "raft.RequestVote" is not the name of a type without its package`},
-		{Filter{Span: span, Types: "RequestVote+"}, `types: "" is not the name of a type`},
-		{Filter{Span: span, Types: "A + B"}, `types: "A " is not the name of a type`},
+		{Filter{Span: span, Types: "raft.RequestVote"}, `types: "raft.RequestVote" is not an unqualified type name`},
+		{Filter{Span: span, Types: "RequestVote+"}, `types: "" is not an unqualified type name`},
+		{Filter{Span: span, Types: "A + B"}, `types: "A " is not an unqualified type name`},
 	}
 	for _, test := range tests {
 		require.ErrorContains(t, Schedule{test.fault}.Validate(), "fault 1 ("+test.fault.Kind()+"): "+test.want)

@@ -95,16 +95,16 @@ func TestPartitionDoesNotShiftDraws(t *testing.T) {
 func TestPartitionString(t *testing.T) {
 	span := Between(time.Second, 2*time.Second)
 	tests := map[string]Partition{
-		"S1 cut off from the other servers, 1s to 2s":               {Span: span, Side: "S1"},
-		"minority cut off from clients, from 1s on":                 {Span: Between(time.Second, 0), Side: Minority, Other: Clients},
-		"nothing passes from leader to the other servers, 0s to 2s": {Span: Between(0, 2*time.Second), Side: Leader, Direction: Outward},
-		"nothing passes from S3 to S2, 1s to 2s":                    {Span: span, Side: "S2", Other: "S3", Direction: Inward},
+		"S1 partitioned from the other servers, 1s to 2s":                                {Span: span, Side: "S1"},
+		"minority partitioned from clients, from 1s on":                                  {Span: Between(time.Second, 0), Side: Minority, Other: Clients},
+		"one-way partition blocking messages from leader to the other servers, 0s to 2s": {Span: Between(0, 2*time.Second), Side: Leader, Direction: Outward},
+		"one-way partition blocking messages from S3 to S2, 1s to 2s":                    {Span: span, Side: "S2", Other: "S3", Direction: Inward},
 	}
 	for want, p := range tests {
 		require.Equal(t, want, p.String())
 	}
-	require.Equal(t, "S1 cut off", Partition{Side: "S1"}.Label())
-	require.Equal(t, "minority cut off", Partition{Side: Minority, Other: "all+clients"}.Label())
-	require.Equal(t, "minority cut off from clients", Partition{Side: Minority, Other: Clients}.Label())
-	require.Equal(t, "S1 cut off from S2", Partition{Side: "S1", Other: "S2"}.Label())
+	require.Equal(t, "S1 isolated", Partition{Side: "S1"}.Label())
+	require.Equal(t, "minority isolated", Partition{Side: Minority, Other: "all+clients"}.Label())
+	require.Equal(t, "minority partitioned from clients", Partition{Side: Minority, Other: Clients}.Label())
+	require.Equal(t, "S1 partitioned from S2", Partition{Side: "S1", Other: "S2"}.Label())
 }

@@ -81,11 +81,11 @@ func TestRegionsValidate(t *testing.T) {
 		regions Regions
 		want    string
 	}{
-		{Regions{Servers: two}, "no round trip between a and b"},
-		{Regions{Servers: []string{"a"}, Clients: two}, "no round trip between a and b"},
-		{Regions{Servers: two, RoundTrips: []RoundTrip{{"a", "c", ms}}}, "no round trip between a and b"},
+		{Regions{Servers: two}, "missing round-trip time between a and b"},
+		{Regions{Servers: []string{"a"}, Clients: two}, "missing round-trip time between a and b"},
+		{Regions{Servers: two, RoundTrips: []RoundTrip{{"a", "c", ms}}}, "missing round-trip time between a and b"},
 		{Regions{Servers: two, RoundTrips: []RoundTrip{{"a", "b", -ms}}}, "round trip between a and b: -1ms is negative"},
-		{Regions{Servers: two, RoundTrips: []RoundTrip{{"a", "b", ms}, {"b", "a", ms}}}, "round trip between b and a: given twice"},
+		{Regions{Servers: two, RoundTrips: []RoundTrip{{"a", "b", ms}, {"b", "a", ms}}}, "round trip between b and a: specified twice"},
 		{Regions{Clients: two}, "servers: missing"},
 		{Regions{RoundTrips: []RoundTrip{{"a", "b", ms}}}, "servers: missing"},
 	}

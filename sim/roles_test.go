@@ -157,8 +157,8 @@ func TestHitBy(t *testing.T) {
 	}
 	early := Schedule{Pause{firstSpan, "crash@2s"}, Crash{laterSpan, "S2"}}
 	w, _ := rolesIn(t, 3, 1, early, listedAll(early))
-	assert.Contains(t, w.Hits()[0].Obstacle, "no earlier fault")
-	assert.ErrorContains(t, Schedule{Pause{firstSpan, "crash@1"}}.Validate(), "as in crash@1s")
+	assert.Contains(t, w.Hits()[0].Obstacle, "does not refer to an earlier fault")
+	assert.ErrorContains(t, Schedule{Pause{firstSpan, "crash@1"}}.Validate(), "such as crash@1s")
 }
 
 // TestRemovingAFaultMovesNoOther generates schedules. Their crashes spare the leader, or another one would lead.

@@ -64,7 +64,7 @@ func TestStrict(t *testing.T) {
 			var failure *Failure
 			require.ErrorAs(t, tampered(Config{Seed: 1, Network: network, Strict: true}, touch), &failure)
 			require.Equal(t, "Message Unchanged After Send", failure.Invariant())
-			require.ErrorContains(t, failure, "*sim.parcel from S1 to S2 was changed")
+			require.ErrorContains(t, failure, "*sim.parcel from S1 to S2 was modified")
 			require.Equal(t, 10*ms, failure.At)
 			require.EqualValues(t, 2, failure.Machine)
 			require.NoError(t, tampered(Config{Seed: 1, Network: network}, touch), "unless the mode is off")
@@ -122,7 +122,7 @@ func TestStrictFindsASliceThatIsUsedAgain(t *testing.T) {
 		return w, w.Run(100 * ms)
 	}
 	_, err := run(1500*us, true)
-	require.EqualError(t, err, "Message Unchanged After Send: []uint8 from S1 to S2 was changed after it was sent: "+
+	require.EqualError(t, err, "Message Unchanged After Send: []uint8 from S1 to S2 was modified after it was sent: "+
 		"[]uint8[97 116 32 50 109 115] (at 2.5ms on S2)")
 	_, err = run(1500*us, false)
 	require.NoError(t, err)
@@ -137,7 +137,7 @@ func TestStrictFindsReceivers(t *testing.T) {
 	w.AddServer(idle)
 	w.AddServer(probing(func(p *probe) { p.receive = func(_ node.ID, m node.Message) { m.([]int)[0]++ } }))
 	callAt(w, 0, 1, func(env node.Env) { env.Send(2, []int{1}) })
-	require.ErrorContains(t, w.Run(time.Second), "[]int from S1 to S2 was changed after it was sent: []int[2]")
+	require.ErrorContains(t, w.Run(time.Second), "[]int from S1 to S2 was modified after it was sent: []int[2]")
 	require.Equal(t, 1, w.Stats().MessagesDelivered)
 
 	w = New(Config{Seed: 1, CPU: CPU{PerMessage: Constant(ms)}, Strict: true})

@@ -52,7 +52,7 @@ func ExampleTraceWriter() {
 	// {"number":2,"atNs":0,"kind":"sent","machine":"S1","peer":"S2","messageId":1,"messageType":"sim_test.hello","message":"hello from S1"}
 	// {"number":3,"atNs":0,"kind":"started","machine":"S2"}
 	// {"number":4,"atNs":0,"kind":"sent","machine":"S2","peer":"S1","messageId":2,"messageType":"sim_test.hello","message":"hello from S2"}
-	// {"number":5,"atNs":1000000,"kind":"fault began","note":"nothing passes from the other servers to S2, from 1ms on"}
+	// {"number":5,"atNs":1000000,"kind":"fault began","note":"one-way partition blocking messages from the other servers to S2, from 1ms on"}
 	// {"number":6,"atNs":2000000,"kind":"dropped","machine":"S1","peer":"S2","messageId":1,"messageType":"sim_test.hello","message":"hello from S1","reason":"cut"}
 	// {"number":7,"atNs":2000000,"kind":"delivered","machine":"S1","peer":"S2","messageId":2,"messageType":"sim_test.hello","message":"hello from S2"}
 	// {"number":8,"atNs":2000000,"kind":"noted","machine":"S1","note":"greeted"}
@@ -113,7 +113,7 @@ func ExamplePerfettoWriter() {
 	// ,{"name":"message","cat":"message","ph":"s","ts":0.000,"pid":2,"tid":2,"id":2}
 	// ,{"name":"process_name","ph":"M","ts":0.000,"pid":1000000,"tid":1000000,"args":{"name":"faults"}}
 	// ,{"name":"process_sort_index","ph":"M","ts":0.000,"pid":1000000,"tid":1000000,"args":{"sort_index":-1}}
-	// ,{"name":"S2 cut off","cat":"fault","ph":"b","ts":1000.000,"pid":1000000,"tid":1000000,"id":1,"args":{"number":5,"fault":"nothing passes from the other servers to S2, from 1ms on"}}
+	// ,{"name":"S2 isolated","cat":"fault","ph":"b","ts":1000.000,"pid":1000000,"tid":1000000,"id":1,"args":{"number":5,"fault":"one-way partition blocking messages from the other servers to S2, from 1ms on"}}
 	// ,{"ph":"E","ts":1.000,"pid":1,"tid":1}
 	// ,{"name":"✗ S2 hello from S1 (cut)","cat":"message","ph":"B","ts":2000.000,"pid":1,"tid":1,"args":{"number":6,"messageId":1}}
 	// ,{"name":"← S2 hello from S2","cat":"message","ph":"B","ts":2000.000,"pid":1,"tid":1,"args":{"number":7,"messageId":2}}
@@ -122,7 +122,7 @@ func ExamplePerfettoWriter() {
 	// ,{"ph":"E","ts":2001.000,"pid":1,"tid":1}
 	// ,{"ph":"E","ts":2001.000,"pid":1,"tid":1}
 	// ,{"ph":"E","ts":1.000,"pid":2,"tid":2}
-	// ,{"name":"S2 cut off","cat":"fault","ph":"e","ts":2000.000,"pid":1000000,"tid":1000000,"id":1}
+	// ,{"name":"S2 isolated","cat":"fault","ph":"e","ts":2000.000,"pid":1000000,"tid":1000000,"id":1}
 	// ]}
 }
 

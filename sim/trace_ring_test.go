@@ -67,6 +67,6 @@ func TestRingCostsNothing(t *testing.T) {
 
 func TestRingNeedsRoom(t *testing.T) {
 	for _, size := range []int{0, -1} {
-		require.PanicsWithValue(t, fmt.Sprintf("sim: a ring of %d events", size), func() { NewRing(size) })
+		require.PanicsWithValue(t, fmt.Sprintf("sim: ring size %d is not positive", size), func() { NewRing(size) })
 	}
 }

@@ -31,7 +31,7 @@ func TestRunIncludesItsEnd(t *testing.T) {
 	w.At(3*ms, func() { done = append(done, w.Now()) }) // the current time is not in the past
 	require.NoError(t, w.Run(3*ms))
 	require.Len(t, done, 3)
-	require.PanicsWithValue(t, "sim: At(2ms) is past: it is 3ms", func() { w.At(2*ms, func() {}) })
+	require.PanicsWithValue(t, "sim: At(2ms) is in the past; the current time is 3ms", func() { w.At(2*ms, func() {}) })
 }
 
 func TestStep(t *testing.T) {
@@ -64,8 +64,8 @@ func TestConfigValidate(t *testing.T) {
 		config Config
 		want   string
 	}{
-		{Config{Disk: DiskTiming{Sync: Constant(-1)}}, "disk: sync: constant(-1ns): parameters must be finite and not negative"},
-		{Config{CPU: CPU{PerMessage: Uniform(2, 1)}}, "cpu: per message: uniform(2ns,1ns): the upper end is below the lower end"},
+		{Config{Disk: DiskTiming{Sync: Constant(-1)}}, "disk: sync: constant(-1ns): parameters must be finite and non-negative"},
+		{Config{CPU: CPU{PerMessage: Uniform(2, 1)}}, "cpu: per message: uniform(2ns,1ns): the upper bound is less than the lower bound"},
 		{Config{CPU: CPU{PerByte: -1}}, "cpu: per byte: -1ns is negative"},
 		{Config{Network: Network{Loss: 2}}, "network: loss: 2 is not a probability between 0 and 1"},
 	}

@@ -226,7 +226,7 @@ func TestAgreesWithEverySchedule(t *testing.T) {
 				w, _ := worldAfter(t, p, state+";find elections=1 "+question)
 				for _, yes := range w.View().Runs {
 					subject, _, _ := strings.Cut(yes.Shows, " can ")
-					found = append(found, question+": "+strings.NewReplacer("the entry of term ", "", " entry", "", " value", "").Replace(subject))
+					found = append(found, question+": "+strings.NewReplacer("the entry from term ", "", " entry", "", " value", "").Replace(subject))
 				}
 			}
 			require.ElementsMatch(t, everyOutcome(t, p, run), found, state)

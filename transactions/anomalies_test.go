@@ -151,7 +151,7 @@ func TestLevelNames(t *testing.T) {
 	}
 	for name := range strings.FieldsSeq("PRAM causal monotonic-reads monotonic-writes read-your-writes writes-follow-reads") {
 		_, err := ParseLevel(name)
-		assert.ErrorContains(t, err, "type causal-cerone")
+		assert.ErrorContains(t, err, "use causal-cerone")
 	}
 }
 
@@ -166,17 +166,17 @@ G-single-realtime
   T1  transaction 4, client 3: read x = [1]
   T2  transaction 3, client 2: read x = [1], append 2 to x, append 1 to y
   T1 --rw--> T2 --realtime--> T1
-  T1 read key x without the 2 that T2 appended.
+  T1 read key x and did not see the value 2 that T2 appended.
   T2 returned at 25, before T1 was called at 40.
-  So each of the two must come before the other. No order can explain what they read.
+  Each transaction must therefore precede the other, so no order can explain their reads.
 `, report.String())
 	assert.Contains(t, report.SVG(report.Anomalies[0]), "T2 returned at 25")
 }
 
 func TestInvalid(t *testing.T) {
 	for history, want := range map[string]string{
-		"ax1 ax1": "transaction 2: steps: 1 is written to x twice, first in transaction 1",
-		"ax1 wx2": "transaction 2: steps: x is used as a list and as a register",
+		"ax1 ax1": "transaction 2: steps: value 1 is written to key x twice, first in transaction 1",
+		"ax1 wx2": "transaction 2: steps: key x is used as both a list and a register",
 	} {
 		_, err := Check(parse(history), Level{}, time.Minute)
 		assert.ErrorContains(t, err, want)

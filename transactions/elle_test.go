@@ -124,9 +124,9 @@ func TestForbidsWhatElleForbids(t *testing.T) {
 // An ok doesn't claim that a cycle is absent if the reads can't show it.
 func TestUnexamined(t *testing.T) {
 	for _, c := range []struct{ history, level, want string }{
-		{"| wx1wy1 wx2wy2 rx1ry2 |", "read-uncommitted", "the writes to 2 registers"},
-		{"| wx1 rx1wx2 rx1wx3 |", "read-committed", "the writes to 1 register,"},
-		{"| ax1 ax2 rx1 rx2 |", "read-uncommitted", "the reads of 1 list contradict"},
+		{"| wx1wy1 wx2wy2 rx1ry2 |", "read-uncommitted", "the write order of 2 registers"},
+		{"| wx1 rx1wx2 rx1wx3 |", "read-committed", "the write order of 1 register,"},
+		{"| ax1 ax2 rx1 rx2 |", "read-uncommitted", "reads of 1 list disagree"},
 		{"| wx1 rx1wx2 rx2wx3 |", "read-committed", ""},
 		{"| wx1 wx2! |", "read-committed", ""},
 		{"| ax1 ax2 rx12 |", "read-uncommitted", ""},
@@ -145,7 +145,7 @@ func TestWriteCycleOfUnknownOutcome(t *testing.T) {
 	h := parse("| ax1ay1? ax2ay2 rx12ry21 |")
 	report := checkAt(t, h, "read-uncommitted")
 	assert.Equal(t, linearizability.VerdictUnknown, report.Verdict)
-	assert.Contains(t, report.Reason(), "(G0) if the transactions of unknown outcome have committed")
+	assert.Contains(t, report.Reason(), "(G0) if the transactions with unknown outcomes committed")
 	assert.Equal(t, linearizability.VerdictViolation, checkAt(t, h, "read-committed").Verdict)
 	assert.Equal(t, linearizability.VerdictOK, checkAt(t, parse("| ax1ay1? ax2ay2 rx12ry12 |"), "read-uncommitted").Verdict)
 }

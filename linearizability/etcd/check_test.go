@@ -34,16 +34,16 @@ func TestReasons(t *testing.T) {
 		{line("1-2", "put a=1", "7") + line("3-4", "get b=1@3", "7") + line("5-6", "put b=2", "8"), ""}, // it begins with data
 		{
 			line("1-2", "put a=1", "2") + line("3-4", "put a=2", "3") + line("5-6", "get a=1@2", "3"),
-			"The read of a of client 1 in line 3 got a wrong response: it returned a = 1 of revision 2, but at revision 3 it was 2 of revision 3.",
+			"The read of a by client 1 on line 3 received an incorrect response: it returned a = 1 from revision 2, but at revision 3 the value was 2 from revision 3.",
 		},
 		{
 			line("1-2", "put a=1", "2") + line("3-4", "get a", "1"),
-			"The read of a of client 1 in line 2 got revision 1, but the write of a = 1 of client 1 in line 1 had returned revision 2 before the call.",
+			"The read of a by client 1 on line 2 returned revision 1, but the write of a = 1 by client 1 on line 1 had already returned revision 2 before it was called.",
 		},
 		{line("1-2", "put a=1", "2") + line("1-3", "put a=2", "2"), "both wrote revision 2"},
-		{line("1-2", "put a=1", "2") + strings.Replace(line("3-4", "get a=1@2", "2"), `"Start":"a"`, `"Start":"b"`, 1), "it returned a, which it had not asked for"},
-		{line("1-2", "put a=1", "2") + line("3-4", "get a", "2"), "it did not return a, which was 1 at revision 2"},
-		{line("1-2", "put a=1", "2") + line("3-4", "put a=2", "4"), "No operation can have written revision 3"},
+		{line("1-2", "put a=1", "2") + strings.Replace(line("3-4", "get a=1@2", "2"), `"Start":"a"`, `"Start":"b"`, 1), "it returned a, which was not requested"},
+		{line("1-2", "put a=1", "2") + line("3-4", "get a", "2"), "it omitted a, whose value was 1 at revision 2"},
+		{line("1-2", "put a=1", "2") + line("3-4", "put a=2", "4"), "No operation could have written revision 3"},
 	} {
 		var h History
 		require.NoError(t, h.Add(strings.NewReader(c.history), "operations.json"))
@@ -81,12 +81,12 @@ func TestMistakes(t *testing.T) {
 	good := line("1-2", "put a=1", "2")
 	for text, want := range map[string]string{
 		"":                 "",
-		good + `{"Call":1`: "line 2: the object that begins here has no end; is the file complete?",
-		`{"ClientId":0,"Input":{"Op":1},"Call":1,"Output":{},"Return":2}`: "line 1: the field Input has no Type, so this is not an operation of etcd",
-		good + `{"a":1}`:                                     "line 2: an operation of etcd needs Input, Call and Output",
-		strings.Replace(good, `"txn"`, `1`, 1):               `line 1: the field Type: "1" is not one of range`,
-		strings.Replace(good, `:2,`, `:"x",`, 1):             `line 1: "x" is not an integer`,
-		strings.Replace(good, `"Return":2`, `"Return":0`, 1): "line 1: the field Return: 0 is before call 1",
+		good + `{"Call":1`: "line 2: unterminated object",
+		`{"ClientId":0,"Input":{"Op":1},"Call":1,"Output":{},"Return":2}`: "line 1: not an etcd operation: the Input field has no Type",
+		good + `{"a":1}`:                                     "line 2: an etcd operation requires the Input, Call and Output fields",
+		strings.Replace(good, `"txn"`, `1`, 1):               `line 1: field Type: invalid value "1"; want range`,
+		strings.Replace(good, `:2,`, `:"x",`, 1):             `line 1: "x" is not a 64-bit integer`,
+		strings.Replace(good, `"Return":2`, `"Return":0`, 1): "line 1: field Return: 0 is before call 1",
 	} {
 		var h History
 		err := h.Add(strings.NewReader(text), "operations.json")
@@ -137,22 +137,22 @@ func TestWatches(t *testing.T) {
 	writes := line("1-2", "put a=1", "2") + line("3-4", "put b=2", "3") + line("5-6", "put a=3", "4")
 	for _, c := range []struct{ history, want string }{
 		{writes + watched("", "a=1@2 b=2@3", "@3", "a=3@4", "@4") + watched("a", "a=1@2", "a=3@4") + watched("b") + watched("", "a=3@4"), ""},
-		{watched("", "a=1@2 b=2@3"), "no operation on keys was answered"},
+		{watched("", "a=1@2 b=2@3"), "no key-value operation received a response"},
 		{lost(line("1-2", "put a=1", "")) + lost(line("3-4", "put a=2", "")) + line("5-6", "get a=1@3", "3") + watched("", "a=2@2", "a=1@3"), ""},
-		{writes + watched("", "a=1@2", "a=3@4"), "The watch of all keys in line 4 missed revision 3, at which the write of b = 2 of client 1 in line 2 changed b. It got later ones."},
-		{writes + watched("a", "b=2@3"), "got the write of b = 2 at revision 3, which it had not asked for"},
-		{writes + watched("a", "a=3@4", "a=1@2"), "got the write of a = 1 at revision 2 after revision 4; events must come in the order of revisions"},
-		{writes + watched("a", "a=1@2 a=1@2"), "got the change of a at revision 2 twice"},
-		{writes + watched("", "a=1@2", "c=1@2"), "in another response than the rest of this revision"},
-		{writes + watched("a", "@3", "a=1@2"), "got the write of a = 1 at revision 2, after it had been told that it is complete up to revision 3"},
-		{writes + watched("a", "a=3@4", "@3"), "was told that it is complete up to revision 3, after it had got revision 4"},
-		{writes + watched("a", "a=2@2"), "got the write of a = 2 at revision 2, but the write of a = 1 of client 1 in line 1 wrote this revision."},
-		{writes + watched("a", "a@4"), "got the deletion of a at revision 4, but the write of a = 3"},
-		{writes + watched("b", "b=7@4"), "wrote this revision, and did not change this key."},
-		{writes + watched("b", "b=2@3", "b=9@5"), "No operation can have written revision 5, but the watch of keys that begin with b in line 4 got revision 5."},
-		{line("1-2", "put a=1", "2") + line("30-40", "put a=2", "3") + watched("a", "a=1@2 a=2@3"), "the write of a = 2 of client 1 in line 2 was called later."},
-		{writes + strings.Replace(watched("a", "a=1@2 a=3@4"), `"Revision":4`, `"Revision":4,"IsCreate":true`, 1), "but with a wrong IsCreate: the key "},
-		{writes + strings.Replace(watched("a", "a=1@2 a=3@4"), `"Revision":4`, `"Revision":4,"PrevValue":{"Value":{"Value":"2"},"ModRevision":3}`, 1), "but with 2 of revision 3 as the value before, which was 1 of revision 2."},
+		{writes + watched("", "a=1@2", "a=3@4"), "The watch for all keys on line 4 received later revisions but missed revision 3, at which the write of b = 2 by client 1 on line 2 changed b."},
+		{writes + watched("a", "b=2@3"), "received the write of b = 2 at revision 3, which is outside the watched keys"},
+		{writes + watched("a", "a=3@4", "a=1@2"), "received the write of a = 1 at revision 2 after revision 4; events must arrive in revision order"},
+		{writes + watched("a", "a=1@2 a=1@2"), "received the change to a at revision 2 twice"},
+		{writes + watched("", "a=1@2", "c=1@2"), "in a separate response; all events of one revision must arrive together"},
+		{writes + watched("a", "@3", "a=1@2"), "received the write of a = 1 at revision 2 after a progress notification for revision 3"},
+		{writes + watched("a", "a=3@4", "@3"), "received a progress notification for revision 3 after it had already reached revision 4"},
+		{writes + watched("a", "a=2@2"), "received the write of a = 2 at revision 2, but the write of a = 1 by client 1 on line 1 wrote that revision."},
+		{writes + watched("a", "a@4"), "received the deletion of a at revision 4, but the write of a = 3"},
+		{writes + watched("b", "b=7@4"), "wrote that revision and did not change the key."},
+		{writes + watched("b", "b=2@3", "b=9@5"), "No operation could have written revision 5, but the watch for keys with prefix b on line 4 received revision 5."},
+		{line("1-2", "put a=1", "2") + line("30-40", "put a=2", "3") + watched("a", "a=1@2 a=2@3"), "the write of a = 2 by client 1 on line 2 had not been called yet."},
+		{writes + strings.Replace(watched("a", "a=1@2 a=3@4"), `"Revision":4`, `"Revision":4,"IsCreate":true`, 1), "but IsCreate was false although the key did not exist"},
+		{writes + strings.Replace(watched("a", "a=1@2 a=3@4"), `"Revision":4`, `"Revision":4,"PrevValue":{"Value":{"Value":"2"},"ModRevision":3}`, 1), "previous value was 2 from revision 3 instead of 1 from revision 2."},
 	} {
 		var h History
 		require.NoError(t, h.Add(strings.NewReader(c.history), "report"))
@@ -169,9 +169,9 @@ func TestWrongAmongLost(t *testing.T) {
 	text := string(longReport(3000, 20))
 	at := len(text)/2 + strings.Index(text[len(text)/2:], found)
 	for name, wrong := range map[string]string{
-		"did not return key":    text[:at] + strings.Replace(text[at:], found, `"KVs":[],"None":[{`, 1),
-		"it returned key":       text[:at] + strings.Replace(text[at:], `"Value":{"Value":"`, `"Value":{"Value":"9`, 1),
-		"No operation can have": text + line("9000-9001", "get a", "5000"),
+		"it omitted key":          text[:at] + strings.Replace(text[at:], found, `"KVs":[],"None":[{`, 1),
+		"it returned key":         text[:at] + strings.Replace(text[at:], `"Value":{"Value":"`, `"Value":{"Value":"9`, 1),
+		"No operation could have": text + line("9000-9001", "get a", "5000"),
 	} {
 		var h History
 		require.NoError(t, h.Add(strings.NewReader(wrong), "operations.json"))
@@ -218,26 +218,26 @@ func TestEveryResponseIsExamined(t *testing.T) {
 		{writes + at(2, line("5-6", "get a=1@2", "3")), ok, ""},
 		{writes + at(9, line("5-6", "get a", "3")), violation, "it read revision 9, but the store was only at revision 3"},
 		{writes + refused(at(9, line("5-6", "get a", "")), future), ok, ""},
-		{writes + refused(at(2, line("5-6", "get a", "")), future), violation, "called revision 2 a future one"},
-		{writes + compaction + at(2, line("7-8", "get a=1@2", "3")), violation, "had shown a compaction up to revision 3"},
+		{writes + refused(at(2, line("5-6", "get a", "")), future), violation, "reported revision 2 as a future revision"},
+		{writes + compaction + at(2, line("7-8", "get a=1@2", "3")), violation, "had already shown that the store was compacted up to revision 3"},
 		{writes + compaction + at(2, line("6-8", "get a=1@2", "3")), ok, ""},
 		{writes + compaction + refused(at(2, line("7-8", "get a", "")), compacted), ok, ""},
-		{writes + compaction + refused(at(3, line("7-8", "get a", "")), compacted), violation, "no compaction that had been called explains that"},
-		{writes + compaction + plain("7-8", "compact", 3, `"Revision":-1`), violation, "had shown a compaction up to revision 3"},
+		{writes + compaction + refused(at(3, line("7-8", "get a", "")), compacted), violation, "no such compaction had been requested"},
+		{writes + compaction + plain("7-8", "compact", 3, `"Revision":-1`), violation, "had already shown that the store was compacted up to revision 3"},
 		{writes + compaction + plain("7-8", "compact", 3, compacted), ok, ""},
 		{writes + plain("7-8", "compact", 4, `"Revision":-1`), violation, "which the store had not reached"},
 		{writes + edit(line("5-6", "put b=1", "4"), `[{}]`, `[{},{}]`), violation, "2 results for 1 step"},
-		{writes + edit(line("5-6", "put b=1", "4"), `[{}]`, `[{"Deleted":1}]`), violation, "doesn't fit the step"},
-		{line("1-2", "put a=1", "7") + line("3-4", "get a", "7"), violation, "it did not return a"},
+		{writes + edit(line("5-6", "put b=1", "4"), `[{}]`, `[{"Deleted":1}]`), violation, "does not match the requested operation"},
+		{line("1-2", "put a=1", "7") + line("3-4", "get a", "7"), violation, "it omitted a"},
 		{line("1-2", "get b", "7") + line("3-4", "get b=1@3", "7"), violation, "did not exist"},
-		{line("1-2", "put a=1", "7") + line("3-4", "get b=1@7", "7"), violation, "it returned b = 1 of revision 7"},
-		{line("1-2", "put a=1", "7") + at(3, line("3-4", "get a", "7")), unknown, "a revision from before the history"},
+		{line("1-2", "put a=1", "7") + line("3-4", "get b=1@7", "7"), violation, "it returned b = 1 from revision 7"},
+		{line("1-2", "put a=1", "7") + at(3, line("3-4", "get a", "7")), unknown, "a revision that predates the history"},
 		{writes + line("5-6", "get a", "0"), unknown, "line 3: the response has no revision"},
-		{writes + edit(line("5-6", "get a=2@3", "3"), `"Start"`, `"SortOrder":2,"Start"`), unknown, `line 3: the field "SortOrder" is not checked`},
+		{writes + edit(line("5-6", "get a=2@3", "3"), `"Start"`, `"SortOrder":2,"Start"`), unknown, `line 3: unsupported field "SortOrder" cannot be checked`},
 		{writes + edit(line("5-6", "get a=2@3", "3"), `"Start"`, `"SortOrder":0,"Start"`), ok, ""},
-		{writes + refused(line("5-6", "put a=3", ""), `"ClientError":"no space"`), unknown, "whether the ClientError is right"},
+		{writes + refused(line("5-6", "put a=3", ""), `"ClientError":"no space"`), unknown, "this ClientError cannot be checked"},
 		{writes + refused(line("5-6", "put a=3", ""), `"Persisted":true`), unknown, "persisted"},
-		{refused(line("5-6", "put a=3", ""), `"Error":"timeout"`), unknown, "no operation on keys was answered"},
+		{refused(line("5-6", "put a=3", ""), `"Error":"timeout"`), unknown, "no key-value operation received a response"},
 	} {
 		var h History
 		require.NoError(t, h.Add(strings.NewReader(c.history), "report"))

@@ -47,7 +47,7 @@ func TestManyValues(t *testing.T) {
 		assert.Equal(t, c.verdict, report.Verdict)
 	}
 	_, err := Read(strings.NewReader(`{:type :invoke, :f :drain, :process 1}`), Options{})
-	assert.ErrorContains(t, err, "line 1: a drain without an answer may have taken any message")
+	assert.ErrorContains(t, err, "line 1: a drain without a response may have removed any message")
 }
 
 // TestManyValuesOfNames: the new clients have names if the others do.

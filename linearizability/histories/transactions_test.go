@@ -67,13 +67,13 @@ func TestCommands(t *testing.T) {
 func TestTransactionMistakes(t *testing.T) {
 	const call = `{"process":0,"type":"invoke","f":"txn","value":[["r","x",null]]}` + "\n"
 	for _, c := range []struct{ model, content, want string }{
-		{"list-append", `[["w","x",1]]`, "line 2: value: w needs --model rw-register"},
-		{"rw-register", `[["append","x",1]]`, "line 2: value: append needs --model list-append"},
+		{"list-append", `[["w","x",1]]`, "line 2: value: w requires --model rw-register"},
+		{"rw-register", `[["append","x",1]]`, "line 2: value: append requires --model list-append"},
 		{"rw-register", `[["add","x",1]]`, `line 2: value: "add" is not one of r, w, append`},
 		{"rw-register", `[["r"]]`, `line 2: value: ["r"] is not a step; want [operation, key, value]`},
 		{"rw-register", `7`, `line 2: value: 7 is not a list of steps`},
 		{"rw-register", `[["w","x",null]]`, `line 2: value: a step writes null`},
-		{"list-append", `[["r","x",1]]`, `line 2: value: 1 is not a list`},
+		{"list-append", `[["r","x",1]]`, `line 2: value: a read returned 1 instead of a list`},
 		{"bank", `[1]`, `line 2: op: "txn" is neither read nor transfer`},
 	} {
 		// The returned value is wrong, and its line is that of the call.

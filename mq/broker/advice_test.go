@@ -35,5 +35,5 @@ func TestAPauseIsNoStall(t *testing.T) {
 		return log.String()
 	}
 	assert.Empty(t, checkAt(0, 1, 20, 21, 22, 23, 24))
-	assert.Contains(t, checkAt(25), "the queue waits for these servers")
+	assert.Contains(t, checkAt(25), "the queue is waiting for the listed servers")
 }

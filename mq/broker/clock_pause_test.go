@@ -73,7 +73,7 @@ func TestPauseCountsIfAMajorityHasSeenIt(t *testing.T) {
 				} else {
 					require.LessOrEqual(t, counted, maxLead, what)
 				}
-				require.Equal(t, len(paused) == 1 && paused[0] == 1, strings.Contains(c.log.String(), "runs ahead"), what)
+				require.Equal(t, len(paused) == 1 && paused[0] == 1, strings.Contains(c.log.String(), "is running ahead"), what)
 			}
 		}
 	}

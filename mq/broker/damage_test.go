@@ -108,11 +108,11 @@ func TestLoss(t *testing.T) {
 				damage(c, backup)
 				await := c.restartLogged(1)
 				c.restartLogged(3)
-				await("doesn't vote")
+				await("will not vote")
 				time.Sleep(time.Second) // enough for an election
 				require.False(t, c.servers[1].Leads() || c.servers[3].Leads())
 				c.restartLogged(2)
-				await("votes again")
+				await("is voting again")
 				c.stop(2)
 				find := mq.FindValues{Filter: "a"}
 				found, err := find.Result(c.do(3, find))
@@ -141,6 +141,6 @@ func TestRepairOfACopyIsLogged(t *testing.T) {
 	c.stop(1)
 	c.changeFiles(cutToNothing, "raft-vote-2")
 	await := c.restartLogged(1)
-	await(`damaged or missing" machine=1 file=raft-vote-2`)
-	await(`repaired" machine=1 file=raft-vote-2`)
+	await(`corrupt or missing" machine=1 file=raft-vote-2`)
+	await(`repaired a corrupt or missing copy" machine=1 file=raft-vote-2`)
 }

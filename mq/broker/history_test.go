@@ -150,7 +150,7 @@ func TestLogMustFitSavedHistory(t *testing.T) {
 	s := startAlone(t, "paxos", t.TempDir())
 	awaitHistory(t, s)
 	s.host.Do(func(node.Handler) { s.member.saved.End.Hash++ })
-	require.ErrorContains(t, s.Stop(), "differs from the commands that it has applied before")
+	require.ErrorContains(t, s.Stop(), "conflicts with the commands that it applied earlier")
 }
 
 // exitRecorder is the Env of server 1.
@@ -177,5 +177,5 @@ func TestDamagedServerMakesNoMajority(t *testing.T) {
 	m.classifyPeer(3, intact.String())
 	require.NoError(t, env.reason)
 	m.classifyPeer(2, intact.String())
-	require.ErrorContains(t, env.reason, "another history than the servers [2 3]")
+	require.ErrorContains(t, env.reason, "history conflicts with that of servers [2 3]")
 }

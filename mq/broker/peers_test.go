@@ -13,7 +13,7 @@ import (
 func TestFounders(t *testing.T) {
 	three := greeting{Cluster: "1=a:1,2=b:1,13=c:1", Release: upgrade.Current}
 	single := greeting{Cluster: "LZFRM7URMEPZ", Release: upgrade.Current, Empty: true}
-	assert.Equal(t, "its cluster was founded by a single process, not with --peers 1=a:1,2=b:1,13=c:1", three.mismatch(single))
+	assert.Equal(t, "its cluster was created by a single process, not with --peers 1=a:1,2=b:1,13=c:1", three.mismatch(single))
 	for id, want := range map[node.ID]bool{1: true, 2: true, 3: false, 13: true} {
 		assert.Equal(t, want, three.hasFounder(id), id)
 		assert.False(t, single.hasFounder(id), id)

@@ -29,7 +29,7 @@ func chargeOnce(t testing.TB, b *mqtest.Broker, s *billing, fault func(*mqtest.B
 	}
 }
 
-const story = "mqtest: what happened to each message:\n"
+const story = "mqtest: message timelines:\n"
 
 func TestAMQPConsumers(t *testing.T) {
 	cancel := func(b *mqtest.Broker) { b.CancelConsumers("orders") }
@@ -55,7 +55,7 @@ func TestAMQPConsumers(t *testing.T) {
 	check(&billing{notIdempotent: true}, (*mqtest.Broker).Redeliver, "charged 2 times\n"+story+"17 published, delivered, acknowledged, (redelivery forced), delivered again, acknowledged\n")
 	check(&billing{ackFirst: true, crashes: 1}, noFault, "charged 0 times\n"+story+"17 published, delivered, acknowledged\n")
 	check(&billing{autoAck: true}, drop(mqtest.Deliver), "charged 0 times\n"+story+"17 published, delivery lost")
-	check(&billing{ignoresCancel: true}, cancel, "messages left: 1, consumers: 0")
+	check(&billing{ignoresCancel: true}, cancel, "messages remaining: 1, consumers: 0")
 }
 
 func TestClosedChannels(t *testing.T) {
@@ -110,7 +110,7 @@ func TestAMQPPublishers(t *testing.T) {
 	}{
 		{true, drop(mqtest.Publish), 1, "17 publish lost, published, confirmed"},
 		{true, drop(mqtest.Confirm), 2, "17 published, confirmation lost, published again, confirmed"},
-		{true, (*mqtest.Broker).RefusePublish, 1, "17 published, refused, published again, confirmed"},
+		{true, (*mqtest.Broker).RefusePublish, 1, "17 published, rejected by the broker, published again, confirmed"},
 		{false, drop(mqtest.Publish), 0, "17 publish lost without confirmation"},
 		{false, (*mqtest.Broker).RefusePublish, 0, "17 published without confirmation"},
 	} {

@@ -74,7 +74,7 @@ func TestKafkaConsumers(t *testing.T) {
 		b.Publish("orders", "16")
 		time.Sleep(time.Second / 2)
 		expire(b)
-	}, "16 published, delivered, (1h0m0s passed), commit refused, delivered again, offset committed\n")
+	}, "16 published, delivered, (1h0m0s passed), commit rejected, delivered again, offset committed\n")
 	check(&billing{ackFirst: true, crashes: 1}, noFault, "charged 0 times\n"+story+"17 published, delivered, offset committed\n")
 }
 
@@ -159,7 +159,7 @@ func TestKafkaProducers(t *testing.T) {
 		{nil, drop(mqtest.Confirm), 1, "17 published, confirmation lost, published again, confirmed", nil, 0},
 		{plain, drop(mqtest.Confirm), 2, "17 published, confirmation lost, published again, confirmed", nil, 0},
 		{append(plain, kgo.RequiredAcks(kgo.NoAck())), drop(mqtest.Publish), 0, "17 publish lost without confirmation", nil, 0},
-		{nil, (*mqtest.Broker).RefusePublish, 0, "17 published, refused", kerr.PolicyViolation, 0},
+		{nil, (*mqtest.Broker).RefusePublish, 0, "17 published, rejected by the broker", kerr.PolicyViolation, 0},
 		{nil, block, 1, "17 published, confirmed", nil, time.Second},
 	} {
 		synctest.Test(t, func(t *testing.T) {

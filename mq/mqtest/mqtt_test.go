@@ -62,7 +62,7 @@ func TestMQTTConsumers(t *testing.T) {
 }
 
 func TestMQTTFilterIsNotIdle(t *testing.T) {
-	for name, want := range map[string]string{"orders/#": "messages left: 1", "order": `the subscriptions are ["orders/#"]`} {
+	for name, want := range map[string]string{"orders/#": "messages remaining: 1", "order": `existing subscriptions: ["orders/#"]`} {
 		expect(t, want, outcome(t, func(t testing.TB) {
 			b := mqtest.MQTT(t)
 			ctx, cancel := context.WithCancel(t.Context())
@@ -89,8 +89,8 @@ func TestMQTTPublishers(t *testing.T) {
 	}{
 		{1, drop(mqtest.Publish), 0, "17 publish lost", 0},
 		{1, drop(mqtest.Confirm), 1, "17 published, confirmation lost", 0},
-		{1, (*mqtest.Broker).RefusePublish, 0, "17 published, refused", 0},
-		{2, (*mqtest.Broker).RefusePublish, 0, "17 published, refused", 0},
+		{1, (*mqtest.Broker).RefusePublish, 0, "17 published, rejected by the broker", 0},
+		{2, (*mqtest.Broker).RefusePublish, 0, "17 published, rejected by the broker", 0},
 		{2, block, 1, "17 published, confirmed", time.Second},
 		{0, noFault, 1, "17 published without confirmation", 0},
 	} {

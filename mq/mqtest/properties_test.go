@@ -66,16 +66,16 @@ func TestKafkaProperties(t *testing.T) {
 
 func TestWrongProperties(t *testing.T) {
 	for want, test := range map[string]func(testing.TB){
-		"have no Partition":  func(t testing.TB) { mqtest.AMQP(t).PublishWith("q", mqtest.Properties{Partition: new(0)}, "1") },
-		"have no Priority":   func(t testing.TB) { mqtest.MQTT(t).PublishWith("q", mqtest.Properties{Priority: 1}, "1") },
-		"no partition 1":     func(t testing.TB) { mqtest.Kafka(t).PublishWith("q", mqtest.Properties{Partition: new(1)}, "1") },
-		"whole milliseconds": func(t testing.TB) { mqtest.AMQP(t).PublishWith("q", mqtest.Properties{Expiration: 30}, "1") },
-		"the Type has 256 bytes": func(t testing.TB) {
+		"the Partition property is not supported": func(t testing.TB) { mqtest.AMQP(t).PublishWith("q", mqtest.Properties{Partition: new(0)}, "1") },
+		"the Priority property is not supported":  func(t testing.TB) { mqtest.MQTT(t).PublishWith("q", mqtest.Properties{Priority: 1}, "1") },
+		"no partition 1":                          func(t testing.TB) { mqtest.Kafka(t).PublishWith("q", mqtest.Properties{Partition: new(1)}, "1") },
+		"whole number of milliseconds":            func(t testing.TB) { mqtest.AMQP(t).PublishWith("q", mqtest.Properties{Expiration: 30}, "1") },
+		"Type is 256 bytes long": func(t testing.TB) {
 			mqtest.AMQP(t).PublishWith("q", mqtest.Properties{Type: strings.Repeat("x", 256)}, "1")
 		},
 		`want "direct"`:        func(t testing.TB) { mqtest.AMQP(t).DeclareExchange("x", "Topic") },
 		"call DeclareExchange": func(t testing.TB) { mqtest.AMQP(t).Bind("q", "k", "x") },
-		"its number of partitions is 1": func(t testing.TB) {
+		"a partition count of 1": func(t testing.TB) {
 			b := mqtest.Kafka(t)
 			b.Declare("t")
 			b.DeclareTopic("t", 2)

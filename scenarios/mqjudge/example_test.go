@@ -31,5 +31,5 @@ func Example() {
 	})
 	fmt.Println(evidence.Judge().Broken[0].Detail)
 	// Output:
-	// Lease Exclusion: message 1 of queue work (letter) was delivered twice as attempt 1, to C2 and C3
+	// Lease Exclusion: message 1 in queue work (letter) was delivered twice as attempt 1, to C2 and C3
 }

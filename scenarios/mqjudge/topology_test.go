@@ -45,7 +45,7 @@ func TestUnfamiliarFeatures(t *testing.T) {
 	assert.False(t, judge(deleted, asked).Undecided)
 	found := judge(deleted, mq.Subscribe{Queue: "q"})
 	assert.True(t, found.Undecided)
-	assert.Contains(t, found.Notes[0], "the option AutoDelete")
+	assert.Contains(t, found.Notes[0], "the AutoDelete option")
 	assert.True(t, judge(plain, batch(mq.Receive{Queue: "q", Remove: true})).Undecided)
 	assert.False(t, judge(plain, mq.KeepAlive{Timeout: 1}).Undecided)
 }

@@ -38,12 +38,12 @@ func TestImport(t *testing.T) {
 	require.NoError(t, d.Import(t.Context(), q))
 	require.NoError(t, d.Import(t.Context(), q), "the next start")
 	assert.Equal(t, []string{
-		"users (1); only --users adds some",
-		"policies (2); give the queues arguments instead",
-		`default_queue_type "quorum" of vhost "shop": clients have to give x-queue-type`,
+		"users (1); use --users to configure users",
+		"policies (2); use queue arguments instead",
+		`default_queue_type "quorum" of vhost "shop": clients must set x-queue-type explicitly`,
 		`queue "events" in vhost "/": streams are not supported`,
 		`exchange "later" in vhost "shop": the type "x-delayed-message" is not supported`,
-		`binding of "later" to queue "orders" in vhost "shop": one of them is missing`,
+		`binding of "later" to queue "orders" in vhost "shop": its source or destination was not imported`,
 	}, d.Skipped)
 	a := serve(t, q, nil)
 	assert.JSONEq(t, `{"routed":true}`, a.must(t, `POST /api/exchanges/shop/new/publish {"routing_key":"c#.x","payload":"","payload_encoding":"string"}`))
@@ -57,7 +57,7 @@ func TestImport(t *testing.T) {
 	d, err = read(t, strings.Replace(export, "60000", "5", 1))
 	require.NoError(t, err)
 	require.NoError(t, d.Import(t.Context(), q))
-	assert.Contains(t, d.Skipped[len(d.Skipped)-1], `queue "orders" in vhost "shop" stays as it is: inequivalent arg 'x-message-ttl'`)
+	assert.Contains(t, d.Skipped[len(d.Skipped)-1], `queue "orders" in vhost "shop" was left unchanged: inequivalent arg 'x-message-ttl'`)
 	assert.Equal(t, exported, a.must(t, "GET /api/definitions"))
 }
 
@@ -68,8 +68,8 @@ func TestImportBesideMQTTAndKafka(t *testing.T) {
 	q := broker.NewMemory()
 	require.NoError(t, d.Import(t.Context(), q))
 	require.Len(t, d.Skipped, 2)
-	assert.Contains(t, d.Skipped[0], "MQTT needs this name")
-	assert.Contains(t, d.Skipped[1], "needs the topic first")
+	assert.Contains(t, d.Skipped[0], "the name is reserved for MQTT")
+	assert.Contains(t, d.Skipped[1], "requires the topic to exist")
 	a := serve(t, q, nil)
 	assert.NotContains(t, a.must(t, "GET /api/exchanges"), "mqtt")
 
@@ -164,7 +164,7 @@ func TestUnsupportedArgumentsAreSkipped(t *testing.T) {
 		`queue "c" in vhost "/": the argument "x-message-deduplication" is not supported`,
 		`queue "d" in vhost "/": streams are not supported`,
 		`exchange "x" in vhost "/": the argument "x-delayed-type" is not supported`,
-		`binding of "amq.fanout" to queue "a" in vhost "/": one of them is missing`,
+		`binding of "amq.fanout" to queue "a" in vhost "/": its source or destination was not imported`,
 	}, d.Skipped)
 	assert.Len(t, d.Queues, 1)
 }

@@ -18,7 +18,7 @@ func TestLongStoryKeepsUnusualMessages(t *testing.T) {
 		}
 	}
 	s.Fault("broker restarted")
-	assert.Equal(t, "77 published, delivered, acknowledgement lost, (broker restarted)\n99 other messages are left out", s.String())
+	assert.Equal(t, "77 published, delivered, acknowledgement lost, (broker restarted)\n99 other messages are not shown", s.String())
 	assert.Equal(t, "`{\"id\":1}` never reached the broker", s.Line(`{"id":1}`))
 }
 

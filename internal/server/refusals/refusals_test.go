@@ -22,7 +22,7 @@ func TestAFloodIsCounted(t *testing.T) {
 			time.Sleep(50 * time.Millisecond)
 		}
 		assert.Equal(t, 11, strings.Count(text.String(), "\n"))
-		assert.Equal(t, 1, strings.Count(text.String(), "the log omits it"))
+		assert.Equal(t, 1, strings.Count(text.String(), "suppressing further occurrences"))
 		limited.Warn(log, "rare")
 		assert.Contains(t, text.String(), "msg=rare\n")
 

@@ -125,7 +125,7 @@ func TestOutfileNames(t *testing.T) {
 		require.NoError(t, os.WriteFile(filepath.Join(want, "gap.svg"), nil, 0o644))
 	}
 	assert.Equal(t, dir, outfile.FolderWithout(dir, "p99.svg"))
-	assert.ErrorContains(t, outfile.WriteFile(filepath.Join(dir, "2"), nil), "a folder has that name")
+	assert.ErrorContains(t, outfile.WriteFile(filepath.Join(dir, "2"), nil), "a directory with that name exists")
 	assert.Equal(t, "grades.csv", outfile.OriginalName("grades.old-12.csv"))
 	assert.Equal(t, "ada.old.go", outfile.OriginalName("ada.old.go"))
 }

@@ -21,10 +21,10 @@ func TestShardFromScheduler(t *testing.T) {
 		{"auto/4", "SLURM_ARRAY_TASK_ID=5", "start the job with --array=1-4"},
 		{"auto/4", "JOB_COMPLETION_INDEX=4", "start the job with completions: 4"},
 		{"auto", "JOB_COMPLETION_INDEX=0", "auto/8"},
-		{"auto/4", "", "only in a Slurm array"},
-		{"0/4", "", "i from 1 to n"},
-		{"3", "", "i from 1 to n"},
-		{"auto/0", "CI_NODE_INDEX=1", "n from 1 to"},
+		{"auto/4", "", "requires a Slurm job array"},
+		{"0/4", "", "I between 1 and N"},
+		{"3", "", "I between 1 and N"},
+		{"auto/0", "CI_NODE_INDEX=1", "N between 1 and"},
 	} {
 		environment, err := url.ParseQuery(c.environment)
 		require.NoError(t, err)

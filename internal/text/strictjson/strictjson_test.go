@@ -20,7 +20,7 @@ func TestStrictJSONErrors(t *testing.T) {
 		{"[1,\n2", "ends in the middle", 2, 2},
 		{"{}\n x", "there is more text after the end", 2, 2},
 		{"\n{7}", "invalid character '7'", 2, 2},
-		{" [{\"a\":\"\\\",:}\",\n \"\\u0061\":2}]", "a: given twice", 2, 2},
+		{" [{\"a\":\"\\\",:}\",\n \"\\u0061\":2}]", "a: duplicate key", 2, 2},
 	} {
 		v, err := strictjson.Parse([]byte(c.file))
 		if err == nil {
@@ -50,7 +50,7 @@ func FuzzStrictJSON(f *testing.F) {
 		}
 		got, err := v.Any()
 		if err != nil {
-			require.ErrorContains(t, err, "given twice")
+			require.ErrorContains(t, err, "duplicate key")
 			return
 		}
 		var want any

@@ -41,9 +41,9 @@ func TestEncodings(t *testing.T) {
 	_, err := userfile.ReadAll(strings.NewReader("a\nZ\xfcrich"), 100)
 	require.EqualError(t, err, "line 2: not valid UTF-8; save the file as UTF-8")
 	_, err = userfile.ReadAll(strings.NewReader(inUTF16("a", true)), 100)
-	require.EqualError(t, err, "line 1: contains zero bytes; save the file as UTF-8")
+	require.EqualError(t, err, "line 1: contains NUL bytes; save the file as UTF-8")
 	_, err = userfile.ReadAll(strings.NewReader(text), 10)
-	require.EqualError(t, err, "larger than 10 bytes")
+	require.EqualError(t, err, "file is larger than 10 bytes")
 }
 
 func TestSplitLines(t *testing.T) {
