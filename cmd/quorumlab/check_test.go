@@ -253,10 +253,10 @@ func TestCheckOtherFormats(t *testing.T) {
 		{"history.edn --model kv", `client 3: read() returned 1 instead of 2`, exitViolation},
 		{"history.csv --model kv", `client 3: read() returned 1 instead of 2`, exitViolation},
 		{"porcupine-events.jsonl --model kv --operations 0=read,1=write,2=cas", `client 3: read() returned 1 instead of 2`, exitViolation},
-		{"porcupine-events.jsonl --model kv", "line 1: op: 1 could be any operation; say which, for example --operations 0=read,1=write", exitUsage},
-		{"porcupine-operations.jsonl", "line 1: op: 1 could be any operation", exitUsage},
+		{"porcupine-events.jsonl --model kv", "line 1: op: unknown operation code 1; map each code to a name, for example with --operations 0=read,1=write", exitUsage},
+		{"porcupine-operations.jsonl", "line 1: op: unknown operation code 1", exitUsage},
 		{"history.edn --model queue", "line 1: op: the queue model does not support write", exitUsage},
-		{"history.edn --model kv --operations read=look", `line 3: op: "look" is not one of`, exitUsage},
+		{"history.edn --model kv --operations read=look", `line 3: op: unknown operation "look"; want one of`, exitUsage},
 	} {
 		code, out, complaint := call(append([]string{"check"}, strings.Fields(folder+c.arguments)...)...)
 		assert.Equal(t, c.code, code, c.arguments)

@@ -262,10 +262,9 @@ func (c compareResults) printRuns(w io.Writer) error {
 		return err
 	}
 	_, err := fmt.Fprint(w, `
-GAP is the longest response gap. P50, P99 and GAP exclude operations issued
-before START, when the first leader was elected. Each row is a single run with
-the scenario's options, so a difference may be due to chance or to an option.
-A "-" means that there were too few operations.
+GAP is the longest response gap. P50, P99 and GAP exclude operations before the
+first election (START). Each row is one run with the scenario's options, so
+differences may be due to chance or to options. "-" means too few operations.
 `)
 	return err
 }

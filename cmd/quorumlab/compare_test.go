@@ -74,7 +74,7 @@ func TestCompareFitsOnAScreen(t *testing.T) {
 		}
 		assert.True(t, strings.HasPrefix(out, "Raft and Paxos are within 10 % of each other in "), out)
 		assert.Contains(t, out, "PreVote")
-		assert.Contains(t, out, "Limits: ")
+		assert.Contains(t, out, "Limitations: ")
 		assert.Equal(t, strings.Contains(out, "SCENARIO"), strings.Contains(out, "the scenario's options"), out)
 		assert.Contains(t, out, filepath.Join(dir, "index.html"))
 	}

@@ -31,7 +31,7 @@ type Summary struct {
 	Limits string `json:"limits"`
 }
 
-const limits = "Limitations: one simulated implementation of each protocol, with identical timeouts, " +
+const limits = "Limitations: one simulated implementation per protocol, with identical timeouts, " +
 	"back-off and heartbeats. Other implementations and networks may differ more."
 
 // Summary groups the report's measurements by verdict, and returns the conclusions.
@@ -40,11 +40,11 @@ func (r *Report) Summary() Summary {
 	total := outcomes{counts: make(map[study.Verdict]int)}
 	for _, t := range r.Tables {
 		if !t.comparesRaftAndPaxos() {
-			s.Limits = "Limitations: one simulated implementation of each protocol. Their options may differ."
+			s.Limits = "Limitations: one simulated implementation per protocol. Their options may differ."
 		}
 		s.Options = t.options()
 		if s.Options != "" && !t.plain {
-			s.Options += " --plain disables all of these except batching."
+			s.Options += " --plain keeps only batching."
 		}
 		one := t.outcomes()
 		for how, n := range one.counts {
