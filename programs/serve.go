@@ -305,7 +305,7 @@ func (k *kernel) check(inc *incarnation) {
 		select {
 		case err = <-done:
 		case <-time.After(checkTimeout):
-			err = fmt.Errorf("Check did not return within %v", checkTimeout)
+			err = fmt.Errorf("the function did not return within %v", checkTimeout)
 		}
 		if err != nil {
 			k.do(record{Kind: failed, Life: inc.number, Data: packViolation("Check", err)})

@@ -181,7 +181,7 @@ func (r *recovery) checkRequests() *finding {
 
 func (r *run) checkSetup() *finding {
 	if !r.isSetUp() {
-		return violation(setupSucceeds, "Setup did not return")
+		return violation(setupSucceeds, "the function did not return")
 	}
 	r.mu.Lock()
 	defer r.mu.Unlock()
