@@ -73,7 +73,7 @@ func TestMergeFailures(t *testing.T) {
 	assert.Equal(t, []uint64{1}, m.Differing)
 	assert.Equal(t, lab.RateOf(4, 5), m.Failing)
 	require.Len(t, m.Kinds, 2)
-	assert.Equal(t, "inside: Election Safety", m.Kinds[0].String())
+	assert.Equal(t, "invariant check: Election Safety", m.Kinds[0].String())
 	assert.Equal(t, []uint64{7, 8, 9}, m.Kinds[0].Seeds)
 	assert.Equal(t, uint64(9), m.Kinds[0].Smallest.Seed, "it fails without faults")
 	assert.Equal(t, "unknown", m.Kinds[1].String())
@@ -81,11 +81,11 @@ func TestMergeFailures(t *testing.T) {
 
 func TestMergeRefuses(t *testing.T) {
 	for text, want := range map[string]string{
-		"":             "not a file of results",
-		"seed,verdict": "not a file of results",
-		"{}\n":         "line 1: not a file of results",
+		"":             "the results file is empty",
+		"seed,verdict": "not a results file",
+		"{}\n":         "line 1: not a results file",
 		`{"format":"quorumlab sweep","version":3}` + "\n": "line 1: version: 3 is not supported",
-		head("steady", "a") + `{"seed":"one"}` + "\n":     "line 2: seed: a string does not fit",
+		head("steady", "a") + `{"seed":"one"}` + "\n":     "line 2: seed: a JSON string is not allowed",
 	} {
 		_, err := lab.MergeResults(write(t, text))
 		assert.ErrorContains(t, err, want, text)

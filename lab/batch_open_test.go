@@ -42,13 +42,13 @@ func TestSince(t *testing.T) {
 	earlier := sweep("new comment", 5, 30, 0)
 	require.Len(t, earlier, 1)
 	assert.Zero(t, earlier[0].Clean, "these seeds have passed with the bug too")
-	assert.Contains(t, earlier[0].Progress(), "run many seeds that include seed 1")
+	assert.Contains(t, earlier[0].Progress(), "run many seeds, including seed 1")
 
 	earlier = sweep("fix", 1, 20, 0)
 	require.Len(t, earlier, 1)
 	assert.Equal(t, RateOf(4, 40), earlier[0].Rate)
-	assert.Equal(t, "outside: Linearizability: 4 of 40 seeds failed before, and none of 20 since. "+
-		"It is fixed with 87 % confidence. From seed 21 on, 12 more seeds give 95 %, and 39 give 99 %", earlier[0].Progress())
+	assert.Regexp(t, `^history check: Linearizability: 4 of 40 seeds failed\D+20 have passed\D+`+
+		`87 % confidence\D+seed 21\D+12 more seeds\D+95 %\D+39\D+99 %$`, earlier[0].Progress())
 	assert.Equal(t, 20, sweep("fix", 1, 20, 0)[0].Clean, "the same seeds say nothing new")
 	assert.Equal(t, 30, sweep("another change", 11, 20, 0)[0].Clean)
 	assert.Empty(t, sweep("bug", 41, 20, 0), "this program is known to fail")
@@ -57,7 +57,7 @@ func TestSince(t *testing.T) {
 	assert.Equal(t, RateOf(1, 10), sweep("fix", 1, 5, 0)[0].Rate, "it has happened again")
 	earlier = sweep("fix", 1, 1000, 0)
 	require.Len(t, earlier, 1)
-	assert.Contains(t, earlier[0].Progress(), "It is fixed with 99 % confidence")
+	assert.Contains(t, earlier[0].Progress(), "is fixed with 99 % confidence")
 	assert.Empty(t, sweep("fix", 1, 2000, 0), "it is forgotten")
 
 	assert.Empty(t, sweep("third bug", 1, 20, 1))

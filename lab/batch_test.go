@@ -115,11 +115,11 @@ func TestResultsOfSomethingElse(t *testing.T) {
 	_, err := lab.RunBatch(t.Context(), s, lab.Raft, batch, quiet)
 	require.NoError(t, err)
 	_, err = lab.RunBatch(t.Context(), s, lab.Paxos, batch, quiet)
-	assert.ErrorContains(t, err, `protocol: the results are of "raft", not "paxos"`)
+	assert.ErrorContains(t, err, `protocol: the file contains results for "raft", not "paxos"`)
 	steady, err := lab.ByName("steady")
 	require.NoError(t, err)
 	_, err = lab.RunBatch(t.Context(), steady, lab.Raft, batch, quiet)
-	assert.ErrorContains(t, err, `scenario: the results are of "swarm", not "steady"`)
+	assert.ErrorContains(t, err, `scenario: the file contains results for "swarm", not "steady"`)
 	other, err := lab.SwarmScenario(map[string]string{"duration": "400ms"})
 	require.NoError(t, err)
 	_, err = lab.RunBatch(t.Context(), other, lab.Raft, batch, quiet)
@@ -129,8 +129,8 @@ func TestResultsOfSomethingElse(t *testing.T) {
 	require.NoError(t, err)
 	for _, c := range []struct{ old, new, want string }{
 		{`"version":2`, `"version":9`, "version: 9 is not supported"},
-		{`"seed":1`, `"seed":"x"`, "line 2: seed: a string does not fit; want a whole number that is not negative"},
-		{`{"format"`, `{"farmat"`, "not a file of results"},
+		{`"seed":1`, `"seed":"x"`, "line 2: seed: a JSON string is not allowed here; want a whole number that is not negative"},
+		{`{"format"`, `{"farmat"`, "not a results file"},
 	} {
 		require.NoError(t, os.WriteFile(path, []byte(strings.Replace(string(text), c.old, c.new, 1)), 0o644))
 		_, err = lab.RunBatch(t.Context(), s, lab.Raft, batch, quiet)
@@ -139,7 +139,7 @@ func TestResultsOfSomethingElse(t *testing.T) {
 	for _, theirs := range []string{"notes without an end", `{"format":"quorumlab sweep","version":2,"scenario":"steady"`} {
 		require.NoError(t, os.WriteFile(path, []byte(theirs), 0o644))
 		_, err = lab.RunBatch(t.Context(), s, lab.Raft, batch, quiet)
-		assert.ErrorContains(t, err, "not a file of results")
+		assert.ErrorContains(t, err, "not a results file")
 		kept, err := os.ReadFile(path)
 		require.NoError(t, err)
 		assert.Equal(t, theirs, string(kept))
@@ -166,7 +166,7 @@ func TestResultsOfAnotherProgram(t *testing.T) {
 	for _, program := range []string{"after it", ""} {
 		batch.Program = program
 		_, err = lab.RunBatch(t.Context(), steady, lab.Raft, batch, quiet)
-		assert.ErrorContains(t, err, "another program")
+		assert.ErrorContains(t, err, "a different program wrote")
 	}
 	read, err := lab.ReadResults(path, steady, lab.Raft)
 	require.NoError(t, err)
@@ -248,7 +248,7 @@ func TestOneWriter(t *testing.T) {
 	var during error
 	_, err := lab.RunBatch(t.Context(), s, lab.Raft, b, func(*lab.Sweep) { _, during = lab.RunBatch(t.Context(), s, lab.Raft, b, nil) })
 	require.NoError(t, err)
-	assert.ErrorContains(t, during, "another process is writing to it")
+	assert.ErrorContains(t, during, "another process is writing to this file")
 	_, err = lab.RunBatch(t.Context(), s, lab.Raft, b, nil)
 	assert.NoError(t, err)
 }

@@ -58,8 +58,8 @@ func TestFindCause(t *testing.T) {
 		what    string
 	}{
 		{"a fault", time.Second, restarted, sim.Schedule{crash(2510 * time.Millisecond)}, CauseFound, 2510 * time.Millisecond, "crash of S1"},
-		{"chance", time.Second, unlucky, nil, CauseFound, 2 * time.Second, "a timer of S1 expires"},
-		{"the failure itself", 0, unlucky, nil, HardlyAgain, 2 * time.Second, "a timer of S1 expires"},
+		{"chance", time.Second, unlucky, nil, CauseFound, 2 * time.Second, "a timer expires on S1"},
+		{"the failure itself", 0, unlucky, nil, HardlyAgain, 2 * time.Second, "a timer expires on S1"},
 		{"nothing", time.Second, func(f *fragile) bool { return f.ticks == 20 }, nil, FailsAnyway, 0, ""},
 	} {
 		t.Run(c.name, func(t *testing.T) {
@@ -111,5 +111,5 @@ func TestFindCauseNamesTwoJumps(t *testing.T) {
 	require.Equal(t, CauseFound, cause.Finding)
 	require.NotNil(t, cause.Also)
 	assert.ElementsMatch(t, []time.Duration{time.Second, 2 * time.Second}, []time.Duration{cause.At, cause.Also.At})
-	assert.Regexp(t, `^at [12]s: a timer of S1 expires\. The failure rate also jumps, from \d+ % to \d+ %, at [12]s: a timer of S1 expires$`, cause.When())
+	assert.Regexp(t, `^at [12]s: a timer expires on S1\. The failure rate also jumps from \d+ % to \d+ % at [12]s: a timer expires on S1$`, cause.When())
 }

@@ -16,7 +16,7 @@ func TestEvidenceNamesTheCheckers(t *testing.T) {
 	require.Equal(t, []string{"Porcupine and fast checker"}, checkers(own))
 	require.Equal(t, []string{"Porcupine"}, checkers(own.WithChecker(linearizability.CheckerPorcupine)))
 	require.Equal(t, []string{"fast checker"}, checkers(own.WithChecker(linearizability.CheckerFast)))
-	require.ErrorContains(t, Run(own.WithChecker("slow"), Raft, 2).Err, `"slow" is unknown`)
+	require.ErrorContains(t, Run(own.WithChecker("slow"), Raft, 2).Err, `checker: unknown value "slow"`)
 
 	for seed, want := range map[uint64]linearizability.Checker{1: "both", 2: "fast", 26: "both"} {
 		require.Equal(t, want, (&Result{Scenario: namedSwarm().shownFor(seed), Seed: seed}).checker())

@@ -107,7 +107,7 @@ func TestEachKindOfFaultMustDoItsJob(t *testing.T) {
 			}
 			s, name := scenarioOfJob(t, kind, jobs[kind].cannot)
 			if j := RunSeeds(t.Context(), s, p, 1, 2, nil).Judgement; assert.NotNil(t, j, "%s on %s", kind, p.Name) {
-				assert.Contains(t, j.String(), `no verdict: The fault "`+name+`" never did its job. `, p.Name)
+				assert.Contains(t, j.String(), `no verdict: The fault "`+name+`" never took effect. `, p.Name)
 			}
 		}
 	}
@@ -168,9 +168,9 @@ func TestRequestsMustTakePlace(t *testing.T) {
 		r := Run(smallWithFaults(t, strings.Fields(c.faults)...), c.protocol, 1)
 		require.Empty(t, r.Violation, c.faults)
 		j := judgementOf(r)
-		assert.Equal(t, c.passes, !strings.Contains(j, "never did its job"), "%s on %s: %s", c.faults, c.protocol.Name, j)
-		assert.Equal(t, c.passes, strings.Contains(j, "never took place, because another fault prevented it"), j)
-		assert.NotRegexp(t, "(transfer|membership) faults? hit", j)
+		assert.Equal(t, c.passes, !strings.Contains(j, "never took effect. "), "%s on %s: %s", c.faults, c.protocol.Name, j)
+		assert.Equal(t, c.passes, strings.Contains(j, "never took effect, because another fault prevented it"), j)
+		assert.NotRegexp(t, "(transfer|membership) faults? took effect", j)
 	}
 }
 
@@ -178,7 +178,7 @@ func TestSummaryCountsWhatHappened(t *testing.T) {
 	s := Scenario{Clients: []Load{{Rate: 20}}, Schedule: parsed(t, "crash,start=190ms,end=1s,target=leader"), Duration: time.Second}
 	sweep := RunSeeds(t.Context(), s, Raft, 1, 6, nil)
 	assert.Regexp(t, `^the leader crashed in [1-5] of 6 seeds, some other server crashed in [1-5] of 6 seeds, [^\n]*$`, sweep.Judgement.String())
-	assert.Contains(t, evidence.Judge(sweep.Evidence, evidence.Options{Study: true}).String(), "did its job only")
+	assert.Contains(t, evidence.Judge(sweep.Evidence, evidence.Options{Study: true}).String(), "took effect only")
 	s.Guarantees.NoLeader = true
 	s.Schedule = parsed(t, "crash,start=1ms,end=1s,target=leader")
 	assert.Empty(t, RunSeeds(t.Context(), s, Raft, 1, 1, nil).Judgement.Missing)
@@ -194,9 +194,9 @@ func TestTestNeedsItsLeader(t *testing.T) {
 		})
 		return
 	}
-	assert.Regexp(t, `(?s)no verdict: .* No server was leader .* for example at \ds\..*--- FAIL`, runChild(t))
+	assert.Regexp(t, `(?s)no verdict: .* There was no leader .* for example at \ds\..*--- FAIL`, runChild(t))
 	for _, narrowed := range []string{"-quorumlab.seed=2", "-quorumlab.seeds=2", "-test.run=^" + t.Name() + "$/raft/scenario/1"} {
-		assert.Regexp(t, `(?s)note: .* No server was leader.*\nPASS`, runChild(t, narrowed))
+		assert.Regexp(t, `(?s)note: .* There was no leader.*\nPASS`, runChild(t, narrowed))
 	}
 }
 
@@ -230,15 +230,15 @@ func TestMistakesAreBlamedOnTheirField(t *testing.T) {
 
 	both := Scenario{Schedule: parsed(t, "pause,start=1s,end=2s,target=S1"), Set: map[string]string{"faults": "none"}}
 	_, err = both.completed()
-	assert.ErrorContains(t, err, "would replace the Schedule")
-	assert.ErrorContains(t, Run(both, Raft, 1).Err, "would replace the Schedule")
+	assert.ErrorContains(t, err, "would replace Schedule")
+	assert.ErrorContains(t, Run(both, Raft, 1).Err, "would replace Schedule")
 	both.Set = nil
 	_, err = both.With("faults=none")
 	assert.NoError(t, err)
 
 	reads := Scenario{Set: map[string]string{"reads": "lease", "read-share": "100%"}, Duration: 2 * time.Second}
 	reads.Expect = []Expectation{CaughtUpBy(time.Second, sim.All)}
-	assert.ErrorContains(t, Run(reads, Paxos, 1).Err, "Let the clients write")
+	assert.ErrorContains(t, Run(reads, Paxos, 1).Err, "Use a workload that includes writes")
 }
 
 func TestAnyNameWorksForArtifacts(t *testing.T) {

@@ -51,10 +51,10 @@ func TestEqualFaultsWithARandomTarget(t *testing.T) {
 		assert.Empty(t, judge(lightly(f, f)).Missing, f)
 		drawn := lightly()
 		drawn.Faults = listed(f, f)
-		assert.Contains(t, judge(drawn).String(), "Equal faults choose the same servers", f)
+		assert.Contains(t, judge(drawn).String(), "Identical faults select the same servers", f)
 	}
 	crash := sim.Crash{Span: span, Target: sim.Follower}
-	assert.Contains(t, judge(lightly(crash, crash, crash)).String(), "No other server was left")
+	assert.Contains(t, judge(lightly(crash, crash, crash)).String(), "no other server for it to target")
 }
 
 // leaderThenFollower is a scenario in which a follower that is drawn blindly may be the dead leader.
@@ -134,8 +134,8 @@ func TestExpectationsNameRegionsAndFaults(t *testing.T) {
 	for target, why := range map[sim.Target]string{
 		"JP":             "",
 		sim.HitBy(crash): "",
-		"US":             `No server is in the region "US"`,
-		"pause@1s":       "No fault pause@1s has hit a server",
+		"US":             `Region "US" contains no servers`,
+		"pause@1s":       "pause@1s did not affect any server",
 	} {
 		s := lightly(crash)
 		s.Set = map[string]string{"regions": "A+B+JP/A+JP:4ms"}
@@ -157,12 +157,12 @@ func TestClientsOutlastTheExpectedLimit(t *testing.T) {
 	requirePass(t, r)
 	assert.Equal(t, r.Fingerprint, saveAndRead(t, r.Freeze()).Run(s, lab.Raft).Fingerprint)
 	s.Expect = []lab.Expectation{lab.AnswersWithin(down, 2500*milli)}
-	assert.Contains(t, lab.Run(s, lab.Raft, 1).Violation, "expected answers within 2.5 s")
+	assert.Contains(t, lab.Run(s, lab.Raft, 1).Violation, "expected responses within 2.5 s")
 }
 
 func TestWipeIsBeyondThePromises(t *testing.T) {
 	s := lab.Scenario{Schedule: sim.Schedule{sim.Wipe{Span: sim.Between(second, 2*second), Target: sim.Follower}}}
-	assert.Regexp(t, "^.* goes beyond the protocol's promises", lab.Run(s, lab.Raft, 1).Violation)
+	assert.Regexp(t, "^.* is outside the protocol's fault model", lab.Run(s, lab.Raft, 1).Violation)
 }
 
 func TestLyingDiskIsBeyondThePromises(t *testing.T) {
@@ -171,7 +171,7 @@ func TestLyingDiskIsBeyondThePromises(t *testing.T) {
 	violations := 0
 	for seed := range uint64(4) {
 		if r := lab.Run(s, lab.Raft, seed); r.Violation != "" {
-			assert.Regexp(t, "^.* lies about syncs.* goes beyond the protocol's promises", r.Violation)
+			assert.Regexp(t, "^.* report success without writing.* is outside the protocol's fault model", r.Violation)
 			violations++
 		}
 	}
@@ -180,14 +180,14 @@ func TestLyingDiskIsBeyondThePromises(t *testing.T) {
 	late := sim.Between(3*second, 4*second) // by then, an honest sync has saved everything
 	r := lab.Run(expecting(lab.LeaderStays(sim.Between(2500*milli, 4500*milli)), lies, sim.Crash{Span: late, Target: sim.All}), lab.Raft, 1)
 	assert.NotEmpty(t, r.Violation)
-	assert.NotContains(t, r.Violation, "promises")
+	assert.NotContains(t, r.Violation, "fault model")
 }
 
 func TestAmbiguousReferenceIsRefused(t *testing.T) {
 	short := sim.Crash{Span: sim.Between(second, 2*second), Target: sim.Follower}
 	long := sim.Crash{Span: sim.Between(second, 3*second), Target: sim.Follower}
 	pause := sim.Pause{Span: sim.Between(2500*milli, 3*second), Target: "S1+" + sim.HitBy(short)}
-	assert.ErrorContains(t, lab.Run(lightly(short, long, pause), lab.Raft, 1).Err, "can't tell the faults")
-	assert.ErrorContains(t, lab.Run(expecting(lab.CaughtUpBy(3*second, sim.HitBy(long)), short, long), lab.Raft, 1).Err, "can't tell the faults")
+	assert.ErrorContains(t, lab.Run(lightly(short, long, pause), lab.Raft, 1).Err, "cannot distinguish the faults")
+	assert.ErrorContains(t, lab.Run(expecting(lab.CaughtUpBy(3*second, sim.HitBy(long)), short, long), lab.Raft, 1).Err, "cannot distinguish the faults")
 	assert.NoError(t, lab.Run(lightly(short, short, pause), lab.Raft, 1).Err, "equal faults are both meant")
 }

@@ -140,7 +140,7 @@ func TestLivenessThatIsNotDue(t *testing.T) {
 	for faults, note := range map[string]string{
 		"crash,start=1s,target=S1+S2":                              "too few servers",
 		"crash,start=1s,target=S1+S2 heal,at=2s,target=S3+clients": "too few servers",
-		"disturbance,start=1s,loss=1 heal,at=2s,target=all":        "still disturbs",
+		"disturbance,start=1s,loss=1 heal,at=2s,target=all":        "still affecting running machines",
 		"clock-jump,at=1s,target=S2,by=-1m":                        "set back",
 		"crash,start=1s,target=S1 wipe,start=1s,end=2s,target=S2":  "lost data",
 	} {
@@ -288,7 +288,7 @@ func TestRefusalsAreNotService(t *testing.T) {
 		r := Run(s, refusingLater(false), 1)
 		assert.Empty(t, r.Violation)
 		assert.Zero(t, r.Evidence().Resumed)
-		assert.Contains(t, judgementOf(r), "All writes were refused")
+		assert.Contains(t, judgementOf(r), "All writes were rejected")
 	}
 }
 
@@ -303,7 +303,7 @@ func TestEvidenceOfFaultsThatMiss(t *testing.T) {
 	for faults, want := range map[string]string{
 		"slow-disk,start=1s,end=2s,target=clients,perSync=1s":                "don't use their disks",
 		"crash,start=1s,end=4s,target=S1 pause,start=2s,end=3s,target=S1":    "already down",
-		"crash,start=1s,end=3s,target=S1 pause,start=2s,end=4s,target=S1":    "1 pause fault hit",
+		"crash,start=1s,end=3s,target=S1 pause,start=2s,end=4s,target=S1":    "1 pause fault took effect",
 		"crash,start=1s,target=leader recovery,at=2s,target=leader,of=power": "use sim.HitBy",
 	} {
 		assert.Contains(t, judgementOf(Run(smallWithFaults(t, strings.Fields(faults)...), Raft, 1)), want)
@@ -315,7 +315,7 @@ func TestMisspelledTypeAmongOthers(t *testing.T) {
 	both := []evidence.Evidence{Run(s, Raft, 1).Evidence(), Run(s, Paxos, 1).Evidence()}
 	missing := evidence.Judge(both[0], evidence.Options{Others: both}).Missing
 	require.Len(t, missing, 1)
-	assert.Contains(t, missing[0], `the type "Acept"`)
+	assert.Contains(t, missing[0], `Unknown message type "Acept"`)
 }
 
 func TestFinalReadsFollowTheLastFault(t *testing.T) {

@@ -123,19 +123,19 @@ func symptoms() map[string]symptom {
 			wrong:   raftWith("no failover"),
 			fault:   sim.Crash{Span: cutSpan, Target: sim.Leader},
 			expect:  lab.AnswersWithin(laterSpan, 500*milli),
-			message: `^expected answers within 500 ms between 2 s and 4 s, but C1 asked for .* at 2\S* s and waited`,
+			message: `^expected responses within 500 ms between 2 s and 4 s, but C1 issued .* at 2\S* s and waited`,
 		},
 		"slow election": {
 			wrong:   raftWith("no failover"),
 			fault:   sim.Crash{Span: cutSpan, Target: sim.Leader},
 			expect:  lab.LeaderCount(laterSpan, sim.Followers, 1),
-			message: `^expected 1 leader among the followers between 2 s and 4 s, but there was none among S. and S. at 2 s$`,
+			message: `^expected 1 leader among the followers between 2 s and 4 s, but there was no leader among S. and S. at 2 s$`,
 		},
 		"morrow 136": {
 			wrong:   waitingForAll(),
 			fault:   sim.SlowDisk{Span: cutSpan, Target: sim.Follower, PerSync: sim.Constant(60 * milli)},
 			expect:  lab.AnswersWithin(cutSpan, 40*milli),
-			message: `and waited \d+ ms$`,
+			message: `and waited \d+ ms for a response$`,
 		},
 		"valkey 3861": {
 			wrong:   raftWith("isolated leader stays"),
@@ -153,7 +153,7 @@ func symptoms() map[string]symptom {
 			wrong:   raftWith("slow catch-up"),
 			fault:   sim.Crash{Span: cutSpan, Target: sim.Follower},
 			expect:  lab.CaughtUpBy(5*second, sim.Follower),
-			message: `^expected the follower to have caught up by 5 s, but S. had applied the log only up to entry`,
+			message: `^expected the follower to have caught up by 5 s, but S. had applied entries only up to index`,
 		},
 	}
 	for _, name := range slices.Collect(maps.Keys(all)) {
@@ -164,10 +164,10 @@ func symptoms() map[string]symptom {
 	answers := func(wrong lab.Protocol, side sim.Target, message string) symptom {
 		return symptom{wrong, sim.Partition{Span: cutSpan, Side: side}, lab.NoAnswersFrom(cutSpan, side), message, false}
 	}
-	all["goraft 118"] = answers(withoutMajority(), "S1", `^expected no answers from S1 between 1 s and 4 s, but S1 answered ".*" at 1\.\d+ s$`)
-	all["unasked server reads"] = answers(withoutMajority(true), "S3", `S3 answered "read `)
-	all["unasked server writes"] = answers(withoutMajority(false), "S2", `S2 answered ".*←`)
-	ofQueue := answers(raftWith("follower answers"), sim.Follower, `S. answered a request at 1\.`)
+	all["goraft 118"] = answers(withoutMajority(), "S1", `^expected no responses from S1 between 1 s and 4 s, but S1 responded to ".*" at 1\.\d+ s$`)
+	all["unasked server reads"] = answers(withoutMajority(true), "S3", `S3 responded to "read `)
+	all["unasked server writes"] = answers(withoutMajority(false), "S2", `S2 responded to ".*←`)
+	ofQueue := answers(raftWith("follower answers"), sim.Follower, `S. responded to a request at 1\.`)
 	ofQueue.queue = true
 	all["unasked server of a queue"] = ofQueue
 	return all

@@ -7,6 +7,7 @@ import (
 	"math/rand/v2"
 	"runtime"
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -49,7 +50,7 @@ func TestExpectationsTellCorrectServersFromWrongOnes(t *testing.T) {
 				r := lab.Run(s, c.wrong, seed)
 				assert.Regexp(t, c.message, r.Violation)
 				require.Equal(t, lab.Class{Judge: lab.Expected, Invariant: c.expect.String()}, r.Failure)
-				assert.Equal(t, "not met: "+c.expect.String(), r.Plot().Faults[1].Label)
+				assert.Equal(t, "not met: "+strings.Replace(c.expect.String(), "answers", "responses", 1), r.Plot().Faults[1].Label)
 			}
 			assert.Equal(t, lab.Run(plain, lab.Raft, 1).Fingerprint, lab.Run(s, lab.Raft, 1).Fingerprint)
 		})
@@ -163,26 +164,26 @@ func TestUntestedExpectationHasNoVerdict(t *testing.T) {
 		change func(*lab.Scenario)
 		why    string
 	}{
-		{lab.AnswersWithin(cutSpan, second), idle, "No client made a request"},
-		{lab.CaughtUpBy(5*second, sim.All), idle, "nothing to catch up with"},
-		{lab.AnswersWithin(cutSpan, second), short, "longer Duration"},
-		{lab.NoAnswersFrom(cutSpan, sim.Followers), short, "longer Duration"},
-		{lab.LeaderCount(cutSpan, sim.All, 1), short, "longer Duration"},
-		{lab.LeaderStays(cutSpan), short, "longer Duration"},
-		{lab.CaughtUpBy(5*second, sim.All), short, "longer Duration"},
+		{lab.AnswersWithin(cutSpan, second), idle, "No client issued a request"},
+		{lab.CaughtUpBy(5*second, sim.All), idle, "nothing to catch up on"},
+		{lab.AnswersWithin(cutSpan, second), short, "Increase Duration"},
+		{lab.NoAnswersFrom(cutSpan, sim.Followers), short, "Increase Duration"},
+		{lab.LeaderCount(cutSpan, sim.All, 1), short, "Increase Duration"},
+		{lab.LeaderStays(cutSpan), short, "Increase Duration"},
+		{lab.CaughtUpBy(5*second, sim.All), short, "Increase Duration"},
 		{lab.LeaderCount(cutSpan, sim.All, 0), mute, "node.Leader"},
 		{lab.LeaderStays(cutSpan), mute, "node.Leader"},
 		{lab.CaughtUpBy(5*second, sim.All), mute, "node.StatusReporter"},
-		{lab.NoAnswersFrom(cutSpan, sim.Minority), idle, `the role "minority"`},
+		{lab.NoAnswersFrom(cutSpan, sim.Minority), idle, `the "minority" role`},
 		{lab.NoAnswersFrom(cutSpan, "S1"), with(sim.Partition{Span: cutSpan, Side: "S1", Other: sim.Clients}), "No request reached"},
 		{lab.AnswersWithin(cutSpan, 5*second), func(s *lab.Scenario) {
 			s.Schedule = sim.Schedule{sim.Crash{Span: cutSpan, Target: sim.All}}
 			s.Timeout = 2 * second
-		}, "Scenario.Timeout is 2 s. Set a longer Timeout"},
-		{lab.NoAnswersFrom(sim.Between(second, second+2*milli), sim.All), short, "so soon"},
-		{lab.NoAnswersFrom(sim.Between(0, 100*milli), sim.All), short, "so soon"},
+		}, "Scenario.Timeout is 2 s. Increase the Timeout"},
+		{lab.NoAnswersFrom(sim.Between(second, second+2*milli), sim.All), short, "respond that quickly"},
+		{lab.NoAnswersFrom(sim.Between(0, 100*milli), sim.All), short, "respond that quickly"},
 		{lab.Check("a panic", func(_ *lab.CheckT, r *lab.Result) { _ = r.Leaders[99] }), short, "index out of range"},
-		{lab.Check("an exit", func(*lab.CheckT, *lab.Result) { runtime.Goexit() }), short, "Use the t that the Check gets"},
+		{lab.Check("an exit", func(*lab.CheckT, *lab.Result) { runtime.Goexit() }), short, "Use the t that is passed to the Check"},
 	} {
 		s := expecting(c.expect)
 		s.Protocols = []lab.Protocol{lab.Raft}
@@ -203,20 +204,20 @@ func TestOneSeedMustTestAnExpectation(t *testing.T) {
 
 func TestInvalidExpectations(t *testing.T) {
 	for want, s := range map[string]lab.Scenario{
-		"is empty; make it": expecting(lab.Expectation{}),
-		"limit is 500ns":    expecting(lab.AnswersWithin(cutSpan, 500)),
-		"end is 4ns":        expecting(lab.LeaderStays(sim.Between(1, 4))),
-		"span is empty":     expecting(lab.LeaderStays(sim.Between(second, second))),
-		"moment is 0s":      expecting(lab.CaughtUpBy(0, sim.All)),
-		"S4 is no server":   expecting(lab.NoAnswersFrom(cutSpan, "S1+S4")),
-		"C1 is no server":   expecting(lab.NoAnswersFrom(cutSpan, "C1")),
-		`"clients" are no`:  expecting(lab.NoAnswersFrom(cutSpan, sim.Clients)),
-		`"S1,S2"`:           expecting(lab.NoAnswersFrom(cutSpan, "S1,S2")),
-		`"" are no`:         expecting(lab.LeaderCount(cutSpan, "", 1)),
-		"is negative":       expecting(lab.LeaderCount(cutSpan, sim.All, -1)),
-		"needs a claim":     expecting(lab.Check("x", nil)),
-		"is <nil>":          {Schedule: sim.Schedule{nil}},
-		"without &":         {Schedule: sim.Schedule{&sim.Crash{}}},
+		"is empty; create it":       expecting(lab.Expectation{}),
+		"limit is 500ns":            expecting(lab.AnswersWithin(cutSpan, 500)),
+		"end is 4ns":                expecting(lab.LeaderStays(sim.Between(1, 4))),
+		"span is empty":             expecting(lab.LeaderStays(sim.Between(second, second))),
+		"deadline is 0s":            expecting(lab.CaughtUpBy(0, sim.All)),
+		"S4 does not exist":         expecting(lab.NoAnswersFrom(cutSpan, "S1+S4")),
+		"C1 does not exist":         expecting(lab.NoAnswersFrom(cutSpan, "C1")),
+		`invalid servers "clients"`: expecting(lab.NoAnswersFrom(cutSpan, sim.Clients)),
+		`"S1,S2"`:                   expecting(lab.NoAnswersFrom(cutSpan, "S1,S2")),
+		`invalid servers ""`:        expecting(lab.LeaderCount(cutSpan, "", 1)),
+		"is negative":               expecting(lab.LeaderCount(cutSpan, sim.All, -1)),
+		"requires a description":    expecting(lab.Check("x", nil)),
+		"has type <nil>":            {Schedule: sim.Schedule{nil}},
+		"without &":                 {Schedule: sim.Schedule{&sim.Crash{}}},
 	} {
 		assert.ErrorContains(t, lab.Run(s, lab.Raft, 1).Err, want)
 	}
@@ -302,8 +303,8 @@ func TestExpectationAsksFromWhereTheClientsAre(t *testing.T) {
 
 func TestExpectationsSeeTotalOutage(t *testing.T) {
 	for want, x := range map[string]lab.Expectation{
-		"still waited at 1.6 s":    lab.AnswersWithin(sim.Between(1500*milli, 4*second), 100*milli),
-		"had applied the log only": lab.CaughtUpBy(2510*milli, sim.All),
+		"still waiting at 1.6 s":   lab.AnswersWithin(sim.Between(1500*milli, 4*second), 100*milli),
+		"had applied entries only": lab.CaughtUpBy(2510*milli, sim.All),
 	} {
 		s := expecting(x, sim.Crash{Span: sim.Between(second, 2500*milli), Target: sim.All})
 		s.Clients = []lab.Load{{Sessions: 1, Think: 20 * milli}}
@@ -325,7 +326,7 @@ func TestEdgesOfExpectations(t *testing.T) {
 		scenario  lab.Scenario
 		violation string
 	}{
-		"clients give up":    {expecting(lab.AnswersWithin(cutSpan, second), crash(cutSpan, sim.All)), "got no answer"},
+		"clients give up":    {expecting(lab.AnswersWithin(cutSpan, second), crash(cutSpan, sim.All)), "received no response"},
 		"client crashes":     {busy(expecting(lab.AnswersWithin(early, second), crash(sim.Between(1400*milli, 2*second), "C1"))), "^$"},
 		"answers under way":  {busy(expecting(lab.NoAnswersFrom(early, sim.Leader), sim.Partition{Span: early, Side: sim.Leader})), "^$"},
 		"leader is paused":   {expecting(lab.LeaderStays(cutSpan), sim.Pause{Span: laterSpan, Target: sim.Leader}), "was elected"},
@@ -335,7 +336,7 @@ func TestEdgesOfExpectations(t *testing.T) {
 		require.NoError(t, r.Err, name)
 		assert.Regexp(t, c.violation, r.Violation, name)
 	}
-	assert.Contains(t, lab.Run(expecting(lab.AnswersWithin(cutSpan, second)), raftWith("refuses"), 1).Violation, "was refused")
+	assert.Contains(t, lab.Run(expecting(lab.AnswersWithin(cutSpan, second)), raftWith("refuses"), 1).Violation, "was rejected")
 }
 
 func TestScheduleWithRegionIsShownOnce(t *testing.T) {
@@ -353,12 +354,12 @@ func TestMistakenExpectationsGetAdvice(t *testing.T) {
 		scenario lab.Scenario
 		advice   string
 	}{
-		{expecting(lab.LeaderCount(laterSpan, sim.Leader, 1), sim.Crash{Span: cutSpan, Target: sim.Leader}), "For its successor, use sim.Followers"},
-		{expecting(lab.LeaderCount(laterSpan, sim.Majority, 1), sim.Partition{Span: cutSpan, Side: sim.Leader}), "sim.Followers for all others"},
+		{expecting(lab.LeaderCount(laterSpan, sim.Leader, 1), sim.Crash{Span: cutSpan, Target: sim.Leader}), "its successor, use sim.Followers"},
+		{expecting(lab.LeaderCount(laterSpan, sim.Majority, 1), sim.Partition{Span: cutSpan, Side: sim.Leader}), "sim.Followers for the others"},
 		{expecting(lab.LeaderStays(cutSpan), sim.Partition{Span: cutSpan, Side: "S1, S2"}), "write S1+S2"},
-		{expecting(lab.LeaderStays(start)), "The first election ended"},
-		{expecting(lab.LeaderCount(start, sim.All, 1)), "The first election ended"},
-		{early, "The first election ended"},
+		{expecting(lab.LeaderStays(start)), "first leader was not elected until"},
+		{expecting(lab.LeaderCount(start, sim.All, 1)), "first leader was not elected until"},
+		{early, "first leader was not elected until"},
 	} {
 		c.scenario.Duration = 4 * second
 		r := lab.Run(c.scenario, lab.Raft, 1)

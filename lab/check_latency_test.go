@@ -67,7 +67,7 @@ func TestUnansweredOperationsAreTheTail(t *testing.T) {
 	}
 	s := r.Summary()
 	assert.Equal(t, "5.0 ms", s.Percentile(50))
-	assert.Equal(t, "no answer", s.Percentile(95))
+	assert.Equal(t, "no response", s.Percentile(95))
 	assert.Equal(t, "-", s.Percentile(99), "only one operation is beyond it")
 	assert.Equal(t, 5.0, s.LatencyMs.Max, "they rank above every answer, however early the run ended")
 
@@ -141,6 +141,6 @@ func TestFaultLabelNamesTheServer(t *testing.T) {
 	require.GreaterOrEqual(t, len(r.Leaders), 2)
 	assert.Regexp(t, `^S\d down$`, r.FaultLabel(faults[0]), "there was no leader yet")
 	assert.Equal(t, sim.Name(r.Leaders[0].Leader)+" down (was leader)", r.FaultLabel(faults[1]))
-	assert.Equal(t, sim.Name(r.Leaders[1].Leader)+" cut off (was leader)", r.FaultLabel(faults[2]))
+	assert.Equal(t, sim.Name(r.Leaders[1].Leader)+" isolated (was leader)", r.FaultLabel(faults[2]))
 	assert.Equal(t, "S2 paused", r.FaultLabel(faults[3]))
 }

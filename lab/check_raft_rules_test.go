@@ -167,18 +167,18 @@ func TestRaftRulesNameWhatIsMissing(t *testing.T) {
 	hidden.Invariants = func() lab.Invariants { return struct{ lab.Invariants }{lab.RaftRules()} }
 	plain := func(s sealed) node.Message { return s }
 	for want, p := range map[string]lab.Protocol{
-		"Add Status() node.Status":    wrappedTextbook(func(s *textbook.Server) node.Handler { return struct{ node.Handler }{s} }),
-		"Add LogEntry(index uint64)":  wrappedTextbook(func(s *textbook.Server) node.Handler { return withStatus{s, s} }),
-		"Set Role to node.LeaderRole": disguise(disguised{status: func(s *node.Status) { s.Role = 0 }}),
-		"server's current term":       disguise(disguised{status: func(s *node.Status) { s.Term = 0 }}),
-		"returns no Last":             disguise(disguised{status: func(s *node.Status) { s.Last = 0 }}),
-		"returns no Committed":        disguise(disguised{status: func(s *node.Status) { s.Committed = 0 }}),
-		"term of the entry":           disguise(disguised{entry: func(e *node.LogEntry) { e.Term = 0 }}),
-		"returns no Command":          disguise(disguised{entry: func(e *node.LogEntry) { e.Command = "" }}),
-		"Add Votes() bool":            sealing[textbook.RequestVoteReply](plain),
-		"Add Content() node.Content":  sealing[textbook.RequestVote](plain),
-		"has no field Term":           sealing[textbook.RequestVoteReply](func(s sealed) node.Message { return sealedVote{s} }),
-		"inside another checker":      hidden,
+		"add Status() node.Status":     wrappedTextbook(func(s *textbook.Server) node.Handler { return struct{ node.Handler }{s} }),
+		"add LogEntry(index uint64)":   wrappedTextbook(func(s *textbook.Server) node.Handler { return withStatus{s, s} }),
+		"set Role to node.LeaderRole":  disguise(disguised{status: func(s *node.Status) { s.Role = 0 }}),
+		"set it to currentTerm":        disguise(disguised{status: func(s *node.Status) { s.Term = 0 }}),
+		"does not set Last":            disguise(disguised{status: func(s *node.Status) { s.Last = 0 }}),
+		"does not set Committed":       disguise(disguised{status: func(s *node.Status) { s.Committed = 0 }}),
+		"set it to the entry's term":   disguise(disguised{entry: func(e *node.LogEntry) { e.Term = 0 }}),
+		"does not set Command":         disguise(disguised{entry: func(e *node.LogEntry) { e.Command = "" }}),
+		"add a Votes() bool":           sealing[textbook.RequestVoteReply](plain),
+		"add a Content() node.Content": sealing[textbook.RequestVote](plain),
+		"has no Term field":            sealing[textbook.RequestVoteReply](func(s sealed) node.Message { return sealedVote{s} }),
+		"wrapped in another checker":   hidden,
 	} {
 		r := lab.Run(rulesScenario(), p, 1)
 		assert.Equal(t, linearizability.VerdictUnknown, r.Verdict, "%s: %s", want, r.Violation)
@@ -190,7 +190,7 @@ func TestRaftRulesEndTheRunAtTheWrongStep(t *testing.T) {
 	hasty := disguise(disguised{status: func(s *node.Status) { s.Committed = s.Last }})
 	r := lab.Run(rulesScenario(), hasty, 1)
 	assert.Equal(t, lab.Class{Judge: lab.Inside, Invariant: majorityRule}, r.Failure)
-	assert.Regexp(t, `S\d commits entry 1 \(.*k\d+.*, term \d\), but it is only on S\d, of 3 servers. By §5.3 of the Raft paper`, r.Violation)
+	assert.Regexp(t, `S\d commits entry 1 \(.*k\d+.*, term \d\), which is stored only on S\d in a cluster of 3\. .*§5.3 of the Raft paper`, r.Violation)
 
 	r = lab.Run(rulesScenario().Only("Election Safety"), hasty, 1)
 	assert.Equal(t, linearizability.VerdictOK, r.Verdict, r.Violation)

@@ -36,7 +36,7 @@ func TestWhoRefusesAllDoesNotServe(t *testing.T) {
 	}}
 	r := lab.Run(steady, p, 1)
 	assert.Equal(t, lab.Class{Judge: lab.Live, Invariant: "Liveness"}, r.Failure)
-	assert.Contains(t, r.Violation, "were refused")
+	assert.Contains(t, r.Violation, "were rejected")
 }
 
 // TestEndlessFaultsProveNothing: while a fault lasts, the service may be away. If the fault never

@@ -37,7 +37,7 @@ func TestTooManyEvents(t *testing.T) {
 		e := setUp(s, Raft, 1)
 		e.eventLimit = 100
 		if r := e.judge(e.run()); s.limited {
-			assertTooLarge(t, r, "more than 100 events")
+			assertTooLarge(t, r, "exceeded 100 events")
 		} else {
 			assert.Equal(t, linearizability.VerdictOK, r.Verdict, "scenarios in Go have no limits")
 		}
@@ -51,7 +51,7 @@ func TestTooManyBoots(t *testing.T) {
 		crashes = append(crashes, fmt.Sprintf("crash,start=%dus,end=%dus,target=all", 2*i+1, 2*i+2))
 	}
 	_, p := underTest(t, func(*unruly, node.ID, rsm.Request) {})
-	assertTooLarge(t, Run(withLimits(t, crashes...), p, 1), "machines have started more than 20000 times")
+	assertTooLarge(t, Run(withLimits(t, crashes...), p, 1), "machines booted more than 20000 times")
 }
 
 func TestTooManyPendingMessages(t *testing.T) {
@@ -62,7 +62,7 @@ func TestTooManyPendingMessages(t *testing.T) {
 	}
 	s := withLimits(t, echoes...)
 	s.Clients = []Load{{Sessions: 64}}
-	assertTooLarge(t, Run(s, Raft, 1), "more than 2000000 messages are under way")
+	assertTooLarge(t, Run(s, Raft, 1), "more than 2000000 messages are in flight")
 }
 
 func TestCopiesExplainCalls(t *testing.T) {

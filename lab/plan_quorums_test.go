@@ -33,8 +33,8 @@ func TestWriteQuorumDecidesWhatSurvives(t *testing.T) {
 
 func TestWriteQuorumIsRefusedWithoutTheOption(t *testing.T) {
 	s := namedWith(t, "steady", "write-quorum=2", "duration=500ms")
-	assert.ErrorContains(t, s.Suits(Raft), "Raft has no option for write-quorum")
-	assert.ErrorContains(t, Run(s, Raft, 1).Err, "Raft has no option for write-quorum")
+	assert.ErrorContains(t, s.Suits(Raft), "Raft does not support write-quorum")
+	assert.ErrorContains(t, Run(s, Raft, 1).Err, "Raft does not support write-quorum")
 	assert.NoError(t, namedWith(t, "steady", "write-quorum=majority").Suits(Raft))
 }
 

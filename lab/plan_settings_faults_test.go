@@ -92,22 +92,22 @@ func TestSwarmKeepsFaultsWithMoreFields(t *testing.T) {
 
 func TestSettingsExplainTheirMistakes(t *testing.T) {
 	for want, settings := range map[string][]string{
-		"faults: the value is empty":                {"faults="},
-		`faults: fault 2: kind: "crsh" is unknown`:  {"faults=pause,start=1s,target=S1;crsh"},
-		"faults: | separates the values of --vary":  {"faults=none|none"},
-		"faults: fault 1 (crash): target:":          {"faults=crash,start=1s,target=S6"},
-		"want faults that end within":               {"faults=crash,start=4h,target=S1"},
-		"leader: there is no S4; want S1 to S3":     {"leader=4", "servers=3"},
-		`leader: "S0" does not fit`:                 {"leader=S0"},
-		"leader: JP is not a server":                {"leader=JP"},
-		"leader: no server is in JP; want S1 to S3": {"leader=JP", "regions=cloud", "servers=3"},
-		"between VA and XY is unknown":              {"regions=VA+XY"},
-		`regions: "5" is not the name of a region`:  {"regions=5"},
-		`regions: "A-C" is not a pair`:              {"regions=A+B:A-C=1ms"},
-		"regions: a round trip is given twice":      {"regions=A+B:A-B=1ms:B-A=2ms"},
-		"write-quorum: 6 does not fit 5 servers":    {"write-quorum=6"},
-		"write-quorum: needs members that stay":     {"write-quorum=2", "faults=membership,at=1s,members=S1+S2"},
-		`retries: "-1" does not fit`:                {"retries=-1"},
+		"faults: the value is empty":                             {"faults="},
+		`faults: fault 2: kind: "crsh" is unknown`:               {"faults=pause,start=1s,target=S1;crsh"},
+		"faults: | separates the values of --vary":               {"faults=none|none"},
+		"faults: fault 1 (crash): target:":                       {"faults=crash,start=1s,target=S6"},
+		"want faults that end within":                            {"faults=crash,start=4h,target=S1"},
+		"leader: server S4 does not exist; want S1 to S3":        {"leader=4", "servers=3"},
+		`leader: invalid value "S0"`:                             {"leader=S0"},
+		"leader: JP is not a server":                             {"leader=JP"},
+		"leader: there is no server in region JP; want S1 to S3": {"leader=JP", "regions=cloud", "servers=3"},
+		"between VA and XY is unknown":                           {"regions=VA+XY"},
+		`regions: invalid region name "5"`:                       {"regions=5"},
+		`regions: invalid region pair "A-C"`:                     {"regions=A+B:A-C=1ms"},
+		"regions: a round-trip time is specified twice":          {"regions=A+B:A-B=1ms:B-A=2ms"},
+		"write-quorum: invalid value 6 for 5 servers":            {"write-quorum=6"},
+		"write-quorum: requires a fixed membership":              {"write-quorum=2", "faults=membership,at=1s,members=S1+S2"},
+		`retries: invalid value "-1"`:                            {"retries=-1"},
 	} {
 		_, err := mustFind("steady").With(settings...)
 		assert.ErrorContains(t, err, want)

@@ -34,7 +34,7 @@ func TestRegionAsTarget(t *testing.T) {
 }
 
 func TestUnknownRegionIsRefused(t *testing.T) {
-	const want = `no server is in a region "JP"`
+	const want = `no server is in region "JP"`
 	for _, regions := range []string{"none", "VA+CA"} {
 		_, err := steady().With("regions="+regions, "faults=crash,start=1s,target=JP")
 		assert.ErrorContains(t, err, want)

@@ -102,7 +102,7 @@ func TestOverloadIsNoViolation(t *testing.T) {
 	testflags.OnlySlow(t)
 	r := Run(namedWith(t, "steady", "latency=2s", "duration=6s", "terms=own", "rate=10"), Raft, 1)
 	assert.Equal(t, linearizability.VerdictOK, r.Verdict, r.Violation)
-	assert.Contains(t, r.Summary().TooSlow, "was not answered")
+	assert.Contains(t, r.Summary().TooSlow, "received no response")
 
 	r = Run(namedWith(t, "leader-crash", "latency=2ms"), Alone, 1)
 	assert.Equal(t, Outside, r.Failure.Judge, "wrong answers still count")
@@ -127,26 +127,26 @@ func TestSwarmsTakePercentages(t *testing.T) {
 	var c Swarm
 	require.NoError(t, c.Set("loss", "7%"))
 	assert.Equal(t, 0.07, c.Loss)
-	assert.ErrorContains(t, c.Set("loss", "150%"), `loss: "150%" does not fit`)
-	assert.ErrorContains(t, c.Set("servers", "100%"), `servers: "100%" does not fit`)
+	assert.ErrorContains(t, c.Set("loss", "150%"), `loss: invalid value "150%"`)
+	assert.ErrorContains(t, c.Set("servers", "100%"), `servers: invalid value "100%"`)
 }
 
 func TestInvalidSettings(t *testing.T) {
 	for line, want := range map[string]string{
 		"steady servers":                   "not of the form",
-		"steady servers=16":                "from 1 to 15",
+		"steady servers=16":                "between 1 and 15",
 		"steady loss=5":                    "a percentage such as 5%",
 		"steady loss=NaN":                  "loss: ",
 		"steady heartbeat=150ms":           "less than the election-timeout",
 		"steady reads=lease additions=off": "only with pre-vote=on",
-		"steady rate=100 clients=3":        "leave out clients",
-		"steady rate=10000 duration=1h":    "want a lower rate",
+		"steady rate=100 clients=3":        "cannot be combined with clients",
+		"steady rate=10000 duration=1h":    "use a lower rate",
 		"queue-steady rate=5":              "set publish-rate",
-		"queue-playground consumers=2":     "no publishers",
-		"queue-consumer-crash consumers=1": "faults need more machines",
-		"duels servers=7":                  "servers of its own",
-		"kafka-swarm clients=2":            "always has the same clients",
-		"swarm ElectionTimeout=1s":         "not a field of the swarm",
+		"queue-playground consumers=2":     "no queue with publishers",
+		"queue-consumer-crash consumers=1": "faults require more machines",
+		"duels servers=7":                  "provides its own servers",
+		"kafka-swarm clients=2":            "has fixed clients",
+		"swarm ElectionTimeout=1s":         `unknown swarm field "ElectionTimeout"`,
 	} {
 		words := strings.Fields(line)
 		_, err := namedWith(t, words[0]).With(words[1:]...)

@@ -39,14 +39,14 @@ func TestReplayWhoseCrashHitsAnotherCall(t *testing.T) {
 	saved := crashedEverywhere(s).Freeze()
 	saved.Schedule = sim.Schedule{sim.CrashPoint{Span: sim.Between(0, time.Second), Target: "C2", Call: 2}}
 	require.Equal(t, linearizability.VerdictOK, saved.Run(s, Raft).Verdict)
-	assert.Contains(t, new(handlerWatch).replayInTest(s, saved, Raft).Violation, "had it 2 times")
+	assert.Contains(t, new(handlerWatch).replayInTest(s, saved, Raft).Violation, "produced it 2 times")
 }
 
 func TestCrashPointInALineWithoutACall(t *testing.T) {
 	s := handledBy(chargeThenAcknowledge, mq.QueueOptions{})
 	s.Schedule = sim.Schedule{sim.CrashPoint{Span: sim.Between(0, time.Second), Target: "C2", After: "queue_handler_test.go:1"}}
 	judged := evidence.Judge(Run(s, Raft, 1).Evidence(), evidence.Options{})
-	assert.Contains(t, fmt.Sprint(judged.Missing), "Change After")
+	assert.Contains(t, fmt.Sprint(judged.Missing), "Change the After field")
 }
 
 func TestShrinkingKeepsTheHandlerAndItsCrash(t *testing.T) {
@@ -72,9 +72,9 @@ func TestStoryNamesAttemptsAndFaults(t *testing.T) {
 		sim.Pause{Span: sim.Between(600*time.Millisecond, 900*time.Millisecond), Target: "C2"},
 	}
 	story := Run(s, Raft, 1).Violation
-	assert.Contains(t, story, "C2 set the lease to end in 250ms")
-	assert.Contains(t, story, "C2, still in attempt 1, was too late to acknowledge it")
-	assert.Contains(t, story, "Faults in that time: pause of C2")
+	assert.Contains(t, story, "C2 extended the lease to expire in 250ms")
+	assert.Contains(t, story, "C2, still handling attempt 1, sent its acknowledgement too late: the lease had expired")
+	assert.Contains(t, story, "Faults during this period: pause of C2")
 }
 
 func TestPanicOfAHandlerHasItsOwnCalls(t *testing.T) {
@@ -111,15 +111,15 @@ func TestStoryNamesOnlyTheTrueCause(t *testing.T) {
 
 	late := timelineOf(queues.Scenario(Producer{Queue: "orders", Rate: 8}, charges, charges), sim.Pause{Span: span, Target: "C2"})
 	assert.Contains(t, late, "(attempt 1, which arrived late)")
-	assert.Contains(t, late, "C2, still in attempt 1, was too late to acknowledge it, because the message was already gone")
+	assert.Contains(t, late, "C2, still handling attempt 1, sent its acknowledgement too late: the message had already been removed")
 	assert.NotContains(t, late, "producer")
 
 	noConfirmations := sim.Partition{Span: span, Side: "C1", Direction: sim.Inward}
 	resent := timelineOf(queues.Scenario(Producer{Queue: "orders", Rate: 8, Reconnect: 200 * ms}, charges), noConfirmations)
-	assert.Contains(t, resent, "The producer had sent it again")
+	assert.Contains(t, resent, "The producer resent the message")
 
 	returned := timelineOf(queues.Scenario(Producer{Queue: "orders", Rate: 2, Poison: 1}, neverAcknowledges, Consumer{Queue: "orders"}))
-	assert.Contains(t, returned, "C3 had returned it")
+	assert.Contains(t, returned, "C3 returned the message")
 }
 
 func TestJobOutsideItsHandler(t *testing.T) {
@@ -138,7 +138,7 @@ func TestPanicOfAHandlerTellsItsMessage(t *testing.T) {
 		j.Set(j.Text, "paid")
 		chargeOnce(j)
 	}, mq.QueueOptions{}))
-	assert.Regexp(t, `(?s)^panic: stuck.*C2 crashed after.*as "paying".*C2 panicked at queue_handler_report_test.go`, r.Account())
+	assert.Regexp(t, `(?s)^panic: stuck.*C2 crashed after.*read "C1-\d+" = "paying".*C2 panicked at queue_handler_report_test.go`, r.Account())
 	assert.NotContains(t, r.Account(), "S1")
 	assert.True(t, r.blamesHandler())
 }
@@ -151,7 +151,7 @@ func TestEndlessHandlerTellsOnlyItsMessage(t *testing.T) {
 	}, mq.QueueOptions{}))
 	s.Expect = nil
 	account := Run(s, Raft, 1).Account()
-	assert.Regexp(t, `more steps, with \d+ effects`, account)
+	assert.Regexp(t, `more steps, including \d+ effects`, account)
 	assert.NotContains(t, account, "S1")
 }
 
@@ -168,7 +168,7 @@ func TestFailedCheckTellsAMessageIfItIsAboutHandlers(t *testing.T) {
 	}
 
 	r := failing(func(t *CheckT, r *Result) { assert.NotContains(t, fmt.Sprint(r.Messages.Database), "paying") })
-	assert.Regexp(t, `(?s)should not contain.*C2 crashed after.*because it was "paying"`, r.Account())
+	assert.Regexp(t, `(?s)should not contain.*C2 crashed after.*because its value was "paying"`, r.Account())
 	assert.True(t, r.blamesHandler())
 
 	r = failing(func(t *CheckT, r *Result) { t.Errorf("C1-2 is %s", r.Messages.Database["C1-2"]) })
@@ -193,7 +193,7 @@ func TestLongStoryKeepsEffectsAndTheDiscard(t *testing.T) {
 			}
 		}
 	}, mq.QueueOptions{})), Raft, 1).Violation
-	assert.Regexp(t, `(?s)more steps.*"charge" with the key.*"mail".*more steps.*"mail" again.*more steps.*gave up`, story)
+	assert.Regexp(t, `(?s)more steps.*"charge" with the key.*"mail".*more steps.*"mail" again.*more steps.*removed "C1-1" \(reason: delivery limit\)`, story)
 }
 
 func TestEntriesOfAQueueAreDescribed(t *testing.T) {

@@ -46,17 +46,17 @@ func handledBy(handler func(*Job), options mq.QueueOptions) Scenario {
 func crashedEverywhere(s Scenario) *Result { return new(handlerWatch).simulateSeed(s, Raft, 1, nil) }
 
 func TestCrashPointsFindEachMistake(t *testing.T) {
-	const lost, doubled = "never had it", "had it 2 times"
+	const lost, doubled = "never produced it", "produced it 2 times"
 	for name, c := range map[string]struct {
 		handler func(*Job)
 		options mq.QueueOptions
 		want    []string
 	}{
 		"idempotent":        {handler: chargeOnce},
-		"acknowledge last":  {handler: chargeThenAcknowledge, want: []string{doubled, "and had not acknowledged", "The lease had ended", `"charge" again`}},
+		"acknowledge last":  {handler: chargeThenAcknowledge, want: []string{doubled, "before acknowledging", "The lease expired", `"charge" again`}},
 		"acknowledge first": {handler: func(j *Job) { j.Acknowledge(); j.Effect("charge") }, want: []string{lost, "crashed after queue_handler_test.go:"}},
 		"no leases":         {chargeOnce, mq.QueueOptions{Contract: mq.AtMostOnce}, []string{lost, "at the start of its handler"}},
-		"one delivery":      {chargeOnce, mq.QueueOptions{DeliveryLimit: 1}, []string{lost, "gave up"}},
+		"one delivery":      {chargeOnce, mq.QueueOptions{DeliveryLimit: 1}, []string{lost, "(reason: delivery limit)"}},
 		"dead letters":      {handler: chargeOnce, options: mq.QueueOptions{DeliveryLimit: 1, DeadLetters: "later"}},
 		"deferred":          {handler: func(j *Job) { defer j.Acknowledge(); j.Work(time.Millisecond); j.EffectOnce("charge", j.Text) }},
 		"recovers":          {handler: func(j *Job) { defer func() { _ = recover(); j.Reject() }(); chargeOnce(j) }},
@@ -145,14 +145,14 @@ func TestMistakesWithHandlersAreExplained(t *testing.T) {
 	}
 	seen := make(map[string]bool)
 	for want, s := range map[string]Scenario{
-		"the handler is nil":                 with(nil),
-		"job.Work: the time is 50ns":         with(func(j *Job) { j.Work(50) }),
-		`"latr" is not declared`:             with(func(j *Job) { j.Publish("latr", "") }),
-		"handler, at queue_handler_test.go:": with(func(*Job) { panic("oh") }),
-		"did you mean":                       expecting(ExactlyOnce("orders", "chrage")),
-		"No message has had this effect":     expecting(AtMostOnce("orders", "ship")),
-		"messages begin: orders":             expecting(ExactlyOnce("later", "charge")),
-		"has no handler; want C2+C3":         with(chargeOnce).WithFaults(sim.Schedule{sim.CrashPoint{Target: "C1"}}),
+		"the handler is nil":                        with(nil),
+		"job.Work: invalid duration 50ns":           with(func(j *Job) { j.Work(50) }),
+		`"latr" is not declared`:                    with(func(j *Job) { j.Publish("latr", "") }),
+		"handler, at queue_handler_test.go:":        with(func(*Job) { panic("oh") }),
+		"did you mean":                              expecting(ExactlyOnce("orders", "chrage")),
+		"No message produced this effect":           expecting(AtMostOnce("orders", "ship")),
+		"first published to: orders":                expecting(ExactlyOnce("later", "charge")),
+		"not a consumer with a handler; want C2+C3": with(chargeOnce).WithFaults(sim.Schedule{sim.CrashPoint{Target: "C1"}}),
 		"keep nothing between": with(func(j *Job) {
 			if !seen[j.Text] {
 				j.Effect("charge")
@@ -256,7 +256,7 @@ func TestCrashRunsNoDeferredCall(t *testing.T) {
 		j.Acknowledge()
 	}, mq.QueueOptions{})
 	s.Schedule = sim.Schedule{sim.CrashPoint{Span: sim.Between(0, time.Second), Target: "C2"}}
-	assert.Contains(t, Run(s, Raft, 1).Violation, "never had it")
+	assert.Contains(t, Run(s, Raft, 1).Violation, "never produced it")
 }
 
 func TestPoisonNeedsNoEffect(t *testing.T) {

@@ -71,7 +71,7 @@ func TestEndlessHandlerFailsWithItsStory(t *testing.T) {
 			s.Expect = expect
 			r := Run(s, Raft, 1)
 			assert.Equal(t, judge, r.Failure.Judge)
-			assert.Contains(t, r.Violation, `"C1-1" never came to an end`)
+			assert.Contains(t, r.Violation, `"C1-1" never completed`)
 			assert.Contains(t, r.Violation, `C2 received "C1-1"`)
 		}
 	}
@@ -107,7 +107,7 @@ func TestPlotHasTheRealDowntimeAndTheMessage(t *testing.T) {
 	require.Len(t, charges, 2)
 	assert.Equal(t, []data.Band{
 		{Start: charges[0], End: charges[0] + restartAfter, Label: "crash of C2"},
-		{Start: r.Messages.Messages[0].Made, End: charges[1], Label: `"C1-1" had "charge" 2 times`, Broken: true},
+		{Start: r.Messages.Messages[0].Made, End: charges[1], Label: `"C1-1" produced "charge" 2 times`, Broken: true},
 	}, r.Plot().Faults)
 }
 
@@ -188,7 +188,7 @@ func TestPlacesNeverAccuseACorrectHandler(t *testing.T) {
 		result := new(handlerWatch).simulateSeed(s, pick(r, Raft, Paxos), seed, nil)
 		assert.Equal(t, linearizability.VerdictOK, result.Verdict, "seed %d: %v %s", seed, result.Err, result.Violation)
 		assert.Positive(t, result.Evidence().Hits["pause"], "seed %d", seed)
-		assert.NotContains(t, fmt.Sprint(result.Evidence().Notes), "Not each place", "seed %d", seed)
+		assert.NotContains(t, fmt.Sprint(result.Evidence().Notes), "crash points were not tested", "seed %d", seed)
 	}
 }
 

@@ -36,11 +36,11 @@ func TestMistakesInQueueScenariosAreBadInput(t *testing.T) {
 		scenario lab.Scenario
 		want     string
 	}{
-		{orders.Scenario(lab.Producer{Queue: "ordres", Rate: 1}, orderConsumer), `C1: the queue "ordres" is not declared; did you mean`},
-		{orders.Scenario(orderProducer, lab.Consumer{Queue: "order"}), `C2: the queue "order" is not declared; did you mean`},
-		{orders.Scenario(orderProducer, lab.Consumer{}), `C2: the queue "" is not declared`},
-		{orders.Scenario(orderProducer), "needs a Producer and a Consumer"},
-		{orders.Scenario(), "needs a Producer and a Consumer"},
+		{orders.Scenario(lab.Producer{Queue: "ordres", Rate: 1}, orderConsumer), `C1: queue "ordres" is not declared; did you mean`},
+		{orders.Scenario(orderProducer, lab.Consumer{Queue: "order"}), `C2: queue "order" is not declared; did you mean`},
+		{orders.Scenario(orderProducer, lab.Consumer{}), `C2: queue "" is not declared`},
+		{orders.Scenario(orderProducer), "at least one Producer and one Consumer"},
+		{orders.Scenario(), "at least one Producer and one Consumer"},
 		{orders.Scenario(orderProducer, orderConsumer, nil), "C3"},
 		{orders.Scenario(lab.Producer{Queue: "orders"}, orderConsumer), "C1: the Producer's Rate"},
 		{orders.Scenario(lab.Producer{Queue: "orders", Rate: math.NaN()}, orderConsumer), "C1: the Producer's Rate"},
@@ -51,9 +51,9 @@ func TestMistakesInQueueScenariosAreBadInput(t *testing.T) {
 		{lab.Queues{"orders": {Lease: 1000 * time.Hour}}.Scenario(orderProducer, orderConsumer), "orders"},
 		{lab.Queues{"orders": {DeadLetters: "faild"}, "failed": {}}.Scenario(orderProducer, orderConsumer), `"faild" is not declared`},
 		{lab.Queues{"orders": {}, "mails": {}}.Scenario(orderProducer, lab.Consumer{Queue: "mails"}), `"orders" has no consumer`},
-		{messaging(queue, publisher(mq.ProducerConfig{Key: "orders"}), lab.Receiver{Queue: "oders"}), `C2: the queue "oders"`},
-		{messaging(queue, publisher(mq.ProducerConfig{Exchange: "shop"}), lab.Receiver{Queue: "orders"}), `C1: the exchange "shop"`},
-		{messaging(log, publisher(mq.ProducerConfig{Log: "events"}), lab.Follower{Log: "event"}), `C2: the log "event"`},
+		{messaging(queue, publisher(mq.ProducerConfig{Key: "orders"}), lab.Receiver{Queue: "oders"}), `C2: queue "oders"`},
+		{messaging(queue, publisher(mq.ProducerConfig{Exchange: "shop"}), lab.Receiver{Queue: "orders"}), `C1: exchange "shop"`},
+		{messaging(log, publisher(mq.ProducerConfig{Log: "events"}), lab.Follower{Log: "event"}), `C2: log "event"`},
 	} {
 		r := lab.Run(c.scenario, lab.Raft, 1)
 		assert.ErrorContains(t, r.Err, c.want)

@@ -51,7 +51,7 @@ func TestOverload(t *testing.T) {
 		}
 	}}, 1)
 	require.Equal(t, lab.Live, r.Failure.Judge, r.Violation)
-	assert.Regexp(t, `\nS1 is overloaded at \d\S+: \d{3} syncs are under way, which its disk completes one after another\.\n`, r.Account())
+	assert.Regexp(t, `\nS1 is overloaded at \d\S+: \d{3} syncs are pending, and its disk completes them one at a time\.\n`, r.Account())
 }
 
 func TestConfigurationNamesTheClients(t *testing.T) {
@@ -59,5 +59,5 @@ func TestConfigurationNamesTheClients(t *testing.T) {
 	r := lab.Result{Scenario: lab.Scenario{Clients: clients}}
 	assert.Equal(t, `clients: client 1 with 1 operation at 1s
 clients: clients 2 to 3, each with 1 session
-clients: client 4 with a rate of 5 a second`, r.Configuration())
+clients: client 4 with a rate of 5 per second`, r.Configuration())
 }

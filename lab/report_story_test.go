@@ -146,10 +146,10 @@ var claims = map[string]func(w *witness, at string, m []string) bool{
 		return eachMachine(m[1], func(name string) bool { return w.saw(at, name, sim.Started) })
 	},
 	`^(Fault|Repair): `: func(w *witness, at string, _ []string) bool { return w.saw(at, "", sim.FaultBegan) },
-	`^(S\d+)(?:, the leader,)? is cut off from (.*)\.$`: func(w *witness, at string, m []string) bool {
+	`^(S\d+)(?:, the leader,)? is partitioned from (.*)\.$`: func(w *witness, at string, m []string) bool {
 		return w.isCut(at, m[1], m[2], true)
 	},
-	`^A wall separates (.*) from ([^.]*)\.`: func(w *witness, at string, m []string) bool { return w.isCut(at, m[1], m[2], true) },
+	`^A network partition separates (.*) from ([^.]*)\.`: func(w *witness, at string, m []string) bool { return w.isCut(at, m[1], m[2], true) },
 	`^(S\d+)(?:, the leader,)? can send, but receives nothing from (.*)\.$`: func(w *witness, at string, m []string) bool {
 		return w.isCut(at, m[2], m[1], false)
 	},
@@ -159,13 +159,13 @@ var claims = map[string]func(w *witness, at string, m []string) bool{
 	`^(S\d+) can't reach ([^;.]*)`: func(w *witness, at string, m []string) bool {
 		return eachMachine(m[2], func(to string) bool { return w.isCut(at, m[1], to, true) || w.isCut(at, m[1], to, false) })
 	},
-	`^The links between all servers work again\.$`: func(w *witness, at string, _ []string) bool {
+	`^All links between servers are restored\.$`: func(w *witness, at string, _ []string) bool {
 		return slices.ContainsFunc(w.cuts, func(c witnessedCut) bool { return c.at == at && len(c.links) == 0 })
 	},
-	`^(S\d+)[S\d, and]* (has heard from no leader for .*, and )?runs? for election`: func(w *witness, at string, m []string) bool {
+	`^(S\d+)[S\d, and]* (has not heard from a leader for .*, so it )?starts? (?:an|another|\d+ more) election`: func(w *witness, at string, m []string) bool {
 		return strings.Contains(m[0], " and S") || w.was(at, m[1], hasRole(node.CandidateRole))
 	},
-	`^(S\d+) is elected(?: in ([^,]*?))?(?:, with the votes? of (.*)|, without the vote of another server)?\.$`: func(w *witness, at string, m []string) bool {
+	`^(S\d+) is elected(?: in ([^,]*?))?(?:, with (?:a vote|votes) from (.*)|, without a vote from any other server)?\.$`: func(w *witness, at string, m []string) bool {
 		leads := func(c witnessedCall) bool {
 			return c.status.Role == node.LeaderRole && narrator.TermOf(c.status) == m[2]
 		}
@@ -177,7 +177,7 @@ var claims = map[string]func(w *witness, at string, m []string) bool{
 	`^(S\d+) votes for (S\d+)`: func(w *witness, at string, m []string) bool {
 		return w.sawMessage(sim.Sent, m[1], m[2], func(e sim.Event) bool { return grantsVote(e) && stamp(e.At) == at })
 	},
-	`^(S\d+) (?:adds entry (\d+) to its log:|overwrites entry (\d+) with) (.*?)( \(.*\))?\.$`: func(w *witness, at string, m []string) bool {
+	`^(S\d+) (?:appends entry (\d+) to its log:|overwrites entry (\d+) with) (.*?)( \(.*\))?\.$`: func(w *witness, at string, m []string) bool {
 		return w.was(at, m[1], func(c witnessedCall) bool {
 			return strings.HasPrefix(c.log[number(m[2]+m[3])], strings.TrimSuffix(m[4], "…"))
 		})
@@ -188,27 +188,27 @@ var claims = map[string]func(w *witness, at string, m []string) bool{
 	`^(S\d+) marks entry (\d+) as committed`: func(w *witness, at string, m []string) bool {
 		return w.was(at, m[1], func(c witnessedCall) bool { return c.status.Committed >= number(m[2]) })
 	},
-	`^(C\d+) asks (S\d+)? ?for `: func(w *witness, at string, m []string) bool {
+	`^(C\d+) sends .*?(?: to (S\d+))?\.$`: func(w *witness, at string, m []string) bool {
 		return w.sawMessage(sim.Sent, m[1], m[2], isType[rsm.Request](at))
 	},
-	`^(C\d+) gets the answer .*?(?: from (S\d+)[^,]*)?, after `: func(w *witness, at string, m []string) bool {
+	`^(C\d+) receives the response .*?(?: from (S\d+)(?: \(.*\))?)? after `: func(w *witness, at string, m []string) bool {
 		return w.sawMessage(sim.Delivered, m[1], m[2], isType[rsm.Reply](at))
 	},
-	`^(C\d+) has no answer to `: func(w *witness, at string, m []string) bool {
+	`^(C\d+) still has no response to `: func(w *witness, at string, m []string) bool {
 		return slices.ContainsFunc(w.operations, func(o Operation) bool {
 			return sim.Name(workload.ClientID(o.Machine)) == m[1] && stamp(o.Ended) == at && o.Outcome == linearizability.OutcomeUnknown
 		})
 	},
-	`^(S\d+) receives .*?(?: from (\w+)|, which (\w+) has sent at (\S+) s)\.$`: func(w *witness, at string, m []string) bool {
+	`^(S\d+) receives .*?(?: from (\w+)|, which (\w+) sent at (\S+) s)\.$`: func(w *witness, at string, m []string) bool {
 		return w.sawMessage(sim.Delivered, m[1], m[2]+m[3], func(e sim.Event) bool {
 			wasSent := func(sent sim.Event) bool { return sent.MessageID == e.MessageID && stamp(sent.At) == m[4] }
 			return stamp(e.At) == at && (m[4] == "" || w.sawMessage(sim.Sent, m[3], m[1], wasSent))
 		})
 	},
-	`^(S\d+) never gets .* from (S\d+)\.$`: func(w *witness, at string, m []string) bool { return w.saw(at, m[2], sim.Dropped) },
-	`^The .* of (S\d+) runs out\.$`:        func(w *witness, at string, m []string) bool { return w.saw(at, m[1], sim.Expired) },
-	`^(S\d+) (has synced|fails to sync) `:  func(w *witness, at string, m []string) bool { return w.saw(at, m[1], sim.Synced) },
-	`^(S\d+) starts\.$`:                    func(w *witness, at string, m []string) bool { return w.saw(at, m[1], sim.Started) },
+	`^(S\d+) never receives .* from (S\d+)\.$`:       func(w *witness, at string, m []string) bool { return w.saw(at, m[2], sim.Dropped) },
+	`^The .* on (S\d+) expires\.$`:                   func(w *witness, at string, m []string) bool { return w.saw(at, m[1], sim.Expired) },
+	`^(S\d+) (completes a disk sync|fails to sync )`: func(w *witness, at string, m []string) bool { return w.saw(at, m[1], sim.Synced) },
+	`^(S\d+) starts\.$`:                              func(w *witness, at string, m []string) bool { return w.saw(at, m[1], sim.Started) },
 }
 
 var timedLine = regexp.MustCompile(`^ *(\d+\.\d{3}) s  (.*)$`)

@@ -51,7 +51,7 @@ func TestClientTimeout(t *testing.T) {
 	assert.Empty(t, lab.Run(s, lab.Raft, 1).TooSlow, "the default follows the network")
 
 	s.Timeout = 2 * time.Second
-	assert.Contains(t, lab.Run(s, lab.Raft, 1).TooSlow, "was not answered within 2s")
+	assert.Contains(t, lab.Run(s, lab.Raft, 1).TooSlow, "received no response within 2s")
 
 	s.Timeout = 3 * time.Second
 	r := lab.Run(s, lab.Raft, 1)

@@ -72,7 +72,7 @@ func TestServiceBringsItsServers(t *testing.T) {
 
 	s.Server = service.Server
 	_, err := s.completed()
-	assert.ErrorContains(t, err, "leave out Server")
+	assert.ErrorContains(t, err, "remove the Server field")
 }
 
 // TestIdlePlugIn: clients that never call have tested nothing.

@@ -47,11 +47,11 @@ func TestChosenLeaderThatIsDownIsReported(t *testing.T) {
 	s := namedWith(t, "steady", "leader=S2", "clients=1", "faults=crash,start=0s,target=S2")
 	r := Run(s, Raft, 1)
 	assert.Equal(t, linearizability.VerdictOK, r.Verdict, r.Violation)
-	assert.ErrorContains(t, s.Bites(r), "led first, not S2")
+	assert.ErrorContains(t, s.Bites(r), "the first leader was S1, not S2")
 
 	leaderless := Raft
 	leaderless.Guarantees.NoLeader = true
-	assert.ErrorContains(t, Run(s, leaderless, 1).Err, "has no leader")
+	assert.ErrorContains(t, Run(s, leaderless, 1).Err, "is leaderless")
 }
 
 func TestRegionsShareTheLoadEqually(t *testing.T) {

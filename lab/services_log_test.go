@@ -117,8 +117,8 @@ func TestSettingsThatDontFitALog(t *testing.T) {
 		"queue-simple partitions=2":           "choose log-simple",
 		"log-groups acks=1":                   "acks: this scenario has no log with in-sync replicas; choose insync-simple",
 		"insync-simple acks=2":                "want 0, 1 or all",
-		"insync-simple lease=1s":              "lease: this scenario's log has no such setting; want one of acks,",
-		"insync-simple min-insync=4":          "min-insync: 4 is more than the 3 servers",
+		"insync-simple lease=1s":              "lease: this scenario's log does not support this setting; want one of acks,",
+		"insync-simple min-insync=4":          "min-insync: 4 exceeds the number of servers (3)",
 		"log-commit-first commit-interval=1s": "want one of burst, consumers, partitions,",
 		"insync-swarm partitions=2":           "want one of acks, consumers, flush, min-insync",
 	} {

@@ -32,8 +32,8 @@ func TestSuits(t *testing.T) {
 	require.NoError(t, err)
 	assert.NoError(t, steady.Suits(lab.Raft))
 	assert.NoError(t, swarm.Suits(lab.InSync))
-	assert.ErrorContains(t, steady.Suits(lab.MQTT), "only scenario mqtt-swarm runs")
-	assert.ErrorContains(t, swarm.Suits(lab.Raft), "runs on insync only")
+	assert.ErrorContains(t, steady.Suits(lab.MQTT), "supports only scenario mqtt-swarm")
+	assert.ErrorContains(t, swarm.Suits(lab.Raft), "runs only on insync")
 }
 
 func TestRunRefusesTheScenarioOfAnotherService(t *testing.T) {
@@ -42,14 +42,14 @@ func TestRunRefusesTheScenarioOfAnotherService(t *testing.T) {
 	for _, p := range lab.Services() {
 		for _, s := range append(lab.ServiceScenarios(), steady) {
 			if s.Name != p.Scenario {
-				assert.ErrorContains(t, lab.Run(s, p, 1).Err, "use the scenario "+p.Scenario, s.Name)
+				assert.ErrorContains(t, lab.Run(s, p, 1).Err, "use the "+p.Scenario+" scenario", s.Name)
 			}
 		}
 	}
-	assert.ErrorContains(t, lab.Run(lab.Scenario{}, lab.InSync, 1).Err, "needs its own clients")
+	assert.ErrorContains(t, lab.Run(lab.Scenario{}, lab.InSync, 1).Err, "requires special clients")
 	for _, p := range []lab.Protocol{lab.InSync, lab.MQTT} {
 		s, err := lab.ByName(p.Scenario)
 		require.NoError(t, err)
-		assert.ErrorContains(t, lab.Run(s, lab.Raft, 1).Err, "run it on "+p.Name)
+		assert.ErrorContains(t, lab.Run(s, lab.Raft, 1).Err, "run it with "+p.Name)
 	}
 }

@@ -91,7 +91,7 @@ func TestShrinkRefuses(t *testing.T) {
 	f.Duration = 5 * time.Second
 	f.Failure = lab.Class{Judge: lab.Inside, Invariant: "Log Matching"}
 	_, _, err = lab.Shrink(t.Context(), f, s, lab.Raft, lab.Budget{}, func(lab.Shrinking) {})
-	assert.ErrorContains(t, err, "fails as live: Liveness, not as inside: Log Matching")
+	assert.ErrorContains(t, err, "fails with liveness check: Liveness, but the replay expects invariant check: Log Matching")
 
 	cancelled, cancel := context.WithCancel(t.Context())
 	cancel()

@@ -86,7 +86,7 @@ func TestNoServerGoesDown(t *testing.T) {
 	}
 	for _, theme := range []string{"deposed", "deaf"} {
 		_, err = lab.SwarmScenario(map[string]string{"theme": theme, "partition": "off"})
-		require.ErrorContains(t, err, "theme: "+theme+" conflicts with partition, off")
+		require.ErrorContains(t, err, "theme: "+theme+" conflicts with partition=off")
 	}
 }
 

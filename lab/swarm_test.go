@@ -62,14 +62,14 @@ func TestSwarmSet(t *testing.T) {
 		{"servers", "five", "servers"},
 		{"servers", "0", "servers: 0 is not between 1 and 15"},
 		{"loss", "1.5", "loss: 1.5 is not between 0 and 1"},
-		{"crash", "2s", `"2s" is neither "off" nor two times`},
-		{"crash", "-2s/1s", "neither"},
+		{"crash", "2s", `invalid value "2s"; want "off", or a mean interval`},
+		{"crash", "-2s/1s", `invalid value "-2s/1s"; want "off"`},
 		{"latency", "slow", "not a distribution"},
-		{"latency", "uniform(3ms,1ms)", "upper end"},
-		{"weather", "5", `"weather" is not a field of the swarm; want one of servers, clients`},
-		{"sevrers", "5", `"sevrers" is not a field of the swarm; did you mean servers?`},
-		{"Servers", "5", `"Servers" is not a field of the swarm`},
-		{"servers", "null", `servers: "null" does not fit`},
+		{"latency", "uniform(3ms,1ms)", "upper bound is less"},
+		{"weather", "5", `unknown swarm field "weather"; want one of servers, clients`},
+		{"sevrers", "5", `unknown swarm field "sevrers"; did you mean servers?`},
+		{"Servers", "5", `unknown swarm field "Servers"`},
+		{"servers", "null", `servers: invalid value "null"`},
 		{"clients", "0", ""}, // refused only where there is no open loop either
 	} {
 		t.Run(c.field+"="+c.value, func(t *testing.T) {

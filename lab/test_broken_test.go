@@ -27,7 +27,7 @@ func TestItBreaks(t *testing.T) {
 		"-test.artifacts", "-test.outputdir", dir).CombinedOutput()
 	require.Error(t, err, "%s", out)
 	for _, want := range []string{
-		"--- FAIL: TestNaive/server/swarm/", "like this. In seed ", ", shrunk to ", "give your server the methods Status and LogEntry",
+		"--- FAIL: TestNaive/server/swarm/", "like this. In seed ", ", shrunk to ", "implement the Status and LogEntry methods",
 	} {
 		assert.Contains(t, string(out), want)
 	}
@@ -46,6 +46,6 @@ func TestItBreaks(t *testing.T) {
 
 	out, err = exec.Command(program, "-test.run", "TestNaive", "-seeds", "5").CombinedOutput()
 	require.Error(t, err)
-	assert.Equal(t, 1, strings.Count(string(out), "For a fuller story"), "one failure is told:\n%s", out)
+	assert.Equal(t, 1, strings.Count(string(out), "For a more detailed timeline"), "one failure is told:\n%s", out)
 	assert.LessOrEqual(t, strings.Count(string(out), "\n"), 50, "%s", out)
 }

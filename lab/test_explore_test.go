@@ -63,9 +63,9 @@ func TestExplorationExplainsAFailureInAFewSteps(t *testing.T) {
 	require.NotNil(t, found)
 	text := found.account(found.result("go test")).String()
 	assert.LessOrEqual(t, len(found.Schedule), 5, text)
-	assert.Contains(t, text, "crashes, loses what it wrote in this step, and restarts")
+	assert.Contains(t, text, "crashes, loses its writes from this step, and restarts")
 	assert.Contains(t, text, "election timer fires")
-	assert.Contains(t, text, "S2 becomes leader of term 1\n     S1 moves to term 1 and extends its log to entry 1")
+	assert.Contains(t, text, "S2 becomes the leader for term 1\n     S1 moves to term 1 and extends its log to entry 1")
 
 	defer runtime.GOMAXPROCS(runtime.GOMAXPROCS(1))
 	again, _ := exploreOne(t, Scenario{Server: newForgetful}, 50)
@@ -101,7 +101,7 @@ func labels(faults sim.Schedule) (all []string) {
 func TestExplorationEndsOnTime(t *testing.T) {
 	found, tried := exploreFor(t, Scenario{Server: newForgetful}, effort{began: time.Now(), length: 1})
 	assert.Nil(t, found)
-	assert.Contains(t, tried, " and 0 random ones")
+	assert.Contains(t, tried, " and 0 random schedules")
 }
 
 func TestExplorationRespectsWhatIsPromised(t *testing.T) {
@@ -125,7 +125,7 @@ func TestExplorationPassesCorrectServers(t *testing.T) {
 			Invariants: Raft.Invariants,
 		}, 20)
 		assert.Nil(t, found)
-		assert.True(t, strings.HasPrefix(tried, "all schedules up to step 1 (") && strings.HasSuffix(tried, " random ones up to step 20"), tried)
+		assert.True(t, strings.HasPrefix(tried, "all schedules up to depth 1 (") && strings.HasSuffix(tried, " random schedules of up to 20 steps"), tried)
 	}
 }
 

@@ -106,8 +106,8 @@ func TestBrokenCallbackFailsOnlyItsTest(t *testing.T) {
 	}
 	assert.Regexp(t, `seed 2.*panic in Bites: wrong Bites\n.*test_process_test.go:\d+`, out)
 	assert.Regexp(t, `go test .*Bites-require.* -seed 2`, out)
-	assert.Regexp(t, `Restore of lab.unrestorable .*: not written yet`, out)
-	assert.NotContains(t, out, "took too long")
+	assert.Regexp(t, `lab.unrestorable.Restore rejected .*: not written yet`, out)
+	assert.NotRegexp(t, "timed out|took too long", out)
 }
 
 func TestForKeepsARedTestRed(t *testing.T) {

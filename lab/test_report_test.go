@@ -138,8 +138,8 @@ func reportOf(t *testing.T, name string, arguments ...string) string {
 func TestFailureFitsAScreen(t *testing.T) {
 	out := reportOf(t, "expectation", "-test.v")
 	assert.LessOrEqual(t, strings.Count(out, "\n"), 50, out)
-	assert.Regexp(t, `(?s)Expected answers within 100 ms.*All 6 seeds fail like this\. In seed 1:.*the leader, crashes\..* asks S\d for .*runs for election.*`+
-		`is elected in term 2.*gets the answer.*To watch it: .*/\^raft\$/.* -seed 1 .*All 6 seeds fail in the same way`, out)
+	assert.Regexp(t, `(?s)Expected responses within 100 ms.*All 6 seeds fail like this\. In seed 1:.*the leader, crashes\..* sends \S+ on k\d+ to S\d.*starts an election.*`+
+		`is elected in term 2.*receives the response.*To watch it: .*/\^raft\$/.* -seed 1 .*All 6 seeds fail in the same way`, out)
 	assert.Equal(t, 1, strings.Count(out, "is elected"), "the story is told once")
 	assert.Equal(t, 3, strings.Count(out, "--- FAIL: TestFailingReport/raft/scenario/"))
 	assert.NotContains(t, out, "--- PASS")
@@ -152,32 +152,32 @@ func TestFailureFitsAScreen(t *testing.T) {
 func TestReplayWithOtherSettings(t *testing.T) {
 	saved := filepath.Join(t.TempDir(), "replay.json")
 	require.NoError(t, lab.Run(impatient(map[string]string{"check-quorum": "off"}), lab.Raft, 1).Freeze().WriteFile(saved))
-	assert.Contains(t, reportOf(t, "expectation", "-schedule", saved), "The replay keeps its own settings")
+	assert.Contains(t, reportOf(t, "expectation", "-schedule", saved), "The replay uses its saved settings")
 	assert.NotContains(t, reportOf(t, "settings", "-schedule", saved), "settings")
 }
 
 func TestReportOfReplicas(t *testing.T) {
 	out := reportOf(t, "replicas", "-shrink=false")
-	assert.Regexp(t, `Replicas Agree: S3 has applied "other←value" as write number 1, but S[12] has applied "k\d+←v\d+"`, out)
-	assert.Regexp(t, `The logs at 0\.\d+ s, with \* for committed:\n +entry \d`, out)
+	assert.Regexp(t, `Replicas Agree: S3 applied "other←value" as write number 1, but S[12] applied "k\d+←v\d+"`, out)
+	assert.Regexp(t, `Logs at 0\.\d+ s \(\* = committed\):\n +entry \d`, out)
 	assert.NotContains(t, out, "NoLeader")
 }
 
 func TestShrinkingKeepsAWorkingSize(t *testing.T) {
 	out := reportOf(t, "peer")
 	assert.Contains(t, out, "shrunk to 2 servers and 1 fault")
-	assert.Regexp(t, `(?s)crash.*restart.*S1 and S2 did not reply.*Our Raft passes the same faults\.`, out)
+	assert.Regexp(t, `(?s)crash.*restart.*S1 and S2 did not reply.*built-in Raft passes with the same faults\.`, out)
 	assert.NotContains(t, out, "check-quorum")
 }
 
 func TestStepsNameTheLastEvent(t *testing.T) {
-	assert.Regexp(t, `(?s)panic: .*nil map.*The last event: S\d receives the request.*countsRequests.Receive +test_report_test.go:\d+`, reportOf(t, "panic"))
+	assert.Regexp(t, `(?s)panic: .*nil map.*Last event: S\d receives the request.*countsRequests.Receive +test_report_test.go:\d+`, reportOf(t, "panic"))
 }
 
 func TestTransferIsNoTimeout(t *testing.T) {
 	out := reportOf(t, "transfer")
-	assert.Regexp(t, `(?s)leadership transfer to S\d.* S\d runs for election\.`, out)
-	assert.NotContains(t, out, "has heard from no leader")
+	assert.Regexp(t, `(?s)leadership transfer to S\d.* S\d starts an election\.`, out)
+	assert.NotContains(t, out, "has not heard from a leader")
 }
 
 func TestAdviceForDeafLeader(t *testing.T) {

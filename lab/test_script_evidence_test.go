@@ -96,7 +96,7 @@ func TestScriptNeedsEvidence(t *testing.T) {
 			s.Put("x", "1")
 		}
 		_, complaint := playScript(Scenario{}, play)
-		assert.Contains(t, complaint, "can't hit anything", name)
+		assert.Contains(t, complaint, "cannot take effect", name)
 		_, complaint = playScript(Scenario{AllowNoEvidence: true}, play)
 		assert.Empty(t, complaint, name)
 	}
@@ -108,7 +108,7 @@ func TestScriptNeedsEvidence(t *testing.T) {
 
 	writeOnly := implementation(func(env node.Env) node.Handler { return ignoresReads{mq.NewAlone(env, rsm.NewKeyValue())} }, nil)
 	_, complaint = playScript(Scenario{Protocols: []Protocol{writeOnly}}, func(s *Script) { s.Put("x", "1") })
-	assert.Contains(t, complaint, "No read was answered")
+	assert.Contains(t, complaint, "No read completed")
 }
 
 func TestRunScriptTakesAFilterForEachProtocol(t *testing.T) {
@@ -138,7 +138,7 @@ func TestScriptReadsAtTheEnd(t *testing.T) {
 		}
 		_, complaint := playScript(Scenario{Protocols: []Protocol{Alone}, Workload: c.workload}, play)
 		assert.Contains(t, complaint, "Linearizability: ", name)
-		assert.Contains(t, complaint, "In the script, and the final reads that follow it at ", name)
+		assert.Contains(t, complaint, "In the script, followed by the final reads at ", name)
 		r, complaint := playScript(Scenario{Workload: c.workload}, play)
 		require.Empty(t, complaint, name)
 		assert.Equal(t, 1, r.Evidence().WritesRead, name)
@@ -246,7 +246,7 @@ func TestScriptOfASharedScenarioNeedsAWaiver(t *testing.T) {
 	shared.AllowNoEvidence = true
 	r, complaint := playScript(shared, func(s *Script) { s.Put("x", "1") })
 	require.Empty(t, complaint)
-	for _, text := range []string{"1 leader crashed", "only on raft", "Clients had no effect", "Seeds had no effect", "was left out"} {
+	for _, text := range []string{"1 leader crashed", "only on raft", "Clients had no effect", "Seeds had no effect", "was skipped"} {
 		assert.Contains(t, judgementOf(r), text)
 	}
 }
@@ -277,12 +277,12 @@ func TestScriptNeedsAReadOnceItsFaultsAreOver(t *testing.T) {
 		s.Wait(2 * time.Second)
 		s.Resume("S1")
 	})
-	assert.Contains(t, complaint, "No read was answered")
+	assert.Contains(t, complaint, "No read completed")
 }
 
 func TestEachStepOfAScriptMustDoItsJob(t *testing.T) {
 	for want, play := range map[string]func(*Script){
-		`"crash of leader (number 2)" never did its job. No server was leader`: func(s *Script) {
+		`"crash of leader (number 2)" never took effect. There was no leader`: func(s *Script) {
 			s.Crash(sim.Leader)
 			s.Crash(sim.Leader)
 		},
@@ -290,11 +290,11 @@ func TestEachStepOfAScriptMustDoItsJob(t *testing.T) {
 			s.Crash(sim.Leader)
 			s.Begin(sim.Pause{Target: sim.Leader})
 		},
-		`"crash of S2 (number 2)" never did its job. Its servers were already down`: func(s *Script) {
+		`"crash of S2 (number 2)" never took effect. The targeted servers were already down`: func(s *Script) {
 			s.Crash("S2")
 			s.Crash("S2")
 		},
-		"goes beyond the protocol's promises, because a server returns without its votes": func(s *Script) {
+		"is outside the protocol's fault model, because the server restarts without its votes": func(s *Script) {
 			s.Begin(sim.Wipe{Target: sim.All})
 			s.Wait(time.Second)
 		},

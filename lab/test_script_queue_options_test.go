@@ -25,16 +25,16 @@ func TestQueueScriptNamesBadOptions(t *testing.T) {
 	for want, play := range map[string]func(*Script){
 		`reject "a": DeadLetterExchange of queue "q"`: func(s *Script) { misspelled(s).Receive().Reject() },
 		`"lates" is not declared; did you mean late?`: func(s *Script) { misspelled(s) },
-		`the exchange "lates" was not declared yet`: func(s *Script) {
+		`exchange "lates" did not exist yet`: func(s *Script) {
 			misspelled(s)
 			s.Wait(2 * time.Second)
 			s.Exchange("lates", mq.Fanout)
 		},
-		`DeadLetterKey of queue "q": the queue "dead" is not declared`: func(s *Script) {
+		`DeadLetterKey of queue "q": queue "dead" is not declared`: func(s *Script) {
 			s.Queue("q", mq.QueueOptions{DeadLetterExchange: mq.DefaultExchange, DeadLetterKey: "dead"})
 		},
-		"is 30ns; want a time with a unit": func(s *Script) { s.Queue("q", mq.QueueOptions{Lease: 30}) },
-		"can't get its own dead letters":   func(s *Script) { s.Queue("q", mq.QueueOptions{DeadLetters: "q"}) },
+		"is 30ns; want a duration with a unit": func(s *Script) { s.Queue("q", mq.QueueOptions{Lease: 30}) },
+		"cannot be its own dead-letter queue":  func(s *Script) { s.Queue("q", mq.QueueOptions{DeadLetters: "q"}) },
 		"has no binding; did you mean orders?": func(s *Script) {
 			s.Queue("orders").Publish("a")
 			s.Queue("ordres").Receive()
@@ -53,8 +53,8 @@ func TestQueueScriptSaysWhatItHasChecked(t *testing.T) {
 	}{
 		{mq.QueueOptions{DeadLetterExchange: "one"}, "", true},
 		{mq.QueueOptions{SingleActive: true}, "SingleActive and AutoDelete have no effect", true},
-		{mq.QueueOptions{DeadLetterExchange: "two"}, "don't know where the DeadLetterExchange", false},
-		{mq.QueueOptions{Expires: time.Hour}, "don't know the option Expires", false},
+		{mq.QueueOptions{DeadLetterExchange: "two"}, "cannot follow messages through a DeadLetterExchange", false},
+		{mq.QueueOptions{Expires: time.Hour}, "does not support the Expires option", false},
 	} {
 		r, complaint := playScript(scriptedQueue(Raft), func(s *Script) {
 			s.Exchange("one", mq.Fanout).Bind(s.Queue("a"), "")
@@ -113,7 +113,7 @@ func TestQueueScriptDescribesOptionsAndRoutes(t *testing.T) {
 	s.Queue("q", mq.QueueOptions{TTL: time.Second, MaxLength: 1, Overflow: mq.RejectPublish})
 	s.Exchange("shop", mq.Topic).Publish("key", "a")
 	assert.Contains(t, s.steps[0], "with TTL 1s, maxLength 1, overflow RejectPublish")
-	assert.Contains(t, s.steps[2], "→ reached no queue")
+	assert.Contains(t, s.steps[2], "→ not routed to any queue")
 }
 
 func shortQueueScenario(o mq.QueueOptions) Scenario {
@@ -129,7 +129,7 @@ func TestQueuesRefuseWhatAScenarioCannotTest(t *testing.T) {
 	} {
 		assert.ErrorContains(t, Run(shortQueueScenario(o), Raft, 1).Err, option+` of queue "q": `)
 	}
-	assert.ErrorContains(t, Queues{"a": {DeadLetters: "b"}, "b": {DeadLetters: "a"}}.validate(), "would return to it")
+	assert.ErrorContains(t, Queues{"a": {DeadLetters: "b"}, "b": {DeadLetters: "a"}}.validate(), "would loop back to this queue")
 }
 
 func TestSavedHistoryOfAQueueThatDrops(t *testing.T) {

@@ -38,7 +38,7 @@ func TestScriptTells(t *testing.T) {
 	}
 	report := heard.end()
 	for _, want := range []string{
-		"Linearizability: ", "In the script", "is cut off from S", `for write("2") on x`,
+		"Linearizability: ", "In the script", "is partitioned from S", `sends write("2") on x`,
 		"quorumlab/lab -run '^TestMine$/^deep$' -artifacts",
 	} {
 		assert.Contains(t, report, want)

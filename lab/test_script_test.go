@@ -119,7 +119,7 @@ func TestScriptMistakes(t *testing.T) {
 	s.Restart("S9")
 	s.Crash(sim.All)
 	s.WaitForLeader()
-	for i, want := range []string{"there is no server 7", "no answered request to repeat", "C2 still waits", "there is no S9", "no server became leader"} {
+	for i, want := range []string{"server 7 does not exist", "no completed request to repeat", "C2 already has a pending request", "there is no S9", "no server became leader"} {
 		assert.Contains(t, heard.complaints[i], want)
 	}
 	assert.Len(t, heard.complaints, 5)

@@ -51,7 +51,7 @@ func TestScriptHangs(t *testing.T) {
 	s.Wait(time.Second)
 	s.check()
 	require.Len(t, reported, 1)
-	assert.Contains(t, reported[0], "a call of a handler took more than 1s of real time: chan receive")
+	assert.Contains(t, reported[0], "a handler call took more than 1s of real time: chan receive")
 	assert.Contains(t, reported[0], "TestScriptHangs")
 }
 
@@ -67,5 +67,5 @@ func TestScriptRejectsGarbage(t *testing.T) {
 	}}, 1)
 	assert.False(t, s.TryPut("k", "v"))
 	require.Len(t, reported, 1)
-	assert.Contains(t, reported[0], `C1 got from S1 "garbage", which is not an answer to write("v")`)
+	assert.Contains(t, reported[0], `S1 sent C1 "garbage", which is not a valid response to write("v")`)
 }

@@ -48,9 +48,9 @@ func TestSizesThatDontWorkAreSkipped(t *testing.T) {
 		note     string
 	}{
 		{casPaxos(halfIsQuorum), []int{3, 4, 5}, "^$"},
-		{withMembers(Raft, threeOrFive), []int{3, 3, 5}, "4 servers are skipped.*needs three or five servers$"},
-		{withMembers(viewstamped, firstThree), []int{3, 3, 3}, "5 servers are skipped.*out of range"},
-		{withMembers(Raft, firstThree), []int{3, 3, 3}, "5 servers are skipped"},
+		{withMembers(Raft, threeOrFive), []int{3, 3, 5}, "Skipping runs with 4 servers.*needs three or five servers$"},
+		{withMembers(viewstamped, firstThree), []int{3, 3, 3}, "Skipping runs with 5 servers.*out of range"},
+		{withMembers(Raft, firstThree), []int{3, 3, 3}, "Skipping runs with 5 servers"},
 	} {
 		log := &noteLog{TB: t}
 		s, _ := defaultTestOf(log, c.protocol)

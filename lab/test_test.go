@@ -65,7 +65,7 @@ func TestZeroFields(t *testing.T) {
 	}
 	assert.NoError(t, lab.Prove(lab.Scenario{}, lab.Paxos, 1))
 	assert.Equal(t, 2, lab.RunSeeds(t.Context(), lab.Scenario{Duration: time.Second}, lab.Paxos, 1, 2, nil).OK)
-	assert.PanicsWithValue(t, `lab: the protocol "x" has no Server`, func() { lab.Run(lab.Scenario{}, lab.Protocol{Name: "x"}, 1) })
+	assert.PanicsWithValue(t, `lab: protocol "x" has no Server function`, func() { lab.Run(lab.Scenario{}, lab.Protocol{Name: "x"}, 1) })
 }
 
 // TestOwnWorkload: a frozen run of the swarm keeps the user's workload.

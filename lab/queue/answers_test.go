@@ -24,5 +24,5 @@ func TestWrongAnswerNamesTheField(t *testing.T) {
 
 	reference.machine.Apply(mq.Commit{Log: "l", Group: "g", Member: 1, Generation: 1, Partition: 1})
 	require.EqualError(t, apply(describe),
-		`in a batch, as command 2 of 2, DescribeGroup{Log "l", Group "g"} was answered with Partitions[1].Committed = false instead of true`)
+		`command 2 of 2 in a batch: DescribeGroup{Log "l", Group "g"} returned Partitions[1].Committed = false instead of true`)
 }

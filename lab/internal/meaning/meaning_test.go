@@ -310,12 +310,12 @@ func TestVaryLosesNothingSilently(t *testing.T) {
 
 		beside := varying(s)
 		beside.Faults = listed(otherFault)
-		assert.Contains(t, fmt.Sprint(lab.Run(beside, lab.Raft, 1).Evidence().Ignored), "have replaced those beside it")
+		assert.Contains(t, fmt.Sprint(lab.Run(beside, lab.Raft, 1).Evidence().Ignored), "were replaced by the Faults that Vary returns")
 
 		s.Invariants = harmless.Invariants
 		assert.Contains(t, fmt.Sprint(lab.Run(varying(s), lab.Raft, 1).Evidence().Ignored), "Invariants had no effect")
 		_, err := varying(s).ForStudy()
-		assert.ErrorContains(t, err, "set them beside Vary")
+		assert.ErrorContains(t, err, "set it in the outer scenario")
 	})
 }
 

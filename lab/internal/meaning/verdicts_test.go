@@ -246,7 +246,7 @@ func TestLateElectionHidesNoLostWrite(t *testing.T) {
 			require.NoError(t, err)
 			assert.NotEmpty(t, lab.Run(s, withFlaw("loses writes"), 1).Violation, settings)
 			assert.Positive(t, lab.Run(s, withFlaw("stays behind"), 1).Evidence().Called, settings)
-			assert.Contains(t, fmt.Sprint(lab.Run(s, lab.Raft, 1).Evidence().Notes), "only in the check of recovery", settings)
+			assert.Contains(t, fmt.Sprint(lab.Run(s, lab.Raft, 1).Evidence().Notes), "only during the recovery check", settings)
 		}
 	}
 }
@@ -271,7 +271,7 @@ func TestHopelessRunSaysSo(t *testing.T) {
 	require.NoError(t, err)
 	r := lab.Run(s, lab.Raft, 1)
 	assert.Empty(t, r.Violation)
-	assert.Contains(t, r.TooSlow, "perhaps no protocol could")
+	assert.Contains(t, r.TooSlow, "may be impossible for any protocol")
 	assert.Zero(t, r.Evidence().Resumed)
 }
 
@@ -281,7 +281,7 @@ func TestChangeThatNeverHappensIsReported(t *testing.T) {
 		s := bases(t)["key-value"].WithFaults(sim.Schedule{change})
 		s.Settings.OneByOne = oneByOne // Raft then refuses it
 		judged := evidence.Judge(lab.Run(s, lab.Raft, 1).Evidence(), evidence.Options{}).String()
-		assert.Equal(t, oneByOne, strings.Contains(judged, "never did its job"), judged)
+		assert.Equal(t, oneByOne, strings.Contains(judged, "never took effect"), judged)
 	}
 }
 
@@ -290,7 +290,7 @@ func TestSwarmReportsChosenChanges(t *testing.T) {
 	require.NoError(t, err)
 	swarm, err = swarm.With("changes=1s", "duration=1s")
 	require.NoError(t, err)
-	assert.Contains(t, fmt.Sprint(lab.Run(swarm, withFlaw("none"), 1).Evidence().Ignored), "Set ChangesMembers")
+	assert.Contains(t, fmt.Sprint(lab.Run(swarm, withFlaw("none"), 1).Evidence().Ignored), "Set Guarantees.ChangesMembers")
 
 	_, err = lab.Scenario{}.With("changes=often")
 	assert.ErrorContains(t, err, "often")
