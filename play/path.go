@@ -68,7 +68,7 @@ func (r *Run) CriticalPath(name string) *Path {
 	p := &Path{Name: name, Title: e.Title, Start: e.Path.Start, End: e.Path.End}
 	for _, s := range e.Path.Steps {
 		part := string(s.Part)
-		p.Steps = append(p.Steps, PathStep{s.Start, s.End, part, s.Detail, r.machine(s.From), r.machine(s.To), s.Message})
+		p.Steps = append(p.Steps, PathStep{s.Start, s.End, part, critical.DetailLabel(s.Detail), r.machine(s.From), r.machine(s.To), s.Message})
 		if !slices.ContainsFunc(p.Parts, func(known PathPart) bool { return known.Name == part }) {
 			p.Parts = append(p.Parts, PathPart{part, e.Path.Time(s.Part), fillOf(s.Part)})
 		}

@@ -30,7 +30,7 @@ type Slide struct {
 // Slide returns the contents of the study's main figure.
 func (t *Table) Slide() Slide {
 	f := t.headlineFinding()
-	slide := t.newSlide(t.headline(f), "95 % confidence intervals", strings.Join(append(t.Answer(), t.Caption()), "\n"))
+	slide := t.newSlide(t.headline(f), "95 % CIs", strings.Join(append(t.Answer(), t.Caption()), "\n"))
 	slide.Verdict = t.verdictLine()
 	if t.anyEstimate(func(_ Measure, e Estimate) bool { return math.IsNaN(e.Value) || e.missing == infinite }) {
 		slide.Warnings = append(slide.Warnings, "Some points have no valid value.")

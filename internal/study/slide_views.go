@@ -354,9 +354,6 @@ func (t *Table) timelineSlide(f viewFinding) (all []Panel) {
 		fitAxisToBands(panels)
 		for p := range panels {
 			panels[p].Y.Label = inWords(m, panels[p].Y.Label)
-			for s, shade := range panels[p].Shades {
-				panels[p].Shades[s].Label = faultInWords(shade.Label)
-			}
 		}
 		all = append(all, panels...)
 	}

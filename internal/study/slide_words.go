@@ -93,7 +93,6 @@ var distributions = []struct {
 var (
 	hiddenBrackets = regexp.MustCompile(`\[(exponential|log-normal|Pareto)(?:;( [^\]]+))?\]`)
 	rateInBrackets = regexp.MustCompile(`\([^(),]+ per [a-z]+\)`)
-	allDisks       = regexp.MustCompile(`\bdisk of all (slow|full)\b`)
 	bareRole       = regexp.MustCompile(`(^|the |a |[^ ]+ )(leader|follower|majority|minority)\b`)
 )
 
@@ -123,9 +122,6 @@ func (v Variable) words(one value) string {
 	}
 	return spaced(v.show(one))
 }
-
-// faultInWords adapts a fault's label for display in a figure.
-func faultInWords(label string) string { return allDisks.ReplaceAllString(label, "all disks $1") }
 
 // regionsInWords describes a value of the "regions" setting in words.
 func regionsInWords(text string) string {
@@ -237,7 +233,7 @@ func (v *Variable) wordFaults(all [][]faultFields, differing []faultField) {
 					details = append(details, fieldInWords(name, f.values[name]))
 				}
 			}
-			labels = append(labels, withUnit(faultInWords(f.Label()), strings.Join(details, ", ")))
+			labels = append(labels, withUnit(f.Label(), strings.Join(details, ", ")))
 			phrase := withArticles(labels[index])
 			if !slices.Contains(differing, faultField{index, "length"}) {
 				phrase += spanInWords(f.Fault)
@@ -352,7 +348,7 @@ func (t *Table) sameFaults(s lab.Scenario) string {
 	for i := range min(t.Seeds, DefaultSeeds) {
 		var labels []string
 		for _, f := range faultsOf(s, t.plan.study.FirstSeed+uint64(i)) {
-			labels = append(labels, faultInWords(f.Label())+spanInWords(f))
+			labels = append(labels, f.Label()+spanInWords(f))
 		}
 		each = append(each, strings.Join(labels, " and "))
 	}

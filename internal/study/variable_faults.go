@@ -250,13 +250,13 @@ func (v *Variable) labelByField(all [][]faultFields, field faultField) {
 		if len(faults) > 1 {
 			v.label = fmt.Sprintf("%s of fault %d", field.name, field.index+1)
 		}
-		v.slideLabel = fmt.Sprintf("%s of the fault “%s”", fieldName(field.name), faultInWords(faults[field.index].Label()))
+		v.slideLabel = fmt.Sprintf("%s of the fault “%s”", fieldName(field.name), faults[field.index].Label())
 		if faults[field.index].isInLabel(field.name) {
 			v.slideLabel = fmt.Sprintf("%s of the fault “%s”", fieldName(field.name), faults[field.index].Kind())
 		}
 		if name := fieldName(field.name); strings.HasPrefix(name, "per ") { // the setup line names the fault instead
 			v.slideLabel = "extra time " + name
-			if label := faultInWords(faults[field.index].Label()); !slices.Contains(v.sharedWords, label) {
+			if label := faults[field.index].Label(); !slices.Contains(v.sharedWords, label) {
 				v.sharedWords = slices.Insert(v.sharedWords, 0, label)
 			}
 		}

@@ -70,9 +70,9 @@ func largestPart(s, beyond split) []claim {
 	return []claim{{part, Difference{Value: extra(part)}}}
 }
 
-// detailsOf returns up to two step details that account for most of the extra time in more compared
-// with less. It returns nil if no such details exist, or if the two amounts use different details,
-// as with the message types of two protocols.
+// detailsOf returns the labels of up to two step details that account for most of the extra time in
+// more compared with less. It returns nil if no such details exist, or if the two amounts use
+// different details, as with the message types of two protocols.
 func detailsOf(more, less *amount) (details []string) {
 	const minCoverage = 0.75
 	difference := more.Time - less.Time
@@ -92,7 +92,7 @@ func detailsOf(more, less *amount) (details []string) {
 	})
 	named := 0.0
 	for _, detail := range largestFirst[:min(len(largestFirst), 2)] {
-		details = append(details, detail)
+		details = append(details, critical.DetailLabel(detail))
 		named += gains[detail]
 		if named >= minCoverage*difference {
 			return details

@@ -73,7 +73,7 @@ func (t *Table) newSlide(title string, charts ...plots.Chart) *plots.Figure {
 	}
 	f := plots.Slide(title, charts...)
 	if slices.ContainsFunc(charts, hasIntervals) {
-		seeds += ", 95 % confidence intervals"
+		seeds += ", 95 % CIs"
 	}
 	f.Caption = fmt.Sprintf("%s %s.", t.Aspect.brief, seeds)
 	if t.plain {

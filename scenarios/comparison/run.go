@@ -59,7 +59,7 @@ func Run(ctx context.Context, o Options) (*Report, error) {
 		o.Protocols = []lab.Protocol{lab.Raft, lab.Paxos}
 	}
 	if len(o.Protocols) != 2 {
-		return nil, fmt.Errorf("protocols: got %d protocols; want exactly 2", len(o.Protocols))
+		return nil, fmt.Errorf("protocols: got %d; want exactly 2", len(o.Protocols))
 	}
 	if o.Plain {
 		o.Protocols = []lab.Protocol{plainProtocol(o.Protocols[0]), plainProtocol(o.Protocols[1])}

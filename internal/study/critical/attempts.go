@@ -273,7 +273,6 @@ func failedElections(attempts []*attempt, until time.Duration) (elections []fail
 // whyFailed classifies an election without a winner. If the messages do not reveal a reason, the
 // detail quotes a coverage point that the protocol reported, if there is one.
 func (r *Run) whyFailed(election failedElection) (part Part, detail string) {
-	const timedOut = "timeouts before the votes arrived"
 	terms := make(map[node.ID]uint64)      // term of each candidate
 	reached := make(map[node.ID]bool)      // the candidates, and the servers that received their requests
 	candidates := make(map[uint64]node.ID) // keyed by term
@@ -303,11 +302,11 @@ func (r *Run) whyFailed(election failedElection) (part Part, detail string) {
 	case len(candidates) > 0 && election.busyUntil > election.End:
 		return FailedElections, timedOut
 	case len(candidates) > 0 && 2*len(reached) <= len(r.servers):
-		return FailedElections, "candidates that could not reach a majority"
+		return FailedElections, noMajority
 	case hasCompetitors:
 		return SplitVotes, ""
 	case len(candidates) > 0 && candidates[0] == 0:
-		return FailedElections, "elections with a single candidate"
+		return FailedElections, singleCandidate
 	case len(candidates) == 0 && hasPreVotes:
 		return FailedPreVotes, ""
 	}
@@ -323,7 +322,7 @@ func (r *Run) markIn(period served.Span) string {
 			if _, withoutProtocol, ok := strings.Cut(text, ": "); ok {
 				text = withoutProtocol
 			}
-			return "at coverage point " + quoted(text)
+			return withMark + quoted(text)
 		}
 	}
 	return ""

@@ -61,7 +61,7 @@ func (r *Run) stepAfter(last, next *message) Step {
 	return on(next.from, ClientTimeouts, "")
 }
 
-const untilClientTimeout = "until the client retries"
+const untilClientTimeout = "until the client asks again"
 
 // wasLost reports whether the network lost the given request, or lost a reply to it by the given
 // time.

@@ -18,7 +18,8 @@ type Path struct {
 type Step struct {
 	served.Span
 	Part Part
-	// Detail optionally qualifies Part with a phrase such as "for a disk".
+	// Detail optionally qualifies Part with an identifier such as "for a disk". Use DetailLabel to
+	// display it.
 	Detail string
 	// From and To are the sender and receiver of a message in flight. For other steps, both
 	// identify the machine being waited for.
@@ -49,7 +50,7 @@ func (p *Path) assign(period served.Span, part Part, detail string) {
 // the phases of an outage.
 func (p *Path) enclose(period served.Span, part Part) {
 	p.change(period, func(s *Step) {
-		s.Detail = s.Part.Phrase()
+		s.Detail = s.Part.detail()
 		if s.Part == Unassigned {
 			s.Detail = ""
 		}

@@ -11,11 +11,11 @@ import (
 
 // Values of Step.Detail for OtherWork, which specify what the operation was queued for.
 const (
-	forProcessor     = "for a CPU"
+	forProcessor     = "for a processor"
 	forDisk          = "for a disk"
-	forLink          = "for a network link"
+	forLink          = "for a link"
 	forCommands      = "for earlier commands"
-	forWindow        = "for space in the window"
+	forWindow        = "for room in the window"
 	forLaterRequests = "for later requests"
 )
 
@@ -127,7 +127,7 @@ func (r *Run) timerStep(c *call) Step {
 // Values of Step.Detail for Disk and Processor, which specify where the work was done.
 const (
 	onLeader   = "on the leader"
-	onFollower = "on a non-leader"
+	onFollower = "on a server that doesn't lead"
 	onClient   = "on a client"
 )
 
