@@ -126,7 +126,7 @@ func TestRestartEndsACrash(t *testing.T) {
 	assert.Equal(t, link, strings.Split(r.Link, "&")[0])
 	assert.Empty(t, r.Faults)
 	_, err := e.Call("remove", []byte(`{"link":"leader-crash/raft/7?v=2","index":1}`))
-	assert.ErrorContains(t, err, "was not added by you")
+	assert.ErrorContains(t, err, "only faults that you added can be removed")
 }
 
 func TestFaultsNameTheirLinks(t *testing.T) {

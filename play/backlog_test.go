@@ -149,7 +149,7 @@ func TestChallengeOfWhyQueuesExist(t *testing.T) {
 
 func TestBacklogRefusesBadLinks(t *testing.T) {
 	for link, want := range map[string]string{
-		"steady/raft/1?v=2":                          "want a run of queue-simple",
+		"steady/raft/1?v=2":                          "want a queue-simple run",
 		"queue-simple/alone/1?v=2&set=duration=1h":   "at most 2m0s",
 		"queue-simple/alone/1?v=2&set=overflow=drop": "also set queue-limit",
 		"queue-simple/alone/1?v=2&set=burst=-1":      "burst: ",

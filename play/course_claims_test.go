@@ -27,7 +27,7 @@ var claims = map[string][][]claim{
 	}},
 	"03-what-is-correct": {{
 		says("C1 writes 1 to S1, and reads 1.", "S1 ← C1", `write\("1"\): ok`, "S1 ← C1", `read\(\): ok "1"`),
-		says("C1 writes 2 to S2, which confirms it.", "S1 cut off", "C1 ← S2 Reply.* ok", `write\("2"\): ok`),
+		says("C1 writes 2 to S2, which confirms it.", "S1 partitioned from the other servers", "C1 ← S2 Reply.* ok", `write\("2"\): ok`),
 		says("C1 asks S1, and reads 1.", `write\("2"\)`, "C1 ← S1 Reply", `read\(\): ok "1"`, "verdict: violation Linearizability"),
 		says("No server has crashed", "!crashed"),
 	}},
@@ -88,19 +88,19 @@ var claims = map[string][][]claim{
 		says("S2 has accepted both values in this leader's ballot", "!S2 -> S3 CatchUpRequest"),
 	}, {
 		says("S3 reports B as chosen, without a ballot.", `S3 -> S1 CatchUp`, `S3 -> S1 Promise\(3.1 chosen=1 accepted=\[\]`),
-		says("Now A is chosen too.", "!VIOLATION", `S3 -> S1 Accepted\(3.1`, "VIOLATION Only One Value: S1 takes A"),
+		says("Now A is chosen too.", "!VIOLATION", `S3 -> S1 Accepted\(3.1`, "VIOLATION Only One Value: S1 considers A chosen"),
 	}, {
 		says("S1 learns B from the answer, and goes on leading.", "now: S1 leader", "S1 -> S3 CatchUpRequest", "S3 -> S1 CatchUp", "!pre-empted", `S1 -> S2 Heartbeat\(2.1 chosen=2`),
-		says("so it applies A instead of B", "!VIOLATION", `Heartbeat\(2.1 chosen=2`, "VIOLATION Only One Value: S2 takes A"),
+		says("so it applies A instead of B", "!VIOLATION", `Heartbeat\(2.1 chosen=2`, "VIOLATION Only One Value: S2 considers A chosen"),
 	}, {
 		says("Here is the request of lesson 1 with Paxos.", "now: S1 is leader", "S1 ← C1 Request", `← S1 Accept\(`, `C1 x: write\("1"\): ok`),
 	}},
 	"08-cut-off": {{
 		says("Only S2 gets it, so it is not committed, and C1 gets no reply.", "S1 has entry 2 of term 1", "S2 has entry 2 of term 1", "!has entry 2 of term 1", `write\("1"\): unknown`),
 		says("Now there are two leaders, in terms 1 and 2.", "now: S1 is leader, term 1", "!S1 stepped down", "S4 became leader of term 2"),
-		says("A second request goes to S4, which commits it.", "S4 ← C1 Request", "!recovery", `write\("2"\): ok`),
-		says("S1 hears of term 2 and follows", "recovery", "S1 stepped down", "S1 has entry 2 of term 2"),
-		says("disappears from both logs", "recovery", "S2 has entry 2 of term 2"),
+		says("A second request goes to S4, which commits it.", "S4 ← C1 Request", "!links.* restored", `write\("2"\): ok`),
+		says("S1 hears of term 2 and follows", "links.* restored", "S1 stepped down", "S1 has entry 2 of term 2"),
+		says("disappears from both logs", "links.* restored", "S2 has entry 2 of term 2"),
 	}},
 	"09-snapshots": {{
 		says("No snapshot was sent.", "now: S3 down", "!InstallSnapshot", "S1 raft: snapshot taken", "!InstallSnapshot", "S2 raft: snapshot taken"),
@@ -129,7 +129,7 @@ var claims = map[string][][]claim{
 		says("The leader crashes, and the others elect a new one.", "m1 delivered to C2", `S\d crashed`, "became leader", "m1 processed"),
 		says("The message is delivered only once.", "m1 delivered", "!m1 delivered", "m1 acknowledged", "!m1 delivered"),
 	}, {
-		says("the next leader has never heard of the write", "S1 cut off", "C1 ← S1 Reply.* ok", `write\("1"\): ok`, "C1 ← S2 Reply.* ok", `read\(\): ok null`, "verdict: violation"),
+		says("the next leader has never heard of the write", "S1 partitioned from the other servers", "C1 ← S1 Reply.* ok", `write\("1"\): ok`, "C1 ← S2 Reply.* ok", `read\(\): ok null`, "verdict: violation"),
 	}},
 	"q4-routing": {{
 		says("m1 reaches the queue `orders`", "!m1 stored to queue [^o]", "m1 stored to queue orders", "!m1 stored"),
@@ -140,7 +140,7 @@ var claims = map[string][][]claim{
 	"q6-mqtt": {{
 		says("The packet is lost, and so is the message.", "!m1 processed", "m1 lost", "!m1 processed"),
 	}, {
-		says("C1 sends it again, and C2 gets the message.", "m1 dropped.*PUBLISH", "C1 connects again", "m1 processed to C2", "!m1 processed"),
+		says("C1 sends it again, and C2 gets the message.", "m1 dropped.*PUBLISH", "C1 reconnects", "m1 processed to C2", "!m1 processed"),
 	}, {
 		says("C2 gets the message only once", "dropped.*PUBREC", "PUBREL", "PUBCOMP"),
 		says("C2 gets the message only once", "m1 processed to C2", "!m1 processed"),
@@ -152,7 +152,7 @@ var claims = map[string][][]claim{
 		says("each member gets one partition", "m. processed to C3"),
 		says("each member gets one partition", "m. processed to C4"),
 	}, {
-		says("Compaction removes m1, and m2 keeps its offset", "!m2 dropped", "m1 dropped.*Compaction.*m2 is a later record.*Offset 0 stays empty", "!m2 dropped"),
+		says("Compaction removes m1, and m2 keeps its offset", "!m2 dropped", "m1 dropped.*Compaction.*m2 is a newer record.*Offset 0 is left empty", "!m2 dropped"),
 	}},
 	"teaching": {{
 		says("S4 has just won", "now: S1 is down", "now: S4 is leader, term 2"),
@@ -178,9 +178,9 @@ var claims = map[string][][]claim{
 		says("C3 has received the message in the meantime", "m1 processed to C2", `C2 .*acknowledge.*: ok false`),
 	}, {
 		says("S1, S2 or S5 can be elected.", "now: yes: S1, S2 or S5 can be elected"),
-		says("only S1 refuses it because of its log", "yes: S5", "S1 refuses:", "!refuses:", "yes: at index 2"),
+		says("only S1 refuses it because of its log", "yes: S5", "S1 denies its vote:", "!denies its vote:", "yes: at index 2"),
 	}, {
-		says("A or B can be chosen.", "now: yes: A or B can be chosen", "S2 and S3, where B", "no: a new value"),
+		says("A or B can be chosen.", "now: yes: A or B can be chosen", "S2 and S3, among which B", "no: a new value"),
 	}},
 }
 
@@ -233,6 +233,6 @@ var longRuns = []struct {
 		says("no client gets a reply, and operations end as *unknown*", "fault began", `!: ok .* after \d\d+ms`, ": unknown", "fault ended"),
 	}},
 	{"q3-a-replicated-queue", "queue-failover/raft/1?v=2", []claim{
-		says("The leader crashes and restarts. Later, the leader is cut off", "crashed", "became leader", "started", "fault began.*cut off", "became leader", "verdict: ok"),
+		says("The leader crashes and restarts. Later, the leader is cut off", "crashed", "became leader", "started", "fault began.*partitioned from", "became leader", "verdict: ok"),
 	}},
 }

@@ -23,7 +23,7 @@ var stepEvents = map[string][]string{
 		"C1 → S1 Request", "S1 has entry 2", "S2 has entry 2", "S1 → C1 Reply",
 	},
 	"02-a-bad-network":   {"S3 → C1 Reply.*not leader", "S1 → C1 Reply.* ok", "S1 ✗ C1 Reply", "C1 → S1 Request", "S1 → C1 Reply.* ok"},
-	"03-what-is-correct": {"S1 → C1 Reply.*sequence=2", "S1 cut off", "S2 → C1 Reply.* ok", `read\(\): ok "1"`},
+	"03-what-is-correct": {"S1 → C1 Reply.*sequence=2", "S1 partitioned from the other servers", "S2 → C1 Reply.* ok", `read\(\): ok "1"`},
 	"04-one-value": {
 		`S3 Accept.*` + showing("nothing"),
 		`S4 Accept.*` + showing("A by [S3 S4] known to []"),
@@ -127,24 +127,24 @@ var stepEvents = map[string][]string{
 		showing("no-op | joint; no-op no-op |; no-op | no-op; no-op | joint; no-op | joint"),
 	},
 	"q2-a-queue": {
-		"confirmation for m1", "m1 delivered to C2", "m1 acknowledged",
-		"C2 crashed", "C3 begins to consume", "m1 delivered to C3", "m1 acknowledged",
-		"C2 is paused", "m1 processed to C3", "m1 processed to C2", "refuses the answer of C2",
+		"publisher confirm for m1", "m1 delivered to C2", "m1 acknowledged",
+		"C2 crashed", "C3 starts consuming", "m1 delivered to C3", "m1 acknowledged",
+		"C2 is paused", "m1 processed to C3", "m1 processed to C2", "rejects C2's request to settle",
 		"C2 crashed", "m2 processed to C2", "m1 processed to C2",
 	},
 	"q3-a-replicated-queue": {
 		"m1 delivered to C2", "is the new leader", "m1 acknowledged",
-		"S1 cut off", "S1 → C1 Reply.* ok", `read\(\): ok null`,
+		"S1 partitioned from the other servers", "S1 → C1 Reply.* ok", `read\(\): ok null`,
 	},
 	"q4-routing": {"m1 stored", "m2 stored to queue alerts", "m3 stored", "m4 lost"},
 	"q6-mqtt": {
 		"m1 published", "m1 lost",
-		"m1 dropped", "C1 connects again", "m1 processed to C2",
-		"m1 dropped.*PUBREC", "S1 recognises", "S1 forgets the packet ID",
+		"m1 dropped", "C1 reconnects", "m1 processed to C2",
+		"m1 dropped.*PUBREC", "S1 recognises", "S1 releases the packet ID",
 	},
 	"q7-a-log": {
 		"m1 stored", "high watermark", "m1 delivered to C3", "m1 acknowledged",
-		"The group gives partition 0", "m2 stored to partition 0", "m2 delivered to C3",
+		"The coordinator assigns partition 0", "m2 stored to partition 0", "m2 delivered to C3",
 	},
 }
 

@@ -248,10 +248,10 @@ func TestPlotOfTheLessonOnPaxos(t *testing.T) {
 	lesson := lessons(t)["07-paxos"]
 	for said, drawn := range map[string]string{
 		"The leader of three servers crashes.":                "3 servers.*leader down",
-		"the mean of 500 runs":                                "mean of the runs.*500 seeds",
+		"the mean of 500 runs":                                "mean across runs.*500 seeds",
 		"176 ms for Raft, and 175 ms for Paxos. Most":         `1 ms Raft Paxos .* 1[2-6]\d 176 1[2-6]\d 175`,
 		"20 ms, Raft takes 480 ms, and Paxos 385 ms.":         "Split votes. With latency=20ms.* 480 ms for Raft and 385 ms for Paxos",
-		"one candidate at a time, and the difference is gone": "With one candidate at a time, they are alike",
+		"one candidate at a time, and the difference is gone": "With one candidate at a time, the protocols are equivalent",
 		"split only in 131 of 500 runs":                       `split votes \(seen in 131 of 500 runs`,
 	} {
 		assert.True(t, strings.Contains(lesson, said), "the lesson no longer says: %s", said)
@@ -326,7 +326,7 @@ func TestChallenges(t *testing.T) {
 			saysWhatIsMissing(t, name, start)
 			assert.Equal(t, verdict{true, "Solved. " + challenges[name].solved}, judge(t, name, solution))
 			if early := position.ReplaceAllString(solution, "at=1ms&"); early != solution {
-				assert.Contains(t, judge(t, name, early).Text, "play on")
+				assert.Contains(t, judge(t, name, early).Text, "keep playing")
 			}
 			for _, link := range linksOf(before) {
 				if name == "a-queue" && strings.Contains(link, "pause,") {
@@ -343,7 +343,7 @@ func TestChallenges(t *testing.T) {
 
 // TestStaleReadIsTold checks the words from which the page makes the sentences of two lessons.
 func TestStaleReadIsTold(t *testing.T) {
-	for lesson, want := range map[string]string{"03-what-is-correct": `the value "1"`, "q3-a-replicated-queue": `the answer "no value"`} {
+	for lesson, want := range map[string]string{"03-what-is-correct": `the value "1"`, "q3-a-replicated-queue": `the response "no value"`} {
 		links := linksOf(lessons(t)[lesson])
 		l, err := ParseLink(links[slices.IndexFunc(links, func(link string) bool { return strings.Contains(link, "/backup/") })])
 		require.NoError(t, err)

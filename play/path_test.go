@@ -106,6 +106,6 @@ func TestLinkWithAPath(t *testing.T) {
 
 	for _, wrong := range []string{"fastest", "outage:", "<b>:1", "outage:" + strings.Repeat("1", 30)} {
 		_, err := ParseLink("steady/raft/1?v=2&path=" + wrong)
-		assert.ErrorContains(t, err, "want slowest", wrong)
+		assert.ErrorContains(t, err, "invalid path name", wrong)
 	}
 }

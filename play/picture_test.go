@@ -102,12 +102,12 @@ func TestPlaygroundChallenges(t *testing.T) {
 
 func TestActionsThatNoClientCanDo(t *testing.T) {
 	for fault, problem := range map[string]string{
-		"target=C1,do=jump":                 "type something like publish+topic+order.new or bind+",
-		"target=C1,do=publish+topic":        "can't do",
+		"target=C1,do=jump":                 "want an action such as publish+topic+order.new or bind+",
+		"target=C1,do=publish+topic":        `C1 does not support "publish+topic"`,
 		"target=C1,do=publish+headers+a":    `exchange: "headers" is not one of direct, topic, fanout`,
-		"target=C1,do=publish+topic+a%20b":  `routing key: "a b" is not allowed`,
-		"target=S1,do=publish+topic+a":      "S1 takes no actions",
-		"target=C2,do=consume+orders":       "C2 can't do",
+		"target=C1,do=publish+topic+a%20b":  `routing key: invalid value "a b"`,
+		"target=S1,do=publish+topic+a":      "S1 does not support actions",
+		"target=C2,do=consume+orders":       `C2 does not support "consume+orders"`,
 		"target=C9,do=publish+topic+orders": "C9",
 	} {
 		link, err := ParseLink("queue-playground/raft/1?v=2&faults=action,at=1s," + fault)
@@ -116,7 +116,7 @@ func TestActionsThatNoClientCanDo(t *testing.T) {
 		assert.ErrorContains(t, err, problem)
 	}
 	_, err := ParseLink("log-playground/raft/1?v=2")
-	assert.ErrorContains(t, err, "runs on insync only")
+	assert.ErrorContains(t, err, "runs only on insync")
 }
 
 // partsAt returns what the picture shows in a step.

@@ -45,7 +45,7 @@ func TestStepsThroughFigure8(t *testing.T) {
 	assert.Equal(t, "crash server=1", other.Commands[8].Do)
 	assert.Len(t, other.Commands, 9)
 	assert.Equal(t, len(other.Moments), other.At)
-	assert.Contains(t, other.Trace, "# Figure 8 of the paper")
+	assert.Contains(t, other.Trace, "# Figure 8 of the Raft paper")
 
 	// What comes next anyway replaces nothing.
 	same := step(string(file), 6, "timeout server=1")
@@ -60,16 +60,16 @@ func TestStepsThroughFigure8(t *testing.T) {
 // TestWrongSteps checks that errors say what to type.
 func TestWrongSteps(t *testing.T) {
 	for _, c := range []struct{ trace, do, want string }{
-		{"", "", "the trace has no commands; type first: cluster n=3"},
-		{"cluster\n\ntimeout", "", "line 3: server is missing; type: timeout server=1"},
-		{"cluster", "timeout server=9", `server is "9"; type a number from 1 to 3`},
+		{"", "", "the trace contains no commands; start with a command such as: cluster n=3"},
+		{"cluster\n\ntimeout", "", "line 3: missing argument server; usage: timeout server=1"},
+		{"cluster", "timeout server=9", `server: invalid value "9"; want a number between 1 and 3`},
 	} {
 		_, err := StepThrough(trace.Raft, c.trace, 0, c.do)
 		require.EqualError(t, err, c.want)
 	}
 	var e Engine
 	_, err := e.Call("step", []byte(`{"protocol":"zab"}`))
-	require.EqualError(t, err, `protocol "zab" has no step mode; choose raft or paxos or synod`)
+	require.EqualError(t, err, `protocol "zab" does not support step mode; choose raft or paxos or synod`)
 }
 
 // TestExamples opens every example.
@@ -83,8 +83,8 @@ func TestExamples(t *testing.T) {
 		assert.Equal(t, example.Text, s.Trace)
 		assert.Equal(t, slices.Contains(unsafe, example.Name), s.View.Broken != "", example.Name)
 	}
-	assert.Equal(t, "Figure 7 of the paper", names["figure-7"])
-	assert.Equal(t, "Figure 8 of the paper, (a) to (d)", names["figure-8-overwritten"])
+	assert.Equal(t, "Figure 7 of the Raft paper", names["figure-7"])
+	assert.Equal(t, "Figure 8 of the Raft paper, (a) to (d)", names["figure-8-overwritten"])
 }
 
 // TestStepsOfAnotherProtocol adds a protocol to the page.
@@ -107,11 +107,11 @@ func TestStepLinks(t *testing.T) {
 		assert.Equal(t, want, got, text)
 	}
 	for text, want := range map[string]string{
-		"step/figure-9":                 `link: there is no example "figure-9"; choose one of checkquorum election exam-raft figure-7`,
-		"step/figure-7/x":               `link: "x" is not the number of a moment, as in step/figure-7/12`,
-		"step/zab/1/cluster":            `link: protocol "zab" has no step mode; choose raft or paxos or synod`,
-		"step/raft/1/cluster;fly":       `link: line 2: there is no command "fly"; type one of: cluster log timeout`,
-		"step/raft/1/cluster;start+n=3": `link: line 2: server is missing; type: start server=1`,
+		"step/figure-9":                 `link: unknown example "figure-9"; choose one of checkquorum election exam-raft figure-7`,
+		"step/figure-7/x":               `link: invalid step number "x"; want an integer, as in step/figure-7/12`,
+		"step/zab/1/cluster":            `link: protocol "zab" does not support step mode; choose raft or paxos or synod`,
+		"step/raft/1/cluster;fly":       `link: line 2: unknown command "fly"; want one of: cluster log timeout`,
+		"step/raft/1/cluster;start+n=3": `link: line 2: missing argument server; usage: start server=1`,
 	} {
 		_, err := StepLink(text)
 		require.ErrorContains(t, err, want)

@@ -39,7 +39,7 @@ func TestAnimation(t *testing.T) {
 	assert.Equal(t, svg, string(a.SVG()))
 	wellFormed(t, []byte(svg))
 	assert.Equal(t, 3, strings.Count(svg, "<animateMotion"), "messages")
-	for _, want := range []string{"An &lt;election&gt;", ">S1 is the leader<", ">S1 crashes<", ">180 ms later, S2 asks for votes<", ">184 ms later, S2 is the new leader<", ">RequestVote<"} {
+	for _, want := range []string{"An &lt;election&gt;", ">S1 is the leader<", ">S1 crashes<", ">180 ms later, S2 requests votes<", ">184 ms later, S2 is the new leader<", ">RequestVote<"} {
 		assert.Equal(t, 1, strings.Count(svg, want), want)
 	}
 	assert.NotContains(t, svg, ">RequestVoteReply<", "it has the colour of its request")
@@ -59,11 +59,11 @@ func TestAnimation(t *testing.T) {
 
 func TestRefusalsHaveAMark(t *testing.T) {
 	a := crashAndElection()
-	assert.NotContains(t, string(a.SVG())+string(Diagram(a).SVG(800)), "refusal")
+	assert.NotContains(t, string(a.SVG())+string(Diagram(a).SVG(800)), "rejection")
 	a.Arrows[3].Refusal = true
 	for _, svg := range [][]byte{a.SVG(), Diagram(a).SVG(800)} {
 		wellFormed(t, svg)
 		assert.Equal(t, 2, strings.Count(string(svg), refusalSign), "the message and the legend")
-		assert.Contains(t, string(svg), ">refusal<")
+		assert.Contains(t, string(svg), ">rejection<")
 	}
 }

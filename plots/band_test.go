@@ -112,5 +112,5 @@ func TestFaultsWithoutALaneAreCounted(t *testing.T) {
 	written := texts(t, LatencyOverTime(run))
 	require.Contains(t, written, "fault 5\n")
 	require.NotContains(t, written, "fault 6\n")
-	require.Contains(t, written, "3 more faults are shaded but have no label.\n")
+	require.Contains(t, written, "3 more faults are shaded but not labelled.\n")
 }

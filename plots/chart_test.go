@@ -47,7 +47,7 @@ func TestAxisEnds(t *testing.T) {
 func TestNothingIsLeftOutSilently(t *testing.T) {
 	curve := Curve{Name: "a", Points: []Point{{1, 1}, {5, 1}, {math.NaN(), 1}, {2, math.Inf(1)}}}
 	f := Charts("title", Chart{X: Axis{Min: 0, Max: 3}, Curves: []Curve{curve}})
-	assert.Contains(t, f.notes, "3 points beyond the axes are not shown.")
+	assert.Contains(t, f.notes, "3 points outside the axis range are not shown.")
 	f = Charts("title", Chart{X: Axis{Log: true, Min: 1, Max: 3}, Curves: []Curve{{Points: []Point{{1, 1}, {3, 1}}}}})
 	assert.Empty(t, f.notes)
 }

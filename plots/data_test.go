@@ -60,17 +60,17 @@ func TestEveryLostMessageIsDrawn(t *testing.T) {
 	}
 	written := texts(t, ConfirmationsOverTime(run))
 	require.Contains(t, written, "confirmed but lost: 5,001")
-	require.NotContains(t, written, "are shown")
+	require.NotContains(t, written, "Showing ")
 }
 
 func TestThinningIsTold(t *testing.T) {
 	testflags.OnlySlow(t)
 	figure := LatencyOverTime(leaderCrash("Raft", maxMarks))
 	require.Empty(t, figure.notes)
-	require.NotContains(t, texts(t, figure), "are shown")
+	require.NotContains(t, texts(t, figure), "Showing ")
 	figure = LatencyOverTime(leaderCrash("Raft", 20_000))
 	written := texts(t, figure)
-	require.Contains(t, written, "5,000 of 20,000 operations are shown")
+	require.Contains(t, written, "Showing 5,000 of 20,000 operations")
 	total := 0
 	for _, operations := range split(leaderCrash("Raft", 20_000).Operations) {
 		require.Contains(t, written, ": "+thousands(len(operations))+"\n", "the legend counts all")

@@ -129,7 +129,7 @@ func TestCallsThatFindNoRowAreCounted(t *testing.T) {
 	for range maxCallRows + 3 {
 		d.Lifelines[0].Calls = append(d.Lifelines[0].Calls, Call{End: time.Second})
 	}
-	assert.Contains(t, string(d.SVG(900)), "3 operations are not shown because a client has more than 6 at a time.")
+	assert.Contains(t, string(d.SVG(900)), "3 operations are not shown because a client has more than 6 concurrent operations.")
 }
 
 func TestSaveDiagram(t *testing.T) {

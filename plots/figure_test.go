@@ -85,8 +85,8 @@ func TestTexts(t *testing.T) {
 	overTime := []string{"crash leader\n", "partition n1 n2 | n3\n", "leader change\n", "fault\n", "(s)\n"}
 	tests := map[string][]string{
 		"latency over time":    append(overTime, "Latency over time: Raft\n", "latency (ms)\n", "1\n10\n100\n1000\n", "\n0\n2\n4\n", "ok: ", "failed: ", "unknown: "),
-		"latency distribution": {"Latency distribution: Raft, Paxos\n", "latency (ms)\n", "percentile\n", "0\n50\n90\n99\n", "Raft: p50 ", "Paxos: p50 ", " got no answer", " (failed)"},
-		"throughput over time": append(overTime, "Throughput over time: Raft, Paxos\n", "operations per second\n", "Raft: ", "Paxos: ", " ok, ", "ok, Raft\nok, Paxos\nfailed\nunknown\n", "intervals of 500ms"),
+		"latency distribution": {"Latency distribution: Raft, Paxos\n", "latency (ms)\n", "percentile\n", "0\n50\n90\n99\n", "Raft: p50 ", "Paxos: p50 ", " received no response", " (failed)"},
+		"throughput over time": append(overTime, "Throughput over time: Raft, Paxos\n", "operations per second\n", "Raft: ", "Paxos: ", " ok, ", "ok, Raft\nok, Paxos\nfailed\nunknown\n", "over 500ms intervals"),
 	}
 	for name, figure := range figures(raft, paxos) {
 		figure.Caption = `seed 42: quorumlab run -label '<a & "b">'`
@@ -135,8 +135,8 @@ func TestAllUnknown(t *testing.T) {
 	run := Run{Name: "Paxos", Operations: []Operation{{Latency: time.Second}, {Latency: time.Second}}}
 	require.Contains(t, texts(t, LatencyOverTime(run)), "unknown: 2\n")
 	written := texts(t, LatencyDistribution(run))
-	require.Contains(t, written, "no operation ended ok\n")
-	require.Contains(t, written, "Paxos: 2 of 2 operations got no answer.")
+	require.Contains(t, written, "no successful operations\n")
+	require.Contains(t, written, "Paxos: 2 of 2 operations received no response.")
 	require.Contains(t, texts(t, ThroughputOverTime(run)), "Paxos: 0 ok, 0 failed, 2 unknown\n")
 }
 
@@ -166,7 +166,7 @@ func TestOddData(t *testing.T) {
 			require.NoError(t, err)
 		})
 	}
-	require.Contains(t, texts(t, LatencyOverTime(tests["no latency"])), "2 operations without measurable latency are drawn on the lower edge.\n")
+	require.Contains(t, texts(t, LatencyOverTime(tests["no latency"])), "2 operations with no measurable latency are drawn at the bottom edge.\n")
 	require.Contains(t, texts(t, LatencyDistribution(tests["no latency"])), "too few operations\n")
 	require.Contains(t, texts(t, LatencyOverTime(tests["unheard-of"])), "unknown: 1\n")
 }

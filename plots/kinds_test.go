@@ -78,12 +78,12 @@ func TestInsideFigures(t *testing.T) {
 
 func TestInsideTexts(t *testing.T) {
 	for name, want := range map[string][]string{
-		"quantiles":   {"latency (ms)\n", "p50\n", "slowest\n", "in intervals of", "crash leader\n"},
+		"quantiles":   {"latency (ms)\n", "p50\n", "max\n", "Quantiles are computed over", "crash leader\n"},
 		"roles":       {"S1\n", "S2\n", "leader\n", "candidate\n", "down\n", "time (s)\n"},
-		"replication": {"committed\n", "in snapshot\n", "entries behind\n", "S2\n"},
+		"replication": {"committed\n", "in snapshot\n", "lag (entries)\n", "S2\n"},
 		"messages":    {"12,345\n", "12 (3 lost)\n", "messages sent\n", "lost: 3\n"},
-		"gauges":      {"Depth\n", "lag (records)\n", "time (s)\n", "readings between the extremes", "no data\n"},
-		"bands":       {"servers\n", "Lines are medians"},
+		"gauges":      {"Depth\n", "lag (records)\n", "time (s)\n", "readings are omitted", "no data\n"},
+		"bands":       {"servers\n", "Lines show the median"},
 		"boxes":       {"Paxos\n", "Whiskers"},
 	} {
 		written := texts(t, insideFigures()[name])

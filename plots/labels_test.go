@@ -41,7 +41,7 @@ func TestCheckOfLabelsFindsEachProblem(t *testing.T) {
 	</g></svg>`
 	problems, err := legible.Problems([]byte(svg))
 	require.NoError(t, err)
-	assert.Equal(t, []string{`"S3 down (was leader)" leaves its box`, `"too far" leaves the page`, `"upright" overlaps "level"`}, problems)
+	assert.Equal(t, []string{`"S3 down (was leader)" does not fit inside its box`, `"too far" extends beyond the page`, `"upright" overlaps "level"`}, problems)
 }
 
 func TestLabelsOfRuns(t *testing.T) {

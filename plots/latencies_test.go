@@ -57,7 +57,7 @@ func TestLatenciesLeaveOutEarlyOperations(t *testing.T) {
 	run := Run{Name: "Raft", FirstLeader: time.Second, Operations: []Operation{{Latency: time.Second, Outcome: OK}}}
 	run.Operations = append(run.Operations, slices.Repeat([]Operation{{Call: time.Second, Latency: time.Millisecond, Outcome: OK}}, 20)...)
 	for _, f := range []*Figure{LatencyOverTime(run), LatencyQuantiles(run), LatencyDistribution(run)} {
-		assert.Contains(t, texts(t, f), "leaves out 1 operation called before the first leader existed, at 1000 ms.")
+		assert.Contains(t, texts(t, f), "excludes 1 operation called before the first leader was elected at 1000 ms.")
 	}
 	assert.Contains(t, texts(t, LatencyDistribution(run)), "Raft: p50 1.00 ms, max 1.00 ms\n")
 	assert.Contains(t, texts(t, ThroughputOverTime(run)), "21 ok")
@@ -89,5 +89,5 @@ func TestNumbersBehindAFigure(t *testing.T) {
 		assert.Equal(t, want, string(data))
 	}
 	_, err := Roles(Run{}).csv()
-	assert.ErrorContains(t, err, "no table of numbers")
+	assert.ErrorContains(t, err, "cannot be exported as CSV")
 }

@@ -44,7 +44,7 @@ func TestSpaceTimeDiagram(t *testing.T) {
 				assert.True(t, parts[part], "part %d", part)
 			}
 			assert.Positive(t, lost, "messages to the crashed leader")
-			assert.Contains(t, strings.Join(d.Notes, " "), "window of 350 of the run's")
+			assert.Contains(t, strings.Join(d.Notes, " "), "covers 350 of the run's")
 		})
 	}
 }
@@ -58,7 +58,7 @@ func TestElection(t *testing.T) {
 		require.True(t, ok, p.Name)
 		assert.Len(t, a.Lifelines, 5, "no clients")
 		svg := string(a.SVG())
-		for _, want := range []string{" is the leader<", " crashes<", " asks for votes<", " is the new leader<"} {
+		for _, want := range []string{" is the leader<", " crashes<", " requests votes<", " is the new leader<"} {
 			assert.Contains(t, svg, want, p.Name)
 		}
 		assert.Less(t, len(svg), 50_000, "small enough for a page of documentation")

@@ -158,7 +158,7 @@ func TestReportOfAViolation(t *testing.T) {
 	r := brokenRun(t)
 	page, run := writtenReport(t, r, lab.Window{})
 	assert.True(t, strings.Contains(page, "<summary>Violation</summary>"))
-	assert.True(t, strings.Contains(page, "Operations that contradict each other"))
+	assert.True(t, strings.Contains(page, "Conflicting operations"))
 	assert.True(t, strings.Contains(page, `class="blamed"`))
 	assert.True(t, strings.Contains(page, "A smaller run with the same failure"))
 	assert.Equal(t, "violation", run.Recording.Verdict)

@@ -62,5 +62,5 @@ func TestPairOfWhichOneFails(t *testing.T) {
 	assert.Equal(t, broken.FailedAt(), both.Runs[0].Recording.Position.At)
 	assert.Equal(t, 1, strings.Count(part, "<h3>A smaller run with the same failure"))
 	assert.Contains(t, part, `class="blamed"`)
-	assert.Contains(t, part, "Operations that contradict each other")
+	assert.Contains(t, part, "Conflicting operations")
 }

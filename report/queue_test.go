@@ -23,7 +23,7 @@ func TestQueuePicture(t *testing.T) {
 		}
 		svg, err := p.figure.SVG()
 		require.NoError(t, err)
-		for _, want := range []string{"Confirmed but not acknowledged", "Redeliveries so far", "messages"} {
+		for _, want := range []string{"Confirmed but not yet acknowledged", "Cumulative redeliveries", "messages"} {
 			assert.True(t, strings.Contains(string(svg), want), want)
 		}
 		return

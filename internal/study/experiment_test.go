@@ -50,8 +50,8 @@ func TestEachKnownCauseIsFound(t *testing.T) {
 	for _, c := range cases[:testflags.Amount(1, testflags.SlowAmount(6, len(cases)))] {
 		t.Run(c.want.cause, func(t *testing.T) {
 			table := measured(t, Study{Scenario: mustShorten(t, c.line), Measure: []Measure{c.measure}, Seeds: c.seeds, Why: true})
-			require.True(t, strings.HasPrefix(table.Summary(), capitalised(c.want.cause)+"."), "%v", table)
-			assert.Equal(t, c.want.control, table.Panels()[0].Controls[0].Label)
+			require.True(t, strings.HasPrefix(table.Summary(), capitalised(displayName(c.want.cause))+"."), "%v", table)
+			assert.Equal(t, displayName(c.want.control), table.Panels()[0].Controls[0].Label)
 			assert.Equal(t, c.want.control, table.findings()[0].tried[0].control)
 		})
 	}
@@ -101,7 +101,7 @@ func TestOtherCauseIsNotTakenForAKnownOne(t *testing.T) {
 	}
 	s := mustShorten(t, "steady servers=3 latency=10ms clients=1 duration=5s faults=crash,start=3s,target=leader")
 	table := measured(t, Study{Scenario: s, Protocols: []lab.Protocol{slow, lab.Paxos}, Measure: []Measure{LongestGap}, Seeds: 40, Why: true})
-	assert.Regexp(t, `^The longest .* on noticing the failure.* No known cause explains the difference\.`, table.Explanation())
+	assert.Regexp(t, `^The longest .* on failure detection.* No known cause explains the difference\.`, table.Explanation())
 }
 
 // The same fault is left out, however it was written. Bites, Expect and MeasureFunc never see those runs.
@@ -187,7 +187,7 @@ func TestExplanationsAgreeWithOtherMeasures(t *testing.T) {
 				}
 			}
 			if name == "majority-partition" {
-				assert.Regexp(t, `^The cause is the fault “partition: .* can't reach the server`, table.Explanations()[0])
+				assert.Regexp(t, `^The cause is the fault “partition: .* the client is partitioned from the server`, table.Explanations()[0])
 			}
 		})
 	}
@@ -251,7 +251,7 @@ func TestLossIsNamedOnlyAfterAnExperiment(t *testing.T) {
 	assert.ErrorIs(t, table.plan.Table().Investigate(parallelRunner(stopped, 0, nil)), context.Canceled)
 
 	require.NoError(t, table.Investigate(parallelRunner(t.Context(), 0, nil)))
-	assert.Regexp(t, `lost message.* Without the network's loss`, table.Explanation())
+	assert.Regexp(t, `lost message.* Without network loss`, table.Explanation())
 	assert.Less(t, table.PartAt(lab.Raft, Mean, string(critical.ClientTimeouts), 0.1).Value, 1.0)
 }
 

@@ -17,8 +17,8 @@ func TestSummaryHasTheAnswerAndTheWarnings(t *testing.T) {
 	s := mustShorten(t, "steady servers=3 clients=1 terms=own duration=1s faults=crash,start=600ms,target=all")
 	table := measured(t, Study{Scenario: s, Measure: []Measure{LongestGap}, Seeds: 3, Why: true})
 	text := strings.Join(strings.Fields(table.Summary()), " ")
-	assert.Regexp(t, `The cause is the fault “crash: all down”.* at least .* verdict .* lower bound.* not on equal terms`, text)
-	for _, detail := range []string{"parts of the", "experiments on", "PreVote", "invariants"} {
+	assert.Regexp(t, `The cause is the fault “crash: all down”.* at least .* verdict .* lower bound.* Raft and Paxos are not matched`, text)
+	for _, detail := range []string{"components of the", "control experiments for", "PreVote", "invariants"} {
 		assert.NotContains(t, text, detail)
 		assert.Contains(t, table.String(), detail)
 	}
@@ -53,7 +53,7 @@ func TestAxisHasTheBandOfANegativeMeasure(t *testing.T) {
 }
 
 func TestFunctionThatDoesNotReturnNamesItsSeed(t *testing.T) {
-	for want, stop := range map[string]func(){"has panicked: boom": func() { panic("boom") }, "has stopped the test": runtime.Goexit} {
+	for want, stop := range map[string]func(){"panicked: boom": func() { panic("boom") }, "stopped the test": runtime.Goexit} {
 		_, err := Run(t.Context(), studyOfFunction(t, func(r *lab.Result) float64 {
 			if r.Seed >= 3 {
 				stop()
@@ -86,7 +86,7 @@ func TestAnswerNamesAnOverloadedPoint(t *testing.T) {
 		s.Vary = Vary("cpu", "0s", steady, "20ms")
 		answer := measured(t, s).Answer()[0]
 		assert.Contains(t, answer, "With cpu=20ms, the service is overloaded.")
-		assert.NotContains(t, answer, "undecided")
+		assert.NotContains(t, answer, "inconclusive")
 	}
 }
 

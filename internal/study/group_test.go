@@ -153,7 +153,7 @@ func checkGroups(t *testing.T, r Request) {
 	assert.Equal(t, whole.NoVerdict(), table.NoVerdict())
 	assert.Equal(t, whole.options(), table.options())
 	assert.NotContains(t, table.String(), r.GroupBy+" has no effect")
-	assert.NotContains(t, table.String(), "runs that don't have its fault")
+	assert.NotContains(t, table.String(), "The timeline excludes runs")
 	for position := range whole.plan.positions {
 		for protocol := range whole.Protocols {
 			var times []float64
@@ -206,12 +206,12 @@ func TestGroupsThatSomeRunsLack(t *testing.T) {
 		assert.Equal(t, noOperations, table.At(lab.Raft, m, 1, "write").String())
 		assert.Positive(t, table.At(lab.Raft, m, 0.5, "write").Value)
 	}
-	assert.PanicsWithValue(t, "the study needs 2 values, the last for the group, but got 1; it has "+table.describeRows(), func() { table.At(lab.Raft, Mean, 1) })
+	assert.PanicsWithValue(t, "the study requires 2 values, the last of which is the group, but got 1; it has "+table.describeRows(), func() { table.At(lab.Raft, Mean, 1) })
 
 	rare := measured(t, Study{Scenario: mustShorten(t, "steady clients=1 duration=1s read-share=0.95"), GroupBy: OperationKind, Measure: []Measure{Mean}, Protocols: raft, Seeds: 12})
 	assert.True(t, rare.At(lab.Raft, Mean, "write").partial)
 	assert.InDelta(t, 5, rare.At(lab.Raft, Mean, "write").Value, 1, "a run without writes doesn't count as zero")
-	assert.Contains(t, strings.Join(rare.Notes(), " "), "no operation of a group")
+	assert.Contains(t, strings.Join(rare.Notes(), " "), "no operations in a group")
 
 	regions := measured(t, Study{Scenario: mustShorten(t, "steady clients=2 duration=1s"), Vary: Vary("regions", "none", "A+B:10ms"), GroupBy: ClientRegion, Measure: []Measure{Mean}, Protocols: raft, Seeds: 3})
 	assert.Positive(t, regions.At(lab.Raft, Mean, "none", noRegion).Value)
@@ -254,7 +254,7 @@ func TestGroupsOfAUsersCommands(t *testing.T) {
 
 	for want, text := range map[string]func(int) string{
 		"want at most 20": func(number int) string { return fmt.Sprintf("%c%c", 'a'+number%23, 'a'+number%7) },
-		"have no kinds":   func(int) string { return "[1]" },
+		"have no names":   func(int) string { return "[1]" },
 	} {
 		_, err := Run(t.Context(), study(text), 0, nil)
 		assert.ErrorContains(t, err, want)
@@ -265,6 +265,6 @@ func TestGroupsWithoutOperationsAreNotUndecided(t *testing.T) {
 	s := mustShorten(t, "steady servers=3 rate=200 latency=1ms sync=1ms duration=1s")
 	table := measured(t, Study{Scenario: s, Vary: Vary("read-share", 0, 1), Measure: []Measure{Mean}, GroupBy: OperationKind, Seeds: 4})
 	assert.Contains(t, table.Summary(), noOperations)
-	assert.Contains(t, table.Answer()[0], "Raft and Paxos are alike in mean latency.")
-	assert.Equal(t, "Raft and Paxos are alike at every point.", table.verdictLine())
+	assert.Contains(t, table.Answer()[0], "Raft and Paxos are equivalent in mean latency.")
+	assert.Equal(t, "Raft and Paxos are equivalent at every point.", table.verdictLine())
 }

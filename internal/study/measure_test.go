@@ -291,7 +291,7 @@ func TestProtocolThatDescribesNothing(t *testing.T) {
 	table := measured(t, Study{
 		Scenario: lab.Scenario{Duration: time.Second}, Protocols: []lab.Protocol{p}, Measure: []Measure{Bytes, Leaderless}, Seeds: 3,
 	})
-	assert.Contains(t, table.Caption(), "method Size")
+	assert.Contains(t, table.Caption(), "implement node.Sizer")
 	assert.True(t, table.LacksNumber(Leaderless))
 
 	r := lab.Run(scenario(t, "leader-crash"), p, 1)

@@ -43,7 +43,7 @@ func TestNotesWhenTheWorkOutlastsEachLease(t *testing.T) {
 	table := measured(t, Study{Scenario: s, Protocols: onlyRaft, Measure: []Measure{Mean, Percentile(99), Losses}, Seeds: 3})
 	assert.Zero(t, table.At(lab.Raft, Losses).Value)
 	notes := strings.Join(table.Notes(), " ")
-	assert.Contains(t, notes, "only those that lack an effect")
-	assert.Contains(t, notes, "the lease outlasts their work")
+	assert.Contains(t, notes, "only the messages whose handler effects are missing")
+	assert.Contains(t, notes, "the lease is longer than their processing time")
 	assert.NotRegexp(t, "counts them|more seeds|no leader or", notes)
 }

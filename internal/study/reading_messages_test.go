@@ -60,7 +60,7 @@ func TestTimeOfAMessageCountsFromItsArrival(t *testing.T) {
 func TestRunThatEndsBeforeItsMessagesHasNoVerdict(t *testing.T) {
 	for line, want := range map[string]string{
 		"queue-simple duration=5s election-timeout=5s":         "no message was published; the first election took",
-		"queue-simple duration=10s latency=300ms prefetch=100": "too late to measure their throughput",
+		"queue-simple duration=10s latency=300ms prefetch=100": "too late to measure throughput",
 	} {
 		table := measured(t, onOneProtocol(t, line, Throughput))
 		assert.Equal(t, notChecked, table.Rows[0].Estimates[0].missing, line)
@@ -80,8 +80,8 @@ func TestDiscardedMessagesAreLosses(t *testing.T) {
 	} {
 		table := measured(t, onOneProtocol(t, line, Losses))
 		assert.Equal(t, discards, table.Rows[0].Estimates[0].Value > 0, line)
-		assert.Equal(t, discards, strings.Contains(strings.Join(table.Notes(), " "), `"losses" counts them`), line)
-		assert.NotContains(t, strings.Join(table.Checks(), " "), "choice of a checker")
+		assert.Equal(t, discards, strings.Contains(strings.Join(table.Notes(), " "), `"losses" metric counts them`), line)
+		assert.NotContains(t, strings.Join(table.Checks(), " "), "checker option had no effect")
 	}
 }
 
@@ -97,7 +97,7 @@ func TestMessagesOfACrashedConsumerAreNotLost(t *testing.T) {
 	r := firstRun(t, line)
 	assert.Zero(t, r.Messages.Lost)
 	assert.Positive(t, r.Messages.Left)
-	assert.ErrorContains(t, &Failure{Result: r}, "let the faults end")
+	assert.ErrorContains(t, &Failure{Result: r}, "give the faults an end time")
 }
 
 func TestTimelineIsAlignedAtABurst(t *testing.T) {
@@ -116,7 +116,7 @@ func TestBusyTableHasTheResourcesOfAQueue(t *testing.T) {
 	s.Why = true
 	table := measured(t, s)
 	assert.Contains(t, table.Numbers(), "the consumers' work")
-	assert.Equal(t, "the partitions", table.Panels()[0].Curves[0].Points[0].Limit)
+	assert.Equal(t, "the partition count", table.Panels()[0].Curves[0].Points[0].Limit)
 }
 
 func TestLossesAreALowerBoundOnlyIfRepeatingDoesNotHelp(t *testing.T) {

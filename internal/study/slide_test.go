@@ -23,15 +23,15 @@ func slideStudy(t *testing.T, settings ...string) Study {
 // A write takes four messages and a sync.
 func TestHeadlines(t *testing.T) {
 	s := slideStudy(t, "latency=1ms")
-	assert.Regexp(t, `^Raft and Paxos are alike in the median latency: 5(\.\d+)? ms and 5(\.\d+)? ms$`, measured(t, s).Slide().Finding)
+	assert.Regexp(t, `^Raft and Paxos are equivalent in the median latency: 5(\.\d+)? ms and 5(\.\d+)? ms$`, measured(t, s).Slide().Finding)
 
 	s = slideStudy(t)
 	s.Vary = Vary("latency", "10ms", "1ms", "5ms")
 	s.Why = true
 	slide := measured(t, s).Slide()
 	assert.Regexp(t, `^Raft's median latency rises from 5(\.\d)? to 41 ms as the network latency grows from 1 to 10 ms$`, slide.Finding)
-	assert.Equal(t, "Raft and Paxos are alike at every point.", slide.Verdict)
-	assert.Equal(t, "3 servers, no faults, 50 requests a second, syncs of 1 ms. 8 seeds, 95 % intervals.", slide.Setup)
+	assert.Equal(t, "Raft and Paxos are equivalent at every point.", slide.Verdict)
+	assert.Equal(t, "3 servers, no faults, 50 requests per second, disk syncs of 1 ms. 8 seeds, 95 % CIs.", slide.Setup)
 	assert.Equal(t, []float64{1, 5, 10}, slide.Panels[0].X.Ticks, "a number keeps its curve")
 	assert.Equal(t, []string{"a network latency of 1 ms", "a network latency of 10 ms"}, slide.Cause.X.Names)
 	named := slide.Panels[0].Curves[0].Labelled
@@ -65,7 +65,7 @@ func TestHeadlineSaysWhichIsWorse(t *testing.T) {
 func TestHeadlineDoesNotCallUndecidedAlike(t *testing.T) {
 	table := measured(t, slideStudy(t, "latency=1ms"))
 	table.Rows[0].Differences[0].Verdict = Undecided
-	assert.Regexp(t, `^It is undecided whether Raft and Paxos differ in the median latency`, table.Slide().Finding)
+	assert.Regexp(t, `^The comparison of Raft and Paxos is inconclusive for the median latency`, table.Slide().Finding)
 }
 
 // The leader handles three messages for each command, so 1 ms for each allows 333 a second.
@@ -73,7 +73,7 @@ func TestHeadlineFindsThePlateau(t *testing.T) {
 	s, err := lab.Scenario{Duration: time.Second}.With("cpu=1ms", "think=0s", "batching=off")
 	require.NoError(t, err)
 	study := Study{Scenario: s, Protocols: []lab.Protocol{lab.Raft}, Vary: Vary("clients", 1, 8, 16, 32), Measure: []Measure{Throughput}, Seeds: 4}
-	const want = `^The throughput rises from 1\d\d to 3[23]\d operations/s as the number of clients grows from 1 to 8, and then stays there$`
+	const want = `^The throughput rises from 1\d\d to 3[23]\d operations/s as the number of clients grows from 1 to 8, and then levels off$`
 	assert.Regexp(t, want, measured(t, study).Slide().Finding)
 }
 
@@ -100,16 +100,16 @@ func TestSlideHasEachVerdict(t *testing.T) {
 			return table.Slide()
 		}
 		slide := set(Undecided, Undecided, Undecided)
-		assert.Equal(t, "With 3 seeds, it is undecided at every point whether Raft and Paxos differ.", slide.Verdict)
+		assert.Equal(t, "With 3 seeds, the comparison of Raft and Paxos is inconclusive at every point.", slide.Verdict)
 		assert.Empty(t, slide.Panels[0].Curves[1].Points[0].Verdict, "the sentence is enough")
 
 		slide = set(Different, Undecided, Undecided)
-		assert.Equal(t, "Raft and Paxos are different (≠) at 1 of 3 points and undecided (?) at 2.", slide.Verdict)
+		assert.Equal(t, "Raft and Paxos: different (≠) at 1 of 3 points and inconclusive (?) at 2.", slide.Verdict)
 		for _, p := range slide.Panels[0].Curves[1].Points {
 			isFirstValue := strings.HasSuffix(p.Name, "="+vary.values[0].text)
 			assert.Equal(t, map[bool]Verdict{true: Different, false: Undecided}[isFirstValue], p.Verdict, p.Name)
 		}
-		want := "In the median latency, Raft and Paxos are different with " + vary.phrase(vary.values[0]) + " and undecided otherwise."
+		want := "For the median latency, Raft and Paxos are different with " + vary.phrase(vary.values[0]) + " (otherwise inconclusive)."
 		assert.Equal(t, want, table.viewVerdictLine(timelineView))
 	}
 }
@@ -125,8 +125,8 @@ func TestSetupOfASlide(t *testing.T) {
 	s.Vary = Vary("faults", "none", slowDisk, slowDisk+";crash,start=500ms,target=S2")
 	s.Measure = []Measure{Availability}
 	slide := measured(t, s).Slide()
-	assert.Contains(t, slide.Setup, "a second, faults begin at 500 ms, slow disk (30 ms per sync), syncs of 1 ms, runs of 2 s.")
-	assert.Equal(t, "availability: share of the run outside outages of 100 ms or more (%)", slide.Panels[0].Y.Label)
+	assert.Contains(t, slide.Setup, "per second, faults begin at 500 ms, slow disk (30 ms per sync), disk syncs of 1 ms, runs of 2 s.")
+	assert.Equal(t, "availability: time outside outages of 100 ms or more (%)", slide.Panels[0].Y.Label)
 }
 
 func TestSetupKeepsWhatTheUserHasSet(t *testing.T) {
@@ -168,7 +168,7 @@ func TestRoundingOfASlideSaysNothingFalse(t *testing.T) {
 	set(1, 61.68, true)
 	assert.Contains(t, table.Slide().Finding, "at least 61 ms")
 	assert.Equal(t, "≥ 61.6", table.Rows[0].Estimates[1].String())
-	assert.Contains(t, table.Slide().Warnings, "“At least” (≥) is a lower bound, because some operations got no answer.")
+	assert.Contains(t, table.Slide().Warnings, "“At least” (≥) is a lower bound, because some operations received no response.")
 }
 
 func TestTimelineOfSlowDisks(t *testing.T) {
@@ -212,7 +212,7 @@ func TestDistributionOverRunsIsCumulative(t *testing.T) {
 	table := measured(t, s)
 	slide := table.SlideOf(table.Views()[0])
 	panel := slide.Panels[0]
-	assert.Equal(t, "longest time without an answer (ms)", panel.X.Label)
+	assert.Equal(t, "longest response gap (ms)", panel.X.Label)
 	var tails []any
 	for i, timeout := range []string{"50ms", "200ms"} {
 		points := panel.Curves[i].Points
@@ -268,16 +268,16 @@ func TestPhrases(t *testing.T) {
 		assert.True(t, known, name)
 	}
 	for want, v := range map[string]Variable{
-		"1 client":                 Vary("clients", 1),
-		"5 % of the messages lost": Vary("loss", "5%"),
-		"syncs of 100 µs":          Vary("sync", "100us"),
-		"syncs of exactly 2 ms":    Vary("sync", "2ms", "exponential(2ms)"),
-		"batching off":             Vary("batching", "off"),
-		"no fault":                 Vary("faults", "none", "crash,start=1s,target=leader"),
-		"syncs of 5 ms to 15 ms":   Vary("sync", "uniform(5ms,15ms)"),
-		"syncs of about 2 ms (log-normal, σ 0.5)":                              Vary("sync", "lognormal(2ms,0.5)"),
-		"syncs of 1 ms, or 9 ms on average (exponential) with probability 0.1": Vary("sync", "mixture(1ms,0.1,exponential(9ms))"),
-		"servers in CA, OR and VA, clients in JP":                              Vary("regions", "CA+OR+VA/JP"),
+		"1 client":                    Vary("clients", 1),
+		"5 % message loss":            Vary("loss", "5%"),
+		"disk syncs of 100 µs":        Vary("sync", "100us"),
+		"disk syncs of exactly 2 ms":  Vary("sync", "2ms", "exponential(2ms)"),
+		"batching off":                Vary("batching", "off"),
+		"no fault":                    Vary("faults", "none", "crash,start=1s,target=leader"),
+		"disk syncs of 5 ms to 15 ms": Vary("sync", "uniform(5ms,15ms)"),
+		"disk syncs of about 2 ms (log-normal, σ 0.5)":                              Vary("sync", "lognormal(2ms,0.5)"),
+		"disk syncs of 1 ms, or 9 ms on average (exponential) with probability 0.1": Vary("sync", "mixture(1ms,0.1,exponential(9ms))"),
+		"servers in CA, OR and VA, clients in JP":                                   Vary("regions", "CA+OR+VA/JP"),
 		"the leader down":           Vary("faults", "crash,start=1s,target=leader", "crash,start=1s,target=follower"),
 		"handler “acknowledge now”": VaryFunc("handler", func(*lab.Scenario, string) {}, "acknowledge now"),
 	} {

@@ -150,7 +150,7 @@ func TestBytesDifferByOurFormats(t *testing.T) {
 	s := Study{Scenario: mustShorten(t, "steady clients=1"), Measure: []Measure{Bytes}, Seeds: 3}
 	table := measured(t, s)
 	assert.Equal(t, Different, table.Verdict(Bytes))
-	assert.Contains(t, table.Caption(), "our formats")
+	assert.Contains(t, table.Caption(), "Quorumlab's message formats")
 	s.Protocols = withoutFormats()
 	assert.Equal(t, Alike, measured(t, s).Verdict(Bytes))
 }

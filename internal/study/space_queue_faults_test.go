@@ -152,7 +152,7 @@ func TestLongOutageOfAConsumer(t *testing.T) {
 		assert.True(t, backlog.recovering && !backlog.AtLeast, "%s: %v", fault, backlog)
 		l, _ := table.meanLoad(table.Rows[1], 0)
 		limit, _ := l.queueLimit()
-		assert.Equal(t, "absent consumers", limit, fault)
+		assert.Equal(t, "unavailable consumers", limit, fault)
 	}
 }
 

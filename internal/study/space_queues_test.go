@@ -57,5 +57,5 @@ func TestSlowNetworkOverloadsAQueue(t *testing.T) {
 		assert.Less(t, table.At(p, Throughput, 0.05).Value, table.At(p, Throughput, 0).Value, p.Name)
 		assert.True(t, table.At(p, p50, 0).AtLeast, p.Name)
 	}
-	assert.Contains(t, table.String(), "the prefetch is the limit")
+	assert.Contains(t, table.String(), "the prefetch limit is the bottleneck")
 }

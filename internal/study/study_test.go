@@ -59,7 +59,7 @@ func TestFirstElectionIsLeftOut(t *testing.T) {
 		assert.Less(t, table.At(p, p99).Value, 15.0)
 		assert.Greater(t, table.At(p, FirstLeader).Value, 150.0)
 	}
-	assert.Contains(t, table.Method(), "first leader")
+	assert.Contains(t, table.Method(), "before the first election")
 }
 
 func TestNothingIsLeftOutWithoutALeader(t *testing.T) {
@@ -186,7 +186,7 @@ func TestFaultsThatMissGiveNoVerdict(t *testing.T) {
 	testflags.OnlySlow(t)
 	table := measured(t, Study{Scenario: scenario(t, "leader-crash", "election-timeout=5s", "terms=own", "duration=12s"), Measure: []Measure{LongestGap}, Seeds: 5})
 	assert.Equal(t, Undecided, table.Verdict(LongestGap))
-	assert.Contains(t, table.Caption(), "before there was")
+	assert.Contains(t, table.Caption(), "before any leader was elected")
 	assert.True(t, math.IsNaN(float64(table.Panels()[0].Curves[0].Points[0].Y)), "the figure leaves the point out")
 
 	table = measured(t, Study{Scenario: scenario(t, "leader-crash", "duration=1s"), Measure: []Measure{Elections}, Seeds: 3})
@@ -225,7 +225,7 @@ func TestSettingsDoNotExcuseASilentProtocol(t *testing.T) {
 	assert.ErrorContains(t, err, "Liveness")
 
 	table := measured(t, Study{Scenario: lab.Scenario{Duration: 4 * time.Second}, Vary: Vary("loss", 1), Seeds: 3})
-	assert.Contains(t, table.String(), "too slow for the check of liveness")
+	assert.Contains(t, table.String(), "too slow to pass the liveness check")
 }
 
 type muteEnv struct{ node.Env }
@@ -271,10 +271,10 @@ func TestSlowerFollowersAreFound(t *testing.T) {
 	table := measured(t, study)
 	assert.Equal(t, Different, table.Verdict(Mean), "%v", table)
 	assert.InDelta(t, 1.1, table.At(slow, Mean).Value/table.At(lab.Raft, Mean).Value, 0.08, "only a little slower")
-	assert.Contains(t, table.Sentence(), "Raft and Raft (slow) are different")
+	assert.Contains(t, table.Sentence(), "Raft and Raft (slow) differ in")
 
 	study.Margin = 0.5
-	assert.Contains(t, measured(t, study).Sentence(), "are alike in mean latency")
+	assert.Contains(t, measured(t, study).Sentence(), "are equivalent in mean latency")
 }
 
 // Each study may err with a probability of 5 %, however many comparisons it makes. More than 16 of 200
@@ -322,13 +322,13 @@ func TestFunctionsGetACopy(t *testing.T) {
 	table := measured(t, Study{Scenario: s, Vary: multiply, Measure: []Measure{rate}, Seeds: 3})
 	assert.Equal(t, 300.0, table.At(lab.Raft, rate, 3).Value)
 	assert.Equal(t, 100.0, s.Clients[0].Rate)
-	assert.PanicsWithValue(t, "the study has not measured rate at [4]; it has rate, for factor = 2 and 3", func() { table.At(lab.Raft, rate, 4) })
+	assert.PanicsWithValue(t, "the study did not measure rate at [4]; it has rate, for factor = 2 and 3", func() { table.At(lab.Raft, rate, 4) })
 }
 
 func TestOptionsAreNamed(t *testing.T) {
 	s := Study{Scenario: scenario(t, "steady", "duration=1s", "pre-vote=off"), Vary: Vary("batching", true, false), Seeds: 3}
 	assert.Contains(t, measured(t, s).Sentence(),
-		"Raft and Paxos ran on equal terms, with CheckQuorum, back-off, pipelining, parallel writes and Raft's reorder buffer on, and with PreVote off, and with batching on in some runs.")
+		"Raft and Paxos ran in a matched configuration, with CheckQuorum, back-off, pipelining, parallel writes and Raft's reorder buffer on, and with PreVote off, and with batching on in some runs.")
 }
 
 func TestSettingWithoutEffect(t *testing.T) {
@@ -357,7 +357,7 @@ func TestPanels(t *testing.T) {
 	panels := measured(t, s).Panels()
 	require.Len(t, panels, 2)
 	assert.Equal(t, "loss=1%", panels[1].Heading)
-	assert.Equal(t, Axis{Label: "latency of the network (ms)", Unit: "ms", Log: true, Min: 0.1, Max: 10, Ticks: []float64{0.1, 1, 10}}, panels[1].X)
+	assert.Equal(t, Axis{Label: "network latency (ms)", Unit: "ms", Log: true, Min: 0.1, Max: 10, Ticks: []float64{0.1, 1, 10}}, panels[1].X)
 	assert.Equal(t, panels[0].Y, panels[1].Y)
 	assert.Equal(t, []string{"loss=0.01", "latency=100us"}, panels[1].Curves[0].Points[0].Settings)
 
@@ -370,20 +370,20 @@ func TestPanels(t *testing.T) {
 func TestInvalidRequests(t *testing.T) {
 	for want, r := range map[string]Request{
 		`vary: "sevrers" is not a setting; did you mean servers?`: {Vary: []string{"sevrers=3"}},
-		`vary: servers: "0" does not fit`:                         {Vary: []string{"servers=0"}},
-		`vary: latency: "5" does not fit; want a time with its`:   {Vary: []string{"latency=5"}},
+		`vary: servers: invalid value "0"`:                        {Vary: []string{"servers=0"}},
+		`vary: latency: invalid value "5"; want a duration`:       {Vary: []string{"latency=5"}},
 		`vary: loss has the value 0.07 twice`:                     {Vary: []string{"loss=7%,0.07"}},
 		`vary: servers is varied twice`:                           {Vary: []string{"servers=3", "servers=5"}},
-		`vary: servers is also set`:                               {Vary: []string{"servers=3"}, Set: []string{"servers=5"}},
-		`vary: 3 settings`:                                        {Vary: []string{"servers", "loss", "sync"}},
-		`vary: lease: this scenario has no publishers`:            {Vary: []string{"lease"}},
-		`measure: backlog needs a scenario with a queue`:          {Measure: []string{"backlog"}},
-		`measure: "p100" does not fit`:                            {Measure: []string{"p100"}},
-		`measure: p50 is named twice`:                             {Measure: []string{"p50", "p50.0"}},
-		`protocol: on mqtt only`:                                  {Protocol: []string{"mqtt"}},
-		`seeds: 2 are too few`:                                    {Seeds: 2},
-		`seeds: 1000000 make more than`:                           {Seeds: 1_000_000},
-		`margin: 10 does not fit`:                                 {Margin: 10},
+		`vary: servers is both varied and set`:                    {Vary: []string{"servers=3"}, Set: []string{"servers=5"}},
+		`vary: cannot vary 3 settings`:                            {Vary: []string{"servers", "loss", "sync"}},
+		`vary: lease: this scenario has no queue`:                 {Vary: []string{"lease"}},
+		`measure: backlog requires a queue scenario`:              {Measure: []string{"backlog"}},
+		`measure: invalid metric "p100"`:                          {Measure: []string{"p100"}},
+		`measure: p50 is listed twice`:                            {Measure: []string{"p50", "p50.0"}},
+		`protocol: mqtt supports only scenario`:                   {Protocol: []string{"mqtt"}},
+		`seeds: 2 is too few`:                                     {Seeds: 2},
+		`seeds: 1000000 seeds would require more than`:            {Seeds: 1_000_000},
+		`margin: invalid value 10;`:                               {Margin: 10},
 	} {
 		r.Scenario = "steady"
 		s, err := r.Study()

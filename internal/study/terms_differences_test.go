@@ -17,13 +17,13 @@ func TestKnownDifferencesAreNamedIfTheyTookPart(t *testing.T) {
 		measure Measure
 		seeds   int
 	}{
-		{"our formats", "steady clients=1 loss=0.01 duration=1s", Bytes, 5},
+		{"message formats", "steady clients=1 loss=0.01 duration=1s", Bytes, 5},
 		{"removed servers", "steady leader=S1 rate=10 duration=3s faults=membership,at=1s,members=S1+S2+S3", Messages, 5},
 		{"", "steady clients=2 duration=3s faults=constrained-election,start=1s,end=2s,lag=200ms", LongestGap, 8},
 		{"heartbeats", "steady clients=2 duration=1500ms faults=bare-quorums,start=500ms,types=replicate,probability=1", Mean, 8},
 		{"different regions", "steady regions=JP+IR+CA+OR+VA/VA clients=1 duration=3s", Mean, 150},
-		{"arrive early", "steady latency=exponential(1ms) sync=0s clients=64 think=0s duration=400ms", p50, 6},
-		{"The lag", "steady loss=0.2 rate=200", FollowerLag, 5},
+		{"out-of-order entries", "steady latency=exponential(1ms) sync=0s clients=64 think=0s duration=400ms", p50, 6},
+		{"Follower lag", "steady loss=0.2 rate=200", FollowerLag, 5},
 	}
 	for _, c := range cases[:testflags.Amount(2, len(cases))] {
 		for _, why := range []bool{false, true}[:testflags.SlowAmount(1, 2)] {
@@ -46,6 +46,6 @@ func TestKnownDifferencesAreNamedIfTheyTookPart(t *testing.T) {
 
 func TestKnownDifferenceIsNamedBesideItsCause(t *testing.T) {
 	table := measured(t, Study{Scenario: mustShorten(t, "steady clients=1 duration=1s"), Measure: []Measure{Bytes}, Seeds: 3, Why: true})
-	assert.Contains(t, table.Explanation(), "With one format")
-	assert.Contains(t, table.Caption(), "depend on our formats")
+	assert.Contains(t, table.Explanation(), "With identical message formats")
+	assert.Contains(t, table.Caption(), "depend on Quorumlab's message formats")
 }

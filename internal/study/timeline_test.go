@@ -207,5 +207,5 @@ func TestValueWithoutAFaultHasNoTimeline(t *testing.T) {
 	table, view := timelineOf(t, Study{Scenario: crashAround(600*ms, 1500*ms), Vary: VaryFunc("crash", crashes, false, true), Seeds: 3})
 	assert.Empty(t, slices.Collect(pointsOf(view.Panels[:1])))
 	assert.NotEmpty(t, slices.Collect(pointsOf(view.Panels[1:2])))
-	assert.Contains(t, table.Notes(), "The timeline leaves out the runs that don't have its fault.")
+	assert.Contains(t, table.Notes(), "The timeline excludes runs that do not contain the selected fault.")
 }

@@ -47,17 +47,17 @@ func TestSetupSaysWhichFaultHasAField(t *testing.T) {
 	const values = "faults=crash,start=1s,target=leader|partition,start=1s,side=leader,other=clients,direction=inward"
 	plan, err := planned(Request{Scenario: "steady", Vary: []string{values}})
 	require.NoError(t, err)
-	assert.Equal(t, []string{"leader down", "leader cut off from clients"}, plan.Table().xAxis().Names)
+	assert.Equal(t, []string{"leader down", "leader partitioned from clients"}, plan.Table().xAxis().Names)
 	assert.Contains(t, plan.Table().faultsSetup(), "faults with start=1s, direction=inward (partition)")
 }
 
 func TestWrongSeparatorsOfFaults(t *testing.T) {
 	for values, want := range map[string]string{
-		"none,crash,start=1s,target=S1":                     "put | between",
-		"crash,start=1s,target=S1,pause,start=1s,target=S1": "put | between",
-		"slow-network,start=1s,latency=1ms,2ms":             "put | between",
-		"none;crash,start=1s,target=S1":                     "put | between",
-		"crash,start=1s,target=S1;pause,start=1s,target=S1": "put | between",
+		"none,crash,start=1s,target=S1":                     `separate the values with "|"`,
+		"crash,start=1s,target=S1,pause,start=1s,target=S1": `separate the values with "|"`,
+		"slow-network,start=1s,latency=1ms,2ms":             `separate the values with "|"`,
+		"none;crash,start=1s,target=S1":                     `separate the values with "|"`,
+		"crash,start=1s,target=S1;pause,start=1s,target=S1": `separate values with "|"`,
 		"crash,start=1s,target=S1|pause,start=1s":           "pause: target: missing",
 		"crash,start=1s,target=S1|ledaer":                   `"ledaer"`,
 		"crash,start=1s|2s,target=S1|S2":                    "one field",
@@ -73,7 +73,7 @@ func TestVariedFaultsShareTheirDuration(t *testing.T) {
 	long := sim.Crash{Span: sim.Between(time.Second, 3*time.Second), Target: sim.Leader}
 	table := measured(t, Study{Scenario: scenario(t, "steady", set...), Vary: Vary[any]("faults", "none", long), Measure: []Measure{LongestGap}, Seeds: 3})
 	assert.Greater(t, table.At(lab.Raft, LongestGap, long).Value, 100.0)
-	assert.Contains(t, table.Caption(), "runs of 8 s")
+	assert.Contains(t, table.Caption(), "8 s runs")
 	for i, point := range table.Panels()[0].Curves[0].Points {
 		r := lab.Run(scenario(t, "steady", append(set, point.Settings...)...), lab.Raft, 1)
 		assert.Equal(t, 8*time.Second, r.Scenario.Duration)
@@ -104,7 +104,7 @@ func TestFixedSettingMayNeedAVariedOne(t *testing.T) {
 
 	request.Vary = []string{"regions=cloud,CA+VA"}
 	_, err = planned(request)
-	assert.ErrorContains(t, err, "no server is in JP")
+	assert.ErrorContains(t, err, "no server in region JP")
 }
 
 func TestProtocolWithoutAWriteQuorumIsNotCompared(t *testing.T) {
@@ -113,11 +113,11 @@ func TestProtocolWithoutAWriteQuorumIsNotCompared(t *testing.T) {
 		plan, err := planned(request)
 		require.NoError(t, err)
 		assert.Equal(t, []string{"Paxos"}, plan.Table().Protocols)
-		assert.Contains(t, plan.Table().Caption(), "Raft has no option for write-quorum")
+		assert.Contains(t, plan.Table().Caption(), "Raft does not support write-quorum")
 
 		request.Protocol = []string{"raft"}
 		_, err = planned(request)
-		assert.ErrorContains(t, err, "Raft has no option for write-quorum")
+		assert.ErrorContains(t, err, "Raft does not support write-quorum")
 	}
 }
 
@@ -131,5 +131,5 @@ func TestPointWithMilderFaultsIsLeftOut(t *testing.T) {
 	})
 	assert.False(t, math.IsNaN(table.At(limited, Mean, values[0]).Value))
 	assert.True(t, math.IsNaN(table.At(limited, Mean, values[1]).Value))
-	assert.Contains(t, strings.Join(table.NoVerdict(), " "), "beyond the protocol's promises")
+	assert.Contains(t, strings.Join(table.NoVerdict(), " "), "exceeds the protocol's guarantees")
 }

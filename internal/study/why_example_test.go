@@ -96,7 +96,7 @@ func TestExamples(t *testing.T) {
 		_, err := table.Example(12, "")
 		assert.EqualError(t, err, "the study has no point 12")
 		_, err = table.Example(0, string(critical.Paused))
-		assert.EqualError(t, err, `no run of this point has the part "paused machine"`)
+		assert.EqualError(t, err, `no run at this point contains the component "paused machine"`)
 	})
 }
 

@@ -214,8 +214,8 @@ func TestPlantedCausesAreNamed(t *testing.T) {
 		size     float64
 		mentions string
 	}{
-		{"slower disk", idle, Mean, plant{syncs: 3}, critical.Disk, 6, "3 in a row instead of 1)"},
-		{"extra round trip", idle, p50, extraRoundTrip, critical.Network, 4, "mostly “detour”; 6 in a row instead of 4)"},
+		{"slower disk", idle, Mean, plant{syncs: 3}, critical.Disk, 6, "3 in sequence instead of 1)"},
+		{"extra round trip", idle, p50, extraRoundTrip, critical.Network, 4, "mostly “detour”; 6 in sequence instead of 4)"},
 		{"extra round trip under load", busy, Mean, extraRoundTrip, critical.Network, 4 * math.Exp(0.02), "“detour”"},
 		{"forwarded request", busy, p50, forwardedRequest, critical.Network, 4, "“detour”"},
 		{"longer batch", idle, Mean, longerTimer(raft.FlushTimer, 5*ms), critical.Timers, 5, "mostly “flush timer”"},
@@ -223,11 +223,11 @@ func TestPlantedCausesAreNamed(t *testing.T) {
 		{"extra work", idle + "cpu=1ms", Mean, extraWork, critical.Processor, 1, "on the leader"},
 		{"lost answer", idle + "client-timeout=50ms servers=1", Mean, lostFirstAnswer, critical.ClientTimeouts, 50, "timeouts"},
 		{"one round at a time", "steady servers=3 latency=10ms sync=0s rate=500", Mean,
-			plant{change: func(s *lab.Settings) { s.NoPipelining = true }}, critical.OtherWork, 10, "for room in the window"},
+			plant{change: func(s *lab.Settings) { s.NoPipelining = true }}, critical.OtherWork, 10, "for space in the window"},
 		{"no parallel write", idle, Mean, plant{change: func(s *lab.Settings) { s.NoParallelWrite = true }}, critical.Disk, 3, "on the leader"},
-		{"longer election timeout", crash, LongestGap, longerTimer(raft.ElectionTimer, 200*ms), critical.Noticing, 200, "noticing"},
+		{"longer election timeout", crash, LongestGap, longerTimer(raft.ElectionTimer, 200*ms), critical.Noticing, 200, "failure detection"},
 		{"late votes", crash, Leaderless, delaying(80*ms, isVote), critical.Election, 80, "the successful election"},
-		{"late first answer", crash + "clients=1 client-timeout=50ms", LongestGap, delaying(40*ms, isAnswer), critical.FirstWork, 40, "first work"},
+		{"late first answer", crash + "clients=1 client-timeout=50ms", LongestGap, delaying(40*ms, isAnswer), critical.FirstWork, 40, "first request"},
 	}
 	for _, c := range cases[:testflags.Amount(2, len(cases))] {
 		t.Run(c.name, func(t *testing.T) {

@@ -77,7 +77,7 @@ func TestPartsOfAnOutageEqualTheirFormulas(t *testing.T) {
 	assert.InEpsilon(t, split/(1-split)*(T+T/3), part(lab.Raft, critical.SplitVotes).Value, 0.15)
 	assert.InDelta(t, split, table.Rows[0].breakdowns[0].mean[critical.SplitVotes].Share, 0.04)
 	assert.Zero(t, part(lab.Paxos, critical.SplitVotes).Value)
-	assert.Regexp(t, `^Split votes\. .* split votes \(seen in 2\d\d of 1000 runs\), and Paxos none\. With one candidate at a time, they are alike`, table.Explanation())
+	assert.Regexp(t, `^Split votes\. .* split votes \(seen in 2\d\d of 1000 runs\), whereas Paxos spends none\. With one candidate at a time, the protocols are equivalent`, table.Explanation())
 }
 
 // In any run, a path has no gap or overlap, and the parts of each measure add up to it.
@@ -216,7 +216,7 @@ func TestLimitsOfThroughput(t *testing.T) {
 		{"steady cpu=1ms rate=1000 duration=1500ms", string(critical.LeaderProcessor)},
 		{busy + "clients=2 faults=slow-cpu,start=500ms,target=follower,perMessage=20ms", "the clients"},
 		{busy + "sync=10us faults=slow-cpu,start=800ms,target=all,perMessage=1ms", string(critical.LeaderProcessor)},
-		{"steady rate=200 duration=1500ms faults=partition,start=1s,side=clients", "unanswered requests"},
+		{"steady rate=200 duration=1500ms faults=partition,start=1s,side=clients", "requests without a response"},
 	}
 	for _, c := range cases[:testflags.Amount(2, len(cases))] {
 		table := whyStudy(t, c.line, 3, Throughput)
@@ -244,12 +244,12 @@ func TestDifferenceSuggestsWhy(t *testing.T) {
 		Protocols: []lab.Protocol{lab.Raft, extraRoundTrip.in(lab.Raft)},
 		Seeds:     3,
 	}
-	assert.Contains(t, measured(t, s).Notes(), "To see where the difference comes from, set Why in the study.")
+	assert.Contains(t, measured(t, s).Notes(), "To find the cause of the difference, set Study.Why.")
 	s.Why = true
 	table := measured(t, s)
-	assert.NotContains(t, table.String(), "set Why")
-	const want = "The mean latency is 5 ms for Raft and 7 ms for planted. planted spends 6 ms on messages in the network " +
-		"(the extra time is mostly “detour”; 6 in a row instead of 4), and Raft 4 ms. No known cause explains the difference."
+	assert.NotContains(t, table.String(), "set Study.Why")
+	const want = "The mean latency is 5 ms for Raft and 7 ms for planted. planted spends 6 ms on network delays " +
+		"(the extra time is mostly “detour”; 6 in sequence instead of 4), whereas Raft spends 4 ms. No known cause explains the difference."
 	assert.Equal(t, []string{want}, table.Explanations())
 }
 
@@ -270,7 +270,7 @@ func TestShardsKeepTheCauses(t *testing.T) {
 	require.NotEmpty(t, whole.Explanations())
 	assert.Equal(t, whole.Numbers(), merged.Numbers())
 	assert.Equal(t, whole.Answer(), merged.Answer())
-	assert.Contains(t, merged.Summary(), "no control experiments")
+	assert.Contains(t, merged.Summary(), "do not include control experiments")
 }
 
 // The causes of a run come from a file, which may be damaged.

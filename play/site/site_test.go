@@ -38,7 +38,7 @@ func TestHandler(t *testing.T) {
 	for input, want := range map[string]string{
 		strings.Repeat(" ", 1<<20+1): "too large",
 		strings.Repeat("[", 100_000): "max depth",
-		`{"link":"playground/raft/1?v=2&faults=` + strings.Repeat("x", 32_000) + `"}`:          "at most 32000",
+		`{"link":"playground/raft/1?v=2&faults=` + strings.Repeat("x", 32_000) + `"}`:          "the maximum is 32000",
 		`{"link":"playground/raft/1?v=2&faults=heal,at=100h,target=all"}`:                      "the run would last",
 		`{"link":"playground/raft/1?v=2&faults=flapping,start=1s,end=10m,side=S1,period=1us"}`: "too short",
 	} {
@@ -73,6 +73,6 @@ func TestOtherFoldersAreSafe(t *testing.T) {
 	assert.NoError(t, replaceable(write()))
 	assert.NoError(t, replaceable(filepath.Join(dir, "new", "folder")))
 	assert.NoError(t, replaceable(write("index.html", "engine.js")))
-	assert.ErrorContains(t, replaceable(write("index.html")), "choose a new or an empty folder")
+	assert.ErrorContains(t, replaceable(write("index.html")), "choose a new or empty directory")
 	assert.ErrorContains(t, replaceable(write("index.html", "engine.js", "thesis.doc")), "thesis.doc")
 }

@@ -141,7 +141,7 @@ func TestComparison(t *testing.T) {
 		}
 		var b strings.Builder
 		require.NoError(t, (&Report{Seed: 1, Tables: []*Table{all["cost"]}}).WriteText(&b))
-		assert.Contains(t, b.String(), "What a command costs\n")
+		assert.Contains(t, b.String(), "Cost of a command\n")
 	})
 }
 
@@ -180,9 +180,9 @@ func TestOtherSeed(t *testing.T) {
 
 func TestBadInput(t *testing.T) {
 	_, err := ByName("weather")
-	assert.ErrorContains(t, err, `aspect: "weather" is unknown; want one of cost, `)
+	assert.ErrorContains(t, err, `aspect: unknown comparison "weather"; want one of cost, `)
 	_, err = Run(t.Context(), Options{Protocols: []lab.Protocol{lab.Raft}})
-	assert.ErrorContains(t, err, "protocols: 1 given, but a comparison needs 2")
+	assert.ErrorContains(t, err, "protocols: got 1; want exactly 2")
 }
 
 // TestEqualOptions checks that the benchmarks configure Raft and Paxos equivalently. If either

@@ -31,7 +31,7 @@ func TestCauses(t *testing.T) {
 		}
 		assert.ElementsMatch(t, []string{
 			"Raft: election traffic with a follower behind; Paxos with empty logs",
-			"Paxos: availability in partition constrained-election; Raft if that server is up to date",
+			"Paxos: availability during the constrained-election partition; Raft if that server is up to date",
 			"Paxos: outage with a 100 ms round trip; Raft with only one candidate",
 		}, advice, "seed %d", seed+1)
 	}
@@ -69,7 +69,7 @@ func TestAdviceNeedsAnExperiment(t *testing.T) {
 		experiments: []experiment{{splitVotes, "latency", []string{"far"}}},
 	}
 	thrice := func(v float64) []float64 { return slices.Repeat([]float64{v}, 3) }
-	const undecided = "in 1 of 2 measurements. They differ in 0, and the trials can't decide 1."
+	const undecided = "in 1 of 2 measurements. They differ in 0, and the result is inconclusive in 1."
 	for _, c := range []struct {
 		name                 string
 		raft, paxos, control []float64
@@ -97,7 +97,7 @@ func TestAdviceNeedsAnExperiment(t *testing.T) {
 		var b strings.Builder
 		require.NoError(t, r.WriteSummary(&b))
 		assert.True(t, strings.HasPrefix(b.String(), "Raft and Paxos are within"), c.name)
-		assert.Contains(t, b.String(), "Limits: ", c.name)
+		assert.Contains(t, b.String(), "Limitations: ", c.name)
 		for _, word := range []string{"Prefer", "split the vote"} {
 			assert.Equal(t, c.advice == 1, strings.Contains(b.String(), word), c.name)
 		}
@@ -123,6 +123,6 @@ func TestExtremeIsCalledOne(t *testing.T) {
 	}
 	assert.Equal(t, []string{
 		"Raft and Paxos are within 10 % of each other in 11 of 13 measurements.",
-		"Availability in partition chained: 100 % with Raft, 40 % with Paxos (in 2 of 13 partitions, most in this one). No experiment ties this to the protocols.",
+		"Availability during the chained partition: 100 % with Raft, 40 % with Paxos (in 2 of 13 partitions, largest shown). No control experiment attributes this difference to the protocols.",
 	}, table.Sentences())
 }

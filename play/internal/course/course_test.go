@@ -109,7 +109,7 @@ func TestCommentsConnectTextAndPlayer(t *testing.T) {
 	assert.Contains(t, lesson, `<li data-at="5ms">One.`)
 	assert.Contains(t, lesson, `<li>Two.`)
 	_, err = render("<!-- player: hides=roles -->\n" + command)
-	assert.ErrorContains(t, err, `"hides=roles" is unknown`)
+	assert.ErrorContains(t, err, `invalid option "hides=roles"`)
 }
 
 func TestCommandsBecomeButtons(t *testing.T) {
