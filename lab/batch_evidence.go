@@ -39,11 +39,11 @@ func (r *Result) checkedForBites(s Scenario) *Result {
 // them.
 func judgePromises(j *evidence.Judgement, promised []string, marks map[string]int, required bool) {
 	for _, mark := range promised {
-		missed := fmt.Sprintf("No seed reached the coverage goal %q.", mark)
+		missed := fmt.Sprintf("No seed reached the coverage goal %q, which is listed in Promises.", mark)
 		switch {
 		case marks[mark] > 0:
 		case required:
-			j.Missing = append(j.Missing, missed+" Run more seeds, change the faults, or remove the goal from Promises.")
+			j.Missing = append(j.Missing, missed+" Run more seeds, change the faults, or remove the goal.")
 		default:
 			j.Notes = append(j.Notes, missed)
 		}
