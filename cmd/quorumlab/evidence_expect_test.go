@@ -20,7 +20,7 @@ func TestExpectationsAtEachEntryPoint(t *testing.T) {
 		want   string // empty for a pass
 	}{
 		"met":      {lab.LeaderCount(later, sim.Followers, 1), ""},
-		"broken":   {lab.LeaderCount(later, sim.Leader, 1), "expected 1 leader among the leader between 2 s and 3 s, but there was none"},
+		"broken":   {lab.LeaderCount(later, sim.Leader, 1), "expected 1 leader among the leader between 2 s and 3 s, but there was no leader among"},
 		"untested": {lab.LeaderCount(later, sim.Minority, 0), "was not checked"},
 		"own":      {lab.Check("no crash", func(t *lab.CheckT, r *lab.Result) { assert.Zero(t, r.Stats.Crashes) }), "expected no crash, but"},
 	}

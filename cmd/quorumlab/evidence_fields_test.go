@@ -202,7 +202,7 @@ func TestExploreEndsWithAWholeRun(t *testing.T) {
 		"broken": func(t *testing.T) { lab.Explore(t, broken) },
 	})
 	assert.True(t, results["shared"].passed)
-	assert.Contains(t, results["shared"].output, "Clients had no effect")
+	assert.Contains(t, results["shared"].output, "Clients applies only to the final fault-free run")
 	assert.False(t, results["broken"].passed)
 	assert.Contains(t, results["broken"].output, "Always Broken")
 }

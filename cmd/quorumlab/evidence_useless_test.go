@@ -72,7 +72,7 @@ func uselessCases(t *testing.T) map[string]uselessCase {
 		"misspelled":     {faulty(lab.Raft, "restart,target=all,probability=1,length=1s,types=Vote"+during), "Choose from: AppendEntries, "},
 		"wrong-sender":   {faulty(lab.Raft, "filter,drop=1,types=Request,from=leader"+during), "never sent between"},
 		"drops-nothing":  {faulty(lab.Raft, "filter,types=AppendEntries"+during), "all zero or neutral"},
-		"one-side":       {faulty(lab.Raft, "partition,side=all"+during), "no link"},
+		"one-side":       {faulty(lab.Raft, "partition,side=all"+during), "does not select any link"},
 		"nanoseconds":    {faulty(lab.Raft, "crash,start=1ns,end=2ns,target=leader"), "Add units"},
 		"too-late":       {faulty(lab.Raft, "crash,start=10m,target=leader"), "after the run ends"},
 		"no-such-file":   {faulty(lab.Paxos, "bit-rot,at=1s,target=S1,file=raft-vote-1"), "No server has a file named"},
@@ -109,6 +109,8 @@ func TestNoPassWithoutEvidence(t *testing.T) {
 				continue
 			case entry.name == "Script" && name == "not-promised":
 				add(name, c.scenario, "cannot take effect") // a script does as it is told
+			case entry.name == "Script" && name == "too-late":
+				add(name, c.scenario, "after the end of the script")
 			case entry.typed || entry.name == "merge":
 				add(name, c.scenario, c.reason, "exit code 3", "--allow-no-evidence")
 			default:
