@@ -29,7 +29,7 @@ func drawLogs(r *Result) []Picture {
 		before = append(before, strings.Fields(log))
 	}
 	paxosAfter, raftAfter := logsAfter(r.Seed)
-	f := plots.Matrices("The same logs after an election in Paxos and in Raft (term or ballot: value)",
+	f := plots.Matrices("The same logs in Paxos and in Raft (term or ballot: value)",
 		logs("before the election; s3 is down", before...),
 		logs("Paxos: s1 wins ballot 4 with s2's promise", paxosAfter...),
 		logs("Raft: s1 cannot win; s2 wins, and old entries keep their terms", raftAfter...))
