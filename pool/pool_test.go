@@ -256,14 +256,14 @@ func TestOwnServerIsBusyOrGone(t *testing.T) {
 	second.nats, second.results = "", first.results
 	assert.ErrorContains(t, second.run(t.Context()), "another process is writing")
 	nats.Shutdown()
-	assert.ErrorContains(t, <-ended, "run the same command to continue")
+	assert.ErrorContains(t, <-ended, "run the same command to resume")
 }
 
 // TestOtherProgram: a worker that was built from another source gets no work.
 func TestOtherProgram(t *testing.T) {
 	c := newCoordinator(t, duels(1, 1))
 	url, _ := begin(t.Context(), t, c)
-	require.ErrorContains(t, work(t.Context(), url, nil), "another program")
+	require.ErrorContains(t, work(t.Context(), url, nil), "a different build")
 	assert.Zero(t, c.seedsDone())
 }
 
@@ -295,11 +295,11 @@ func TestPageHasOneRule(t *testing.T) {
 
 func TestRefusals(t *testing.T) {
 	for want, change := range map[string]func(*coordinator){
-		"scenario":                           func(c *coordinator) { c.job.Scenario = "nothing" },
-		"--results":                          func(c *coordinator) { c.results += "/x.jsonl" },
-		"--seeds: 0":                         func(c *coordinator) { c.job.Seeds = 0 },
-		"--workers: -1":                      func(c *coordinator) { c.workers = -1 },
-		`--listen: "4222" is not an address`: func(c *coordinator) { c.listen = "4222" },
+		"scenario":                         func(c *coordinator) { c.job.Scenario = "nothing" },
+		"--results":                        func(c *coordinator) { c.results += "/x.jsonl" },
+		"--seeds: 0":                       func(c *coordinator) { c.job.Seeds = 0 },
+		"--workers: -1":                    func(c *coordinator) { c.workers = -1 },
+		`--listen: invalid address "4222"`: func(c *coordinator) { c.listen = "4222" },
 	} {
 		c := newCoordinator(t, duels(1, 1))
 		change(c)

@@ -61,7 +61,7 @@ func TestPauseOutlastsTheLease(t *testing.T) {
 	}
 	for _, p := range lab.Protocols() {
 		result := lab.Run(shop("acknowledge last"), p, 1)
-		if !strings.Contains(result.Violation, "had it 2 times") {
+		if !strings.Contains(result.Violation, "produced it 2 times") {
 			t.Errorf("%s: the verdict is %v, want a double charge", p.Name, result.Verdict)
 		}
 	}

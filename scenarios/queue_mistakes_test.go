@@ -69,7 +69,7 @@ var ledgerHasEachOrder = lab.Check("each order once in the ledger", func(t *lab.
 
 func TestWrongHandlers(t *testing.T) {
 	testflags.OnlySlow(t)
-	const doubled, lost, discarded, endless = "had it 2 times", "never had it", "because no handler had acknowledged", "never came to an end"
+	const doubled, lost, discarded, endless = "produced it 2 times", "never produced it", "because no handler acknowledged", "never completed"
 	type mistake struct {
 		scenario lab.Scenario
 		texts    []string
@@ -88,9 +88,9 @@ func TestWrongHandlers(t *testing.T) {
 				job.Effect("charge")
 			}
 			job.Acknowledge()
-		}, exactlyOnce), lost, "could not change"),
+		}, exactlyOnce), lost, "failed to change"),
 		"never-acknowledges": fails(twoConsumers(func(job *lab.Job) { job.EffectOnce("charge", job.Text) }, exactlyOnce),
-			discarded, "without an acknowledgement"),
+			discarded, "without acknowledging"),
 		"returns-early-for-a-duplicate": fails(twoConsumers(func(job *lab.Job) {
 			if job.Get(job.Text) != "" {
 				return
@@ -102,11 +102,11 @@ func TestWrongHandlers(t *testing.T) {
 		"works-beyond-the-lease": fails(twoConsumers(func(job *lab.Job) {
 			job.Work(12 * tenth)
 			chargeOnce(job)
-		}, exactlyOnce), discarded, "too late to acknowledge"),
+		}, exactlyOnce), discarded, "acknowledgement too late"),
 		"prefetch-outlasts-the-lease": fails(ordersWith(mq.QueueOptions{DeliveryLimit: 3}, lab.Consumer{Prefetch: 10}, 1, func(job *lab.Job) {
 			job.Work(8 * tenth)
 			chargeOnce(job)
-		}, exactlyOnce), discarded, "too late to acknowledge"),
+		}, exactlyOnce), discarded, "acknowledgement too late"),
 		"key-has-the-attempt": fails(twoConsumers(func(job *lab.Job) {
 			job.EffectOnce("charge", fmt.Sprint(job.Text, "#", job.Attempt))
 			job.Acknowledge()
@@ -131,12 +131,12 @@ func TestWrongHandlers(t *testing.T) {
 				}
 			}
 			job.Acknowledge()
-		}, exactlyOnce), "never had it with the key"),
+		}, exactlyOnce), "never produced it with the key"),
 		"key-is-the-customer": fails(twoConsumers(func(job *lab.Job) {
 			customer, _, _ := strings.Cut(job.Text, "-")
 			job.EffectOnce("charge", customer)
 			job.Acknowledge()
-		}, exactlyOnce), lost, `already used (by a job of "C1-1")`),
+		}, exactlyOnce), lost, `already been used (by the job for "C1-1")`),
 		"skips-redeliveries": fails(twoConsumers(func(job *lab.Job) {
 			if job.Attempt == 1 {
 				job.Effect("charge")
@@ -168,7 +168,7 @@ func TestWrongHandlers(t *testing.T) {
 				job.EffectOnce("charge", job.Text+items[i])
 			}
 			job.Acknowledge()
-		}, exactlyOnce), "never had it with the key"),
+		}, exactlyOnce), "never produced it with the key"),
 		"lock-without-fencing": fails(twoConsumers(func(job *lab.Job) {
 			if !takeLock(job, "lock "+job.Text, 4*time.Second) {
 				return
@@ -202,7 +202,7 @@ func TestWrongHandlers(t *testing.T) {
 			job.EffectOnce("charge", job.Text)
 			job.Delete("lock")
 			job.Acknowledge()
-		}, exactlyOnce), "Expected the effect", endless, `could not change "lock"`),
+		}, exactlyOnce), "Expected the effect", endless, `failed to change "lock"`),
 		"lost-update": fails(twoConsumers(func(job *lab.Job) {
 			if ledger := job.Get("ledger"); !strings.Contains(ledger, job.Text+" ") {
 				job.Set("ledger", ledger+job.Text+" ")
@@ -221,7 +221,7 @@ func TestWrongHandlers(t *testing.T) {
 			}
 		}), endless, "had delivered it"),
 		"crash-loop": fails(poisoned(mq.QueueOptions{DeliveryLimit: mq.NoDeliveryLimit}, lab.Consumer{CrashOnPoison: true}, chargeOnce),
-			endless, "crashed before its handler began"),
+			endless, "crashed before its handler started"),
 		"marks-before-passing-on": fails(pipeline(func(job *lab.Job) {
 			if job.CompareAndSet(job.Text, "", "sent") {
 				job.Publish("payments", job.Text)
@@ -333,7 +333,7 @@ func TestCorrectHandlers(t *testing.T) {
 func TestPlacesAreTriedOnTopOfOtherFaults(t *testing.T) {
 	s := twoConsumers(chargeHandlers["acknowledge last"], exactlyOnce)
 	s.Schedule = sim.Schedule{sim.Crash{Span: sim.Between(time.Second, 2*time.Second), Target: sim.Leader}}
-	wantFailure(t, s, "had it 2 times", "crashed after")
+	wantFailure(t, s, "produced it 2 times", "crashed after")
 }
 
 func TestHandlersThatBreakTheRules(t *testing.T) {
@@ -351,7 +351,7 @@ func TestHandlersThatBreakTheRules(t *testing.T) {
 		s.Protocols = lab.Protocols()
 		output := wantFailure(t, s.WithSeeds(20), "CompareAndSet")
 		assert.Equal(t, 1, strings.Count(output, differs))
-		assert.NotContains(t, output, "had it")
+		assert.NotContains(t, output, "produced it")
 	})
 	t.Run("map-in-a-study", func(t *testing.T) {
 		seen := make(map[string]bool)
@@ -369,7 +369,7 @@ func TestHandlersThatBreakTheRules(t *testing.T) {
 		wantFailure(t, twoConsumers(func(job *lab.Job) {
 			assert.Equal(t, 1, job.Attempt)
 			chargeOnce(job)
-		}, exactlyOnce), "use panic instead", "-seed 1")
+		}, exactlyOnce), "call panic instead", "-seed 1")
 	})
 	t.Run("require", func(t *testing.T) {
 		wantFailure(t, twoConsumers(func(job *lab.Job) {
@@ -392,6 +392,6 @@ func TestHandlersThatBreakTheRules(t *testing.T) {
 			defer mu.Unlock()
 			job.Work(9 * tenth)
 			chargeOnce(job)
-		}, exactlyOnce), "waits for a lock", "queue_mistakes_test.go:")
+		}, exactlyOnce), "blocked on a mutex", "queue_mistakes_test.go:")
 	})
 }

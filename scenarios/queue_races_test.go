@@ -56,7 +56,7 @@ func wantFailure(t *testing.T, s lab.Scenario, texts ...string) string {
 	return string(output)
 }
 
-const onlyByPause = "The test passes with crashes. It fails only if a consumer pauses"
+const onlyByPause = "The test fails only if a consumer pauses"
 
 // A crash cannot cause a double charge here, because the handler records the order before it
 // charges. However, two consumers can both check the record before either of them writes it.
@@ -68,7 +68,7 @@ func TestCheckThenAct(t *testing.T) {
 				job.Effect("charge")
 			}
 			job.Acknowledge()
-		}, atMostOnce), "had it 2 times", "in the database", "paused for 1.5s after", onlyByPause)
+		}, atMostOnce), "produced it 2 times", "in the database", "paused for 1.5s after", onlyByPause)
 	})
 	t.Run("cure", func(t *testing.T) {
 		lab.Test(t, twoConsumers(func(job *lab.Job) {
@@ -103,7 +103,7 @@ func TestLockOutlivesACrash(t *testing.T) {
 	}
 	t.Run("mistake", func(t *testing.T) {
 		const forever = 1000 * time.Hour
-		output := wantFailure(t, twoConsumers(lockedFor(forever), exactlyOnce), "crashed after", "gave up")
+		output := wantFailure(t, twoConsumers(lockedFor(forever), exactlyOnce), "crashed after", "reason: delivery limit")
 		if strings.Contains(output, onlyByPause) {
 			t.Error("the report blames only a pause")
 		}
@@ -118,7 +118,7 @@ func TestChargeAfterAFailedAcknowledge(t *testing.T) {
 		wantFailure(t, twoConsumers(func(job *lab.Job) {
 			job.Acknowledge()
 			job.Effect("charge")
-		}, atMostOnce), "had it 2 times", "was too late to acknowledge it", onlyByPause)
+		}, atMostOnce), "produced it 2 times", "acknowledgement too late", onlyByPause)
 	})
 	t.Run("cure", func(t *testing.T) {
 		lab.Test(t, twoConsumers(func(job *lab.Job) {

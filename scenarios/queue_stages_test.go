@@ -35,7 +35,7 @@ func TestLostBetweenStages(t *testing.T) {
 	scenario.Schedule = sim.Schedule{sim.CrashPoint{Span: sim.Between(0, 2*time.Second), Target: "C2", Call: 1}}
 	result := lab.Run(scenario, lab.Raft, 1)
 	t.Log(result.Violation)
-	if !strings.Contains(result.Violation, "never had it") {
+	if !strings.Contains(result.Violation, "never produced it") {
 		t.Errorf("the verdict is %v, want a lost order", result.Verdict)
 	}
 }

@@ -1,6 +1,7 @@
 package abd_test
 
 import (
+	"regexp"
 	"strings"
 	"testing"
 
@@ -24,7 +25,7 @@ func TestWhy(t *testing.T) {
 		Why:      true,
 	})
 	text := strings.ReplaceAll(results.String(), "\n", " ")
-	if !strings.Contains(text, "30 ms instead of 6 ms on messages in the network") || strings.Contains(text, "unassigned") {
+	if !strings.Contains(text, "30 ms instead of 6 ms on network delays") || regexp.MustCompile("unassigned|unattributed").MatchString(text) {
 		t.Error("want six message delays that each grow by 4 ms, and no unassigned time")
 	}
 }

@@ -23,7 +23,7 @@ func TestWhy(t *testing.T) {
 		Measure:   []comparison.Measure{comparison.P50, comparison.LongestGap},
 		Why:       true,
 	})
-	if want := "Raft spends 3 ms on syncs of a disk"; !strings.Contains(strings.ReplaceAll(results.String(), "\n", " "), want) {
+	if want := "Raft spends 3 ms on disk syncs"; !strings.Contains(strings.ReplaceAll(results.String(), "\n", " "), want) {
 		t.Errorf("the results do not contain %q", want)
 	}
 	if got := results.Part(protocol, comparison.P50, "network").Value; math.Abs(got-4*2) > 1e-6 {

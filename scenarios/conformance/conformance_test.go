@@ -144,8 +144,8 @@ func TestReport(t *testing.T) {
 	require.Equal(t, `mine: 5 of 15 points
 
 PART           POINTS   RUNS OK  REQUIREMENT AND FAILURE
-one-server     5 of 5   3 of 3   A single server answers its client correctly.
-three-servers  0 of 10  4 of 5   Three servers start by themselves and answer a client.
+one-server     5 of 5   3 of 3   A single server responds correctly to one client.
+three-servers  0 of 10  4 of 5   Three servers start up unaided and serve a client.
                                    seed 2: Linearizability: 3 operations
 `, r.String())
 }

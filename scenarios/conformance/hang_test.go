@@ -34,10 +34,10 @@ func TestHandlerThatDoesNotReturn(t *testing.T) {
 	m := Parts()[1].gradeWithin(20*time.Millisecond, p)
 	assert.Zero(t, m.Passed)
 	assert.EqualValues(t, 1, m.Seed)
-	assert.Contains(t, m.Wrong, "a call of a handler took more than 20ms")
+	assert.Contains(t, m.Wrong, "a handler call took more than 20ms")
 	require.True(t, m.hangs)
 	r := Report{hangs: true}
-	assert.Contains(t, r.grade(Parts()[2], p).Wrong, "not tried")
+	assert.Contains(t, r.grade(Parts()[2], p).Wrong, "skipped, because a run in an earlier part")
 	assert.Len(t, r.Marks, 1)
 	assert.NotContains(t, r.String(), "seed", "none was run")
 }

@@ -140,19 +140,19 @@ func TestCaseNames(t *testing.T) {
 		{"raft-figure-16", "150–300", ""}, // as the paper prints it
 		{"raft-figure-16", "300-600,n=9,latency=20-30.5", ""},
 		{"raft-figure-16", "20-60,latency=20-30", "less than 31 ms"},
-		{"raft-figure-16", "20-60,n=2", "n is \"2\""},
+		{"raft-figure-16", "20-60,n=2", `n: invalid value "2"`},
 		{"raft-figure-16", "20-60,disks=slow", "setting \"disks=slow\" is not one of"},
-		{"raft-figure-16", "60-20", "60 is more than 20"},
+		{"raft-figure-16", "60-20", "60 is greater than the upper bound 20"},
 		{"raft-figure-16", "fast", "not a range"},
 		{"raft-figure-16", "1-2", "less than 5 ms"},
-		{"raft-figure-16", "1500000-1500001", "more than a minute"},
-		{"raft-figure-16", "12-24/no-jitter", "only equal timeouts"},
+		{"raft-figure-16", "1500000-1500001", "must not exceed one minute"},
+		{"raft-figure-16", "12-24/no-jitter", "requires equal minimum and maximum timeouts"},
 		{"raft-wan-election", "differing/2", ""},
 		{"raft-wan-election", "same/3,n=7,latency=10-20,timeout=100-200", ""},
-		{"raft-wan-election", "same/1,latency=30-200", "latency is \"30-200\""},
+		{"raft-wan-election", "same/1,latency=30-200", `latency: invalid value "30-200"`},
 		{"raft-wan-election", "same/1,timeout=300-300", "no leader"},
 		{"raft-wan-election", "same/3", "no leader"},
-		{"raft-wan-election", "equal/1", "the same, or differing"},
+		{"raft-wan-election", "equal/1", `same, differing or both, not "equal"`},
 		{"split-votes", "n=7,s=5,l=0.15", ""},
 		{"split-votes", "l=0.15,s=5,n=7", ""},
 		{"split-votes", "n=7,s=3,l=0.15", "majority"},
@@ -164,16 +164,16 @@ func TestCaseNames(t *testing.T) {
 		{"quorum-latency", "n=9,rtt=pareto:2.5", ""},
 		{"quorum-latency", "n=9,legs=lognormal:0.4", ""},
 		{"quorum-latency", "n=9,rtt=gamma", "one of the distributions"},
-		{"quorum-latency", "zab/n=9,rtt=exp", "no protocol"},
-		{"quorum-latency", "chain=0", "from 1 to 20"},
+		{"quorum-latency", "zab/n=9,rtt=exp", `unknown protocol "zab"`},
+		{"quorum-latency", "chain=0", "between 1 and 20"},
 		{"quorum-latency", "quorum=2/5,rtt=lognormal:0.5", ""},
-		{"quorum-latency", "quorum=6/5", "K is \"6\""},
+		{"quorum-latency", "quorum=6/5", `K: invalid value "6"`},
 		{"quorum-latency", "n=5,legs=exp:2", ""},
 		{"quorum-latency", "paxos/n=5,q=2,rtt=uniform:5-10", ""},
 		{"quorum-latency", "n=5,q=2,rtt=exp", "Raft's quorums are majorities"},
-		{"quorum-latency", "paxos/n=5,q=6,rtt=exp", "q is \"6\""},
-		{"quorum-latency", "n=5", "has to have a distribution"},
-		{"quorum-latency", "n=5,rtt=exp:-1", "-1 is not from 0.001"},
+		{"quorum-latency", "paxos/n=5,q=6,rtt=exp", `q: invalid value "6"`},
+		{"quorum-latency", "n=5", "exactly one distribution"},
+		{"quorum-latency", "n=5,rtt=exp:-1", "-1 is not between 0.001"},
 		{"quorum-latency", "n=5,rtt=const", "one of the distributions"},
 		{"queueing", "M/D/1,rho=0.7", ""},
 		{"queueing", "M/D/1,rho=1.7", "0.98"},
@@ -183,22 +183,22 @@ func TestCaseNames(t *testing.T) {
 		{"constant-delay", "wan/raft/DE", "one of the regions"},
 		{"constant-delay", "wan/raft/DE/DE-FR=12+FR-UK=9.5+DE-UK=17", ""},
 		{"constant-delay", "wan-quorum-2/paxos/UK/DE-FR=12+FR-UK=9.5+DE-UK=17", ""},
-		{"constant-delay", "wan/raft/DE/DE-FR=12+FR-UK=9.5", "3 regions have 3 distances, not 2"},
+		{"constant-delay", "wan/raft/DE/DE-FR=12+FR-UK=9.5", "3 regions need 3 round-trip times, not 2"},
 		{"constant-delay", "wan/raft/DE/DE-FR=far", "not of the form A-B=86"},
-		{"constant-delay", "wan/raft/DE/DE-FR=1+FR-DE=2", "is there twice"},
-		{"constant-delay", "steady/paxos/9", "not a size"},
+		{"constant-delay", "wan/raft/DE/DE-FR=1+FR-DE=2", "is specified twice"},
+		{"constant-delay", "steady/paxos/9", `between n=2 and n=99, not "9"`},
 		{"raft-refloated", "150-160", ""},
 		{"raft-refloated", "150-160,candidate=10-20", ""},
-		{"raft-refloated", "150-160,candidate=20-10", "candidate is \"20-10\""},
-		{"raft-refloated", "150-150", "not to be empty"},
+		{"raft-refloated", "150-160,candidate=20-10", `candidate: invalid value "20-10"`},
+		{"raft-refloated", "150-150", "bounds must differ"},
 		{"paxos-raft-logs", "paxos/s2", "no case"},
 		{"dueling-proposers", "scripted/50", ""},
-		{"dueling-proposers", "scripted/many", "not a number of attempts"},
+		{"dueling-proposers", "scripted/many", `attempts must be between 2 and 100000, not "many"`},
 		{"figure-8", "d3", "no case"},
 		{"read-safety", "raft/log", "no case"},
 		{"read-safety", "raft/lease,drift=-0.05", ""},
 		{"read-safety", "raft/lease,drift=-1", "from -0.95 to 1"},
-		{"read-safety", "raft/index,drift=-0.5", "it is of a lease"},
+		{"read-safety", "raft/index,drift=-0.5", "applies only to lease"},
 		{"flexible-paxos", "n=5,q1=4,q2=2", ""},
 		{"flexible-paxos", "n=5,q1=6,q2=2", "larger than the cluster"},
 		{"flexible-paxos", "n=5,q1=4", "q2 is missing"},
@@ -208,23 +208,23 @@ func TestCaseNames(t *testing.T) {
 		{"queue-delivery", "zab/at-most-once/none", "is unknown"},
 		{"queue-delivery", "raft/exactly-once/none", "contract"},
 		{"queue-delivery", "raft/at-most-once/flood", "fault"},
-		{"queue-rules", "delivery-limit=0", "delivery-limit is \"0\""},
-		{"queue-rules", "return-place=6/5", "K is \"6\": it has to be a whole number from 1 to 5"},
+		{"queue-rules", "delivery-limit=0", `delivery-limit: invalid value "0"`},
+		{"queue-rules", "return-place=6/5", `K: invalid value "6"; want an integer from 1 to 5`},
 		{"queue-rules", "visibility-timeout=13h", "from 0s to 12h"},
-		{"queue-rules", "visibility-timeout=100ms", "whole seconds"},
+		{"queue-rules", "visibility-timeout=100ms", `"100ms"; want a whole number of seconds`},
 		{"queue-rules", "visibility-timeout=30s,change=5s", "at is missing"},
-		{"queue-rules", "visibility-timeout=30s,change=5s,at=30s", "at is \"30s\": it has to be a time from 0s to 29s"},
-		{"queue-rules", "triple-ack", "it is unknown"},
-		{"mqtt-qos", "qos=3", "qos is \"3\": it has to be a whole number from 0 to 2"},
+		{"queue-rules", "visibility-timeout=30s,change=5s,at=30s", `at: invalid value "30s"; want a duration from 0s to 29s`},
+		{"queue-rules", "triple-ack", "unknown name"},
+		{"mqtt-qos", "qos=3", `qos: invalid value "3"; want an integer from 0 to 2`},
 		{"mqtt-qos", "loss=0.1", "qos is missing"},
-		{"mqtt-qos", "qos=1,loss=0.9", "loss is \"0.9\""},
-		{"mqtt-qos", "qos=1,qos=2", "qos is there twice"},
+		{"mqtt-qos", "qos=1,loss=0.9", `loss: invalid value "0.9"`},
+		{"mqtt-qos", "qos=1,qos=2", "qos is specified twice"},
 		{"mqtt-qos", "qos=1,retain", "\"retain\" is not one of"},
 		{"kafka-log", "acks=all,min=3,n=5,unclean,flush,retry,retain=100,latest/mixed", ""},
 		{"kafka-log", "acks=1/leader-crash", ""}, // Kafka's defaults for the rest
-		{"kafka-log", "acks=2/leader-crash", "acks is \"2\": it has to be 0, 1 or all"},
-		{"kafka-log", "acks=all,min=4/leader-crash", "min is \"4\""},
-		{"kafka-log", "acks=all,acks=1/leader-crash", "acks is there twice"},
+		{"kafka-log", "acks=2/leader-crash", `acks: invalid value "2"; want 0, 1 or all`},
+		{"kafka-log", "acks=all,min=4/leader-crash", `min: invalid value "4"`},
+		{"kafka-log", "acks=all,acks=1/leader-crash", "acks is specified twice"},
 		{"kafka-log", "acks=all,dirty/leader-crash", "setting \"dirty\" is not one of"},
 		{"kafka-log", "acks=all,unclean=1/leader-crash", "setting \"unclean=1\" is not one of"},
 		{"kafka-log", "acks=all/flood", "fault \"flood\" is not one of"},
@@ -236,11 +236,11 @@ func TestCaseNames(t *testing.T) {
 		{"partial-connectivity", "chained/zab/200ms", "rule \"zab\" is not one of raft, raft-no-op"},
 		{"partial-connectivity", "ring/raft/200ms", "shape \"ring\" is not one of quorum-loss"},
 		{"partial-connectivity", "chained/raft/1ms", "from 10ms to 10s"},
-		{"partial-connectivity", "chained/raft/500ms/1s", "length is \"1s\": it has to be a time from 5s"},
+		{"partial-connectivity", "chained/raft/500ms/1s", `length: invalid value "1s"; want a duration from 5s`},
 		{"partial-connectivity", "chained/raft", "not of the form"},
-		{"partial-connectivity", "n=5,leader=6,cut=4-1/raft/500ms", "leader is \"6\""},
-		{"partial-connectivity", "n=5,leader=4,cut=4-9/raft/500ms", "cut has \"4-9\""},
-		{"partial-connectivity", "n=5,leader=4,cut=4/raft/500ms", "cut has \"4\""},
+		{"partial-connectivity", "n=5,leader=6,cut=4-1/raft/500ms", `leader: invalid value "6"`},
+		{"partial-connectivity", "n=5,leader=4,cut=4-9/raft/500ms", `cut: invalid link "4-9"`},
+		{"partial-connectivity", "n=5,leader=4,cut=4/raft/500ms", `cut: invalid link "4"`},
 	} {
 		e, err := experiment.ByName(c.experiment)
 		require.NoError(t, err)
@@ -299,10 +299,10 @@ func TestEqualTimeoutsOfOnesOwn(t *testing.T) {
 	}
 	var b strings.Builder
 	require.NoError(t, r.WriteText(&b))
-	assert.Contains(t, b.String(), "no number to compare with")
+	assert.Contains(t, b.String(), "no published values to compare with")
 	b.Reset()
 	require.NoError(t, run(t, "split-votes", experiment.Options{Cases: []string{"n=3,s=2,l=0.2"}, Trials: 1}).WriteText(&b))
-	assert.Contains(t, b.String(), "the tolerances are for 30000 trials, not for 1")
+	assert.Contains(t, b.String(), "the tolerances assume 30000 trials, not 1")
 }
 
 // TestSave draws every experiment twice. The files must be equal, and all texts must fit.
@@ -360,7 +360,7 @@ func TestPicturesOfCasesOfOnesOwn(t *testing.T) {
 		want  []string
 	}{
 		{"raft-figure-16", []string{"2000-4000", "5-10,latency=0.5-1"}, []string{">2000-4000 ms<", ">5-10,latency=0.5-1 ms<"}},
-		{"raft-refloated", []string{"2000-2100,candidate=10-40"}, []string{">2000-2100 ms<", ">2000-2100 ms, candidates after 10-40 ms<"}},
+		{"raft-refloated", []string{"2000-2100,candidate=10-40"}, []string{">2000-2100 ms<", ">2000-2100 ms, candidate timeout 10-40 ms<"}},
 		{"raft-wan-election", []string{"same/1,n=3", "differing/0,timeout=3000-6000"}, []string{">1 isolated, n=3<", ">0 isolated, timeout=3000-6000<"}},
 	} {
 		dir := t.TempDir()
@@ -377,7 +377,7 @@ func TestPicturesOfCasesOfOnesOwn(t *testing.T) {
 		for _, want := range c.want {
 			assert.Contains(t, all, want)
 		}
-		assert.NotContains(t, all, "beyond an axis")
+		assert.NotContains(t, all, "outside the axis range")
 	}
 }
 

@@ -41,10 +41,10 @@ func TestSentencesOfExperiments(t *testing.T) {
 		{"kafka-log", "min=1 looks safe but isn't", "acks=all,min=1/out-of-sync", "acknowledged, and gone", 60, 1, many},
 		{"kafka-log", "the same fault loses nothing", "acks=all,min=1,flush/out-of-sync", "acknowledged, and gone", 60, 0, 0},
 		{"queue-delivery", "it receives some messages again", "raft/effectively-once/consumer-crash", "duplicated", 2, 1, many},
-		{"queue-delivery", "can\nlose a message together with an answer", "raft/at-most-once/consumer-crash", "lost", 10, 1, many},
+		{"queue-delivery", "can lose a message when the response that carries it is lost", "raft/at-most-once/consumer-crash", "lost", 10, 1, many},
 	} {
 		r := run(t, c.experiment, experiment.Options{Cases: []string{c.which}, Trials: c.trials})
-		assert.Contains(t, r.Experiment.Story, c.says)
+		assert.Contains(t, strings.Join(strings.Fields(r.Experiment.Story), " "), c.says)
 		i := slices.IndexFunc(r.Rows, func(row experiment.Row) bool { return strings.HasPrefix(row.Metric, c.metric) })
 		require.GreaterOrEqual(t, i, 0, "%s has no row %s", c.which, c.metric)
 		assert.True(t, c.least <= r.Rows[i].Measured && r.Rows[i].Measured <= c.most, "%q, but %v", c.says, r.Rows[i])

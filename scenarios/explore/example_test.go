@@ -10,5 +10,5 @@ import (
 func Example() {
 	fmt.Println(explore.Search(explore.Synod(2, 1, 0, 0), explore.Bounds{}))
 	// Output:
-	// 50 states; no violation in any schedule (after 8 steps, no schedule reaches a new state)
+	// 50 states; no violation in any schedule (all reachable states were found within 8 steps)
 }

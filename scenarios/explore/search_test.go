@@ -77,10 +77,10 @@ func TestAmnesiaIsFoundInTheFewestSteps(t *testing.T) {
 	r := explore.Search(amnesia(), explore.Bounds{})
 	require.ErrorContains(t, r.Failure, "Promise Never Goes Down")
 	require.Equal(t, []string{
-		"S3 gets Prepare(1.2) from S2",
-		"S3 crashes and loses what was not synced",
+		"S3 receives Prepare(1.2) from S2",
+		"S3 crashes and loses its unsynced writes",
 		"S3 restarts",
-		"S3 gets Prepare(1.1) from S1",
+		"S3 receives Prepare(1.1) from S1",
 	}, r.Schedule)
 	require.Equal(t, []string{"deliver from=2 to=3 nth=1", "stop server=3", "start server=3", "deliver from=1 to=3 nth=1"}, r.Commands)
 
@@ -146,8 +146,8 @@ func TestSlowDisks(t *testing.T) {
 	r := explore.Search(s, explore.Bounds{})
 	require.ErrorContains(t, r.Failure, "What Was Told Is Kept")
 	require.Equal(t, []string{
-		"S1 gets ask{} from S100",
-		"S1 crashes and loses what was not synced",
+		"S1 receives ask{} from S100",
+		"S1 crashes and loses its unsynced writes",
 		"S1 restarts",
 	}, r.Schedule)
 }
@@ -166,8 +166,8 @@ func TestWhatCanNotBeExploredIsRefused(t *testing.T) {
 
 func problemText(problem string) string {
 	return map[string]string{
-		"Machines": "explore: System.Machines is empty: there must be at least one",
-		"Judge":    "explore: System.Judge is nil: set a checker that can report failures",
+		"Machines": "explore: System.Machines is empty; add at least one machine",
+		"Judge":    "explore: System.Judge is nil; set it to a function that returns a checker",
 		"negative": "explore: System: Timeouts, Crashes and Duplicates must not be negative",
 	}[problem]
 }

@@ -103,7 +103,9 @@ func TestPatchesCompile(t *testing.T) {
 	c := newCompiler(t)
 	bugs, err := planted.All()
 	require.NoError(t, err)
-	for _, b := range bugs {
+	serverBugs, err := planted.ReadDir("server")
+	require.NoError(t, err)
+	for _, b := range slices.Concat(bugs, serverBugs) {
 		changed, err := b.Apply(root)
 		require.NoError(t, err)
 		assert.NoError(t, c.check(changed), b.Name)

@@ -101,7 +101,7 @@ func TestMovedCode(t *testing.T) {
 	write("lab/merged.go", head+other+funcA)
 	write("raft/same.go", head+funcB)
 	_, err = b.Apply(dir)
-	assert.ErrorContains(t, err, "there is no file", "code in another top folder is other code")
+	assert.ErrorContains(t, err, "old.go does not exist", "code in another top folder is other code")
 
 	write("lab/sub/split.go", head+funcB)
 	want := map[string][]byte{

@@ -148,7 +148,7 @@ func TestSeveralParts(t *testing.T) {
 	b, err = planted.Parse("bug", "--- /dev/null\n+++ elsewhere/y.go\n@@ -0,0 +1,1 @@\n+new\n")
 	require.NoError(t, err)
 	_, err = b.Apply(source(t, "a"))
-	assert.ErrorContains(t, err, "there is no folder for the new file elsewhere/y.go")
+	assert.ErrorContains(t, err, "elsewhere/y.go: its directory does not exist")
 }
 
 // TestRenamed: for a renamed or copied file, git diff prints only what has changed.
@@ -210,12 +210,12 @@ func TestHeader(t *testing.T) {
 func TestBadPatches(t *testing.T) {
 	const good = "--- a/raft/x.go\n+++ b/raft/x.go\n@@ -2,3 +2,3 @@\n b\n-c\n+C\n d\n"
 	for _, c := range []struct{ patch, want string }{
-		{"", "no diff in it"},
-		{"just words", "no diff in it"},
+		{"", "no diff found"},
+		{"just words", "no diff found"},
 		{strings.Replace(good, "-2,3", "-2,9", 1), "not a unified diff"},
-		{strings.Replace(good, "-c", "-x", 1), "does not apply to raft/x.go: part 1, for line 2"},
+		{strings.Replace(good, "-c", "-x", 1), "does not apply to raft/x.go: hunk 1 (line 2)"},
 		{strings.ReplaceAll(good, "x.go", "z.go"), "raft/z.go"},
-		{strings.NewReplacer("a/raft/x.go", "../../etc/passwd", "b/raft/x.go", "../../etc/passwd").Replace(good), "outside of the source"},
+		{strings.NewReplacer("a/raft/x.go", "../../etc/passwd", "b/raft/x.go", "../../etc/passwd").Replace(good), "outside the source"},
 	} {
 		b, err := planted.Parse("bug", c.patch)
 		if err == nil {
@@ -256,7 +256,7 @@ func TestForeignStories(t *testing.T) {
 func TestReadDir(t *testing.T) {
 	dir := t.TempDir()
 	_, err := planted.ReadDir(dir)
-	assert.ErrorContains(t, err, "no file ends in .patch or .diff")
+	assert.ErrorContains(t, err, "no .patch or .diff files")
 	_, err = planted.ReadDir(filepath.Join(dir, "none"))
 	assert.ErrorIs(t, err, os.ErrNotExist)
 	require.NoError(t, os.WriteFile(filepath.Join(dir, "one.diff"), []byte("--- a/raft/x.go\n+++ b/raft/x.go\n@@ -1 +1 @@\n-a\n+b\n"), 0o644))
@@ -284,7 +284,7 @@ func TestReadDir(t *testing.T) {
 	}
 	assert.Equal(t, []string{"below/three", "one", "one.patch"}, names)
 	_, err = planted.ReadDir(filepath.Join(dir, "README"))
-	assert.ErrorContains(t, err, "no folder")
+	assert.ErrorContains(t, err, "not a directory")
 }
 
 // TestUnpack checks that the program contains all its source. If this fails, a new

@@ -55,7 +55,7 @@ func TestStories(t *testing.T) {
 				assert.NotRegexp(t, `raft: |of term 1 for term 1\n|ballot 2\.\d by 1\.`, scenes.String(), "%s, %s", s.Name, a.Name)
 				if a.Name == "Paxos without KeepLeader" {
 					told := strconv.Itoa(strings.Count(scenes.String(), "became leader"))
-					assert.True(t, told == o.Facts[0].Value || strings.Contains(scenes.String(), "left out"), "%s of %v are told", told, o.Facts[0])
+					assert.True(t, told == o.Facts[0].Value || strings.Contains(scenes.String(), "events omitted"), "%s of %v are told", told, o.Facts[0])
 				}
 				for j := 1; j < len(o.Scenes); j++ {
 					assert.LessOrEqual(t, o.Scenes[j-1].At, o.Scenes[j].At, "%s, %s", s.Name, a.Name)
@@ -138,8 +138,8 @@ func TestStoryTelling(t *testing.T) {
 	var b strings.Builder
 	require.NoError(t, told.WriteText(&b, false))
 	for _, want := range []string{
-		"S2 answers: refused, because no entry of the leader's term is committed yet", "shown: S2 refuses the change",
-		"quorumlab bugs one-server-change --out out", "A question", "(more with --account)",
+		"S2 responds: refused, because no entry of the leader's term is committed yet", "observed: S2 rejects the change",
+		"quorumlab bugs one-server-change --out out", "Discussion question", "use --account",
 	} {
 		assert.Contains(t, b.String(), want)
 	}
@@ -156,5 +156,5 @@ func TestStoryTelling(t *testing.T) {
 	told.Outcomes[0].Shown = false
 	assert.False(t, told.Shown())
 	require.NoError(t, told.WriteText(&b, false))
-	assert.Contains(t, b.String(), "NOT SHOWN: ")
+	assert.Contains(t, b.String(), "NOT OBSERVED: ")
 }

@@ -18,11 +18,11 @@ func TestBlamesOnlyCauses(t *testing.T) {
 		p.shrunk(all[test].Causes[0].Shrunk)
 		return p.text.String()
 	}
-	const overtaken = "started at order_test.go:%d was overtaken by the one started at order_test.go:%d, before it began"
+	const overtaken = "started at order_test.go:%d was passed over in favour of the goroutine started at order_test.go:%d, before it had started"
 	assert.Contains(t, explanation("TestOrderOfStart"), fmt.Sprintf(overtaken, 13, 14))
 	assert.Contains(t, explanation("TestOrderReversed"), fmt.Sprintf(overtaken, 14, 13))
 	assert.Contains(t, explanation("TestOrderInTheMiddle"), fmt.Sprintf(overtaken, 13, 14))
-	assert.Contains(t, explanation("TestOrderIsInnocent"), "None was shown to be the cause")
+	assert.Contains(t, explanation("TestOrderIsInnocent"), "None was confirmed as the cause")
 	assert.NotContains(t, explanation("TestOrderIsInnocent"), "order_test.go")
 }
 

@@ -32,5 +32,5 @@ func TestSometimes(t *testing.T) {
 	for _, statement := range []string{`t.Fatal("lost")`, `t.Fatal("lost, n =", 1)`, `t.Skip()`} {
 		assert.NotContains(t, claims(statement), "is fixed with", statement)
 	}
-	assert.Contains(t, claims(""), "none of 20 since. It is fixed with")
+	assert.Contains(t, claims(""), "20 have passed since. The failure is fixed with")
 }

@@ -80,7 +80,7 @@ func TestChildThatSpins(t *testing.T) {
 	o.Seeds = 1
 	o.RealTimeout = 3 * time.Second
 	found := results(t, o, VerdictUnknown)["TestSpins"].Causes[0]
-	assert.Contains(t, found.Cause, "raise --real-timeout")
+	assert.Contains(t, found.Cause, "increase --real-timeout")
 	assert.Contains(t, fmt.Sprint(found.Goroutines), "main/voterd.go")
 }
 
@@ -149,7 +149,7 @@ func TestFindProgram(t *testing.T) {
 		"main/b":      "/main [b.go flags.go]",
 		"bin/a":       "/main [a.go flags.go]",
 		"bin/server":  "/cmd/server [main.go]",
-		"bin/b":       "several programs have its name",
+		"bin/b":       "multiple programs have that name",
 		"main/script": notInModule.Error(),
 		"main/flags":  fs.ErrNotExist.Error(),
 		"../server":   fs.ErrNotExist.Error(),

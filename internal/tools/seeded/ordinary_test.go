@@ -34,7 +34,7 @@ func TestOrdinary(t *testing.T) {
 	for name, r := range results(t, o, VerdictUnknown) {
 		assert.Equal(t, 10, count("PASS", name), name)
 		require.Len(t, r.Causes, 1, name)
-		assert.Contains(t, r.Causes[0].Cause, "can't run from a seed", name)
+		assert.Contains(t, r.Causes[0].Cause, "cannot be simulated", name)
 	}
 
 	o.Seeds = Defaults().Seeds

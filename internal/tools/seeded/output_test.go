@@ -31,12 +31,12 @@ func TestMarksLeaveTheOutput(t *testing.T) {
 const fails = mark + "fails\n"
 
 var causes = map[string]string{
-	mark + "leaked\t9\tchan send\t\t/src/raft/a.go:4\traft.f\n":                                           "a.go:4: leak: after the test, a goroutine stays waiting to send",
+	mark + "leaked\t9\tchan send\t\t/src/raft/a.go:4\traft.f\n":                                           "a.go:4: leak: after the test, a goroutine is still waiting to send",
 	"    a_test.go:7: one(5) failed\n" + fails + "    a_test.go:9: later\n" + fails:                       "a_test.go:7: one(5) failed",
 	"    a_test.go:7: first line\n        second line\n" + fails:                                          "a_test.go:7: first line",
 	"    a_test.go:7: \n        \tError Trace:\ta_test.go:7\n        \tError:      \tNot equal\n" + fails: "a_test.go:7: Not equal",
 	"Fatal: no leader\n        /src/raft/test.go:12\n" + fails:                                            "Fatal: no leader",
-	"=== RUN   TestA\n" + fails:                              "the test fails without a message",
+	"=== RUN   TestA\n" + fails:                              "the test failed without a message",
 	"2026/12/01 10:00:00 apply error: index 3\n":             "exit status 1: apply error: index 3",
 	"    a_test.go:7: wrong\n" + fails + mark + "deadlock\n": "a_test.go:7: wrong",
 	"panic: no\n\ngoroutine 7 [running]:\ntesting.f()\n\t/go/src/testing/t.go:1 +0x1\nraft.g(0x1)\n\t/src/raft/raft.go:20 +0x2\n":                        "raft.go:20: panic: no",
@@ -93,7 +93,7 @@ func FuzzOutput(f *testing.F) {
 func TestDifferenceInLongLine(t *testing.T) {
 	run := func(end string) *outcome { return &outcome{output: output{text: strings.Repeat("same ", 100) + end}} }
 	assert.Empty(t, difference(run("left"), run("left")))
-	assert.Regexp(t, `one prints "….*same left", and the other "….*same right"`, difference(run("left"), run("right")))
+	assert.Regexp(t, `one printed "….*same left", and the other printed "….*same right"`, difference(run("left"), run("right")))
 }
 
 func TestFilter(t *testing.T) {

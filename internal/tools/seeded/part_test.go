@@ -92,9 +92,9 @@ func TestMergeNamesMissingParts(t *testing.T) {
 func TestMergeRejectsOtherPlans(t *testing.T) {
 	paths := saveParts(t, 2, passed("a"), passed("b"))
 	_, err := Merge(paths)
-	assert.ErrorContains(t, err, "raft-2.jsonl: it has tested other code")
+	assert.ErrorContains(t, err, "raft-2.jsonl: this shard tested different code")
 	_, err = Merge(append(saveParts(t, 3, passed("a")), paths[1]))
-	assert.ErrorContains(t, err, "raft-2.jsonl: it belongs to another command")
+	assert.ErrorContains(t, err, "raft-2.jsonl: the file belongs to a different command")
 }
 
 // TestMergeHidesNoResult: the order of two files of one shard doesn't matter.
@@ -111,7 +111,7 @@ func TestMergeHidesNoResult(t *testing.T) {
 		assert.Equal(t, VerdictUnknown, merged.Verdict)
 	}
 	_, err := Merge([]string{saveParts(t, 1, passed("b"))[0], first})
-	assert.ErrorContains(t, err, "it has tested other code")
+	assert.ErrorContains(t, err, "this shard tested different code")
 }
 
 func TestPartThatIsCutOffIsMissing(t *testing.T) {
@@ -139,16 +139,16 @@ func TestMergeOfJoinedParts(t *testing.T) {
 	merged, err := Merge(paths[:1])
 	require.NoError(t, err)
 	assert.Equal(t, VerdictOK, merged.Verdict)
-	assert.ErrorContains(t, Part{Shard: 1, Shards: 2}.save(paths[0]), "several parts")
+	assert.ErrorContains(t, Part{Shard: 1, Shards: 2}.save(paths[0]), "multiple shards")
 }
 
 func TestSaveKeepsOtherFiles(t *testing.T) {
 	path := saveParts(t, 2, passed("a"))[0]
-	assert.ErrorContains(t, Part{Shard: 2, Shards: 2}.save(path), "it belongs to part 1")
+	assert.ErrorContains(t, Part{Shard: 2, Shards: 2}.save(path), "belongs to shard 1")
 	require.NoError(t, os.WriteFile(path, []byte("package raft\n"), 0o644))
 	assert.ErrorContains(t, Part{Shard: 1, Shards: 2}.save(path), "choose a new file")
 	require.NoError(t, os.WriteFile(path, []byte("notes without an end"), 0o644))
-	assert.ErrorContains(t, partOf(1, 2).save(path), "not a file of results")
+	assert.ErrorContains(t, partOf(1, 2).save(path), "not a results file")
 }
 
 func FuzzParsePart(f *testing.F) {

@@ -58,7 +58,7 @@ func TestPartContinuesAfterAnyByte(t *testing.T) {
 
 func TestPartRepeatsRunsWithoutVerdict(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "part.jsonl")
-	saveRuns(t, path, &outcome{seed: 1, cause: unknown("its process was ended from outside")})
+	saveRuns(t, path, &outcome{seed: 1, cause: unknown("the test process was killed externally")})
 	assert.Equal(t, 1, saveRuns(t, path, &outcome{seed: 1}))
 }
 

@@ -44,16 +44,16 @@ func TestChoiceOfGo(t *testing.T) {
 		{"go1.27.9", offline, "1.27.9", "/installed", "^$"},
 		{"go1.25.10", switches, "", "/downloaded", "use go1.27.*the go command is go1.25.10"},
 		{"go1.99.0", switches, "1.22", "/downloaded", "use go1.27.*the go command is go1.99.0"},
-		{"go1.26.8", switches, "1.27", "/downloaded", "go.mod needs Go 1.27"},
-		{"go1.99.0", switches, "1.99.0", "", "type: go mod edit -go 1.26"},
+		{"go1.26.8", switches, "1.27", "/downloaded", "go.mod requires Go 1.27"},
+		{"go1.99.0", switches, "1.99.0", "", "run: go mod edit -go 1.26"},
 		{"go1.25.10", offline, "", "", "no such host\nInstall go1.27"},
 		{"go1.18.1", ignores, "", "", "ignores GOTOOLCHAIN\nInstall go1.27"},
 		{"", ignores, "", "", "older than go1.16.*\nInstall go1.27"},
 	}
 	if runtime.GOOS == "linux" {
 		choices = append(choices,
-			choice{"go1.26.0", switches, "1.26.0", "/downloaded", "needs Go 1.26.5 or later"},
-			choice{"go1.26.4", offline, "", "", "needs Go 1.26.5 or later.*\nInstall go1.27"})
+			choice{"go1.26.0", switches, "1.26.0", "/downloaded", "requires Go 1.26.5 or later"},
+			choice{"go1.26.4", offline, "", "", "requires Go 1.26.5 or later.*\nInstall go1.27"})
 	}
 	for _, c := range choices {
 		t.Setenv("PATH", folderWith(t, map[string]string{"go": fmt.Sprintf(script, c.behaviour, c.installed)}))

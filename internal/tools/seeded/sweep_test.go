@@ -58,7 +58,7 @@ func checkFlaky(t *testing.T, o Options) {
 		"TestAtomicFunctions": {"an update is lost", "before flaky_test.go:41"},
 		"TestAtomicTypes":     {"an update is lost", "before flaky_test.go:50"},
 		"TestClosesTwice":     {"flaky_test.go:63: panic: close of closed channel", "before flaky_test.go:63"},
-		"TestStartsTooEarly":  {"saw no peers", "started at flaky_test.go:69 was interrupted after flaky_test.go:72"},
+		"TestStartsTooEarly":  {"saw no peers", "started at flaky_test.go:69 was preempted after flaky_test.go:72"},
 		"TestLockOrder":       {"deadlock", "before flaky_test.go:86"},
 		"TestLostSignal":      {"timeout", "before flaky_test.go:104"},
 		"TestStaleTerm":       {"with the votes of term 1", "(after flaky_test.go:120|before flaky_test.go:121), for"},
@@ -149,12 +149,12 @@ func TestNoVerdict(t *testing.T) {
 	all := results(t, o, VerdictUnknown)
 	assert.Contains(t, all["TestStartsProgram"].Causes[0].Cause, "the test starts the program ")
 	assert.Contains(t, all["TestHasBubble"].Causes[0].Cause, "run it with go test")
-	assert.Contains(t, all["TestFailsOnlyOnce"].Causes[0].Cause, "passes when it runs again")
+	assert.Contains(t, all["TestFailsOnlyOnce"].Causes[0].Cause, "passed when it was rerun")
 	assert.Contains(t, all["TestPrintsOnlyOnce"].Problem, "two runs of seed 2 differ")
 	assert.Contains(t, all["TestOne"].Problem, "course/withc uses cgo")
 
 	o.Run, o.Skip, o.RealTimeout = "Spins", "", 300*time.Millisecond
-	assert.Contains(t, results(t, o, VerdictUnknown)["TestSpins"].Causes[0].Cause, "raise --real-timeout")
+	assert.Contains(t, results(t, o, VerdictUnknown)["TestSpins"].Causes[0].Cause, "increase --real-timeout")
 }
 
 func TestCarelessMain(t *testing.T) {
@@ -202,16 +202,16 @@ func TestEdits(t *testing.T) {
 	one := o
 	one.Seed, one.Seeds = found.Seed, 1
 	edit("t.Log(next, time.Now(), map[int]int{1: 2})\n" + between)
-	assert.Contains(t, results(t, one, VerdictViolation)["TestTwoLocks"].Changed, "still the same run")
+	assert.Contains(t, results(t, one, VerdictViolation)["TestTwoLocks"].Changed, "still produces the same run")
 	shrunk := one
 	shrunk.Switches = strings.TrimPrefix(found.Shrunk.Command, "--switches ")
 	assert.Equal(t, 1, results(t, shrunk, VerdictViolation)["TestTwoLocks"].Causes[0].Shrunk.Before)
 
 	edit("")
-	assert.Contains(t, results(t, one, VerdictOK)["TestTwoLocks"].Changed, "has changed this run")
+	assert.Contains(t, results(t, one, VerdictOK)["TestTwoLocks"].Changed, "has altered this run")
 	fixed := results(t, o, VerdictOK)["TestTwoLocks"].Fixed
 	require.Len(t, fixed, 1)
-	assert.Contains(t, fixed[0], fmt.Sprintf("%d of 20 seeds failed before, and none of 20 since. It is fixed with", len(found.Seeds)))
+	assert.Contains(t, fixed[0], fmt.Sprintf("%d of 20 seeds failed previously, and 20 have passed since. The failure is fixed with", len(found.Seeds)))
 }
 
 // The following tests each build the standard library once more.
