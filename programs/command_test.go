@@ -41,7 +41,7 @@ func TestCommandsPass(t *testing.T) {
 	check := func(t *testing.T, pattern string, flags ...string) {
 		out, passed := commands(t, pattern, append(flags, "-test.v")...)
 		assert.True(t, passed, out)
-		assert.NotContains(t, out, "share their package variables")
+		assert.NotContains(t, out, "share package variables")
 		assert.NotContains(t, out, "asynctimerchan")
 	}
 	check(t, "TestGraceful|TestUpgrade|TestKilledOnly|TestArgs", "-seed", "3", "-seeds", "1") // TestLogs runs TestTwoPrograms
@@ -61,13 +61,13 @@ func TestOwnGoLine(t *testing.T) {
 	out, passed := commands(t, "TestOtherModule")
 	assert.True(t, passed, out)
 	hasOldTimers := strings.HasPrefix(runtime.Version(), "go1.26")
-	assert.Equal(t, hasOldTimers, strings.Contains(out, "virtual time needs asynctimerchan=0"), out)
+	assert.Equal(t, hasOldTimers, strings.Contains(out, "virtual time requires asynctimerchan=0"), out)
 }
 
 func TestCollectorKeepsOrder(t *testing.T) {
 	out, passed := commands(t, "TestCollector", "-seed", "2", "-test.v")
 	assert.True(t, passed, out)
-	assert.Contains(t, out, "share their package variables")
+	assert.Contains(t, out, "share package variables")
 }
 
 // TestCommandsFail has a planted bug, or a mistake of the user, for each way to fail.
@@ -78,20 +78,20 @@ func TestCommandsFail(t *testing.T) {
 		"Forgets":         {"Linearizability: ", "db (S1)"},
 		"NeverReplicates": {"Linearizability: "},
 		"Unsynced":        {"Linearizability: "},
-		"CrashPoint":      {"Linearizability: ", "of db after "},
+		"CrashPoint":      {"Linearizability: ", "unsynced data on db after "},
 		"Stubborn":        {"Linearizability: "},
 		"Upgrade":         {"Liveness: ", "db: upgrade"},
-		"Replica":         {"replica keeps exiting", "exit status 2", "flag provided but not defined: -folow"},
-		"Assertion":       {"has one key: the assertion at main.go:", "is broken: 2"},
+		"Replica":         {"replica is still exiting repeatedly", "exit status 2", "flag provided but not defined: -folow"},
+		"Assertion":       {"has one key: assertion failed at main.go:"},
 		"Panic":           {"panic: out of ideas", "last words", "main.misbehave"},
 		"Fatal":           {"fatal error: sync: unlock of unlocked mutex", "on db"},
 		"Unreached":       {`"finds values" at main.go:`, "was never true"},
 		"Invariant":       {"Invariant: there are two keys"},
 		"Check":           {"Check: Get", "connection refused"},
-		"Library":         {"this is package library; name a main package"},
+		"Library":         {"package library is not a main package"},
 		"Unfinished":      {`programs.Command("./unfinished")`, "undefined: missing"},
-		"C":               {"can't run C code", "commands/withc"},
-		"Folder":          {"there is no folder"},
+		"C":               {"cannot run C code", "commands/withc"},
+		"Folder":          {"does not exist; specify the directory of a main package"},
 		"Import":          {`programs.Command("cmd/db")`, "./cmd/db"},
 	} {
 		for _, text := range wanted {
@@ -99,6 +99,7 @@ func TestCommandsFail(t *testing.T) {
 		}
 		assert.NotContains(t, reports[name], "not deterministic", name)
 	}
+	assert.Regexp(t, `assertion failed at main\.go:\d+: 2\b`, reports["Assertion"])
 }
 
 func TestCommandsShrink(t *testing.T) {

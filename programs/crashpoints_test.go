@@ -43,15 +43,15 @@ func TestEveryCrashPoint(t *testing.T) {
 func TestNothingTried(t *testing.T) {
 	assert.Contains(t, failing(t, "TestEveryPointAfterExit"), "Linearizability: ")
 	assert.Contains(t, failing(t, "TestEveryPointInFirstStart"), "panic: unknown format")
-	assert.Contains(t, failing(t, "TestEveryPointIdle"), "no server has a crash point")
-	assert.Regexp(t, "after points_test.go:1,.* never did its job. .* correct the line", failing(t, "TestWrongLine"))
+	assert.Contains(t, failing(t, "TestEveryPointIdle"), "no server reached a crash point")
+	assert.Regexp(t, "after points_test.go:1,.* never took effect. .* Update the line number", failing(t, "TestWrongLine"))
 	assert.Contains(t, failing(t, "TestNegativeDuration"), "Duration is -1ns")
 }
 
 // TestLostServers expects service without a server only of a program that has shown it.
 func TestLostServers(t *testing.T) {
 	check := func(t *testing.T, flags ...string) {
-		assert.Contains(t, failing(t, "TestNeedsAllToStart", flags...), "had served without the others")
+		assert.Contains(t, failing(t, "TestNeedsAllToStart", flags...), "had been working without the failed ones")
 		passing(t, "TestNeedsAll", flags...)
 	}
 	check(t, "-seed", "17") // S2 never returns
@@ -62,7 +62,7 @@ func TestLostServers(t *testing.T) {
 }
 
 func TestFaultForHandlers(t *testing.T) {
-	assert.Contains(t, failing(t, "TestFaultForHandlers"), "can't affect a program")
+	assert.Contains(t, failing(t, "TestFaultForHandlers"), "cannot affect an external program")
 }
 
 // TestDisconnect breaks a connection after the second write of a line. That write still arrives.

@@ -41,7 +41,7 @@ func TestUnknownRelease(t *testing.T) {
 		if known {
 			assert.NoError(t, err)
 		} else {
-			assert.ErrorContains(t, err, "works with Go 1.26 and 1.27, but the go command is "+version+". Put GOTOOLCHAIN=go1.27")
+			assert.ErrorContains(t, err, "supports Go 1.26 and 1.27, but the go command is "+version+". In bash or zsh, prefix your command with GOTOOLCHAIN=go1.27")
 		}
 	}
 }

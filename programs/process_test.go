@@ -85,7 +85,7 @@ func TestNeedsLinux(t *testing.T) {
 // TestCollapse checks the advice for what can't work.
 func TestCollapse(t *testing.T) {
 	for printed, advice := range map[string]string{
-		"life 2 panics\npanic: http: multiple registrations for /\n": "Give each server its own",
+		"life 2 panics\npanic: http: multiple registrations for /\n": "Give each server separate state",
 		"PASS\n": "must not depend on flags",
 		"SIGQUIT: quit\nPC=0\n\ngoroutine 0 gp=0 m=0 [idle]:\nruntime.x()\n\ngoroutine 9 gp=0 m=nil [runnable, synctest bubble 1]:\nruntime.Gosched()\nmine.wait()\n": "mine.wait()",
 	} {

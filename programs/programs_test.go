@@ -84,7 +84,7 @@ func TestForgetful(t *testing.T) {
 	out := failing(t, "TestStore", "-shrink", "-seed", "2", "-seeds", "3")
 	assert.Contains(t, out, "Linearizability: ")
 	assert.Contains(t, out, ", shrunk to ")
-	assert.Regexp(t, `(?s)C\d asks for write.* db crashes\..*C\d gets the answer null`, out)
+	assert.Regexp(t, `(?s)C\d sends write.* db crashes\..*C\d receives the response null`, out)
 	assert.Contains(t, out, "and 1 fault:", "one fault is enough")
 	command := replayCommand.FindString(out)
 	require.NotEmpty(t, command, out)
@@ -118,10 +118,10 @@ func TestCheck(t *testing.T) {
 
 func TestExits(t *testing.T) {
 	out := failing(t, "TestExits")
-	assert.Contains(t, out, "No operation has succeeded")
+	assert.Contains(t, out, "No operation succeeded")
 	assert.Contains(t, out, "exit status 3, last line: this is s1")
 	assert.Greater(t, strings.Count(out, "S1 exits: exit status 3"), 1, "it starts again")
-	assert.Contains(t, passing(t, "TestReplicaExits"), "S2 keeps exiting, 5s after the last fault: Main returned an error: damaged log")
+	assert.Contains(t, passing(t, "TestReplicaExits"), "S2 is still exiting repeatedly 5s after the last fault: Main returned an error: damaged log")
 }
 
 // TestLimits has programs that can't work in the simulator. The message says what to do.
@@ -136,7 +136,7 @@ func TestStuck(t *testing.T) {
 	testflags.OnlyNightly(t) // a run is stuck only after ten seconds of processor time
 	command, _ := commands(t, "TestLoop", "-shrink=false")
 	for _, out := range []string{failing(t, "TestBusy"), command} {
-		assert.Contains(t, out, "waits in a loop without sleeping")
+		assert.Contains(t, out, "spinning in a loop without sleeping")
 		assert.NotContains(t, out, "not deterministic")
 	}
 }

@@ -35,8 +35,8 @@ func TestDeliveries(t *testing.T) {
 		{[]string{"m2", "m1", "m1"}, ""},
 		{[]string{"m2"}, "At Least Once: m1 was acknowledged to C1, but never received"},
 		{nil, "m1 was acknowledged"},
-		{[]string{"m1", "m3"}, `"m3" was received, but not sent`},
-		{[]string{"m1", "x"}, `"x" was received, but not sent`},
+		{[]string{"m1", "m3"}, `"m3" was received, but it was never sent`},
+		{[]string{"m1", "x"}, `"x" was received, but it was never sent`},
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			var d Deliveries
@@ -60,13 +60,13 @@ func TestConvergence(t *testing.T) {
 	}{
 		{true, []string{"e1"}, []string{"e1"}, ""},
 		{true, []string{"e1", "e2"}, []string{"e2", "e1"}, ""},
-		{true, []string{"e1"}, []string{}, "Convergence: b lacks e1"},
-		{true, []string{}, []string{}, "lacks e1"},
-		{true, []string{"e1", "e2"}, []string{"e1"}, "a has [e1 e2], but b has [e1]"},
-		{true, []string{"e1", "e3"}, []string{"e1", "e3"}, `"e3", which no client has added`},
-		{true, []string{"e1"}, nil, "b can't be read"},
+		{true, []string{"e1"}, []string{}, "Convergence: b is missing e1"},
+		{true, []string{}, []string{}, "is missing e1"},
+		{true, []string{"e1", "e2"}, []string{"e1"}, "a contains [e1 e2], but b contains [e1]"},
+		{true, []string{"e1", "e3"}, []string{"e1", "e3"}, `"e3", which no client added`},
+		{true, []string{"e1"}, nil, "cannot read b"},
 		{false, []string{"x", "y"}, []string{"y", "x"}, ""},
-		{false, []string{"x", "y"}, []string{"y"}, "a has [x y], but b has [y]"},
+		{false, []string{"x", "y"}, []string{"y"}, "a contains [x y], but b contains [y]"},
 		{false, []string{}, []string{}, "nothing was tested"},
 	} {
 		synctest.Test(t, func(t *testing.T) {

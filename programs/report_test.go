@@ -28,14 +28,14 @@ var whatIsBroken = regexp.MustCompile(`_test.go:\d+: .*\n.*`)
 func TestMistakes(t *testing.T) {
 	reports := reportsOf(failing(t, "TestMistake.*"), "TestMistake")
 	for name, wanted := range map[string]string{
-		"Writes":           `No write has succeeded, although there are no faults.*\n.*400 Bad Request: wrong content type \[2J`,
-		"LateWrites":       `No write has succeeded`,
-		"Port":             `No operation has succeeded.*\n.*10.0.0.1:80: .*connection refused`,
-		"Request":          `No operation has succeeded.*\n.*the field Write is "/kv"; want a method`,
-		"Field":            `No read has succeeded.*\n.*has no field value; correct Field`,
-		"Step":             `No step has succeeded.*\n.*The last error: no such queue`,
-		"Slow":             `No operation has succeeded.*\n.*Its answer came after 2.5\d*s. .* set Timeout`,
-		"AfterCrash":       `was not answered within 2s.*\n.*Its last error came after .*: the lock file exists`,
+		"Writes":           `No write succeeded, even without faults.*\n.*400 Bad Request: wrong content type \[2J`,
+		"LateWrites":       `No write succeeded`,
+		"Port":             `No operation succeeded.*\n.*10.0.0.1:80: .*connection refused`,
+		"Request":          `No operation succeeded.*\n.*invalid Write "/kv"; want a method`,
+		"Field":            `No read succeeded.*\n.*has no field value; fix Field`,
+		"Step":             `No step succeeded.*\n.*Last error: no such queue`,
+		"Slow":             `No operation succeeded.*\n.*Its response arrived after 2.5\d*s. .* increase Timeout`,
+		"AfterCrash":       `received no response within 2s.*\n.*Its last attempt failed after .*: the lock file exists`,
 		"Followers":        `Linearizability`,
 		"FatalInCheck":     `Test: mistakes_test.go:\d+: the balance is wrong \(at [\d.]+s\)`,
 		"ErrorInCheck":     `Test: mistakes_test.go:\d+: the balance is wrong\.\n\s+by 3`,
@@ -48,7 +48,7 @@ func TestMistakes(t *testing.T) {
 	report := reports["AfterCrash"]
 	assert.Contains(t, report, "crash of db after")
 	assert.Contains(t, report, "db: runs")
-	assert.Regexp(t, `C\d says: .*500`, report)
+	assert.Regexp(t, `C\d logs: .*500`, report)
 	assert.Contains(t, report, "last line: my own name is S1")
 	assert.NotRegexp(t, `\bS1\b`, strings.NewReplacer("my own name is S1", "", "db (S1)", "").Replace(report))
 	assert.NotRegexp(t, `\b(Ack|Accept|Probe|TCP timer)\b`, report)

@@ -35,7 +35,7 @@ func TestReplayDecidesSwitches(t *testing.T) {
 	out := failing(t, "TestTwoLocksWithoutSwitches", "-schedule", fmt.Sprintf(replay, `"switches":{"by":"pct","every":16},`))
 	assert.Contains(t, out, "Check: the count is")
 	out = failing(t, "TestTwoLocks", "-schedule", fmt.Sprintf(replay, `"switches":{"by":"luck","every":16},`))
-	assert.Contains(t, out, `switches: by: "luck" is unknown`)
+	assert.Contains(t, out, `switches: by: invalid value "luck"`)
 }
 
 // TestReleasedSwitches replays files of release 0.4, which fail only with their switches. The counts depend

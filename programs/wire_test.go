@@ -26,7 +26,7 @@ func TestBrief(t *testing.T) {
 	for want, m := range map[string]interface{ Brief() string }{
 		`Data "+OK\r\n"`:         Data{Bytes: []byte("+OK\r\n")},
 		"Data 5 bytes":           Data{Bytes: []byte{0, 0, 1, 4, 0}},
-		"Data: the end":          Data{Last: true},
+		"Data: end of stream":    Data{Last: true},
 		`Datagram "größe"`:       Datagram{Bytes: []byte("größe")},
 		"Connect port 80":        Connect{Port: 80},
 		`Data "` + thirty + `"…`: Data{Bytes: []byte(thirty + "more")},

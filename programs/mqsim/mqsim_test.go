@@ -25,13 +25,13 @@ import (
 func TestBadSystems(t *testing.T) {
 	some := programs.Named{"shop": programs.Command(".")}
 	for want, s := range map[string]System{
-		"Programs is empty":       {},
-		"the name broker":         {Programs: programs.Named{"broker": some["shop"]}},
-		"Faults is 9999":          {Programs: some, Faults: 9999},
-		"Settle is -1s":           {Programs: some, Settle: -time.Second},
-		"Settle is 30ns":          {Programs: some, Settle: 30},
+		"Programs field is empty": {},
+		`"broker" in Programs`:    {Programs: programs.Named{"broker": some["shop"]}},
+		"Faults value 9999":       {Programs: some, Faults: 9999},
+		"Settle -1s":              {Programs: some, Settle: -time.Second},
+		"Settle 30ns":             {Programs: some, Settle: 30},
 		"add mqsim.BrokerCrashes": {Programs: some, Faults: Cancellations | Kills},
-		"Seeds is -1":             {Programs: some, Seeds: -1},
+		"Seeds value -1":          {Programs: some, Seeds: -1},
 	} {
 		assert.ErrorContains(t, s.validate(), want)
 	}
@@ -55,8 +55,8 @@ func TestNamedMessages(t *testing.T) {
 func TestErrorAboutAMessageThatWasNeverPublished(t *testing.T) {
 	lines := []mqstory.Line{{Body: "5", Text: "5 published"}}
 	text := new(wire).explainUserError(lines, "order 6 was charged 0 times")
-	assert.Contains(t, text, "No message with the number or ID 6 has reached the broker.")
-	assert.Contains(t, text, "let System.Request return an error")
+	assert.Contains(t, text, "No message with the number or ID 6 reached the broker.")
+	assert.Contains(t, text, "make System.Request return an error")
 }
 
 func withChannel(work func(*amqp.Channel) error) error { return withChannelTo("localhost", work) }
@@ -301,27 +301,27 @@ var nightlyFailures = []string{
 func TestFailures(t *testing.T) {
 	needsSimulator(t)
 	// The connection may break before or after the worker has written. The delivery may overtake the confirmation.
-	const broken = `the connection of worker1 broke after `
+	const broken = `worker1 lost its connection after `
 	const writtenAndBroken = `(written, .*` + broken + `|` + broken + `.*written, )`
 	for name, want := range map[string]string{
-		"acks-twice":          `Known Deliveries: worker\d has settled an unknown delivery`,
-		"never-acks":          `Queues Drain: the queue work doesn't drain`,
+		"acks-twice":          `Known Deliveries: worker\d settled an unknown delivery`,
+		"never-acks":          `Queues Drain: the queue work has not drained`,
 		"deaf":                `Something Is Tested: no message was delivered`,
 		"hangs":               `Consumers Return: the queue work has [01] consumers`,
 		"silent":              `Something Is Tested: no message was published`,
-		"refused":             `no request has succeeded.\s+In seed 1:\s+The last error: no way`,
+		"refused":             `no request succeeded.\s+In seed 1:\s+Last error: no way`,
 		"setup":               `Setup: no way`,
-		"setup-hangs":         `Setup: it has not returned`,
-		"check-hangs":         `Check has not returned after 30s`,
-		"transient":           `names:\s+\d+ published, confirmed, .*lost in the broker's next restart because it isn't persistent`,
-		"ignores-nack":        `names:\s+\d+ published, .*the broker refused publishes .*refused, .*never delivered`,
+		"setup-hangs":         `Setup: the function did not return`,
+		"check-hangs":         `Check did not return within 30s`,
+		"transient":           `refers to:\s+\d+ published, confirmed, .*lost in the broker's next restart because it isn't persistent`,
+		"ignores-nack":        `refers to:\s+\d+ published, .*the broker rejected publishes .*rejected by the broker, .*never delivered`,
 		"stale-confirm":       `(?s)is missing.*the broker delayed confirms for`,
 		"ignores-channel":     `Consumers Return: .*the broker closed the channel of a consumer of work`,
 		"auto-delete":         `(?s)No Message Lost: .* the queue orders is auto-delete.*\d+ published, [^\n]*(deleted with the|missed the deleted) queue orders`,
-		"transient-unchecked": `No Message Lost: .* a restart of the broker lost it, because it isn't persistent`,
-		"stops-publishing":    `(?s)Publishers Return.*The last message:\s+[123] published`,
+		"transient-unchecked": `No Message Lost: .* a broker restart discarded it because it isn't persistent`,
+		"stops-publishing":    `(?s)Publishers Return.*Last message published:\s+[123] published`,
 		"panics":              `(?s)panic: .*channel/connection is not open.*set RestartAfterPanic`,
-		"poison":              `(?s)Queues Drain.*wait there:\s+20 published[^\n]*requeued, delivered again`,
+		"poison":              `(?s)Queues Drain.*waiting messages:\s+20 published[^\n]*requeued, delivered again`,
 		"twice":               `\d+ published, (confirmed, delivered, .*` + writtenAndBroken + `|delivered, .*` + writtenAndBroken + `.*confirmed, ).*delivered again, .*written again`,
 	} {
 		t.Run(name, func(t *testing.T) {

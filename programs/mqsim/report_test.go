@@ -76,7 +76,7 @@ func TestDocumentedFailures(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			out := failureOf(t, name, "-schedule", run)
-			report := regexp.MustCompile(`(?s)_test.go:\d+: (.*?)\nIn the replay:\n(.*?)\n\nThe faults:`).FindStringSubmatch(out)
+			report := regexp.MustCompile(`(?s)_test.go:\d+: (.*?)\nIn the replay:\n(.*?)\n\nFaults:`).FindStringSubmatch(out)
 			require.NotNil(t, report, out)
 			block := "```\n" + report[1] + "\n" + report[2] + "\n```"
 			assert.True(t, strings.Contains(string(page), block), "docs/tools/consumers.md must have this report:\n%s", block)
@@ -87,7 +87,7 @@ func TestDocumentedFailures(t *testing.T) {
 func TestShrunkReport(t *testing.T) {
 	needsSimulator(t)
 	out := failureOf(t, "ignores-channel", "-seed=2")
-	assert.Regexp(t, `The faults:\n  the broker: close channels, [^\n]*\nTo watch it`, out)
+	assert.Regexp(t, `Faults:\n  the broker: close channels, [^\n]*\nTo watch it`, out)
 	assert.NotContains(t, out, `"calls"`, "the failure needs no request")
 	assert.Contains(t, out, adviceForChecks[consumersReturn])
 
