@@ -316,6 +316,11 @@ func TestReleasedLinks(t *testing.T) {
 		if mayChangeTiming(p.Name) {
 			delete(want.(map[string]any), "fingerprint")
 		}
+		// The sentences only describe the faults in the schedule, so their wording may change.
+		if sentences, ok := want.(map[string]any)["sentences"].([]any); ok {
+			assert.Len(t, got.(map[string]any)["sentences"], len(sentences), text)
+			delete(want.(map[string]any), "sentences")
+		}
 		requireFields(t, want, got, text+" ")
 	}
 }

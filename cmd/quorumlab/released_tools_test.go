@@ -121,6 +121,9 @@ func TestReleasedMaelstrom(t *testing.T) {
 		t.Skip("the node can't run in virtual time here: ", again.RealTime)
 	}
 	want := report.Shrunk
+	for i, fault := range want.Faults { // these descriptions are prose, and have been reworded
+		want.Faults[i] = strings.Replace(fault, "cut off from", "partitioned from", 1)
+	}
 	assert.Equal(t,
 		[]any{want.Invariant, want.Nodes, want.Operations, want.Messages, want.Faults, want.Fingerprint},
 		[]any{again.Invariant, again.Nodes, again.Operations, again.Messages, again.Faults, again.Fingerprint})

@@ -89,7 +89,7 @@ func (p *serveProcess) await(text string) {
 // address waits until the queue is ready, and returns the address for the clients of a protocol.
 func (p *serveProcess) address(protocol string) string {
 	p.t.Helper()
-	p.await("Press Ctrl-C to stop")
+	p.await("Ctrl-C") // the last line of the greeting, in every release
 	return regexp.MustCompile(protocol + ` clients connect to \S*?(127\.0\.0\.1:\d+)`).FindStringSubmatch(p.output())[1]
 }
 

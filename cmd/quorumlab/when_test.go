@@ -19,7 +19,7 @@ func TestWhen(t *testing.T) {
 	const file = "../../internal/released/testdata/swarm-backup-15-shrunk.json"
 	code, out, errOut := call("when", file)
 	require.Equal(t, exitOK, code, errOut)
-	assert.Contains(t, out, "history check: Linearizability\n  went wrong      at 0s: one cut off from the other servers, 0s to 500ms\n")
+	assert.Regexp(t, `^history check: Linearizability\n  went wrong +at 0s: one server partitioned from the other servers, 0s to\s+500ms\n`, out)
 	assert.Regexp(t, `failure rate    .* just before this point, 100 %`, out)
 	assert.Regexp(t, `watch it .* play .*swarm-backup-15-shrunk.json --at 0s\n`, out)
 
