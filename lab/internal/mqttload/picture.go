@@ -105,7 +105,7 @@ func (n *narrator) store(id node.ID, f flow, what, until string) (before bool) {
 	}
 	n.stored[id][f] = true
 	if id != f.client {
-		until += " from " + sim.Name(f.client)
+		until = sim.Name(f.client) + "'s " + until
 	}
 	n.board.Show(group, picture.Item{Box: sim.Name(id), Message: n.payloads[f], Place: int64(f.packet), Note: what + " until " + until})
 	return before
