@@ -260,7 +260,7 @@ func TestPlotOfTheLessonOnPaxos(t *testing.T) {
 	gallery, err := quorumlab.Docs.ReadFile("docs/gallery/README.md")
 	require.NoError(t, err)
 	share := regexp.MustCompile(`in \d+ of \d+ runs`).FindString(labels)
-	assert.True(t, strings.Contains(string(gallery), "that happens "+share), "the gallery should say: %s", share)
+	assert.True(t, strings.Contains(string(gallery), "split vote occurs "+share), "the gallery should say: %s", share)
 	inGuide, err := quorumlab.Docs.ReadFile("docs/outage.svg")
 	require.NoError(t, err)
 	assert.True(t, strings.Contains(string(inGuide), share), "the guide should have the same study")

@@ -62,7 +62,7 @@ func TestComparison(t *testing.T) {
 
 	// The first screen says where the protocols are alike, and then gives the advice.
 	do(t, ctx, chromedp.EmulateViewport(1280, 720), chromedp.Navigate("file://"+path))
-	if got := ask[[]string](t, ctx, `[...document.querySelectorAll("h2.prefer, .card h3")].filter(e => e.getBoundingClientRect().bottom < 720).map(e => e.textContent)`); len(got) != 3 || got[0] != "Where they are alike" {
+	if got := ask[[]string](t, ctx, `[...document.querySelectorAll("h2.prefer, .card h3")].filter(e => e.getBoundingClientRect().bottom < 720).map(e => e.textContent)`); len(got) != 3 || got[0] != "Where they are equivalent" {
 		t.Errorf("the first screen has %q", got)
 	}
 	shootWhole(t, ctx, "compare-first", "body")

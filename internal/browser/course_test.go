@@ -98,7 +98,7 @@ func TestTextAndPlayerMoveTogether(t *testing.T) {
 		return pen.parts.map(part => />([^<]*)<\/text>/.exec(part)?.[1]).join(" ");
 	})()`
 	words := ask[string](t, ctx, inFrame(drawn))
-	if !strings.Contains(words, "answer") || regexp.MustCompile(`term|vote|timer|Index|Append`).MatchString(words) {
+	if !strings.Contains(words, "response") || regexp.MustCompile(`term|vote|timer|Index|Append`).MatchString(words) {
 		t.Errorf("the pictures say %q", words)
 	}
 	clickInFrame(t, ctx, "#back")
@@ -120,9 +120,9 @@ func TestStepsInStepModeAndInAQueue(t *testing.T) {
 	ctx := read(t, address+"/course/04-one-value.html")
 	const boxes = `[...document.querySelectorAll(".step-chosen dd")].map(line => line.innerText).join("; ")`
 	clickStep(t, ctx, "Now A is chosen, but no machine knows that")
-	until(t, ctx, inFrame(boxes+` === "A, by S3 and S4; nothing"`))
+	until(t, ctx, inFrame(boxes+` === "A, accepted by S3 and S4; nothing"`))
 	clickStep(t, ctx, "the two proposers disagree")
-	until(t, ctx, inFrame(boxes+` === "A, by S3 and S4; B, by S4 and S5; A, known to S1; B, known to S2"`))
+	until(t, ctx, inFrame(boxes+` === "A, accepted by S3 and S4; B, accepted by S4 and S5; A, known to S1; B, known to S2"`))
 	clickStep(t, ctx, "S2 asks S4 and S5")
 	clickInFrame(t, ctx, ".step-next")
 	untilStep(t, ctx, "so S2 proposes A")
@@ -179,7 +179,7 @@ func TestSliders(t *testing.T) {
 	until(t, ctx, summary+`.includes("waited 0.11 s")`)
 	before := ask[string](t, ctx, plots)
 	move(`[name=publish-rate]`, strings.Repeat(kb.ArrowRight, 4))
-	until(t, ctx, summary+`.includes("waited 1.11 s") && `+first+`.textContent.includes("Producer: 9 a second")`)
+	until(t, ctx, summary+`.includes("waited 1.11 s") && `+first+`.textContent.includes("Producer: 9 msg/s")`)
 	if ask[string](t, ctx, plots) == before {
 		t.Error("the plots haven't changed")
 	}
@@ -191,7 +191,7 @@ func TestSliders(t *testing.T) {
 	until(t, ctx, verdict+`.startsWith("Challenge: not solved yet. An order waits")`)
 	move(`[data-challenge] [name=queue-limit]`, kb.Home)
 	move(`[data-challenge] [name=overflow]`, "d")
-	until(t, ctx, verdict+`.includes("the producer isn't told")`)
+	until(t, ctx, verdict+`.includes("without the producer being notified")`)
 	move(`[data-challenge] [name=overflow]`, kb.End)
 	until(t, ctx, verdict+`.startsWith("Solved.") && document.documentElement.scrollWidth <= innerWidth`)
 	picture(t, ctx, "why-queues-solved")

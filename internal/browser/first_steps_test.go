@@ -52,13 +52,13 @@ func TestStepsAreOffered(t *testing.T) {
 		for moment := 2; moment <= 14; moment++ {
 			do(t, ctx, poll(`!document.querySelector(".step-choices .invitation").click()`), stepped(fmt.Sprintf("%d of %[1]d", moment)))
 		}
-		if got := ask[string](t, ctx, told); !strings.Contains(got, "answers the client") {
+		if got := ask[string](t, ctx, told); !strings.Contains(got, "responds to the client") {
 			t.Errorf("after 13 steps, the page says %q", got)
 		}
 		do(t, ctx, clickOn("Deliver all"), poll(`document.querySelector(".step-choices").textContent.includes("Crash the leader")`))
 		picture(t, ctx, fmt.Sprint("first-leader-", size[0]))
 		wantInSight(t, ctx, ".step-choices")
-		do(t, ctx, clickOn("Crash the leader"), clickOn("run for election"), poll(told+`.includes("S2")`))
+		do(t, ctx, clickOn("Crash the leader"), clickOn("start an election"), poll(told+`.includes("S2")`))
 		if all := complaints(); len(all) > 0 {
 			t.Error(all)
 		}
@@ -70,7 +70,7 @@ func TestTypeAnExamQuestion(t *testing.T) {
 	for _, size := range smallScreens {
 		ctx, complaints := openSteps(t, "")
 		resize(t, ctx, size[0], size[1])
-		do(t, ctx, clickOn("Type an exam question"), visible(".step-exam"))
+		do(t, ctx, clickOn("Enter an exam question"), visible(".step-exam"))
 		picture(t, ctx, fmt.Sprint("first-question-", size[0]))
 		do(t, ctx, clickOn("Answer"), poll(told+` === "Yes: S1, S2 or S5 can be elected."`), hidden(".step-exam"))
 		resize(t, ctx, size[0], size[1])
@@ -83,9 +83,9 @@ func TestTypeAnExamQuestion(t *testing.T) {
 			do(t, ctx, poll(`document.querySelector("#step").scrollHeight <= document.querySelector("#step").clientHeight`))
 		}
 
-		do(t, ctx, clickOn("Type an exam question"), setValue(".step-exam select", "exam-paxos"),
+		do(t, ctx, clickOn("Enter an exam question"), setValue(".step-exam select", "exam-paxos"),
 			setValue(".step-exam textarea", "cluster n=3\nlog server=1 entries=(5:A,x)\nfind slot=1"), clickOn("Answer"),
-			poll(`document.querySelector(".step-exam [role=alert]").textContent.includes("line 2: entries has the value \"x\"; type ballots")`),
+			poll(`document.querySelector(".step-exam [role=alert]").textContent.includes("line 2: entries: invalid value \"x\"; want ballot:value pairs")`),
 			setValue(".step-exam textarea", "cluster n=3\nlog server=1 entries=(5:A)\nfind slot=1 lost=A"), clickOn("Answer"),
 			poll(told+`.startsWith("Yes: at slot 1, A can be lost")`), poll(answer+`.textContent.includes("assumed: log server=2 promised=5")`))
 		picture(t, ctx, fmt.Sprint("first-short-answer-", size[0]))

@@ -38,11 +38,11 @@ func TestHistoryPage(t *testing.T) {
 	defer cancel()
 	do(t, ctx, chromedp.EmulateViewport(1280, 720), chromedp.Navigate("file://"+path))
 	chosen := func() string { return ask[string](t, ctx, `document.querySelector("#chosen").textContent`) }
-	if got := chosen(); !strings.HasSuffix(got, "returned \""+strings.ReplaceAll(old, `"`, `\"`)+"\" at 6. This is the wrong answer.") {
+	if got := chosen(); !strings.HasSuffix(got, "returned \""+strings.ReplaceAll(old, `"`, `\"`)+"\" at 6. This is the incorrect response.") {
 		t.Errorf("the page begins with %s", got)
 	}
 	do(t, ctx, chromedp.KeyEvent(kb.ArrowLeft))
-	if got := chosen(); !strings.HasPrefix(got, `client 1: write("new"), called at 3`) {
+	if got := chosen(); !strings.HasPrefix(got, `client 1: write("new"), invoked at 3`) {
 		t.Errorf("the left arrow leads to %s", got)
 	}
 	if ask[string](t, ctx, `document.title`) == "got in" || ask[int](t, ctx, `document.images.length`) > 0 {

@@ -96,13 +96,13 @@ var keyboardSolutions = map[string]func(y typist){
 	"02-a-bad-network": func(y typist) {
 		y.use("Clients", "Send a request")
 		y.stepUntil(control(answerToClient))
-		y.use(answerToClient, "Lose the message")
+		y.use(answerToClient, "Drop the message")
 		y.stepUntil(control("From client C1"))
 		y.stepUntil(control(answerToClient))
 		y.press("m", kb.Delete, kb.End)
 	},
 	"03-what-is-correct": func(y typist) {
-		y.use("S1:", "Cut off", "Send it a request")
+		y.use("S1:", "Isolate", "Send it a request")
 		y.stepUntil(control("S2: (leader|primary)"))
 		y.use("S2:", "Send it a request")
 		y.press(kb.End)
@@ -114,11 +114,11 @@ var keyboardSolutions = map[string]func(y typist){
 		}
 	},
 	"05-a-leader": func(y typist) {
-		y.use("Split the network")
+		y.use("Partition the network")
 		y.press(kb.End)
 	},
 	"06-raft": func(y typist) {
-		y.use("S1:", "Cut off", "Send it a request")
+		y.use("S1:", "Isolate", "Send it a request")
 		y.press("e", kb.Escape)
 		y.use("Heal the network")
 		y.press(kb.End)
@@ -131,7 +131,7 @@ var keyboardSolutions = map[string]func(y typist){
 		y.press(kb.End)
 	},
 	"08-cut-off": func(y typist) {
-		y.use("S1:", "Cut off")
+		y.use("S1:", "Isolate")
 		y.press("e")
 		y.use("S[2-5]: leader", "Send it a request")
 		y.stepUntil(control(answerToClient))
@@ -157,7 +157,7 @@ var keyboardSolutions = map[string]func(y typist){
 	},
 	"q3-a-replicated-queue": func(y typist) {
 		y.use("Consumer C2", "Crash", "Publish")
-		y.stepUntil(`play.service.scene().step.text.includes("confirmation")`)
+		y.stepUntil(`play.service.scene().step.text.includes("publisher confirm")`)
 		y.use("Crash the leader", "Add a consumer")
 		y.press(kb.End)
 	},

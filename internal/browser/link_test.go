@@ -37,8 +37,8 @@ func TestPlayerComparesOnEqualTerms(t *testing.T) {
 	address := player(t)
 	for query, label := range map[string]string{
 		"v=2&set=duration=1s":           "Paxos",
-		"v=2&set=duration=1s;terms=own": "Paxos, both anew on equal terms",
-		"set=duration=1s":               "Paxos, both anew on equal terms",
+		"v=2&set=duration=1s;terms=own": "Paxos (rerun both with a matched configuration)",
+		"set=duration=1s":               "Paxos (rerun both with a matched configuration)",
 	} {
 		t.Run(query, func(t *testing.T) {
 			ctx := visit(t, address+"/#steady/raft/1?"+query)

@@ -54,7 +54,7 @@ func TestQueuePage(t *testing.T) {
 		}
 	})
 	do(t, ctx, visible("#user"), typeInto("#user", "me"), setValue("#password", "sécret"), click("#login button"))
-	until(t, ctx, `servers.textContent === "server 1: leader (this one)" && queues.rows.length === 3`)
+	until(t, ctx, `servers.textContent === "server 1: leader (this server)" && queues.rows.length === 3`)
 	choose := func(name string) {
 		do(t, ctx, chromedp.Evaluate(fmt.Sprintf(`[...main.querySelectorAll("button")].find(b => b.textContent === %q).click()`, name), nil))
 		until(t, ctx, fmt.Sprintf(`title.textContent.startsWith(%q) && messages.children.length > 0`, name))
@@ -82,7 +82,7 @@ func TestQueuePage(t *testing.T) {
 	until(t, ctx, `done.textContent === "Published." && messages.querySelector("pre")?.textContent === "17"`)
 	ready(1)
 	do(t, ctx, click("#purge"))
-	until(t, ctx, `done.textContent === "Purged." && messages.textContent === "It is empty."`)
+	until(t, ctx, `done.textContent === "Purged." && messages.textContent === "No messages."`)
 	ready(0)
 
 	choose("payments")

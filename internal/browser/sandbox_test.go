@@ -43,8 +43,8 @@ func TestFirstScreen(t *testing.T) {
 		t.Error("the cluster stands still")
 	}
 	seek(t, ctx, 50)
-	await(t, ctx, said+` === "There is no leader. Each server waits until its election timer runs out."`)
-	if all := ask[[]string](t, ctx, controls); len(all) > 14 || !strings.Contains(strings.Join(all, "|"), "Send a request|Crash the leader|Split the network") {
+	await(t, ctx, said+` === "There is no leader. Each server is waiting for its election timer to expire."`)
+	if all := ask[[]string](t, ctx, controls); len(all) > 14 || !strings.Contains(strings.Join(all, "|"), "Send a request|Crash the leader|Partition the network") {
 		t.Errorf("the first screen has %q", all)
 	}
 	before := ask[[]float64](t, ctx, scene+`.servers.map(s => s.timer)`)
@@ -61,7 +61,7 @@ func TestFirstScreen(t *testing.T) {
 	seek(t, ctx, 600)
 	await(t, ctx, scene+`.servers.every(s => s.committed === 2 && s.entry(2).text === "x←1")`)
 	invite(t, ctx, "crash", "crash,start=")
-	await(t, ctx, `document.querySelector(".logs canvas").ariaLabel.includes("S1: 1 1 (2 in all, on its disk)")`)
+	await(t, ctx, `document.querySelector(".logs canvas").ariaLabel.includes("S1: 1 1 (2 in total, on disk)")`)
 	seek(t, ctx, 1500)
 	invite(t, ctx, "split", "partition,start=")
 	invite(t, ctx, "heal-all", "of=links")
@@ -116,7 +116,7 @@ func TestEmbedded(t *testing.T) {
 		resize(t, ctx, size[0], size[1])
 		await(t, ctx, `document.documentElement.scrollWidth <= innerWidth && document.documentElement.scrollHeight <= innerHeight`)
 	}
-	if got, want := ask[[]string](t, ctx, controls), []string{"Send a request", "Crash the leader", "Split the network", "Previous step", "Play", "Next step", "Time"}; !slices.Equal(got, want) {
+	if got, want := ask[[]string](t, ctx, controls), []string{"Send a request", "Crash the leader", "Partition the network", "Previous step", "Play", "Next step", "Time"}; !slices.Equal(got, want) {
 		t.Errorf("it has %q", got)
 	}
 	var told []string
@@ -125,7 +125,7 @@ func TestEmbedded(t *testing.T) {
 		await(t, ctx, "true")
 		told = append(told, ask[string](t, ctx, said))
 	}
-	for _, want := range []string{"The election timer of S1 runs out", "sends S1 a vote for term 1", "has 2 of the 3 votes that it needs", "becomes leader in term 1"} {
+	for _, want := range []string{"The election timer on S1 expires", "sends S1 a vote for term 1", "has 2 of the 3 votes that it needs", "becomes leader in term 1"} {
 		if !strings.Contains(strings.Join(told, "\n"), want) {
 			t.Errorf("no step says %q:\n%s", want, strings.Join(told, "\n"))
 		}
@@ -144,7 +144,7 @@ func TestStepsOfAStaleRead(t *testing.T) {
 		await(t, ctx, "true")
 		told += ask[string](t, ctx, said) + "\n"
 	}
-	for _, want := range []string{`C1 receives the value "1"`, "A wall separates S1", "S2 becomes primary", `It should have returned "2"`} {
+	for _, want := range []string{`C1 receives the value "1"`, "A network partition separates S1", "S2 becomes primary", `It should have returned "2"`} {
 		if !strings.Contains(told, want) {
 			t.Errorf("no step says %q:\n%s", want, told)
 		}
@@ -167,7 +167,7 @@ func TestGestures(t *testing.T) {
 	await(t, ctx, `/^AppendEntries\s+Term\s+1\s/.test(document.querySelector(".card").innerText) && !location.hash.includes("drop")`)
 	picture(t, ctx, "message-fields")
 	do(t, ctx, chromedp.MouseClickXY(message[0], message[1]))
-	await(t, ctx, `/drop,at=[\d.]+ms,from=S1,to=S3/.test(location.hash) && `+said+` === "S3 never gets a heartbeat from S1."`)
+	await(t, ctx, `/drop,at=[\d.]+ms,from=S1,to=S3/.test(location.hash) && `+said+` === "S3 never receives a heartbeat from S1."`)
 
 	seek(t, ctx, 500)
 	ends := at(`[[0, 4], [1, 2]].map(([a, b]) => play.geometry.along(ring.servers[a], ring.servers[b], 0.5))`)
@@ -175,10 +175,10 @@ func TestGestures(t *testing.T) {
 		return input.DispatchMouseEvent(kind, p[0], p[1]).WithButton(input.Left).WithClickCount(1)
 	}
 	do(t, ctx, mouse(input.MousePressed, ends[0]), mouse(input.MouseMoved, ends[1]), mouse(input.MouseReleased, ends[1]))
-	await(t, ctx, `location.hash.includes("side=S1+S2") && `+said+` === "A wall separates S1 and S2 from S3, S4 and S5."`)
+	await(t, ctx, `location.hash.includes("side=S1+S2") && `+said+` === "A network partition separates S1 and S2 from S3, S4 and S5."`)
 
 	seek(t, ctx, 2000)
-	await(t, ctx, said+`.endsWith("both believe that they lead.")`)
+	await(t, ctx, said+`.endsWith("both believe that they are the leader.")`)
 	leaders := ask[[]int](t, ctx, `play.leaders(`+scene+`)`)
 	for _, leader := range leaders {
 		press(t, ctx, fmt.Sprint(leader+1))

@@ -77,7 +77,7 @@ func TestQueuePlayground(t *testing.T) {
 	pressAction(t, ctx, "Publish")
 	await(t, ctx, `document.querySelector("#service-actions input")`)
 	perform(t, ctx, "Publish", "do=publish+topic+order.new")
-	for _, text := range []string{"“alerts” stores m1", "“orders” stores m1", "is lost", "runs out", "redelivered", "twice"} {
+	for _, text := range []string{"“alerts” stores m1", "“orders” stores m1", "is lost", "lease expires", "redelivered", "twice"} {
 		stepUntil(t, ctx, text)
 	}
 	picture(t, ctx, "queue-playground")
@@ -107,7 +107,7 @@ func TestFollowAMessage(t *testing.T) {
 	}`, nil))
 	await(t, ctx, saidNow+`.includes("publishes")`)
 	message := ask[string](t, ctx, `document.querySelector("#service-follow").click(), play.service.followed`)
-	for _, text := range []string{"runs out", "redelivered", "twice"} {
+	for _, text := range []string{"lease expires", "redelivered", "twice"} {
 		stepUntil(t, ctx, text)
 		if got := ask[string](t, ctx, `play.service.scene().step.message`); got != message {
 			t.Fatalf("the step %q is about %s, not %s", text, got, message)

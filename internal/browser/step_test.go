@@ -93,7 +93,7 @@ func TestStepThroughFigure8(t *testing.T) {
 	shootStep(t, ctx, "step-begin")
 	length := ask[string](t, ctx, `document.querySelector(".step-where").textContent.split(" ")[2]`)
 	do(t, ctx, chromedp.KeyEvent(kb.Enter), stepped("7 of "+length))
-	if got := ask[string](t, ctx, told); got != "The election timer of S1 runs out. S1 becomes candidate in term 4 and sends a request to vote in term 4 to all others." {
+	if got := ask[string](t, ctx, told); got != "The election timer on S1 expires. S1 becomes candidate in term 4 and sends a request for a vote in term 4 to all other servers." {
 		t.Errorf("after one step, the page says %q", got)
 	}
 	// Picking the message that the trace delivers next doesn't replace the rest.
@@ -161,11 +161,11 @@ func TestPickEachStep(t *testing.T) {
 		t.Error("the focus is lost")
 	}
 	do(t, ctx, chromedp.KeyEvent(kb.Backspace), stepped("3 of 4"), chromedp.Reload(), stepped("3 of 4"))
-	do(t, ctx, clickOn("From S1 to S2"), click(`[data-do="drop from=1 to=2"]`), stepped("4 of 4"), clickOn("Bring back"), stepped("3 of 4"))
-	do(t, ctx, click("#more"), typeInto(".step-command", "timeout server=7"+kb.Enter), poll(told+`.includes("type a number from 1 to 3")`))
+	do(t, ctx, clickOn("From S1 to S2"), click(`[data-do="drop from=1 to=2"]`), stepped("4 of 4"), clickOn("Restore the original steps"), stepped("3 of 4"))
+	do(t, ctx, click("#more"), typeInto(".step-command", "timeout server=7"+kb.Enter), poll(told+`.includes("want a number between 1 and 3")`))
 	// A trace that was written by hand, without results.
-	do(t, ctx, clickOn("Open …"), setValue(".step-dialog textarea", "cluster n=2\nfly"), click(`//dialog//button[text()="Open"]`),
-		poll(`document.querySelector(".step-dialog [role=alert]").textContent.includes("line 2: there is no command")`),
+	do(t, ctx, clickOn("Open…"), setValue(".step-dialog textarea", "cluster n=2\nfly"), click(`//dialog//button[text()="Open"]`),
+		poll(`document.querySelector(".step-dialog [role=alert]").textContent.includes("line 2: unknown command")`),
 		setValue(".step-dialog textarea", "# By hand.\ncluster n=2\ntimeout server=2\ndeliver"), click(`//dialog//button[text()="Open"]`),
 		hidden(".step-dialog"), stepped("1 of 6"))
 	do(t, ctx, chromedp.Evaluate(`(() => {
@@ -204,7 +204,7 @@ func TestWatchAnAnswer(t *testing.T) {
 	do(t, ctx, poll(told+` === "Yes: S1, S2 or S5 can be elected."`))
 	shootStep(t, ctx, "answer")
 	do(t, ctx, poll(`!document.querySelectorAll(".step-answer a")[2].click()`), poll(`document.querySelector(".step-where").textContent.startsWith("6 of")`))
-	do(t, ctx, clickOn("To the end"), poll(told+`.includes("leader")`))
+	do(t, ctx, clickOn("Go to the end"), poll(told+`.includes("leader")`))
 	do(t, ctx, chromedp.Evaluate(`history.back()`, nil), stepped("7 of 8"))
 	do(t, ctx, chromedp.Evaluate(`location.hash = "step/raft/4/cluster+n=3;log+server=1+entries=(1,5);log+server=2+entries=(2,5);timeout+server=2"`, nil),
 		poll(`document.querySelector(".step-answer").textContent.includes("impossible")`))
@@ -226,7 +226,7 @@ func TestARefusalHasItsOwnShape(t *testing.T) {
 		});
 		window.drawn = new Set(shapes).size + " shapes: " + scene.types.map((kind) => kind.text);
 	})`, nil), poll(`window.drawn`))
-	if got := ask[string](t, ctx, `window.drawn`); got != "2 shapes: refusal,RequestVoteReply" {
+	if got := ask[string](t, ctx, `window.drawn`); got != "2 shapes: rejection,RequestVoteReply" {
 		t.Error(got)
 	}
 }

@@ -39,11 +39,11 @@ func TestStudentAsksAQuestion(t *testing.T) {
 		do(t, ctx, setValue("#study-"+id, value))
 	}
 	choose("setting", "loss")
-	until(t, ctx, `location.hash.includes("vary=loss=0,0.01") && document.querySelector("#study-title").textContent.includes("lost") && `+studyEnded)
+	until(t, ctx, `location.hash.includes("vary=loss=0,0.01") && document.querySelector("#study-title").textContent.includes("message loss") && `+studyEnded)
 	picture(t, ctx, "study")
 
 	choose("values", "1%,many")
-	until(t, ctx, `document.querySelector("#problem").textContent.includes('"many" does not fit') && document.querySelector("#study-results").hidden`)
+	until(t, ctx, `document.querySelector("#problem").textContent.includes('invalid value "many"') && document.querySelector("#study-results").hidden`)
 	ask[bool](t, ctx, `history.back(), true`)
 	until(t, ctx, `document.querySelector("#problem").hidden && `+studyEnded)
 
