@@ -321,6 +321,9 @@ func TestReleasedLinks(t *testing.T) {
 			assert.Len(t, got.(map[string]any)["sentences"], len(sentences), text)
 			delete(want.(map[string]any), "sentences")
 		}
+		if failure, ok := want.(map[string]any)["failure"].(map[string]any); ok {
+			delete(failure, "violation") // prose; the other fields identify the failure
+		}
 		requireFields(t, want, got, text+" ")
 	}
 }

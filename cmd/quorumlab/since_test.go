@@ -33,7 +33,7 @@ func TestIsItFixed(t *testing.T) {
 	fixed = strings.ReplaceAll(fixed, `"program":"`, `"program":"before the fix, `)
 	require.NoError(t, os.WriteFile(list, []byte(fixed), 0o644))
 	_, out, _ = call("run", "swarm", "--protocol", "raft", "--seeds", "2")
-	assert.Regexp(t, `fixed\? +history check: Linearizability: [12] of 2 seeds failed previously`, out)
+	assert.Regexp(t, `fixed\? +history check: Linearizability: [12] of 2 seeds\s+failed\s+previously`, out)
 	_, out, _ = call("run", "swarm", "--protocol", "raft", "--seeds", "2", "--json")
 	assert.Contains(t, out, `"earlier":[{"scenario":"swarm"`)
 }

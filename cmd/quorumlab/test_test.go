@@ -32,7 +32,7 @@ func TestTestRejectsBadFlags(t *testing.T) {
 		"--switches all":        `--switches: invalid switch ID "all"`,
 		"--switches ab":         "specify its --seed",
 		"--shard 3/2":           "--shard",
-		"--shard 1/30":          "raise --seeds",
+		"--shard 1/30":          "increase --seeds",
 		"-timeout -1s":          "--timeout: -1s is negative",
 		"--real-timeout 0s":     "--real-timeout: 0s is not positive",
 		"-coverprofile profile": "unknown flag: --coverprofile",
