@@ -65,7 +65,8 @@ func (m Model) checkArguments(h History, timeout time.Duration) error {
 	return m.acceptsAll(h)
 }
 
-// searchAll runs Porcupine on the objects that no monitor has decided, shortest history first.
+// searchAll runs Porcupine on the objects that the model-specific fast checker could not decide,
+// shortest history first.
 func (m Model) searchAll(objects []searched, clock budget, timeout time.Duration) Report {
 	slices.SortStableFunc(objects, func(a, b searched) int { return cmp.Compare(len(a.history), len(b.history)) })
 	verdict, blamed := decideAll(objects, clock, m.decide)
@@ -82,13 +83,14 @@ func (m Model) searchAll(objects []searched, clock budget, timeout time.Duration
 	return report
 }
 
-// searched is an object that requires a search, together with its normalised history.
+// searched is an object, such as one key's register, that Porcupine must check. Its history omits
+// the operations that cannot affect the verdict.
 type searched struct {
 	part
 	history History
 }
 
-// history returns a copy of the part's operations.
+// history copies the operations on p's object into a new History.
 func (p part) history() History {
 	h := make(History, p.len())
 	for i := range h {

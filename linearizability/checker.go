@@ -15,8 +15,8 @@ import (
 type Checker string
 
 const (
-	// CheckerFast behaves like [Check]: it uses the model's monitor where possible, and falls back
-	// to Porcupine otherwise.
+	// CheckerFast behaves like [Check]: it uses a fast, model-specific algorithm where possible,
+	// and falls back to Porcupine otherwise.
 	CheckerFast Checker = "fast"
 	// CheckerPorcupine uses only Porcupine, subject to the timeout.
 	CheckerPorcupine Checker = "porcupine"

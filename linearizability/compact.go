@@ -14,7 +14,7 @@ import (
 
 // Compact is a memory-efficient representation of a history with millions of operations. It uses 32
 // bytes per operation and stores each distinct string once. A [History] needs four times as much
-// memory, all of which the garbage collector must scan.
+// memory, and contains pointers that the garbage collector must scan.
 type Compact struct {
 	operations   list[packed]
 	texts        textTable
@@ -42,7 +42,8 @@ func (t tag) client() int      { return int(t >> 8) }
 func (t tag) input() uint8     { return uint8(t) >> 2 }
 func (t tag) outcome() Outcome { return Outcome(t & 3) }
 
-// packedInput describes one type of input. At most one of fixed and ofText is set.
+// packedInput describes how to reconstruct one type of Input, such as Read or Enqueue, from its
+// compact encoding. At most one of fixed and ofText is set.
 type packedInput struct {
 	name   string
 	fixed  Input                   // the input itself, if it takes no argument
@@ -53,8 +54,8 @@ type packedInput struct {
 // integer -1-v, and a positive number v refers to entry v-1 of the string table.
 type packedValue int32
 
-// These constants serve as owners in the string table, and record the type of the value that each
-// entry encodes.
+// The string table stores values of every type as strings. These constants, kept in each entry's
+// owner field, record the value's original type.
 const (
 	ownsString int32 = iota
 	ownsInteger
@@ -227,7 +228,8 @@ func (c *Compact) number(owner int32, text []byte) packedValue {
 	return packedValue(i + 1)
 }
 
-// owner returns the type of v as one of the owns constants, or none if v is nil.
+// owner returns the constant, such as ownsString or ownsInteger, that identifies the type of the
+// encoded value v. It returns none if v encodes nil.
 func (c *Compact) owner(v packedValue) int32 {
 	switch {
 	case v == 0:
@@ -320,7 +322,8 @@ func (c *Compact) Check(m Model, timeout time.Duration) (Report, error) {
 	if err := m.checkArguments(nil, timeout); err != nil {
 		return Report{}, err
 	}
-	accepted := make(map[[4]int32]bool) // whether a model accepts an operation depends only on these types
+	// Validate each combination of operation kind, outcome, and input and output types only once.
+	accepted := make(map[[4]int32]bool)
 	for i := range int32(c.len()) {
 		o := c.packed(i)
 		types := [4]int32{int32(o.tag.input()), int32(o.tag.outcome()), c.owner(o.in), c.owner(o.out)}

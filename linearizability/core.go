@@ -6,8 +6,8 @@ import "slices"
 // history can be harder to check, and one hard attempt must not starve all the others.
 const shrinkAttempts = 8
 
-// shrink reduces a non-linearizable history to a core, by removing operations as long as the
-// remainder is still a violation. The result is sorted by call time.
+// shrink reduces a non-linearizable history to a core (a small counterexample), by removing
+// operations as long as the remainder is still a violation. The result is sorted by call time.
 //
 // Every reduction must be sound: it must turn a linearizable history into a linearizable history.
 // For example, removing a write while keeping the read that observed it would be unsound. The sound
@@ -22,9 +22,9 @@ const shrinkAttempts = 8
 //   - Remove a queue value along with every operation that mentions it. See unitsOfQueue for the
 //     proof.
 //
-// Monitors rely on the same arguments to produce an initial core with only a few values. Counters
-// and logs allow one more reduction: remove an addition or a send, and decrement all later counts.
-// The report is then marked as renumbered.
+// The model-specific checkers rely on the same arguments to produce an initial core with only a few
+// values. Counters and logs allow one more reduction: remove an addition or a send, and decrement
+// all later counts. The report is then marked as renumbered.
 //
 // Removing a value completely, first its reads and then its write, is a sequence of these
 // reductions. Because each is sound, a history that has become linearizable stays linearizable

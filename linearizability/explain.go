@@ -25,29 +25,30 @@ type Explanation struct {
 	// reported to its client as having no effect. Failed.Outcome is zero if there is no such
 	// operation.
 	Failed Operation
-	// OfCore reports whether the explanation considers only the operations in the core, in which
-	// case it may not hold for the whole history.
+	// OfCore reports whether the explanation considers only the reduced counterexample in
+	// Report.Core, in which case it may not hold for the whole history.
 	OfCore bool
 
 	report     *Report
 	otherRead  *Operation // a concurrent read that contradicts Wrong; see disagreeingRead
 	unwritten  bool       // the returned value was written only later, or only by failed operations
-	incomplete bool       // Instead may omit some correct responses
+	incomplete bool       // whether the Instead field may omit some correct responses
 }
 
-// These limits bound the cost of an explanation, which searches the core once per candidate
-// response. In a core with more than largeCore operations, we consider only the last response,
-// which completed the violation, and the operations just before it.
+// These limits bound the cost of explaining a violation, which rechecks the counterexample once per
+// alternative response. If the counterexample has more than largeCore operations, we consider only
+// the last response, which completed the violation, and the operations just before it.
 const (
 	largeCore      = 30
 	maxCandidates  = 20
 	explainingTime = 2 * time.Second
 )
 
-// Explain identifies the incorrect response in the core of a violation. Among the operations that
-// cannot extend r.Order, it picks the last for which a different response would make the core
-// valid. It returns the zero Explanation if it finds no such operation within its time limit. The
-// explanation holds for the whole history unless [Explanation.OfCore] is set.
+// Explain identifies the incorrect response in r.Core, the counterexample for a violation. Among
+// the operations that cannot extend r.Order, the longest valid partial order, it picks the last for
+// which a different response would make the counterexample valid. It returns the zero Explanation
+// if it finds no such operation within its time limit. The explanation holds for the whole history
+// unless [Explanation.OfCore] is set.
 func (r *Report) Explain() Explanation {
 	e := r.explainCore()
 	if e.Wrong.Outcome == 0 || r.whole.len() == 0 {
@@ -81,7 +82,9 @@ func (r *Report) explainCore() Explanation {
 		return explains(h)
 	}
 	answered := r.responsesLatestFirst()
-	if r.Order != nil { // blame only operations that the table also blames, to keep the report consistent
+	// Blame only operations that Report.String also lists as having a wrong response, so that the
+	// two agree.
+	if r.Order != nil {
 		blamed := r.afterOrder()
 		answered = slices.DeleteFunc(answered, func(i int) bool { return !slices.Contains(blamed, i) })
 	}
@@ -111,7 +114,7 @@ func (r *Report) explainCore() Explanation {
 				e.Because = append(e.Because, r.Core[i])
 			}
 		}
-		for _, i := range earlier { // if no operation's timing explains the response, look for one whose presence does
+		for _, i := range earlier { // if delaying an earlier operation does not make the response valid, try removing one
 			if len(e.Because) == 0 && explains(r.Core.without(func(j int) bool { return j == i })) {
 				e.Because = append(e.Because, r.Core[i])
 			}
@@ -121,8 +124,8 @@ func (r *Report) explainCore() Explanation {
 	return Explanation{}
 }
 
-// responsesLatestFirst returns the indexes of the core's operations that returned a result, sorted
-// by descending return time.
+// responsesLatestFirst returns the indexes of the operations in r.Core that returned a result,
+// sorted by descending return time.
 func (r *Report) responsesLatestFirst() []int {
 	var answered []int
 	for i := range r.Core {
@@ -134,8 +137,9 @@ func (r *Report) responsesLatestFirst() []int {
 	return answered
 }
 
-// before returns the indexes of up to largeCore completed operations in the core that must precede
-// op, latest first. Under sequential consistency, only operations by the same client qualify.
+// before returns the indexes of up to largeCore completed operations in the counterexample r.Core
+// that must precede op, latest first. Under sequential consistency, only operations by the same
+// client qualify.
 func (r *Report) before(op *Operation) []int {
 	var all []int
 	for i := range r.Core {
@@ -148,8 +152,8 @@ func (r *Report) before(op *Operation) []int {
 	return all[:min(len(all), largeCore)]
 }
 
-// candidates returns alternative responses to try: the values that occur in the core, and the
-// model's responses in each state along r.Order.
+// candidates returns responses to try in place of an incorrect one: the values that occur in the
+// counterexample, and the model's responses in each state reached by replaying r.Order.
 func (r *Report) candidates() []any {
 	all := []any{nil, false, true}
 	add := func(answer any) {
@@ -175,7 +179,9 @@ func (r *Report) candidates() []any {
 		state, _ := r.model.apply(states[len(states)-1], r.Core[i].Input)
 		states = append(states, state)
 	}
-	for _, state := range slices.Backward(states) { // the final state is the most likely to yield the correct response
+	// Start with the state after the longest valid order, which is the most likely to yield the
+	// correct response.
+	for _, state := range slices.Backward(states) {
 		for i := range r.Core {
 			_, answer := r.model.apply(state, r.Core[i].Input)
 			add(answer)
@@ -184,7 +190,8 @@ func (r *Report) candidates() []any {
 	return all
 }
 
-// unseen reports whether value is a string or register value that no operation in the core wrote.
+// unseen reports whether value is a string or register value that no operation in the
+// counterexample r.Core wrote.
 func (r *Report) unseen(value any) bool {
 	_, isText := value.(string)
 	_, isNumber := value.(int64)

@@ -1,8 +1,8 @@
 package linearizability
 
-// InLog restates the explanation of an incorrect poll using the original offsets in h, rather than
-// the renumbered offsets in the core. It returns e unchanged unless a single operation in h proves
-// that the offset holds a different value.
+// InLog restates the explanation of an incorrect poll using the original offsets in h, because the
+// offsets in a reduced counterexample are renumbered. It returns e unchanged unless a single
+// operation in h proves that the polled offset holds a different value.
 func (e Explanation) InLog(h History) Explanation {
 	h = h.expandConsumes()
 	for i := range h {

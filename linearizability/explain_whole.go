@@ -5,16 +5,18 @@ import (
 	"slices"
 )
 
-// These limits bound the cost of extending an explanation from the core to the whole history.
+// These limits bound the cost of verifying that an explanation derived from a small counterexample
+// also holds for the whole history.
 const (
 	maxWhole    = 100_000 // maximum number of operations in the history
 	maxReplayed = 5_000   // maximum number of operations to replay or search, since each step may copy the state
 )
 
-// inWhole revises e, which was derived from the core, so that it holds for the whole history. This
-// is necessary because a write omitted from the core may have overwritten the expected value, or
-// written a value that appears unwritten. If no alternative response can be confirmed against the
-// whole history, inWhole returns the core's explanation with OfCore set.
+// inWhole revises e, which was derived from the reduced counterexample, so that it holds for the
+// whole history. This is necessary because a write omitted from the counterexample may have
+// overwritten the expected value, or written a value that appears unwritten. If no alternative
+// response can be confirmed against the whole history, inWhole returns the original explanation
+// with OfCore set.
 func (r *Report) inWhole(e Explanation) Explanation {
 	if int(r.whole.len()) == len(r.Core) && !r.Renumbered {
 		return e
@@ -55,7 +57,7 @@ func (r *Report) inWhole(e Explanation) Explanation {
 		}
 		return whole
 	}
-	for _, op := range h { // find the last operation that accounts for a correct response
+	for _, op := range h { // cite the last earlier operation that produced a value the client should have seen
 		if op.Outcome == OutcomeOK && op.Return < whole.Wrong.Call && !r.Sequential && whole.comesFrom(op) &&
 			(whole.Because == nil || op.Return > whole.Because[0].Return) {
 			whole.Because = []Operation{op}
@@ -64,8 +66,8 @@ func (r *Report) inWhole(e Explanation) Explanation {
 	return whole
 }
 
-// comesFrom reports whether op accounts for one of the correct responses, either by writing that
-// value or by contributing to a count.
+// comesFrom reports whether op produced one of the responses that e lists as correct, either by
+// writing that value or by contributing to a count.
 func (e *Explanation) comesFrom(op Operation) bool {
 	_, polls := e.Wrong.Input.(Poll)
 	switch op.Input.(type) {
@@ -97,8 +99,8 @@ func (p part) isUnwritten(read *Operation) (always, until bool) {
 	return always, !always
 }
 
-// original returns the index in h of the core operation op, whose offsets or counts may have been
-// renumbered. It returns -1 if there is no match.
+// original returns the index in h of op, an operation from a counterexample whose offsets or counts
+// may have been renumbered. It returns -1 if there is no match.
 func (h History) original(op *Operation) int {
 	_, polls := op.Input.(Poll)
 	return slices.IndexFunc(h, func(o Operation) bool {
@@ -131,9 +133,10 @@ func (r *Report) validResponses(h History, wrong int) (answers []string, incompl
 	return answers, incomplete
 }
 
-// candidatesIn returns alternative responses to try for h[wrong], and reports whether it omitted
-// any. The candidates are those from the core, the most recently written values, and the model's
-// responses in the last few states when operations are applied in return order.
+// candidatesIn returns responses to try in place of the incorrect response to h[wrong], and reports
+// whether it omitted any. They are the candidates from the counterexample, the most recently
+// written values, and the model's responses in the last few states when operations are applied in
+// return order.
 func (r *Report) candidatesIn(h History, wrong int) (all []any, incomplete bool) {
 	all = r.candidates()
 	add := func(answer any) {
@@ -177,7 +180,8 @@ func (r *Report) candidatesIn(h History, wrong int) (all []any, incomplete bool)
 	return all, incomplete
 }
 
-// verdictOn checks h and returns only the verdict, without computing a core or an explanation.
+// verdictOn checks h and returns only the verdict, without computing a counterexample or an
+// explanation.
 func (r *Report) verdictOn(h History, clock budget) Verdict {
 	m := r.model
 	if r.Sequential {

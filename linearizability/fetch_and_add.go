@@ -6,9 +6,9 @@ import "math"
 // addition, if it includes a value, is the position of that addition in the linearization. See
 // positions for the algorithm.
 //
-// Responses in the core are renumbered: removing the addition at position k and decrementing all
-// later responses preserves linearizability. The core therefore needs only the few relevant
-// additions and the first few gaps.
+// Responses in a counterexample are renumbered: removing the addition at position k and
+// decrementing all later responses preserves linearizability. A counterexample therefore needs only
+// the few relevant additions, and the first few positions that no response accounts for.
 func counterMonitor(p part) finding {
 	s, found := collectAdditions(p)
 	if s == nil {
@@ -24,9 +24,9 @@ func counterMonitor(p part) finding {
 	return finding{verdict: VerdictOK, order: s.order(points)}
 }
 
-// collectAdditions builds the positions for the operations in p. If it detects an obvious
-// violation, or if the monitor cannot decide the history, it returns nil and the corresponding
-// finding.
+// collectAdditions converts a counter history to timing constraints on the first increment, the
+// second, and so on. If it detects an obvious violation, or cannot handle the history, it returns
+// nil and the corresponding finding.
 func collectAdditions(p part) (*positions, finding) {
 	additions, ackOnly, ones := countAdditions(p)
 	if !ones {
@@ -85,8 +85,9 @@ func countAdditions(p part) (additions, ackOnly int64, ones bool) {
 	return additions, ackOnly, true
 }
 
-// neededAdditions returns the minimum number of additions that the responses imply. If a response
-// is impossible, or too large for this monitor, it returns -1 and the corresponding finding.
+// neededAdditions returns the minimum number of increments needed to explain the counter values
+// that clients saw. If a value is impossible, or so large that it could overflow, it returns -1 and
+// the corresponding finding.
 func neededAdditions(p part, additions int64) (needed int64, wrong finding) {
 	highest := none // the operation that observed the highest count
 	for i := range p.len() {
@@ -114,8 +115,9 @@ func neededAdditions(p part, additions int64) (needed int64, wrong finding) {
 	return needed, finding{}
 }
 
-// coreOfExcess returns the core for a response that implies more additions than were called. The
-// core omits all other additions whose position is known.
+// coreOfExcess returns a counterexample for a counter value that exceeds the number of increments
+// called. It omits all other increments that returned a value, and lowers the offending value to
+// match.
 func coreOfExcess(p part, highest int32, needed int64) History {
 	known := make(map[int64]bool)
 	var unknown []int32 // also includes additions that were acknowledged without a value
@@ -132,7 +134,7 @@ func coreOfExcess(p part, highest int32, needed int64) History {
 	}
 	gaps := needed - int64(len(known))
 	if _, isAdd := p.at(highest).Input.(Add); isAdd {
-		gaps-- // the addition's own position is not a gap
+		gaps-- // count only the positions that other additions must fill
 		if known[needed-1] {
 			gaps++
 		}
@@ -140,26 +142,27 @@ func coreOfExcess(p part, highest int32, needed int64) History {
 	return p.renumber([]placed{{highest, gaps}}, unknown)
 }
 
-// coreOfCounter returns the core for a conflict in a counter history. The responses are renumbered
-// as described at counterMonitor.
+// coreOfCounter returns a counterexample that demonstrates the given timing conflict in a counter
+// history. Its responses are renumbered as if the omitted additions had not happened.
 func (p *positions) coreOfCounter(why conflict) History {
 	_, earlyAdds := p.at(why.early).Input.(Add)
 	if why.short {
-		// Keep only the gaps up to why.low. They outnumber the operations that had been called in
-		// time to fill them.
+		// Keep only the increments up to position why.low that no response accounts for. There are
+		// more of these than there are operations that were called in time to perform them.
 		gaps := p.gapsUpTo(why.low)
 		return p.renumber([]placed{{why.early, gaps}}, p.calledBy(why.early))
 	}
 	_, lateAdds := p.at(why.late).Input.(Add)
 	switch {
 	case lateAdds:
-		// In the core, late becomes the first addition, and early is the operation that counted it.
+		// Renumber the responses so that why.late is the counter's first increment, and why.early
+		// observes that increment despite returning before it was called.
 		return p.renumber([]placed{{why.late, 0}, {why.early, 1}}, nil)
 	case earlyAdds:
 		return p.renumber([]placed{{why.late, 0}, {why.early, 0}}, nil)
 	}
-	// Both operations are reads, and the later read returned the lower count. The core needs an
-	// addition that separates the two counts.
+	// Both operations are reads, and the later read returned the lower count. The counterexample
+	// must also include an addition that explains the higher count.
 	reads := []placed{{why.late, 0}, {why.early, 1}}
 	for k := why.low; k <= why.high; k++ {
 		if i := p.taker[k]; i != none {
@@ -169,10 +172,10 @@ func (p *positions) coreOfCounter(why conflict) History {
 	return p.renumber(reads, p.calledBy(why.early))
 }
 
-// missed returns the finding for a conflict in which too many operations had already been
-// acknowledged. If those operations outnumber the gaps before why.low, the core consists of them,
-// the late operation, and the operations in shown, which prove that the late operation took effect.
-// Otherwise, other operations were needed to fill some gaps, and the core is the whole history.
+// missed reports a violation in which operation why.late observed a count or log offset that is too
+// low, given the number of updates already acknowledged. If those updates outnumber the lower
+// positions that no response accounts for, the counterexample consists of them, why.late, and the
+// operations in shown, which prove that why.late took effect. Otherwise it is the whole history.
 func (p *positions) missed(why conflict, shown []int32) finding {
 	gaps := p.gapsUpTo(why.low-1) + max(int64(why.low)-int64(len(p.upper)), 0)
 	var early []int32

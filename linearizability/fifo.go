@@ -66,8 +66,9 @@ func queueMonitor(p part) finding {
 	return finding{verdict: VerdictOK, order: q.order()}
 }
 
-// entry represents either a value in the queue or an empty response, which is modelled as being put
-// and taken at the same instant.
+// entry represents a value that passes through the queue, with the time intervals in which it can
+// be enqueued (put) and dequeued (take). A dequeue that finds the queue empty is modelled as a
+// value that enters and leaves at the same instant.
 type entry struct {
 	enqueue, dequeue int32 // operation indexes, or none
 	put, take        span
@@ -85,15 +86,15 @@ func (e entry) blocks() bool { return e.put.to < e.take.from }
 // forever represents an infinitely late time.
 const forever = math.MaxInt64
 
-// fifo holds the state of queueMonitor. Each step of the algorithm returns VerdictOK if the next
-// step should run.
+// fifo holds the state of the FIFO queue checker, queueMonitor. Each step of the algorithm returns
+// VerdictOK if the next step should run.
 type fifo struct {
 	part
 	byValue textIndex
 	entries []entry
 	empties []int32 // dequeues that found the queue empty
 	open    []int32 // dequeues with unknown outcomes, sorted by call time
-	kept    []int32 // entries not known to have been dequeued, sorted by put.to
+	kept    []int32 // values not known to have been dequeued, sorted by their latest possible enqueue time
 	sorted  []int32 // entry indexes in queue order
 	core    []int32 // operations that prove the violation
 }
@@ -134,7 +135,8 @@ func (f *fifo) collectEnqueues() Verdict {
 	return VerdictOK
 }
 
-// collectDequeues matches each successful dequeue to its entry and sets the entry's take interval.
+// collectDequeues matches each successful dequeue to the enqueue of its value, and records the
+// interval in which that value left the queue.
 func (f *fifo) collectDequeues() Verdict {
 	for i := range f.len() {
 		op := f.when(i)
@@ -204,7 +206,9 @@ func (f *fifo) sort() Verdict {
 	takeEnds := times.sort(n, func(v int32) int64 { return f.entries[v].take.to })
 
 	f.sorted = make([]int32, 0, n)
-	obstacles := make([]uint8, n) // number of unmet conditions: one for put, one for take
+	// Each entry has two obstacles to clear: no other remaining entry may have to be enqueued
+	// before it, and none may have to be dequeued before it.
+	obstacles := make([]uint8, n)
 	for v := range obstacles {
 		obstacles[v] = 2
 	}
@@ -245,9 +249,9 @@ func (f *fifo) sort() Verdict {
 	return VerdictOK
 }
 
-// order returns the linearization. Each enqueue takes effect at the latest start of any put so far,
-// and each dequeue at the latest start of any take so far. An empty response is placed after all
-// earlier values have been dequeued.
+// order converts the sorted queue entries to a linearization. Each enqueue takes effect as early as
+// its own interval and the preceding enqueues allow, and likewise for each dequeue. An empty
+// response is placed after all earlier values have been dequeued.
 func (f *fifo) order() []int32 {
 	order := make([]int32, 0, f.len())
 	next := 0 // index in f.sorted of the next value to enqueue

@@ -2,14 +2,14 @@ package linearizability
 
 import "slices"
 
-// For each value that it includes, a queue's core contains every operation that mentions the value,
-// and the dequeues with unknown outcomes that may have taken it. This makes it sound to omit all
-// other values.
+// If a counterexample for a queue includes a value, it contains every operation that mentions the
+// value, and the dequeues with unknown outcomes that may have taken it. This makes it sound to omit
+// all other values.
 
-// present returns the operations that prove that entry v stayed in the queue from the end of its
-// put to the start of its take, considering only calls up to the time until. If v is not known to
-// have been dequeued, the proof is a counting argument: too few dequeues had been called to remove
-// both v and all such values that were enqueued no later than v.
+// present returns the operations that prove that value v stayed in the queue from its latest
+// possible enqueue time to its earliest possible dequeue time, considering only calls up to the
+// time until. If v is not known to have been dequeued, the proof is a counting argument: too few
+// dequeues had been called to remove both v and all such values that were enqueued no later than v.
 func (f *fifo) present(v int32, until int64) []int32 {
 	e := f.entries[v]
 	rank := slices.Index(f.kept, v)
@@ -35,10 +35,10 @@ func (f *fifo) calledBy(t int64) int {
 	return called
 }
 
-// coreOfOrder returns the core for two entries whose puts require a to precede b, but whose takes
-// require b to precede a. The pair found by sort always suffices. However, if a is not known to
-// have been dequeued, another pair may give a smaller core: either two values that were both
-// dequeued, or a pair whose b was dequeued so early that fewer dequeues could have taken a.
+// coreOfOrder returns a counterexample for a FIFO violation in which value a was enqueued before b,
+// but b was dequeued before a. The given pair always suffices. However, if a is not known to have
+// been dequeued, another pair may need fewer operations: either two values that were both dequeued,
+// or a pair whose b was dequeued so early that fewer dequeues could have taken a.
 func (f *fifo) coreOfOrder(a, b int32) []int32 {
 	if slices.Contains(f.kept, a) {
 		if x, y, found := f.dequeuedPair(); found {
@@ -51,7 +51,7 @@ func (f *fifo) coreOfOrder(a, b int32) []int32 {
 	return append(f.present(a, e.take.to), e.enqueue, e.dequeue)
 }
 
-// dequeuedPair looks for two conflicting values that were both definitely dequeued.
+// dequeuedPair looks for two values that violate FIFO order and that were both definitely dequeued.
 func (f *fifo) dequeuedPair() (a, b int32, found bool) {
 	var answered []int32
 	for v, e := range f.entries {
@@ -82,8 +82,9 @@ func (f *fifo) dequeuedPair() (a, b int32, found bool) {
 	return none, none, false
 }
 
-// smallerPair returns the conflicting pair whose core needs the fewest values that are not known to
-// have been dequeued. Entry b must belong to some conflicting pair.
+// smallerPair returns the pair of values that demonstrates a FIFO violation using the fewest values
+// that are not known to have been dequeued. Value b must have overtaken some other value in the
+// queue.
 func (f *fifo) smallerPair(b int32) (int32, int32) {
 	minCalled := f.calledBy(f.entries[b].take.to)
 	a := f.kept[minCalled]

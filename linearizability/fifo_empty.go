@@ -59,9 +59,9 @@ func (f *fifo) blocked() []span {
 	return merged
 }
 
-// coreOfEmpty returns the core for dequeue i, which returned empty although the queue was never
-// empty during the call. The core contains a chain of values that spans the whole call, in which
-// each value was enqueued before the previous value was dequeued.
+// coreOfEmpty returns a counterexample for dequeue i, which returned empty although the queue was
+// never empty during the call. The counterexample contains a chain of values that spans the whole
+// call, in which each value was enqueued before the previous value was dequeued.
 func (f *fifo) coreOfEmpty(i int32, values int) []int32 {
 	op := f.at(i)
 	var chain []int32
@@ -72,8 +72,9 @@ func (f *fifo) coreOfEmpty(i int32, values int) []int32 {
 		}
 	}
 	slices.SortFunc(blockers, func(a, b int32) int { return cmp.Compare(f.entries[a].put.to, f.entries[b].put.to) })
-	// Build the shortest chain greedily: choose the candidate that stays in the queue longest, or
-	// the first candidate that stays until the dequeue returns.
+	// Cover the dequeue's interval with as few queued values as possible. At each step, greedily
+	// choose the value that stays in the queue longest, or the first that stays until the dequeue
+	// returns.
 	reached := op.Call
 	for reached <= op.Return {
 		best := none

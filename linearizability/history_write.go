@@ -90,7 +90,8 @@ func (o *Operation) polled() (records []Record, isPoll bool) {
 
 // recordOf converts a valid operation to its JSON form.
 func recordOf(op Operation) (record, error) {
-	if add, adds := op.Input.(Add); adds && isWide(op.Output) { // only the new value fits in 64 bits, so write an incr
+	// The counter's old value overflows an int64, so write an incr, which records the new value.
+	if add, adds := op.Input.(Add); adds && isWide(op.Output) {
 		op.Input, op.Output = increment{add.Delta}, plus(op.Output, add.Delta)
 	}
 	r := record{

@@ -7,10 +7,10 @@ import (
 	"github.com/anishathalye/porcupine"
 )
 
-// WriteHTML renders the core of a violation as a self-contained HTML page that shows the partial
-// linearizations that were tried. The diagram renumbers the clients from zero, but each operation's
-// description includes the original client number. The time axis preserves order but is not to
-// scale.
+// WriteHTML renders r.Core, the counterexample for a violation, as a self-contained HTML page that
+// shows the partial linearizations that were tried. The diagram renumbers the clients from zero,
+// but each operation's description includes the original client number. The time axis preserves
+// order but is not to scale.
 //
 // WriteHTML returns an error if the verdict is not a violation, if the report has no Order, or if
 // an annotation has no lane.

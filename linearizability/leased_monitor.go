@@ -39,16 +39,16 @@ func leasedMonitor(p part) finding {
 }
 
 const (
-	// maxBlockers is the maximum number of values in a core, not counting the value of the stuck
-	// operation.
+	// maxBlockers limits the size of a candidate counterexample. It is the maximum number of queue
+	// values to include because they were ahead of an operation that could not be linearized.
 	maxBlockers = 6
-	// suspectSteps is the maximum number of steps that Porcupine may take to confirm a suspected
-	// core.
+	// suspectSteps is the maximum number of steps that Porcupine may take to confirm that a
+	// candidate counterexample is not linearizable.
 	suspectSteps = 50_000
 )
 
-// leasedGuess holds the heuristic choices for one attempt to build a leasedOrder, which never
-// backtracks.
+// leasedGuess holds the heuristics for one greedy attempt to linearize a leased queue history. An
+// attempt never backtracks, so the checker tries several sets of heuristics.
 type leasedGuess struct {
 	// time returns the sort key that orders the operations on each value. If it is nil, the
 	// history's own order serves as a hint: we assume that it lists the operations on each value in
@@ -71,11 +71,12 @@ var leasedGuesses = []leasedGuess{
 type leasedValue struct {
 	all      []int32
 	enqueue  int32   // index of the enqueue, or none
-	answered []int32 // completed operations not yet placed, in guessed order, excluding the enqueue
+	answered []int32 // completed operations not yet linearized, in their assumed order, excluding the enqueue
 	// expiries and acknowledgements list the Expire and Acknowledge operations with unknown
 	// outcomes, sorted by call time.
 	expiries, acknowledgements []int32
-	// spare is the number of expiries beyond those needed to explain the completed receives.
+	// spare is the number of possible lease expiries left over after explaining every observed
+	// redelivery of the value.
 	spare int
 
 	status   leasedStatus
@@ -155,8 +156,10 @@ func (h History) sortIndices(indices []int32) {
 	slices.SortStableFunc(indices, func(a, b int32) int { return cmp.Compare(h[a].Call, h[b].Call) })
 }
 
-// suspects returns a candidate core: the stuck operation, all operations on its value, and all
-// operations on the most recent values that blocked it, up to the given number of blockers.
+// suspects returns a candidate counterexample after the greedy linearization has failed. It
+// contains the operation that could not be placed, all operations on its value, and all operations
+// on the values that were most recently ahead of it in the queue, up to the given number of
+// blockers.
 //
 // Omitting the other values is sound, by the argument at unitsOfQueue. Receives with unknown
 // outcomes can take a value only once per enqueue or expiry, and the earliest such receive can

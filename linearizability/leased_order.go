@@ -18,22 +18,26 @@ type leasedOrder struct {
 	h          History
 	values     []*leasedValue // indexed by operation; nil for a receive that returned no value
 	unanswered []int32        // receives with unknown outcomes, sorted by call time
-	taken      int            // number of receives in unanswered that have been placed
+	taken      int            // number of receives with unknown outcomes that have been linearized
 
 	confirmed []*leasedValue // values with a successful enqueue, sorted by its return time
-	hinted    []*leasedValue // values in the hinted queue order, if the guess uses hints
+	// hinted holds the values in the order in which the history lists their enqueues, if this
+	// attempt trusts that order.
+	hinted    []*leasedValue
 	returned  []*leasedValue // values whose leases have expired, sorted by queue position
 	positions int
 
 	now     int64
 	floor   int64   // earliest time at which the next enqueue may take effect
-	pending []int32 // successful operations that have been called but not yet placed
+	pending []int32 // successful operations that have been called but not yet linearized
 	placed  []bool
 	points  []leasedPoint
 	work    int // remaining budget of placement attempts
 
-	stuck    int32                    // the operation that could not be placed, or none
-	blockers map[int32][]*leasedValue // the most recent values that blocked each pending operation
+	stuck int32 // the operation that could not be placed, or none
+	// blockers holds, for each pending operation, the queue values that most recently prevented it
+	// from being linearized.
+	blockers map[int32][]*leasedValue
 }
 
 // leasedPoint is an operation's linearization point: the time at which it takes effect.
@@ -42,8 +46,8 @@ type leasedPoint struct {
 	at int64
 }
 
-// newLeasedOrder prepares to linearize h using guess g. It returns false if a value is enqueued
-// twice.
+// newLeasedOrder prepares to linearize the leased queue history h using the heuristics in g. It
+// returns false if a value is enqueued twice.
 func newLeasedOrder(h History, g leasedGuess) (*leasedOrder, bool) {
 	o := &leasedOrder{
 		leasedGuess: g, h: h, values: make([]*leasedValue, len(h)), placed: make([]bool, len(h)),
@@ -124,14 +128,15 @@ func (o *leasedOrder) build() (order []int32, found bool) {
 // isCalled reports whether list is non-empty and its first operation was called at or before o.now.
 func (o *leasedOrder) isCalled(list []int32) bool { return len(list) > 0 && o.h[list[0]].Call <= o.now }
 
-// isNeeded reports whether the response to any unplaced operation implies that v must still be
-// received.
+// isNeeded reports whether some operation that has not been linearized yet, such as a successful
+// acknowledgement, implies that the queue value v is delivered to a consumer.
 func (o *leasedOrder) isNeeded(v *leasedValue) bool {
 	return slices.ContainsFunc(v.answered, func(i int32) bool { return o.h[i].Output != false })
 }
 
-// placePending places as many pending operations as possible at the current time. It returns false
-// if an operation reaches its return time without being placed, or if the work budget runs out.
+// placePending linearizes as many in-flight operations as possible at the current time. It returns
+// false if an operation reaches its return time without being linearized, or if the work budget
+// runs out.
 func (o *leasedOrder) placePending() bool {
 	for o.work > 0 {
 		if o.tryAll(o.placeIfHarmless) || o.tryAll(o.clearTheWay) || o.tryAll(o.endLeaseIfDue) {
@@ -147,7 +152,8 @@ func (o *leasedOrder) placePending() bool {
 
 func (o *leasedOrder) isDue(i int32) bool { return o.h[i].Return <= o.now }
 
-// tryAll applies move to each pending operation, and reports whether any operation was placed.
+// tryAll calls the given placement strategy on each in-flight operation, and reports whether this
+// added any operation to the linearization.
 func (o *leasedOrder) tryAll(move func(i int32)) bool {
 	before := len(o.points)
 	o.work -= len(o.pending)
@@ -160,8 +166,8 @@ func (o *leasedOrder) tryAll(move func(i int32)) bool {
 	return len(o.points) > before
 }
 
-// placeIfHarmless places operation i now, if doing so explains its response and does not free any
-// other value.
+// placeIfHarmless linearizes operation i at the current time, if the queue would then give the
+// recorded response and no other value's lease has to end.
 func (o *leasedOrder) placeIfHarmless(i int32) {
 	op, v := &o.h[i], o.values[i]
 	switch {
@@ -187,8 +193,9 @@ func (o *leasedOrder) placeIfHarmless(i int32) {
 	}
 }
 
-// readyFor reports whether receive can be the next operation on v. If v's current lease must expire
-// first, it also returns the list whose first element is that expiry.
+// readyFor reports whether the given receive can be the next operation on the queue value v. If v's
+// current lease must expire first, it also returns the list of operations whose first element is
+// that expiry.
 func (o *leasedOrder) readyFor(v *leasedValue, receive int32) (expiry *[]int32, ready bool) {
 	switch next := &o.h[v.answered[0]]; {
 	case v.status != isHeld:
@@ -205,8 +212,9 @@ func (o *leasedOrder) isFree(v *leasedValue) bool {
 	return v.status == isReturned || v.status == neverReceived && v.enqueue != none && o.h[v.enqueue].Call <= o.now
 }
 
-// clearTheWay lets a receive with an unknown outcome take a value, if that is needed to place
-// operation i.
+// clearTheWay tries to make operation i's response valid by assuming that a receive with an unknown
+// outcome took a value: either a value ahead of the one that i received, or the value that i found
+// leased.
 func (o *leasedOrder) clearTheWay(i int32) {
 	op, v := &o.h[i], o.values[i]
 	if !hasInput[Receive](op) {
@@ -225,10 +233,12 @@ func (o *leasedOrder) clearTheWay(i int32) {
 	}
 }
 
-// take assigns v, or the value that blocks v, to a receive with an unknown outcome, so that the
-// waiting operation can be placed.
+// take assumes that a receive with an unknown outcome took the queue value v, or a value ahead of
+// v, so that the waiting operation can be linearized.
 func (o *leasedOrder) take(v *leasedValue, waiting int32) {
-	for range 3 { // one pass per rule in blockerOf; bounded because a bad hint can create a cycle
+	// Follow the chain of values ahead of v, one step per rule in blockerOf; a wrongly assumed
+	// queue order can make it cyclic.
+	for range 3 {
 		o.noteBlocker(waiting, v)
 		if o.isFree(v) {
 			v = cmp.Or(o.blockerOf(v), v)
@@ -276,8 +286,9 @@ func (o *leasedOrder) endLeaseIfDue(i int32) {
 	}
 }
 
-// blockerOf returns a free value that a receive would return in preference to v, or nil if v is
-// next. If v is nil, it returns a value that prevents the queue from being empty.
+// blockerOf returns an unleased value that is ahead of v in the queue, so that a receive would
+// return it first, or nil if v is next. If v is nil, it returns a value that prevents the queue
+// from being empty.
 func (o *leasedOrder) blockerOf(v *leasedValue) *leasedValue {
 	isNew := v == nil || v.status == neverReceived
 	if len(o.returned) > 0 && (isNew || o.returned[0].position < v.position) {
@@ -315,8 +326,8 @@ func firstNew(list *[]*leasedValue) *leasedValue {
 // not have been received yet.
 func (o *leasedOrder) enqueuedAt(v *leasedValue) int64 { return max(o.h[v.enqueue].Call, o.floor) }
 
-// hold marks v as leased. It must be called just before placing a receive of v, when no other value
-// blocks v.
+// hold marks the queue value v as leased. It must be called just before linearizing a receive of v,
+// when no unleased value is ahead of v.
 func (o *leasedOrder) hold(v *leasedValue) {
 	switch v.status {
 	case neverReceived:
@@ -343,7 +354,7 @@ func (o *leasedOrder) place(i int32) {
 	delete(o.blockers, i)
 }
 
-// placeFirst places the first operation in list and removes it from the list.
+// placeFirst removes the first operation from list and linearizes it at the current time.
 func (o *leasedOrder) placeFirst(list *[]int32) {
 	o.place((*list)[0])
 	*list = (*list)[1:]

@@ -46,8 +46,9 @@ type Model struct {
 // String returns the name of the model.
 func (m Model) String() string { return m.name }
 
-// Searched reports whether the model lacks a monitor, so that checking it always requires a search.
-// Histories for such a model should contain few concurrent operations and few unknown outcomes.
+// Searched reports whether the model lacks a specialised checking algorithm, so that checking it
+// always requires a search. Histories for such a model should contain few concurrent operations and
+// few unknown outcomes.
 func (m Model) Searched() bool { return m.monitor == nil }
 
 // acceptsAll returns an error unless the model supports every operation in the valid history h. The
@@ -84,8 +85,8 @@ func (m Model) normalize(h History) History {
 	return h.without(func(i int) bool { return !seen[units[i]] })
 }
 
-// separateUnits returns a Model.units function that puts each operation marked by removable in a
-// separate unit.
+// separateUnits returns a Model.units function that lets the shrinker remove each operation marked
+// by removable independently of the others.
 func separateUnits(removable func(h History) []bool) func(h History) []int32 {
 	return func(h History) []int32 {
 		units := make([]int32, len(h))

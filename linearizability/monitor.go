@@ -7,8 +7,9 @@ import (
 	"slices"
 )
 
-// ErrCertificate is returned by [Check] when a monitor's verdict fails independent verification. It
-// indicates a bug in this package, and implies nothing about the history.
+// ErrCertificate is returned by [Check] when the verdict of a model-specific checker fails
+// independent verification. It indicates a bug in this package, and implies nothing about the
+// history.
 var ErrCertificate = errors.New("internal error: a certificate failed")
 
 // monitor checks the history of one object in O(n log n) time, using properties of a specific model
@@ -40,18 +41,18 @@ var ErrCertificate = errors.New("internal error: a certificate failed")
 // prove ok. See sweep.
 type monitor func(part) finding
 
-// finding is a monitor's verdict together with its proof. The zero value means that the monitor
-// could not decide the history.
+// finding is the verdict of a model-specific checker (a monitor), together with its proof. The zero
+// value means that the monitor could not decide the history.
 type finding struct {
 	verdict Verdict
-	// order is the linearization that proves VerdictOK, as indexes into the part. Operations with
-	// unknown outcomes that it omits never take effect.
+	// order is the linearization that proves VerdictOK, as indexes into the object's operations.
+	// Operations with unknown outcomes that it omits never take effect.
 	order []int32
 	// core is the proof of VerdictViolation: a non-linearizable history that would be linearizable
 	// if the object's full history were.
 	core History
-	// renumbered reports whether the counts and offsets in core were adjusted to exclude the
-	// omitted operations.
+	// renumbered reports whether the counter values and log offsets in the counterexample were
+	// adjusted as if the omitted operations had not happened.
 	renumbered bool
 }
 
@@ -69,8 +70,8 @@ func (p part) len() int32           { return int32(len(p.indexes)) }
 
 func (p part) shape(i int32) (sends, returned bool) { return p.whole.shape(p.indexes[i]) }
 
-// contains reports whether every operation in core appears unmodified in p. It returns false if
-// core has more than largeCore operations.
+// contains reports whether every operation in the counterexample core appears unmodified in p. It
+// returns false if core has more than largeCore operations.
 func (p part) contains(core History) bool {
 	left := len(core)
 	for i := int32(0); i < p.len() && left > 0 && len(core) <= largeCore; i++ {
@@ -154,8 +155,8 @@ func (m Model) parts(h operations) []part {
 	return parts
 }
 
-// runMonitor runs the model's monitor, if it has one, and verifies the linearization if the verdict
-// is VerdictOK.
+// runMonitor runs the model's specialised checker, if it has one. If the verdict is VerdictOK, it
+// verifies the linearization that the checker returned.
 func (m Model) runMonitor(p part) (finding, error) {
 	if m.monitor == nil {
 		return finding{}, nil
@@ -228,9 +229,9 @@ func (m Model) start() func(Input) any {
 	}
 }
 
-// maxUnknown is the maximum number of operations with unknown outcomes in a core that we ask
-// Porcupine to confirm. Porcupine caches every way of placing these operations, so its memory use
-// grows rapidly with their number.
+// maxUnknown is the maximum number of operations with unknown outcomes in a counterexample that we
+// ask Porcupine to confirm. Porcupine caches every way of placing these operations, so its memory
+// use grows rapidly with their number.
 const maxUnknown = 100
 
 // unknown returns the number of operations whose outcome is unknown.
@@ -244,8 +245,9 @@ func (h History) unknown() int {
 	return count
 }
 
-// violationReport builds the report for a violation found by a monitor. Unless the core is too
-// large, it confirms with Porcupine that the core is not linearizable.
+// violationReport builds the report for a violation found by a model-specific checker. Unless the
+// counterexample is too large, it confirms with Porcupine that the counterexample is not
+// linearizable.
 func (m Model) violationReport(p part, found finding, clock budget) (Report, error) {
 	core := found.core
 	report := Report{

@@ -14,9 +14,9 @@ type observations struct {
 	// observed contains the values returned by reads, and the old value of every CompareAndSwap
 	// that swapped or may have swapped.
 	observed map[any]bool
-	// misses holds the intervals of the CompareAndSwap operations that returned false.
+	// misses holds the call and return times of each CompareAndSwap that returned false.
 	misses intervals
-	// settled holds the intervals of the successful writes.
+	// settled holds the call and return times of each write that is known to have succeeded.
 	settled intervals
 }
 
@@ -101,8 +101,10 @@ func removableFromRegister(h History) []bool {
 		if seen.observed[mapKey(value)] {
 			continue
 		}
-		// Among the misses that had not returned when w was called, the earliest call leaves the
-		// least time for the intervening write x, so it is the only miss that we need to check.
+		// A failed CompareAndSwap may have observed this write, unless another write definitely
+		// came between them. Of those that had not returned when this write was called, the one
+		// called first leaves the least time for an intervening write, so it is the only one that
+		// we need to check.
 		miss, missed := firstMissAfter(op.Call)
 		overwritten := op.Outcome == OutcomeOK && op.Return < lastWriteBefore(miss)
 		removable[i] = !missed || overwritten

@@ -2,13 +2,13 @@ package linearizability
 
 import "slices"
 
-// logMonitor checks a log history in which no value is sent twice. Each offset is a position, and a
-// poll that returns a value reveals the value's position; see positions for the algorithm. If a
-// send has an unknown outcome but its value was polled, we know both that it took effect and at
-// which offset.
+// logMonitor checks a log history in which no value is sent twice. Sends occupy consecutive
+// offsets, and a poll that returns a value reveals that value's offset; see the positions type for
+// the algorithm. If a send has an unknown outcome but its value was polled, we know both that it
+// took effect and at which offset.
 //
-// Offsets in the core are renumbered: removing the value at offset k decrements all higher offsets,
-// both in send responses and in polls.
+// Offsets in a counterexample are renumbered: removing the value at offset k decrements all higher
+// offsets, both in send responses and in polls.
 func logMonitor(p part) finding {
 	l := log{part: p}
 	for _, step := range []func() Verdict{l.collectSends, l.collectPolls, l.enter} {
@@ -42,8 +42,8 @@ type sent struct {
 	offset int64 // the value's offset, or none if unknown
 }
 
-// log holds the state of logMonitor. Each step of the algorithm returns VerdictOK if the next step
-// should run.
+// log holds the state of logMonitor, the checker for append-only logs. Each step of the algorithm
+// returns VerdictOK if the next step should run.
 type log struct {
 	part
 	byValue   textIndex
@@ -122,8 +122,9 @@ func (l *log) collectPolls() Verdict {
 	return VerdictOK
 }
 
-// enter builds l.positions from the operations. It reports a violation if two values share an
-// offset, or if the offsets imply more records than were sent.
+// enter converts the sends and polls to constraints on when each log offset was written, and stores
+// them in l.positions. It reports a violation if two values share an offset, or if the offsets
+// imply more records than were sent.
 func (l *log) enter() Verdict {
 	if l.needed > int64(len(l.values)) {
 		l.core = l.coreOfExcess()
@@ -181,9 +182,10 @@ func (l *log) evidence(v int32, offset int64) []placed {
 	return []placed{{value.send, offset}, {value.poll, offset}}
 }
 
-// twoOffsets returns the core for value v, which poll found at a second offset. If another value is
-// known to occupy the lower offset, the core includes it. Otherwise the higher offset would be
-// impossible on its own, and shrinking could blame a response that may be correct.
+// twoOffsets returns a counterexample for value v, which the given poll found at a second offset.
+// If another value is known to occupy the lower offset, the counterexample includes it. Otherwise
+// the higher offset would be impossible on its own, and shrinking could blame a response that may
+// be correct.
 func (l *log) twoOffsets(v int32, poll int32) History {
 	was, is := int64(0), int64(1)
 	core := []placed{{poll, is}}
@@ -197,8 +199,8 @@ func (l *log) twoOffsets(v int32, poll int32) History {
 	return l.renumber(append(core, l.evidence(v, was)...), nil)
 }
 
-// coreOfExcess returns the core for a log whose offsets imply more records than were sent. Of the
-// values with known offsets, it keeps only the last.
+// coreOfExcess returns a counterexample for a log whose offsets imply more records than were sent.
+// Of the values with known offsets, it keeps only the last.
 func (l *log) coreOfExcess() History {
 	var unknown []int32
 	taken := make(map[int64]bool)
@@ -212,9 +214,9 @@ func (l *log) coreOfExcess() History {
 	return l.renumber(l.evidence(l.highest, l.needed-int64(len(taken))), unknown)
 }
 
-// coreOfConflict returns the core for a conflict in a log history. The late operation either sent
-// the value at offset why.low or found that offset empty. The early operation either sent or polled
-// the value at offset why.high.
+// coreOfConflict returns a counterexample that demonstrates the given timing conflict in a log
+// history. Operation why.late either sent the value at offset why.low or found that offset empty.
+// Operation why.early either sent or polled the value at offset why.high.
 func (l *log) coreOfConflict(why conflict) History {
 	high := l.valueOf(l.positions.taker[why.high])
 	if why.short {

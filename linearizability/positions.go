@@ -39,33 +39,35 @@ import (
 // outcomes never take effect, because no response depends on them.
 type positions struct {
 	part
-	taker     []int32 // for each position, the operation known to have taken it, or none
-	lower     []bound // lower bounds, including those for positions beyond taker
+	taker     []int32 // for each counter value or log offset, the update that is known to have taken it, or none
+	lower     []bound // earliest time at which each position can be taken, including positions beyond len(taker)
 	upper     []bound
-	waiting   []int32 // candidates for filling gaps: operations with an unknown outcome or a bare acknowledgement
+	waiting   []int32 // updates whose position is unknown, because they have an unknown outcome or returned no value
 	fillers   []int32 // the operation that fills each gap
 	gaps      []int32 // positions that have no known taker
 	observers []observer
 }
 
-// bound is a limit on the time at which a position was taken. The op field identifies the operation
-// that imposes the limit, or is none if there is no limit.
+// bound is a lower or upper limit on the time at which a position (a counter value or log offset)
+// was taken. The op field identifies the operation that imposes the limit, or is none if there is
+// no limit.
 type bound struct {
 	at int64
 	op int32
 }
 
-// observer is a read-only operation. It takes effect at its call time or when the position in the
-// after field is taken, whichever is later. Ties are broken by slot; the operation that takes
-// position k has slot 2k+1.
+// observer is a read of a counter or log. It takes effect at its call time, or when the last update
+// that it saw (at position after) takes effect, whichever is later. Operations at the same instant
+// are ordered by slot, where the update at position k has slot 2k+1.
 type observer struct {
 	op    int32
 	after int32 // position that must already be taken, or none
 	slot  int64
 }
 
-// newPositions returns the state for n positions that are known to be taken, followed by up to
-// ackOnly additional positions.
+// newPositions returns the checker state for a counter or log in which the first n updates are
+// known to have happened. Up to ackOnly more may follow, from updates that were acknowledged
+// without a value.
 func newPositions(p part, n, ackOnly int64) *positions {
 	s := &positions{part: p, taker: make([]int32, n), lower: make([]bound, n+ackOnly), upper: make([]bound, n)}
 	for k := range s.lower {
@@ -77,15 +79,16 @@ func newPositions(p part, n, ackOnly int64) *positions {
 	return s
 }
 
-// notBefore records that position k was still free when operation i was called. It ignores
-// positions that are too high for any operation to take.
+// notBefore records that position k (a counter value or log offset) was still free when operation i
+// was called. It ignores positions that are too high for any operation to take.
 func (p *positions) notBefore(k int64, i int32) {
 	if k < int64(len(p.lower)) && (p.lower[k].op == none || p.when(i).Call > p.lower[k].at) {
 		p.lower[k] = bound{p.when(i).Call, i}
 	}
 }
 
-// notAfter records that position k had already been taken when operation i returned.
+// notAfter records that position k (a counter value or log offset) had already been taken when
+// operation i returned.
 func (p *positions) notAfter(k int64, i int32) {
 	op := p.when(i)
 	if op.Outcome == OutcomeOK && (p.upper[k].op == none || op.Return < p.upper[k].at) {
@@ -93,18 +96,19 @@ func (p *positions) notAfter(k int64, i int32) {
 	}
 }
 
-// take records that operation i took position k.
+// take records that operation i is the update at position k of the counter or log.
 func (p *positions) take(k int64, i int32) {
 	p.taker[k] = i
 	p.notBefore(k, i)
 	p.notAfter(k, i)
 }
 
-// conflict proves that no valid linearization points exist: operation late, which bounds position
-// low, was called after operation early, which bounds position high, had returned.
+// conflict proves that the updates to a counter or log cannot be ordered in time. Operation late
+// shows that position low was still free, yet it was called after the return of operation early,
+// which shows that position high, no lower than low, was already taken.
 //
-// There are two variants. If short is true, too few operations had been called when early returned
-// to fill the gaps up to low. If missed is true, so many operations had been acknowledged when late
+// There are two variants. If short is true, too few updates had been called when early returned to
+// fill all positions up to low. If missed is true, so many updates had been acknowledged when late
 // was called that position low cannot have been free.
 type conflict struct {
 	low, high   int32 // conflicting positions
@@ -113,8 +117,8 @@ type conflict struct {
 	missed      bool
 }
 
-// solve returns the time at which each position is taken, or a conflict that proves that no valid
-// times exist.
+// solve returns a linearization point for each successive update to the counter or log, or a
+// conflict that proves that no valid points exist.
 func (p *positions) solve() (points []int64, why *conflict) {
 	for k, i := range p.taker {
 		if i == none {
@@ -145,8 +149,8 @@ func (p *positions) solve() (points []int64, why *conflict) {
 	return t.end()
 }
 
-// earliestUppers returns, for each position k, the position at or after k that has the earliest
-// upper bound.
+// earliestUppers returns, for each position k in the sequence of updates, the position at or after
+// k that must be taken soonest. Updates take effect in order, so that deadline also applies to k.
 func (p *positions) earliestUppers() []int32 {
 	earliest := make([]int32, len(p.upper)+1)
 	earliest[len(p.upper)] = none
@@ -159,18 +163,18 @@ func (p *positions) earliestUppers() []int32 {
 	return earliest
 }
 
-// timing assigns linearization points to the positions in increasing order.
+// timing assigns linearization points to the successive updates of a counter or log.
 type timing struct {
 	*positions
 	points []int64
 	point  int64      // linearization point of the previous position
-	latest int        // position with the greatest lower bound so far, or -1
+	latest int        // position whose earliest possible time is the latest seen so far, or -1
 	called returnHeap // waiting operations that have already been called
-	next   int        // index of the first waiting operation not yet in called
+	next   int        // index in waiting of the next operation to push onto the called heap
 }
 
-// later advances the current linearization point to position k's lower bound, if that bound is
-// later.
+// later advances the current linearization point, if necessary, to the earliest time at which the
+// update at position k can take effect.
 func (t *timing) later(k int) {
 	if t.lower[k].op != none && (t.latest < 0 || t.lower[k].at > t.lower[t.latest].at) {
 		t.latest = k
@@ -178,8 +182,9 @@ func (t *timing) later(k int) {
 	}
 }
 
-// callUntil adds to t.called every waiting operation that was called no later than the upper bound
-// of position high, making it a candidate for the current gap.
+// callUntil collects the candidates for a position that no response accounts for. It adds to
+// t.called every update with an unknown position that was called by the time position high must
+// have been taken.
 func (t *timing) callUntil(high int32) {
 	for t.next < len(t.waiting) && (high == none || t.when(t.waiting[t.next]).Call <= t.upper[high].at) {
 		t.called.push(t.waiting[t.next])
@@ -187,8 +192,8 @@ func (t *timing) callUntil(high int32) {
 	}
 }
 
-// fill assigns the next position to the candidate operation that returns first. It returns a
-// conflict if that operation returned too early to take the position.
+// fill assigns the next unclaimed counter value or log offset to the candidate update that returns
+// first. It returns a conflict if that update had returned before the position could be taken.
 func (t *timing) fill() *conflict {
 	i := t.called.pop()
 	if t.latest >= 0 && t.when(i).end() < t.lower[t.latest].at {
@@ -199,8 +204,8 @@ func (t *timing) fill() *conflict {
 	return nil
 }
 
-// end appends positions for the acknowledged operations that filled no gap. Operations with unknown
-// outcomes sort last, and never take effect.
+// end places the remaining acknowledged updates after all positions that clients observed. The
+// remaining updates with unknown outcomes sort last, and never take effect.
 func (t *timing) end() (points []int64, why *conflict) {
 	t.callUntil(none)
 	for !t.called.empty() && t.when(t.called.heap[0]).Outcome == OutcomeOK {
@@ -213,8 +218,8 @@ func (t *timing) end() (points []int64, why *conflict) {
 	return t.points, nil
 }
 
-// order returns the linearization, by merging the observers into the sequence of operations that
-// take positions.
+// order returns the linearization, by merging the reads into the sequence of updates, whose
+// linearization points are given.
 func (p *positions) order(points []int64) []int32 {
 	when := func(v observer) int64 {
 		if v.after == none {
@@ -244,8 +249,8 @@ func (p *positions) order(points []int64) []int32 {
 	return order
 }
 
-// calledBy returns the waiting operations that had been called by the time operation early
-// returned.
+// calledBy returns the updates with an unknown position that had been called by the time operation
+// early returned.
 func (p *positions) calledBy(early int32) []int32 {
 	var called []int32
 	for _, i := range p.waiting {
@@ -256,7 +261,8 @@ func (p *positions) calledBy(early int32) []int32 {
 	return called
 }
 
-// gapsUpTo returns the number of gaps at or before position k.
+// gapsUpTo returns how many counter values or log offsets up to and including k have no update that
+// is known to have taken them.
 func (p *positions) gapsUpTo(k int32) int64 {
 	n, found := slices.BinarySearch(p.gaps, k)
 	if found {
@@ -265,14 +271,16 @@ func (p *positions) gapsUpTo(k int32) int64 {
 	return int64(n)
 }
 
-// placed pairs an operation with its renumbered position in a core.
+// placed pairs an operation with the counter value or log offset that it is given in a renumbered
+// counterexample.
 type placed struct {
 	op       int32
 	position int64
 }
 
-// renumber builds a core from the operations in moved, whose positions it rewrites, and the
-// operations in same, which it copies unchanged. Duplicates in moved are ignored.
+// renumber builds a counterexample from the operations in moved, whose counter values or log
+// offsets it rewrites, and the operations in same, which it copies unchanged. Duplicates in moved
+// are ignored.
 func (p part) renumber(moved []placed, same []int32) History {
 	h := p.pick(same)
 	seen := make(map[int32]bool)

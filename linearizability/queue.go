@@ -60,9 +60,9 @@ func acceptedByQueue(op Operation) error {
 	return fmt.Errorf("op: the queue model does not support %s", op.Input.op())
 }
 
-// unitsOfQueue implements Model.units for queues. It creates one unit for all the operations on
-// each value, one for each empty response, and one for each redundant dequeue with an unknown
-// outcome.
+// unitsOfQueue groups the operations of a queue history into units that the shrinker may remove;
+// see Model.units. It creates one unit for all the operations on each value, one for each empty
+// response, and one for each redundant dequeue with an unknown outcome.
 //
 // Removing a value is sound, because the queue still returns the other values in the same order,
 // and is still empty whenever it was empty before. A dequeue with an unknown outcome that took the

@@ -35,8 +35,9 @@ func QuickCheck(r io.Reader) Quick {
 // errNotSimple aborts a fast path when the history requires the general reader and checker.
 var errNotSimple = errors.New("the history requires the general checker")
 
-// stream holds the state of [QuickCheck]. It applies the zone algorithm of registerMonitor, with
-// one block per value.
+// stream holds the state of [QuickCheck], which uses the same algorithm as registerMonitor. There
+// are no compare-and-swap operations, so each written value and its reads can be ordered as one
+// group.
 type stream struct {
 	Quick
 	parser       lineParser
@@ -54,7 +55,7 @@ type writtenValue struct {
 	wrote    bool  // whether the history contains a write of the value
 	happened bool  // whether a response proves that the write took effect
 	call     int64 // call time of the write
-	f, s     int64 // earliest return time and latest call time, as in zone
+	f, s     int64 // earliest return time and latest call time among the value's write and reads
 }
 
 // add parses one line and records its operation. It returns errNotSimple if the line is
@@ -130,8 +131,8 @@ func (s *stream) isValue(raw []byte) bool {
 	return !s.numbers || !s.digits
 }
 
-// value returns the record for a key and value, creating it if necessary. Each key is identified by
-// the index of the record for its initial value.
+// value returns the timing summary for the given value of a key, creating it if necessary. Each key
+// is identified by the index of the summary for its initial value.
 func (s *stream) value(key string, raw []byte) *writtenValue {
 	initial := s.number(none, []byte(key))
 	if string(raw) == "null" {
@@ -154,7 +155,9 @@ func (s *stream) number(key int32, text []byte) int32 {
 // ordered reports whether some order of the values explains all reads. It uses the same test as
 // zones.sortBlocks.
 func (s *stream) ordered() bool {
-	blocks := make([]int32, 0, s.written.len) // backward zones come first, so that they win ties in the stable sort
+	// Values whose operations all overlap (f ≥ s) come first, so that they win ties in the stable
+	// sort.
+	blocks := make([]int32, 0, s.written.len)
 	for _, forward := range []bool{false, true} {
 		for i := range int32(s.written.len) {
 			v := s.written.at(i)
@@ -170,7 +173,9 @@ func (s *stream) ordered() bool {
 	at := func(i int32) int64 { return min(s.written.at(blocks[i]).f, s.written.at(blocks[i]).s) }
 	for _, i := range new(byTime).sort(len(blocks), at) {
 		v := s.written.at(blocks[i])
-		before := s.written.at(v.key) // the key's record; its s field tracks the latest call in all earlier blocks
+		// The s field of the key's initial value tracks the latest call on any value ordered so
+		// far.
+		before := s.written.at(v.key)
 		if v.f < before.s {
 			return false
 		}

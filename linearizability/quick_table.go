@@ -5,8 +5,9 @@ import (
 	"strings"
 )
 
-// textTable interns (owner, string) pairs and numbers them from 0. For millions of strings, it uses
-// a quarter of the memory of a map, and the garbage collector does not need to scan it.
+// textTable interns strings and numbers them from 0. Each string belongs to an owner, an integer
+// that acts as a namespace. For millions of strings, the table uses a quarter of the memory of a
+// map, and the garbage collector does not need to scan it.
 type textTable struct {
 	slots []textSlot      // open-addressing hash table; the length is a power of two
 	texts strings.Builder // all strings, concatenated
@@ -63,14 +64,14 @@ func (t *textTable) recall(owner int32, text []byte) int32 {
 	return t.found
 }
 
-// find returns the slot that holds the given owner and string, or the empty slot where they belong,
-// along with the hash. The first owner of a string uses the string's plain hash, and other owners
-// mix their number into the hash.
+// find returns the hash table slot that holds text in the namespace owner, or the empty slot where
+// it belongs, along with the hash. The first namespace to contain a string uses the string's plain
+// hash, and later ones mix their number into the hash.
 func (t *textTable) find(owner int32, text []byte) (at int, hash uint32) {
 	hash = t.hash(text)
 	at = t.probe(hash, text)
 	if n := t.slots[at].number; n != 0 && t.rows.at(n-1).owner != owner {
-		hash ^= uint32(owner+2) * 0x9e3779b1 // the multiplier is never zero, because the smallest owner is none (-1)
+		hash ^= uint32(owner+2) * 0x9e3779b1 // owner+2 is never zero, because the smallest owner is none (-1)
 		at = t.probe(hash, text)
 	}
 	return at, hash

@@ -70,12 +70,13 @@ type Report struct {
 	// Judge identifies the checker that produced the verdict. It is JudgePorcupine if any key
 	// required Porcupine, or if [CheckerBoth] confirmed the verdict with Porcupine.
 	Judge Judge
-	// Agreed reports whether a monitor and Porcupine both reached the verdict. OverBudget reports
-	// whether Porcupine exceeded its step limit before it could confirm the verdict. Only
-	// [CheckerBoth] sets these fields.
+	// Agreed reports whether the model-specific checker and Porcupine both reached the verdict.
+	// OverBudget reports whether Porcupine exceeded its step limit before it could confirm the
+	// verdict. Only [CheckerBoth] sets these fields.
 	Agreed, OverBudget bool
-	// Unconfirmed reports whether a monitor found a violation whose core was too large for
-	// Porcupine to confirm. Porcupine confirms all other linearizability violations.
+	// Unconfirmed reports whether a model-specific checker found a violation whose counterexample
+	// was too large for Porcupine to confirm. Porcupine confirms all other linearizability
+	// violations.
 	Unconfirmed bool
 	// Key is the key on which the violation occurred, or the first key that could not be decided.
 	// It is empty if the verdict is VerdictOK or the history has no keys.
@@ -89,10 +90,10 @@ type Report struct {
 	// Stale lists all stale reads of the violating key, sorted by call time. It is set only for
 	// register and key-value models, and may be empty even for a violation.
 	Stale []StaleRead
-	// Order is the longest sequence of core operations that is consistent with their responses, as
-	// indexes into Core. No remaining operation can extend it. Where possible, it excludes the last
-	// response, which completed the violation. Order is nil if the core has more than 3,000
-	// operations or the search timed out.
+	// Order is the longest sequence of operations from the counterexample that is consistent with
+	// their responses, as indexes into Core. No remaining operation can extend it. Where possible,
+	// it excludes the last response, which completed the violation. Order is nil if Core has more
+	// than 3,000 operations or the search timed out.
 	Order []int
 	// Names optionally maps client numbers to display names, which the report prints as "3 (NAME)".
 	// The caller may set it.
@@ -107,23 +108,25 @@ type Report struct {
 	visualization *drawing
 }
 
-// drawing holds the data that Porcupine needs to visualise a core.
+// drawing holds the data that Porcupine needs to visualise a counterexample.
 type drawing struct {
 	model porcupine.Model
 	info  porcupine.LinearizationInfo
 }
 
-// maxExplained is the size of the largest core for which a report includes an order and a
-// visualisation. The memory that Porcupine needs for these is quadratic in the core size.
+// maxExplained is the size of the largest counterexample for which a report includes a partial
+// linearization and a visualisation. The memory that Porcupine needs for these is quadratic in the
+// number of operations.
 const maxExplained = 3000
 
-// explain runs Porcupine on the core to fill in r.Order and r.visualization.
+// explain runs Porcupine on the counterexample to obtain its longest partial linearization
+// (r.Order) and the data for its visualisation.
 func (r *Report) explain(clock budget) {
 	if len(r.Core) > maxExplained {
 		return
 	}
-	// Use the original inputs rather than the canonical ones, because they appear in the
-	// visualisation.
+	// The inputs appear in the visualisation, so use the original values rather than the
+	// placeholders that normally speed up the search.
 	model, operations := r.model.search(r.Core, r.Core.inputs())
 	// Porcupine draws a row for every client number up to the maximum. Clients may switch to a new
 	// number after an unknown outcome, which would leave most rows empty, so renumber them densely.

@@ -11,13 +11,13 @@ import (
 	"quorumlab/internal/text/table"
 )
 
-// maxRows is the maximum number of operations shown in the table of a core. The table keeps the
-// last operations, because the last return completed the violation.
+// maxRows is the maximum number of operations shown when a counterexample is printed as a table.
+// The table keeps the last operations, because the last return completed the violation.
 const maxRows = 40
 
-// String returns the verdict and, for a violation, a table of the operations in the core. The
-// "order" column shows each operation's position in the longest valid order, and the text below the
-// table explains why no other operation can extend that order.
+// String returns the verdict and, for a violation, a table of the operations in the counterexample.
+// The "order" column shows each operation's position in the longest valid order, and the text below
+// the table explains why no other operation can extend that order.
 func (r Report) String() string {
 	return joinText(r.Verdict, r.Summary(), r.Details())
 }
@@ -69,7 +69,7 @@ func (r Report) Details() string {
 // maxStale is the maximum number of stale reads that a report prints.
 const maxStale = 5
 
-// writeStale lists the stalest reads, giving priority to reads that are in the core.
+// writeStale lists the stalest reads, giving priority to reads that are in the counterexample.
 func (r Report) writeStale(text *strings.Builder) {
 	if len(r.Stale) == 0 {
 		return
@@ -137,7 +137,7 @@ func (r Report) writeReason(text *strings.Builder) {
 		op := &r.Core[i]
 		states[r.model.objectOf(op)], _ = r.model.apply(state(op), op.Input)
 	}
-	if len(r.Core) < r.recorded { // the omitted operations may have changed the value
+	if len(r.Core) < r.recorded { // operations omitted from the counterexample may have changed the value
 		text.WriteString("Considering only the operations in the table:\n")
 	}
 	text.WriteString("No operation can extend the sequence in the \"order\" column")
@@ -165,8 +165,8 @@ func (r Report) afterOrder() []int {
 	return r.nextInTime(placed)
 }
 
-// subject describes a core operation's client and input. It includes the key under sequential
-// consistency, where a core can span multiple keys.
+// subject describes an operation's client and input. It includes the key under sequential
+// consistency, where a counterexample can span multiple keys.
 func (r Report) subject(op *Operation) string {
 	if r.Sequential && op.Key != "" {
 		return fmt.Sprintf("client %s: key %q %v", r.Client(op.Client), op.Key, op.Input)

@@ -29,8 +29,10 @@ type step struct {
 // and these determine the counts.
 type state struct {
 	value    any
-	answered int   // number of successful operations placed
-	ofClass  []int // number placed per class, indexed by class-1; missing entries are zero
+	answered int // number of successful operations in the linearization so far
+	// ofClass counts the operations linearized from each group of interchangeable ones, indexed by
+	// step.class-1; missing entries are zero.
+	ofClass []int
 }
 
 // decide checks the normalised history of one object with Porcupine. A limit of zero means no time
@@ -167,8 +169,8 @@ func steps(h History, inputs []Input) []step {
 	classes := 0
 	for i := range h {
 		class := members[inputs[i]]
-		// Number each class when we reach its first member. A class with only one member needs no
-		// ranking.
+		// Number each class of interchangeable operations when we reach its first member. An
+		// operation that is alone in its class needs no ordering rule.
 		if len(class) < 2 || class[0] != i {
 			continue
 		}

@@ -57,9 +57,9 @@ func CheckSequential(m Model, h History, timeout time.Duration) (Report, error) 
 	return report, nil
 }
 
-// provedLinearizable reports whether the monitors prove every object linearizable in a way that
-// implies sequential consistency. A linearization preserves each client's program order unless two
-// operations by the same client share an instant.
+// provedLinearizable reports whether the model-specific checkers prove every object linearizable in
+// a way that implies sequential consistency. A linearization preserves each client's program order
+// unless two operations by the same client share an instant.
 func (m Model) provedLinearizable(h History) (bool, error) {
 	if m.monitor == nil || h.clientsTouch() {
 		return false, nil
@@ -137,9 +137,9 @@ func (o *Operation) changedNothing() bool {
 	return o.isReadOnly() || o.Output == false
 }
 
-// shrinkSequential reduces a sequential consistency violation to a core, using only reductions that
-// do not depend on real-time order. It uses Model.units where that is safe, and otherwise removes
-// only operations that left the state unchanged.
+// shrinkSequential reduces a sequential consistency violation to a small counterexample, using only
+// reductions that do not depend on real-time order. It removes the groups of operations defined by
+// Model.units where that is safe, and otherwise only operations that left the state unchanged.
 func (m Model) shrinkSequential(h History, clock budget) History {
 	violates := func(h History) bool {
 		part := budget{limited: true, end: time.Now().Add(max(clock.share(shrinkAttempts), 1))}

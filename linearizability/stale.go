@@ -58,8 +58,8 @@ func StaleReads(h History) ([]StaleRead, error) {
 	return stale, nil
 }
 
-// query asks, on behalf of one read, how many writes were called later than after and returned
-// earlier than before.
+// query describes the writes that make one read stale: those that were called later than
+// query.after and returned earlier than query.before.
 type query struct {
 	read          int32
 	after, before int64
@@ -127,9 +127,10 @@ func (p part) staleReads() []StaleRead {
 	return p.evaluateQueries(queries, writes)
 }
 
-// evaluateQueries processes the queries in time order and returns the stale reads. Among the writes
-// that have returned so far, it counts those called after the query's lower bound, and identifies
-// the first of them to return.
+// evaluateQueries counts, for each read, the writes that definitely overwrote its value before the
+// read was called, and returns the reads for which there are any. It processes the reads in time
+// order, adding writes to a Fenwick tree as they return, and also identifies the first overwriting
+// write to return.
 func (p part) evaluateQueries(queries []query, writes []int32) []StaleRead {
 	slices.SortFunc(writes, func(a, b int32) int { return cmp.Compare(p.when(a).Return, p.when(b).Return) })
 	slices.SortFunc(queries, func(a, b query) int { return cmp.Compare(a.before, b.before) })

@@ -21,7 +21,7 @@ type sweep struct {
 	Model
 	h        History // the normalised history
 	slots    [maxInFlight]int32
-	readOnly [maxInFlight]bool // for each slot, whether its operation left the state unchanged
+	readOnly [maxInFlight]bool // for each in-flight operation, whether it is known to leave the state unchanged
 	now      []configuration
 	values   []any
 	numbers  map[any]uint32
@@ -30,23 +30,26 @@ type sweep struct {
 }
 
 const (
-	// maxInFlight is the maximum number of concurrent operations that a sweep can track.
+	// maxInFlight is the maximum number of concurrent operations that the single-pass search
+	// (sweep) can track.
 	maxInFlight = 64
-	// maxConfigurations is the number of configurations beyond which a sweep gives up.
+	// maxConfigurations is the number of simultaneously possible states beyond which the
+	// single-pass search gives up.
 	maxConfigurations = 1 << 14
-	// minSweepLength is the length of the shortest history for which we attempt a sweep.
+	// minSweepLength is the minimum number of operations for which we try the single-pass search
+	// before falling back to Porcupine.
 	minSweepLength = 2000
 )
 
-// sweepState is one possible state of the object. It holds the index of the object's value, and a
-// bitmask of the slots whose operations have taken effect.
+// sweepState is one possible state during the single-pass search. It holds the index of the
+// object's value, and a bitmask of the in-flight operations that have already taken effect.
 type sweepState struct {
 	value uint32
 	done  uint64
 }
 
-// configuration is a sweepState together with the last step of a partial linearization that reaches
-// it.
+// configuration is a possible state of the search, together with the last step of a partial
+// linearization that reaches that state.
 type configuration struct {
 	sweepState
 	step int32
@@ -56,7 +59,8 @@ type configuration struct {
 // operation and the index of the previous step.
 type orderStep struct{ before, op int32 }
 
-// sweep searches for a linearization of the normalised history h.
+// sweep searches for a linearization of h in a single chronological pass, tracking all the states
+// that the object could be in. The history must already have been simplified by Model.normalize.
 func (m Model) sweep(h History, clock budget) (order []int32, found bool) {
 	s := &sweep{
 		Model: m, h: h, now: []configuration{{step: none}}, values: []any{m.initial},
@@ -80,8 +84,9 @@ func (m Model) sweep(h History, clock budget) (order []int32, found bool) {
 	return order, true
 }
 
-// isSwept reports whether a sweep proves that h is linearizable. It returns false without searching
-// if h is too short or too long for a sweep.
+// isSwept reports whether a sweep, a single chronological pass that tracks all possible states,
+// proves that h is linearizable. It returns false without searching if h is too short or too long
+// for this method.
 func (m Model) isSwept(h History, clock budget) bool {
 	if len(h) < minSweepLength || len(h) > math.MaxInt32/128 {
 		return false
@@ -93,7 +98,7 @@ func (m Model) isSwept(h History, clock budget) bool {
 	return m.replay(m.whole(h), order) == nil
 }
 
-// whole returns a part that contains every operation in h.
+// whole returns a view of all the operations in h, treated as acting on a single object.
 func (m Model) whole(h History) part {
 	indexes := make([]int32, len(h))
 	for i := range indexes {
@@ -131,7 +136,8 @@ func (s *sweep) events() []event {
 	return events
 }
 
-// begin assigns operation i to a free slot. It returns false if all slots are in use.
+// begin handles the call of operation i by assigning it a slot in the table of in-flight
+// operations. It returns false if all slots are in use.
 func (s *sweep) begin(i int32) bool {
 	k := slices.Index(s.slots[:], none)
 	if k < 0 {
@@ -147,9 +153,9 @@ func (s *sweep) begin(i int32) bool {
 	return true
 }
 
-// settle handles the return of operation i. It computes every configuration in which i has taken
-// effect, and then frees i's slot. It returns false if there is no such configuration, or if a
-// limit is exceeded.
+// settle handles the return of operation i. It computes every reachable state in which i has taken
+// effect, and then removes i from the in-flight operations. It returns false if there is no such
+// state, or if a limit is exceeded.
 func (s *sweep) settle(i int32) bool {
 	slot := slices.Index(s.slots[:], i)
 	bit := uint64(1) << slot
@@ -185,9 +191,9 @@ func (s *sweep) settle(i int32) bool {
 	return len(settled) > 0
 }
 
-// take applies the operation in the given slot, and reports whether its response matches the model.
-// It also returns false if the operation has an unknown outcome and would leave the state
-// unchanged.
+// take applies the in-flight operation in the given slot to the state at, and reports whether its
+// response matches the model. It also returns false if the operation has an unknown outcome and
+// would leave the state unchanged.
 func (s *sweep) take(at configuration, slot int) (next configuration, fits bool) {
 	op := &s.h[s.slots[slot]]
 	value, answer := s.apply(s.values[at.value], op.Input)

@@ -6,7 +6,7 @@ import "math"
 // has overlapping operations. Recorded histories usually have both properties.
 type orderTracker struct {
 	latest   int64         // call time of the previous operation
-	returned map[int]int64 // latest return time of each client not covered by first
+	returned map[int]int64 // latest return time of each client whose number is too large for the array below
 	first    [64]int64     // latest return times of clients 0 to 63, to avoid map lookups
 }
 

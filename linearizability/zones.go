@@ -6,7 +6,7 @@ import (
 	"slices"
 )
 
-// none is the index that represents a missing operation, cluster or position.
+// none is the sentinel for an absent index, such as that of a missing operation.
 const none int32 = -1
 
 // registerMonitor checks a register history in which no value is written twice, so that each read
@@ -65,8 +65,8 @@ func registerMonitor(p part) finding {
 // cluster groups the write of a value with the reads that returned it.
 type cluster struct {
 	writer   int32 // the operation that wrote the value, or none for the initial value
-	next     int32 // the cluster that a swap links immediately after this cluster, or none
-	linked   bool  // whether a swap links this cluster to a predecessor
+	next     int32 // the value that replaced this one through a successful CompareAndSwap, as a cluster index, or none
+	linked   bool  // whether a CompareAndSwap wrote this value, so that it directly follows another value
 	happened bool
 	reads    zone
 	count    int32 // number of reads
@@ -80,8 +80,8 @@ type zone struct {
 
 var emptyZone = zone{f: math.MaxInt64, s: math.MinInt64, returns: none, calls: none}
 
-// add extends the zone with operation i. An operation that never returned affects only the latest
-// call time.
+// add updates the group's earliest return time and latest call time with operation i. An operation
+// that never returned affects only the latest call time.
 func (z *zone) add(i int32, op times) {
 	if op.Outcome == OutcomeOK && (z.returns == none || op.Return < z.f) {
 		z.f, z.returns = op.Return, i
@@ -100,29 +100,30 @@ func (z *zone) join(other zone) {
 	}
 }
 
-// block is a chain of clusters that are linked by swaps.
+// block is a chain of register values, each written by a CompareAndSwap from the previous value.
+// Their writes and reads must be contiguous in any linearization.
 type block struct {
 	zone
 	first int32 // index of the first cluster in the chain
 }
 
-// zones holds the state of registerMonitor. Each step of the algorithm returns VerdictOK if the
-// next step should run.
+// zones holds the state of the register checker, registerMonitor. Each step of the algorithm
+// returns VerdictOK if the next step should run.
 type zones struct {
 	part
 	byValue  map[any]int32
 	clusters []cluster
-	readOf   []int32 // for each operation, the cluster whose value it read, or none
+	readOf   []int32 // for each operation, the index in clusters of the value that it read, or none
 	misses   []int32
 	blocks   []block
 	core     []int32 // operations that prove the violation
 }
 
-// initial is the index of the initial value's cluster.
+// initial is the index in zones.clusters of the register's initial value.
 const initial int32 = 0
 
-// collectWrites creates a cluster for each written value. It returns VerdictUnknown if a value is
-// written twice.
+// collectWrites creates a cluster (a write and the reads that observe it) for each written value.
+// It returns VerdictUnknown if a value is written twice.
 func (z *zones) collectWrites() Verdict {
 	writes := 1
 	for i := range z.len() {
@@ -157,7 +158,8 @@ func (z *zones) collectWrites() Verdict {
 	return VerdictOK
 }
 
-// addCluster creates the cluster for value. It returns false if that cluster already exists.
+// addCluster starts tracking the write and reads of value. It returns false if value is already
+// tracked.
 func (z *zones) addCluster(value any, writer int32) bool {
 	if _, known := z.byValue[mapKey(value)]; known {
 		return false
@@ -167,8 +169,8 @@ func (z *zones) addCluster(value any, writer int32) bool {
 	return true
 }
 
-// collectReads adds each successful read to the cluster of the value that it returned. It reports a
-// violation if that value was never written.
+// collectReads groups each successful read with the write of the value that it returned. It reports
+// a violation if that value was never written.
 func (z *zones) collectReads() Verdict {
 	z.readOf = make([]int32, z.len())
 	for i := range z.len() {
@@ -189,8 +191,8 @@ func (z *zones) collectReads() Verdict {
 	return VerdictOK
 }
 
-// linkSwaps determines which clusters took effect, and links each cluster written by a swap to the
-// cluster of the swap's old value. It reports a violation if the old value was never written, or if
+// linkSwaps determines which writes took effect, and links each value written by a CompareAndSwap
+// to the value that it replaced. It reports a violation if the old value was never written, or if
 // two swaps replaced the same value.
 func (z *zones) linkSwaps() Verdict {
 	for c := range z.clusters {
@@ -222,9 +224,10 @@ func (z *zones) linkSwaps() Verdict {
 	return VerdictOK
 }
 
-// formBlocks follows the links between clusters to build the blocks. The order within a block is
-// fixed: each write is followed by the reads of its value, and then by the next write. formBlocks
-// reports a violation if this order contradicts real time, or if the swaps form a cycle.
+// formBlocks merges each chain of values linked by CompareAndSwap operations into one block. The
+// order within a block is fixed: each write is followed by the reads of its value, and then by the
+// next write. formBlocks reports a violation if this order contradicts real time, or if the swaps
+// form a cycle.
 func (z *zones) formBlocks() Verdict {
 	formed := make([]bool, len(z.clusters))
 	z.blocks = make([]block, 0, len(z.clusters))
@@ -259,7 +262,8 @@ func (z *zones) formBlocks() Verdict {
 	return VerdictOK
 }
 
-// sortBlocks sorts the blocks into a valid order, or finds two blocks that conflict. The initial
+// sortBlocks sorts the blocks (groups of writes and reads that must be contiguous) into an order
+// that respects real time, or finds two blocks that must each precede the other. The initial
 // value's block always comes first, because that value precedes all writes.
 func (z *zones) sortBlocks() Verdict {
 	slices.SortFunc(z.blocks[1:], func(a, b block) int {
@@ -279,7 +283,8 @@ func (z *zones) sortBlocks() Verdict {
 	return VerdictOK
 }
 
-// forward returns 1 if b is a forward zone and 0 otherwise, for use as a sort key.
+// forward returns 1 if some operation in b returned before another was called, and 0 if they all
+// overlap. It is used as a sort key.
 func (b block) forward() int {
 	if b.f < b.s {
 		return 1

@@ -1,11 +1,12 @@
 package linearizability
 
-// A register's core consists of a set of values, each with its write. It is sound to remove any
-// other value along with its reads, provided that no remaining swap expects that value. Thus, if a
-// swap wrote a value in the core, the core must also include the swap's old value, and so on back
-// to the start of the chain.
+// A counterexample for a register consists of a set of values, each with its write. It is sound to
+// remove any other value along with its reads, provided that no remaining CompareAndSwap expects
+// that value. Thus, if a swap wrote a value in the counterexample, we must also include the swap's
+// old value, and so on back to the start of the chain.
 
-// chainTo returns the writes of cluster c and of all its predecessors in the chain of swaps.
+// chainTo returns the write of the value with cluster index c. If that write is a CompareAndSwap,
+// it also returns the write of the replaced value, and so on back along the chain.
 func (z *zones) chainTo(c int32) []int32 {
 	var writers []int32
 	for range z.clusters {
@@ -27,9 +28,9 @@ func (z *zones) chainTo(c int32) []int32 {
 	return writers
 }
 
-// evidence returns the operations that prove that cluster c took effect. These are its write and,
-// if the write has an unknown outcome, either a read of its value or the evidence for the next
-// cluster in the chain.
+// evidence returns the operations that prove that the value with cluster index c was written. These
+// are its write and, if the write has an unknown outcome, either a read of the value or the
+// evidence for the CompareAndSwap that replaced it.
 func (z *zones) evidence(c int32) []int32 {
 	var shown []int32
 	for ; c != none; c = z.clusters[c].next {
@@ -49,8 +50,8 @@ func (z *zones) evidence(c int32) []int32 {
 	return shown
 }
 
-// cycleOf returns the swaps in the cycle that contains cluster c, with the evidence that each took
-// effect.
+// cycleOf returns the CompareAndSwap operations that lead from the value with cluster index c back
+// to the same value, with the evidence that each took effect.
 func (z *zones) cycleOf(c int32) []int32 {
 	shown := z.evidence(c)
 	for at := z.clusters[c].next; at != c; at = z.clusters[at].next {
@@ -59,8 +60,9 @@ func (z *zones) cycleOf(c int32) []int32 {
 	return shown
 }
 
-// witnesses returns the operations that determine block b's zone: the operations with the earliest
-// return and the latest call, and the chain of writes that leads to them.
+// witnesses returns the operations that a counterexample needs to show the time constraints on b, a
+// chain of values with their writes and reads: the operations with the earliest return and the
+// latest call, and the writes that lead to them.
 func (z *zones) witnesses(b block) []int32 {
 	shown := []int32{b.returns, b.calls}
 	last := b.first

@@ -36,7 +36,7 @@ func (z *zones) fitMisses(order []int32) ([]int32, bool) {
 	slices.SortStableFunc(byCall, func(a, b int32) int { return cmp.Compare(z.when(a).Call, z.when(b).Call) })
 	slices.SortStableFunc(byReturn, func(a, b int32) int { return cmp.Compare(z.when(a).Return, z.when(b).Return) })
 	gapOf := make(map[int32]int, len(z.misses))
-	earliest := 0 // a miss cannot precede any miss that returned before it was called
+	earliest := 0 // a failed CompareAndSwap cannot precede another that returned before it was called
 	for _, i := range byCall {
 		miss := z.at(i)
 		for len(byReturn) > 0 && z.when(byReturn[0]).Return < miss.Call {
@@ -68,8 +68,8 @@ func (z *zones) fitMisses(order []int32) ([]int32, bool) {
 	return merged, true
 }
 
-// gapsByCluster returns, for each cluster, the first and last gaps at which the register holds the
-// cluster's value. The range is empty if the cluster never took effect.
+// gapsByCluster returns, for each register value, the first and last insertion points in order at
+// which the register holds that value. The range is empty if the value's write never took effect.
 func (z *zones) gapsByCluster(order []int32) [][2]int32 {
 	held := make([][2]int32, len(z.clusters))
 	for c := range held {

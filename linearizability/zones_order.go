@@ -5,8 +5,8 @@ import (
 	"slices"
 )
 
-// order returns the linearization without the misses. Operations are grouped by block and then by
-// cluster, and each cluster's write is followed by its reads in call order.
+// order returns the linearization, except for the CompareAndSwap operations that returned false. It
+// lists the values in sorted order, with each value's write followed by its reads in call order.
 func (z *zones) order() []int32 {
 	reads := z.readsByCluster()
 	order := make([]int32, 0, z.len())
@@ -21,7 +21,8 @@ func (z *zones) order() []int32 {
 	return order
 }
 
-// readsByCluster returns a function that lists a cluster's reads in call order.
+// readsByCluster returns a function that lists the reads of one register value, given its cluster
+// index, in call order.
 func (z *zones) readsByCluster() func(c int32) []int32 {
 	ends := make([]int32, len(z.clusters))
 	end := int32(0)

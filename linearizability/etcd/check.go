@@ -54,7 +54,7 @@ type checker struct {
 	first []int32 // first[i] is the operation in known[i:] that returned earliest
 	stale []int32 // reads of a past revision, sorted by that revision
 	lost  []int32 // writes with unknown outcomes ("lost" writes), sorted by call time
-	used  []bool  // whether each write in lost has been assigned to a revision
+	used  []bool  // for each write with an unknown outcome, whether the search has assigned it to a revision
 	// writers maps each revision to the operation that is known to have written it. revokers maps a
 	// revision to the lease revocation that the search has chosen as its writer.
 	writers, revokers map[int64]int32
@@ -63,10 +63,10 @@ type checker struct {
 	writer   int32
 	began    int
 	observed []observation
-	// culprit is the most recent operation found to have an incorrect response. If facts shows that
-	// no other choice of writers can fix the response, the culprit is refuted and the search ends;
-	// verdicts caches these results. certain means that an incorrect watch event is similarly
-	// conclusive.
+	// culprit is the most recent operation found to have an incorrect response. The search normally
+	// backtracks and assigns the writes with unknown outcomes to other revisions, but it stops if
+	// the known writes (facts) prove that no assignment can fix the response. verdicts caches those
+	// proofs, and certain reports that a watch event is likewise wrong under every assignment.
 	culprit  int32
 	certain  bool
 	facts    facts
@@ -75,7 +75,8 @@ type checker struct {
 	tries    int
 }
 
-// sort classifies the operations into the known, stale and lost lists, and sorts each list.
+// sort classifies and sorts the operations: those with a known revision (c.known), reads of a past
+// revision (c.stale), and writes with unknown outcomes (c.lost).
 func (c *checker) sort() {
 	for i := range c.operations {
 		o := &c.operations[i]
@@ -208,7 +209,7 @@ func (c *checker) search() Report {
 	}
 	c.culprit = none
 	var gaps []gap
-	retry := false // whether to try another writer for the last gap
+	retry := false // whether to try another writer for the latest revision whose writer is unknown
 	for c.revision < last || retry {
 		c.tries++
 		if c.tries > maxTries {

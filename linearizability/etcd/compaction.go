@@ -44,7 +44,7 @@ func (c *checker) checkOldRevisions() string {
 		}
 	}
 	slices.SortStableFunc(floors, func(a, b floor) int { return cmp.Compare(c.returned(a.by), c.returned(b.by)) })
-	highest := slices.Clone(floors) // highest[i] is the highest floor in floors[:i+1]
+	highest := slices.Clone(floors) // highest[i] is the highest compaction revision in floors[:i+1]
 	for i := 1; i < len(highest); i++ {
 		if highest[i].revision <= highest[i-1].revision {
 			highest[i] = highest[i-1]

@@ -18,24 +18,27 @@ const none = -1
 // clues holds the information that responses and watch events reveal about the revisions with no
 // known writer.
 type clues struct {
-	// proofs maps such a revision to a key-value pair that was observed to be written at it. puts
-	// maps each key and value to the lost writes that could have stored them, as indexes into
-	// checker.lost.
+	// proofs maps a revision with no known writer to a key-value pair that was observed to be
+	// written at it. puts maps each key and value to the writes with unknown outcomes that could
+	// have stored them, as indexes into checker.lost.
 	proofs map[int64]pair
 	puts   map[[2]int32][]int32
-	// removals maps such a revision to a key that was deleted at it. removers maps each key to the
-	// lost operations that could have deleted it, and revokers lists the lost lease revocations,
-	// which could have deleted any key. Both hold indexes into checker.lost.
+	// removals maps a revision with no known writer to a key that was deleted at it. Among the
+	// operations with unknown outcomes, removers lists those that could have deleted each key, and
+	// revokers lists the lease revocations, which could have deleted any key. Both hold indexes
+	// into checker.lost.
 	removals map[int64]int32
 	removers map[int32][]int32
 	revokers []int32
-	// epochs lists the known versions of each key that a lost write may have modified.
+	// epochs lists the known versions of each key that a write with an unknown outcome may have
+	// modified.
 	epochs map[int32][]epoch
-	// reserved marks each write in checker.lost that a read has already tied to a specific
+	// reserved marks each write with an unknown outcome that a read has already tied to a specific
 	// revision.
 	reserved []bool
-	// plan maps a gap to the key that was most likely written there. spare maps each key to the
-	// unreserved writes of that key, as indexes into checker.lost.
+	// plan maps a revision with no known writer to the key that was most likely written there.
+	// spare maps each key to its writes with unknown outcomes that no read has tied to a revision,
+	// as indexes into checker.lost.
 	plan  map[int64]int32
 	spare map[int32][]int32
 }
@@ -48,7 +51,8 @@ type epoch struct {
 	open           bool  // whether no later version is known, so that more writes may follow
 }
 
-// prepare computes c.clues for the revisions from start to last.
+// prepare collects the evidence from reads and watches that guides the search for the unknown
+// writers of the revisions from start to last.
 func (c *checker) prepare(start, last int64) {
 	if len(c.lost) == 0 {
 		return
@@ -100,8 +104,8 @@ func (c *checker) prepare(start, last int64) {
 	c.plan(gaps)
 }
 
-// findEpochs starts a new epoch at each known write of a key that lost writes may also have
-// modified.
+// findEpochs splits a key's history into revision ranges (epochs) at each known write. It does so
+// only for keys that writes with unknown outcomes may also have modified.
 func (c *checker) findEpochs(start int64) {
 	add := func(key int32, revision int64) {
 		if epochs, lost := c.clues.epochs[key]; lost {
@@ -129,8 +133,8 @@ func (c *checker) findEpochs(start int64) {
 	})
 }
 
-// findVersions records the version that reads observed in each epoch, and the last revision at
-// which they observed it.
+// findVersions records, for each known write of a key, the key version that reads observed and the
+// last revision at which they still observed that write.
 func (c *checker) findVersions() {
 	c.eachPair(func(revision int64, p pair) {
 		epochs := c.clues.epochs[p.key]
@@ -165,8 +169,9 @@ func (c *checker) eachPair(visit func(revision int64, p pair)) {
 	}
 }
 
-// fit scores a lost write as a candidate for the gap at the given revision; lower scores are
-// better. It returns false if a read proves that the key was not modified at that revision.
+// fit scores how likely a write with an unknown outcome is to have produced the given revision;
+// lower scores are better. It returns false if a read proves that the key was not modified at that
+// revision.
 func (c *checker) fit(index int, revision int64) (fit int, possible bool) {
 	o := &c.operations[c.lost[index]]
 	if o.kind != txn || o.conditions.first != o.conditions.end || o.then.end-o.then.first != 1 || c.steps[o.then.first].kind != put {
@@ -191,7 +196,8 @@ func (c *checker) fit(index int, revision int64) (fit int, possible bool) {
 	return 2, true
 }
 
-// free releases the writer that was chosen for g, so that it can be used for another gap.
+// free undoes the choice of a writer for revision g, so that the search can assign that write to
+// another revision.
 func (c *checker) free(g *gap) {
 	delete(c.revokers, g.revision)
 	if g.chosen != none {
@@ -200,9 +206,9 @@ func (c *checker) free(g *gap) {
 }
 
 // candidate returns the next untried operation that could have written g's revision. This is either
-// a lease revocation, whose response does not reveal whether it deleted any keys, or a lost write.
-// If a read or watch event reveals what changed at the revision, only matching writes are
-// considered.
+// a lease revocation, whose response does not reveal whether it deleted any keys, or a write with
+// an unknown outcome. If a read or watch event reveals what changed at the revision, only matching
+// writes are considered.
 func (c *checker) candidate(g *gap) (writer int32, found bool) {
 	skip := g.tried
 	g.tried++
@@ -218,7 +224,7 @@ func (c *checker) candidate(g *gap) (writer int32, found bool) {
 		skip--
 	}
 	proof, proved := c.clues.proofs[g.revision]
-	// try the planned key first, since it is usually correct
+	// First try the key that checker.plan predicted for this revision, which is usually correct.
 	if key, planned := c.clues.plan[g.revision]; planned && skip == 0 {
 		for _, index := range c.clues.spare[key] {
 			if _, late := c.tooLate(&c.operations[c.lost[index]], g.revision); late {
@@ -234,7 +240,7 @@ func (c *checker) candidate(g *gap) (writer int32, found bool) {
 	var options []option
 	consider := func(index int) bool {
 		if _, late := c.tooLate(&c.operations[c.lost[index]], g.revision); late {
-			return false // lost is sorted by call time, so all later writes are too late as well
+			return false // the candidates are sorted by call time, so all remaining ones were also called too late
 		}
 		if fit, possible := c.fit(index, g.revision); possible && !c.used[index] {
 			options = append(options, option{index, fit})

@@ -2,16 +2,17 @@ package etcd
 
 import "slices"
 
-// demand represents a missing write of a key, which must have occurred at one of the listed gaps.
-// Each write increments the key's version, so the versions that reads return reveal how many writes
-// are missing.
+// demand represents a write of a key that must have happened, although no response reported it, and
+// lists the revisions at which it could have happened. Each write increments the key's version, so
+// the versions that reads return reveal how many such writes there are.
 type demand struct {
 	key  int32
 	gaps []int32
 }
 
-// plan assigns a gap to each demand. This is a bipartite matching problem, which we solve with
-// augmenting paths (Kuhn 1955).
+// plan predicts which key was written at each revision with no known writer, by matching those
+// revisions to the unreported writes that key versions imply. This is a bipartite matching problem,
+// which we solve with augmenting paths (Kuhn 1955).
 func (c *checker) plan(gaps []int64) {
 	spare := c.clues.spare
 	for index, i := range c.lost {
@@ -28,8 +29,8 @@ func (c *checker) plan(gaps []int64) {
 			if n >= len(spare[key]) {
 				break
 			}
-			// Skip the gaps that the store had already reached before the key's n-th spare write
-			// was called.
+			// Rule out the revisions that the store had already reached before the key's n-th
+			// candidate write was called.
 			for len(d.gaps) > 0 {
 				if _, late := c.tooLate(&c.operations[c.lost[spare[key][n]]], gaps[d.gaps[0]]); !late {
 					break
@@ -39,8 +40,8 @@ func (c *checker) plan(gaps []int64) {
 			demands = append(demands, d)
 		}
 	}
-	matched := make([]int32, len(gaps)) // index of the demand matched to each gap, plus 1
-	visited := make([]int32, len(gaps)) // the last augmenting search that visited each gap
+	matched := make([]int32, len(gaps)) // for each unexplained revision, the index of the matched write in demands, plus 1
+	visited := make([]int32, len(gaps)) // for each unexplained revision, the last augmenting-path search that visited it
 	var index func(d, search int32) bool
 	index = func(d, search int32) bool {
 		for _, g := range demands[d].gaps {
@@ -74,8 +75,9 @@ func sorted(epochs map[int32][]epoch) []int32 {
 	return keys
 }
 
-// demandsOf returns a demand for each missing write of key. It also marks as open the epochs that
-// may contain additional writes.
+// demandsOf returns one element for each write of key that its version numbers imply but no
+// response reported. It also marks the revision ranges from the last observed version onwards as
+// open, since they may contain more writes.
 func demandsOf(key int32, epochs []epoch, gaps []int64) (all []demand) {
 	var possible []int32
 	last := 0 // index of the last epoch with a known version

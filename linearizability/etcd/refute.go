@@ -5,8 +5,8 @@ import (
 	"slices"
 )
 
-// facts maps each key to the changes that definitely happened, regardless of which lost writes took
-// effect. Each list is sorted by revision.
+// facts maps each key to the changes that definitely happened, regardless of which writes with
+// unknown outcomes took effect. Each list is sorted by revision.
 type facts map[int32][]fact
 
 // fact is a change to a key made by a known writer. For a deletion, value is 0.
@@ -52,8 +52,8 @@ func (f facts) last(key int32, revision int64) (last fact, found bool) {
 	return last, found
 }
 
-// refuted reports whether operation i's response is incorrect no matter which lost writes took
-// effect, in which case the search can stop.
+// refuted reports whether operation i's response is incorrect no matter which writes with unknown
+// outcomes took effect, in which case the search can stop.
 func (c *checker) refuted(i int32) bool {
 	if known, any := c.verdicts[i]; any {
 		return known
@@ -134,9 +134,9 @@ func (c *checker) canHold(p pair) bool {
 	return c.open || len(c.clues.puts[[2]int32{p.key, p.value}]) > 0
 }
 
-// countWriters checks that there are enough candidate writers for all the gaps up to revision last.
-// A lost write is a candidate for a revision only if it was called before that revision was first
-// observed.
+// countWriters checks that there are enough candidate writes for all revisions up to last that have
+// no known writer. A write with an unknown outcome is a candidate for a revision only if it was
+// called before that revision was first observed.
 func (c *checker) countWriters(start, last int64) string {
 	writers := 0
 	for _, i := range c.known {

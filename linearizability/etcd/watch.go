@@ -215,8 +215,8 @@ func (c *checker) observedAt(revision int64) []observation {
 }
 
 // watchers compares the changes made at a revision with the watch events that clients received, and
-// describes the first mismatch. The guessed result reports whether the mismatch may depend on the
-// writers that the search chose for earlier gaps.
+// describes the first mismatch. The guessed result reports whether the mismatch may be due to a
+// wrong guess about which write produced an earlier revision.
 func (c *checker) watchers(revision int64) (wrong string, guessed bool) {
 	if len(c.watches) == 0 {
 		return "", false

@@ -10,7 +10,8 @@ import (
 // Suggestion is an alternative interpretation of a history file that the user may have intended.
 type Suggestion struct {
 	History linearizability.History
-	// If states the assumption as a past-tense clause that can follow the word "if".
+	// If describes the assumption behind this interpretation, as a past-tense clause that can
+	// follow the word "if" in a message.
 	If string
 	// Flag holds the "quorumlab check" arguments that select this interpretation.
 	Flag []string
@@ -31,16 +32,16 @@ func (f File) Suggestions(model string) []Suggestion {
 	return nil
 }
 
-// withInitial returns suggestions that use the initial states returned by guess. If the guessed
-// states are all equal, it also suggests that state for every key, provided that the guessed keys
-// outnumber the keys whose first values are explained by operations.
+// withInitial suggests rechecking the history with the per-key initial states that guess returns.
+// If those states are all equal, it also suggests using that state for every key, provided that the
+// keys that need an initial state outnumber those whose first values the history explains.
 func (f File) withInitial(model, condition string, guess func() (states map[string]any, accounted int)) (all []Suggestion) {
 	states, accounted := guess()
 	if len(states) == 0 {
 		return nil
 	}
 	var initial []Initial
-	same := true // typical of stores that return "" for missing keys
+	same := true // whether all keys start with the same value, as in stores that return "" for missing keys
 	for key, state := range states {
 		initial = append(initial, Initial{Key: key, State: state})
 		same = same && state == initial[0].State

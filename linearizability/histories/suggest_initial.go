@@ -50,10 +50,10 @@ func (f File) writes() writes {
 	return w
 }
 
-// accountFor reports whether some write could explain why the key and value in p were observed at
-// time seen. A write to a different key qualifies only if it is the only write of that value. The
-// same applies to a later write to the same key, which also must not be a typical default such as 0
-// or "".
+// accountFor reports whether a write in the history, rather than an initial state, could explain
+// why a read returned p.value for p.key at time seen. A write to a different key qualifies only if
+// it is the only write of that value. A write to the same key that was called after the read must
+// meet the same condition, and the value must not be a typical default such as 0 or "".
 func (w writes) accountFor(p keyValue, seen int64) bool {
 	possible, isPossible := w.possible[p]
 	rejected, isRejected := w.rejected[p]
@@ -122,7 +122,9 @@ type start struct {
 	operation int // index of the operation that observed the value
 }
 
-// firstCounts is like unwritten, but returns the first value that each counter reported.
+// firstCounts guesses each counter's initial state from the first value that it reported. It omits
+// the counters whose first value the recorded additions could explain, and returns how many of
+// those values were non-zero.
 func (f File) firstCounts() (states map[string]any, accounted int) {
 	starts := make(map[string]start)
 	for i, op := range f.History {
@@ -137,7 +139,9 @@ func (f File) firstCounts() (states map[string]any, accounted int) {
 	})
 }
 
-// firstOffsets is like unwritten, but returns the lowest offset of each log.
+// firstOffsets guesses each log's first offset from the lowest offset that clients saw. It omits
+// the logs for which the recorded sends could explain that offset, and returns how many of those
+// offsets were non-zero.
 func (f File) firstOffsets() (states map[string]any, accounted int) {
 	starts := make(map[string]start)
 	for i, op := range f.History {
@@ -175,9 +179,9 @@ func offsetsOf(op linearizability.Operation) (offsets []int64) {
 	return offsets
 }
 
-// unaccounted returns the starting values that the preceding operations could not have reached from
-// 0, even if each operation took effect twice. It also returns the number of non-zero starting
-// values that they could have reached.
+// unaccounted returns the first observed counter values or log offsets that the preceding
+// operations could not have reached from 0, even if each operation took effect twice. It also
+// returns the number of non-zero values that they could have reached.
 func (f File) unaccounted(starts map[string]start, effect func(linearizability.Operation) float64) (states map[string]any, accounted int) {
 	reach := make(map[string]float64)
 	for i, op := range f.History {
