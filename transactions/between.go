@@ -14,13 +14,14 @@ import (
 type between struct {
 	weaker, stronger string
 	forbids          []string // names of the anomalies that the level forbids
-	// all reports whether forbids is exhaustive. If so, it decides list histories, whose version
-	// order is known.
+	// all reports whether forbids lists every anomaly that the level forbids. If so, a list-append
+	// history, whose version order is known, satisfies the level if it has none of these anomalies.
 	all bool
 }
 
-// These are the sets of anomalies that the levels in rare forbid. Cursor stability does not forbid
-// "internal" anomalies, because it allows two reads of the same key to differ.
+// These are the sets of anomalies forbidden by the consistency levels that have no dedicated
+// checker. Cursor stability does not forbid Elle's "internal" anomalies, because it allows two
+// reads of the same key to differ.
 var (
 	contradictions = []string{"internal"}
 	lostUpdates    = []string{"lost-update"}
@@ -58,8 +59,8 @@ func (b between) check(h History, l Level, timeout time.Duration) (Report, error
 	return report, err
 }
 
-// narrow takes a report for the stronger level, keeps only the anomalies that b also forbids, and
-// updates the verdict accordingly.
+// narrow adapts a violation report for the next stronger consistency level to the level that b
+// describes. It keeps only the anomalies that b also forbids, and updates the verdict accordingly.
 func (b between) narrow(r *Report) {
 	r.Anomalies = slices.DeleteFunc(r.Anomalies, func(a Anomaly) bool { return a.chosen || !slices.Contains(b.forbids, a.Name) })
 	switch {

@@ -4,8 +4,8 @@ import "slices"
 
 // class describes a category of dependency cycle, such as G1c.
 type class struct {
-	// start is the kind of edge that every cycle in the class contains. The remaining edges must
-	// satisfy rest.
+	// start is the kind of dependency that every cycle in this category contains. The rest field
+	// restricts the cycle's other edges.
 	start dependency
 	rest  walk
 }
@@ -34,7 +34,8 @@ func (l Level) forbidden() []class {
 	return classes
 }
 
-// walk returns the constraints on a path that would violate l if it formed a cycle.
+// walk returns the restrictions on dependency edges under which any cycle violates consistency
+// level l.
 func (l Level) walk() walk {
 	all := l.forbidden()
 	w := all[len(all)-1].rest
@@ -121,8 +122,9 @@ func (f *finder) shortest(c class) []edge {
 	return nil
 }
 
-// closeCycle returns the shortest cycle that starts with the edge first, follows w and has at most
-// maxLength edges. Edges of kind pass do not count towards the length.
+// closeCycle returns the shortest cycle that starts with the edge first, uses only edges that w
+// allows, and has at most maxLength edges. Edges that merely continue a dependency through a helper
+// node do not count towards the length.
 func (f *finder) closeCycle(first, start int32, w walk, maxLength int) (cycle []edge) {
 	origin := f.edges[first].from
 	f.search++
@@ -131,7 +133,7 @@ func (f *finder) closeCycle(first, start int32, w walk, maxLength int) (cycle []
 	f.before[start] = -1
 	now, next := []int32{start}, []int32(nil)
 	for length := 1; len(now) > 0 && length <= maxLength && cycle == nil; length++ {
-		for i := 0; i < len(now); i++ { // now may grow during the loop
+		for i := 0; i < len(now); i++ { // the current search frontier may grow during the loop
 			state := now[i]
 			if state == 2*origin {
 				return f.path(state)
@@ -161,7 +163,8 @@ func (f *finder) closeCycle(first, start int32, w walk, maxLength int) (cycle []
 	return cycle
 }
 
-// path returns the edges that lead to state, merging each pass edge into the preceding edge.
+// path returns the dependencies that lead to the given search state, collapsing each route through
+// helper nodes into a single edge between transactions.
 func (f *finder) path(state int32) []edge {
 	var edges []edge
 	to := int32(-1)
@@ -180,7 +183,7 @@ func (f *finder) path(state int32) []edge {
 	return edges
 }
 
-// any returns an arbitrary cycle that follows w, or nil if there is none.
+// any returns an arbitrary cycle that uses only edges that w allows, or nil if there is none.
 func (f *finder) any(w walk) []edge {
 	component, _ := f.components(w)
 	for i := range f.edges {

@@ -52,9 +52,11 @@ type Report struct {
 	Names map[int]string
 
 	history History
-	unread  bool    // whether a bank history had no successful reads
-	doubt   string  // reason for an unknown verdict, or ""
-	between between // the bounding levels, if they left the verdict unknown
+	unread  bool   // whether a bank history had no successful reads
+	doubt   string // reason for an unknown verdict, or ""
+	// between holds, for a level without a dedicated checker, the weaker and stronger levels that
+	// failed to settle the verdict.
+	between between
 }
 
 // allows reports whether l permits the named single-read anomaly.

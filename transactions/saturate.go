@@ -12,7 +12,9 @@ import (
 // The running time is quadratic in the history size, so saturate stops early on histories with
 // thousands of transactions.
 func (ix *index) saturate(g *graph, w walk) {
-	reached := make([]int32, 2*g.nodes) // for each state, the last writer from which it was reached, plus 1
+	// reached holds, for each search state, the last writing transaction from which it was reached,
+	// plus 1.
+	reached := make([]int32, 2*g.nodes)
 	readers := ix.readers()
 	steps, timed := 0, w.kinds&ahead != 0
 	for more := true; more; {
@@ -35,7 +37,7 @@ func (ix *index) saturate(g *graph, w walk) {
 					}
 					v := ix.written(other, int32(k))
 					before := comes(other) || w.nonadjacent && reached[2*other+1] == b+1
-					for _, r := range readers.of(v) { // check whether b precedes a reader of v
+					for _, r := range readers.of(v) { // writer b also precedes version v if it precedes one of v's readers
 						before = before || r != b && comes(r)
 					}
 					if !before {

@@ -31,11 +31,13 @@ type scheduler struct {
 	next     []int32  // forward links in the list of unscheduled events, in the order they are tried
 	previous []int32  // backward links in the same list
 	replaced []int32  // stack of overwritten versions, used for backtracking
-	passed   []int    // for each key, the last scan of the event list that passed one of its writers
-	scans    int
-	ready    int32  // number of unscheduled events that are not blocked
-	state    uint64 // hash of the scheduled events and the current versions
-	failed   map[uint64]bool
+	// passed holds, for each key, the number of the last scan of the unscheduled events that
+	// encountered a writer of that key.
+	passed []int
+	scans  int
+	ready  int32  // number of unscheduled events that are not blocked
+	state  uint64 // hash of the scheduled events and the current versions
+	failed map[uint64]bool
 }
 
 // access lists the versions that one transaction reads and writes.
@@ -43,7 +45,7 @@ type access struct{ reads, writes []int32 }
 
 const (
 	maxFailed = 5_000_000 // maximum number of memoised dead ends, which bounds memory use
-	maxAhead  = 256       // how many events to scan for one that cannot block others
+	maxAhead  = 256       // how far to look ahead for an event that can be scheduled without ruling out any valid order
 )
 
 // schedule searches for a valid order of the transactions. It returns VerdictUnknown if it exceeds
@@ -84,15 +86,16 @@ func (ix *index) schedule(g *graph, maxEvents int, end time.Time) linearizabilit
 // alternatives.
 type choice struct {
 	event  int32
-	forced bool  // whether the event is safe, so that no alternatives need to be tried
+	forced bool  // whether scheduling this event cannot rule out a valid order, so that no alternatives need to be tried
 	first  int32 // the event that was tried first
 	after  int32 // position in the event list at which to resume the scan
 	tried  int32 // number of unblocked events already scanned
 }
 
-// Node n has two events: 2n+2 is its start, and 2n+3 is its commit. Event 0 is the sentinel at both
-// ends of the event list. For a helper node, the first event relays edges that leave a commit, and
-// the second relays edges that leave a start.
+// Graph node n has two scheduling events: 2n+2 is the transaction's start, and 2n+3 is its commit.
+// Event 0 is the sentinel at both ends of the event list. A helper node, which only relays
+// dependencies between transactions, uses its first event for dependencies on a commit, and its
+// second for dependencies on a start.
 
 // after calls visit for each event that directly depends on the given event.
 func (s *scheduler) after(event int32, visit func(later int32)) {
@@ -184,9 +187,10 @@ func (s *scheduler) byTime() []int32 {
 	return all
 }
 
-// choose returns the next event to try at this step, or a choice whose event is 0 if none remains.
-// On the first attempt, it looks for an event that cannot block any other. If there is no such
-// event nearby, it prefers an event that does not jump ahead of an earlier writer of the same key.
+// choose returns the next transaction start or commit to try at this step of the search, or a
+// choice whose event is 0 if none remains. On the first attempt, it looks for an event that cannot
+// block any other. If there is no such event nearby, it prefers an event that does not jump ahead
+// of an earlier writer of the same key.
 func (s *scheduler) choose(c choice) choice {
 	if c.first != 0 {
 		// stop after the last unblocked event, since the rest of the list may be long
@@ -331,8 +335,9 @@ func (s *scheduler) undo(event int32) {
 	}
 }
 
-// release unblocks the events that depend on the given event. Unblocked helper node events are
-// processed immediately.
+// release unblocks the starts and commits that were waiting for the given event. It follows
+// dependencies through the graph's helper nodes immediately, since those nodes are not transactions
+// and need no scheduling.
 func (s *scheduler) release(event int32) {
 	for work := []int32{event}; len(work) > 0; {
 		event, work = work[len(work)-1], work[:len(work)-1]

@@ -86,7 +86,7 @@ func newIndex(h History, l Level, presumes bool) (*index, error) {
 			pending = append(pending, int32(t))
 		}
 	}
-	for i := 0; i < len(pending); i++ { // read appends any transactions that it proves to have committed
+	for i := 0; i < len(pending); i++ { // pending grows during the loop, as reads prove that more transactions committed
 		pending = x.read(pending[i], pending)
 	}
 	if l.dirty {
@@ -242,8 +242,8 @@ func (ix *index) seen(t, k int32, s *Step) []int32 {
 	return fresh
 }
 
-// duplicate returns a value that appears twice in a list read, if there is one. The read consists
-// of the first known versions in the established order, followed by the versions in fresh.
+// duplicate returns a value that appears twice in a list read, if there is one. The list consists
+// of a prefix of length known, which matches earlier reads, followed by the versions in fresh.
 func (ix *index) duplicate(fresh []int32, known int) (value string, found bool) {
 	sorted := fresh
 	if len(fresh) > 1 {
