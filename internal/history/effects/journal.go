@@ -24,9 +24,9 @@ type Life struct {
 	Disturbed bool
 	// Struck reports whether a consumer crashed or was paused while handling the message.
 	Struck bool
-	// Excused reports whether a queue discarded the message because the test paused a consumer at a
-	// crash point. This is not the handler's fault: the test chooses the pause duration, which can
-	// exceed any limit of the queue.
+	// Excused reports whether a queue discarded the message because the test paused its consumer in
+	// the middle of a handler. This is not the handler's fault: the test chooses the pause
+	// duration, which can exceed any limit of the queue.
 	Excused bool
 	// BadEnd describes why the handlers failed to finish processing the message, or is nil if they
 	// did not fail.
@@ -35,8 +35,8 @@ type Life struct {
 	Panicked bool
 	// ReadTime reports whether a handler read the clock while processing the message.
 	ReadTime bool
-	// SawOthers reports whether a handler observed a database write or an idempotency key from
-	// another message's job.
+	// SawOthers reports whether a handler observed a database write or an idempotency key that came
+	// from the processing of another message.
 	SawOthers bool
 
 	keys  map[string]*keys // idempotency keys, indexed by effect name
@@ -118,8 +118,8 @@ func (l *Life) End() time.Duration {
 	return l.steps[len(l.steps)-1].at
 }
 
-// Repetitions returns the largest number of times that any one side effect occurred beyond its
-// allowed count.
+// Repetitions returns the largest number of duplicates of any one side effect, that is, how many
+// more times the message caused the effect than [Life.Due] allows.
 func (l *Life) Repetitions() (maxRepeats int) {
 	for name, times := range l.Effects {
 		maxRepeats = max(maxRepeats, len(times)-l.Due(name))

@@ -3,9 +3,9 @@ package effects
 import "slices"
 
 // Each idempotency key identifies a separate side effect, such as the charge for one item in an
-// order. However, a key that changes on every attempt is a bug. The only way to tell these cases
-// apart is to count keys: a message may use as many keys as a single job uses, or as its first
-// deliveries use in a fault-free run.
+// order. However, a key that changes on every delivery attempt is a bug. The only way to tell these
+// cases apart is to count keys: a message may use as many keys as a single handler invocation uses,
+// or as it uses in a fault-free run, not counting redeliveries.
 
 // keys tracks the idempotency keys that one message used for one side effect.
 type keys struct {
@@ -19,10 +19,11 @@ type keys struct {
 type KeyUse struct {
 	Effect, Key string
 	HadEffect   bool
-	// InJob is the number of distinct keys that the current job has used for this side effect.
+	// InJob is the number of distinct idempotency keys that the current handler invocation has used
+	// for this side effect.
 	InJob int
-	// FirstDelivery reports whether the job's message, and every message that led to it, was being
-	// delivered for the first time.
+	// FirstDelivery reports whether the message being handled, and every message whose handler led
+	// to its publication, was being delivered for the first time.
 	FirstDelivery bool
 }
 
@@ -110,7 +111,9 @@ func (j Journal) CompareKeys(withoutFaults Journal) {
 	for message, life := range j {
 		baseline := withoutFaults[message]
 		for effect, k := range life.keys {
-			isNew := baseline == nil // a fault changed the number of messages that the producer sent
+			// The message is absent from the fault-free run, because a fault changed how many the
+			// producer sent.
+			isNew := baseline == nil
 			if isNew || baseline.dependsOnTiming() || life.dependsOnTiming() {
 				k.due = max(k.due, maxKeys[effect])
 				continue

@@ -33,8 +33,8 @@ type Evidence struct {
 	Hits map[string]int `json:"hits,omitempty"`
 	// HitRuns counts, for each key in Hits, the runs in which such a fault took effect.
 	HitRuns map[string]int `json:"hitRuns,omitempty"`
-	// Faults holds per-fault statistics, sorted by name. Faults that a swarm generated are counted
-	// only in Hits.
+	// Faults holds per-fault statistics, sorted by name. Faults from a swarm (a randomly generated
+	// test configuration) are counted only in Hits.
 	Faults []Fault `json:"faults,omitempty"`
 
 	// Linearizable counts the completed operations that were verified to be linearizable, keyed by
@@ -94,8 +94,8 @@ type Fault struct {
 	Miss string `json:"miss,omitempty"`
 	// Machines counts how often the fault took effect on each machine.
 	Machines map[string]int `json:"machines,omitempty"`
-	// Obstacle classifies the reason that the fault was impossible. Why explains the reason and
-	// suggests a fix.
+	// Obstacle classifies the reason that the fault could not be injected. Why describes that
+	// reason to the user and suggests a fix.
 	Obstacle Obstacle `json:"obstacle,omitempty"`
 	Why      string   `json:"why,omitempty"`
 	// Specific reports whether the fault targets something that only some protocols have, such as a
@@ -114,8 +114,8 @@ const (
 	InSchedule   Obstacle = "schedule"   // the fault cannot affect any protocol as scheduled
 	InProtocol   Obstacle = "protocol"   // this protocol does not have the fault's target
 	InGuarantees Obstacle = "guarantees" // the fault was skipped because the protocol is not designed to tolerate it
-	// InNamedScenario replaces the other obstacles for a fault that comes from a built-in scenario
-	// rather than from the user.
+	// InNamedScenario is used instead of the more specific reasons if the fault that cannot take
+	// effect comes from a built-in scenario rather than from the user.
 	InNamedScenario Obstacle = "named-scenario"
 )
 
@@ -168,7 +168,7 @@ func (e *Evidence) AddFault(f Fault) {
 	sum.Listed = sum.Listed || f.Listed
 	sum.Hit += f.Hit
 	sum.Prevented += f.Prevented
-	sum.Miss = max(sum.Miss, f.Miss) // max is an arbitrary but order-independent choice
+	sum.Miss = max(sum.Miss, f.Miss) // keep either message; using max makes the choice independent of the merge order
 	sum.Impossible += f.Impossible
 	sum.Machines = addCounts(sum.Machines, f.Machines)
 	sum.UnknownTypes = addCounts(sum.UnknownTypes, f.UnknownTypes)

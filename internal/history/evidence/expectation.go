@@ -17,9 +17,9 @@ type Expectation struct {
 	Why string `json:"why,omitempty"`
 }
 
-// responseClaim matches the claims of lab.AnswersWithin and lab.NoAnswersFrom. Saved results are
-// merged by claim, so these keep their released wording and are reworded only for display, as in
-// package lab.
+// responseClaim matches the descriptions of the expectations that lab.AnswersWithin and
+// lab.NoAnswersFrom create. Saved results are merged by description, so the stored text must keep
+// the word "answers". It is changed to "responses" only for display, as in package lab.
 var responseClaim = regexp.MustCompile(`^(no )?answers ((?:within|from) .+ (?:and \S+ m?s|from \S+ m?s on))$`)
 
 // WhyUnchecked returns a message that explains why the expectation was not checked.
@@ -38,7 +38,7 @@ func (e *Evidence) AddExpectation(x Expectation) {
 	sum := &e.Expectations[i]
 	sum.Met += x.Met
 	sum.Untested += x.Untested
-	sum.Why = max(sum.Why, x.Why) // max is an arbitrary but order-independent choice
+	sum.Why = max(sum.Why, x.Why) // keep either message; using max makes the choice independent of the merge order
 }
 
 // judgeExpectations requires each expectation to have been tested in at least one run.

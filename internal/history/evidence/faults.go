@@ -50,7 +50,9 @@ func (e Evidence) isExempt(f Fault, o Options) bool {
 		return own.possible() && (own.Specific || !f.Specific || f.Obstacle == InGuarantees)
 	})
 	switch {
-	case o.Study && !hasOwn: // a study would compare this fault-free protocol with one that suffered faults
+	// The comparison would be unfair, because this protocol would run without faults while others
+	// suffer them.
+	case o.Study && !hasOwn:
 		return false
 	case f.Obstacle == InGuarantees:
 		return fitsAnother || hasOwn

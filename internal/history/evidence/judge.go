@@ -25,8 +25,8 @@ type Options struct {
 	// Partial reports whether some of the test's protocols did not run. A fault that had no effect
 	// may have been intended for one of them.
 	Partial bool
-	// MayMiss allows faults to have no effect. It is set if the command line excluded some seeds,
-	// or if the user did not write the test.
+	// MayMiss allows the runs to pass even if a fault never took effect. It is set if the command
+	// line excluded some seeds, or if the user did not write the test.
 	MayMiss bool
 	// Study reports whether the runs are measurements for a study, in which case a fault that had
 	// no effect produces only a warning.
@@ -101,8 +101,8 @@ func Judge(e Evidence, o Options) Judgement {
 // no information about a protocol's failure rate.
 func (e Evidence) Idle() bool { return e.missingResponses() != "" }
 
-// significantReads is the number of reads that must all go without a response before we withhold a
-// verdict. One or two could just be bad luck.
+// significantReads is the minimum number of reads for which a complete lack of read responses
+// prevents a test from passing. One or two unanswered reads could just be bad luck.
 const significantReads = 3
 
 // missingResponses explains why the clients' results are insufficient evidence, or returns "" if

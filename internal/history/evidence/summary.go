@@ -100,7 +100,8 @@ func (e Evidence) linearizableOperations() (total int) {
 	return total
 }
 
-// describeCheckers names the linearizability checkers, with their shares if there is more than one.
+// describeCheckers lists the linearizability checkers that were used. If there is more than one, it
+// includes the number of operations that each verified.
 func (e Evidence) describeCheckers() string {
 	checkers := slices.Sorted(maps.Keys(e.Linearizable))
 	for i, checker := range checkers {

@@ -34,7 +34,7 @@ func compare(all []Evidence, unit string) string {
 	return strings.TrimRight(b.String(), "\n")
 }
 
-// column is one figure of the summary.
+// column describes one statistic in the table that summarises a passing test.
 type column struct {
 	heading [2]string
 	cell    func(Evidence) string
@@ -139,7 +139,8 @@ func widestLine(text string) (width int) {
 	return width
 }
 
-// footnote names the checkers, and explains the columns that count faults.
+// footnote returns the text below the summary table, which names the linearizability checkers and
+// notes that only faults that took effect are counted.
 func footnote(all []Evidence) string {
 	var sentences, checkers []string
 	if slices.ContainsFunc(all, func(e Evidence) bool { return len(e.Hits) > 0 }) {
@@ -160,7 +161,8 @@ func footnote(all []Evidence) string {
 	return strings.Join(sentences, " ")
 }
 
-// Passed is the evidence of one protocol that has passed a test, and the judgement on it.
+// Passed pairs the evidence from a protocol's passing runs with the result of calling [Judge] on
+// that evidence.
 type Passed struct {
 	Evidence
 	Judgement

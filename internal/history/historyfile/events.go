@@ -23,12 +23,12 @@ type operation struct {
 	from, to               int64 // call and ret, converted to integers
 	hasReturn, jepsen, csv bool
 	outcome                string
-	packed                 bool // whether the input was a Porcupine-style object
+	packed                 bool // whether the input was an object with named fields, as in Porcupine histories
 	swapped                any  // the "ok" field of a Porcupine-style output: whether a cas succeeded
 	doubtful               bool // whether an empty response may actually indicate a timeout
 	final, rewinds         bool // Jepsen's :final? and :seek-to-beginning? flags
 	rebalanced             bool
-	drain                  int // 1-based number of the drain that this dequeue belongs to, or 0
+	drain                  int // 1-based number of the Jepsen drain operation that was expanded into this dequeue, or 0
 }
 
 // decode decodes any input and output values that are still raw text.
@@ -57,7 +57,8 @@ func (o *operation) result() any {
 	return o.answer
 }
 
-// mark copies the final, rewind and rebalanced flags from r to o.
+// mark copies Jepsen's per-operation flags from r to o: whether the operation is a final read,
+// seeks to the start of a log, or saw a consumer rebalance.
 func (o *operation) mark(r *row) {
 	o.final = o.final || r.isSet("final")
 	o.rewinds = o.rewinds || r.isSet("rewind")
@@ -255,7 +256,7 @@ func annotations(faults []fault, times []int64) []linearizability.Annotation {
 		}
 		if start, isStart := strings.CutPrefix(name, "start"); isStart {
 			if _, again := begun[start]; again {
-				continue // this is the completion record of the same event
+				continue // Jepsen logs each fault twice, and this is the second record
 			}
 			begun[start] = len(all)
 		} else if len(all) > 0 && i > 0 && strings.HasPrefix(faults[i-1].text, name) && all[len(all)-1].End == times[i-1] {

@@ -46,7 +46,8 @@ func expand(all []operation, element *string) (*expander, error) {
 			err = e.drain(o)
 		case elements != nil && isAddition(o.name):
 			if element == nil || Show(o.argument()) == *element {
-				argument, wasNew := o.argument(), o.wasNew() // read these first, because the fields are overwritten below
+				// Evaluate the input and result first, because their fields are overwritten below.
+				argument, wasNew := o.argument(), o.wasNew()
 				o.op = "insert"
 				o.in, o.hasIn = argument, true
 				o.out, o.hasOut = wasNew, true
@@ -124,9 +125,9 @@ func first(list []any) any {
 	return list[0]
 }
 
-// add appends a single-value operation derived from o. Operations with the same original client and
-// the same non-empty part share a synthetic client. If part is empty, the operation is given a new
-// client.
+// add appends one of the single-value operations into which o is expanded. Because these operations
+// overlap in time, they are assigned to synthetic clients: one for each combination of original
+// client and part, or a new client every time if part is empty.
 func (e *expander) add(o operation, name string, key, in, out any, part string) {
 	who := KeyText(o.client) + " " + part
 	if part == "" {

@@ -20,8 +20,9 @@ type File struct {
 	ZeroValue any
 	// Annotations lists the faults recorded in the file.
 	Annotations []linearizability.Annotation
-	// Dropped describes the first piece of information that was discarded even though it could
-	// change the verdict in either direction. It is empty if nothing was discarded.
+	// Dropped describes the first piece of information that was lost while converting the file for
+	// a checker, and that could change the verdict in either direction. It is empty if nothing was
+	// lost.
 	Dropped string
 	// Unit is the unit in which to display durations from the converted histories.
 	Unit Unit
@@ -38,8 +39,9 @@ type File struct {
 	ordered     bool            // whether line order is more precise than the timestamps
 	isLog       bool            // whether the file is a history.txt, which lacks flags such as :final?
 	isVersioned bool            // whether the file is a Porcupine visualisation of promise.VersionedKV operations
-	// acknowledged reports whether any Porcupine write has ok set to true, and rejectedLine is the
-	// first line on which a write has ok set to false.
+	// These fields detect whether the writes in a Porcupine history use the "ok" output field to
+	// report success. acknowledged is set if any write has ok=true, and rejectedLine is the first
+	// line on which a write has ok=false.
 	acknowledged bool
 	rejectedLine int
 }
@@ -54,7 +56,7 @@ type Initial struct {
 // Unit is a time unit for display.
 type Unit struct {
 	Name  string  // "ms", or empty to use the file's own unit
-	Ticks float64 // history ticks per unit, or 0 if the times indicate only order
+	Ticks float64 // number of history time units per display unit, or 0 if the times indicate only order
 }
 
 var milliseconds = Unit{"ms", 1e6} // for histories whose times are in nanoseconds
@@ -120,7 +122,7 @@ func (f *File) parse() error {
 		return userfile.Errorf(1, "the file has no operations")
 	}
 	for i := range all {
-		all[i].name, _ = f.name(all[i].op) // Objects reports any error later, after it has unpacked the inputs
+		all[i].name, _ = f.name(all[i].op) // ignore invalid operation names here; File.Objects reports them later
 	}
 	if err := f.setTimes(all); err != nil {
 		return err

@@ -22,7 +22,8 @@ type raw struct {
 	edn  bool
 }
 
-// decoded decodes value if it is a raw, and otherwise returns it unchanged.
+// decoded parses value if it is still undecoded JSON or EDN text (type raw), and otherwise returns
+// it unchanged.
 func decoded(value any) (any, error) {
 	r, isRaw := value.(raw)
 	switch {

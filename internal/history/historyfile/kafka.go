@@ -135,7 +135,7 @@ func (f *File) Logs() ([]promise.LogOperation, error) {
 		case o.name == "assign" || o.name == "subscribe":
 			return op, o.setMove(&op)
 		case o.name == "crash":
-			op.Move = promise.Assign // a crash is equivalent to assigning no keys
+			op.Move = promise.Assign // a crashed consumer loses all of its assigned keys
 			return op, nil
 		case o.name == "debug-topic-partitions" || o.name == "txn" && Show(o.argument()) == "[]":
 			return op, nil
@@ -149,7 +149,8 @@ func (f *File) Logs() ([]promise.LogOperation, error) {
 	})
 }
 
-// setMove fills in op from an assign or subscribe operation.
+// setMove converts a Kafka assign or subscribe operation, recording in op which keys the consumer
+// now reads and how they were assigned.
 func (o *operation) setMove(op *promise.LogOperation) error {
 	keys, isList := o.argument().([]any)
 	if !isList && o.argument() != nil {
@@ -197,6 +198,7 @@ func offsetOf(value any) (int64, error) {
 	return n, nil
 }
 
-// HasMarks reports whether the file's format can flag final reads and polls, which Jepsen's
-// history.txt cannot.
+// HasMarks reports whether the file's format can indicate which reads and polls are final, meaning
+// that they were issued at the end of the test, after all faults were healed. Jepsen's history.txt
+// cannot.
 func (f *File) HasMarks() bool { return !f.isLog }

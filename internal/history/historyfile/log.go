@@ -18,7 +18,8 @@ var (
 	malformedLine = regexp.MustCompile(`^\d+\s+:?(invoke|ok|fail|info|:)|^:(invoke|ok|fail|info)\s`)
 )
 
-// logStart is the maximum number of bytes that may precede the value on a line.
+// logStart is the maximum length in bytes of the prefix that precedes the operation's value on a
+// line of a Jepsen log.
 const logStart = 200
 
 func isLog(start []byte) bool { return logLine.Match(firstLine(start[:min(len(start), logStart)])) }

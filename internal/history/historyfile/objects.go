@@ -21,17 +21,19 @@ type Objects struct {
 	Lines []int
 	// Names maps client numbers to display names, for clients that the file identifies differently.
 	Names map[int]string
-	// Split reports whether any operation in the file was expanded into multiple operations with
-	// synthetic clients.
+	// Split reports whether any operation on multiple values, such as a read of a whole set, was
+	// expanded into one operation per value, using synthetic clients.
 	Split bool
-	// Drains lists, for each drain operation, the indexes of the dequeues that replace it, in
-	// response order. History does not enforce that order.
+	// Drains lists, for each Jepsen drain operation (which empties a queue), the indexes of the
+	// dequeues that replace it, in response order. These dequeues are concurrent in History, so
+	// checking History does not enforce their order.
 	Drains [][]int
 	// Doubtful lists the indexes of operations whose empty response may actually indicate a
 	// timeout.
 	Doubtful []int
-	// Weakened describes any other constraint that History omits, or is empty. A violation in
-	// History is still a violation in the file.
+	// Weakened describes a constraint in the file, other than the order within drain operations,
+	// that History does not capture. It is empty if there is none. History is then easier to
+	// satisfy than the file, so a violation is still genuine.
 	Weakened string
 
 	text []byte // the history in the native format of package linearizability

@@ -54,16 +54,18 @@ var (
 	incrLine   = regexp.MustCompile(`(?i)"op"\s*:\s*"incr"`)
 )
 
-// preferPlain replaces err with the strict reader's error if the file appears to be intended for
-// that reader, that is, if it is JSON Lines and its first line has the native fields.
+// preferPlain chooses which parse error to report. If the file appears to be in the native JSON
+// Lines format of package linearizability, it returns the error from that package's stricter reader
+// instead of err, the general parser's error.
 func (f *File) preferPlain(err error) error {
 	line := firstLine(f.text)
 	_, unknown := errors.AsType[unknownFieldError](err)
 	if err == nil || len(f.names) > 0 || !bytes.HasPrefix(line, []byte("{")) || !bytes.HasSuffix(line, []byte("}")) || !plainLine.Match(line) && !unknown {
 		return err
 	}
-	// Keep err if the strict reader's error would be misleading. That reader rejects time and
-	// client types that this package accepts, and stops early at operations from other workloads.
+	// Keep the general parser's error if the one from package linearizability would be misleading.
+	// That package's reader rejects time and client types that this package accepts, and stops
+	// early at operations from other workloads.
 	_, strict := readPlain(f.text, nil)
 	if _, invalid := errors.AsType[syntaxError](err); invalid && len(line) < 1<<18 && userfile.LineOf(strict) == userfile.LineOf(err) {
 		return err
@@ -74,7 +76,8 @@ func (f *File) preferPlain(err error) error {
 	return strict
 }
 
-// isMistyped reports whether err means that the strict reader rejected the JSON type of a field.
+// isMistyped reports whether err, from package linearizability's reader, means that a field has the
+// wrong JSON type.
 func isMistyped(err error) bool { return errors.Is(err, strictjson.ErrMistyped) }
 
 // Increments returns a function that reports whether an Add operation appeared in the file as an

@@ -90,10 +90,10 @@ func (f *File) splitPage() ([]row, error) {
 	return rows, nil
 }
 
-// zeroValue infers from the reads in a visualisation which value an unset key has, and returns nil
-// if it has none. Go models, such as the one in MIT's labs, usually start from the zero value of
-// their state. We accept 0 only if Porcupine found the history valid, because it could otherwise be
-// an incorrect response.
+// zeroValue infers from the reads in a Porcupine visualisation whether unset keys read as "" or 0,
+// and returns that value, or nil otherwise. Go models, such as the one in MIT's labs, usually start
+// from the zero value of their state. We accept 0 only if Porcupine found the history valid,
+// because it could otherwise be an incorrect response.
 func zeroValue(rows []row, isValid bool) (zero any) {
 	for _, r := range rows {
 		answer, answers := r.fields["out"]

@@ -72,7 +72,7 @@ type regularReader struct {
 	written, last int64 // time of the last record, as written in the file and as adjusted for the history
 	timed         bool
 	// isTypical reports whether some committed transaction has multiple steps, including a write.
-	// If not, the file may be intended for a different model.
+	// If not, the file may be a non-transactional history, and is left to the general parser.
 	isTypical bool
 }
 
@@ -207,7 +207,7 @@ func (r *regularReader) add(e *event, line int) bool {
 	return true
 }
 
-// finish completes the transaction that c started, using the given outcome and response.
+// finish records the outcome and response of the transaction whose pending call is c.
 func (r *regularReader) finish(c *openCall, outcome linearizability.Outcome, answer any, line int) bool {
 	h := r.regular
 	steps, err := r.read(&operation{line: h.Lines[c.index], hasIn: true, in: raw{c.steps, r.edn}, answer: answer}, outcome)

@@ -181,7 +181,8 @@ func (s *stepReader) read(o *operation, outcome linearizability.Outcome) ([]tran
 	if err != nil || !answered || o.argument() == nil || o.returnLine == o.line && !o.hasIn {
 		return steps, err
 	}
-	// Only the steps in the response are checked, so they must match the steps in the call.
+	// The checker sees only the reads and writes listed in the transaction's response, so report
+	// any difference from those listed in its call.
 	s.called, err = s.steps(s.called[:0], o.argument())
 	sameStep := func(a, b transactions.Step) bool { return a.Kind == b.Kind && a.Key == b.Key && a.Value == b.Value }
 	if err != nil || !slices.EqualFunc(s.called, steps, sameStep) {

@@ -43,7 +43,7 @@ func (f *File) Workload() Workload {
 		return has(func(o *operation) bool { return slices.Contains(names, o.name) })
 	}
 	switch {
-	case f.plain != nil: // the native format cannot express the other workloads
+	case f.plain != nil: // package linearizability's file format cannot express any of the workloads below
 		return Other
 	case f.isVersioned:
 		return Versioned
@@ -126,8 +126,9 @@ func (o *operation) elements() ([]any, error) {
 	return list, nil
 }
 
-// convert builds a history for package promise. It validates each operation and passes it to one,
-// along with the fields that all of that package's operation types share.
+// convert builds a history for the checkers in package promise. It validates each operation in f
+// and converts it with the callback one, which also receives the operation's client, times, outcome
+// and key.
 func convert[T any](f *File, one func(o *operation, common promise.Operation, key string) (T, error)) ([]T, error) {
 	if err := f.decode(); err != nil {
 		return nil, err

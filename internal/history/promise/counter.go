@@ -142,8 +142,9 @@ func (c *counter) checkFinal(i int) {
 	}
 }
 
-// nameFailures extends the anomaly for an incorrect final read with any failed additions that would
-// explain its value. The rest argument is the value read, minus the acknowledged additions.
+// nameFailures extends the report of a wrong final counter value, if that value could be explained
+// by additions that took effect despite being reported as failed. The rest argument is the value
+// read, minus the acknowledged additions.
 func (c *counter) nameFailures(a *Anomaly, read *CounterOperation, rest *big.Int) {
 	var values []int64
 	for _, i := range c.failed {
@@ -191,11 +192,11 @@ func contains(spans []span, n *big.Int) bool {
 	return n.IsInt64() && slices.ContainsFunc(spans, func(s span) bool { return s.low <= n.Int64() && n.Int64() <= s.high })
 }
 
-// Limits for subsetSums. They are rarely reached, because the sums of small additions quickly merge
-// into a few spans.
+// These limits bound the magnitude of the sums in subsetSums and the work that it does. They are
+// rarely reached, because the sums of small additions quickly merge into a few contiguous ranges.
 const (
 	maxSum   = 1 << 61
-	maxSpans = 1 << 22 // total number of spans processed across all steps
+	maxSpans = 1 << 22 // total number of integer ranges processed across all iterations
 )
 
 // subsetSums returns the sums of all subsets of numbers, as sorted, disjoint spans. It returns nil

@@ -96,7 +96,7 @@ type value struct {
 	sends      []int // sends that did not fail
 	failedSend int   // a send that failed, or none
 	polled     bool
-	offsets    []sighting // one sighting per distinct offset, up to the first duplicate
+	offsets    []sighting // one observation for each distinct offset at which the message appears, up to the first duplicate
 }
 
 // sighting is a record together with an operation that observed it.
@@ -179,8 +179,9 @@ func (l *logs) checkOffsets() {
 	}
 }
 
-// enter records a sighting, and reports any conflicting value at its offset or duplicate of its
-// value.
+// enter records that an operation observed a value at some offset. It reports an anomaly if a
+// different value was seen at that offset, or if the value appears at more offsets than the number
+// of times it was sent.
 func (l *logs) enter(s sighting) {
 	if s.Offset == NoOffset {
 		return

@@ -14,7 +14,9 @@ type logClient struct {
 	sent       map[string]sighting // the client's last send to each key
 	positions  map[string]position // the client's position in each key, where known
 	subscribed bool
-	rewound    map[string]logEnd // progress in each key that has stayed assigned since the last rewind
+	// rewound records how far the client has read each log that has stayed assigned to it since it
+	// last rewound to the start.
+	rewound map[string]logEnd
 }
 
 // position is the point in a log from which a consumer's next poll continues.
@@ -26,13 +28,14 @@ type position struct {
 
 // logEnd records how far a consumer progressed after rewinding to the start of a log.
 type logEnd struct {
-	tried        bool // whether the consumer polled afterwards, or its rewind did not succeed
+	tried        bool // whether the consumer polled after the rewind, or the rewind itself did not succeed
 	reached      bool // whether its last successful poll returned no records for the key
 	rewind, poll int
 }
 
-// checkClients checks the order of each client's sends and polls. For each key, it returns the
-// progress of the consumer that provides the best evidence about the end of the log.
+// checkClients checks the order of each client's sends and polls. For each key, it also returns how
+// far a consumer read after rewinding to the start of that log, preferring consumers that reached
+// the end, and then the latest rewind.
 func (l *logs) checkClients() map[string]logEnd {
 	ends := make(map[string]logEnd)
 	for _, operations := range groupBy(l.order, func(i int) string { return l.h[i].Client }) {
@@ -116,8 +119,8 @@ func (c *logClient) checkSends(i int) {
 	}
 }
 
-// internal returns the "int-" prefix that Jepsen uses for an anomaly within a single operation, or
-// "" if is is false.
+// internal returns "int-" if its argument is true, and "" otherwise. Jepsen adds this prefix to the
+// name of an anomaly that occurs within a single operation.
 func internal(is bool) string {
 	if is {
 		return "int-"

@@ -24,7 +24,7 @@ type SetOperation struct {
 type set struct {
 	h        []SetOperation
 	reads    []int   // successful reads, sorted by call time
-	contents [][]int // for each entry in reads, the sorted, distinct indexes into elements
+	contents [][]int // for each read, the sorted indexes of the distinct elements that it returned
 	elements []element
 	repeats  int // number of reads that returned duplicate elements
 }
@@ -193,7 +193,8 @@ func EventualSet(h []SetOperation) Report {
 	for _, s := range setsOf(h, &r) {
 		repeats += s.repeats
 		with, without := s.lastReads()
-		// If no read is marked Final, treat the reads after all additions as potentially final.
+		// Each client's final read should reflect the converged set. If no read is marked Final,
+		// use the client's last read, provided that it was called after all additions.
 		finals := s.lastOfClients(func(o *SetOperation) bool { return o.Final || !marked && o.Call > lastAddition })
 		for n := range s.elements {
 			e := &s.elements[n]
