@@ -5,11 +5,14 @@ import (
 	"quorumlab/trace/internal/exam"
 )
 
-// dialect holds the Raft-specific or Paxos-specific behaviour of the log and find commands.
+// dialect holds the Raft-specific or Paxos-specific behaviour of two trace commands: "log", which
+// sets a server's initial disk contents, and "find", which searches for possible runs.
 type dialect struct {
 	term         string // "term" or "ballot"
 	termArgument string // name of the log command's argument for the term or ballot
-	electionHint string // names the log arguments that prevent a term from having a second leader
+	// electionHint tells the user which arguments of the "log" command record a past election, so
+	// that its term cannot elect a second leader.
+	electionHint string
 	indexName    string // "index" or "slot"
 	decided      string // "committed" or "chosen"
 	questions    []form
@@ -29,11 +32,13 @@ type dialect struct {
 	// reminder returns a message that stops a server from reusing a ballot that appears in the
 	// initial state, or nil if no such message is needed. The field is nil for Raft.
 	reminder func(s exam.State, server int) (m node.Message, term uint64)
-	// readLate parses a late message from a former leader. lateForm is an example of its arguments.
+	// readLate parses the arguments that describe a late message: one that a former leader sent
+	// before the trace began, and that is still in flight. lateForm is an example of those
+	// arguments.
 	readLate func(a *arguments, to *machine) node.Message
 	lateForm string
-	// beforeLate, if non-nil, performs any steps that must happen before a late message can be
-	// sent.
+	// beforeLate, if non-nil, runs just before a message from a former leader is delivered. Paxos
+	// uses it to complete phase 1 of that message's ballot.
 	beforeLate func(w *World, late Message)
 	// shorten removes the entries after index from a message. The field is nil for Paxos, whose
 	// slots are independent of each other.

@@ -8,7 +8,8 @@ import (
 	"quorumlab/trace/internal/exam"
 )
 
-// Limits for the find command. They are far above the size of any exam question.
+// These limits apply to the "find" command, which searches for possible runs. They are far above
+// the size of any textbook exercise.
 const (
 	maxFindServers = 11
 	maxFindEntries = 100
@@ -18,15 +19,15 @@ const (
 	maxStates      = 5_000_000 // states searched per trace
 )
 
-// question holds the state of a find command while it is being answered. Answering a question does
-// not modify the cluster.
+// question holds the state of a "find" command, which asks what can happen from the cluster's
+// current state, while the command is being answered. Answering does not modify the cluster.
 type question struct {
 	*dialect
 	world *World
 	state exam.State
-	busy  bool // whether there is a leader, a candidate or an in-flight message in addition to the disks
-	// atInitialState is set if no step has run since the log commands defined the initial state.
-	// Only then does the search consider late messages.
+	busy  bool // whether the cluster has a leader, a candidate or an in-flight message, which the search ignores
+	// atInitialState is set if no step has run since the user defined the servers' disks. Only then
+	// does the search consider messages from former leaders that may still be in flight.
 	atInitialState bool
 
 	elections int // maximum number of elections to search; zero selects the question's default
@@ -54,7 +55,8 @@ type solver interface {
 	lose(index int, value string) finding
 }
 
-// newValue stands for any value that no log contains at the index in question.
+// newValue is the placeholder with which a "find" command refers to any value that no server's log
+// contains at the given index.
 const newValue = "new"
 
 func (w *World) runFind(a *arguments) error {

@@ -24,20 +24,22 @@ const (
 	unknown verdict = "unknown"
 )
 
-// finding is the answer to a question about a single server or value.
+// finding is the yes, no or unknown answer to a "find" command for a single server or value, such
+// as whether S2 can be elected.
 type finding struct {
 	verdict            verdict
 	subject, predicate string // for example, "S2" and "be elected"
 	reasons            []string
 	run                Run    // for a yes, the example run
-	searched           string // for a no, a description of the runs that were searched
-	omitted            string // for a no, any unsearched runs that could change the answer
-	// late, if non-nil, is the more positive answer that applies if late messages are allowed. The
-	// other fields describe the answer without late messages.
+	searched           string // if the answer is no, a description of the runs that were searched
+	omitted            string // if the answer is no, the kinds of run that were not searched and could change it
+	// late, if non-nil, is the answer (yes or unknown) that applies if messages from former leaders
+	// may still be in flight. The other fields describe the answer without such messages.
 	late *finding
 }
 
-// outcome returns the overall verdict, taking late messages into account.
+// outcome returns the overall answer, allowing for messages from former leaders that may still be
+// in flight.
 func (f finding) outcome() verdict {
 	if f.late != nil {
 		return f.late.verdict
@@ -45,7 +47,8 @@ func (f finding) outcome() verdict {
 	return f.verdict
 }
 
-// orLate returns a copy of f with late as the answer for runs that include late messages.
+// orLate returns a copy of f in which late is the answer for runs that deliver delayed messages
+// from former leaders.
 func (f finding) orLate(late finding) finding {
 	f.late = &late
 	return f
@@ -144,8 +147,8 @@ func (q *question) printReasons(f finding, claim, indent string) {
 	}
 }
 
-// condition returns the qualifier to append to a no that depends on assumed disk contents, or "" if
-// nothing was assumed.
+// condition returns the caveat to append to a "no" answer if the user left some disk contents
+// unspecified and we filled them in, or "" otherwise.
 func (q *question) condition() string {
 	var assumed []int
 	for i := range q.state {

@@ -9,11 +9,12 @@ import (
 	"quorumlab/trace/internal/exam"
 )
 
-// This file extends the search to late messages, which may still be in flight in the initial state.
+// This file extends the "find" command to late messages: messages that former leaders sent before
+// the user-specified initial state, and that may still be in flight.
 
-// withLateAccept searches for a late Accept that leads to one of the values being chosen. Among the
-// Accepts that are already in flight, delivering one is enough, because a new leader adopts only
-// the value with the highest ballot.
+// withLateAccept searches for a delayed Accept from a former leader that leads to one of the values
+// being chosen. Among the Accepts that are already in flight, delivering one is enough, because a
+// new leader adopts only the value with the highest ballot.
 func (s paxosSolver) withLateAccept(f finding, slot int, values []string) finding {
 	if f.verdict == yes || !s.atInitialState {
 		return f
@@ -55,8 +56,8 @@ func (s paxosSolver) withCandidate(f finding, slot int, values []string, quorums
 	return f
 }
 
-// wayToChoose returns a function that delivers a late Accept and gets its value chosen, or nil if
-// that is impossible.
+// wayToChoose returns a function that delivers a former leader's delayed Accept and gets its value
+// chosen, or nil if that is impossible.
 func (s paxosSolver) wayToChoose(accept exam.Accept, quorums []exam.Quorum) func(*rehearsal) finding {
 	receivers := s.state.Receivers(accept)
 	for _, q := range quorums {
@@ -123,12 +124,13 @@ func (s paxosSolver) unusedValue() string {
 	return string(letter)
 }
 
-// lateBudgetDivisor limits a search that combines late messages with multiple elections to
-// 1/lateBudgetDivisor of the remaining state budget.
+// lateBudgetDivisor limits the most expensive searches, which combine delayed messages from former
+// leaders with multiple elections. They may use only 1/lateBudgetDivisor of the remaining budget of
+// states to visit.
 const lateBudgetDivisor = 10
 
-// withLateEntries searches for late AppendEntries messages that allow a server satisfying wanted to
-// be elected.
+// withLateEntries searches for delayed AppendEntries messages from former leaders that would allow
+// a server accepted by the wanted predicate to be elected.
 func (s raftSolver) withLateEntries(f finding, elections int, wanted func(int, exam.Log) bool, follow func(exam.Plan) finding) finding {
 	if !s.atInitialState {
 		f.omitted = ""
@@ -152,7 +154,9 @@ func (s raftSolver) withLateEntries(f finding, elections int, wanted func(int, e
 		s.search.States -= before - search.States
 		guess := slices.IndexFunc(plan, func(r exam.Round) bool { return r.Former != nil && r.Former.Guessed })
 		switch {
-		case guess >= 0 && s.hasOpenTerms(): // the guess would depend on terms that the user did not specify
+		// Whether this hypothetical former leader existed depends on terms that the user did not
+		// specify.
+		case guess >= 0 && s.hasOpenTerms():
 			f.omitted = "late messages from a leader that left no entries; to search those, specify each server's term"
 			return f
 		case guess >= 0:
@@ -173,8 +177,8 @@ func (s raftSolver) hasOpenTerms() bool {
 	return slices.ContainsFunc(s.world.initial.disks, func(v exam.Server) bool { return v.Term == exam.AnyTerm })
 }
 
-// lateLimit describes the runs that a search with late messages omits if it is limited to the given
-// number of elections.
+// lateLimit returns a phrase for the "not searched" line of an answer, which explains that delayed
+// messages were combined with at most the given number of elections.
 func lateLimit(elections int) string {
 	if elections == 1 {
 		return "late messages followed by more than one election"
@@ -208,7 +212,7 @@ func (s raftSolver) withLateResponses(f finding, index int, wanted func(term uin
 }
 
 // withLateLogs searches for a run that produces the logs in goal, allowing existing leaders to
-// append more entries and late messages to arrive.
+// append more entries and their delayed messages to arrive.
 func (s raftSolver) withLateLogs(f finding, goal exam.State) finding {
 	if !s.atInitialState || f.verdict != no {
 		return f
@@ -262,7 +266,8 @@ func (s raftSolver) extendLeaderLogs(r *rehearsal, after exam.State) (narrative 
 	return narrative
 }
 
-// lateMessages describes the late messages that a former leader delivers in a round.
+// lateMessages returns one sentence for each server that receives delayed entries from the former
+// leader in the given round of a plan.
 func lateMessages(round exam.Round) (all []string) {
 	for server, length := range round.Copies {
 		if length > 0 {

@@ -56,7 +56,8 @@ func (s raftSolver) reach(goal exam.State, fromScratch bool) finding {
 	return s.produce(r, plan, goal)
 }
 
-// produce executes a plan on real servers, and verifies that it results in the logs in goal.
+// produce executes a planned sequence of elections and replication steps on real Raft servers, and
+// verifies that it results in the logs in goal.
 func (s raftSolver) produce(r *rehearsal, plan exam.Plan, goal exam.State) finding {
 	r.follow(plan)
 	differs := slices.ContainsFunc(s.state.Present(), func(i int) bool {
@@ -85,8 +86,8 @@ func (s raftSolver) notReached(goal exam.State) finding {
 	return s.noAmong("every sequence of leaders, with any client requests. %s", s.moves())
 }
 
-// withAdvice adds a hint to a no that may be caused only by the new leader's no-op entry, which
-// many exam questions omit.
+// withAdvice adds a hint if the goal logs may be unreachable only because each new leader appends a
+// no-op entry, which many textbook exercises omit.
 func (s raftSolver) withAdvice(f finding, goal exam.State) finding {
 	if f.outcome() != no || !s.search.NoOp {
 		return f

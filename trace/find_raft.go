@@ -14,8 +14,9 @@ import (
 // term.
 type raftSolver struct{ *question }
 
-// entryElections is the default number of elections searched for a question about an entry. Two are
-// needed because the first leader can truncate logs that would otherwise block the second leader.
+// entryElections is the default number of elections to search when the user asks whether a log
+// entry can be committed or lost. Two are needed because the first leader can truncate logs that
+// would otherwise block the second leader.
 const entryElections = 2
 
 func (s raftSolver) leader(candidate int) finding {
@@ -156,7 +157,8 @@ func (s raftSolver) commitAfter(plan exam.Plan, index int, wanted func(term uint
 	return f.because("%s, and commits an entry from term %d at that index", s.leaders(plan), term)
 }
 
-// leaders describes the late messages and elections in a plan.
+// leaders describes, as one sentence, the delayed message deliveries and the elections in a planned
+// run.
 func (raftSolver) leaders(plan exam.Plan) string {
 	var all []string
 	for _, round := range plan {
@@ -177,7 +179,7 @@ func (s raftSolver) notFound(elections int) finding {
 	return s.noAmong("every run with up to %d new leaders (elections=%[1]d). %s", elections, s.moves())
 }
 
-// noAmong returns a no verdict, with a formatted description of the runs that were searched.
+// noAmong returns the answer "no", with a formatted description of the runs that were searched.
 func (s raftSolver) noAmong(format string, arguments ...any) finding {
 	return finding{verdict: no, searched: fmt.Sprintf(format, arguments...)}
 }

@@ -11,18 +11,19 @@ import (
 	"quorumlab/trace/internal/exam"
 )
 
-// rehearsal executes a plan on a copy of the world, and records the commands that it used. As in
-// package exam, servers are numbered from 0.
+// rehearsal confirms that a run planned by package exam is possible, by executing it on a copy of
+// the cluster. It records the trace commands that it used. As in package exam, servers are numbered
+// from 0.
 type rehearsal struct {
 	question    *question
 	world       *World
-	playerSteps int // number of player steps that precede the first recorded command
+	playerSteps int // number of steps that the web player shows before the first recorded command
 	commands    []string
 	err         error // first error; once it is set, further commands are ignored
 }
 
-// rehearse returns a rehearsal on a copy of the world. Handlers cannot be cloned, so it creates the
-// copy by replaying the command history.
+// rehearse returns a copy of the cluster on which to try out a planned run. Servers cannot be
+// cloned, so it creates the copy by replaying the command history.
 func (q *question) rehearse() *rehearsal {
 	r := &rehearsal{question: q, world: New(q.world.protocol)}
 	for _, command := range q.world.history {
@@ -56,8 +57,8 @@ func (r *rehearsal) do(format string, arguments ...any) {
 	_, r.err = r.world.Do(command)
 }
 
-// finish returns a yes finding if the real servers reached the goal without violating an invariant,
-// and an unknown finding otherwise.
+// finish returns the answer "yes" if the real servers reached the goal of the planned run without
+// violating an invariant, and "unknown" otherwise.
 func (r *rehearsal) finish(reached bool) finding {
 	err := cmp.Or(r.err, r.world.broken, r.world.impossibleStateError())
 	if err == nil && !reached {
@@ -80,8 +81,8 @@ func (r *rehearsal) leads(server int) bool { return r.status(server).Role == nod
 
 func (r *rehearsal) disk(server int) exam.Server { return r.world.machines[server].disk() }
 
-// follow executes a plan. It also ensures that the last leader's term is high enough to be accepted
-// by the servers in others.
+// follow executes the planned elections and replication steps on the servers. It also ensures that
+// the last leader's term is high enough to be accepted by the servers in others.
 func (r *rehearsal) follow(plan exam.Plan, others ...int) {
 	for i, round := range plan {
 		if round.Former != nil {
@@ -115,7 +116,7 @@ func (r *rehearsal) deliverLate(round exam.Round) {
 }
 
 // quiesce drops all in-flight messages and restarts any of the given servers that is not a
-// follower, so that earlier rounds cannot interfere.
+// follower, so that earlier leaders and candidates cannot interfere with the next election.
 func (r *rehearsal) quiesce(servers []int) {
 	r.dropAll()
 	for _, server := range servers {
@@ -124,7 +125,7 @@ func (r *rehearsal) quiesce(servers []int) {
 		}
 	}
 	if r.world.initial.begun && r.world.hasSetting("prevote", "checkquorum", "keepleader", "askfirst") {
-		r.do("wait ms=1000") // wait until the servers stop protecting the previous leader
+		r.do("wait ms=1000") // wait until the servers no longer reject votes on account of a recent leader
 	}
 }
 
@@ -188,7 +189,8 @@ func serverIDs(servers []int) (ids []node.ID) {
 	return slices.Compact(ids)
 }
 
-// maxTries bounds the loops in a rehearsal, in case the servers do not behave as the plan expects.
+// maxTries bounds the loops that drive servers through a planned run, in case the servers do not
+// behave as expected.
 const maxTries = 4 * maxFindEntries
 
 func (r *rehearsal) fillLog(leader, length int) {

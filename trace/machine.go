@@ -48,7 +48,8 @@ func (m *machine) Send(to node.ID, message node.Message) {
 }
 
 // downtime is the amount by which a server's clock advances both before and after it boots. This
-// ensures that the server no longer protects a leader that it heard from before the crash.
+// ensures that the server does not reject candidates because it heard from a leader shortly before
+// the crash.
 const downtime = time.Hour
 
 // boot creates a new handler and starts it from the contents of the machine's disk.

@@ -107,9 +107,9 @@ func lateAccept(m paxos.Accept) exam.Accept {
 	return exam.Accept{Slot: int(m.First), Ballot: uint64(m.Ballot), Value: string(m.Requests[0].Command)}
 }
 
-// finishCandidacy makes the available servers promise the ballot of a late Accept, if that ballot
-// cannot already have had a quorum. It does so with a Heartbeat, because servers with the
-// keepleader setting might reject a Prepare.
+// finishCandidacy completes phase 1 for a delayed Accept whose ballot cannot already have had a
+// quorum, by making the available servers promise that ballot. It does so with a Heartbeat, because
+// servers with the keepleader setting might reject a Prepare.
 func finishCandidacy(w *World, late Message) {
 	accept := late.Message.(paxos.Accept)
 	if w.initial.start.MayHaveSent(lateAccept(accept)) {

@@ -39,14 +39,16 @@ func (c *checkedAtHeartbeats) Timeout(t node.Timer) {
 		c.Server.Timeout(t)
 		return
 	}
-	for c.Status().Role == node.LeaderRole { // repeat, because the first check may still count older responses
+	// Fire the timer until the leader steps down, because the first quorum check may still count
+	// older responses.
+	for c.Status().Role == node.LeaderRole {
 		c.Server.Timeout(paxos.QuorumTimer)
 	}
 	c.doubleLimit()
 }
 
-// Receive implements node.Handler. It doubles the limit if the server hears from the leader that it
-// was trying to replace.
+// Receive implements node.Handler. It doubles the quorum check's time limit if the server hears
+// from the leader that it was trying to replace.
 func (c *checkedAtHeartbeats) Receive(from node.ID, m node.Message) {
 	before := c.Status()
 	c.Server.Receive(from, m)

@@ -141,15 +141,15 @@ func (w *World) repeatLiterally(history []string) error {
 	return nil
 }
 
-// verdictLine matches the overall verdict of an answer and the verdict for each server or value.
-// The second group matches if a yes depends on a late message. Saved traces contain that phrase, so
-// it must not be reworded.
+// verdictLine matches the lines in the output of the "find" command that give the overall answer,
+// or the answer for one server or value. The second group matches if a "yes" depends on a delayed
+// message from a former leader. Saved traces contain that phrase, so it must not be reworded.
 var verdictLine = regexp.MustCompile(`(?m)^(?:  )?(yes|no|unknown):.*?(with a late message, but not without)?$`)
 
 // savedVerdict is a verdict parsed from the output of find.
 type savedVerdict struct {
 	verdict   verdict
-	noWithout bool // whether the verdict would be no without late messages
+	noWithout bool // whether the answer would be "no" without delayed messages from former leaders
 }
 
 func verdictsOf(answer string) (all []savedVerdict) {
@@ -159,9 +159,10 @@ func verdictsOf(answer string) (all []savedVerdict) {
 	return all
 }
 
-// sameVerdicts reports whether the verdicts of a saved answer match those of the current answer.
-// For an individual server or value, a saved no also matches a yes that depends on a late message,
-// because older releases did not search late messages.
+// sameVerdicts reports whether the saved and current outputs of a "find" command give the same yes,
+// no or unknown answers. For an individual server or value, a saved "no" also matches a "yes" that
+// depends on a delayed message from a former leader, because older releases did not search such
+// messages.
 func sameVerdicts(saved, now []savedVerdict) bool {
 	if len(saved) == 0 || saved[0].verdict != now[0].verdict {
 		return false

@@ -13,13 +13,15 @@ import (
 // protocol could never reach that state, any resulting invariant violations are not reported as
 // protocol bugs.
 type initialState struct {
-	disks  exam.State // each member's disk, exactly as specified
-	start  exam.State // disks plus the minimal assumptions that make them legal; nil if impossible or unspecified
-	newest uint64     // highest term of any entry in disks
+	disks exam.State // each member's disk, exactly as specified
+	// start holds the specified disks, with any missing details filled in to make the state legal.
+	// It is nil if the state is impossible or unspecified.
+	start  exam.State
+	newest uint64 // highest term of any entry in disks
 
-	completed bool // whether the servers' disks have been replaced with those in start
-	literal   bool // whether to skip the assumptions, as an old saved trace expects; see Matches
-	stepped   bool // whether any step other than a late message has run
+	completed bool // whether the servers have been restarted from the filled-in disk contents
+	literal   bool // whether to leave unspecified disk contents unfilled, as an old saved trace expects; see Matches
+	stepped   bool // whether any step has run, other than delivering a former leader's delayed message
 
 	begun       bool  // whether any step has run
 	replaced    bool  // whether a log command replaced a disk after the first step
@@ -32,8 +34,8 @@ type initialState struct {
 // without triggering its validation.
 var initialStateCommands = []string{"cluster", "log", "stop"}
 
-// setupCommands lists the commands that do not count as steps, because they give the servers no
-// state beyond their disks.
+// setupCommands lists the trace commands that leave the cluster in its initial state for the
+// purposes of "log" and "find", because they give the servers no state beyond their disks.
 var setupCommands = []string{"cluster", "log", "find", "state", "stop", "start", "crash", "cut", "heal", "wait", "drop"}
 
 // newInitialState returns an initial state in which no server's disk has been specified.
@@ -52,7 +54,8 @@ func (w *World) runLog(a *arguments) error {
 	}
 	fresh.boot()
 	isWhole := !slices.ContainsFunc(w.initial.disks, func(s exam.Server) bool { return s.LeftOut })
-	if isWhole && !w.initial.respecified { // otherwise more log commands may follow
+	// Validate only once every disk has been specified, since more log commands may follow.
+	if isWhole && !w.initial.respecified {
 		w.checkInitialState()
 	}
 	return nil

@@ -56,8 +56,8 @@ func (w *World) printAssumptions() {
 	}
 }
 
-// completeDisks replaces each machine whose disk needs assumed contents with a new machine. It does
-// not modify the old machines, so the change can be undone.
+// completeDisks recreates each machine whose disk the user did not fully specify, with the missing
+// contents filled in. It does not modify the old machines, so the change can be undone.
 func (w *World) completeDisks() {
 	t := &w.initial
 	if t.start == nil {
@@ -72,7 +72,7 @@ func (w *World) completeDisks() {
 		_, a, _ := parseCommand(d.logCommand(i, disk))
 		a.world = w
 		m, _, err := w.writeDisk(a)
-		if err != nil { // the assumed term exceeds the maximum that the log command accepts
+		if err != nil { // the filled-in term exceeds the maximum that the "log" command accepts
 			t.flaw = err
 			return
 		}
@@ -137,7 +137,9 @@ func (w *World) runDeliverLate(a *arguments) error {
 	if err := a.end(); err != nil {
 		return err
 	}
-	w.cluster.Called = nil // the checker never saw this leader, so restart the checks after the delivery
+	// The invariant checker never saw the sender become leader, so suspend it until after the
+	// delivery.
+	w.cluster.Called = nil
 	if before := w.protocol.dialect.beforeLate; before != nil {
 		before(w, m)
 	}
@@ -147,8 +149,8 @@ func (w *World) runDeliverLate(a *arguments) error {
 	return nil
 }
 
-// lateDisks returns the initial state, updated with the effects of the late messages delivered so
-// far.
+// lateDisks returns the servers' initial disk contents, updated with the effects of any delayed
+// messages from former leaders that have been delivered so far.
 func (w *World) lateDisks() exam.State {
 	disks := slices.Clone(w.initial.start)
 	for i := range disks {

@@ -31,10 +31,13 @@ type World struct {
 	reconfigured bool     // whether any command has attempted a membership change
 	history      []string // commands since the last cluster command, excluding find
 	initial      initialState
-	suppressed   error                           // why the first violation was reported only as a warning
-	spent        struct{ questions, states int } // budget used by find in the whole trace
-	asked        bool                            // whether the last command was find
-	runs         []Run                           // example runs found by the last command
+	// suppressed is the warning reported instead of the first violation, if that violation is due
+	// to an impossible initial state.
+	suppressed error
+	// spent counts the "find" commands run, and the states that they searched, in the whole trace.
+	spent struct{ questions, states int }
+	asked bool  // whether the last command was find
+	runs  []Run // example runs found by the last command
 
 	output strings.Builder // output of the current command
 	watch  func(Part)      // see Watch
@@ -69,7 +72,7 @@ func New(p Protocol) *World { return &World{protocol: p, commands: p.commands()}
 // only as a warning, and is not returned.
 func (w *World) Broken() error { return w.broken }
 
-// Part describes the delivery of one message by a command that may deliver many.
+// Part describes one message delivery within a "deliver" command that handles many messages.
 type Part struct {
 	Do      string // equivalent command that stops after this message
 	Results string // output produced by this message

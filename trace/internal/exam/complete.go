@@ -25,13 +25,13 @@ func (s State) with(server int, change func(*Server)) State {
 	return s
 }
 
-// lowerTerms replaces each AnyTerm in a legal state with the lowest term that keeps the state
-// legal. It chooses from terms, which must be sorted and whose last element must be legal wherever
-// AnyTerm is.
+// lowerTerms replaces each term that the user left unspecified (AnyTerm) with the lowest term that
+// keeps the state legal. The state must already be legal. It chooses from terms, which must be
+// sorted and whose last element must be legal wherever AnyTerm is.
 func (s State) lowerTerms(terms []uint64, check func(State) error) State {
 	open := s.Where(func(v Server) bool { return v.Term == AnyTerm })
-	// Servers earlier in this order end up with lower terms. Put the unspecified servers last, so
-	// that their terms are raised in preference to those of the servers in the question.
+	// Servers earlier in this order end up with lower terms. Put the servers that the user omitted
+	// entirely last, so that if some server needs a higher term, it is one of them.
 	slices.Reverse(open)
 	sort.SliceStable(open, func(a, b int) bool { return !s[open[a]].LeftOut && s[open[b]].LeftOut })
 	lowest := slices.Clone(s)
@@ -41,8 +41,9 @@ func (s State) lowerTerms(terms []uint64, check func(State) error) State {
 	if check(lowest) == nil {
 		return lowest
 	}
-	// The first pass lowers terms only as far as the highest term in the question. Without it,
-	// lowering one server could force another server above all of those terms.
+	// The first pass lowers terms only as far as the highest term that the user specified. Without
+	// it, lowering one server's term could force another server's term above all the specified
+	// ones.
 	for _, floor := range []uint64{slices.Max(s.Terms()), 0} {
 		for _, i := range open {
 			first, _ := slices.BinarySearch(terms, max(floor, lowest[i].Term))

@@ -21,13 +21,13 @@ type Server struct {
 	Log    Log      // term of each entry in Raft; ballot of each slot in Paxos, or zero if it is empty
 	Values []string // Paxos only: the value in each slot
 	Absent string   // why the server is unavailable, such as "down"; empty if it is available
-	// LeftOut indicates that the question does not specify this server, so its disk may contain
+	// LeftOut indicates that the user did not describe this server at all, so its disk may contain
 	// anything.
 	LeftOut bool
 }
 
 const (
-	// AnyTerm is the value of Server.Term if the question does not specify the term.
+	// AnyTerm is the value of Server.Term if the user did not specify the term.
 	AnyTerm = math.MaxUint64
 	// Learned is the pseudo-ballot of a value that is known to be chosen. It is higher than all
 	// real ballots.
@@ -72,8 +72,9 @@ func (s State) NewestEntry() (newest uint64) {
 // Plan describes a run as a sequence of rounds, each with one leader.
 type Plan []Round
 
-// Round describes an election and the winner's subsequent actions. If Former is set, the round
-// instead describes late messages from a former leader, and Leader and Voters are unused.
+// Round describes one election in a planned run, and the winner's subsequent actions. If Former is
+// set, the round instead describes the delivery of delayed messages from a former leader, and
+// Leader and Voters are unused.
 type Round struct {
 	Former *Former
 	Leader int

@@ -10,11 +10,11 @@ type Candidacy struct {
 	// messages have lower ballots and are delivered to every server that will accept them, so that
 	// the proposer learns of the value in phase 1.
 	Accepts []Accept
-	// Unsure indicates that the search could neither find nor rule out a history that allows this
-	// candidacy.
+	// Unsure indicates that the search could neither find nor rule out a sequence of past proposals
+	// that would let the proposer send its Accept.
 	Unsure bool
 
-	needed []proposal // proposals that the history must contain in addition to those on the disks
+	needed []proposal // past proposals that must have occurred, in addition to those still on the disks
 }
 
 // Last returns the proposer's own Accept.
@@ -29,8 +29,10 @@ func (s State) Candidacies(slot int, value string) (all []Candidacy) {
 	}
 	h := s.lateHistory(slot, 4*historyWork)
 	shown := s.Terms()
-	var earlier []Candidacy // includes the Accepts that are already in flight
-	triedGap := -1          // all ballots between two consecutive known ballots are equivalent
+	// earlier lists the ways found so far to get the value accepted in a lower ballot, including
+	// Accepts already in flight.
+	var earlier []Candidacy
+	triedGap := -1 // all ballots between two consecutive known ballots are equivalent
 	for _, ballot := range s.oldBallots() {
 		a := Accept{slot, ballot, value}
 		if len(s.Receivers(a)) == 0 {
@@ -54,7 +56,7 @@ func (s State) Candidacies(slot int, value string) (all []Candidacy) {
 }
 
 // MayYetSend reports whether a proposer could still complete phase 1 of an old ballot and then send
-// a.
+// the Accept message a.
 func (s State) MayYetSend(a Accept) bool {
 	isOld := a.Ballot <= slices.Max(s.Terms())
 	if !isOld || !s.mayStillSend(a) {
@@ -65,8 +67,8 @@ func (s State) MayYetSend(a Accept) bool {
 	return ok && !c.Unsure
 }
 
-// mayStillSend reports whether the ballot of a could still have an active proposer that is free to
-// send a. A proposer abandons its ballot when it promises a higher one.
+// mayStillSend reports whether the ballot of the Accept message a could still have an active
+// proposer that is free to send it. A proposer abandons its ballot when it promises a higher one.
 func (s State) mayStillSend(a Accept) bool {
 	owner := ownerOf(a.Ballot)
 	able := s.Where(func(v Server) bool { return v.Absent == "" && v.Term <= a.Ballot })
@@ -74,8 +76,9 @@ func (s State) mayStillSend(a Accept) bool {
 	return !taken && (owner < 0 && len(able) > 0 || slices.Contains(able, owner))
 }
 
-// candidacy searches for a history that allows a proposer to send a, if necessary after one of the
-// earlier candidacies.
+// candidacy searches for a sequence of past proposals that lets a proposer complete phase 1 and
+// send the Accept message a. If necessary, the lower-ballot Accepts from one element of earlier are
+// delivered first.
 func (h *history) candidacy(a Accept, earlier []Candidacy) (c Candidacy, ok bool) {
 	held := h.goal.proposalsIn(a.Slot)
 	own := []proposal{a.at(unfinished)}
@@ -83,8 +86,8 @@ func (h *history) candidacy(a Accept, earlier []Candidacy) (c Candidacy, ok bool
 	if len(earlier) > 0 {
 		best = append(best, earlier[len(earlier)-1].Last().at(arriving))
 	}
-	// Prune the search with the best case, which is the highest earlier Accept with no
-	// preconditions of its own.
+	// Give up early if even the most favourable case fails: the highest lower-ballot Accept is
+	// delivered first, and we ignore whether it could have been sent.
 	if !h.exists(slices.Concat(held, best, own)) {
 		return Candidacy{}, false
 	}

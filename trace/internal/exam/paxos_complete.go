@@ -16,14 +16,14 @@ func CompletePaxos(s State) State {
 		s = s.fillSlot(slot)
 	}
 	check := func(s State) error { return CheckPaxos(s.closed()) }
-	if check(s) != nil { // fillSlot gave up, so keep treating the unspecified servers as unknown
+	if check(s) != nil { // no valid contents were found for the omitted servers, so keep treating their disks as unknown
 		check = CheckPaxos
 	}
 	return s.lowerTerms(s.Terms(), check)
 }
 
-// closed returns a copy of s in which no server is marked LeftOut, so that each disk contains
-// exactly what s lists.
+// closed returns a copy of s in which the servers that the user omitted are no longer treated as
+// unknown, so that each disk contains exactly what s lists.
 func (s State) closed() State {
 	s = slices.Clone(s)
 	for i := range s {
@@ -32,8 +32,9 @@ func (s State) closed() State {
 	return s
 }
 
-// fillSlot makes as few unspecified servers as possible accept a value in slot. This is necessary
-// if a later proposer could have learned of that value only from an unspecified server.
+// fillSlot adds an accepted value in slot to as few as possible of the servers that the user
+// omitted. This is necessary if a later proposer could have learned of that value only from such a
+// server.
 func (s State) fillSlot(slot int) State {
 	typed := s.proposalsIn(slot)
 	tries := fillTries

@@ -27,8 +27,9 @@ func (s State) checkHistories(all []proposal) error {
 		if len(values) < 2 {
 			continue
 		}
-		// When the last value was first proposed, a majority must have had no value, and each of
-		// the other values must have been on some other disk.
+		// Quick test: when the last of the distinct values was first proposed, a majority must have
+		// accepted nothing, and each of the other values must have been on a different server
+		// outside that majority.
 		tooMany := s.Majority()+len(values)-1 > len(s)
 		if tooMany || !h.exists(proposals) {
 			return impossible(adoptsHighest, "slot %d contains %s, but the proposer of one of these values must have learned of another in phase 1", i+1, Join(values, "and"))
@@ -52,20 +53,22 @@ type history struct {
 	goal State
 	work int // remaining work budget
 	seen map[string]bool
-	// plain indicates that ballots are plain numbers, so that there is no ballot between two
-	// consecutive numbers.
+	// plain indicates that ballots are simple integers rather than (round, server) pairs, so that
+	// there is no ballot between two consecutive numbers.
 	plain bool
 }
 
 // Special values of proposal.server, for proposals that are not on any disk.
 const (
-	network    = -1 // the proposal is still in flight
-	arriving   = -2 // the proposal is assumed to be valid, and reaches every server that would accept it
-	unfinished = -3 // like arriving, but the proposer must first collect its remaining promises
+	network  = -1 // the proposal is still in flight
+	arriving = -2 // the proposal is assumed to be valid, and reaches every server that would accept it
+	// The proposal reaches every server that would accept it, but its proposer must first collect
+	// its remaining promises.
+	unfinished = -3
 )
 
-// acceptance is the value that a server holds at some point in a history. Lists of acceptances are
-// sorted by ballot.
+// acceptance is the value that a server has accepted at some point in a hypothetical past run.
+// Lists of acceptances are sorted by ballot.
 type acceptance struct {
 	server int
 	value  string
@@ -77,8 +80,8 @@ func (h *history) exists(proposals []proposal) bool {
 	return h.continues(nil, proposal{}, proposals)
 }
 
-// continues reports whether the remaining proposals can follow last, given the values that the
-// servers currently hold.
+// continues reports whether Paxos could have made the remaining proposals, in ballot order, after
+// the proposal last, given the values that the servers had accepted at that point.
 func (h *history) continues(held []acceptance, last proposal, remaining []proposal) bool {
 	h.work -= len(h.goal)
 	if len(remaining) == 0 || h.work < 0 {
@@ -111,8 +114,8 @@ func (h *history) continues(held []acceptance, last proposal, remaining []propos
 	return false
 }
 
-// carriers returns the servers that could temporarily hold another value without contradicting
-// their final disk contents.
+// carriers returns the servers that could have accepted some other value earlier without leaving
+// evidence: those that accept a later proposal, and those whose disks are unspecified.
 func (h *history) carriers(remaining []proposal) (servers []int) {
 	for _, p := range remaining {
 		if p.server >= 0 {

@@ -26,8 +26,8 @@ func (s State) LateAccepts(slot int, value string) (all []Accept) {
 }
 
 // oldBallots returns, in ascending order, the ballots that appear on the disks, plus one
-// representative ballot per server in each gap between them. If the disks contain only plain
-// numbers, so does the result.
+// representative ballot per server in each gap between them. If the disks use simple integer
+// ballots rather than (round, server) pairs, so does the result.
 func (s State) oldBallots() []uint64 {
 	shown := s.Terms()
 	ballots := slices.Clone(shown[1:])
@@ -46,11 +46,11 @@ func (s State) oldBallots() []uint64 {
 }
 
 // ownerOf returns the zero-based index of the server that owns a ballot, or -1 if the ballot is a
-// plain number.
+// simple integer that names no server.
 func ownerOf(ballot uint64) int { return int(paxos.Ballot(ballot).Server()) - 1 }
 
 // BallotOf returns a server's ballot in the given round. Unlike elsewhere in this package, server
-// is a one-based ID, and 0 produces a plain number.
+// is a one-based ID, and 0 produces a ballot that belongs to no server.
 func BallotOf(round uint64, server int) uint64 { return 1000*round + uint64(server) }
 
 // ballotAbove returns the server's lowest ballot that is higher than ballot.
@@ -62,21 +62,22 @@ func ballotAbove(ballot uint64, server int) uint64 {
 	return BallotOf(round, server+1)
 }
 
-// Receivers returns the servers whose disks a late message would change.
+// Receivers returns the available servers that would accept the delayed Accept message a and do not
+// already hold it.
 func (s State) Receivers(a Accept) []int {
 	return s.Where(func(v Server) bool { return v.Absent == "" && v.Term <= a.Ballot && v.Log.At(a.Slot) != a.Ballot })
 }
 
-// MayHaveSent reports whether a could have been sent in some run that leads to s. If a's ballot
-// appears on no disk, its leader must have accepted the value itself and later overwritten it in a
-// higher ballot.
+// MayHaveSent reports whether the Accept message a could have been sent in some run that leads to
+// the disk contents s. If a's ballot appears on no disk, its leader must have accepted the value
+// itself and later overwritten it in a higher ballot.
 func (s State) MayHaveSent(a Accept) bool {
 	_, ok := s.pastOf(a)
 	return ok
 }
 
-// pastOf reports whether a could have been sent, and returns the proposals that the history must
-// then contain in addition to those on the disks.
+// pastOf reports whether the Accept message a could have been sent, and returns the past proposals
+// that this requires in addition to those still on the disks.
 func (s State) pastOf(a Accept) (needed []proposal, ok bool) {
 	held := s.proposalsIn(a.Slot)
 	if i := slices.IndexFunc(held, func(p proposal) bool { return p.ballot == a.Ballot }); i >= 0 {
@@ -99,8 +100,9 @@ func (s State) pastOf(a Accept) (needed []proposal, ok bool) {
 	return nil, false
 }
 
-// lateHistory returns a history search for explaining a late message. If the disks contain only
-// plain ballot numbers, the search is restricted to plain numbers where possible.
+// lateHistory prepares a search for past proposals that could explain a delayed Accept message. If
+// the disks use simple integer ballots rather than (round, server) pairs, the search is restricted
+// to such ballots where possible.
 func (s State) lateHistory(slot, work int) history {
 	h := history{goal: s.closed(), work: work}
 	h.plain = !slices.ContainsFunc(s.Terms(), func(b uint64) bool { return ownerOf(b) >= 0 })

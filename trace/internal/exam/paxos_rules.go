@@ -94,7 +94,9 @@ func (s State) checkAdopted(p proposal) error {
 			continue
 		}
 		if v.Values[p.slot-1] != p.value {
-			ballot++ // use the lowest possible ballot in the gap, which the most servers have promised
+			// p's value can only have been proposed after this ballot; try the very next one, which
+			// the most servers have promised.
+			ballot++
 		}
 		earlier = append(earlier, ballot)
 	}

@@ -22,8 +22,8 @@ func (s State) tryRaft(server int, change func(*Server)) State {
 	return s
 }
 
-// withLogsOfLeaders assigns a leader's log to an unspecified server if none of the specified
-// servers could have been that leader.
+// withLogsOfLeaders accounts for log entries that none of the servers described by the user could
+// have created, by giving their leader's log to a server that the user omitted.
 func (s State) withLogsOfLeaders() State {
 	for _, log := range slices.Backward(s.leaderLogs()) {
 		leaders := s.leadersOf(log)

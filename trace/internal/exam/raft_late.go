@@ -15,8 +15,8 @@ type Former struct {
 	Guessed bool
 }
 
-// Sender returns the server to use as the sender of a late message to receiver, or -1 if the
-// receiver itself is the only possible leader.
+// Sender returns the server to use as the sender of this former leader's delayed message to
+// receiver, or -1 if the receiver itself is the only server that could have been the leader.
 func (f Former) Sender(receiver int) int {
 	for _, server := range f.Servers {
 		if server != receiver {
@@ -44,9 +44,9 @@ func (sr *Search) Formers(s State) (all []Former) {
 	return s.notIgnored(all)
 }
 
-// WithGuesses returns formers plus the hypothetical leaders that have left no trace on any disk.
-// Such a leader has either had its entries overwritten, or is still waiting for votes from servers
-// whose logs have since become more up to date.
+// WithGuesses returns the known former leaders plus hypothetical leaders that have left no trace on
+// any disk. Such a leader has either had its entries overwritten, or is still waiting for votes
+// from servers whose logs have since become more up to date.
 func (sr *Search) WithGuesses(s State, formers []Former) []Former {
 	all := slices.Clone(formers)
 	for i, server := range s {
@@ -55,7 +55,9 @@ func (sr *Search) WithGuesses(s State, formers []Former) []Former {
 		}
 	}
 	for _, term := range s.termsWithoutEntries() {
-		if sr.NoOp && term > s.NewestEntry() { // no later leader can have overwritten any log
+		// A leader of this term would have appended a no-op, and no later leader exists to have
+		// overwritten it.
+		if sr.NoOp && term > s.NewestEntry() {
 			break
 		}
 		for _, elected := range s.prefixesBefore(term) {
@@ -145,14 +147,15 @@ func (s State) prefixesBefore(term uint64) []Log {
 	return all
 }
 
-// outcome is a log that a server can end up with, together with the late messages that produce it.
+// outcome is a log that a server can end up with, together with the delayed messages from former
+// leaders that produce it.
 type outcome struct {
 	log      Log
-	messages Plan // one round per message, each with a single receiver
+	messages Plan // one element per delayed message, each with a single receiver
 }
 
-// outcomes returns all logs that a server can have after receiving late messages, starting with its
-// current log.
+// outcomes returns all logs that a server can have after receiving delayed messages from the given
+// former leaders, starting with its current log.
 func (s State) outcomes(server int, formers []Former) []outcome {
 	all := []outcome{{log: s[server].Log}}
 	// By Log Matching, a log is uniquely identified by the index and term of its last entry.
@@ -183,9 +186,10 @@ func (s State) outcomes(server int, formers []Former) []outcome {
 	return all
 }
 
-// ElectLate is like Elect, but delivers late messages before the elections. It tries every outcome
-// for as many servers as there are elections. All other servers are given the least up-to-date log
-// that they can reach, which makes them most likely to grant a vote.
+// ElectLate is like Elect, but first delivers delayed messages from former leaders. It tries every
+// log that these messages can produce on up to as many servers as there are elections. All other
+// servers are given the least up-to-date log that they can reach, which makes them most likely to
+// grant a vote.
 func (sr *Search) ElectLate(s State, formers []Former, elections int, wanted func(server int, log Log) bool) Plan {
 	all := make([][]outcome, len(s))
 	weakest := make([]outcome, len(s))
@@ -240,8 +244,9 @@ func replace(outcomes []outcome, server int, o outcome) []outcome {
 	return outcomes
 }
 
-// electAfter returns a plan that delivers the late messages for the chosen outcomes and then elects
-// a wanted server, or nil if there is no such plan.
+// electAfter returns a plan that delivers the delayed messages that give each server its chosen
+// log, and then elects a server accepted by the wanted predicate. It returns nil if there is no
+// such plan.
 func (sr *Search) electAfter(s State, chosen []outcome, elections int, wanted func(int, Log) bool) Plan {
 	sr.States--
 	s = slices.Clone(s)

@@ -2,9 +2,9 @@ package exam
 
 import "slices"
 
-// LateLeaders is the number of additional leaders that Reach tries after the highest term in the
-// logs. These leaders can only replicate existing entries. If every leader appends a no-op, they
-// must therefore be servers that the goal leaves unspecified.
+// LateLeaders is the number of additional terms that Reach searches beyond the highest term in the
+// logs. The leaders of these terms can only replicate existing entries. If every leader appends a
+// no-op, they must therefore be servers whose final logs the user left unspecified.
 const LateLeaders = 2
 
 // Reach searches for a plan that takes the servers from s to the logs in goal, ignoring servers
@@ -44,15 +44,15 @@ type reach struct {
 	thorough bool
 }
 
-// afterFormers tries delivering late messages from each former leader in turn, and then continues
-// the search with new elections.
+// afterFormers tries delivering delayed messages from each former leader in turn, and then
+// continues the search for the target logs with new elections.
 func (r *reach) afterFormers(s State, formers []Former) (Plan, bool) {
 	if len(formers) == 0 {
 		return r.from(s, r.firstFree)
 	}
 	f := formers[0]
-	// Another candidate for leader of the same term may be tried next, because the disks do not
-	// show which server won that term.
+	// The disks do not show which server won this term, so another possible leader of the same term
+	// may be tried next. We pass f.Term-1 so that the pruning allows for that leader.
 	lengths := func(i int) []int { return r.lengths(i, s[i].Log, f.Log, f.Term-1) }
 	for done, after := range r.copies(s, Round{Former: &f, Term: f.Term}, f.Log, lengths) {
 		next := *r
@@ -104,8 +104,8 @@ func (r *reach) hasOldEntries(s State, term uint64) bool {
 	return true
 }
 
-// withLeader continues the search by electing a server that can create log. It first tries the
-// servers that retain the most of that log in the goal.
+// withLeader continues the search for the target logs by electing a server that can create the
+// given log. It first tries the servers whose target logs share the longest prefix with it.
 func (r *reach) withLeader(s State, log Log) (Plan, bool) {
 	rounds := s.elections(log.LastTerm())
 	kept := func(round Round) int { return r.goal[round.Leader].Log.common(log) }
@@ -135,7 +135,7 @@ func (r *reach) complete(s State, round Round, log Log) (Plan, bool) {
 }
 
 // lengths returns the prefix lengths of the leader's log that are worth replicating to a follower,
-// starting with the length that the follower has in the goal.
+// starting with the length that the follower's target log shares with the leader's.
 func (r *reach) lengths(server int, follower, leader Log, term uint64) (lengths []int) {
 	for _, n := range everyLength(follower, leader) {
 		after := follower
@@ -153,14 +153,14 @@ func (r *reach) lengths(server int, follower, leader Log, term uint64) (lengths 
 	return lengths
 }
 
-// leadsLater reports whether the goal requires a server with exactly this log to be elected after
-// term.
+// leadsLater reports whether reaching the target logs requires a server with exactly this log to be
+// elected after term.
 func (r *reach) leadsLater(log Log, term uint64) bool {
 	return slices.ContainsFunc(r.leaders, func(l Log) bool { return l.LastTerm() > term && slices.Equal(l.before(l.LastTerm()), log) })
 }
 
-// mayHave reports whether a server that has log at the end of term could still end up with its log
-// in the goal.
+// mayHave reports whether a server that has the given log at the end of term could still end up
+// with its target log.
 func (r *reach) mayHave(server int, log Log, term uint64) bool {
 	wanted := r.goal[server].Log
 	if r.goal[server].LeftOut || slices.Equal(log, wanted) {

@@ -83,8 +83,9 @@ func (s State) mayHaveLeaderAfter(term uint64) bool {
 	return len(s.Where(func(v Server) bool { return v.Term > term })) >= s.Majority()
 }
 
-// winners returns the servers that could have won term with the votes of servers that satisfy
-// willing. rejections is the number of those servers that are known to have withheld their votes.
+// winners returns the servers that could have won the election for term, counting only the voters
+// that the willing predicate accepts. rejections is the number of those voters that are known to
+// have withheld their votes.
 func (s State) winners(term uint64, willing func(Server) bool, rejections int) (servers []int) {
 	for i, candidate := range s {
 		votes := func(v Server) bool { return v.mayHaveVoted(term, i) && willing(v) }
@@ -100,9 +101,10 @@ func (s Server) mayHaveVoted(term uint64, candidate int) bool {
 }
 
 // hiddenRejections returns a lower bound on the number of servers that have moved past term but
-// cannot have voted for its leader, whose log was elected. If such a server has a more up-to-date
-// log, then either it or a later leader already had that log during the election. Conflicting logs
-// must have been on different servers, so each counts separately.
+// cannot have voted for its leader. The elected argument is that leader's log at its election. If
+// such a server has a more up-to-date log, then either it or a later leader already had that log
+// during the election. Conflicting logs must have been on different servers, so each counts
+// separately.
 func (s State) hiddenRejections(term uint64, elected Log) (rejections int) {
 	var held, needed []Log
 	for _, v := range s {

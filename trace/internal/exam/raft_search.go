@@ -74,8 +74,8 @@ func (sr *Search) elect(s State, term uint64, elections int, wanted func(int, Lo
 	return nil
 }
 
-// elections returns a round for each server that can win term. A term of zero stands for a new term
-// that is higher than all existing terms.
+// elections returns a possible election, with a majority of voters, for each server that can win
+// term. A term of zero stands for a new term that is higher than all existing terms.
 func (s State) elections(term uint64) (rounds []Round) {
 	for c, candidate := range s {
 		if candidate.Absent != "" || term != 0 && candidate.Term >= term {
@@ -115,9 +115,10 @@ func everyLength(follower, leader Log) []int {
 	return lengths
 }
 
-// extremeLengths is like everyLength, but returns only zero and the shortest and longest prefixes.
-// These suffice before the last election, because the shortest log makes the most willing voter,
-// and the longest log makes the strongest candidate.
+// extremeLengths returns the lengths of the leader's log worth replicating to a follower just
+// before the last election: zero, and the shortest and longest prefixes that would change the
+// follower's log. These suffice because the shortest log makes the most willing voter, and the
+// longest log makes the strongest candidate.
 func extremeLengths(follower, leader Log) []int {
 	lengths := everyLength(follower, leader)
 	if len(lengths) > 3 {
@@ -126,8 +127,9 @@ func extremeLengths(follower, leader Log) []int {
 	return lengths
 }
 
-// copies yields every way to complete a round, together with the resulting state. The leader has
-// the given log, and each follower receives a prefix with one of the lengths returned by lengths.
+// copies yields every way in which a leader with the given log can replicate it, together with the
+// resulting state. Each follower receives a prefix with one of the lengths that the lengths
+// function returns for it.
 func (sr *Search) copies(s State, round Round, log Log, lengths func(server int) []int) iter.Seq2[Round, State] {
 	round.Length = len(log)
 	choices := make([][]int, len(s))
