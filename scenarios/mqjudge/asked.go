@@ -10,8 +10,9 @@ import (
 	"quorumlab/mq/reference"
 )
 
-// intendedCommands checks that the commands that clients sent match both their recorded intent and
-// their configuration. The other rules see only the commands that were actually sent.
+// intendedCommands checks that each command a client sent matches both the command that it meant to
+// send (see Transcript.Mean) and its configuration. The other checks see only the commands that
+// were actually sent.
 func (ck checker) intendedCommands() {
 	for _, a := range ck.Transcript.Asked {
 		if a.Meant != "" && a.Meant != reference.Text(a.Command) {
@@ -73,8 +74,9 @@ func planOf(c, plan mq.Command) mq.Command {
 	return plan
 }
 
-// settledFor returns plan with its queue and consumer replaced by those of a settlement. The result
-// equals plan only if the client settled its own lease.
+// settledFor returns the consumer's configured receive command (plan) with its queue and consumer
+// ID replaced by those from an acknowledgement, return, rejection or lease extension. The result
+// equals plan only if the client acted on its own lease.
 func settledFor(queue string, consumer mq.ConsumerID, plan mq.Command) mq.Command {
 	receive, _ := plan.(mq.Receive)
 	receive.Queue, receive.Consumer = queue, consumer

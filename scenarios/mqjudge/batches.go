@@ -36,9 +36,9 @@ func (a Asked) parts() []Asked {
 	return all
 }
 
-// unbatch expands each batch in the transcript, so that the rules see its commands as if the client
-// had sent them individually in a pipeline. The batches of walkers are not expanded, because they
-// are checked as a whole.
+// unbatch expands each batch in the transcript, so that the checks see its commands as if the
+// client had sent them individually in a pipeline. It skips clients with private queues (walkers),
+// whose batches are compared with a reference model as a whole.
 func (ev *Evidence) unbatch() {
 	parts, stride := make([][]Asked, len(ev.Transcript.Asked)), 1
 	for i, a := range ev.Transcript.Asked {

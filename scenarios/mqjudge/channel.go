@@ -18,9 +18,11 @@ type Channel struct {
 	transcript       *Transcript
 	machine, session int
 	open             []channelCall
-	answered         Asked      // most recent call that received a response
-	credit           mq.Receive // remaining credit that the service has acknowledged
-	withheld         *Asked     // first heartbeat that returned a message which should have been pushed
+	answered         Asked // most recent call that received a response
+	// credit records how many more messages the service may push, counting only the credit grants
+	// that it has acknowledged.
+	credit   mq.Receive
+	withheld *Asked // first heartbeat that returned a message which should have been pushed
 }
 
 // channelCall is a command, credit grant or heartbeat that is awaiting its response.
@@ -110,7 +112,8 @@ func (c *Channel) receive(maxMessages int, answer []byte) (Asked, int) {
 	return c.transcript.Asked[place], len(received.Deliveries)
 }
 
-// pendingReceive returns the implicit receive to which the next delivery is the response.
+// pendingReceive returns a synthetic receive command, so that the next message that the service
+// pushes can be checked as if the consumer had requested it.
 func (c *Channel) pendingReceive(maxMessages int) Asked {
 	a, receive := c.answered, c.credit
 	receive.Max = maxMessages
@@ -127,8 +130,9 @@ func (c *Channel) end(place int, answer []byte) {
 	t.answered[c.machine] = place
 }
 
-// closeChannels adds a receive without a response for each channel's unused credit, because the
-// service may have used that credit for deliveries that never reached the consumer.
+// closeChannels adds a receive without a response for each push consumer that still had credit at
+// the end of the run, because the service may have pushed messages that never reached that
+// consumer.
 func (ev *Evidence) closeChannels() {
 	if len(ev.Transcript.channels) == 0 {
 		return

@@ -9,9 +9,9 @@ import (
 	"quorumlab/mq"
 )
 
-// orderedSettlements checks that the consumer library sends only the settlements that the
-// application requested. As an exception, it may acknowledge a redelivery of a message that the
-// application has already acknowledged.
+// orderedSettlements checks that the consumer library acknowledges, returns, rejects or extends a
+// lease only when the application asks it to. As an exception, it may acknowledge a redelivery of a
+// message that the application has already acknowledged.
 func (ck checker) orderedSettlements() {
 	said := make(map[Said]bool)
 	done := make(map[Said]bool) // acknowledged messages, regardless of delivery attempt

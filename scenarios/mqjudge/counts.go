@@ -12,8 +12,9 @@ import (
 // observations.
 type count struct{ lower, upper uint64 }
 
-// add adds n events from one command. They raise the lower bound only if the command completed
-// before the audit began, since it may otherwise have been applied after the audit.
+// add counts n events caused by one command. They raise the lower bound only if the command
+// completed before the service's final counters were queried, since those counters may otherwise
+// not include it.
 func (c *count) add(i interval, known bool, n uint64, j checker) {
 	c.upper += n
 	if known && i.ended < j.Audit.Begun {

@@ -115,7 +115,7 @@ type settlement struct {
 	err     error
 	timeout time.Duration // requested duration, when extending or postponing
 	now     time.Duration // service time at which the extension was granted
-	implied bool          // synthesised by endLeases rather than sent by a client
+	implied bool          // not sent by a client, but inferred because the lease may have ended with the consumer's gateway
 }
 
 // removal is a queue purge or deletion that succeeded or may have succeeded.
@@ -156,7 +156,7 @@ func Read(c Case) *Evidence {
 	for i := range m.Transcript.Asked {
 		a := &m.Transcript.Asked[i]
 		if m.isWalker(a.Machine) {
-			continue // walkers are checked separately
+			continue // clients with private queues are checked against the reference model instead
 		}
 		switch command := a.Command.(type) {
 		case mq.Publish:
@@ -242,8 +242,8 @@ func (ev *Evidence) settlements() map[queueMessage][]settlement {
 	return all
 }
 
-// settlementsByLease returns the settlements of each lease. The index is needed because a poison
-// message may have thousands of leases.
+// settlementsByLease returns the acknowledgements, returns, rejections and extensions of each
+// lease. The index is needed because a poison message may have thousands of leases.
 func (ev *Evidence) settlementsByLease() map[queueLease][]settlement {
 	if ev.byLease == nil {
 		ev.byLease = make(map[queueLease][]settlement, len(ev.settled))

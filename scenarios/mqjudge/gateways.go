@@ -7,7 +7,8 @@ import (
 	"quorumlab/mq"
 )
 
-// gateway records what the clients observed about the lifetime of a gateway ID.
+// gateway records what the clients observed about the lifetime of a gateway: a protocol front end,
+// such as an AMQP server, that stays registered with the service by sending KeepAlive commands.
 type gateway struct {
 	renewals []Asked // KeepAlive commands that were not rejected; the first opened the gateway
 	alive    Asked   // last command sent that proves the gateway was alive
@@ -75,9 +76,9 @@ func (ev *Evidence) readGateways() {
 	}
 }
 
-// endLeases models the fact that a gateway's leases expire with the gateway. For each unsettled
-// lease, it adds an implied Return with an unknown outcome, starting when the gateway was last
-// known to be alive.
+// endLeases accounts for the leases that are released when a gateway (a front end such as an AMQP
+// server) expires. For each of its leases that no client ended, it adds an implied Return with an
+// unknown outcome, starting when the gateway was last known to be alive.
 func (ev *Evidence) endLeases() {
 	settled := ev.settlements()
 	for _, d := range ev.deliveries {
@@ -115,8 +116,9 @@ func (ck checker) gatewayLifetimes() {
 	}
 }
 
-// mayHaveLapsed reports whether renewal a may have been the last to take effect, and its timeout
-// may have elapsed by the time the gateway was found to have ended.
+// mayHaveLapsed reports whether the gateway could legitimately have expired after KeepAlive command
+// a: a may have been the last renewal to take effect, and its timeout may have elapsed by the time
+// a client found the gateway gone.
 func (g *gateway) mayHaveLapsed(a Asked) bool {
 	follows := func(next Asked) bool { return a.End != 0 && next.Call > a.End && next.accepted() }
 	return a.Called+a.Command.(mq.KeepAlive).Timeout <= g.ended.Ended && !slices.ContainsFunc(g.renewals, follows)

@@ -166,8 +166,9 @@ func (ev *Evidence) values() map[queueMessage]string {
 // have a distinct timestamp.
 const spread = 2048
 
-// inBatch returns logical timestamps for e that place it immediately after the previous message in
-// its batch. They are used by the checkers that verify ordering.
+// inBatch returns call and return timestamps for enqueue e that place it immediately after the
+// previous message in its batch, so that the ordering checks treat a batch as a sequence of
+// separate publishes.
 func inBatch(e *enqueue) (call, end int64) {
 	call = e.call*spread + 2*int64(e.position)
 	return call, call + 1
@@ -216,8 +217,8 @@ func (ev *Evidence) order() linearizability.History {
 			add(d.interval, ev.lane(d.queue, d.value), linearizability.OutcomeOK, d.value)
 		}
 	}
-	// A producer sends its batches sequentially, regardless of the sequence numbers of its
-	// attempts.
+	// Order each producer's messages by when they were sent rather than by sequence number, because
+	// a producer sends its batches one at a time.
 	slices.SortStableFunc(h, func(a, b linearizability.Operation) int {
 		return cmp.Or(cmp.Compare(a.Call, b.Call), cmp.Compare(a.Client, b.Client))
 	})

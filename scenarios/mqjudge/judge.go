@@ -70,9 +70,9 @@ type Case struct {
 	ClocksFail   bool
 	WorkedOn     []string       // queues whose messages must be processed before they are acknowledged
 	CommitsFirst map[Group]bool // whether each group commits offsets before processing the records
-	// Holds maps a receiver's client number to the maximum number of messages that it may process
-	// concurrently. Zero means no limit. The settlements that these receivers request must be
-	// recorded in Transcript.Said.
+	// Holds maps a consumer's client number to the maximum number of messages that it may process
+	// concurrently. Zero means no limit. Every acknowledgement or other settlement that these
+	// consumers' applications request must be recorded in Transcript.Said.
 	Holds map[int]int
 	Tell  []int // clients that record their callbacks to the application in Transcript.Told
 	// Plans maps a client number to a template of the command that the client is configured to
@@ -92,7 +92,7 @@ type Case struct {
 	// Checker selects the linearizability checker.
 	Checker linearizability.Checker
 	// OrdersLeases enables the linearizability check for queues with leases, which are otherwise
-	// checked only by the rules.
+	// covered only by this package's individual invariant checks.
 	OrdersLeases bool
 }
 
@@ -117,7 +117,8 @@ type Accepted struct {
 	Report   linearizability.Report
 	Answered int
 	// InWindows reports that Report comes from the fast checker, and that Porcupine cross-checked
-	// the history in windows of a few messages each.
+	// small subsets of the history, each containing the operations on a few messages, rather than
+	// the whole history.
 	InWindows bool
 }
 

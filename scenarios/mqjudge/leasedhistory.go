@@ -114,7 +114,8 @@ func (l leasedListing) list(includes func(value string) bool) (h linearizability
 func (l leasedListing) message(deliveries []delivery) linearizability.History {
 	const ok, unknown = linearizability.OutcomeOK, linearizability.OutcomeUnknown
 	value := deliveries[0].value
-	if deliveries[0].reason != 0 || len(l.copies[value]) > 1 { // the model requires unique values
+	// The queue model requires unique values, so add the message number to a repeated body.
+	if deliveries[0].reason != 0 || len(l.copies[value]) > 1 {
 		value = numbered(value, deliveries[0].lease.Message)
 	}
 	h := l.arrival(deliveries[0], value)
@@ -145,7 +146,9 @@ func (l leasedListing) message(deliveries []delivery) linearizability.History {
 				}
 			case !s.known:
 				h = append(h, s.operation(l.key, acknowledge, unknown, nil))
-			case s.err != nil: // the model does not track lease holders
+			// The model cannot tell which consumer holds a lease, so treat a rejected request as
+			// having no effect.
+			case s.err != nil:
 				h = append(h, s.operation(l.key, acknowledge, linearizability.OutcomeFailed, nil))
 			default:
 				h = append(h, s.operation(l.key, acknowledge, ok, true))

@@ -76,7 +76,8 @@ func mayBeReleased(said []settlement, d, next delivery) bool {
 	return false
 }
 
-// settling checks that the service accepts valid settlements and rejects invalid ones.
+// settling checks that the service accepts valid requests to acknowledge, return or reject a
+// message, and refuses invalid ones, such as a second acknowledgement.
 func (ck checker) settling() {
 	_, all := ck.byMessage()
 	said := ck.settlements()
@@ -155,8 +156,8 @@ func (ck checker) expiredEarly(s settlement, of []delivery, said []settlement) b
 	return slices.ContainsFunc(of, func(d delivery) bool { return d.lease == s.lease && s.ended < d.called+d.length })
 }
 
-// mayBeSettled reports whether the message may already have been removed when s was applied,
-// because another settlement removed it or the queue dropped it.
+// mayBeSettled reports whether the message may already have been removed when request s was
+// applied, either by another request, such as an acknowledgement, or because the queue dropped it.
 func (ck checker) mayBeSettled(s settlement, of []delivery, said []settlement) bool {
 	o := ck.Topology.Queues[s.queue]
 	if limitsLength(o) || limitOf(o) > 0 && s.lease.Attempt >= limitOf(o) || ck.removes(s.queue, false, s.end) {

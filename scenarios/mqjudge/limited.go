@@ -75,7 +75,8 @@ func laneOf(queue string, priority uint8) string {
 	return fmt.Sprintf("%s, priority %d", queue, priority)
 }
 
-// lanes returns the lane keys for all of a queue's priorities.
+// lanes returns one history key for each of a queue's priority levels, so that FIFO order can be
+// checked separately within each level.
 func (ev *Evidence) lanes(queue string) (names []string) {
 	for priority := range int(ev.Topology.Queues[queue].MaxPriority) + 1 {
 		names = append(names, laneOf(queue, uint8(priority)))

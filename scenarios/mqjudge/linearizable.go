@@ -16,12 +16,13 @@ const (
 	// searchTimeout limits the search for a linearization. Histories from simulated runs normally
 	// take far less time.
 	searchTimeout = 60 * time.Second
-	// leasedTimeout limits the search for a queue with leases whose history the fast checker cannot
-	// decide. A longer search rarely succeeds, and the rules have already checked the queue.
+	// leasedTimeout limits the search for a linearization if the fast checker cannot decide the
+	// history of a queue with leases. A longer search rarely succeeds, and the other invariant
+	// checks have already covered the queue.
 	leasedTimeout = time.Second
 	// maxCrossChecked is the maximum number of messages for which Porcupine checks the whole
-	// history. Longer histories nearly always exhaust its step budget, so they are checked in
-	// windows.
+	// history. Longer histories nearly always exhaust its step budget, so it checks them a few
+	// messages at a time.
 	maxCrossChecked = 100
 	// maxConcurrent is the maximum number of concurrent publishes for which Porcupine checks the
 	// whole history.
@@ -118,9 +119,9 @@ func fitsPorcupine(enqueues linearizability.History) bool {
 	return len(enqueues) <= maxCrossChecked && !slices.ContainsFunc(enqueues, isCrowded)
 }
 
-// crossCheckWindows runs Porcupine on each window of a history that the fast checker has accepted,
-// and reports whether Porcupine accepts them all within its budget. A window that is not
-// linearizable indicates a bug in a checker, and is returned as an error.
+// crossCheckWindows runs Porcupine on small subsets (windows) of a history that the fast checker
+// has accepted, and reports whether Porcupine accepts them all within its budget. A window that is
+// not linearizable indicates a bug in a checker, and is returned as an error.
 func crossCheckWindows(model linearizability.Model, h linearizability.History) (agreed bool, err error) {
 	for window := range windows(h, windowSize) {
 		report, err := linearizability.CheckerBoth.Check(model, window, leasedTimeout)

@@ -109,7 +109,7 @@ func (ck checker) logHistory() linearizability.History {
 		}
 		next[reader] = f.offset + uint64(len(f.Records))
 		moment := f.call
-		if f.push != nil { // multiple pushes may share the same invocation time
+		if f.push != nil { // order pushed records by arrival, since multiple pushes may share the same implied request time
 			moment = f.end
 		}
 		for i, r := range f.Records {

@@ -26,10 +26,12 @@ func (p placing) before(other placing) bool {
 	return p.end != 0 && p.end < other.call || p.call == other.call && p.position < other.position
 }
 
-// rank returns a lower bound on the rank of any message that p precedes.
+// rank returns a sort key based on the message's priority and publish time. Every message that must
+// be delivered after this one has a key at least as high.
 func (p placing) rank() rank { return rankOf(p.priority, uint64(p.call)) }
 
-// placings returns the placing of each message that was sent exactly once.
+// placings returns the priority and publish timing of each message that was sent exactly once,
+// which together constrain its position in the queue.
 func (ck checker) placings() map[queueValue]placing {
 	all := make(map[queueValue]placing)
 	twice := make(map[queueValue]bool)
@@ -47,7 +49,7 @@ func (ck checker) placings() map[queueValue]placing {
 	return all
 }
 
-// placed pairs a delivery with the placing of its message.
+// placed pairs a delivery with the constraints on its message's position in the queue.
 type placed struct {
 	delivery
 	placing

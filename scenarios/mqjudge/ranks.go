@@ -11,7 +11,7 @@ import (
 // priority, and then by position.
 type rank uint64
 
-// highestRank sorts after the rank of every message.
+// highestRank is a delivery-order key that sorts after the key of every message.
 const highestRank = ^rank(0)
 
 func rankOf(priority uint8, place uint64) rank { return rank(^priority)<<56 | rank(place) }

@@ -72,8 +72,9 @@ func (ck checker) readiness() {
 // knownPriorities maps each message to its priority, omitting messages whose priority is ambiguous.
 type knownPriorities map[queueMessage]uint8
 
-// lastOf returns the highest rank among the messages that r received, or highestRank if r received
-// fewer messages than it requested.
+// lastOf returns the delivery-order key of the last message in r's response, or highestRank if r
+// received fewer messages than it requested. Any ready message with a lower key should have been
+// included.
 func (p knownPriorities) lastOf(r receive) (last rank) {
 	if len(r.numbers) < r.max {
 		return highestRank
@@ -86,7 +87,7 @@ func (p knownPriorities) lastOf(r receive) (last rank) {
 	return last
 }
 
-// behind returns the lowest rank that definitely sorts after the given message.
+// behind returns the lowest delivery-order key that definitely sorts after the given message.
 func (p knownPriorities) behind(name queueMessage) rank {
 	if priority, known := p[name]; known {
 		return rankOf(priority, name.number+1)

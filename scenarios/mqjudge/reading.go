@@ -10,8 +10,8 @@ import (
 	"quorumlab/mq"
 )
 
-// errBatchRejected is the error recorded for every lease in a multi-lease settlement that failed. A
-// single invalid lease prevents all of them from being settled.
+// errBatchRejected is the error recorded for every lease in a failed request that settles (for
+// example, acknowledges) multiple leases. A single invalid lease makes the whole request fail.
 var errBatchRejected = errors.New("one of the leases in the request is invalid")
 
 // attemptKey groups the attempts to publish one message. Unless Case.RepeatsValues is set, a
@@ -54,7 +54,8 @@ func (a *Asked) refusedWith(code mq.Code) bool {
 // mayApply reports whether the command succeeded or has an unknown outcome.
 func (a *Asked) mayApply() bool { return a.End == 0 || a.accepted() }
 
-// shared returns the commands of all clients except walkers.
+// shared returns the commands of all clients except those with private queues (walkers), which are
+// checked against the reference model instead.
 func (ev *Evidence) shared() iter.Seq[Asked] {
 	return func(yield func(Asked) bool) {
 		for _, a := range ev.Transcript.Asked {
@@ -130,7 +131,8 @@ func (ev *Evidence) send(s send, key attemptKey, kept map[attemptKey]*send) {
 // numbered reports whether the producer uses sequence numbers.
 func (e *enqueue) numbered() bool { return e.number.Producer != 0 }
 
-// merge combines the outcome of a retry with e.
+// merge updates the outcome of publish attempt e with that of a retry. A success takes precedence
+// over an unknown outcome, which takes precedence over a failure.
 func (e *enqueue) merge(again enqueue) {
 	switch {
 	case e.outcome == linearizability.OutcomeOK:

@@ -80,7 +80,7 @@ func (ck checker) leaseEnds() map[holding]time.Duration {
 			asked[a.Machine] = a.Called
 		}
 		if a.End == 0 {
-			continue // the next receive may be a retry in a new session
+			continue // keep the original start time, because the next receive may be a retry in a new session
 		}
 		received, _ := c.Result(a.Answer)
 		for _, d := range received.Deliveries {

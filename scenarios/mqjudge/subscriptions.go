@@ -6,9 +6,9 @@ import (
 	"quorumlab/mq"
 )
 
-// subscription bounds the lifetime of a Subscribe command's effect, in logical time. If the command
-// was accepted, the subscription definitely existed from the response until the time in until.
-// Whatever the outcome, it had definitely ended by the time in gone.
+// subscription bounds the period, in logical time, during which a Subscribe command was in effect.
+// If the command was accepted, the subscription definitely existed from the response up to
+// subscription.until. Whatever the outcome, it had definitely ended by subscription.gone.
 type subscription struct {
 	Asked
 	mq.Subscribe

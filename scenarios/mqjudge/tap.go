@@ -11,7 +11,7 @@ import (
 // Listen calls boot to create a client, and records the client's requests and responses in the
 // transcript. Each call starts a new incarnation of the given machine.
 func (t *Transcript) Listen(env node.Env, machine int, boot func(node.Env) node.Handler) node.Handler {
-	delete(t.meant, machine) // discard any intent recorded by the previous incarnation
+	delete(t.meant, machine) // forget any command that the client meant to send before it restarted
 	tap := &tap{Env: env, transcript: t, machine: machine, open: make(map[rsm.ClientID]int)}
 	return tapped{boot(tap), tap}
 }

@@ -32,7 +32,7 @@ func (ck checker) time() {
 	byEnd = slices.Clone(byCall)
 	slices.SortFunc(byCall, func(a, b reading) int { return cmp.Compare(a.call, b.call) })
 	slices.SortFunc(byEnd, func(a, b reading) int { return cmp.Compare(a.end, b.end) })
-	var latest reading // highest reading among the commands completed so far
+	var latest reading // highest service clock value reported by the commands completed so far
 	for _, r := range byCall {
 		for ; len(byEnd) > 0 && byEnd[0].end < r.call; byEnd = byEnd[1:] {
 			if byEnd[0].now > latest.now {
@@ -62,7 +62,8 @@ func expiryOf(d delivery, said []settlement) leaseExpiry {
 			t.earliest, t.latest = min(t.earliest, s.now+s.timeout), max(t.latest, s.now+max(s.timeout, 1))
 		default:
 			changed = s.now
-			// the lease may outlive other commands with the same service time
+			// Even with a zero timeout, the lease may still be held while other commands with the
+			// same timestamp are applied, so the upper bound is at least 1 ns later.
 			t = leaseExpiry{s.now + s.timeout, s.now + max(s.timeout, 1)}
 		}
 	}

@@ -103,8 +103,8 @@ func (t *tracer) delivered(queue, value string, at time.Duration) *Trace {
 	return trace
 }
 
-// deliver adds all deliveries to the traces. A log record counts as delivered to a consumer group
-// once a member has processed it.
+// deliver records every delivery in its message's Trace. A log record counts as delivered to a
+// consumer group once a member has processed it.
 func (t *tracer) deliver() {
 	last := make(map[queueMessage]time.Duration)
 	for _, d := range t.deliveries {
@@ -164,7 +164,7 @@ func (t *tracer) settle() {
 }
 
 // markDiscarded flags the delivered messages that are missing from a drained queue even though no
-// consumer can have settled their last delivery.
+// consumer can have acknowledged or rejected their last delivery.
 func (t *tracer) markDiscarded() {
 	if !t.Drained {
 		return

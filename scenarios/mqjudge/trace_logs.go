@@ -69,9 +69,9 @@ type read struct {
 	received time.Duration
 }
 
-// readOf returns the read of record r by fetch f. If the record was polled rather than pushed, its
-// wait is estimated by assuming that the confirmation and the fetch response had the same network
-// delay.
+// readOf returns how long log record r waited before fetch f read it, and when it arrived. If the
+// record was polled rather than pushed, the wait is estimated by assuming that the producer's
+// confirmation and the fetch response had the same network delay.
 func readOf(f fetched, r mq.Record, trace *Trace) read {
 	if f.push != nil {
 		return read{f.machine, f.push.at - r.Published, f.ended}

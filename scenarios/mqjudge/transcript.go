@@ -90,8 +90,8 @@ func (t *Transcript) tick() int64 {
 	return t.clock
 }
 
-// Said is a settlement that the application requested. The consumer library must forward it to the
-// service.
+// Said records that the application asked the consumer library to acknowledge, return, reject or
+// extend a lease. The library must forward the request to the service.
 type Said struct {
 	Machine int
 	Queue   string

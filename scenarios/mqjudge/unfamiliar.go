@@ -10,9 +10,9 @@ import (
 
 const deadLetterExchange = "DeadLetterExchange"
 
-// unsupportedOptions returns the names of the options in use that the rules for shared queues do
-// not support. The rules would misreport their effects as violations. These options are tested by
-// walkers instead.
+// unsupportedOptions returns the names of the options in use that the checks for shared queues do
+// not support, and whose effects they would misreport as violations. These options are tested
+// instead by clients with private queues, whose responses a reference model predicts.
 func (ev *Evidence) unsupportedOptions() (names []string) {
 	subscribes := false // a queue's AutoDelete and SingleActive options have no effect without a subscription
 	for a := range ev.shared() {

@@ -10,9 +10,9 @@ import (
 	"quorumlab/mq/reference"
 )
 
-// walks checks the responses to walkers. A walker is the only client of its queues, so the
-// reference model can predict its responses. Message numbers and generations are chosen by the
-// service, so they are mapped to the model's values. Times are not compared.
+// walks checks the responses to each walker, a client that is the only user of its queues, so that
+// the reference model can predict its responses. Message numbers and consumer group generations are
+// chosen by the service, so they are mapped to the model's values. Times are not compared.
 func (ck checker) walks() {
 	walks := make(map[int]*walkChecker) // keyed by session
 	for _, a := range ck.Transcript.Asked {
@@ -25,7 +25,7 @@ func (ck checker) walks() {
 			walks[a.Session] = w
 		}
 		if a.End == 0 || a.Refused || w.lost {
-			w.lost = true // later responses depend on whether this command was applied
+			w.lost = true // stop checking this session, because later responses depend on whether this command was applied
 			continue
 		}
 		c, got := w.translated(a.Command), reference.Result(a.Command, a.Answer)
@@ -42,14 +42,15 @@ func (ck checker) walks() {
 // isWalker reports whether a client is a walker, and therefore the only user of its queues.
 func (ev *Evidence) isWalker(number int) bool { return slices.Contains(ev.Walkers, number) }
 
-// queueLease identifies a lease in a queue. For a walker, it uses the reference model's message
-// number.
+// queueLease identifies a lease in a queue. When responses are compared with the reference model,
+// it uses the model's message number.
 type queueLease struct {
 	queue string
 	mq.Lease
 }
 
-// walkChecker checks one walker session against the reference model.
+// walkChecker compares the responses in one session of a client with private queues against the
+// reference model.
 type walkChecker struct {
 	reference   reference.Machine
 	messages    map[queueMessage]uint64 // maps the service's message numbers to the model's
@@ -59,8 +60,8 @@ type walkChecker struct {
 	lost        bool
 }
 
-// maxSkipped is an upper bound on the number of gateways that other clients open between two
-// gateways of the same walker.
+// maxSkipped is an upper bound on the number of gateway IDs that the service may allocate to other
+// clients between two IDs that it returns to the client being checked.
 const maxSkipped = 1 << 16
 
 // skipGateways advances the reference model past the gateway IDs allocated to other clients, so

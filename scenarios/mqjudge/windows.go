@@ -34,10 +34,12 @@ import (
 // The converse is false: a violation may involve messages in different windows, and two windows may
 // rely on the same pending receive. The fast checker therefore still checks the whole history.
 
-// windowSize is the number of messages in a window. Adjacent windows overlap by half.
+// windowSize is the number of messages in each subset (window) of a history that Porcupine
+// cross-checks. Adjacent windows overlap by half.
 const windowSize = 4
 
-// windows yields the windows of each queue in a history.
+// windows splits each queue's history into overlapping subsets that contain the operations on at
+// most size messages, and yields each subset.
 func windows(h linearizability.History, size int) iter.Seq[linearizability.History] {
 	return func(yield func(linearizability.History) bool) {
 		for _, q := range splitByMessage(h) {
@@ -51,8 +53,9 @@ func windows(h linearizability.History, size int) iter.Seq[linearizability.Histo
 	}
 }
 
-// queueOperations is the history of one queue, grouped by message. Each list is in invocation
-// order.
+// queueOperations is the history of one queue, grouped by message. Messages are sorted by the
+// invocation time of their first operation. Only the empty and unanswered receives are in
+// invocation order.
 type queueOperations struct {
 	messages          []linearizability.History
 	empty, unanswered linearizability.History // receives that returned no message or had no response
@@ -108,8 +111,9 @@ func messageOf(op linearizability.Operation) (value string, named bool) {
 	return value, named && op.Outcome == linearizability.OutcomeOK
 }
 
-// window returns the window for the given messages. It includes only the empty receives that are
-// most likely to reveal a violation: the first after each time that a message became ready.
+// window returns a small history that contains the operations on the given messages. Of the
+// receives that found the queue empty, it includes only those most likely to reveal a violation:
+// the first after each time that a message became ready.
 func (q *queueOperations) window(messages []linearizability.History) linearizability.History {
 	h := slices.Concat(messages...)
 	var empty []int
