@@ -17,8 +17,8 @@ import (
 // also plays when embedded in a documentation page.
 type Animation Diagram
 
-// Playback timing. Each simulated millisecond is stretched to slowdown, but the pause between two
-// events is capped at maxIdle. The last frame is held for finalPause.
+// These constants control playback speed. One simulated millisecond takes slowdown to play, but the
+// pause between two events is capped at maxIdle. The last frame is held for finalPause.
 const (
 	slowdown   = 350 * time.Millisecond
 	maxIdle    = 900 * time.Millisecond

@@ -104,7 +104,8 @@ func arrange(faults []Band, c *draw.Canvas, p *plot.Plot, laneLimit int) (bars [
 	return arrangeWithMinScale(minLabelScale, faults, c, p, laneLimit)
 }
 
-// arrangeWithMinScale is like arrange, but lets the caller specify the minimum scale of a label.
+// arrangeWithMinScale is like arrange, but lets the caller specify how far a fault's label may be
+// scaled down to fit inside its bar.
 func arrangeWithMinScale(minScale vg.Length, faults []Band, c *draw.Canvas, p *plot.Plot, laneLimit int) (bars []bar, lanes, unlabelled int) {
 	type lane struct {
 		label           string

@@ -47,8 +47,9 @@ func (c Curve) placeBounds(xs []float64, x, y Axis) (placed plotter.XYs) {
 	return placed
 }
 
-// plotBounds draws a curve's lower-bound and overload arrows. Arrows for points without a value are
-// drawn at the top of the panel, next to the arrows of other curves.
+// plotBounds draws arrows on the points of a curve that are only lower bounds, or at which the
+// system was overloaded. Arrows for points without a value are drawn at the top of the panel, next
+// to the arrows of other curves.
 func (d *drawing) plotBounds(c draw.Canvas, p *plot.Plot) {
 	for i, points := range []plotter.XYs{d.atLeast, d.overloaded} {
 		for _, bound := range points {

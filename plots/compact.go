@@ -11,7 +11,8 @@ import (
 )
 
 // svgCanvas is an SVG canvas that encodes opaque discs compactly. It writes only their centres, as
-// a path of move commands, which compacted later turns into visible dots.
+// a path of move commands, and a post-processing step (see compacted) turns these into visible
+// dots.
 type svgCanvas struct {
 	*vgsvg.Canvas
 	ink color.Color
@@ -23,8 +24,8 @@ func (c *svgCanvas) SetColor(ink color.Color) {
 	c.Canvas.SetColor(ink)
 }
 
-// Stroke implements vg.Canvas. It skips paths that consist of a single point, because compacted
-// would turn them into discs.
+// Stroke implements vg.Canvas. It skips paths that consist of a single point, because the SVG
+// post-processing would mistake them for disc centres.
 func (c *svgCanvas) Stroke(path vg.Path) {
 	if len(path) > 1 {
 		c.Canvas.Stroke(path)

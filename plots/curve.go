@@ -41,9 +41,9 @@ type Curve struct {
 	// Labels annotates individual points on a [Slide], for example with the values quoted in the
 	// slide's title.
 	Labels []Label
-	// Verdicts contains the results of comparing this curve with the chart's first curve. A [Slide]
-	// shows each verdict above its X position, or to the right of its bar. If space is short, only
-	// the first word is shown.
+	// Verdicts contains the results of statistical comparisons between this curve and the chart's
+	// first curve, as short labels. A [Slide] shows each label above its X position, or to the
+	// right of its bar. If space is short, only the first word is shown.
 	Verdicts []Label
 }
 

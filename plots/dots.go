@@ -14,7 +14,8 @@ import (
 // rendering time and the size of the SVG file.
 type dots struct{ *plotter.Scatter }
 
-// marked returns the fastest plotter that can draw the scatter plot s.
+// marked returns a plotter for the scatter plot s. If the markers are filled circles, the plotter
+// draws them all as a single path, which is much faster than drawing them one by one.
 func marked(s *plotter.Scatter) plot.Plotter {
 	if _, discs := s.Shape.(draw.CircleGlyph); discs {
 		return dots{s}

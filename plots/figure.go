@@ -27,7 +27,7 @@ type Figure struct {
 	// of SVG output.
 	Description string
 
-	slide  *slideContent // set only by [Slide]; replaces the stacks, panels and tables
+	slide  *slideContent // content of a figure created by [Slide], used instead of the stacks, panels and tables fields
 	parts  []legendEntry // legend for the stacked bars
 	stacks []stack
 	legend []legendEntry
@@ -36,8 +36,8 @@ type Figure struct {
 	tables []Matrix
 	notes  []string // footnotes, for example about omitted data
 	width  vg.Length
-	// numbers is the figure's underlying data, for CSV output. Figures with large tables set listed
-	// instead, which builds the table on demand.
+	// numbers is the figure's underlying data, for CSV output. Figures with a lot of data set the
+	// listed function instead, which builds the same table on demand.
 	numbers [][]string
 	listed  func() [][]string
 

@@ -158,7 +158,8 @@ func (r timeRanks) rank(t int64) float64 {
 	return float64(i) - 0.5
 }
 
-// at returns the rank of t as a number of seconds, for use in a Band.
+// at converts timestamp t to its coordinate on the order-only time axis. It expresses that
+// coordinate in seconds, because a fault Band requires a Duration.
 func (r timeRanks) at(t int64) time.Duration {
 	return time.Duration(r.rank(t) * float64(time.Second))
 }

@@ -12,7 +12,7 @@ import (
 type latencyKind struct {
 	noun, axis, end string
 	early           string // past participle for the start event, such as "published"
-	backlog         string // extra clause for the footnote about excluded items
+	backlog         string // extra clause for the footnote about messages that were excluded because of the startup backlog
 	unanswered      string
 	outcomes        map[Outcome]string
 	drawsAllFailed  bool // whether failures are exempt from downsampling

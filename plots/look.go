@@ -38,7 +38,8 @@ func protocolOf(name string) int {
 	})
 }
 
-// looksOfNames assigns a distinct look to each name in the list, even if some names are equal.
+// looksOfNames assigns a distinct combination of colour, dash pattern and marker to each name in
+// the list, even if some names are equal.
 func looksOfNames(names []string) []look {
 	groups := make([]group, len(names))
 	for i, name := range names {
@@ -47,8 +48,8 @@ func looksOfNames(names []string) []look {
 	return looksOfGroups(groups)
 }
 
-// looksOf assigns a look to each curve in a figure, following the rules documented at
-// [Curve.Series].
+// looksOf assigns a colour, dash pattern and marker to each curve in a figure, following the rules
+// documented at [Curve.Series].
 func looksOf(curves []Curve) []look {
 	groups, indexes := groupCurves(curves)
 	ofGroup := looksOfGroups(groups)
@@ -75,16 +76,16 @@ func looksOf(curves []Curve) []look {
 	return looks
 }
 
-// group is a set of curves that share a look.
+// group is a set of curves that share a colour, dash pattern and marker.
 type group struct {
 	protocol int // protocol index, or -1; see protocolOf
-	number   int // Series number, or -1 to use the first unused look
+	number   int // the curves' Series number, or -1 to use the first unused style
 	named    []Curve
 }
 
-// groupCurves partitions a figure's curves into groups, and returns the groups and each curve's
-// group index. The index is -1 for a theoretical (Dotted) curve that should be drawn in the default
-// grey.
+// groupCurves partitions a figure's curves into groups that are drawn in the same style, and
+// returns the groups and each curve's group index. The index is -1 for a theoretical (Dotted) curve
+// that should be drawn in the default grey.
 func groupCurves(curves []Curve) (groups []group, indexes []int) {
 	numbered := slices.ContainsFunc(curves, func(c Curve) bool { return c.Series != 0 })
 	indexes = make([]int, len(curves))
@@ -101,8 +102,8 @@ func groupCurves(curves []Curve) (groups []group, indexes []int) {
 		}
 		groups = append(groups, next)
 	}
-	// Process protocol curves first and unnamed curves last, so that a group already exists when a
-	// curve needs to join it.
+	// Process the Raft and Paxos curves first and unnamed curves last, so that a style has already
+	// been assigned when another curve needs to share it.
 	for _, inPass := range []func(Curve) bool{
 		func(c Curve) bool { return protocolOf(c.Name) >= 0 },
 		func(c Curve) bool { return protocolOf(c.Name) < 0 && c.Name != "" },
@@ -126,8 +127,8 @@ func groupCurves(curves []Curve) (groups []group, indexes []int) {
 	return groups, indexes
 }
 
-// admits reports whether a named curve belongs in the group. The numbered argument indicates
-// whether any curve in the figure has a non-zero Series.
+// admits reports whether a named curve should be drawn in the same style as the curves in g. The
+// numbered argument indicates whether any curve in the figure has a non-zero Series.
 func (g group) admits(curve Curve, numbered bool) bool {
 	if slices.ContainsFunc(g.named, func(c Curve) bool { return c.Name == curve.Name && c.Series == curve.Series }) {
 		return true
@@ -141,7 +142,8 @@ func (g group) admits(curve Curve, numbered bool) bool {
 	return chosen || !slices.ContainsFunc(g.named, func(c Curve) bool { return c.Style == curve.Style })
 }
 
-// looksOfGroups assigns a distinct look to each group.
+// looksOfGroups assigns a distinct combination of colour, dash pattern and marker to each group of
+// curves.
 func looksOfGroups(groups []group) []look {
 	const protocols = len(protocolPrefixes)
 	looks := make([]look, len(groups))

@@ -13,8 +13,8 @@ const (
 	slideHeight = figureWidth * 9 / 16
 	slideWidth  = figureWidth - 2*margin // excluding the margins
 	slideLanes  = 3                      // maximum rows of fault labels above a panel
-	// These minimum sizes take precedence over the slide height. For example, a very long caption
-	// makes the slide taller instead of squeezing the panels further.
+	// The minimum panel height and table row count take precedence over the slide height. For
+	// example, a very long caption makes the slide taller instead of squeezing the panels further.
 	minPanelHeight = 1.5 * vg.Inch
 	minRows        = 3
 

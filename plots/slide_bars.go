@@ -38,16 +38,16 @@ type barRow struct {
 // Dimensions of the bar charts on a slide.
 const (
 	minPitch         = 10 * point // about the height of the smallest font
-	comfortablePitch = 13 * point // enough that an axis can be drawn too
+	comfortablePitch = 13 * point // bar spacing above which there is also space for a value axis
 	maxBarThickness  = 48 * point
-	rowGap           = 0.3 // gap between rows, as a fraction of the pitch
+	rowGap           = 0.3 // gap between rows, as a fraction of the distance between adjacent bars
 	minBarsWidth     = 100 * point
 	axisHeight       = 20 * point
 	maxSharedBars    = 20 // maximum bars per chart when charts are side by side
 )
 
-// sharedRange returns the value axis range for the bar chart own. All bar charts of the same metric
-// share a range so that their bars can be compared.
+// sharedRange returns the value axis range for one bar chart (own) among charts. All bar charts of
+// the same metric share a range so that their bars can be compared.
 func sharedRange(charts []Chart, own Chart) (low, high float64) {
 	for _, c := range charts {
 		if !c.hasBars() || c.Y.Label != own.Y.Label {
@@ -74,8 +74,8 @@ func sharedRange(charts []Chart, own Chart) (low, high float64) {
 	return low, high
 }
 
-// sharedDigits returns the precision for the value labels in the bar chart own. All bar charts of
-// the same metric use the same precision.
+// sharedDigits returns the precision for the value labels in one bar chart (own) among charts. All
+// bar charts of the same metric use the same precision.
 func sharedDigits(charts []Chart, own Chart) digits.Count {
 	var numbers []digits.Number
 	for _, c := range charts {
@@ -164,8 +164,9 @@ func (t *barTable) weight() vg.Length {
 
 func (t *barTable) arrange(width, height vg.Length) { t.arrangeLike(t.rows, width, height) }
 
-// arrangeLike chooses the table's font and dimensions, making the name columns wide enough for the
-// rows in named.
+// arrangeLike chooses the font and bar spacing that fit the bar charts into width by height. It
+// sizes the name columns for the given rows, which may include those of another table that must
+// line up with this one.
 func (t *barTable) arrangeLike(named []barRow, width, height vg.Length) {
 	t.width = width
 	units := rowGap * float64(len(t.rows))
@@ -294,7 +295,7 @@ func (t *barTable) drawChart(c draw.Canvas, chart slideChart) {
 				middle := t.middleOf(top, slices.Index(r.bars, b.name)) + t.lift()
 				t.drawBar(c, scale, b, middle)
 				t.drawNumber(c, scale, chart, b, middle)
-				if len(r.bars) == 2 { // the verdict compares the two bars, so centre it between them
+				if len(r.bars) == 2 { // the comparison result refers to both bars, so centre it between them
 					middle = top - t.heightOf(r)/2
 				}
 				t.drawVerdict(c, chart, middle, b.verdict)
@@ -312,8 +313,8 @@ func (t *barTable) drawChart(c draw.Canvas, chart slideChart) {
 	drawXAxis(area(c, scale.left, top, scale.left+scale.length, c.Max.Y), axis, densestTicks(axis, scale.length*0.7), nil, t.text)
 }
 
-// verdictText returns the full text of a verdict if there is enough space next to the bars, and its
-// first word otherwise.
+// verdictText returns the label for the result of a statistical comparison: its full text if there
+// is enough space next to the bars, and its first word otherwise.
 func (t *barTable) verdictText(chart slideChart, verdict Label) string {
 	against := ""
 	if chart.hasSeveralPairs() {
@@ -331,7 +332,8 @@ func (t *barTable) verdictWidth(chart slideChart) (width vg.Length) {
 			width = max(width, t.text.Width(t.verdictText(chart, verdict))+padding)
 		}
 	}
-	if width > 0 && len(t.charts) > 1 { // keep the verdict from appearing to belong to the next chart
+	// Leave a gap, so that the comparison result does not seem to belong to the next chart.
+	if width > 0 && len(t.charts) > 1 {
 		width += slideGap
 	}
 	return width
@@ -402,7 +404,7 @@ func (t *barTable) drawNumber(c draw.Canvas, scale barScale, chart slideChart, b
 		end = max(end, scale.at(b.high))
 	}
 	available := c.Max.X - end - padding
-	const shortBar = 12 * point // the segments of a shorter bar are too small to see
+	const shortBar = 12 * point // below this length, a bar's segments are too small to see, so the label names the largest
 	if part := b.mainPart(); part != "" && scale.at(b.total)-scale.at(0) < shortBar && t.text.Width(label+", mostly "+part) <= available {
 		label += ", mostly " + part
 	}

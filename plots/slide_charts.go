@@ -351,8 +351,8 @@ func (c slideChart) measure() string {
 	return c.Y.onSlide()
 }
 
-// flowing converts a slide to a figure with the layout of [Charts], which adapts to narrower
-// widths.
+// flowing converts a fixed-size slide to an ordinary [Charts] figure, whose layout adapts to
+// narrower widths.
 func (s *slideContent) flowing() *Figure {
 	const maxVerticalBars = 6
 	var charts []Chart

@@ -19,7 +19,8 @@ type Label struct {
 	Text string
 }
 
-// sign returns the first word of a verdict, for use when there is no space for the full text.
+// sign returns the first word of a label that states a comparison result, for use when there is no
+// space for the full text.
 func (l Label) sign() string {
 	sign, _, _ := strings.Cut(clean(l.Text), " ")
 	return sign
@@ -240,15 +241,15 @@ func (d *drawing) ink(c draw.Canvas, p *plot.Plot) (dots []vg.Point) {
 }
 
 // hasSeveralPairs reports whether the chart has more than two named curves, in which case each
-// verdict must identify the pair that it compares.
+// comparison result must name the two curves that it refers to.
 func (c slideChart) hasSeveralPairs() bool { return len(c.namesInPlace()) > 2 }
 
 func (c slideChart) namesPairs() bool {
 	return c.hasSeveralPairs() && slices.ContainsFunc(c.Curves, func(curve Curve) bool { return len(curve.Verdicts) > 0 })
 }
 
-// pairOf returns a label of the form "B vs. A" for the curve's verdicts. It returns "" if the chart
-// has only one pair of curves.
+// pairOf returns a label of the form "B vs. A" for the comparison of curve with the chart's first
+// curve. It returns "" if the chart has only one pair of curves.
 func (c slideChart) pairOf(curve Curve) string {
 	if !c.hasSeveralPairs() {
 		return ""
@@ -256,8 +257,9 @@ func (c slideChart) pairOf(curve Curve) string {
 	return clean(curve.Name) + " vs. " + clean(c.Curves[0].Name)
 }
 
-// verdicts lays out the verdicts that appear above a row of charts. The label that identifies a
-// pair of curves follows the verdicts if there is space, and goes above them otherwise.
+// verdicts lays out the statistical comparison results that appear above a row of charts. The label
+// that names the two compared curves follows the results if there is space, and goes above them
+// otherwise.
 func (g *lineGrid) verdicts(row []slideChart, indent vg.Length) block {
 	withVerdicts := func(c slideChart) []Curve {
 		return slices.DeleteFunc(slices.Clone(c.Curves), func(c Curve) bool { return len(c.Verdicts) == 0 })
@@ -295,8 +297,8 @@ func (g *lineGrid) verdicts(row []slideChart, indent vg.Length) block {
 	}}
 }
 
-// drawVerdicts draws each verdict above its point. If the full texts do not all fit, it draws only
-// their first words.
+// drawVerdicts draws each statistical comparison result above its data point. If the full texts do
+// not all fit, it draws only their first words.
 func drawVerdicts(c draw.Canvas, chart slideChart, verdicts []Label, style text.Style, middle vg.Length) {
 	p, _ := chart.place(nil)
 	type placed struct {

@@ -73,7 +73,8 @@ func (g *lineGrid) chooseColumns() int {
 }
 
 func (g *lineGrid) weight() vg.Length {
-	if g.besideBars && g.columns == 1 { // use extra width so that the curve's knee is visible
+	// Widen a single line chart next to bar charts, so that the bend in its curve is visible.
+	if g.besideBars && g.columns == 1 {
 		return 1.6
 	}
 	return vg.Length(g.columns)
@@ -86,7 +87,7 @@ func (g *lineGrid) fits(height vg.Length) bool {
 	if !slices.ContainsFunc(g.charts, slideChart.namesPairs) {
 		return true
 	}
-	stack, plots := g.blocks() // the verdict labels reduce the height available for the plots
+	stack, plots := g.blocks() // the comparison results above each row reduce the height available for the plots
 	return len(plots) < 2 || height-heightOf(stack) >= vg.Length(len(plots))*minPlotHeight
 }
 

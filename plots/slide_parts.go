@@ -9,7 +9,7 @@ import (
 const (
 	otherParts   = "other"
 	maxParts     = 6    // maximum components in a slide's legend
-	minPartWidth = 0.03 // fraction of the axis that a component must reach to keep its name
+	minPartWidth = 0.03 // fraction of the axis below which a bar component may be merged into "other"
 	minVisible   = 0.004
 )
 
@@ -27,9 +27,9 @@ func withFewParts(charts []Chart) (copies []Chart) {
 	return copies
 }
 
-// smallParts returns the names of the components to merge into "other". If at most one of them is
-// visible, merging gains little, so smallParts returns nil unless that component is very thin and
-// the legend is already long.
+// smallParts returns the names of the stacked bar components that should be merged into a single
+// segment called "other". If at most one of them is wide enough to see, merging gains little, so
+// smallParts returns nil unless that component is very thin and the legend is already long.
 func smallParts(charts []Chart) []string {
 	widths := make(map[string]float64)
 	for _, c := range charts {

@@ -123,7 +123,8 @@ func (s stack) sections() (all []section) {
 	for _, g := range s.groups {
 		extent, last := g.extent(), len(all)-1
 		hasParts := slices.ContainsFunc(g.bars, func(b stackedBar) bool { return len(b.segments) > 0 })
-		if !hasParts && last >= 0 && extent < all[last].extent { // an unsegmented bar is readable at any scale
+		// A bar without segments is readable at any scale, so it needs no separate axis.
+		if !hasParts && last >= 0 && extent < all[last].extent {
 			extent = 0
 		}
 		if last < 0 || extent > 0 && max(all[last].extent, extent) > maxScaleRatio*min(minExtent, extent) {
@@ -165,7 +166,8 @@ const (
 
 func layOutStacks(stacks []stack, width, maxPitch vg.Length) stackLayout {
 	l := stackLayout{columns: 1, text: tickText, maxGroupWidth: width / 5}
-	if len(stacks) > 1 && maxPitch == minStackPitch { // a second column may avoid an extra page
+	// Wrap group names more tightly, since fitting two charts per row may avoid an extra page.
+	if len(stacks) > 1 && maxPitch == minStackPitch {
 		l.maxGroupWidth = width / 8
 	}
 	l.measureNames(stacks, width)

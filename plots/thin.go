@@ -13,8 +13,8 @@ func thin(operations []Operation, end time.Duration, limit int) []Operation {
 	if len(operations) <= limit {
 		return operations
 	}
-	// Spend at most half of the limit on extremes. Each interval has two for each of the three
-	// outcomes.
+	// Choose the number of time intervals so that outliers use at most half of the limit. Each
+	// interval keeps its fastest and slowest operation for each of the three outcomes.
 	columns := limit / (2 * 2 * len(outcomes))
 	keep := make([]bool, len(operations))
 	for _, i := range extremes(operations, end, columns) {
