@@ -13,8 +13,8 @@ import (
 	"quorumlab/sim"
 )
 
-// labeller is implemented by the workload drivers of recorded programs that use custom client
-// names. Custom server names come from lab.Protocol instead.
+// labeller is implemented by workload drivers that supply custom client names and statistics for
+// the HTML report. Custom server names come from lab.Protocol instead.
 type labeller interface {
 	// ClientNames returns the names of the clients. If the driver's auditor also provides a service
 	// to the servers, service is the name of that service; otherwise it is empty.
@@ -23,8 +23,8 @@ type labeller interface {
 	Figures() string
 }
 
-// labels holds the values returned by a labeller. The zero value selects the simulator's default
-// names.
+// labels holds the custom client names and statistics that a workload driver supplies for the
+// report. The zero value selects the simulator's default names.
 type labels struct {
 	clients          []string
 	service, figures string
@@ -74,7 +74,9 @@ func (l labels) renameClients(run *recordedRun) {
 func (l labels) showService(run *recordedRun) {
 	r := &run.Recording
 	if l.service == "" {
-		r.Clients = append(slices.Clip(r.Clients), "services") // needs a name because it has a start event
+		// The simulator's extra service machine appears in a start event, so the player needs a
+		// name for it.
+		r.Clients = append(slices.Clip(r.Clients), "services")
 		return
 	}
 	index, old := len(r.Servers), len(r.Servers)+len(l.clients)

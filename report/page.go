@@ -38,7 +38,7 @@ type runPage struct {
 	Command  string
 	Figures  string  // see labeller
 	Note     string  // describes which part of the run the player shows
-	Pieces   []piece // links to the recordings of a long script
+	Pieces   []piece // links to the separate recordings into which a long test script is split
 	Pictures []reportPicture
 	Slowest  *slowest
 	Core     string
@@ -212,7 +212,8 @@ const (
 // shrinkWithinSecond spends roughly a second of CPU time shrinking the failing run. It returns nil
 // if the run cannot be shrunk.
 func (r runRenderer) shrinkWithinSecond() *shrunk {
-	// programs are too slow, and their process would generate a different world for another seed
+	// Skip runs of external programs. They take too long, and the process that hosts the programs
+	// would generate a different simulation for another seed.
 	if r.Protocol.Programs != nil {
 		return nil
 	}

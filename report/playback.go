@@ -85,11 +85,13 @@ func commonWindow(runs []*lab.Result, overviews []*lab.Overview) []lab.Stretch {
 	return parts
 }
 
-// packedClass is the attribute that identifies the script element containing a Playback.
+// packedClass is the HTML attribute that marks a script element as containing the compressed
+// recordings of a Raft and Paxos comparison.
 const packedClass = `class="packed"`
 
-// record builds the pair's Playback. The content is compressed, and the script from Frame unpacks
-// it on demand. Without compression, a page with many pairs would be ten times as large.
+// record returns the HTML fragment that shows the Raft and Paxos runs in the player. The content is
+// compressed, and the script from Frame unpacks it on demand. Without compression, a page that
+// compares many scenarios would be ten times as large.
 func (p *Pair) record(overviews []*lab.Overview) (template.HTML, error) {
 	parts := commonWindow(p.Results, overviews)
 	runs, _ := recordParts(p.Results, overviews, parts)

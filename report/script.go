@@ -19,7 +19,7 @@ const (
 	afterStep       = time.Second // long enough to show a step's effects, such as an election
 )
 
-// piece is a link to one of the recordings of a long script.
+// piece is a link to one of the separate recordings into which a long test script is split.
 type piece struct{ Address, Label string }
 
 // scriptStretches returns the event ranges that contain the script's steps, and reports whether
@@ -30,7 +30,9 @@ func (r runRenderer) scriptStretches(times []time.Duration) (all []lab.Stretch, 
 	}
 	for _, step := range r.stepTimes() {
 		s := r.Between(step, min(step+afterStep, r.Length), times)
-		s.First = max(s.First-1, 1) // include one earlier event, since playback starts at the first
+		// Include the preceding event, because playback cannot start before the first recorded
+		// event.
+		s.First = max(s.First-1, 1)
 		s.Last = min(s.Last, s.First+maxReportEvents)
 		s.Focus = step
 		last := len(all) - 1

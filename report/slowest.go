@@ -91,7 +91,8 @@ func (r runRenderer) recordWithSlowest(o *lab.Overview, s lab.Stretch) ([]page.R
 func (r runRenderer) stretchAround(p *play.Path, times []time.Duration) lab.Stretch {
 	margin := (p.End - p.Start) / 10
 	s := r.Between(max(p.Start-margin, 0), p.End+margin, times)
-	s.First = max(s.First-1, 1) // include one earlier event, since playback starts at the first
+	// Include the preceding event, because playback cannot start before the first recorded event.
+	s.First = max(s.First-1, 1)
 	s.Last = min(s.Last+1, s.First+maxReportEvents-1, uint64(len(times)))
 	s.Focus = p.Start
 	return s
