@@ -120,8 +120,8 @@ type request struct {
 	With   []int  `json:"with"` // other servers in the same partition as Server
 	Nth    int    `json:"nth"`  // see sim.Drop
 
-	// For an action in a service diagram, Do contains the verb and its arguments, and Target names
-	// the machine.
+	// If the user acts on the diagram of a queue, log or broker, Do contains the action's verb and
+	// arguments, and Target names the machine.
 	Do     []string   `json:"do"`
 	Target sim.Target `json:"target"`
 }

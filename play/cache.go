@@ -63,7 +63,8 @@ func (c *cachedRun) recordingAt(l Link, early bool) (Recording, error) {
 	if kind, _, at, err := parsePosition(l.At); early && err == nil && kind == "" {
 		c.tape.Record(at, math.MaxInt)
 	}
-	// double the batch, because describe is expensive too
+	// Record until the requested position is found. Double the number of events each time, because
+	// every attempt also rebuilds the run's summary.
 	for events := eventsAfterPosition; early && !c.tape.Over(); events *= 2 {
 		c.tape.Record(math.MaxInt64, events)
 		if p, err := c.describe().Find(l.At); err == nil && p.At < c.tape.Now() {

@@ -26,8 +26,9 @@ type Scenario struct {
 	Subject string `json:"subject"`
 	// Playground indicates an interactive scenario, in which nothing happens until the user acts.
 	Playground bool `json:"playground"`
-	// HasTerms indicates that the scenario supports the terms setting. New runs then use the
-	// matched configuration, unless their link specifies terms=own.
+	// HasTerms indicates that the scenario supports the "terms" setting, which selects whether
+	// Raft's options are matched to those of Paxos. New runs use the matched options unless their
+	// link specifies terms=own.
 	HasTerms bool `json:"hasTerms"`
 }
 
@@ -60,7 +61,7 @@ func menuGroups() []menuGroup {
 	}
 }
 
-// lessonSandboxes returns the sandbox variants that the lessons link to.
+// lessonSandboxes returns the additional interactive scenarios that the course's lessons link to.
 func lessonSandboxes() (all []lab.Scenario) {
 	for _, name := range []string{"sandbox-single", "sandbox-reads"} {
 		s, _ := lab.ByName(name) // cannot fail for built-in scenarios
@@ -70,8 +71,8 @@ func lessonSandboxes() (all []lab.Scenario) {
 }
 
 // isAboutQueues reports whether a scenario involves a queue, log or broker. Such scenarios normally
-// have a custom workload driver, but a swarm only gets its driver once the seed is chosen, so we
-// list the swarms by name.
+// have a custom workload driver. Swarm scenarios, which generate their configuration from the seed,
+// have no driver yet at this point, so we list them by name.
 func isAboutQueues(s lab.Scenario) bool {
 	swarms := []string{"queue-swarm", lab.InSync.Scenario, lab.MQTT.Scenario}
 	return s.Workload.Driver != nil && s.Name != lab.Synod.Scenario || slices.Contains(swarms, s.Name)

@@ -12,12 +12,12 @@ import (
 type challenge struct {
 	linkPrefix string // prefix that a solution's link must have
 	solved     string // feedback shown when the challenge is solved
-	// reached reports whether and when a timed run achieves the goal. Challenges in step mode set
-	// stepsSolved instead.
+	// reached reports whether and when a simulated run achieves the challenge's goal. Challenges
+	// that the student solves by stepping through a trace set stepsSolved instead.
 	reached     func(r *Run) (at time.Duration, ok bool)
 	stepsSolved func(s Steps) bool
-	// hint describes what is still missing from an unsolved run. Challenges in step mode set
-	// stepHint instead.
+	// hint describes what a simulated run still needs in order to solve the challenge. Challenges
+	// that the student solves by stepping through a trace set stepHint instead.
 	hint     func(r *Run) string
 	stepHint func(s Steps) string
 	// backlogHint is set for challenges that use the interactive backlog figure. It describes the

@@ -80,12 +80,13 @@ func electedWithoutValue(r *Run) (time.Duration, bool) {
 	return c.wonAt, c.wonAt > 0
 }
 
-// candidacies summarises what happens in elections to servers that are missing a chosen value.
+// candidacies summarises how Paxos servers whose logs are missing a chosen value fare in elections.
+// A lesson's challenge is to get such a server elected.
 type candidacies struct {
 	chosen     bool          // whether any value has been chosen
-	wonAt      time.Duration // when such a server first wins an election, or zero
-	loser      string        // the most recent such server to become a candidate
-	winner     string        // the first server to win after loser's candidacy
+	wonAt      time.Duration // when a server that was missing a chosen value first wins an election, or zero
+	loser      string        // the most recent server to become a candidate while missing a chosen value
+	winner     string        // the first server to win an election after the server in loser became a candidate
 	caughtUp   string        // a candidate that was missing a value on restart, but has caught up
 	early      string        // a server that replaced the first leader before any value was chosen
 	passedOver string        // a follower that was missing a value when another server won

@@ -136,8 +136,8 @@ func (r *Run) addSentAt(d *Detail, begin int) {
 	}
 }
 
-// addInsights fills in d.Insights with each server's initial insight, followed by the changes
-// within the range.
+// addInsights fills in d.Insights with the internal state that each server reports for display (a
+// node.Insight): first the state at the start of the event range, and then each change within it.
 func (r *Run) addInsights(d *Detail, begin, end int) {
 	d.Insights = make([]lab.InsightChange, len(d.Base))
 	for i := range d.Insights {

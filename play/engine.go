@@ -18,7 +18,7 @@ type Engine struct {
 
 	runs     []*cachedRun    // most recent last
 	studies  []*runningStudy // most recent last
-	prepared []prepared      // partial runs, precomputed for the user's next action
+	prepared []prepared      // paused copies of the current run, which can resume quickly when the user injects a fault
 }
 
 // arguments contains the parameters of every call that handleRun supports.

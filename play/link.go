@@ -37,8 +37,8 @@ type Link struct {
 // linkVersion is the version that NewLink assigns.
 const linkVersion = 2
 
-// rolesVersion is the link version in which faults coordinate their choice of servers, and clients
-// may shuffle the server list.
+// rolesVersion is the link format version from which faults that pick random servers avoid
+// interfering with each other, and clients may shuffle the server list.
 const rolesVersion = 3
 
 // NewLink returns the link to the run that [lab.Run] produces for a built-in scenario, protocol and
@@ -168,7 +168,8 @@ func (l Link) resolve() (s lab.Scenario, p lab.Protocol, err error) {
 }
 
 // settingsFor returns the settings to apply to s. If an unversioned link has settings but does not
-// specify terms, we add terms=own to preserve its original behaviour.
+// specify "terms", we add terms=own, so that each protocol keeps its own options as it did when the
+// link was created.
 func (l Link) settingsFor(s lab.Scenario) []string {
 	namesTerms := func(setting string) bool { return strings.HasPrefix(strings.TrimSpace(setting), "terms") }
 	if l.Version >= linkVersion || len(l.Set) == 0 || slices.ContainsFunc(l.Set, namesTerms) || !hasTerms(s) {
@@ -177,7 +178,8 @@ func (l Link) settingsFor(s lab.Scenario) []string {
 	return append(slices.Clip(l.Set), "terms=own")
 }
 
-// hasTerms reports whether a scenario supports the "terms" setting.
+// hasTerms reports whether a scenario supports the "terms" setting, which selects whether Raft's
+// options are matched to those of Paxos.
 func hasTerms(s lab.Scenario) bool {
 	return slices.ContainsFunc(s.Settable(), func(t lab.Setting) bool { return t.Name == "terms" })
 }

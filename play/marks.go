@@ -26,8 +26,9 @@ type Mark struct {
 // server index and the new commit index.
 type Commit [4]uint64
 
-// splitMarks divides the marks between the recording's Marks and Commits. The page generates the
-// text and name for each commit itself.
+// splitMarks divides the run's notable events into commits, which are stored compactly in
+// r.Commits, and all others, which go in r.Marks. The page generates the text and name for each
+// commit itself.
 func (r *Run) splitMarks() {
 	r.Marks, r.Commits = []Mark{}, []Commit{}
 	for _, m := range r.marks {
@@ -80,7 +81,7 @@ func marksOf(r *Run) []Mark {
 	count := make(map[string]int)
 	for i, m := range marks {
 		if r.before > 0 && m.Kind != "violation" {
-			continue // cannot number the mark without the earlier events
+			continue // names such as "vote:3" count from the start of the run, which this recording omits
 		}
 		count[m.Kind]++
 		marks[i].Name = m.Kind

@@ -7,8 +7,9 @@ import (
 	"quorumlab/lab"
 )
 
-// Outline is an index of the steps in a service diagram, which lets the page locate a step without
-// loading every [Detail]. Service diagrams are documented in package internal/worlds/picture.
+// Outline indexes the steps of the animated diagram of a queue, log or broker, so that the page can
+// locate a step without loading every [Detail]. These diagrams are documented in package
+// internal/worlds/picture.
 type Outline struct {
 	First    int      `json:"first"`    // number of the first step in Events and Messages
 	Events   []uint64 `json:"events"`   // for each step, the event after which it occurs
@@ -20,8 +21,9 @@ type Outline struct {
 	Ladder bool `json:"ladder"`
 }
 
-// Scene contains the service diagram steps for a [Detail], starting with the last step before it,
-// and the diagram elements that those steps display.
+// Scene contains the steps of a queue, log or broker diagram that fall within a [Detail]'s event
+// range, preceded by the last earlier step. It also contains the diagram elements that those steps
+// display.
 type Scene struct {
 	First int             `json:"first"`
 	Steps []picture.Step  `json:"steps"`
@@ -37,8 +39,8 @@ func (r *Run) Steps() []picture.Step {
 	return r.closeUp.Picture.Steps
 }
 
-// stepsOf returns the half-open range of steps that are displayed at any point from just before
-// event first to just after event last.
+// stepsOf returns the half-open range of steps in the queue, log or broker diagram that are
+// displayed at any point from just before event first to just after event last.
 func (r *Run) stepsOf(first, last uint64) (begin, end int) {
 	steps := r.Steps()
 	until := func(event uint64) int {

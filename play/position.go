@@ -8,8 +8,8 @@ import (
 	"time"
 )
 
-// positions lists the kinds of mark that can be used as positions. For example, "vote" is the first
-// vote and "vote:3" is the third.
+// positions lists the kinds of event at which a link can open a run. For example, "vote" is the
+// first vote and "vote:3" is the third.
 var positions = []string{"election", "vote", "commit", "crash", "restart", "timeout", "fault", "violation", "note"}
 
 const positionForms = "want one of election, vote, commit, crash, restart, timeout, fault:2, end:2 (the end of fault 2), violation, event:512, or a time such as 1.25s"

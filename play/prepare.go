@@ -15,18 +15,20 @@ import (
 // stop at or before the cursor. The user's next action resumes a prepared recording (see
 // [lab.Tape.AddFaults]), which is much faster than starting a new run.
 
-// prepared is a paused recording whose schedule includes all of its link's faults.
+// prepared is a copy of a run that was simulated in advance and then paused, so that it can resume
+// quickly when the user adds a fault. Its schedule includes all of link's faults.
 type prepared struct {
 	link Link // the run's link, without a position
 	tape *lab.Tape
 }
 
-// maxPrepared is the number of paused recordings to keep. Two stop at the cursor, so that a second
-// action can follow the first immediately, and one stops earlier in case the user rewinds.
+// maxPrepared is the number of paused copies of the current run to keep ready for the user's next
+// fault. Two stop at the playback cursor, so that a second fault can follow the first immediately,
+// and one stops earlier in case the user rewinds.
 const maxPrepared = 3
 
-// maxLag is how far a prepared recording may lag behind the cursor. Catching up takes about 10 ms
-// in a browser.
+// maxLag is how far, in virtual time, a paused copy of the run may be behind the playback cursor.
+// Catching up takes about 10 ms in a browser.
 const maxLag = 100 * time.Millisecond
 
 // eventsPerCall returns the number of events to record before yielding to other calls, which
@@ -61,8 +63,9 @@ func (e *Engine) work(cached *cachedRun, at time.Duration, waits bool) (Progress
 	return Progress{More: more}, err
 }
 
-// tape returns a recording for the link's run. It resumes the most advanced compatible prepared
-// recording, or starts a new one if there is none.
+// tape returns an event recording for the link's run. To save time, it resumes the furthest
+// advanced paused copy that is compatible with the link, and starts a new run only if there is
+// none.
 func (e *Engine) tape(l Link) (*lab.Tape, error) {
 	s, p, err := l.Setting()
 	if err != nil {
@@ -78,7 +81,7 @@ func (e *Engine) tape(l Link) (*lab.Tape, error) {
 	return lab.NewTape(s, p, l.Seed), nil
 }
 
-// sortPrepared sorts the prepared recordings so that the most advanced comes first.
+// sortPrepared sorts the paused copies of the run by descending virtual time.
 func (e *Engine) sortPrepared() {
 	slices.SortFunc(e.prepared, func(a, b prepared) int { return int(b.tape.Now() - a.tape.Now()) })
 }
@@ -93,20 +96,22 @@ func (p prepared) leadsTo(l Link) bool {
 		!slices.ContainsFunc(l.Faults[known:], func(f sim.Fault) bool { start, _ := f.Window(); return start <= p.tape.Now() })
 }
 
-// prepare performs one slice of the work needed to prepare for an action at the given time. It
-// reports whether work remains.
+// prepare does a small amount of background work towards having copies of the run paused at the
+// given time, ready for the user to inject a fault. It reports whether work remains.
 func (e *Engine) prepare(l Link, at time.Duration) (more bool, err error) {
 	e.sortPrepared()
 	e.prepared = slices.DeleteFunc(e.prepared, func(one prepared) bool { return !one.leadsTo(l) })
 	next, beyond := 0, 0
 	for _, target := range [maxPrepared]time.Duration{at, at, at / 2} {
 		for next < len(e.prepared) && e.prepared[next].tape.Now() > target {
-			beyond = next // keep it until we need the slot, in case the cursor moves forward again
+			// This copy is too far ahead, but keep it while there is space, in case the cursor
+			// moves forward again.
+			beyond = next
 			next++
 		}
 		switch {
 		case next == len(e.prepared):
-			if len(e.prepared) == maxPrepared { // evict a recording that is past the target
+			if len(e.prepared) == maxPrepared { // evict a copy that has already run past the target time
 				e.prepared = slices.Delete(e.prepared, beyond, beyond+1)
 			}
 			return true, e.begin(l)
@@ -118,7 +123,7 @@ func (e *Engine) prepare(l Link, at time.Duration) (more bool, err error) {
 	return false, nil
 }
 
-// begin starts a new prepared recording.
+// begin starts a new copy of the link's run, paused at time zero.
 func (e *Engine) begin(l Link) error {
 	s, p, err := l.Setting()
 	if err != nil {
@@ -128,7 +133,8 @@ func (e *Engine) begin(l Link) error {
 	return nil
 }
 
-// advance records one more batch of events in prepared recording i, stopping no later than until.
+// advance simulates one more batch of events in the i-th paused copy of the run, stopping no later
+// than until.
 func (e *Engine) advance(i int, l Link, until time.Duration) error {
 	one := &e.prepared[i]
 	if len(one.link.Faults) < len(l.Faults) {

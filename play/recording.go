@@ -75,8 +75,8 @@ type Fault struct {
 	Servers []int         `json:"servers"` // servers that the fault targets
 	Links   [][2]int      `json:"links"`   // server-to-server links that are affected, if known
 	Own     bool          `json:"own"`     // whether the user added the fault
-	// Repairs is set for a recovery. It identifies the component, such as the disk or the network
-	// links, on which earlier faults end.
+	// Repairs is set if this entry is a recovery rather than a fault. It identifies the component,
+	// such as the disk or the network links, whose earlier faults it ends.
 	Repairs sim.Part `json:"repairs,omitempty"`
 	Affects sim.Part `json:"affects,omitempty"` // see sim.Traits
 	ByType  bool     `json:"byType,omitempty"`
@@ -121,7 +121,7 @@ type Run struct {
 	Recording
 	result  *lab.Result
 	marks   []Mark          // all marks, including commits
-	closeUp *lab.CloseUp    // recorded events; only a subrange for a Part
+	closeUp *lab.CloseUp    // recorded events; only a subrange if the Run was created by the Part function
 	before  uint64          // number of events that precede the recorded range
 	times   []time.Duration // time of every event in the run
 	order   []int           // schedule index of each element of Faults

@@ -184,8 +184,8 @@ func (s *Steps) run(p trace.Protocol, script *trace.Script) error {
 	return nil
 }
 
-// afterLogs returns the number of the step that follows the initial cluster and log commands, which
-// only set up the servers.
+// afterLogs returns the number of the step at which a trace opens: the last of its initial
+// "cluster" and "log" commands, which only set up the servers.
 func afterLogs(script trace.Script) int {
 	at := 1
 	for at < len(script.Steps) && strings.HasPrefix(script.Steps[at].Text(), "log ") {

@@ -41,7 +41,9 @@ func offeredStudies() studyChoices {
 		for _, setting := range s.Settable() {
 			offered.Settings = append(offered.Settings, setting.Name)
 		}
-		if len(offered.Settings) > 0 { // skip swarms, which have no settings
+		// Skip the scenarios that generate their configuration from the seed, since they have no
+		// settings.
+		if len(offered.Settings) > 0 {
 			c.Scenarios = append(c.Scenarios, offered)
 		}
 	}
@@ -91,8 +93,8 @@ type studyResults struct {
 	Panels []study.Panel `json:"panels"`
 	Views  []study.View  `json:"views"`
 
-	// The remaining fields are set only after the last seed, because readers who stopped at a
-	// favourable interim verdict would be misled.
+	// The remaining fields hold the study's conclusions. They are set only after the last seed,
+	// because readers who stopped at a favourable interim result would be misled.
 	Sentence     string      `json:"sentence"`
 	Explanations []string    `json:"explanations"`
 	Notes        []string    `json:"notes"`  // for example, why a protocol was excluded

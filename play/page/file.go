@@ -69,8 +69,8 @@ var (
 	externalRef = regexp.MustCompile(`<(script src|link rel="stylesheet" href|link rel="icon" href)="([^"]*)">(</script>)?\n`)
 	// links to pages that exist only in the full site
 	siteLink = regexp.MustCompile(`<a href="(course/|docs/|study\.html).*\n`)
-	// omitted lists the files that standalone pages exclude, because they are only useful with an
-	// engine.
+	// omitted lists the player files that standalone pages exclude, because they are useful only
+	// when the page can simulate new runs.
 	omitted = map[string]bool{"engine.js": true, "step.js": true, "step-scene.js": true, "step-chosen.js": true, "step-answer.js": true, "lesson.js": true, "lesson-steps.js": true, "step.css": true}
 )
 

@@ -56,7 +56,7 @@ location.replace((sections[location.hash] ?? {{.Page}}) + location.hash);
 // redirect is the template data for redirectPage. Its paths are relative to the old URL.
 type redirect struct {
 	Page     string
-	Sections map[string]string // new page for each anchor that is no longer in Page
+	Sections map[string]string // for each anchor on the old page that has moved elsewhere, the page that now contains it
 }
 
 var headingID = regexp.MustCompile(`<h\d id="([^"]+)"`)
