@@ -114,8 +114,9 @@ func (q *bareQuorums) sent(m departing) (taken bool) {
 	return false
 }
 
-// stops reports whether to drop an arriving message because higher-ranked receivers of the same
-// broadcast already form a quorum.
+// stops reports whether to drop an arriving message that is part of a broadcast. The receivers are
+// ranked at random, and the message is dropped if the sender and the reachable receivers ranked
+// ahead of this one already form a quorum.
 func (q *bareQuorums) stops(e *event) bool {
 	b := q.inFlight[e.number]
 	if b == nil || e.duplicate {

@@ -114,7 +114,9 @@ func (w *World) end(m *machine) {
 func (w *World) finishExit(m *machine) {
 	w.flush(m)
 	m.disk.abandon()
-	m.beginOutage(w.now + 1) // the process was still running at the current instant
+	// the outage starts a nanosecond from now, because the process was still running at the current
+	// instant
+	m.beginOutage(w.now + 1)
 	w.end(m)
 	if after := w.config.RestartAfter; after > 0 {
 		incarnation := m.incarnation

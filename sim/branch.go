@@ -18,7 +18,7 @@ func (w *World) Branch(seed uint64, faults Schedule) {
 		r.draws = streamOf(seed, purposeFault, identity(r.fault))
 	}
 	for _, planned := range w.planned {
-		planned.cancelled = true // has no effect on a fault that has already begun
+		planned.cancelled = true // cancelling has no effect on a fault that has already begun
 	}
 	w.planned = nil
 	w.Inject(faults)

@@ -184,9 +184,9 @@ func (f ClockDrift) validate() error {
 
 func (f ClockDrift) begin(w *World, s *stream) effect {
 	return onMachines(w.resolve(f.Target, s), func(c *machineCondition) {
-		// The conversion prevents the compiler from fusing the multiplication and subtraction,
-		// which would round differently on some processors. The result is clamped because
-		// overlapping faults compound.
+		// The float64 conversion prevents the compiler from fusing the multiplication and
+		// subtraction, which would round differently on some processors. The drift is clamped
+		// because overlapping faults multiply the clock's rate.
 		drift := float64((1+c.clock.drift)*(1+f.Rate)) - 1
 		c.clock.drift = min(max(drift, -0.999), 1000)
 	})

@@ -54,7 +54,8 @@ const (
 	ByLongPause  Interruption = "pause"      // a consumer with a handler is suspended, as by [Pause]
 )
 
-// interruptions maps each valid Interruption to the words that precede the target in a description.
+// interruptions maps each valid Interruption to the phrase that introduces it in a fault's
+// description, such as "crash of".
 var interruptions = map[Interruption]string{
 	"":           "crash of",
 	ByKill:       "kill of",
@@ -157,9 +158,9 @@ type Trap struct {
 	boots        uint32 // the machine's incarnation when the fault began
 	wasUp        bool
 	alone        bool // the fault has no other target
-	holds        bool // the trap is keeping the machine down or paused
+	holds        bool // the crash point has triggered, and is keeping the machine down or paused
 	over         bool
-	incarnations []uint32 // incarnations of the machine during which the trap was armed
+	incarnations []uint32 // the machine's incarnations, or successive boots, during which the crash point was armed
 	line         string   // source location of the call that triggered the trap
 	call         int
 }
@@ -168,7 +169,7 @@ type Trap struct {
 // take effect in a world without a Driver.
 func (w *World) AllowTraps() { w.allowsTraps = true }
 
-// Traps returns the traps that are armed for the program on a machine, oldest first.
+// Traps returns the crash points that are armed for the program on a machine, oldest first.
 func (w *World) Traps(id node.ID) (waiting []*Trap) {
 	for _, t := range w.traps {
 		m := t.machine
@@ -182,9 +183,9 @@ func (w *World) Traps(id node.ID) (waiting []*Trap) {
 	return waiting
 }
 
-// Strike triggers a trap. The caller passes the source location that the program reached and the
-// number of calls made from that location. The machine then crashes or pauses, except with
-// [ByDisconnect], which leaves it running.
+// Strike triggers the armed crash point t. The caller passes the source location that the program
+// reached and the number of calls made from that location. The machine then crashes or pauses,
+// except with [ByDisconnect], which leaves it running.
 func (w *World) Strike(t *Trap, line string, call int) {
 	t.over = true
 	t.line = line

@@ -61,7 +61,7 @@ type disk struct {
 	syncs      []pendingSync
 	last       node.Sync
 	idleAt     int64  // time at which the device will have completed all requested syncs
-	generation uint64 // generation of valid syncDone events; older events are ignored
+	generation uint64 // incremented to invalidate the completion events that are already scheduled for syncs
 	cold       bool   // the cache must be reloaded because the machine crashed
 	damaged    bool   // a current or past fault has corrupted or lost data
 
@@ -75,7 +75,7 @@ type write struct {
 	file    *file
 	offset  int       // offset of the appended data, or the new size for a truncation
 	data    []byte    // immutable, because cached contents are never overwritten in place
-	after   node.Sync // for appends, the last successful sync reported to the process beforehand
+	after   node.Sync // for appends: the last sync that the process knew to have succeeded when it made this write
 	content content   // the file's content after the write
 }
 
@@ -207,7 +207,9 @@ func (d *disk) Truncate(name string, size int) error {
 	case size >= f.content.size:
 		return outcome.err
 	}
-	f.content = f.content.cut(size) // cut clips the capacity, so later appends can't overwrite pending data
+	// cut limits the slice's capacity, so later appends can't overwrite data that pending writes
+	// refer to
+	f.content = f.content.cut(size)
 	d.pending = append(d.pending, write{kind: truncated, file: f, offset: size})
 	return outcome.err
 }

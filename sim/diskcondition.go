@@ -6,16 +6,18 @@ import (
 
 // diskCondition is the combined effect of all active faults on a machine's disk.
 type diskCondition struct {
-	syncTime         []slowSync // one entry for each active SlowDisk fault
-	full             bool
-	readError        float64
-	writeError       float64
-	syncError        float64 // probability that a sync fails and leaves its writes pending
-	syncForgets      bool    // syncs fail, and their writes are discarded
-	syncLies         bool
-	lostWrite        float64
-	misdirected      float64
-	lostWriteLater   float64 // like lostWrite, but applied only once the data has settled
+	syncTime    []slowSync // one entry for each active SlowDisk fault
+	full        bool
+	readError   float64
+	writeError  float64
+	syncError   float64 // probability that a sync fails and leaves its writes pending
+	syncForgets bool    // syncs fail, and their writes are discarded
+	syncLies    bool
+	lostWrite   float64
+	misdirected float64
+	// probability of a lost write that takes effect only once later data is durable too; see
+	// LostWrite.Settled
+	lostWriteLater   float64
 	misdirectedLater float64
 	stale            []string // files that keep their old contents when they are replaced
 	wiped            bool     // the disk will be erased when the fault ends
@@ -81,7 +83,7 @@ const (
 type outcome struct {
 	err     error
 	nothing bool // the write has no effect
-	bytes   int  // number of bytes that an append writes, unless nothing is set
+	bytes   int  // number of bytes that an append actually writes; ignored if the write has no effect
 }
 
 // outcomeOf determines the result of writing size bytes. A write that fails with an I/O error may

@@ -74,7 +74,7 @@ func (d *disk) persistWithFaults(p write, sync node.Sync, index int) {
 	}
 }
 
-// image returns the contents that a sector should have after piece is written to it.
+// image returns the contents that a sector should have after a write that lies entirely within it.
 func (d *disk) image(piece write, at sector) []byte {
 	image := make([]byte, d.sectorSize)
 	start := at.number * d.sectorSize
@@ -104,7 +104,7 @@ func (d *disk) misdirect(piece write, from sector, s *stream) {
 }
 
 // rot flips a random durable bit in the named file, or in any file if name is empty. If settled is
-// true, the bit is chosen from settled data only.
+// true, it chooses only among data that is followed by later durable data; see LostWrite.Settled.
 func (d *disk) rot(name string, settled bool, s *stream) {
 	var files []*file
 	size := 0
@@ -131,8 +131,8 @@ func (d *disk) rot(name string, settled bool, s *stream) {
 	d.countCorruption()
 }
 
-// extent returns the byte range of the file's durable data or, if settled is true, of its settled
-// data.
+// extent returns the byte range of the file's durable data. If settled is true, the range includes
+// only data that is followed by later durable data; see LostWrite.Settled.
 func (f *file) extent(settled bool) (first, end int) {
 	if settled {
 		return f.settling.first, f.settling.end

@@ -38,9 +38,11 @@ func (f Echo) begin(w *World, s *stream) effect {
 	return onLinksOf(targets, again.addTo)
 }
 
-// echoes schedules any delayed duplicates of a message that the link's rules call for.
+// echoes schedules any delayed duplicates of a message that the active faults on its link call for.
 func (w *World) echoes(l *link, slot uint32, draw stream, leaves int64, kind int) {
-	arrives := int64(-1) // arrival time before the echo delay; computed once, because doing so consults every rule
+	// arrival time without the duplicate's extra delay; computed once, because that consults every
+	// fault on the link
+	arrives := int64(-1)
 	for r := l.rules; r != nil; r = r.next {
 		late, again := r.echoes(draw)
 		if !again {

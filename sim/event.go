@@ -11,13 +11,15 @@ type event struct {
 	timer     node.Timer // expiry events only
 	duplicate bool       // arrival events only
 	corrupt   bool       // arrival events only
-	// incarnation is the timer's generation for an expiry, the message's strict-mode hash for an
-	// arrival, and the machine's incarnation otherwise.
+	// incarnation lets the simulator detect a stale event or a modified message. It holds the
+	// timer's generation for a timer expiry, the message's hash for an arrival in strict mode, and
+	// otherwise the number of times that the machine has crashed or exited.
 	incarnation uint32
 	machine     *machine // the affected machine; unused for arrivals
 	link        *link    // arrival events only
-	// number is the message ID for an arrival, and the generation for syncDone and workDone. Once a
-	// sync has completed, it is the sync's number.
+	// number is the message ID for an arrival. For the completion of a sync or of a handler call's
+	// CPU time, it is a generation number that identifies superseded events. Once a sync has
+	// completed, it is the sync's number.
 	number uint64
 	// message is the message for an arrival, the error (or nil) for syncDone, and the function for
 	// a script event.

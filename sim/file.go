@@ -9,7 +9,7 @@ type file struct {
 	content content
 	exists  bool
 	device  content // the durable data, as long as it is a prefix of what the process wrote
-	durable []byte  // a private copy of the durable data once it has diverged; see own
+	durable []byte  // a private copy of the durable data, made once it is no longer a prefix of what the process wrote
 	owned   bool    // whether durable is used instead of device
 	onDisk  bool    // whether the file's directory entry is durable
 	// orphaned indicates that the file's creation, replacement or removal was lost, so its name on
@@ -42,7 +42,8 @@ func (f *file) persist(p *write) {
 		f.onDisk, f.orphaned = false, false
 		f.hold(content{})
 	}
-	f.settling = settling{first: f.length(), end: f.length()} // only data appended from now on can become settled
+	// restart the tracking for LostWrite.Settled, which applies only to data appended from now on
+	f.settling = settling{first: f.length(), end: f.length()}
 }
 
 // hold sets the file's durable data to c, sharing memory with the cached content.

@@ -11,7 +11,8 @@ import (
 // messages.
 type fingerprint uint64
 
-// mix adds an event to the hash, given its time, its subject hash and an event-specific number.
+// mix adds an event to the hash, given its time, a hash of its kind and machines, and an
+// event-specific number.
 func (f *fingerprint) mix(at int64, subject, number uint64) {
 	h := uint64(*f) ^ uint64(at)*0x9e3779b97f4a7c15 ^ subject
 	h = bits.RotateLeft64(h, 29) ^ number

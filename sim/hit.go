@@ -19,16 +19,16 @@ type Hit struct {
 	// Obstacle explains why the fault can never take effect, and suggests a fix. It is empty if the
 	// fault took effect, or failed to do so only by chance.
 	Obstacle string
-	// Miss explains why a fault without an Obstacle had no effect in this run, and suggests a fix.
-	// It is exported for Quorumlab's own packages.
+	// Miss explains why a fault had no effect in this run although it could take effect in another,
+	// and suggests a fix. It is exported for Quorumlab's own packages.
 	Miss string
 	// Leader is the server that was leader when the fault began, or zero if there was none.
 	// MissedLeader reports that the fault targeted the leader while there was none, and therefore
 	// selected a random server instead. MissedLeader is exported for Quorumlab's own packages.
 	Leader       node.ID
 	MissedLeader bool
-	// Unsuited reports that the Obstacle is specific to the protocol under test, so the fault may
-	// still work with another protocol.
+	// Unsuited reports that the reason in Obstacle is specific to the protocol under test, so the
+	// fault may still take effect with another protocol.
 	Unsuited bool
 	// UnknownTypes lists the message types named by the fault that the servers have neither
 	// declared nor sent.
@@ -74,21 +74,22 @@ func aimsAtLeader(f Fault) bool {
 
 // tally records the effects of a fault for reporting. It never influences the run.
 //
-// Faults that change machine or link conditions are tallied automatically. Instantaneous and
-// event-triggered faults must call hit or stop themselves.
+// The effects of faults that change machine or link conditions are recorded automatically.
+// Instantaneous and event-triggered faults must call the hit or stop method themselves.
 type tally struct {
 	targets   machineSet // machines selected by the fault's first target, or nil
 	leader    node.ID    // leader when the fault began
 	noMachine bool       // one of the fault's targets selected no machines
-	shielded  bool       // all servers and all of the fault's targets were healed before it began
+	shielded  bool       // a Heal had made all servers and all of the fault's targets immune before it began
 	machines  []node.ID
 	down      []*machine // targets that were already down when the fault began
 	changes   bool       // the fault changes the condition of at least one machine or link
 	exposed   bool       // a message used an affected link while the receiver was running
 	idleLinks []idleLink
 	rule      *rule // rule with which the fault selects messages, or nil
-	// symptoms is the result of symptomsOf when the fault began. Once the fault has ended, it is
-	// the number of symptoms that occurred while the fault was active.
+	// symptoms counts the events, such as disk errors, that show that the fault took effect. While
+	// the fault is active, it holds the run's total at the time the fault began. Afterwards, it
+	// holds the number that occurred while the fault was active.
 	symptoms   int
 	over       bool
 	fileExists bool // the file named by the fault existed when the fault began
@@ -196,7 +197,7 @@ func (w *World) isDownWithout(a *activeFault, m *machine) bool {
 	})
 }
 
-// endTally finalises the tally of a fault that is ending.
+// endTally completes the record of a fault's effects when the fault ends.
 func (w *World) endTally(a *activeFault) {
 	now, _ := w.symptomsOf(a.fault)
 	a.symptoms = now - a.symptoms
@@ -244,7 +245,8 @@ func (w *World) symptomsOf(f Fault) (count int, needed bool) {
 	case BitRot:
 		return 0, false
 	}
-	// Package programs simulates a separate file system, which does not update these counters.
+	// Don't require such evidence for disk faults under package programs, which simulates a
+	// separate file system and does not update these counters.
 	return s.DiskErrors + s.DiskDamage, w.driver == nil && f.traits().Affects == PartDisk
 }
 
@@ -258,7 +260,8 @@ func (w *World) machinesHitBy(a *activeFault) (hit []node.ID) {
 	if needed && symptoms == 0 || isNoOp(a.fault) {
 		return nil
 	}
-	if needed && a.fault.traits().Affects == PartDisk { // the disk errors may have occurred on other machines
+	// omit machines that never use their disk, because the error counts cover all machines
+	if needed && a.fault.traits().Affects == PartDisk {
 		return slices.DeleteFunc(w.runningTargets(a), func(id node.ID) bool { return !w.known(id).usesDisk() })
 	}
 	if !w.reachesRunningMachines(a) || a.rule != nil && !a.rule.applied {

@@ -31,16 +31,18 @@ func (w *World) changesLink(a *activeFault, l *link) bool {
 	return w.scratchLink != linkCondition{}
 }
 
-// expose is called for each active fault when a link recomputes its condition, which normally means
-// that a message is using the link. Bandwidth faults are skipped, because they force every link to
-// recompute its condition even without a message.
+// expose records that a message is using a link that a fault affects, so that the fault counts as
+// having taken effect. It is called for each active fault when a link recomputes its condition,
+// which normally happens only for a message. Bandwidth faults are skipped, because they force every
+// link to recompute its condition even without one.
 func (w *World) expose(a *activeFault, l *link) {
 	if _, isLimit := a.fault.(Bandwidth); !isLimit {
 		w.exposeOn(a, l)
 	}
 }
 
-// exposeOn records that a message is using link l, provided that the fault affects that link.
+// exposeOn records that a message is using link l while fault a affects that link. The fault then
+// counts as having taken effect if the machines at both ends are running.
 func (w *World) exposeOn(a *activeFault, l *link) {
 	switch {
 	case !a.changes || a.exposed || l.from == l.to || !w.changesLink(a, l):
@@ -74,8 +76,9 @@ func (w *World) exposeArrival(l *link) {
 	}
 }
 
-// endIdleLinks is called when a fault ends. It records when the last message that the fault delayed
-// will arrive on each idle link, because the receiver may have restarted by then.
+// endIdleLinks is called when a fault ends. For each link that the fault affected while a machine
+// at one end was down, it records when the last delayed message will arrive, because the receiver
+// may have restarted by then.
 func (w *World) endIdleLinks(a *activeFault) {
 	_, holds := a.fault.(Clog)
 	for i := range a.idleLinks {

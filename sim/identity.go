@@ -18,9 +18,12 @@ func identity(f Fault) uint64 {
 // hashedText returns the text that identity hashes. For the faults of this package, the text is
 // independent of String, so that descriptions can be reworded without changing any run.
 func hashedText(f Fault) string {
-	// These faults hash a text that differs from their description in release 0.7.
+	// For these faults, the text that seeds the random stream differs from what String returned in
+	// release 0.7.
 	switch f := f.(type) {
-	case CrashPoint: // omits the source location, so that World.Aimed doesn't change the run
+	// omit the source location, so that World.Aimed can fill it in without changing the fault's
+	// random stream
+	case CrashPoint:
 		return fmt.Sprintf("%s of %s for %v, %s", f.By, f.Target, f.Length, frozenSpan(f.Span))
 	case Downfall:
 		how := string(f.By)

@@ -11,9 +11,9 @@ type activeFault struct {
 	cancelled bool // Branch cancelled the fault before it began
 	tally
 
-	coordinated bool     // the fault has been grouped with those that begin at the same time; see roles.go
+	coordinated bool     // the fault's targets have been chosen together with those of simultaneous faults; see roles.go
 	choice      *Choice  // nil if the fault selects its servers independently
-	claims      []*claim // one per role in the fault's targets, if choice is not nil
+	claims      []*claim // the servers chosen for each role in the fault's targets, if choice is not nil
 }
 
 // Inject schedules the given faults. It panics if any fault is invalid, so check user input with

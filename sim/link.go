@@ -24,7 +24,7 @@ type link struct {
 	linkCondition
 
 	due       int64 // time by which all messages sent so far will have arrived; see Rounds
-	disturbed int64 // last time that a message was lost or released from a clog
+	disturbed int64 // last time that a message was lost, or was released after a Clog fault had held it
 	wiring    Wiring
 	kinds     kindSet // types of all messages sent so far
 }
@@ -101,7 +101,7 @@ func (l *link) loses(message stream) bool {
 	return s.chance(l.loss)
 }
 
-// filters reports whether any of the link's rules drops a message.
+// filters reports whether any active fault on the link drops a message.
 func (l *link) filters(w *World, message stream, kind int) bool {
 	for r := l.rules; r != nil; r = r.next {
 		if r.drops(w, message, kind) {

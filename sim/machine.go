@@ -42,17 +42,19 @@ type machine struct {
 	condition   machineCondition
 	pauses      []Span // recorded for clients only
 	clock       clock
-	highest     int64 // highest clock reading that preceded any clock change
+	highest     int64 // highest reading of the machine's clock just before a fault changed it
 	disturbed   int64 // last time that the machine started or its timers were unreliable; see Rounds
 
 	outages []outage
 
-	inbox     ring[uint32] // queue slots of the events waiting to be handled
-	busy      bool         // the CPU time of the last handler call has not elapsed yet
-	outboxDue bool         // the CPU time has elapsed, but the machine was paused before it could flush the outbox
-	cost      int64        // CPU time of the current handler call, in nanoseconds
-	call      longCall     // the handler call that is keeping the machine busy
-	outbox    []outgoing   // messages held until the current call's CPU time has elapsed
+	inbox ring[uint32] // the events waiting to be handled, as indexes into the event queue's storage
+	busy  bool         // the CPU time of the last handler call has not elapsed yet
+	// a handler call's CPU time has elapsed, but the machine was paused before its messages could
+	// be sent
+	outboxDue bool
+	cost      int64      // CPU time of the current handler call, in nanoseconds
+	call      longCall   // the handler call that is keeping the machine busy
+	outbox    []outgoing // messages held until the current call's CPU time has elapsed
 
 	timers  []timer
 	random  *rand.Rand

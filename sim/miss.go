@@ -40,8 +40,8 @@ func (w *World) whyMissed(a *activeFault) string {
 	return "It did not affect any messages. Target machines that communicate with each other, extend the fault, or raise its probability."
 }
 
-// advice suggests how to make a fault encounter messages of these types, some of which a healthy
-// cluster never sends.
+// advice tells the user how to make the servers send messages of these types while a fault is
+// active, because a healthy cluster never sends some of them.
 func (t *typeSet) advice() string {
 	names := strings.ToLower(strings.Join(t.names, "+"))
 	switch {

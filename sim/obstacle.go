@@ -147,7 +147,8 @@ func (m *machine) hasTimer(name string) bool {
 	return false
 }
 
-// obstacleInMessages implements obstacleInServers for faults that select messages by type.
+// obstacleInMessages explains why a fault that selects messages by type can never match a message
+// of this protocol, or returns "" if it can.
 func (w *World) obstacleInMessages(a *activeFault, types []string) string {
 	var selected kindSet
 	for kind := range w.types {
@@ -217,7 +218,9 @@ func (w *World) isOnRouteOf(a *activeFault, kinds kindSet) bool {
 		}
 		return used[r] && selected[r]
 	})
-	return meet || len(selected) == 0 // no links are selected if a Recovery has ended the fault
+	// if the fault selects no links, for example because a Recovery has ended it, assume that it
+	// could take effect
+	return meet || len(selected) == 0
 }
 
 // kindSet is a bit set of message types. If there are more than 64 types, it may report false

@@ -8,7 +8,7 @@ import (
 // outage is an interval, in nanoseconds, during which a machine is not running. Outages are
 // recorded only to determine whether faults took effect.
 type outage struct {
-	start, end int64 // end holds the constant never until the machine boots
+	start, end int64 // until the machine boots, end has the value never
 	lostSynced bool  // a crash destroyed writes that the disk had reported as synced
 }
 

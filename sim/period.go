@@ -16,8 +16,8 @@ type Period struct {
 	Healthy []node.ID
 	// Disturbed reports that some servers are running, but no group of them qualifies as Healthy.
 	Disturbed bool
-	// Slowed is the group that would be Healthy if mild faults, such as moderate message loss or a
-	// slow disk, were ignored. It is nil unless Disturbed is true.
+	// Slowed lists the servers that would qualify as Healthy if mild faults, such as moderate
+	// message loss or a slow disk, were ignored. It is nil unless Disturbed is true.
 	Slowed []node.ID
 	// ClientDown reports that some, but not all, clients are down or paused.
 	ClientDown bool
@@ -109,8 +109,8 @@ func (u underFaults) conditionsVary() bool {
 	})
 }
 
-// largestGroup returns the largest group that consists of one server and all the servers connected
-// to it.
+// largestGroup returns the largest set of servers that consists of one server and all servers whose
+// links with it are free of faults.
 func (u underFaults) largestGroup(servers []*machine) (largest []*machine) {
 	for _, m := range servers {
 		group := slices.DeleteFunc(slices.Clone(servers), func(peer *machine) bool { return !u.connected(m, peer) })
@@ -124,8 +124,8 @@ func (u underFaults) largestGroup(servers []*machine) (largest []*machine) {
 	return largest
 }
 
-// undisturbed reports whether a group of running servers satisfies the definition of
-// [Period.Healthy].
+// undisturbed reports whether no fault affects a group of running servers, the clients or the links
+// among them, and no other running server can send to the group. See [Period.Healthy].
 func (u underFaults) undisturbed(group, running, clients []*machine) bool {
 	for _, peer := range slices.Concat(group, clients) {
 		if !u.isHealthy(peer) || slices.ContainsFunc(group, func(m *machine) bool { return !u.connected(m, peer) }) {

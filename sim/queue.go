@@ -12,10 +12,14 @@ package sim
 //   - If the network latency is constant, messages use another FIFO queue.
 type queue struct {
 	later tournament
-	stale uint32       // slot+1 of an event that has been taken but not yet removed from later, or zero
-	lane  ring[uint32] // slots of events that were scheduled in time order; see enqueueInOrder
-	// due holds the slots of events that are due now. They were all scheduled after any event in
-	// later or lane that has the same time.
+	// one plus the slot of an event that has been taken, but whose removal from the tournament tree
+	// is deferred; zero if there is none
+	stale uint32
+	// FIFO queue for events whose times never decrease, which bypass the tournament tree; see
+	// enqueueInOrder
+	lane ring[uint32]
+	// due is a FIFO queue of the events that were scheduled for the current time. They were all
+	// scheduled after any event with the same time in the tournament tree or the other FIFO queue.
 	due  ring[uint32]
 	next uint64 // tie-breaking order of the next event
 
@@ -35,12 +39,13 @@ type orderState struct {
 	ties stream
 }
 
-// reservedPositions is the number of sequence numbers that each call to reserveOrder sets aside.
-// There are enough sequence numbers for at least 2^28 calls.
+// reservedPositions is the number of tie-breaking sequence numbers that reserveOrder sets aside for
+// events that are added later. There are enough sequence numbers for at least 2^28 calls.
 const reservedPositions = 1 << 12
 
-// reserveOrder reserves a range of tie-breaking positions immediately after the events scheduled so
-// far, and returns the state needed to use that range later.
+// reserveOrder sets aside a range of the sequence numbers that order simultaneous events, so that
+// events added later can be ordered as if they had been scheduled now. It returns the state needed
+// to use that range.
 func (q *queue) reserveOrder() orderState {
 	kept := orderState{q.next, q.ties}
 	q.next += reservedPositions

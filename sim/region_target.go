@@ -14,7 +14,9 @@ import (
 func (t Target) region() (name string, ok bool) {
 	name, hasPrefix := strings.CutPrefix(string(t), "region:")
 	isCapitals := !strings.ContainsFunc(name, func(r rune) bool { return r < 'A' || r > 'Z' })
-	isStrayLetter := len(name) == 1 && name > "O" // fifteen servers need at most the regions A to O
+	// a single letter after O is not a region, because fifteen servers need at most the regions A
+	// to O
+	isStrayLetter := len(name) == 1 && name > "O"
 	return name, name != "" && (hasPrefix || isCapitals && !isStrayLetter)
 }
 

@@ -118,7 +118,7 @@ func (r *restart) sent(from, to *machine, kind int) {
 	}
 	r.world.after(after, strike)
 	r.world.after(after+length, func() {
-		strike() // with ShuffleTies, this event can run before a crash scheduled for the same instant
+		strike() // crash first if necessary, because ShuffleTies can order the reboot before a crash at the same instant
 		if r.down == from {
 			r.strike(nil) // reboot, unless the fault has since crashed another machine
 		}

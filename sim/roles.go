@@ -8,8 +8,9 @@ import (
 	"quorumlab/node"
 )
 
-// By default, each fault resolves its roles from its own random stream, independently of other
-// faults. This suits a swarm, but surprises a user who crashes the leader and then "a follower",
+// A fault can name its target by a role, such as "a follower". By default, each fault chooses a
+// server for that role from its own random stream, independently of other faults. This suits
+// randomly generated schedules, but surprises a user who crashes the leader and then a follower,
 // and expects a running server to be chosen. This file adjusts the random choices for the faults
 // that a user listed explicitly. Choices that need no adjustment are left unchanged.
 
@@ -54,12 +55,13 @@ func (w *World) Choices() (all []Choice, corrected bool) {
 	return slices.Clone(w.roles.choices), w.roles.corrected
 }
 
-// roleLog records a world's coordinated faults and the servers chosen for them.
+// roleLog records the faults that were passed to CoordinateRoles, and the servers chosen for their
+// targets.
 type roleLog struct {
 	choices   []Choice
 	indexes   map[Fault][]int // indexes into choices; a schedule may contain duplicate faults
 	corrected bool
-	diverged  bool // a role did not resolve to its saved servers, so later saved choices may be invalid too
+	diverged  bool // a target resolved to different servers than in the saved run, so later saved choices may be invalid too
 }
 
 // claim associates one element of a fault's target, such as a role, with the servers that it
@@ -71,17 +73,17 @@ type claim struct {
 	stops   bool // the fault crashes these servers
 	servers []*machine
 	settled bool
-	// Claims with the same part and label resolve to the same servers.
+	// Targets that name the same role and have equal labels resolve to the same servers.
 	label claimLabel
 }
 
 type claimLabel struct {
-	nth   int    // index among the claims with the same fault kind and role
+	nth   int    // how many other simultaneous faults of the same kind have named this role before
 	saved Target // servers chosen in an earlier run
 }
 
-// randomRoles lists the random roles in the order in which they are resolved, most constrained
-// first.
+// randomRoles lists the targets that select servers at random, in the order in which they are
+// resolved, most constrained first.
 var randomRoles = []Target{LeaderMinority, Follower, Minority, Majority, AnyOne}
 
 // dependsOnRun reports whether a single-element target may select different servers in different
@@ -158,8 +160,8 @@ func (a *activeFault) recordChoice(into *Choice) {
 	}
 }
 
-// chooseServers resolves the roles of the coordinated faults in a group, and stores the results in
-// their claims.
+// chooseServers resolves the roles, such as leader or follower, that a group of simultaneous faults
+// target. It stores the chosen servers in each fault's claims field.
 func (w *World) chooseServers(group []*activeFault) {
 	claims := w.claimsOf(group)
 	leader := w.leaderFor(claims)
@@ -183,9 +185,9 @@ func (w *World) chooseServers(group []*activeFault) {
 	}
 }
 
-// claimsOf returns the claims of a group of faults, initialised with the servers that each fault
-// would select without coordination. The order of the result doesn't depend on the order of the
-// faults in the schedule.
+// claimsOf returns a claim for each element of the targets of a group of simultaneous faults,
+// initialised with the servers that the element would select if its fault were alone. The order of
+// the result doesn't depend on the order of the faults in the schedule.
 func (w *World) claimsOf(group []*activeFault) (claims []*claim) {
 	for _, a := range group {
 		a.identity = identity(a.fault)
@@ -217,8 +219,8 @@ func (w *World) claimsOf(group []*activeFault) (claims []*claim) {
 	return claims
 }
 
-// restore assigns a fault's next claim the servers that were saved from an earlier run, provided
-// that the cluster still contains them.
+// restore assigns c, one element of a fault's target, the servers that it selected in an earlier
+// run, provided that the cluster still contains them.
 func (w *World) restore(c *claim) {
 	saved := c.fault.choice.Servers
 	if len(c.fault.claims) >= len(saved) {
@@ -228,7 +230,9 @@ func (w *World) restore(c *claim) {
 	ids, _ := target.Machines()
 	servers := slices.DeleteFunc(slices.Clone(w.servers), func(m *machine) bool { return !slices.Contains(ids, m.id) })
 	fits := len(servers) == len(c.servers)
-	if c.part.isReference() { // the fault that it refers to may have been removed or moved
+	// the target refers to an earlier fault, which may have been removed or moved since the saved
+	// run
+	if c.part.isReference() {
 		fits = len(c.servers) == 0 || !w.roles.diverged
 	}
 	if fits {
@@ -237,8 +241,8 @@ func (w *World) restore(c *claim) {
 	}
 }
 
-// leaderFor returns the current leader. If there is no leader but a claim requires one, it chooses
-// a substitute. Otherwise it returns nil.
+// leaderFor returns the current leader. If there is no leader but one of the given targets depends
+// on it, leaderFor chooses a server to stand in for the leader. Otherwise it returns nil.
 func (w *World) leaderFor(claims []*claim) *machine {
 	if id := w.Leader(); id != 0 {
 		return w.machine(id)
@@ -254,7 +258,7 @@ func (w *World) leaderFor(claims []*claim) *machine {
 			}
 			cost := make([]int, len(w.machines))
 			for _, m := range w.servers {
-				// Choose the substitute so that the role selects servers that are up.
+				// Choose the stand-in leader so that the target selects servers that are up.
 				if m.isDown() != (role == Followers) && !w.keepsSaved(c) {
 					cost[m.index] = costDown
 				}
@@ -269,12 +273,13 @@ func (w *World) leaderFor(claims []*claim) *machine {
 const (
 	costDown     = 1 << iota // the server is down or about to crash
 	costTaken                // a fault of the same kind has selected the server
-	costOpposite             // the claim is for a majority, and the server is in a selected minority
+	costOpposite             // the target is a majority, and a minority target has already selected the server
 	costLeader
 )
 
-// chooseFor resolves a random role, and assigns the servers to c and to every claim with the same
-// role and label.
+// chooseFor chooses the servers for a random role, such as "a follower", avoiding those that are
+// down or already targeted. It assigns them to c and to every other target with the same role and
+// label.
 func (w *World) chooseFor(c *claim, all []*claim, leader *machine) {
 	sharing := slices.DeleteFunc(slices.Clone(all), func(other *claim) bool {
 		return other.settled || other.part != c.part || other.label != c.label
@@ -296,12 +301,14 @@ func (w *World) chooseFor(c *claim, all []*claim, leader *machine) {
 	}
 }
 
-// keepsSaved reports whether a claim has saved servers from an earlier run that are still valid.
+// keepsSaved reports whether a target's servers were saved from an earlier run and are still valid.
 // Reusing them ensures that removing one fault from a replay doesn't change the targets of the
 // others.
 func (w *World) keepsSaved(c *claim) bool { return c.label.saved != "" && !w.roles.diverged }
 
-// addCosts adds to cost the penalties for assigning each server to the given claims.
+// addCosts adds to cost, which is indexed by machine, the penalty for choosing each server for the
+// given targets. Servers are penalised if they are down or other targets have already selected
+// them.
 func (w *World) addCosts(cost []int, claims, all []*claim) {
 	for _, m := range w.servers {
 		if m.isDown() {
@@ -320,13 +327,14 @@ func (w *World) addCosts(cost []int, claims, all []*claim) {
 	}
 }
 
-// costOfSharing returns the penalty for assigning c a server that the other claim has already
-// selected.
+// costOfSharing returns the penalty for letting the target c select a server that another target,
+// other, has already selected.
 func (c *claim) costOfSharing(other *claim) int {
 	switch {
 	case c.part == Majority && (other.part == Minority || other.part == LeaderMinority):
 		return costOpposite
-	// The other claim stands for the remaining servers, as on the far side of a partition.
+	// The other target just means all remaining servers, as on the far side of a partition, so
+	// overlapping with it costs nothing.
 	case other.part == All, other.part == Followers && other.fault == c.fault:
 		return 0
 	case c.fault.fault.Kind() == other.fault.fault.Kind():
@@ -347,7 +355,8 @@ func (w *World) cheapest(c *claim, preferred []*machine, cost []int) []*machine 
 	return order
 }
 
-// settle assigns a claim its final servers, and records whether they differ from the saved choice.
+// settle fixes the servers that one element of a fault's target selects, and records whether they
+// differ from those saved from an earlier run.
 func (w *World) settle(c *claim, servers []*machine) {
 	c.servers = servers
 	c.settled = true

@@ -64,8 +64,9 @@ func (r *Rounds) working() bool {
 }
 
 // Disturbed returns the last time at which a message between the machines was lost or held back, or
-// one of the machines was down or had unreliable timers. Round counts are not meaningful until
-// then. The result is in the future if a clock was set back and has not caught up yet.
+// one of the machines was down or had unreliable timers. Before that time, the number of message
+// rounds does not measure a protocol's progress. The result is in the future if a clock was set
+// back and has not caught up yet.
 func (r *Rounds) Disturbed() time.Duration {
 	w, last := r.world, int64(0)
 	for _, m := range r.machines {

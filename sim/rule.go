@@ -103,8 +103,8 @@ func (r *rule) echoes(message stream) (late int64, again bool) {
 // typeSet is a set of message types, specified by name or by purpose.
 type typeSet struct {
 	names    []string
-	written  int            // number of leading names that the fault specified; the rest were expanded from purposes
-	purposes []node.Purpose // purposes that have not been expanded into names yet
+	written  int            // number of leading type names that the fault listed itself; the rest stand for message purposes
+	purposes []node.Purpose // message purposes, such as voting, that have not been translated into type names yet
 	known    []bool         // caches set membership, indexed by type number
 }
 

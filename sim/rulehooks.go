@@ -13,8 +13,8 @@ type departing struct {
 	taken bool // a rule has already dropped the message or scheduled its arrival
 }
 
-// showToRules passes an outgoing message to the sent hook of each matching rule on its link. It
-// reports whether any rule has taken over the message's delivery.
+// showToRules notifies each stateful fault on a link that a message of a type that it selects has
+// been sent. It reports whether any of them has dropped the message or scheduled its arrival.
 func (w *World) showToRules(m departing) (taken bool) {
 	for r := m.link.rules; r != nil; r = r.next {
 		if r.sent != nil && r.concerns(w, m.kind) {
@@ -24,7 +24,7 @@ func (w *World) showToRules(m departing) (taken bool) {
 	return m.taken
 }
 
-// isStopped reports whether a rule drops a message that is about to arrive.
+// isStopped reports whether an active fault drops a message that is about to arrive.
 func (e *event) isStopped() bool {
 	for r := e.link.rules; r != nil; r = r.next {
 		if r.stops != nil && r.stops(e) {

@@ -8,7 +8,7 @@ import "quorumlab/node"
 // once complete.
 type settling struct {
 	first, end int      // the range of settled bytes
-	growth     []growth // durable but unsettled extensions of the file, oldest first
+	growth     []growth // appended ranges that are durable but not yet followed by later durable data, oldest first
 	corruption []latentCorruption
 }
 
@@ -18,8 +18,8 @@ type growth struct {
 	by  node.Sync
 }
 
-// latentCorruption is a lost or misdirected write that takes effect only once the affected bytes
-// have settled.
+// latentCorruption is a lost or misdirected write that takes effect only once later data in the
+// same file has become durable; see LostWrite.Settled.
 type latentCorruption struct {
 	offset int
 	before []byte // previous contents, which reappear
@@ -27,7 +27,9 @@ type latentCorruption struct {
 	random stream // used to choose the sector that is overwritten
 }
 
-// settle updates a file's settled range after a sync has made a write durable without corruption.
+// settle is called after a sync has made an append durable without corruption. It marks as settled
+// the earlier data that the process knew to be durable when it made that append, which exposes that
+// data to faults that corrupt only settled data.
 func (d *disk) settle(p *write, by node.Sync) {
 	if p.kind != appended || p.file.orphaned {
 		return
@@ -50,7 +52,8 @@ func (d *disk) settle(p *write, by node.Sync) {
 	}
 }
 
-// corruptSettled applies any latent corruption whose bytes have now settled.
+// corruptSettled applies the deferred lost and misdirected writes whose bytes are now followed by
+// later durable data.
 func (d *disk) corruptSettled(f *file) {
 	s := &f.settling
 	for len(s.corruption) > 0 && s.corruption[0].offset+len(s.corruption[0].before) <= s.end {
@@ -71,7 +74,8 @@ func (d *disk) corruptSettled(f *file) {
 	}
 }
 
-// settledSectors returns every fully settled sector on the disk, except the given one.
+// settledSectors returns every sector on the disk, except the given one, whose data is all followed
+// by later durable data; see LostWrite.Settled.
 func (d *disk) settledSectors(but sector) (all []sector) {
 	for _, name := range d.names() {
 		f := d.files[name]
@@ -85,8 +89,8 @@ func (d *disk) settledSectors(but sector) (all []sector) {
 	return all
 }
 
-// onlySettled returns the phrase that a fault's description uses to indicate that only settled data
-// is affected, or "" if only is false.
+// onlySettled returns the suffix that a fault's description uses if its Settled option is set, or
+// "" if only is false.
 func onlySettled(only bool) string {
 	if only {
 		return " (settled data only)"

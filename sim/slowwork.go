@@ -48,8 +48,8 @@ func stillActive[Effect comparable](effects, active []Effect) []Effect {
 	return slices.DeleteFunc(slices.Clone(effects), func(e Effect) bool { return !slices.Contains(active, e) })
 }
 
-// isRescheduled reports whether e is a syncDone or workDone event that a newer event has
-// superseded.
+// isRescheduled reports whether e marks the end of a sync or of a handler call's CPU time, and a
+// newer event has since replaced it.
 func (e *event) isRescheduled() bool {
 	return e.kind == syncDone && e.number != e.machine.disk.generation ||
 		e.kind == workDone && e.number != e.machine.call.generation

@@ -212,8 +212,8 @@ func (s machineSet) without(other machineSet) machineSet {
 func (w *World) resolve(t Target, s *stream) machineSet {
 	set := make(machineSet, len(w.machines))
 	for part := range t.Parts() {
-		// Resolve the element even if the result is overridden below, so that the fault's later
-		// random numbers don't change.
+		// Make the random choice even if CoordinateRoles overrides it below, so that the fault's
+		// later random numbers don't change.
 		machines := w.draw(part, s)
 		if part.dependsOnRun() && len(w.unresolved) > 0 {
 			chosen := w.unresolved[0].servers
@@ -315,8 +315,8 @@ func (w *World) Targets(f Fault, t Target) []node.ID {
 	return all
 }
 
-// claimsFrom returns the claims of a coordinated fault, starting with the first claim that belongs
-// to target t.
+// claimsFrom returns the servers that CoordinateRoles chose for each role in f's targets, starting
+// with the first role in target t. It returns nil if f is not coordinated.
 func (w *World) claimsFrom(f Fault, t Target) []*claim {
 	a := w.announced
 	if a == nil || a.fault != f {

@@ -14,7 +14,7 @@ import (
 // supersedes the old one.
 type timer struct {
 	armed      bool
-	pending    bool  // an event of this generation is in the queue or the inbox
+	pending    bool  // a valid expiry event is in the event queue or the machine's inbox
 	waiting    bool  // the event is in the inbox
 	deadline   int64 // measured on the machine's local clock
 	eventAt    int64 // virtual time of the pending event
@@ -64,7 +64,7 @@ func (m *machine) scheduleExpiry(name node.Timer, at int64) {
 	t.pending, t.waiting = at != never, false
 	t.eventAt = at
 	if !t.pending {
-		return // a later clock change may still cause the timer to fire
+		return // the clock never reaches the deadline at its current rate, but a later clock change may reschedule the timer
 	}
 	e := m.schedule(at, expiry)
 	e.timer, e.incarnation = name, t.generation

@@ -14,12 +14,12 @@ type tournament struct {
 	latest uint64   // maximum time that a key can represent; later times are clamped to it
 }
 
-// entrant returns the key for an event with the given time and slot.
+// entrant packs an event's time and slot into the single integer key that the tree compares.
 func (t *tournament) entrant(at int64, slot uint32) uint64 {
 	return min(uint64(at), t.latest)*t.slots + uint64(slot)
 }
 
-// vacancy returns the key for an empty slot.
+// vacancy returns the tree's key for an empty slot, which sorts after the key of every event.
 func (t *tournament) vacancy(slot uint32) uint64 {
 	return (t.latest+1+uint64(slot))*t.slots + uint64(slot)
 }

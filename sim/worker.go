@@ -100,7 +100,7 @@ func (w *World) finishLongCall(m *machine) {
 type longCall struct {
 	ends       int64
 	slowedBy   []slowness
-	generation uint64 // generation of the valid workDone event; older events are ignored
+	generation uint64 // identifies the scheduled event that ends this call; events from before a rescheduling are ignored
 }
 
 func (m *machine) scheduleEndOfCall() {

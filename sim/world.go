@@ -68,9 +68,10 @@ type World struct {
 	servers  []*machine // indexed by ID - 1
 	clients  []*machine // indexed by ID - firstClient
 	calling  *machine   // the machine whose handler is being called or checked
-	watching bool       // whether the Watch function is checking that machine
+	watching bool       // whether the function passed to Watch is currently checking the machine in calling
 
-	addedOrder   orderState     // tie-breaking state reserved for the faults passed to InjectMore
+	// positions in the order of simultaneous events, reserved for the faults passed to InjectMore
+	addedOrder   orderState
 	planned      []*activeFault // all scheduled faults, including those that have begun
 	active       []*activeFault
 	linksChanged func() // set by WatchLinks; may be nil
@@ -78,13 +79,13 @@ type World struct {
 	roleChosen func(Target, []node.ID) // set by WatchRoles; may be nil
 	roles      roleLog
 	announced  *activeFault // the fault whose FaultBegan event is being published, or nil
-	unresolved []*claim     // remaining claims of the fault whose targets are being resolved
+	unresolved []*claim     // preselected servers for the remaining roles of the fault whose targets are being resolved
 
 	linkVersion  uint32      // incremented whenever link conditions may have changed
 	randomLosses int         // number of messages to running machines that were lost at random
 	metered      bool        // a Bandwidth fault has begun, so links must be updated eagerly from now on
 	downfalls    []*downfall // active Downfall faults
-	traps        []*Trap     // traps of all CrashPoint faults that have begun
+	traps        []*Trap     // the per-machine state of all CrashPoint faults that have begun
 	allowsTraps  bool
 	restarts     []*restart // active Restart faults
 
@@ -94,7 +95,7 @@ type World struct {
 	scratchLink linkCondition
 
 	begun       []*activeFault // all faults that have begun, including those that have ended
-	beginning   *tally         // tally of the fault whose begin method is running, or nil
+	beginning   *tally         // where to record the effects of the fault that is currently beginning, or nil
 	periods     []Period
 	periodBegan time.Duration
 
@@ -284,7 +285,7 @@ func (w *World) record(kind Kind, machine, peer node.ID, number uint64) (observe
 	return w.recordSubject(kind, subject(kind, machine, peer), number)
 }
 
-// recordSubject is like record, but takes a precomputed subject hash.
+// recordSubject is like record, but takes a precomputed hash of the event's kind and machines.
 func (w *World) recordSubject(kind Kind, subject, number uint64) (observed bool) {
 	w.events++
 	w.fingerprint.mix(w.now, subject, number)
