@@ -15,9 +15,9 @@ type ClientConfig struct {
 	// the client would retry as fast as the network allows. The backoff doubles with each such
 	// response, up to MaxPause. If MaxPause does not exceed Pause, the backoff is constant.
 	Pause, MaxPause time.Duration
-	// AskAgain controls what happens if the next server in the rotation is the one that was just
-	// tried because of a redirect. If true, the client retries that server. If false, it skips to
-	// the following server.
+	// AskAgain applies if a redirect has sent the client to the server that is also next in its
+	// round-robin order, and that attempt fails. If true, the client retries that server. If false,
+	// it skips to the following server.
 	AskAgain bool
 }
 
@@ -43,7 +43,7 @@ const (
 	idle       clientState = iota
 	awaiting               // the request has been sent to Server
 	backingOff             // Server did not know the leader, so the client is waiting to retry
-	rotated                // Server has advanced to the next server, but the request has not been sent to it
+	rotated                // Client.Server now names the next server to try, but the request has not been sent to it
 )
 
 // Step is the action that a handler must perform for a [Client]. The handler sends the client's

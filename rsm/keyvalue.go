@@ -18,7 +18,7 @@ var (
 // KeyValue is a state machine that implements a key-value store.
 type KeyValue struct {
 	cells map[string]*cell
-	list  []*cell // the same cells as a slice, which Snapshot sorts by key
+	list  []*cell // the map's values as a slice, which Snapshot sorts by key
 	arena []byte  // block from which new results are allocated
 }
 

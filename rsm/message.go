@@ -68,8 +68,8 @@ type Reply struct {
 	Sequence uint64
 	Status   Status
 	Leader   node.ID // for NotLeader: the server to try next, or zero if unknown
-	// Result is the state machine's result for OK, and a textual reason for Refused. It must not be
-	// modified.
+	// Result is the state machine's result for OK, and an optional textual reason for Refused. It
+	// must not be modified.
 	Result []byte
 }
 

@@ -13,7 +13,7 @@ import (
 type Sessions struct {
 	machine StateMachine
 	newest  map[ClientID]*cachedResult
-	clients []ClientID // the keys of newest, sorted whenever a snapshot is taken
+	clients []ClientID // IDs of all clients that have a session, sorted whenever a snapshot is taken
 }
 
 // cachedResult is the result of a client's most recently applied request.
