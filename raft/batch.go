@@ -34,7 +34,7 @@ func (s *Server) resumeBatch() {
 }
 
 // flushBatch appends as many pending requests to the log as the in-flight limit allows. The
-// resulting messages also carry the confirmation round for any pending reads.
+// resulting AppendEntries messages also serve to confirm leadership for any pending reads.
 func (s *Server) flushBatch() {
 	if s.role != Leader {
 		return // the server stepped down after the flush was scheduled
@@ -51,9 +51,9 @@ func (s *Server) flushBatch() {
 	s.answerReads() // a single-server cluster needs no responses
 }
 
-// replaceHeartbeat postpones the next heartbeat if the flush sent a message to every peer. If
-// readsWait is set, it immediately sends a heartbeat to each peer that was sent no entries, so that
-// the pending reads can be confirmed.
+// replaceHeartbeat postpones the next heartbeat if every peer has just been sent a batch of
+// entries. If readsWait is set, it immediately sends a heartbeat to each peer that was sent no
+// entries, so that leadership can be confirmed for the pending reads.
 func (s *Server) replaceHeartbeat(readsWait bool) {
 	for i := range s.peers {
 		switch p := &s.peers[i]; {

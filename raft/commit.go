@@ -52,7 +52,8 @@ func (s *Server) commit(index Index) {
 	for s.lastApplied < s.commitIndex {
 		s.lastApplied++
 		entry := s.log.at(s.lastApplied)
-		// must precede Apply, which exits if the state machine's files are unreadable
+		// update the hash first, because Apply makes the server exit if the state machine's files
+		// are unreadable
 		s.appliedHash = chainHash(s.appliedHash, entry)
 		s.executor.Apply(entry.Request) // on the leader, this also responds to the client
 		s.unsaved += len(entry.Request.Command)

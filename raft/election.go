@@ -94,7 +94,7 @@ func (s *Server) requestVotesAgain() {
 	switch {
 	case s.role == PreCandidate:
 		s.requestPreVotes()
-	case s.journal.voteDurable(): // otherwise the original requests are still waiting for the sync
+	case s.journal.voteDurable(): // until our own vote is durable, the original requests have not been sent yet
 		s.requestVotes()
 	}
 	s.env.SetTimer(SolicitTimer, s.config.HeartbeatInterval)

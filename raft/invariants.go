@@ -91,11 +91,11 @@ type recorded struct {
 	match          []matched // leader only: matchIndex for each peer
 	damaged        bool      // whether the disk has ever been corrupted
 	repairing      bool      // whether the disk is still missing data lost to corruption
-	// repaired is the write position that must be durable for the repair to be complete. It is zero
-	// while entries are still missing.
+	// repaired is the number of disk writes that must be durable for the recovery from corruption
+	// to be complete. It is zero while entries are still missing.
 	repaired  uint64
-	lost      loss      // extent of the data that may have been lost to corruption
-	said      loss      // extent of the loss according to the server
+	lost      loss      // highest index and term that may have been lost to corruption
+	said      loss      // highest index and term that the server itself reports as possibly lost
 	held      []holding // durable log contents before each corruption
 	candidacy candidacy
 	authority authority
@@ -114,7 +114,9 @@ func (inv *Invariants) Check(id node.ID, s *Server) error {
 	h := inv.recorded(id)
 	h.calls++
 	inv.looks++
-	sameProcess := h.server == s // a forced change is treated as a restart, but not as a new election
+	// ForceMembership is checked like a restart, but sameProcess keeps it from counting as a second
+	// election
+	sameProcess := h.server == s
 	if h.forced != s.forced {
 		h.voteOnDisk()
 		h.server, h.forced = nil, s.forced
@@ -177,7 +179,9 @@ func (inv *Invariants) checkOffice(h *recorded, s *Server, restarted bool) error
 	}
 	now := voteRecord{s.currentTerm, s.votedFor}
 	changed := restarted || now != voteRecord{h.term, h.votedFor}
-	if changed && !s.journal.wal.Failed() { // a failed write would look like one that is already durable
+	// don't record the vote after a disk failure, because the failed write would appear to be
+	// durable already
+	if changed && !s.journal.wal.Failed() {
 		h.votes = append(h.votes, vote{s.journal.vote, now})
 	}
 	if err := inv.checkRepairing(h, s, restarted); err != nil {

@@ -31,7 +31,8 @@ func (inv *Invariants) checkCommit(h *recorded, s *Server, restarted bool) error
 	before := inv.lastCommitted()
 	switch {
 	case index <= before:
-	case s.role != Leader && h.role != Leader: // a leader may have stepped down in the event in which it committed
+	// check the previous role too, because a leader may commit and step down in one handler call
+	case s.role != Leader && h.role != Leader:
 		return violation(stateMachineSafety, "server %d is not the leader, but advanced commitIndex to %d before any leader committed that index", h.id, index)
 	case s.log.term(index) != s.currentTerm:
 		// A later leader might not have this entry (Figure 8).
@@ -60,8 +61,8 @@ func (inv *Invariants) checkCommit(h *recorded, s *Server, restarted bool) error
 	}
 	switch {
 	case index > before:
-		// The configuration may have changed in the same event, after the entry was
-		// committed.
+		// Try the previous configuration first, because the same handler call may have changed the
+		// configuration after committing the entry.
 		if was := h.configuration; !restarted && was != nil && inv.holdMajority(was) {
 			inv.quorum = was
 			return nil

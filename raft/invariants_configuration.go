@@ -22,8 +22,9 @@ func (rec *recorded) checkConfiguration(s *Server) error {
 		return violation(configurationInLog, "server %d uses the configuration from index %d, but the latest configuration in its log is at index %d",
 			rec.id, index, rec.configured())
 	case s.change != nil && len(s.change.learners) == 0 && s.configuration().change != s.change.request.ID:
-		// The pending change would complete when a different change is committed, and the
-		// administrator would wrongly be told that it had succeeded.
+		// The leader is tracking a membership change that is not the latest one in its log.
+		// Committing that other change would complete this one, and the administrator would wrongly
+		// be told that it had succeeded.
 		return violation(configurationChange, "server %d is still tracking membership change %d, which is neither in its log nor waiting for learners",
 			rec.id, s.change.request.ID)
 	}
@@ -48,7 +49,8 @@ func (rec *recorded) forgetConfigurations() {
 // configuration (dissertation §4.1) and an entry from its own term. Otherwise, two disjoint
 // majorities could form and overwrite applied entries (Ongaro, raft-dev, 2015).
 func (rec *recorded) checkChange(s *Server, i Index) error {
-	leads := s.role == Leader || rec.role == Leader && rec.term == s.currentTerm // a leader may have stepped down in the same event
+	// a leader may append the entry and step down in one handler call
+	leads := s.role == Leader || rec.role == Leader && rec.term == s.currentTerm
 	if rec.server != s || !leads {
 		return nil // the entry was read from disk or received from the leader
 	}

@@ -6,18 +6,20 @@ import (
 	"quorumlab/node"
 )
 
-// authority records when a server last heard from a leader, and which read rounds it started while
-// it was leader.
+// authority records when a server last heard from a leader, and which heartbeat rounds it started
+// in order to confirm its own leadership for reads.
 type authority struct {
-	heardAt   time.Duration   // last contact with a leader, on the server's clock; kept across restarts
-	says      time.Duration   // last seen value of Server.heardAt
-	round     uint64          // latest round that had started at the last check
-	acked     uint64          // latest round whose acknowledgements have been checked
-	confirmed uint64          // latest round that the leader considers acknowledged by a majority
-	begun     []roundStart    // leases only: start times from the latest acknowledged round onwards
-	calls     map[node.ID]int // each peer's handler call count when the latest round started
-	assigned  int             // number of pending reads that had been assigned a round
-	first     waitingRead     // oldest of those reads; its round is zero if there were none
+	heardAt   time.Duration // last contact with a leader, on the server's clock; kept across restarts
+	says      time.Duration // last seen value of Server.heardAt
+	round     uint64        // latest heartbeat round that had started at the last check
+	acked     uint64        // latest round whose acknowledgements have been checked
+	confirmed uint64        // latest heartbeat round that the leader considers acknowledged by a majority
+	// with ReadLease only: start times of the latest acknowledged heartbeat round and all later
+	// ones
+	begun    []roundStart
+	calls    map[node.ID]int // each peer's handler call count when the latest heartbeat round started
+	assigned int             // number of pending reads that were already waiting for a specific heartbeat round
+	first    waitingRead     // oldest read that was waiting for a heartbeat round; its round is zero if there was none
 }
 
 // noteOffer records which server a leader has asked to run for election.
@@ -91,7 +93,7 @@ func (inv *Invariants) checkSticks(h *recorded, s *Server, restarted bool, heard
 	return nil
 }
 
-// checkReads checks that each read waits for a round that started after the read arrived
+// checkReads checks that each read waits for a heartbeat round that started after the read arrived
 // (dissertation §6.4). It also checks that a lease starts with a round that a majority has
 // acknowledged, and lasts no longer than the minimum election timeout, adjusted for clock drift
 // (§6.4.1).
@@ -162,9 +164,9 @@ func (inv *Invariants) checkConfirmed(h *recorded, s *Server) error {
 	return nil
 }
 
-// checkAnswered checks that every peer credited with acknowledging the latest round has handled an
-// event since that round started. This detects a leader that counts a response to an earlier
-// message.
+// checkAnswered checks that every peer that the leader counts as having acknowledged its latest
+// heartbeat round has handled an event since that round started. This detects a leader that counts
+// a response to an earlier message.
 func (inv *Invariants) checkAnswered(h *recorded, s *Server) error {
 	own := &h.authority
 	if s.reads.round == own.round {

@@ -19,7 +19,8 @@ type holding struct {
 func (inv *Invariants) checkRepairing(h *recorded, s *Server, restarted bool) error {
 	switch {
 	case s.Repairing():
-		if restarted && s.loss != h.said { // otherwise the server has already reported this corruption
+		// record only a new loss; an unchanged one was already reported before this restart
+		if restarted && s.loss != h.said {
 			h.lost, h.said = loss{s.loss.index, max(s.loss.term, h.voteOnDisk().term)}, s.loss
 		}
 		if restarted {
@@ -46,7 +47,8 @@ func (inv *Invariants) checkRepairing(h *recorded, s *Server, restarted bool) er
 			return violation(repairedTruly, "server %d considers itself repaired, but is missing the committed entry at index %d, which it had stored (lastLogIndex=%d, commitIndex=%d)",
 				h.id, i, s.LastIndex(), s.CommitIndex())
 		}
-	// checked in a later event, because the write that records the repair may fail
+	// the repair counts as complete only in a later event, once the write that records it is
+	// durable, because that write may fail
 	case h.repairing && s.journal.covers(h.repaired):
 		h.repairing = false
 		h.repaired = 0

@@ -4,9 +4,9 @@ package raft
 // no such snapshot.
 type beingSaved struct {
 	index   Index
-	parts   bool   // whether the part files are being written; the file that lists them is written afterwards
+	parts   bool   // whether the snapshot's data files are being written; the file that lists them is written afterwards
 	step    uint64 // changes when the server writes more of the snapshot
-	written uint64 // write position that must be durable for the snapshot, or its part files, to be durable
+	written uint64 // the snapshot, or its data files if parts is set, is durable once this many disk writes are
 }
 
 // checkSaved checks that a snapshot replaces the previous snapshot and the log prefix only once it

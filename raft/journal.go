@@ -27,8 +27,8 @@ type journal struct {
 	parts   *wal.Parts // the snapshot's files
 
 	durable Index    // highest log index that has been synced to disk
-	writing []extent // unsynced entry records, oldest first, in non-decreasing order of last
-	vote    uint64   // write position at which the latest vote is durable
+	writing []extent // writes of log entries that are not synced yet, oldest first; their last indexes never decrease
+	vote    uint64   // the latest vote is durable once this many disk writes are
 }
 
 // extent describes a pending log write: once the given number of records has been synced, the log
@@ -72,7 +72,9 @@ func openJournal(env node.Env, j *journal, config Config) (state persistent, err
 		return state, err
 	}
 	if found.loss != nil && Term(found.loss.Round) >= state.term {
-		state.term, state.votedFor = Term(found.loss.Round), env.ID() // the server may already have voted in this term
+		// the lost data may include a vote in this term, so vote for ourselves to rule out a second
+		// one
+		state.term, state.votedFor = Term(found.loss.Round), env.ID()
 	}
 	parts := wal.NewParts(env, snapshotName, config.SnapshotFileBytes)
 	if err := state.readSnapshot(parts, cluster); err != nil {
@@ -102,7 +104,7 @@ func openJournal(env node.Env, j *journal, config Config) (state persistent, err
 	j.saveVote(state.term, state.votedFor)
 	if state.snapshot.index > 0 {
 		j.exitOn(parts.Write(state.snapshot.encoded))
-		j.commitSnapshot() // completes in one call, because there are no new part files
+		j.commitSnapshot() // the commit completes in one call, because the snapshot's data files already exist
 	}
 	return state, nil
 }
@@ -125,8 +127,8 @@ func (p *persistent) readVote(env node.Env, expected bool) error {
 		p.term, p.votedFor = vote.term, vote.votedFor
 	}
 	if t := max(p.log.lastTerm(), p.log.baseTerm); t > p.term {
-		// the entry survived a crash but the term did not, so the server has sent no response in
-		// that term
+		// A log entry survived a crash, but the write of its term did not. The server cannot have
+		// sent a response in that term, so it can adopt the term with no vote.
 		p.term, p.votedFor = t, 0
 	}
 	return nil
@@ -189,9 +191,9 @@ func (j *journal) cut(index Index) {
 // repair is complete.
 func (j *journal) saveLoss(l loss) { j.append(lossRecord(l).encode(j.scratch[:0])) }
 
-// saveSnapshot starts writing a snapshot, and returns the write position at which it will be
-// durable. If the snapshot consists of multiple parts, the caller must call commitSnapshot once
-// that position is durable.
+// saveSnapshot starts writing a snapshot, and returns how many disk writes must be durable for it
+// to be durable. If the snapshot is stored in multiple files, the caller must call commitSnapshot
+// once those writes are durable.
 func (j *journal) saveSnapshot(encoded blob.List) (written uint64) {
 	j.exitOn(j.parts.Write(encoded))
 	if encoded.Single() {
@@ -201,9 +203,9 @@ func (j *journal) saveSnapshot(encoded blob.List) (written uint64) {
 	return j.wal.Written()
 }
 
-// commitSnapshot replaces the previous snapshot with the new one. If there are parts left to write,
-// it writes more of them and returns done == false; the caller must then call it again once they
-// are durable.
+// commitSnapshot replaces the previous snapshot with the new one. If some of the snapshot's files
+// remain to be written, it writes more of them and returns done == false; the caller must then call
+// it again once they are durable.
 func (j *journal) commitSnapshot() (written uint64, done bool) {
 	done, err := j.parts.Commit()
 	j.exitOn(err)
@@ -262,5 +264,6 @@ func (j *journal) synced(sync node.Sync, err error) {
 // voteDurable reports whether the latest term and vote have been synced to disk.
 func (j *journal) voteDurable() bool { return j.wal.Covers(j.vote) }
 
-// covers reports whether everything up to the given write position is durable.
+// covers reports whether the given number of disk writes, counted from the start of the process,
+// are durable.
 func (j *journal) covers(written uint64) bool { return j.wal.Covers(written) }

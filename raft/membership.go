@@ -36,8 +36,8 @@ type membership struct {
 	learners []node.ID // new servers that are catching up; cleared when the change is appended
 
 	rounds  int           // number of catch-up rounds so far
-	goal    Index         // last log index when the current round started
-	started time.Duration // start of the current round, on the leader's clock
+	goal    Index         // last log index when the current catch-up round started, which the new servers must reach
+	started time.Duration // start of the current catch-up round, on the leader's clock
 }
 
 // maxLearningTimeouts is the maximum duration of a catch-up round, in election timeouts. In each

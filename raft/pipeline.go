@@ -16,7 +16,9 @@ import (
 func (s *Server) room() int {
 	open := int(s.log.lastIndex() - s.commitIndex)
 	if s.log.lastTerm() != s.currentTerm {
-		open = 0 // older entries can be committed only by appending an entry from this term
+		// don't count uncommitted entries from earlier terms against the limit; only appending a
+		// new entry can commit them
+		open = 0
 	}
 	if s.transfer.underWay() || open > 0 && !s.config.Pipelining {
 		return 0

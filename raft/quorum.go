@@ -32,9 +32,9 @@ func (s *Server) moreReached(value, own Index) bool {
 	return count >= majority(len(s.configuration().Voters))
 }
 
-// reached returns the highest value that a majority has reached, taking both halves of a joint
-// configuration into account. own is this server's value, and the function of returns the value for
-// a peer.
+// reached returns the highest value of a per-server counter, such as matchIndex, that a majority
+// has reached, in both halves of a joint configuration. own is this server's value, and the
+// function of returns the value for a peer.
 func (s *Server) reached(own uint64, of func(p *peer) uint64) uint64 {
 	c := s.configuration()
 	value := s.reachedBy(len(c.Voters), own, of, false)
@@ -44,8 +44,9 @@ func (s *Server) reached(own uint64, of func(p *peer) uint64) uint64 {
 	return value
 }
 
-// reachedBy is like reached, but considers only Old (if old is true) or Voters, whose length is
-// size.
+// reachedBy returns the highest value of a per-server counter that a majority of one set of voters
+// has reached. The set is Configuration.Old if old is true and Configuration.Voters otherwise, and
+// size is its length.
 func (s *Server) reachedBy(size int, own uint64, of func(p *peer) uint64, old bool) uint64 {
 	values := s.values[:0]
 	if s.votes.in(old) {

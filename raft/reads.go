@@ -25,9 +25,11 @@ import (
 // This implementation applies entries as soon as they are committed, so a read never has to wait
 // for the state machine to catch up.
 type reads struct {
-	round   uint64       // latest round; round numbers are never reused
-	acked   uint64       // latest round acknowledged by a majority
-	begun   []roundStart // rounds not yet acknowledged by a majority, oldest first
+	round uint64 // latest round; round numbers are never reused
+	acked uint64 // latest round acknowledged by a majority
+	// with ReadLease only: start times of the heartbeat rounds not yet acknowledged by a majority,
+	// oldest first
+	begun   []roundStart
 	waiting []waitingRead
 
 	leaseFrom, leaseUntil time.Duration // validity period of the lease, on the leader's clock
@@ -39,15 +41,15 @@ type roundStart struct {
 	at    time.Duration
 }
 
-// waitingRead is a pending read, together with the round that a majority must acknowledge before
-// the read is served. round is zero until that round starts.
+// waitingRead is a pending read, together with the heartbeat round that a majority must acknowledge
+// before the read is served. round is zero until that round starts.
 type waitingRead struct {
 	round   uint64
 	from    node.ID
 	request rsm.Request
 }
 
-// resetReads discards the lease and the unacknowledged rounds from an earlier term.
+// resetReads discards the read lease and the unacknowledged heartbeat rounds from an earlier term.
 func (s *Server) resetReads() { s.reads = reads{acked: s.reads.round, round: s.reads.round} }
 
 // bypassesLog reports whether the leader can serve r without appending a log entry.
@@ -74,21 +76,22 @@ func (s *Server) holdsLease() bool {
 	return !s.reads.noLease && now >= s.reads.leaseFrom && now < s.reads.leaseUntil
 }
 
-// startReads schedules a flush, which starts a single round for all reads that arrived together.
+// startReads schedules a single heartbeat round to confirm leadership for all reads that arrived
+// together.
 func (s *Server) startReads() {
 	if len(s.reads.waiting) > 0 && s.committedOwnEntry() {
 		s.scheduleFlush()
 	}
 }
 
-// beginReads starts a new round if a pending read needs one, or in order to renew the lease. It
-// reports whether reads are waiting for the new round, in which case it must be sent to the peers
-// immediately.
+// beginReads starts a new heartbeat round if a pending read needs leadership to be confirmed, or in
+// order to renew the lease. It reports whether reads are waiting for the new round, in which case
+// it must be sent to the peers immediately.
 func (s *Server) beginReads() bool {
 	if !s.committedOwnEntry() {
 		return false
 	}
-	last := len(s.reads.waiting) - 1 // reads without a round are at the end
+	last := len(s.reads.waiting) - 1 // the reads that have not been assigned a heartbeat round are at the end
 	if last < 0 || s.reads.waiting[last].round != 0 {
 		if s.config.Reads == ReadLease {
 			s.beginRound() // piggyback the round on the next entries
@@ -102,7 +105,9 @@ func (s *Server) beginReads() bool {
 	return true
 }
 
-// beginRound starts a new round, whose number is included in every subsequent AppendEntries.
+// beginRound increments the round number that every subsequent AppendEntries carries. Once a
+// majority has echoed the number, the server knows that it was still the leader when the round
+// began.
 func (s *Server) beginRound() {
 	s.reads.round++
 	if s.config.Reads == ReadLease {
@@ -110,7 +115,7 @@ func (s *Server) beginRound() {
 	}
 }
 
-// receiveRound records the latest round that a peer has acknowledged.
+// receiveRound records the latest heartbeat round that a peer has acknowledged.
 func (s *Server) receiveRound(p *peer, round uint64) {
 	if round > p.round {
 		p.round = round
@@ -118,8 +123,8 @@ func (s *Server) receiveRound(p *peer, round uint64) {
 	}
 }
 
-// answerReads serves the reads whose round has been acknowledged by a majority, and extends the
-// lease.
+// answerReads serves the reads whose heartbeat round has been acknowledged by a majority, and
+// extends the lease.
 func (s *Server) answerReads() {
 	if s.reads.acked == s.reads.round {
 		return // no round is outstanding

@@ -113,7 +113,7 @@ func (s *Server) detectLoss(p *peer, m AppendEntriesReply) {
 // reportLoss resets a follower's matchIndex and notifies the follower that it has lost acknowledged
 // entries. It is called when the follower rejects a message that depends only on those entries and
 // was sent after the acknowledgement arrived. A rejection that is merely delayed does not qualify,
-// because it belongs to an earlier round.
+// because it echoes an earlier heartbeat round number.
 func (s *Server) reportLoss(p *peer) {
 	p.matchIndex = 0
 	s.env.Send(p.id, Bound{Term: s.currentTerm, LastIndex: s.log.lastIndex()})
@@ -173,7 +173,8 @@ func (p *persistent) voters(config Config) []node.ID {
 	return slices.Concat(c.Voters, c.Old)
 }
 
-// records encodes the log and the loss in p as journal records.
+// records encodes p's log, and its record of which entries may have been lost to corruption, as
+// journal records.
 func (p *persistent) records() [][]byte {
 	var records [][]byte
 	encodeJournal(p.log.base, &p.log, p.loss, nil, func(b []byte) { records = append(records, slices.Clone(b)) })

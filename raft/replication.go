@@ -156,7 +156,9 @@ func (p *peer) isStale(m AppendEntriesReply) bool {
 		return true
 	}
 	if !p.probing && m.ConflictIndex == 0 {
-		return true // the follower rejected the term of an old message from this leader, not its log
+		// the follower rejected a message from one of this leader's earlier terms, which says
+		// nothing about its log
+		return true
 	}
 	return m.PrevLogIndex <= p.matchIndex || m.PrevLogIndex >= p.nextIndex
 }

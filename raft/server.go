@@ -87,14 +87,16 @@ type Server struct {
 	configurations []configured  // configuration in effect at the start of the log, then all later ones
 	incoming       incoming      // a snapshot that is being received from the leader
 	saving         *saving       // a snapshot that is being written to the disk
-	rewriteAt      uint64        // write position that must be durable before finishStart; usually zero
-	inquiry        inquiry       // request for the leader's last index during a repair
-	backoff        backoff
-	succession     offer          // transfer that this leader initiated on its removal, for Invariants
-	early          []earlyMessage // messages that arrived before their predecessor
+	// at startup, the journal may be rewritten once this many disk writes are durable; usually zero
+	// (see finishStart)
+	rewriteAt  uint64
+	inquiry    inquiry // request for the leader's last index during a repair
+	backoff    backoff
+	succession offer          // the leadership transfer that this leader started when it was removed, for Invariants
+	early      []earlyMessage // messages that arrived before their predecessor
 
 	// Volatile state on candidates and leaders.
-	votes      member       // the sets of voters to which this server belongs
+	votes      member       // whether this server is among the current voters and, during joint consensus, the old voters
 	peers      []peer       // the other servers
 	sent       node.Message // leader: the last AppendEntries sent, cached for reuse
 	values     []uint64
@@ -117,14 +119,14 @@ type peer struct {
 	granted bool // candidate: whether the peer has granted its vote or pre-vote
 
 	matchIndex  Index   // leader: highest index known to be replicated on the peer
-	matchRound  uint64  // leader: the round in which matchIndex last changed; see reads.go
+	matchRound  uint64  // leader: the heartbeat round in which matchIndex last changed; see reads.go
 	nextIndex   Index   // leader: index of the next entry to send to the peer
-	flushedFrom Index   // leader: nextIndex before the last flush; see batch.go
+	flushedFrom Index   // leader: nextIndex before the last batch of requests was sent; see batch.go
 	resentTo    Index   // leader: last index retransmitted after a lost message; see probe.go
 	probing     bool    // leader: whether nextIndex is still a guess; see probe.go
 	spare       bool    // leader: whether the last commit was made without the peer; see thrifty.go
 	active      bool    // leader: whether the peer has responded since the last quorum check
-	round       uint64  // leader: latest round that the peer has acknowledged; see reads.go
+	round       uint64  // leader: latest heartbeat round that the peer has acknowledged; see reads.go
 	sending     sending // leader: snapshot transfer in progress, if any
 }
 

@@ -31,8 +31,8 @@ type snapshot struct {
 // saving is a snapshot that is being written to the disk.
 type saving struct {
 	snapshot
-	written uint64  // write position at which the snapshot, or its current parts, are durable
-	parts   bool    // whether the parts are still being written, so that commitSnapshot must follow
+	written uint64  // the snapshot, or the files written for it so far, are durable once this many disk writes are
+	parts   bool    // whether the snapshot's data files are still being written, so that commitSnapshot must follow
 	leader  node.ID // leader that sent the snapshot, or zero if it was taken locally
 }
 
@@ -59,10 +59,11 @@ func (s *Server) startFrom(snap snapshot) error {
 	return nil
 }
 
-// starting reports whether the journal still contains the log that startFrom discarded. If only the
-// process crashed, the snapshot may have been read from the page cache and may not be durable yet.
-// The journal must therefore keep the old log until the first sync completes, and cannot accept
-// entries that follow the snapshot until then.
+// starting reports whether the journal still contains an old log that the server discarded at
+// startup in favour of a snapshot from the leader. If only the process crashed, that snapshot may
+// have been read from the page cache and may not be durable yet. The journal must therefore keep
+// the old log until the first sync completes, and cannot accept entries that follow the snapshot
+// until then.
 func (s *Server) starting() bool { return s.rewriteAt > 0 }
 
 // finishStart replaces the log in the journal, once the snapshot is known to be durable.
@@ -139,7 +140,7 @@ func (s *Server) takeSnapshot() {
 	if !s.journal.parts.HasRoom(state) {
 		return // not enough disk space, so keep the commands in the log
 	}
-	s.release() // send the held-back entries now, or the spare followers would need the snapshot
+	s.release() // send any entries that thrifty replication has held back, or their recipients would need the snapshot
 	s.env.Note(MarkSnapshotTaken)
 	s.saveSnapshot(snapshot{
 		cluster:       s.config.Cluster,
@@ -160,8 +161,8 @@ func (s *Server) saveSnapshot(snap snapshot, leader node.ID) {
 	s.saving = &saving{snapshot: snap, written: s.journal.saveSnapshot(snap.encoded), leader: leader, parts: !snap.encoded.Single()}
 }
 
-// snapshotSaved is called when the pending snapshot writes are durable. It either writes the next
-// parts or, if the snapshot is complete, starts using it.
+// snapshotSaved is called when the pending snapshot writes are durable. It either writes the
+// snapshot's next files or, if the snapshot is complete, starts using it.
 func (s *Server) snapshotSaved() {
 	if s.saving.parts {
 		written, done := s.journal.commitSnapshot()
@@ -195,9 +196,9 @@ func (s *Server) snapshotSaved() {
 	}
 }
 
-// longest returns the maximum total size of the commands that the log keeps on either side of a
-// snapshot. The limit grows with the snapshot's size, so that a large snapshot rarely has to be
-// sent to a follower.
+// longest returns the maximum total size of the commands that the log keeps before a snapshot's
+// last index, or accumulates after it. The limit grows with the snapshot's size, so that a large
+// snapshot rarely has to be sent to a follower.
 func (s *Server) longest() int {
 	return max(s.config.SnapshotBytes, min(s.snapshot.length/keptPart, cmp.Or(s.config.MaxLogBytes, math.MaxInt)))
 }

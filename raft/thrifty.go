@@ -10,20 +10,22 @@ package raft
 // (possibly the leader's own disk) is slow or has failed, and a spare must take its place. The
 // leader also sends all outstanding entries before it takes a snapshot or transfers leadership.
 
-// maxHeld is the number of entries that the leader accumulates before sending them to the spare
-// followers.
+// maxHeld is the number of entries that the leader accumulates before sending them to the followers
+// that were not needed for its last commit.
 const maxHeld = 16
 
-// thrift holds the leader's state for thrifty replication.
+// thrift holds the leader's state for thrifty replication, which sends new entries immediately only
+// to a majority.
 type thrift struct {
-	released Index // highest index that may be sent to the spare followers
+	released Index // highest index that may be sent to the followers that were not needed for the last commit
 	waiting  bool  // whether ThriftyTimer is pending
 }
 
 func (s *Server) resetThrift() { s.thrift = thrift{} }
 
-// chooseSpares marks as spare each follower that had not acknowledged the new commitIndex when the
-// leader advanced it.
+// chooseSpares marks each follower that had not acknowledged the new commitIndex when the leader
+// advanced it. The leader does not need these followers for a majority, so it delays their entries
+// and sends them in batches.
 func (s *Server) chooseSpares() {
 	if s.config.ThriftyDelay == 0 {
 		return
@@ -36,8 +38,8 @@ func (s *Server) chooseSpares() {
 	}
 }
 
-// holdBack returns the index of the last entry that may be sent to a spare follower now. If it
-// holds any entries back, it sets a timer to send them later.
+// holdBack returns the index of the last entry that may now be sent to a follower that was not
+// needed for the last commit. If it holds any entries back, it sets a timer to send them later.
 func (s *Server) holdBack() Index {
 	switch last := s.sendable(); {
 	case last >= s.thrift.released+maxHeld:
@@ -49,7 +51,7 @@ func (s *Server) holdBack() Index {
 	return s.thrift.released
 }
 
-// release sends all held-back entries to the spare followers.
+// release sends all delayed entries to the followers that were not needed for the last commit.
 func (s *Server) release() {
 	if s.role == Leader && s.thrift.waiting {
 		s.thrift = thrift{released: s.sendable()}
