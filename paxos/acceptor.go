@@ -46,8 +46,9 @@ func (s *Server) receivePrepare(from node.ID, m Prepare) {
 	s.sendPromise(from, m)
 }
 
-// interceptPrepare applies the extensions to phase 1b, and reports whether one of them has handled
-// the request.
+// interceptPrepare handles the cases in which an acceptor departs from the paper's phase 1b: its
+// log is corrupt, it is protecting a leader or its own ballot, or the Prepare is a pre-vote. It
+// reports whether one of these cases applied.
 func (s *Server) interceptPrepare(from node.ID, m Prepare) bool {
 	switch {
 	case s.damaged: // the acceptor may have lost values that a promise must report; see repair.go
@@ -107,7 +108,7 @@ func (s *Server) receiveAccept(from node.ID, m Accept) {
 	s.hearChosen(from, m.Chosen)
 }
 
-// last returns the slot of the last request.
+// last returns the last slot for which the Accept carries a value.
 func (m Accept) last() Slot { return m.First + Slot(len(m.Requests)) - 1 }
 
 // acceptNew accepts and writes the proposals in m, skipping slots that need no write. It returns

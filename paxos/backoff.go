@@ -10,7 +10,7 @@ import "time"
 // backoff counts election attempts, which determine how much the timeouts are increased.
 type backoff struct {
 	attempts int // number of elections joined since the server last knew of a leader
-	wonAfter int // leader only: the value of attempts when the server was elected
+	wonAfter int // leader only: the number of election attempts that it took this server to win
 }
 
 func (b *backoff) countAttempt() { b.attempts++ }

@@ -15,7 +15,8 @@ func (s *Server) enqueue(r rsm.Request) {
 		// start small, because most leaders receive few requests
 		s.waiting = slices.Grow(s.waiting, min(16+len(s.slots.proposals), batchRequests))
 	}
-	// Earlier Accepts share this backing array, but append writes only beyond their elements.
+	// Accept messages that have already been sent share this slice's backing array. This is safe,
+	// because append writes only beyond their elements.
 	s.waiting = append(s.waiting, r)
 	s.proposeWaiting()
 }
@@ -68,14 +69,15 @@ func (s *Server) takeBatch(n int) []rsm.Request {
 	}
 	values := s.takeWaiting(n)
 	if !s.config.Pipelining && s.stopIn <= s.chosen {
-		// Without pipelining, the next proposal is a round trip away, and more requests may have
-		// arrived by then. Add the no-ops now, so that they are not starved.
+		// Without pipelining, the next batch is a round trip away, and new requests may fill that
+		// one too. Add the no-ops for slots that must be filled now, so that they are not starved.
 		values = append(values, s.noOps(s.next()+Slot(len(values)), n-len(values))...)
 	}
 	return values
 }
 
-// takeWaiting dequeues up to n pending requests and stamps them for the next slots.
+// takeWaiting dequeues up to n pending requests for the next slots, and lets the state machine add
+// the leader's timestamp to each.
 func (s *Server) takeWaiting(n int) (values []rsm.Request) {
 	n = s.untilStop(s.waiting[:min(n, len(s.waiting))])
 	if !s.config.Batching {
@@ -86,7 +88,8 @@ func (s *Server) takeWaiting(n int) (values []rsm.Request) {
 		values[i] = s.executor.Stamp(values[i], s.epoch(s.next()+Slot(i)))
 	}
 	if len(s.waiting) < batchRequests && sizeOf(values) > sharedBytes {
-		// otherwise the old array would keep these large commands alive until it filled up
+		// Copy the pending requests to a new array. Otherwise, the old array would keep the large
+		// dequeued commands in memory until it filled up.
 		s.waiting = append([]rsm.Request(nil), s.waiting...)
 	}
 	return values
@@ -96,7 +99,8 @@ func (s *Server) takeWaiting(n int) (values []rsm.Request) {
 // later requests.
 const sharedBytes = 16 << 10
 
-// noOps returns up to n no-ops for the slots from first through s.fillTo.
+// noOps returns up to n no-ops for the slots from first through s.fillTo, the last slot that the
+// leader must fill even without client requests.
 func (s *Server) noOps(first Slot, n int) []rsm.Request {
 	return make([]rsm.Request, max(0, min(n, int(s.fillTo)+1-int(first))))
 }

@@ -77,7 +77,7 @@ func (s *Server) validateChange(m rsm.ChangeMembership, underWay bool) error {
 }
 
 // changeUnderWay returns the ID of a membership change that has not taken effect yet, whether it is
-// chosen, proposed, inherited or still queued.
+// chosen, proposed, adopted in phase 1 or still queued.
 func (s *Server) changeUnderWay() (id uint64, found bool) {
 	if n := len(s.memberships); n > 1 {
 		return s.memberships[n-1].ID, true
@@ -111,7 +111,7 @@ func (s *Server) confirming() bool {
 // every quorum includes a server that knows about it.
 func (s *Server) checkChange() {
 	m := &s.memberships[0]
-	if s.change.from != 0 && s.change.id < m.ID { // superseded by a change inherited from another leader
+	if s.change.from != 0 && s.change.id < m.ID { // a later change, proposed by an earlier leader, has taken effect instead
 		s.giveUpChange(fmt.Sprintf("a later change, number %d, was made already", m.ID))
 	}
 	if !s.confirming() {

@@ -23,7 +23,7 @@ type detector struct {
 func (s *Server) resetElectionTimer() {
 	spread := s.config.LeaderTimeoutMax - s.config.LeaderTimeoutMin
 	wait := s.config.LeaderTimeoutMin + time.Duration(s.env.Rand().Int64N(int64(spread)+1))
-	if s.expected == 0 || s.isMember(s.expected) { // do not back off for a non-member, which cannot become leader
+	if s.expected == 0 || s.isMember(s.expected) { // back off, unless the expected leader is not a member and so cannot win
 		wait = s.backedOff(wait, s.backoff.attempts)
 	}
 	s.env.SetTimer(LeaderTimer, wait)
@@ -32,7 +32,7 @@ func (s *Server) resetElectionTimer() {
 // electionTimeout prepares a new ballot when the server has not heard from a leader in time, or
 // when its previous ballot has neither won nor lost.
 func (s *Server) electionTimeout() {
-	s.handedOver = 0 // a leadership transfer applies only to the first attempt
+	s.handedOver = 0 // only the first election attempt counts as part of a leadership transfer
 	s.startElection()
 }
 

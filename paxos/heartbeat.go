@@ -13,18 +13,21 @@ import (
 // message. If a quorum acknowledges a round, no higher ballot can have had a leader when the round
 // was sent, because such a leader needs a promise from at least one of those acceptors.
 type heartbeats struct {
-	round     uint64          // latest round, sent in a Heartbeat or an Accept
-	begunAt   time.Duration   // when the latest round was sent
-	spokeAt   time.Duration   // when the last Accept or Heartbeat was sent
-	sentAt    []time.Duration // send times of the unconfirmed rounds, on the leader's clock
-	answered  []uint64        // latest round acknowledged by each server, by roster position
-	confirmed uint64          // latest round acknowledged by a quorum
-	at        time.Duration   // when the confirmed round was sent; initially, when the server became leader
-	leased    bool            // whether the leader has a lease that started at that time
-	offered   bool            // whether the leader has started a transfer, which rules out leases
+	round   uint64        // number of the latest heartbeat round, sent in a Heartbeat or an Accept
+	begunAt time.Duration // when the latest round was sent
+	spokeAt time.Duration // when the last Accept or Heartbeat was sent
+	// send times of the heartbeat rounds that no quorum has acknowledged yet, on the leader's clock
+	sentAt    []time.Duration
+	answered  []uint64 // latest heartbeat round acknowledged by each server, indexed like Server.roster
+	confirmed uint64   // latest round acknowledged by a quorum
+	// when the latest round that a quorum has acknowledged was sent; initially, when the server
+	// became leader
+	at      time.Duration
+	leased  bool // whether the leader holds a read lease, which starts at the time in the at field
+	offered bool // whether the leader has started a transfer, which rules out leases
 }
 
-// startHeartbeats resets the rounds for a new ballot.
+// startHeartbeats resets the heartbeat numbering and acknowledgements for a new ballot.
 func (s *Server) startHeartbeats() {
 	s.heartbeats = heartbeats{answered: make([]uint64, len(s.roster)), at: s.env.Now()}
 }
@@ -49,7 +52,9 @@ func (s *Server) heartbeatTimeout() {
 	s.updateOverdue(due)
 	if due || s.overdue > s.chosen || s.withheld || s.change.from != 0 {
 		s.sendHeartbeat(s.overdue)
-		s.checkLearners() // a single-member cluster may never receive a response that triggers these checks
+		// advance any membership change here too, because a single-member cluster may never receive
+		// a response that does so
+		s.checkLearners()
 		s.checkChange()
 	} else {
 		next -= silent // a recent Accept served as the heartbeat
@@ -84,8 +89,9 @@ func (s *Server) beginRound() {
 	s.receiveRound(self, s.heartbeats.round)
 }
 
-// isRoundDue reports whether the next Accept should start a new round. With ReadLease, every Accept
-// does so in order to renew the lease, unless the previous round started at the same instant.
+// isRoundDue reports whether the next Accept should carry a new heartbeat round number for the
+// acceptors to acknowledge. With ReadLease, every Accept does so in order to renew the lease,
+// unless the previous round started at the same instant.
 func (s *Server) isRoundDue() bool {
 	since := s.env.Now() - s.heartbeats.begunAt
 	if s.config.Reads == ReadLease {
@@ -94,7 +100,7 @@ func (s *Server) isRoundDue() bool {
 	return since < 0 || since >= s.config.HeartbeatInterval/2
 }
 
-// roundIfDue starts a round and returns its number if the next Accept should double as a heartbeat.
+// roundIfDue returns a new heartbeat round number if the next Accept should double as a heartbeat.
 // Otherwise, it returns zero.
 func (s *Server) roundIfDue() uint64 {
 	if s.acceptsLeaveAtOnce() {
@@ -144,8 +150,8 @@ func (s *Server) noteAnswer(position int, m Accepted) {
 	}
 }
 
-// receiveRound records that a server has acknowledged a round. If this confirms a new round, it
-// renews the lease and serves the pending reads.
+// receiveRound records that a server has acknowledged a heartbeat round. If a quorum has now
+// acknowledged a newer round than before, it renews the read lease and serves the pending reads.
 func (s *Server) receiveRound(position int, round uint64) {
 	p := &s.heartbeats
 	p.answered[position] = max(p.answered[position], round)

@@ -93,7 +93,7 @@ type machine struct {
 	id       node.ID
 	position int
 	server   *Server // replaced at each restart
-	boots    bool    // whether the values being checked were recovered at startup
+	boots    bool    // whether the values being checked were read from disk at startup, rather than newly accepted
 	damaged  bool    // whether the server may have lost accepted values
 	since    Slot    // first slot of the server's current configuration
 
@@ -113,7 +113,7 @@ type machine struct {
 
 // change is a pending write of either a promise (if slot is zero) or an accepted value.
 type change struct {
-	written uint64 // write position at which the change is durable
+	written uint64 // the change is durable once this many disk writes are; see wal.Log.Written
 	ballot  Ballot
 	slot    Slot
 }

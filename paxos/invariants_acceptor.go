@@ -48,16 +48,17 @@ func (inv *Invariants) checkHeld(m *machine, slot Slot) error {
 		return err
 	}
 	if !m.boots && slot <= m.chosen {
-		// This is a violation even if the values are equal. They could match only by chance,
-		// because the new ballot's proposer did not check which value was chosen.
+		// Accepting in a slot that is known to be chosen is a violation even if the value is the
+		// chosen one. It could match only by chance, because the new ballot's proposer did not
+		// check which value was chosen.
 		return violation(agreement, m, "accepted %v in a slot that it already knew to be chosen", p)
 	}
 	if p.Ballot < m.before || p.Ballot > m.server.Promised() {
 		return violation(acceptedBelow, m, "accepted a value for slot %d in ballot %v, but its promised ballot was %v before this event and is now %v",
 			slot, p.Ballot, m.before, m.server.Promised())
 	}
-	// The ceiling must be raised before a value is accepted above it. After a restart, the ceiling
-	// is also derived from the log records.
+	// The server must raise its persistent upper bound on accepted slots before it accepts a value
+	// above that bound. After a restart, the bound is also derived from the log records.
 	if ceiling := m.server.ceiling; slot > ceiling {
 		return violation(acceptedAbove, m, "accepted a value for slot %d in ballot %v, but its recorded upper bound on accepted slots is %d", slot, p.Ballot, ceiling)
 	}
@@ -68,7 +69,8 @@ func (inv *Invariants) checkHeld(m *machine, slot Slot) error {
 	return inv.checkProposal(m, p)
 }
 
-// await records a change that is not known to be durable yet.
+// await records a promise or acceptance that the server has written but that is not known to be
+// durable yet.
 func (m *machine) await(c change) {
 	if log := m.server.log; log != nil { // log is nil if the server failed to read its disk and is exiting
 		c.written = log.Written()

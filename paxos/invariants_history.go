@@ -19,7 +19,7 @@ type proposed struct {
 	request   rsm.Request
 	value     uint64    // digest of request
 	durableAt serverSet // servers that have durably accepted the value
-	forgotBy  serverSet // subset of durableAt that has since lost the value to detected corruption; see lost
+	forgotBy  serverSet // the servers in durableAt that have since lost the value to detected disk corruption; see lost
 	since     Slot      // ByStop only: first slot of the configuration in which the value was accepted
 }
 
@@ -82,8 +82,8 @@ func (inv *Invariants) accepted(m *machine, slot Slot, ballot Ballot) error {
 	return inv.advance(m)
 }
 
-// void reports whether a proposal belongs to a configuration that was stopped before
-// its slot. Such a proposal never counts.
+// void reports whether a proposal was made in a configuration that a membership change had ended
+// before the proposal's slot, which is possible only with ByStop. The checks ignore such proposals.
 func (inv *Invariants) void(slot Slot, p *proposed) bool {
 	if p.since == 0 || len(inv.electorates) == 0 {
 		return false
@@ -120,7 +120,8 @@ func (inv *Invariants) lost(m *machine) error {
 	return nil
 }
 
-// checkRepaired calls checkForgotten if the server has just finished a repair.
+// checkRepaired checks that a server that has just finished recovering from disk corruption has not
+// lost any accepted value that still matters.
 func (inv *Invariants) checkRepaired(m *machine) error {
 	was := m.damaged
 	m.damaged = m.server.Damaged()

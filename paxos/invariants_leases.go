@@ -53,8 +53,8 @@ func (inv *Invariants) checkKeeps(m *machine) error {
 	if says != before.says {
 		own.heard, own.heardAt = says.leader, says.at
 	}
-	// If the acceptor has not heard from the new ballot's leader, the promise must have been a
-	// response to a Prepare.
+	// Only promises made in response to a Prepare are restricted. A new promise must be of that
+	// kind if the acceptor has not heard from the new ballot's leader.
 	owner := m.promised.Server()
 	answered := m.promised > m.before && owner != m.id && owner != m.before.Server() && !s.heardLeader
 	if !answered || !s.config.KeepLeader || inv.offered >= m.before && inv.offered != 0 {

@@ -30,7 +30,8 @@ func (inv *Invariants) electorateOf(slot Slot) int {
 	return i
 }
 
-// positions returns the set of known machines that belong to a membership.
+// positions returns the members of a membership that the checker has seen so far, as a set of
+// indexes into inv.machines.
 func (inv *Invariants) positions(of Membership) (set serverSet) {
 	for i, m := range inv.machines {
 		if slices.Contains(of.Servers, m.id) {
@@ -123,8 +124,8 @@ func (inv *Invariants) checkPrepared(m *machine, e *electorate, ballot Ballot, s
 	return nil
 }
 
-// promised returns the members of an electorate that have durably promised a ballot or
-// a higher one.
+// promised returns the acceptors in membership e that have durably promised the given ballot or a
+// higher one.
 func (inv *Invariants) promised(e *electorate, ballot Ballot) (set serverSet) {
 	for i, other := range inv.machines {
 		if e.members.has(i) && other.durablePromise >= ballot {
@@ -167,7 +168,7 @@ func (inv *Invariants) checkAdopted(m *machine, p Proposal) error {
 	promised := inv.promised(e, p.Ballot)
 	needed := quorum(m.server.config.Phase1Quorum, len(e.Servers))
 	if inv.upTo(promised, p, 0) >= needed {
-		return nil // there is a quorum that had no value to report
+		return nil // some quorum had accepted no value in this slot, so the proposer was free to choose
 	}
 	for i := range h.proposals {
 		other := &h.proposals[i]
@@ -178,9 +179,9 @@ func (inv *Invariants) checkAdopted(m *machine, p Proposal) error {
 	return violation(adoptsHighest, m, "proposed %v instead of adopting the value accepted in a lower ballot", p)
 }
 
-// inherits reports whether a new leader may propose value in an inherited slot. The value must
-// either be a no-op, which fills a hole, or have been accepted in that slot in a lower ballot of a
-// valid configuration.
+// inherits reports whether a new leader may propose value in a slot that it recovered in phase 1.
+// The value must either be a no-op, which fills a hole, or have been accepted in that slot in a
+// lower ballot of a configuration that had not ended.
 func (inv *Invariants) inherits(value uint64, p Proposal) bool {
 	if value == noOp {
 		return true
@@ -197,8 +198,8 @@ func (inv *Invariants) inherits(value uint64, p Proposal) bool {
 // noOp is the digest of a no-op.
 var noOp = digest(0, 0, rsm.Request{})
 
-// mayFollow reports whether adopting the earlier proposal p justifies proposing value. The value
-// must be either p's value or a no-op that replaces a stop command.
+// mayFollow reports whether a leader that adopts the earlier proposal p in phase 1 may propose
+// value. The value must be p's value or, with ByStop, a no-op that replaces p's membership change.
 func (inv *Invariants) mayFollow(value uint64, p *proposed) bool {
 	if p.value == value {
 		return true
@@ -207,8 +208,9 @@ func (inv *Invariants) mayFollow(value uint64, p *proposed) bool {
 	return stop && p.since != 0 && value == noOp
 }
 
-// upTo counts the servers in set whose accepted ballot in p's slot is at most ballot. Accepted
-// values with p's ballot or a higher one, or from a stopped configuration, are ignored.
+// upTo counts the servers in set that could have reported no ballot higher than the given one for
+// p's slot in phase 1. Values accepted in p's ballot or a higher one, or in a configuration that
+// has ended, count as no report.
 func (inv *Invariants) upTo(set serverSet, p Proposal, ballot Ballot) (n int) {
 	h := inv.at(p.Slot)
 	for i, other := range inv.machines {

@@ -16,7 +16,9 @@ func (s *Server) protectsLeader(from node.ID, m Prepare) bool {
 	return !agreed && s.keepsLeader(from)
 }
 
-// keepsLeader is like protectsLeader, but for a ballot that is not part of a leadership transfer.
+// keepsLeader reports whether the server must reject a proposer because Config.KeepLeader is set
+// and another leader is still active. Unlike protectsLeader, it makes no exception for leadership
+// transfers.
 func (s *Server) keepsLeader(proposer node.ID) bool {
 	return s.config.KeepLeader && s.hearsOtherLeader(proposer)
 }

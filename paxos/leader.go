@@ -11,17 +11,19 @@ import (
 // leader holds the state of a server that has completed phase 1, and now runs only phase 2 for each
 // new slot.
 type leader struct {
-	preparedTo Slot          // highest slot for which phase 1 is complete
-	inherited  []Proposal    // values adopted in phase 1 and not yet proposed; zero for holes
+	preparedTo Slot // highest slot for which phase 1 is complete
+	// values adopted in phase 1 and not yet proposed; a zero Proposal marks a slot to fill with a
+	// no-op
+	inherited  []Proposal
 	fillTo     Slot          // fill the slots up to this one with no-ops if there are no requests
 	waiting    []rsm.Request // requests to propose after the inherited values, oldest first
 	flushing   bool          // whether FlushTimer is pending
-	open       []tally       // tallies for the proposed slots from chosen+1 onwards
-	counted    Slot          // highest slot whose tally includes the leader's own acceptance
+	open       []tally       // acceptances received for each proposed slot, from chosen+1 onwards
+	counted    Slot          // highest slot for which the leader's own acceptance has been counted
 	overdue    Slot          // highest slot proposed before the last heartbeat
 	stopIn     Slot          // slot of the last proposed stop command
-	reached    []Slot        // highest slot that each server has acknowledged, by roster position
-	knows      []Slot        // each server's last reported chosen slot, by roster position
+	reached    []Slot        // highest slot that each server has acknowledged, indexed like Server.roster
+	knows      []Slot        // highest slot that each server has reported as chosen, indexed like Server.roster
 	withheld   bool          // whether an Accept has skipped a lagging server since the last heartbeat
 	heartbeats heartbeats
 
@@ -64,7 +66,7 @@ func (s *Server) becomeLeader(inherited []Proposal) {
 
 	s.flushBatch()
 	if len(s.open) == 0 || !s.acceptsLeaveAtOnce() {
-		s.sendHeartbeat(0) // no Accept has announced the new leader yet
+		s.sendHeartbeat(0) // announce the new leader, because no Accept has been sent yet
 	}
 	s.env.SetTimer(HeartbeatTimer, s.config.HeartbeatInterval)
 }
@@ -114,7 +116,8 @@ func (s *Server) propose(values []rsm.Request) bool {
 	return true
 }
 
-// receiveAccepted adds an acceptor's acknowledgement to the tallies of the open slots.
+// receiveAccepted counts an acceptor's acknowledgement towards the slots that are proposed but not
+// yet chosen.
 func (s *Server) receiveAccepted(from node.ID, m Accepted) {
 	if s.role != leading || m.Ballot != s.ballot {
 		if s.role == leading && m.Last > s.chosen && m.First < s.next() {
@@ -128,7 +131,8 @@ func (s *Server) receiveAccepted(from node.ID, m Accepted) {
 	}
 }
 
-// countOwnAcceptances adds the leader's own acceptances to the tallies once they are durable.
+// countOwnAcceptances counts the leader's own acceptances towards their quorums once they are
+// durable.
 func (s *Server) countOwnAcceptances() {
 	last := max(s.counted, s.chosen)
 	for last+1 < s.next() && s.open[last-s.chosen].record <= s.log.Durable() {
@@ -139,8 +143,8 @@ func (s *Server) countOwnAcceptances() {
 	s.count(self, first, last)
 }
 
-// count adds a server to the tallies of the open slots from first through last, and applies any
-// slots that become chosen as a result.
+// count records that a server has accepted the proposals in slots first through last, and applies
+// any slots that become chosen as a result.
 func (s *Server) count(position int, first, last Slot) {
 	for slot := max(first, s.chosen+1); slot <= min(last, s.next()-1); slot++ {
 		t := &s.open[slot-s.chosen-1]

@@ -117,7 +117,7 @@ func (s *Server) sendChosen(to node.ID, first Slot) {
 func (s *Server) receiveCatchUp(from node.ID, m CatchUp) {
 	next := s.chosen + 1
 	if m.First > next || m.First+Slot(len(m.Requests)) <= next {
-		return // the values would leave a hole, or are all known already
+		return // the values start after the next slot that we need, or are all known already
 	}
 	requests := m.Requests[next-m.First:]
 	if s.role == leading {
@@ -144,6 +144,6 @@ func (s *Server) caughtUp(from node.ID, chosen Slot) {
 		s.askCatchUp(from)
 	}
 	if s.role == preparing {
-		s.countPromises() // catching up may have made more promises usable
+		s.countPromises() // a promise counts only once we know the values that its sender knew to be chosen, so count again
 	}
 }

@@ -27,9 +27,9 @@ const (
 	longAccept
 )
 
-// budget returns the number of bytes of duplicate responses after which sending pauses. The budget
-// for promises is small, because late values are still useful, whereas a promise that is queued
-// behind old duplicates arrives too late for its ballot.
+// budget returns how many bytes of repeated responses of this kind may be sent to one server before
+// further repeats are suppressed. The limit for promises is small, because late values are still
+// useful, whereas a promise that is queued behind old duplicates arrives too late for its ballot.
 func (k longKind) budget() int {
 	if k == longPromise {
 		return 64 << 10
@@ -40,11 +40,12 @@ func (k longKind) budget() int {
 type longAnswer struct {
 	subject uint64        // ballot or first slot that identifies the response
 	at      time.Duration // when the first copy was sent
-	bytes   int           // total size of all copies sent since then
+	bytes   int           // total size of all copies of the response sent since the first
 }
 
-// repeatsLong reports whether recent copies of a response have exhausted their byte budget. If it
-// returns false, the caller must send the response, which has been charged to the budget.
+// repeatsLong reports whether a large response should be suppressed, because too many bytes of the
+// same response have been sent to the server recently. If it returns false, the response has been
+// counted, and the caller must send it.
 func (s *Server) repeatsLong(to node.ID, kind longKind, subject uint64, bytes int) bool {
 	const mostCopies = 16 // more than the number of heartbeats in a typical leader timeout
 	if bytes <= kind.budget()/mostCopies {

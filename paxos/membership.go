@@ -15,7 +15,7 @@ type Membership struct {
 	Servers []node.ID `json:"servers"`
 }
 
-// membership extends Membership with the roster positions of its servers.
+// membership extends Membership with a bit set of its servers, for fast quorum checks.
 type membership struct {
 	Membership
 	members serverSet // indexed by roster position
@@ -31,7 +31,9 @@ type members struct {
 	memberships []membership // membership for the next slot to be chosen, then all later memberships
 	roster      roster
 	peers       []node.ID // all other servers in these memberships, and any learners
-	relieved    Slot      // chosen slot that another server has confirmed it knows; see announce
+	// highest chosen slot that another server is known to have learned, which lets a removed server
+	// stop reporting it; see announce
+	relieved Slot
 }
 
 const allSlots = math.MaxUint64
@@ -51,10 +53,10 @@ func (s *Server) isMember(id node.ID) bool {
 	return slices.ContainsFunc(s.memberships, func(m membership) bool { return slices.Contains(m.Servers, id) })
 }
 
-// enroll assigns a roster position to every member and learner, and rebuilds the peer list.
-// Existing positions do not change.
+// enroll adds every member and learner to the roster, the list that assigns each known server an
+// index, and rebuilds the peer list. Existing indexes do not change.
 func (s *Server) enroll() {
-	s.peers = nil // a caller may still be using the old slice
+	s.peers = nil // allocate a new slice, because a caller may still be using the old one
 	for i := range s.memberships {
 		m := &s.memberships[i]
 		s.enrollAll(m.Servers)
@@ -74,8 +76,9 @@ func (s *Server) enrollAll(servers []node.ID) {
 	}
 }
 
-// enrollAnew rebuilds the roster from scratch, dropping servers that are no longer members.
-// Positions may change, so it must not be called while a ballot is in progress.
+// enrollAnew rebuilds the roster, the list that assigns each known server an index, dropping
+// servers that are no longer members. Indexes may change, so it must not be called while a ballot
+// is in progress.
 func (s *Server) enrollAnew() {
 	s.roster = roster{s.env.ID()}
 	s.enroll()
@@ -108,7 +111,9 @@ func (s *Server) applyMembership(slot Slot, r rsm.Request) {
 	since := s.since()
 	s.forgetMemberships()
 	if s.since() != since {
-		s.voidStopped() // must precede any snapshot, which would attribute these values to the new configuration
+		// drop values accepted in the old configuration now, or a snapshot would attribute them to
+		// the new one
+		s.voidStopped()
 	}
 }
 
@@ -164,14 +169,16 @@ func (s *Server) membershipsChanged() {
 	s.scheduleFlush()
 }
 
-// inheritAnew recomputes the values that the leader must propose from the next slot onwards. It is
-// called when a new promise arrives or an existing promise becomes usable.
+// inheritAnew recomputes the previously accepted values that the leader must propose again, from
+// the next slot onwards. It is called when a new promise arrives or an existing promise becomes
+// usable.
 func (s *Server) inheritAnew() {
 	s.inherited = s.inherit(s.next())
 	s.inheritedTo = max(s.inheritedTo, s.next()-1+Slot(len(s.inherited)))
 }
 
-// enrollMore adds new servers to the roster, and extends the per-server state to match.
+// enrollMore assigns indexes to servers that are new to the cluster, and extends the proposer's and
+// leader's per-server slices to match.
 func (s *Server) enrollMore() {
 	s.enroll()
 	if s.role == follower {
@@ -249,7 +256,7 @@ func (s *Server) receiveKnown(from node.ID, m Known) {
 		return
 	}
 	if !m.Answered && (m.Chosen < s.chosen || s.isMember(s.env.ID()) && !s.isMember(from)) {
-		// the other server relies on these values being durable
+		// wait for the disk, because the receiver will assume that our chosen values are durable
 		s.sendWhenDurable(from, Known{Chosen: s.chosen, Answered: true})
 	}
 	if m.Chosen == s.chosen {

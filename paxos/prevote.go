@@ -22,9 +22,9 @@ func (s *Server) receivePreVote(from node.ID, b Ballot) {
 }
 
 // hasBegun reports whether the promised ballot shows that another proposer has already started the
-// election to which the trial ballot belongs, or a later election. Raft similarly denies a pre-vote
-// for a term that has already started. Without Config.PromiseFirst, hasBegun returns false, because
-// the other proposer may still withdraw; see withdraw.go.
+// election that a pre-vote for the trial ballot is about, or a later election. Raft similarly
+// denies a pre-vote for a term that has already started. Without Config.PromiseFirst, hasBegun
+// returns false, because the other proposer may still withdraw; see withdraw.go.
 func (s *Server) hasBegun(trial, promised Ballot) bool {
 	return s.config.PromiseFirst && s.electionOf(promised) >= s.electionOf(trial)
 }

@@ -8,12 +8,14 @@ import (
 // proposer holds the state for phase 1, which runs once for all open slots (Paxos Made Simple §3).
 type proposer struct {
 	role       role
-	handedOver Ballot    // ballot of the leader that is transferring leadership to this server, or zero
-	ballot     Ballot    // the server's own current or most recent ballot
-	trial      bool      // whether the server is still in its pre-vote
-	beats      int       // number of heartbeat intervals spent in phase 1 since last being a follower
-	ownPromise uint64    // write position of the server's own promise; zero until it has promised
-	promises   []Promise // indexed by roster position; promises for other ballots are ignored
+	handedOver Ballot // ballot of the leader that is transferring leadership to this server, or zero
+	ballot     Ballot // the server's own current or most recent ballot
+	trial      bool   // whether the server is still in its pre-vote
+	beats      int    // number of heartbeat intervals spent in phase 1 since last being a follower
+	// the server's promise for its own ballot is durable once this many disk writes are; zero until
+	// it has promised
+	ownPromise uint64
+	promises   []Promise // each server's promise, indexed like Server.roster; promises for other ballots are ignored
 }
 
 // prepare implements phase 1a: "A proposer selects a proposal number n and sends a prepare request
@@ -78,10 +80,10 @@ func (s *Server) sendPrepare() {
 // case a message was lost.
 func (s *Server) requestPromisesAgain() {
 	s.expireEarlyRequests()   // waiting.go
-	if !s.savesOwnPromise() { // otherwise the original requests are still waiting for the sync
+	if !s.savesOwnPromise() { // while our own promise is being synced, the original Prepare messages have not been sent yet
 		s.sendPrepare()
 	}
-	s.countPromises() // members may have been removed since, so the promises may be enough now
+	s.countPromises() // count again, because a membership change may have reduced the quorum
 	s.env.SetTimer(HeartbeatTimer, s.config.HeartbeatInterval)
 }
 
@@ -189,7 +191,7 @@ var noOpProposal Proposal
 func merge(highest []Proposal, first Slot, reported []Proposal) []Proposal {
 	for _, p := range reported {
 		if p.Slot < first {
-			continue // the server has learned the chosen value since
+			continue // this server has since learned the slot's chosen value
 		}
 		i := int(p.Slot - first)
 		for i >= len(highest) {

@@ -30,8 +30,8 @@ func orMajority(size, n int) int {
 	return size
 }
 
-// serverSet is a bit set of servers, indexed by roster position. Adding a server is idempotent, so
-// duplicate messages are counted only once.
+// serverSet is a bit set of servers, in which each server's bit is its index in the list of known
+// servers (see roster). Adding a server is idempotent, so duplicate messages are counted only once.
 type serverSet uint64
 
 // maximumServers is the maximum cluster size. It leaves one bit of a serverSet free for a leader
@@ -53,7 +53,7 @@ type roster []node.ID
 // position returns a server's position, or -1.
 func (r roster) position(id node.ID) int { return slices.Index(r, id) }
 
-// set returns the given servers as a set of positions.
+// set returns the given servers as a bit set of their indexes in r.
 func (r roster) set(servers []node.ID) (set serverSet) {
 	for i, id := range r {
 		if slices.Contains(servers, id) {

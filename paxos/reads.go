@@ -80,7 +80,7 @@ func (s *Server) renewReads() {
 // answerReads serves the pending reads that are ready, oldest first.
 func (s *Server) answerReads() {
 	if s.preparedTo != allSlots {
-		return // phase 1 is incomplete for a later membership, so there may be more values to inherit
+		return // phase 1 is incomplete for a later membership, whose acceptors may hold values that the reads must reflect
 	}
 	n := 0
 	for n < len(s.reads) && s.reads[n].round <= s.heartbeats.confirmed && s.reads[n].slot <= s.applied {

@@ -19,11 +19,12 @@ import "quorumlab/node"
 // leader fills them with at most two windows of no-ops.
 type repair struct {
 	damaged bool // whether accepted values may be missing
-	through Slot // highest slot that may be affected: the ceiling when the corruption was detected
+	through Slot // highest slot in which an accepted value may have been lost
 }
 
-// raiseCeiling raises the ceiling if necessary, before a value is accepted in a slot.
-// It returns false if the disk fails.
+// raiseCeiling ensures that the acceptor's persistent upper bound on its accepted slots covers
+// slot. It must be called before a value is accepted in that slot, and returns false if the disk
+// fails.
 func (s *Server) raiseCeiling(slot Slot) bool {
 	if slot <= s.ceiling {
 		return true

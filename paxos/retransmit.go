@@ -14,7 +14,7 @@ import (
 // gaps holds the state with which an acceptor detects lost or delayed Accepts.
 type gaps struct {
 	held  heldSlots
-	early int           // number of Accepts received beyond the current gap
+	early int           // number of Accepts received for later slots while an earlier slot is missing
 	since time.Duration // arrival time of the first such Accept
 }
 
@@ -87,7 +87,8 @@ func (s *Server) updateOverdue(silent bool) {
 
 // answerHeartbeat acknowledges a heartbeat's round, and reports the status of its overdue slots.
 func (s *Server) answerHeartbeat(leader node.ID, m Heartbeat) {
-	// a single Accepted covers both the round and the slots
+	// if we hold every slot that the heartbeat asks about, one Accepted acknowledges both the slots
+	// and the heartbeat
 	if s.config.FastRetransmit && m.Overdue > m.Chosen && s.holds(m.Ballot, m.Chosen+1, m.Overdue) {
 		s.sendWhenDurable(leader, Accepted{Ballot: m.Ballot, First: m.Chosen + 1, Last: m.Overdue, Round: m.Round})
 		return

@@ -87,7 +87,8 @@ func newServer(env node.Env, config Config, machine rsm.StateMachine) *Server {
 	return s
 }
 
-// self is the server's own position in the roster.
+// self is the server's own index in the list of known servers, and so in all per-server slices and
+// bit sets.
 const self = 0
 
 // Start implements node.Handler.

@@ -26,7 +26,7 @@ type snapshots struct {
 	parts    *wal.Parts // the snapshot's files
 	received bool       // whether the snapshot came from another server
 
-	partsWritten uint64 // write position that must be durable before the snapshot is committed; zero afterwards
+	partsWritten uint64 // the snapshot can be committed once this many disk writes are durable; zero afterwards
 	snapshotAt   Slot   // last slot covered by the snapshot
 	unsaved      int    // total size of the commands applied since the last snapshot
 	handed       []handed
@@ -52,7 +52,7 @@ type incoming struct {
 	at Slot
 	wal.Spool
 	again   bool    // whether the request for the next chunk has already been retried
-	written uint64  // write position at which the complete snapshot is durable; zero while incomplete
+	written uint64  // the received snapshot is durable once this many disk writes are; zero while it is incomplete
 	from    node.ID // server that sent the most recent chunk
 }
 
@@ -123,9 +123,9 @@ func (s *Server) snapshotsInUse() []blob.List {
 // 1/keptPart of the snapshot's size.
 const keptPart = 8
 
-// longest returns the maximum total size of the commands that the log keeps on either side of a
-// snapshot, if Config.SnapshotBytes is set. The limit grows with the snapshot's size, so that a
-// large snapshot rarely has to be sent to another server.
+// longest returns the maximum total size of the commands that the log keeps before a snapshot's
+// last slot, or accumulates after it, if Config.SnapshotBytes is set. The limit grows with the
+// snapshot's size, so that a large snapshot rarely has to be sent to another server.
 func (s *Server) longest() int {
 	return max(s.config.SnapshotBytes, min(s.length/keptPart, cmp.Or(s.config.MaxLogBytes, math.MaxInt)))
 }
@@ -167,7 +167,8 @@ func (s *Server) saveSnapshot() bool {
 	return s.commitSnapshot()
 }
 
-// partsDurable commits or installs a snapshot once its parts are durable.
+// partsDurable finishes saving a local snapshot, or installs a received one, once the files that
+// hold its data are durable.
 func (s *Server) partsDurable() {
 	if s.partsWritten > 0 && s.log.Covers(s.partsWritten) {
 		s.commitSnapshot()
@@ -195,8 +196,8 @@ func (s *Server) commitSnapshot() bool {
 		return true
 	}
 	s.partsWritten = 0
-	// The log must always record a received snapshot. For a local snapshot, the rewrite is
-	// optional, because the log already contains all the values.
+	// After a received snapshot, the log must be rewritten to record it. After a local snapshot,
+	// rewriting only saves space, because the log already contains all the values.
 	if !s.received && s.config.SnapshotBytes > 0 && !s.log.WorthCompacting(s.slots.bytes(s.snapshotAt+1, s.slots.last())) {
 		return true
 	}
@@ -212,7 +213,7 @@ func (s *Server) commitSnapshot() bool {
 		record := appendAccepted(s.record[:0], p.Ballot, s.acceptedIn(p.Slot), s.chosen, p.Slot, []rsm.Request{p.Request})
 		if p.Ballot == 0 {
 			if p.Slot > s.chosen {
-				continue // a learned value that follows a lost slot; it can be learned again
+				continue // skip a value learned from a peer that follows a lost slot; it can be learned again
 			}
 			record = appendLearned(s.record[:0], p.Slot, []rsm.Request{p.Request})
 		}
@@ -354,7 +355,9 @@ func (s *Server) receiveSnapshotChunk(from node.ID, m SnapshotChunk) {
 		return
 	}
 	if s.role == leading {
-		s.becomeFollower(0) // the leader's configuration may have ended; see stopped
+		// the snapshot may contain a membership change that ends this leader's configuration; see
+		// stopped
+		s.becomeFollower(0)
 	}
 	underWay := s.catchingUp && s.asked != from && s.incoming.at > s.chosen
 	if m.At != s.incoming.at && m.Offset == 0 && !underWay {

@@ -70,7 +70,7 @@ func (s *Server) untilStop(values []rsm.Request) int {
 }
 
 // stopped reports whether the leader's configuration has ended, given chosen values that the leader
-// did not know about. This is the case if they include a stop command.
+// did not know about. With ByStop, this is the case if they include a membership change.
 func (s *Server) stopped(chosen []rsm.Request) bool {
 	return s.config.Reconfiguration == ByStop && slices.ContainsFunc(chosen, func(r rsm.Request) bool {
 		_, stop := membershipOf(r)
@@ -88,7 +88,9 @@ func settleStops(inherited []Proposal) []Proposal {
 		if !overtaken(stop, inherited[i+1:]) {
 			return inherited[:i+1]
 		}
-		inherited[i] = Proposal{} // treat the slot as a hole, because the stop command cannot have been chosen
+		// a later slot has a higher ballot, so this membership change cannot have been chosen;
+		// replace it with a no-op
+		inherited[i] = Proposal{}
 	}
 	return inherited
 }
@@ -145,7 +147,8 @@ func (s *Server) matchConfiguration(leader node.ID, m Accept) bool {
 	if s.since() == m.Since {
 		return true
 	}
-	// if this is not enough, the leader will find that the proposals are missing and resend them
+	// Learn what the leader says is chosen, which may bring us into its configuration. If it
+	// doesn't, the leader will find that the proposals are missing and resend them.
 	s.hearChosen(leader, m.Chosen)
 	if s.since() > m.Since {
 		s.env.Send(leader, Known{Chosen: s.chosen}) // the leader may not know that its configuration has ended

@@ -84,9 +84,13 @@ func (s *Server) load() error {
 		}
 	}
 	if lost.damaged {
-		s.repair = lost // a repaired record in the log may refer to earlier corruption
+		// keep the newly detected corruption, because a repair recorded in the log may concern an
+		// earlier one
+		s.repair = lost
 	}
-	if s.damaged { // record the affected slots, because the ceiling may be higher at the next start
+	// log which slots may be lost, because the upper bound from which we derived them may be higher
+	// at the next start
+	if s.damaged {
 		if err := s.log.Append(appendDamaged(nil, s.through)); err != nil {
 			return err
 		}
@@ -142,7 +146,7 @@ func (s *Server) rewriteSnapshot() error {
 	if err := s.parts.Write(s.snapshot); err != nil {
 		return err
 	}
-	_, err := s.parts.Commit() // completes in one call, because there are no new part files
+	_, err := s.parts.Commit() // Commit completes in one call, because the snapshot's data files already exist
 	return err
 }
 
@@ -177,7 +181,9 @@ func (s *Server) replay(record any, first bool) {
 	case resumedRecord:
 		s.unsure = false
 	case damageRecord:
-		if r.damaged || !s.unsure { // the repair may have relied on the missing snapshot
+		// ignore a completed repair if the snapshot is missing, because the repair may have relied
+		// on it
+		if r.damaged || !s.unsure {
 			s.repair = repair(r)
 		}
 	}

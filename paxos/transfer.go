@@ -85,7 +85,9 @@ func (s *Server) offer(to node.ID) {
 func (s *Server) offerAgain() {
 	switch {
 	case s.transfer.to != 0:
-		s.offer(s.transfer.to) // the target ignores offers until it has promised this ballot and knows that it is a member
+		// repeat the request, because the target ignores it until it has promised this ballot and
+		// knows that it is a member
+		s.offer(s.transfer.to)
 	case !s.isMember(s.env.ID()) && !s.config.NoHandOver:
 		s.offer(s.fittest()) // this server was removed from the cluster
 	}

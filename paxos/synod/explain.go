@@ -33,7 +33,8 @@ func (p *Proposer) Insight() node.Insight {
 			}
 		}
 	case proposing:
-		// More acceptors may have accepted than the proposer has heard from.
+		// Report responses rather than acceptances, because more acceptors may have accepted than
+		// the proposer has heard from.
 		in.Summary = fmt.Sprintf("proposing %v, responses: %d", p.proposal, len(p.accepted))
 	case done:
 		in.Summary = fmt.Sprintf("has learned %s", p.proposal.Value)

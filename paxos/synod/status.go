@@ -32,6 +32,8 @@ func FaultTargets() node.FaultTargets {
 	return node.FaultTargets{Messages: [node.Purposes]string{
 		node.Replicate: "Accept", node.Replicated: "Accepted",
 		node.AskVote: "Prepare", node.Vote: "Promise",
-		node.CatchUp: "Nack+Ask", // these update a machine that has missed a higher number or the chosen value
+		// these messages update a machine that has missed a higher proposal number or the chosen
+		// value
+		node.CatchUp: "Nack+Ask",
 	}}
 }
