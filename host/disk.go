@@ -142,8 +142,8 @@ func (d *disk) claim(owner node.ID) error {
 	}
 }
 
-// UseCheckedLists allows package wal to write lists of snapshot parts that include checksums.
-// Release 0.3 can't read such lists.
+// UseCheckedLists allows package wal to include checksums when it writes the list of files that
+// make up a snapshot. Release 0.3 can't read a list in that format.
 func (d *disk) UseCheckedLists() { d.checkedLists = true }
 
 // CheckedLists reports whether UseCheckedLists was called.

@@ -10,9 +10,9 @@ import (
 	"quorumlab/internal/system/folder"
 )
 
-// numbers implements wal.Numbers. Each counter is stored in a hidden file that contains an
-// eight-byte value and a checksum. The file is overwritten in place, and is synced only when it is
-// opened and when it is closed.
+// numbers stores the named, monotonically increasing counters that the wal.Numbers interface
+// requires. Each counter is a hidden file that contains an eight-byte value and a checksum. The
+// file is overwritten in place, and is synced only when it is opened and when it is closed.
 type numbers struct {
 	dir    string
 	values map[string]uint64

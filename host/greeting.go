@@ -10,8 +10,8 @@ import (
 // have the same ID. A handler can therefore identify itself with a greeting. The sender's current
 // greeting is sent on each connection before any other message, and again whenever it changes.
 
-// greeting is a hello message that carries a string. Both types have the same wire number, so older
-// releases decode a greeting as a plain hello.
+// greeting is a hello message, the first message on a connection, with a string that identifies the
+// sender. It has the same wire type number as a plain hello, so older releases can still decode it.
 type greeting struct{ Text string }
 
 // gatekeeper is implemented by handlers that decide which peers to accept. No connections are
@@ -56,8 +56,9 @@ func (n *network) currentGreeting() string {
 	return ""
 }
 
-// greetBack sends this server's greeting over a connection that a peer opened. All other messages
-// go to the address configured for that peer's ID, where a different server may be listening.
+// greetBack sends this server's greeting, which identifies it, over a connection that a peer
+// opened. The peer might not otherwise receive the greeting, because all other messages go to the
+// address configured for the peer's ID, where a different server may be listening.
 func (n *network) greetBack(conn net.Conn, peer node.ID) {
 	if text := n.currentGreeting(); text != "" {
 		w := n.types.newFrameWriter(conn, n.id, peer)

@@ -33,7 +33,7 @@ type machine struct {
 	events  []event
 	timers  []timer
 	alarm   *time.Timer   // wakes the run loop at the next timer deadline
-	alarmAt time.Duration // deadline of alarm; the constant never if it is not set
+	alarmAt time.Duration // when alarm is set to fire, or never if it is not set
 	ended   bool          // the handler will not be called again
 	exited  bool          // the handler has called Exit
 	reason  error         // the argument passed to Exit
@@ -100,8 +100,9 @@ func (m *machine) run(stop <-chan struct{}) {
 	}
 }
 
-// maxRounds is the number of times that work drains the inbox before it leaves the remaining events
-// to the run loop. The calling goroutine has other duties, such as reading from a connection.
+// maxRounds limits how many times in a row a goroutine drains the handler's event inbox before it
+// leaves the remaining events to the run loop. That goroutine has other duties, such as reading
+// from a connection.
 const maxRounds = 4
 
 // work handles the events in the inbox. If another goroutine is already calling the handler, work
@@ -160,7 +161,8 @@ func (m *machine) settle() {
 		m.wakeRun()
 		return
 	}
-	if next := m.expire(); next != m.alarmAt { // reset even for a later deadline, because a spurious wake-up costs more
+	// also postpone the alarm, because resetting it is cheaper than a spurious wake-up
+	if next := m.expire(); next != m.alarmAt {
 		m.alarmAt = next
 		m.alarm.Reset(next - m.Now())
 	}

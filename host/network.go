@@ -38,15 +38,16 @@ type network struct {
 
 	mu      sync.RWMutex
 	inbound map[node.ID]*link // links to peers without a configured address
-	// allInbound lists all open connections from each such peer, newest last. We need to keep them
-	// all, because a connection that the peer has already closed may be accepted after the one that
-	// it is still using.
+	// allInbound lists all open connections from each peer that has no configured address, newest
+	// last. We need to keep them all, because a connection that the peer has already closed may be
+	// accepted after the one that it is still using.
 	allInbound map[node.ID][]*link
 
 	neighbours *Neighbours
 
-	// unsent and waiting list the links and neighbours that have been sent messages since the last
-	// flush. They are accessed only while machine.calling is held.
+	// unsent and waiting list the destinations that have been sent messages since the last flush:
+	// unsent holds the network links, and waiting holds the servers in this process. Both are
+	// accessed only while machine.calling is held.
 	unsent  []*link
 	waiting []*machine
 
@@ -179,7 +180,7 @@ func (n *network) connect(l *link, address string) {
 		if time.Since(began) > maxBackoff { // the connection lasted a while, so reset the backoff
 			backoff = minBackoff
 		}
-		l.take(nil) // discard the queued messages, as a real network would have
+		l.take(nil) // the peer is unreachable, so drop its queued messages as a real network would
 		select {
 		case <-time.After(backoff):
 		case <-n.stopped.Done():
