@@ -55,7 +55,8 @@ func (a *agenda) remove(q *queue) {
 	}
 }
 
-// popDue removes and returns the queues whose wake time has been reached, sorted by name.
+// popDue removes and returns the queues whose scheduled expiry time has been reached, sorted by
+// name.
 func (a *agenda) popDue(now time.Duration) (due []*queue) {
 	for len(*a) > 0 && (*a)[0].wake <= now {
 		due = append(due, heap.Pop(a).(*queue))
@@ -65,8 +66,9 @@ func (a *agenda) popDue(now time.Duration) (due []*queue) {
 	return due
 }
 
-// due returns the earliest expiry time of any queue. Along the way it corrects wake times that are
-// too early, for example because a leased message has since been acknowledged.
+// due returns the earliest time at which anything in any queue expires. Along the way it corrects
+// heap entries whose cached time is too early, for example because a leased message has since been
+// acknowledged.
 func (a *agenda) due() time.Duration {
 	for len(*a) > 0 {
 		countSteps(1)

@@ -83,7 +83,7 @@ func (m *Machine) apply(command Command) ([]byte, *Error) {
 		return m.applySetValue(c)
 	case FindValues:
 		return m.applyFindValues(c)
-	case *Publish: // decodeOnce returns pointers for the most frequent commands
+	case *Publish: // the most frequent commands are passed by pointer to avoid an allocation; see decodeOnce
 		return m.applyPublish(*c)
 	case *Receive:
 		return m.applyReceive(*c)

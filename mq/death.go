@@ -125,8 +125,8 @@ func (l *deadLetter) formsCycle(queue string) bool {
 	return false
 }
 
-// hasCopies is a flag in the reason byte of an encoded DeathCount. It indicates that the Copies
-// field follows.
+// hasCopies is a flag in the reason byte of an encoded DeathCount. It indicates that the message's
+// additional routing keys, DeathCount.Copies, are encoded too.
 const hasCopies = 0x80
 
 func (l *deadLetter) appendCounts(b []byte) []byte {

@@ -139,7 +139,9 @@ func (x *exchange) matching(targets []target, key string, properties []byte) []t
 		targets = x.index.match(targets, key)
 	}
 	slices.SortFunc(targets[n:], compareTargets)
-	return targets[:n+len(slices.Compact(targets[n:]))] // deduplicate only new targets, so that the caller sees the match
+	// deduplicate only the appended targets, because the caller detects a match by the slice
+	// growing
+	return targets[:n+len(slices.Compact(targets[n:]))]
 }
 
 // DeclareExchange creates an exchange. It also succeeds if the exchange already exists with the

@@ -63,7 +63,9 @@ func (m *Machine) Adds(c Command) (adds bool, existing int) {
 		x, ok := m.exchanges.get(c.Exchange)
 		t, missing := m.target(c.Queue, c.ToExchange)
 		if !ok || missing != nil {
-			return true, m.bindings // pending commands may yet declare the exchange or target
+			// count the binding as new, because a command in flight may yet declare its exchange or
+			// destination
+			return true, m.bindings
 		}
 		_, exists := x.search(c.Pattern, t.name(), c.Label)
 		_, replaces := x.search(c.Pattern, t.name(), "")

@@ -60,7 +60,7 @@ type Machine struct {
 	publish     Publish
 	receive     Receive
 	acknowledge Acknowledge
-	leased      []*message // messages named by the current settle or Extend command
+	leased      []*message // the leased messages that the current Acknowledge, Return, Reject or Extend command refers to
 
 	hashedHead []byte // buffer for Hash, which the lab may call after every command
 }
@@ -220,9 +220,9 @@ func (m *Machine) executeNested(c Command) []byte {
 // reused.
 const maxReusedBytes = 2 * MaxBatchAnswer
 
-// appendResponse appends part, a result of executeNested, to whole with a length prefix. If part is
-// large, the result is built in part's buffer. Otherwise, each replica would need three copies of a
-// large message in order to deliver it.
+// appendResponse appends part, the response to one command in a batch, to the batch's response with
+// a length prefix. If part is large, the result is built in part's buffer. Otherwise, each replica
+// would need three copies of a large message in order to deliver it.
 func appendResponse(whole, part []byte) []byte {
 	if len(part) <= maxReusedBytes {
 		return appendBytes(whole, part)
@@ -230,10 +230,10 @@ func appendResponse(whole, part []byte) []byte {
 	return slices.Insert(part, 0, binary.AppendUvarint(whole, uint64(len(part)))...)
 }
 
-// finishResponse returns a response that was built in the buffer *reused, copying it so that the
-// buffer can be used again. An unusually large response takes ownership of the buffer instead. A
-// nested response is not copied, because the enclosing command consumes it before running the next
-// command.
+// finishResponse returns a copy of a response that was built in the scratch buffer *reused, so that
+// the next command can use the buffer. An unusually large response takes ownership of the buffer
+// instead. The response to a command within a batch is not copied, because the batch consumes it
+// before running the next command.
 func (m *Machine) finishResponse(response []byte, reused *[]byte) []byte {
 	if cap(response) > maxReusedBytes {
 		*reused = nil

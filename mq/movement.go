@@ -27,7 +27,7 @@ type Movement struct {
 
 	Exchange, Key string // where the message was published; set for FateStored and FateUnrouted
 	Reason        Reason // set for FateGivenUp
-	DeadLettered  bool   // for FateGivenUp: false if the message was discarded
+	DeadLettered  bool   // for FateGivenUp: whether the message was dead-lettered rather than discarded
 	Explicit      bool   // for deletions: true if caused by DeleteQueue
 }
 

@@ -9,12 +9,13 @@ import (
 )
 
 const (
-	// longContent is the size at which a message's content is stored as a separate snapshot piece,
-	// so that it is not copied or rewritten when its segment changes.
+	// longContent is the size at which a message's content, meaning its properties and body, is
+	// stored as a separate blob in a snapshot. The content is then not copied or rewritten when
+	// neighbouring messages change.
 	longContent = 32 << 10
 	// shortContent is the maximum size of message content that is copied when its segment is
-	// encoded. Larger content is only referenced until the piece is written, because it may be on
-	// disk or shared by many queues.
+	// encoded for a snapshot. Larger content is only referenced until the snapshot is written,
+	// because it may be on disk or shared by many queues.
 	shortContent = 256
 )
 
@@ -32,11 +33,11 @@ func appendContent(b []byte, s blob.Span) []byte {
 	return s.AppendTo(binary.AppendUvarint(b, uint64(s.Len())))
 }
 
-// piece is the cached snapshot encoding of a segment. It is reset to the zero value when the
-// segment changes.
+// piece is the cached snapshot encoding of a segment, which is a fixed-size range of a queue's
+// messages or a log's records. It is reset to the zero value when the segment changes.
 type piece struct {
 	encoded *blob.Blob // the encoding, excluding long message contents
-	long    blob.List  // long message contents in order, shared with the messages
+	long    blob.List  // the contents of the segment's large messages, in order; the messages share these blobs
 	hash    uint64     // cached hash, or zero if not yet computed
 }
 
@@ -54,13 +55,16 @@ func (p *piece) sum() uint64 {
 	return p.hash
 }
 
-// pieceWriter encodes segments one at a time, reusing its buffers.
+// pieceWriter serialises segments of messages for a snapshot, one segment at a time, reusing its
+// buffers.
 type pieceWriter struct {
 	b        []byte
 	inserts  []insert // medium-sized contents, referenced rather than copied
 	inserted int      // total size of inserts
 	long     blob.List
-	ends     [segmentSize]int // end offset of each slot's content in the piece; zero for long content
+	// offset in the encoding at which each message's content ends; zero if the content is stored
+	// separately
+	ends [segmentSize]int
 }
 
 // insert is message content that is to be spliced into pieceWriter.b at offset at.
@@ -69,7 +73,8 @@ type insert struct {
 	content blob.Span
 }
 
-// content appends the content of the message in slot i.
+// content appends the properties and body of the segment's i-th message to the encoding. Small
+// content is copied, medium-sized content is referenced, and large content becomes a separate blob.
 func (w *pieceWriter) content(i int, content blob.Span) {
 	w.b = binary.AppendUvarint(w.b, uint64(content.Len()))
 	switch {
@@ -84,10 +89,11 @@ func (w *pieceWriter) content(i int, content blob.Span) {
 	w.ends[i] = len(w.b) + w.inserted
 }
 
-// reuse appends a span of an earlier piece without loading it from disk.
+// reuse appends part of the segment's previous encoding to the new one, without loading it from
+// disk.
 func (w *pieceWriter) reuse(encoded blob.Span, long blob.List) {
 	w.long = append(w.long, long...)
-	if encoded.InMemory() { // copy it, because a reference would keep all earlier pieces alive
+	if encoded.InMemory() { // copy the bytes, because a reference would keep all earlier encodings of the segment in memory
 		w.b = encoded.AppendTo(w.b)
 	} else {
 		w.insert(encoded)
@@ -109,7 +115,7 @@ func (w *pieceWriter) position() piecePosition {
 	return piecePosition{int32(len(w.b) + w.inserted), int32(len(w.long))}
 }
 
-// finish returns the encoded piece and resets the writer for the next segment.
+// finish returns the segment's completed encoding and resets the writer for the next segment.
 func (w *pieceWriter) finish() piece {
 	b := slices.Clone(w.b)
 	p := piece{encoded: blob.New(b), long: slices.Clone(w.long)}
@@ -129,8 +135,8 @@ func (w *pieceWriter) finish() piece {
 	return p
 }
 
-// shared returns the content of the message in slot i as a span of the encoded piece, so that the
-// message and the snapshot share one copy.
+// shared returns the content of the segment's i-th message as a reference into p, the encoding that
+// was just finished, so that the message and the snapshot share one copy.
 func (w *pieceWriter) shared(p *piece, i int, content blob.Span) blob.Span {
 	if end := w.ends[i]; end > 0 {
 		return p.encoded.Span(end-content.Len(), content.Len())
@@ -138,7 +144,8 @@ func (w *pieceWriter) shared(p *piece, i int, content blob.Span) blob.Span {
 	return content
 }
 
-// pieceReader decodes a segment. The message contents that it returns alias the piece.
+// pieceReader decodes the snapshot encoding of a segment. The message contents that it returns
+// refer to the encoding rather than copying it.
 type pieceReader struct {
 	reader
 	encoded  blob.Span
@@ -173,17 +180,17 @@ func (r *pieceReader) position() piecePosition {
 	return piecePosition{int32(r.encoded.Len() - len(r.rest)), int32(r.longRead)}
 }
 
-// read returns a reader positioned at the start of the piece.
+// read returns a reader positioned at the start of the encoded segment.
 func (p *piece) read() *pieceReader {
 	return newPieceReader(p.encoded.Span(0, p.encoded.Len()), p.long)
 }
 
-// bodyReader reads the body of a snapshot, which follows the head. After the first error, its
-// methods return empty values.
+// bodyReader reads the bulk data of a snapshot, such as messages and log records, which follows the
+// metadata. After the first error, its methods return empty values.
 type bodyReader struct {
 	rest *blob.Reader
-	// longFollows reports whether long message contents follow their segment. Older snapshots store
-	// them inline.
+	// longFollows reports whether the contents of large messages are stored after their segment's
+	// encoding. Older snapshots store them within it.
 	longFollows bool
 	fixed       bool // keep the returned blobs in memory rather than on disk
 	failed      bool
@@ -212,8 +219,9 @@ func (r *bodyReader) bytes() []byte {
 	return r.next(length).Bytes()
 }
 
-// restore reads the next piece from a snapshot into p, and returns a reader for it. If the piece
-// stores long contents inline, as in older snapshots, it is marked to be encoded again.
+// restore reads the next encoded segment from a snapshot into p, and returns a reader for it. If
+// the encoding contains large messages inline, as in older snapshots, p is invalidated so that the
+// segment is encoded again.
 func (p *piece) restore(snapshot *bodyReader, length int) *pieceReader {
 	p.encoded = snapshot.next(uint64(length))
 	r := p.read()

@@ -109,8 +109,8 @@ func readOnce(response []byte) (value uint64, repetition Repetition, err error) 
 	return value, Repetition{Duplicate: when != appliedNow, Forgotten: when == appliedLongAgo}, nil
 }
 
-// once calls do to apply the current command, unless the command's sequence number shows that it is
-// a duplicate or out of order.
+// once deduplicates a producer's command. It calls do to apply the command, unless the sequence
+// number in n shows that the command is a duplicate or out of order.
 func (m *Machine) once(n Number, do func() (uint64, *Error)) ([]byte, *Error) {
 	if n.Producer == 0 {
 		value, err := do()

@@ -42,7 +42,9 @@ type Publish struct {
 
 // Published is the result of [Publish].
 type Published struct {
-	Copies uint64 // number of queues and logs that received the messages; zero if Forgotten
+	// number of queues and logs that received the messages; zero for a duplicate whose original
+	// result is no longer stored
+	Copies uint64
 	Repetition
 }
 
@@ -107,7 +109,9 @@ func (m *Machine) applyPublish(c Publish) ([]byte, *Error) {
 	return m.once(c.Number, func() (uint64, *Error) {
 		targets, err := m.destinations(&c)
 		if err != nil {
-			if err.Code == ErrUnknownQueue { // AMQP clients see this as a confirmed, unroutable message
+			// report the message as unrouted, because AMQP clients receive a confirmation rather
+			// than this error
+			if err.Code == ErrUnknownQueue {
 				m.reportPublish(&c, nil)
 			}
 			return 0, err

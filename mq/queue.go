@@ -8,13 +8,13 @@ type queue struct {
 	name        string
 	options     QueueOptions
 	deadLetters *queue // dead-letter queue, or nil
-	forwarding  int    // number of active giveUp calls forwarding to deadLetters
+	forwarding  int    // number of calls on the stack that are moving a message to deadLetters; used to detect cycles
 	sources     int    // number of queues that send their dead letters here
 	Counters
 
 	next     uint64  // position of the next message to be stored
 	cursor   uint64  // messages from this position on are ready and have never been delivered
-	returned posHeap // ranks of the ready messages before the cursor
+	returned posHeap // the ready messages at positions before cursor, as sort keys; see rank
 	ready    uint64  // number of ready messages
 	bytes    uint64  // total body size of the ready messages
 	held     leaseHeap
@@ -24,8 +24,8 @@ type queue struct {
 	subscriptions []subscription // oldest first
 	used          time.Duration  // time of last use, for QueueOptions.Expires
 
-	wake time.Duration // nothing expires before this time; valid only if the queue is in the agenda
-	slot int           // index in the agenda plus one, or zero if absent
+	wake time.Duration // nothing in the queue expires before this time; valid only while the queue is in Machine.agenda
+	slot int           // one plus the queue's index in the expiry heap, Machine.agenda, or zero if it is not there
 }
 
 func (q *queue) getName() string { return q.name }
@@ -76,7 +76,8 @@ type headTimes struct {
 }
 
 // headExpiry returns the expiry time of the message at the head of the queue, which must exist. The
-// times are cached so that repeated calls do not thaw the message's segment again.
+// message's times are cached so that repeated calls do not have to decode it again after a snapshot
+// has freed its decoded form.
 func (q *queue) headExpiry() time.Duration {
 	if pos := q.headPos(); pos != q.lastHead.pos {
 		msg := q.segments.at(pos)
@@ -85,7 +86,8 @@ func (q *queue) headExpiry() time.Duration {
 	return q.expiry(q.lastHead.published, q.lastHead.expires)
 }
 
-// posBits is the number of low bits of a rank that hold the message's position.
+// posBits is the number of low bits in a message's sort key that hold its position in the queue.
+// The high bits encode its priority.
 const posBits = 56
 
 // rank returns msg's sort key in q.returned. Higher priorities sort first, and ties are broken by
@@ -169,8 +171,9 @@ func (q *queue) acknowledge(msg *message) {
 // discards it if there is neither. The caller must already have removed the message from the ready
 // set or the lease heap.
 func (q *queue) giveUp(m *Machine, msg *message, reason Reason) {
-	// Forwarding through the DeadLetters option does not record death counts, so formsCycle cannot
-	// detect a cycle that includes such a hop.
+	// A dead letter that returns to this queue while the queue is still forwarding it is in a
+	// cycle. formsCycle cannot detect this, because forwarding through the DeadLetters option is
+	// not recorded in the message's dead-letter history.
 	inCycle := q.forwarding > 0 && msg.deadLetter != nil
 	if inCycle || q.deadLetters == nil && q.options.DeadLetterExchange == "" {
 		m.reportGivenUp(q, msg, reason, false)

@@ -93,7 +93,7 @@ func (c Receive) Result(response []byte) (Received, error) {
 	received := Received{Now: r.duration(), Lease: r.duration()}
 	for left := len(r.rest); left > 0; left = len(r.rest) {
 		d := decodeDelivery(&r)
-		if received.Deliveries == nil { // size the slice assuming that all deliveries are about this long
+		if received.Deliveries == nil { // preallocate, assuming that all deliveries are about the size of the first
 			received.Deliveries = make([]Delivery, 0, min(left/max(left-len(r.rest), 1), MaxBatch))
 		}
 		received.Deliveries = append(received.Deliveries, d)
@@ -197,7 +197,8 @@ func (msg *message) parts() (p byte) {
 	return p
 }
 
-// more reports whether msg uses any of the fields added after the first release.
+// more reports whether msg needs the extended encoding, because it uses a field that was added
+// after the first release.
 func (msg *message) more() bool {
 	return msg.properties > 0 || msg.exchange != "" || msg.expires > 0 || msg.priority > 0 ||
 		msg.deadLetter != nil && len(msg.deadLetter.counts) > 0

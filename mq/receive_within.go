@@ -19,7 +19,8 @@ type ReceiveWithin struct {
 // on the size of a response with no deliveries.
 const deliveryOverhead = 64
 
-// wantedBytes is the size of the trailer that holds the result of ReceiveWithin.Wanted.
+// wantedBytes is the size of the field at the end of a ReceiveWithin response that reports how much
+// space the undelivered messages need.
 const wantedBytes = 4
 
 func (c ReceiveWithin) kind() kind { return kindReceiveWithin }
@@ -66,7 +67,8 @@ func (m *Machine) applyReceiveWithin(c ReceiveWithin) ([]byte, *Error) {
 	var wanted uint64
 	if full {
 		next := uint64(q.nextDeliveryBytes())
-		all := next * min(q.ready, uint64(c.Max)) // assume that the other messages are about the same size
+		// estimate the space for all requested messages from the size of the next one
+		all := next * min(q.ready, uint64(c.Max))
 		wanted = deliveryOverhead + max(next, min(all, MaxAnswerBytes))
 	}
 	return m.finishResponse(binary.LittleEndian.AppendUint32(response, uint32(wanted)), &m.scratch), nil

@@ -30,7 +30,7 @@ type Append struct {
 
 // Appended is the result of [Append].
 type Appended struct {
-	First uint64 // offset of the first record; zero if Forgotten
+	First uint64 // offset of the first record; zero for a duplicate whose original result is no longer stored
 	Repetition
 }
 

@@ -9,7 +9,8 @@ import (
 // A snapshot is decoded into a fresh state machine and validated as it is read, so that a malformed
 // snapshot cannot produce a state that no sequence of commands could reach.
 
-// head holds the information from a snapshot's head that is needed to decode its body.
+// head holds the metadata from the start of a snapshot that is needed to decode the messages and
+// other bulk data that follow.
 type head struct {
 	version      byte
 	long, topics bool
@@ -177,7 +178,7 @@ func (q *queue) restorePieces(m *Machine, r *bodyReader, lengths []int) bool {
 		seg := q.segments.of(number * segmentSize)
 		seg.piece = restored
 		if q.ready > 0 && q.headPos()/segmentSize == number && q.segments.at(q.headPos()) != nil {
-			q.headExpiry() // cache the head's times while the segment is still thawed
+			q.headExpiry() // cache the first message's expiry time before the decoded messages are freed
 		}
 		seg.freeze()
 	}

@@ -12,7 +12,7 @@ const segmentSize = 256
 
 // segment covers segmentSize consecutive positions in a queue, not all of which need hold a
 // message. Most segments of a long queue are idle, so we freeze them: we drop the decoded messages
-// and keep only the encoded piece, which may be on disk.
+// and keep only their snapshot encoding, which may be on disk.
 type segment struct {
 	number uint64 // the segment starts at position number × segmentSize
 	live   int    // number of messages
@@ -88,7 +88,7 @@ func (s *segments) of(pos uint64) *segment {
 	return s.list[i]
 }
 
-// put allocates the slot for a new message. The position must be greater than that of every
+// put allocates storage for a new message at position pos, which must be greater than that of every
 // existing message.
 func (s *segments) put(pos uint64) *message {
 	number := pos / segmentSize
@@ -111,7 +111,7 @@ func (s *segments) put(pos uint64) *message {
 	return m
 }
 
-// fresh returns an empty set of slots, from the free list if possible.
+// fresh returns empty storage for a segment's messages, from the free list if possible.
 func (s *segments) fresh() *segmentSlots {
 	if last := len(s.spare) - 1; last >= 0 {
 		slots := s.spare[last]
@@ -121,9 +121,9 @@ func (s *segments) fresh() *segmentSlots {
 	return new(segmentSlots)
 }
 
-// freeze drops the segment's decoded messages. It does nothing if the segment has changed since it
-// was last encoded, or if it contains leased messages, to which the queue holds pointers. A frozen
-// segment is thawed when one of its messages is accessed.
+// freeze frees the segment's decoded messages and keeps only their snapshot encoding, from which
+// they are decoded again on demand. It does nothing if the segment has changed since it was last
+// encoded, or if it contains leased messages, to which the queue holds pointers.
 func (s *segment) freeze() {
 	if s.slots != nil && s.encoded != nil && !s.slots.hasLeased() {
 		s.slots = nil
@@ -139,7 +139,8 @@ func (s *segment) thaw() {
 // changed marks the segment that contains pos as dirty, so that the next snapshot encodes it again.
 func (s *segments) changed(pos uint64) { s.of(pos).changed() }
 
-// remove deletes the message at position pos, whose segment must be thawed.
+// remove deletes the message at position pos. The message's segment must be in decoded form, which
+// is the case after a call to at.
 func (s *segments) remove(pos uint64) {
 	seg := s.of(pos)
 	*seg.slots.at(pos % segmentSize) = message{}

@@ -7,7 +7,8 @@ import (
 )
 
 const (
-	// blockSize is the number of slots that are allocated together.
+	// blockSize is the number of consecutive messages in a queue whose storage is allocated
+	// together.
 	blockSize     = 8
 	segmentBlocks = segmentSize / blockSize
 )
@@ -25,27 +26,30 @@ func (b *block) hasLeased() bool {
 	return false
 }
 
-// segmentSlots holds the decoded messages of a segment. Slots are allocated one block at a time,
-// because a broadcast may put just a few messages into each of thousands of queues. A frozen block
-// is not allocated; its messages exist only in the segment's most recent encoding.
+// segmentSlots holds the decoded messages of a segment. Storage is allocated in small blocks,
+// because a broadcast may put just a few messages into each of thousands of queues. A block can be
+// frozen, which frees it and leaves its messages only in the segment's most recent snapshot
+// encoding.
 type segmentSlots struct {
 	blocks [segmentBlocks]*block // nil for frozen or empty blocks
 	stored *storedBlocks         // nil if no block is frozen
 }
 
-// storedBlocks is a segment's encoded piece plus an index of its blocks. starts holds the start of
-// each block, followed by the end of the last block.
+// storedBlocks is a segment's snapshot encoding with an index, which allows each block of messages
+// to be decoded separately. The starts field holds the start of each block, followed by the end of
+// the last block.
 type storedBlocks struct {
 	piece
 	first  uint64 // first message position in the segment
 	starts [segmentBlocks + 1]piecePosition
 }
 
-// piecePosition is a location in a piece: a byte offset in the encoding and an index into the list
-// of long contents.
+// piecePosition is a location in an encoded segment: a byte offset, and an index into the list of
+// large messages whose contents are stored separately.
 type piecePosition struct{ offset, long int32 }
 
-// findBlocks scans a segment's piece to find where each block starts.
+// findBlocks indexes an encoded segment by scanning it for the start of each block of blockSize
+// message positions.
 func findBlocks(p piece) *storedBlocks {
 	r := p.read()
 	s := &storedBlocks{piece: p, first: r.number() * segmentSize}
@@ -61,12 +65,13 @@ func findBlocks(p piece) *storedBlocks {
 	return s
 }
 
-// has reports whether the piece contains any messages for the given block.
+// has reports whether the encoded segment contains any messages in the block with the given number.
 func (s *storedBlocks) has(number int) bool {
 	return s != nil && s.starts[number] != s.starts[number+1]
 }
 
-// encoding returns a block's encoded bytes and its long message contents.
+// encoding returns the encoded messages of one block, and the contents of its large messages, which
+// are stored separately.
 func (s *storedBlocks) encoding(number int) (blob.Span, blob.List) {
 	begin, end := s.starts[number], s.starts[number+1]
 	return s.encoded.Span(int(begin.offset), int(end.offset-begin.offset)), s.long[begin.long:end.long]
@@ -83,7 +88,8 @@ func (s *storedBlocks) decode(number int, b *block) {
 	}
 }
 
-// at returns slot i, allocating or thawing its block if necessary.
+// at returns the storage for the segment's i-th message, allocating its block and decoding the
+// block's messages if necessary.
 func (s *segmentSlots) at(i uint64) *message {
 	number := int(i / blockSize)
 	if s.blocks[number] == nil {
@@ -100,8 +106,9 @@ func (s *segmentSlots) thaw(number int) {
 	s.blocks[number] = b
 }
 
-// freeze drops the blocks that contain no leased messages. The segment must not have changed since
-// it was last encoded.
+// freeze frees each block of decoded messages that contains no leased message. The segment must not
+// have changed since it was last encoded, because the messages will be decoded again from that
+// encoding.
 func (s *segmentSlots) freeze() {
 	for number, b := range s.blocks {
 		if b != nil && !b.hasLeased() {
@@ -119,7 +126,8 @@ func (s *segmentSlots) hasLeased() bool {
 	return false
 }
 
-// messages iterates over all messages in order, thawing blocks as needed.
+// messages iterates over all of the segment's messages in order, decoding those that exist only in
+// encoded form.
 func (s *segmentSlots) messages() iter.Seq[*message] {
 	return func(yield func(*message) bool) {
 		for number := range s.blocks {
@@ -135,8 +143,8 @@ func (s *segmentSlots) messages() iter.Seq[*message] {
 	}
 }
 
-// thawed iterates over the messages in a block and their slot numbers. It yields nothing if the
-// block is frozen.
+// thawed iterates over the decoded messages in a block, with their indexes in the segment. It
+// yields nothing if the block exists only in encoded form.
 func (s *segmentSlots) thawed(number int) iter.Seq2[int, *message] {
 	return func(yield func(int, *message) bool) {
 		b := s.blocks[number]
@@ -148,8 +156,9 @@ func (s *segmentSlots) thawed(number int) iter.Seq2[int, *message] {
 	}
 }
 
-// encode appends the messages to w, which already holds the segment header, and returns the
-// finished piece. Frozen blocks are carried over without being thawed.
+// encode appends the segment's messages to w, which already holds the segment header, and returns
+// the finished encoding. Blocks of messages that exist only in the previous encoding are carried
+// over without being decoded.
 func (s *segmentSlots) encode(w *pieceWriter, first uint64) piece {
 	next := storedBlocks{first: first}
 	for number, b := range s.blocks {

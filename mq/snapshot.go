@@ -49,7 +49,9 @@ func (m *Machine) SnapshotPieces() [][]byte {
 // intended for the protocols in this module.
 func (m *Machine) SnapshotBlobs() blob.List {
 	m.freeBuffers()
-	m.valueContents = nil // cached contents may move to files that are deleted with their messages
+	// clear the cache, because its blobs may move to snapshot files that are deleted along with
+	// their messages
+	m.valueContents = nil
 	blobs := append(blob.List{nil}, blob.Of(m.valuePieces()...)...)
 	m.eachPiece(func(p *piece) {
 		blobs = blobs.Add(p.encoded)
@@ -70,7 +72,8 @@ func (m *Machine) SnapshotBlobs() blob.List {
 	return blobs
 }
 
-// hasLong reports whether any message content is large enough to be stored as a separate piece.
+// hasLong reports whether any message is large enough for its content to be stored separately from
+// its segment in a snapshot.
 func (m *Machine) hasLong() (found bool) {
 	m.eachPiece(func(p *piece) { found = found || len(p.long) > 0 })
 	return found
@@ -92,7 +95,8 @@ func (m *Machine) Hash() uint64 {
 	return h
 }
 
-// eachPiece brings every segment's piece up to date and calls do for each piece, in snapshot order.
+// eachPiece calls do with the encoding of every queue and log segment, in snapshot order. It first
+// re-encodes each segment that has changed since it was last encoded.
 func (m *Machine) eachPiece(do func(p *piece)) {
 	for _, q := range m.queues.sorted {
 		q.segments.spare = nil // drop the free list so that idle queues do not hold memory
@@ -114,8 +118,8 @@ func (m *Machine) eachPiece(do func(p *piece)) {
 	}
 }
 
-// encode brings the segment's piece up to date. A segment that has not changed since it was last
-// encoded is probably idle, so it is frozen instead.
+// encode serialises the segment's messages if they have changed since the last call. An unchanged
+// segment is probably idle, so encode frees its decoded messages instead.
 func (s *segment) encode(w *pieceWriter) {
 	if s.encoded != nil {
 		s.freeze()
@@ -126,8 +130,8 @@ func (s *segment) encode(w *pieceWriter) {
 	s.piece = s.slots.encode(w, s.number*segmentSize)
 }
 
-// freezeBlocks frees the decoded messages that can be recovered from their pieces. All pieces must
-// be up to date.
+// freezeBlocks frees the decoded form of messages that can be recovered from their segment's
+// encoding. Every segment's encoding must be up to date.
 func (m *Machine) freezeBlocks() {
 	m.unsaved = 0
 	for _, q := range m.queues.sorted {
@@ -166,7 +170,8 @@ func (msg *message) encode(w *pieceWriter, i int) {
 	w.b = b
 }
 
-// encode brings the piece for the partition's i-th segment up to date.
+// encode serialises the records in the partition's i-th segment for a snapshot, unless they are
+// unchanged since the last call.
 func (p *partition) encode(i int, w *pieceWriter) {
 	seg := p.list[i]
 	if seg.encoded != nil {
@@ -203,8 +208,9 @@ const (
 	snapshotTopics      = 0x40
 )
 
-// encodeHead encodes everything except the values and messages into buffer, overwriting its
-// contents. All pieces must be up to date.
+// encodeHead encodes a snapshot's metadata, which is everything except the stored values and
+// messages, into buffer, overwriting its contents. Every segment must already be encoded, because
+// the metadata includes the lengths of those encodings.
 func (m *Machine) encodeHead(buffer []byte) []byte {
 	b := append(buffer[:0], snapshotVersion)
 	if m.tracksUses() {

@@ -21,7 +21,7 @@ type trieNode struct {
 	one, many *trieNode       // children for the single-word and multi-word wildcards
 	repeats   bool            // whether the edge to this node is #
 	targets   ordered[target] // targets of the patterns that end here, sorted by name
-	reached   uint64          // last step in which match visited this node
+	reached   uint64          // value of trie.step when match last visited this node, to avoid duplicate visits
 }
 
 // newTrie returns an empty trie, or nil if the exchange type has no wildcards.

@@ -1,8 +1,8 @@
 package mq
 
-// A small command can consume a lot of memory, because every copy of a message occupies a slot
-// until the next snapshot. Servers use the methods in this file to throttle such commands. Like
-// List, they read only the local replica.
+// A small command can consume a lot of memory, because a message that is routed to many queues
+// occupies memory in each of them until the next snapshot. Servers use the methods in this file to
+// throttle such commands. Like List, they read only the local replica.
 
 // Unsaved returns the number of times that a message was stored in a queue or taken from its head
 // since the last snapshot. Servers use it to estimate how much memory a snapshot would free.

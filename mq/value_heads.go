@@ -98,8 +98,8 @@ func (m *Machine) applyPublishValue(c PublishValue) ([]byte, *Error) {
 	return doneResponse, nil
 }
 
-// valueContents caches the message contents built from one value's body, keyed by their encoded
-// properties.
+// valueContents caches the messages that PublishValue has built from one stored value. Each
+// consists of encoded properties followed by the value's body, and is keyed by those properties.
 type valueContents map[string]blob.Span
 
 // valueContent returns message content that references a value's body instead of copying it.
@@ -121,6 +121,6 @@ func (m *Machine) valueContent(name string, properties, body []byte) blob.Span {
 	return content
 }
 
-// maxValueContents bounds the number of contents cached for one value, even if no snapshot clears
-// the cache.
+// maxValueContents limits how many messages with different properties are cached for one stored
+// value, in case no snapshot clears the cache.
 const maxValueContents = 64

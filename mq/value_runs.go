@@ -6,27 +6,30 @@ import (
 	"quorumlab/rsm"
 )
 
-// valueRun is the encoding of a run of consecutive values. Each run is one piece of a snapshot.
+// valueRun is the snapshot encoding of a group of stored values that are adjacent in name order.
+// Only the groups that have changed are encoded again for the next snapshot.
 type valueRun struct {
 	encoded []byte
 	length  int // number of values
 }
 
-// valuesPerRun is the average number of values in a run.
+// valuesPerRun is the average number of stored values that are encoded together in a snapshot.
 const valuesPerRun = 64
 
-// newValue returns a new storedValue. A hash of the name determines whether the value starts a run,
-// so that inserting a value does not shift the boundaries of other runs.
+// newValue returns a new storedValue. Snapshots encode adjacent values in groups, and a hash of the
+// name determines whether this value starts a new group, so that inserting a value does not shift
+// the boundaries of other groups.
 func newValue(name string, value []byte) *storedValue {
 	return &storedValue{name: name, value: value, startsRun: rsm.HashBytes(0, []byte(name))%valuesPerRun == 0}
 }
 
-// isLong reports whether v is large enough to need a separate run. In a shared run, every change to
-// a neighbour would copy and rewrite v, while published messages kept the old copies in memory.
+// isLong reports whether v is large enough to be encoded on its own in a snapshot. If it were
+// grouped with other values, every change to those values would copy and rewrite v, while published
+// messages kept the old copies in memory.
 func (v *storedValue) isLong() bool { return len(v.value) >= 128<<10 }
 
-// valuePieces returns the encoded values, one piece per run. It reuses the encoding of any run that
-// has not changed since the last call.
+// valuePieces encodes the stored values for a snapshot, and returns one slice for each group of
+// adjacent values. It reuses the encoding of any group that has not changed since the last call.
 func (m *Machine) valuePieces() (pieces [][]byte) {
 	for rest := m.values.list(); len(rest) > 0; {
 		n := 1
@@ -53,7 +56,7 @@ func encodeValues(values []*storedValue) []byte {
 		run.encoded = slices.Clone(run.encoded)
 	}
 	r := reader{rest: run.encoded}
-	for _, v := range values { // point the values into the run so that they are stored only once
+	for _, v := range values { // make each value alias the encoding, so that it is stored only once
 		r.bytes()
 		v.value, v.run = r.bytes(), run
 	}

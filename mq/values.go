@@ -44,7 +44,7 @@ type storedValue struct {
 	name      string
 	value     []byte
 	startsRun bool      // whether this value starts a new valueRun
-	run       *valueRun // run that last encoded this value; nil if it has changed since
+	run       *valueRun // the snapshot encoding that contains this value; nil if the value has changed since
 }
 
 func (v *storedValue) getName() string { return v.name }

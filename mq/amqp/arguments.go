@@ -117,8 +117,8 @@ var overflows = map[string]mq.Overflow{"drop-head": mq.DropHead, "reject-publish
 const (
 	// maxMilliseconds is the maximum time to live. As in RabbitMQ, it is ten years.
 	maxMilliseconds = 10 * 365 * 24 * 60 * 60 * 1000
-	// countOnly is a delivery limit that is too high to reach. Unlike mq.NoDeliveryLimit, it causes
-	// deliveries to be counted.
+	// countOnly is a delivery limit that is too high to reach. Unlike with mq.NoDeliveryLimit,
+	// redelivered messages still carry a count of their failed deliveries.
 	countOnly = mq.NoDeliveryLimit - 1
 	// quorumDeliveryLimit is RabbitMQ 4's default limit for quorum queues: the first delivery plus
 	// 20 redeliveries. This server applies it only to queues with a dead-letter exchange, because a

@@ -91,8 +91,9 @@ func (ch *channel) unbind(b binding) *exception {
 	return e
 }
 
-// removal returns the command that removes one form of a binding without affecting bindings that
-// have other labels.
+// removal returns the command that removes exactly the given binding. Bindings that differ from it
+// only in their label, which encodes the arguments or key that the exchange ignores, are not
+// affected.
 func (g *gateway) removal(form mq.Bind) mq.Unbind {
 	if form.Label == "" && g.Reached(upgrade.Release04) {
 		form.Label = mq.NoLabel
@@ -120,8 +121,8 @@ func (ch *channel) complete(b *binding) *exception {
 	return nil
 }
 
-// resolve returns the command that creates a binding, followed by the forms that earlier releases
-// used for the same binding. The new form replaces the older ones.
+// resolve returns the command that creates a binding, followed by the commands with which earlier
+// releases would have created the same binding. The current representation replaces the older ones.
 func (ch *channel) resolve(b binding) (forms []mq.Bind, e *exception) {
 	source := front.Begin(ch.connection.gateway, mq.DescribeExchange{Exchange: b.from})
 	if !b.toExchange {

@@ -51,7 +51,8 @@ func (c *connection) continuesTransaction(number uint16) bool {
 
 // hasEnded reports whether another goroutine has aborted the connection or failed to write to it.
 func (c *connection) hasEnded() bool {
-	err := c.net.SetWriteDeadline(time.Time{}) // has no effect, but fails if the socket is closed
+	// clearing the deadline changes nothing, but tells us whether the socket is closed
+	err := c.net.SetWriteDeadline(time.Time{})
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	return err != nil || c.closed || c.failure != nil

@@ -27,7 +27,7 @@ type channel struct {
 	unsettled   deliveries
 	limit       int // prefetch limit shared by all consumers; zero means unlimited
 	outstanding int // unsettled messages held by all consumers
-	reserved    int // part of the shared limit that is reserved for pending fetches
+	reserved    int // messages being fetched from queues, which already count against the channel-wide prefetch limit
 	confirmed   confirmations
 	replies     string // direct reply-to queue, if any; see replyTo
 }

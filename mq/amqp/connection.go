@@ -234,7 +234,9 @@ func (c *connection) release() {
 	for _, ch := range c.channels {
 		ch.wait()
 		c.mu.Lock()
-		for _, cons := range ch.consumers { // so that no channel receives messages that another channel requeues
+		// stop all consumers first, so that no channel receives messages that another channel
+		// requeues
+		for _, cons := range ch.consumers {
 			cons.active = false
 		}
 		c.mu.Unlock()
@@ -279,7 +281,8 @@ func (c *connection) abort(reason *exception) {
 	} else if c.failure == nil {
 		c.failure = reason
 		c.net.SetReadDeadline(time.Now())
-		time.AfterFunc(2*closeTimeout, func() { c.net.Close() }) // the reader may be blocked on the queue
+		// force the close later, in case the reading goroutine is stuck waiting for the queue
+		time.AfterFunc(2*closeTimeout, func() { c.net.Close() })
 	}
 }
 

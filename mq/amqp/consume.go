@@ -18,7 +18,7 @@ func (ch *channel) qos(m basicQos) *exception {
 	c := ch.connection
 	c.mu.Lock()
 	ch.limit = int(m.PrefetchCount)
-	if !m.Global { // as in RabbitMQ, this also removes the channel-wide limit
+	if !m.Global { // as in RabbitMQ, setting a per-consumer prefetch limit also removes the channel-wide limit
 		ch.prefetch, ch.limit = int(m.PrefetchCount), 0
 		for _, cons := range ch.consumers {
 			if c.capabilities.livePrefetch {
@@ -123,8 +123,8 @@ func (ch *channel) cancel(m basicCancel) *exception {
 	c.mu.Lock()
 	cons := ch.consumers[m.ConsumerTag]
 	if cons != nil && cons.quorum && !cons.noAck {
-		// Messages that are already being fetched count towards the delivery limit, so they must
-		// still be delivered to this consumer.
+		// Wait for any fetch in flight and deliver its messages to this consumer. Requeuing them
+		// instead would use up one of their permitted deliveries.
 		cons.leaving = true
 		c.mu.Unlock()
 		c.gateway.flush()
@@ -152,10 +152,14 @@ func (ch *channel) get(m basicGet) *exception {
 	if e != nil {
 		return e
 	}
-	if !m.NoAck && ch.holdsTooMany() { // blocking here would also block the client's acknowledgements
+	// fail instead of waiting for memory, which would also block the acknowledgements that could
+	// free it
+	if !m.NoAck && ch.holdsTooMany() {
 		return newException(preconditionFailed, "the server has too many unacknowledged messages; acknowledge yours before basic.get, or raise --memory")
 	}
-	if name != ch.lastGet { // check first, because a message that had to be requeued would count as delivered
+	// check that the queue allows basic.get before fetching, because a requeued message would count
+	// as delivered
+	if name != ch.lastGet {
 		if _, e := ch.inspectForGet(name); e != nil {
 			return e
 		}
@@ -219,7 +223,8 @@ func (ch *channel) tryGet(queue string, noAck bool, bytes int) (wanted int, _ *e
 	return 0, e
 }
 
-// inspectForGet is like inspect, but also checks that the queue allows basic.get.
+// inspectForGet returns a queue's statistics, or an exception if the channel cannot access the
+// queue or the queue does not allow basic.get.
 func (ch *channel) inspectForGet(name string) (mq.QueueStatistics, *exception) {
 	q, e := ch.inspect(name)
 	if e == nil && q.Options.SingleActive && isQuorum(q.Options) {

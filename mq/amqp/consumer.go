@@ -25,14 +25,14 @@ type consumer struct {
 	exclusive bool
 
 	// The following fields are guarded by the feed's mutex.
-	joined     uint64 // order in which the consumer joined the feed; zero if it is not in the feed
+	joined     uint64 // order in which the consumer subscribed to its queue on this server; zero if it is not subscribed
 	inRotation bool   // the consumer is in the feed's rotation
 
 	// The following fields are guarded by the connection's mutex.
 	limit       int  // prefetch limit; zero means unlimited
 	outstanding int  // number of unsettled messages
 	reserved    int  // messages reserved against the channel-wide limit
-	waiting     bool // the consumer reached a limit and left the rotation
+	waiting     bool // the consumer reached a limit, and is offered no messages until it is resumed
 	active      bool // true from consume-ok until the consumer is cancelled
 	leaving     bool // the consumer is being cancelled and requests no more messages
 	orphaned    bool // the consumer's queue has been deleted
@@ -73,8 +73,8 @@ func (cons *consumer) reserve(n int) int {
 	return n
 }
 
-// unreserve releases the consumer's reservation, and returns the consumers that can now accept
-// messages again.
+// unreserve releases the part of the channel-wide prefetch limit that the consumer reserved for a
+// fetch, and returns the consumers that can now accept messages again.
 func (cons *consumer) unreserve() []*consumer {
 	ch, c := cons.channel, cons.channel.connection
 	c.mu.Lock()

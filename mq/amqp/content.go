@@ -12,7 +12,7 @@ type content struct {
 	size       int  // total body size
 	missing    int  // body bytes not yet received
 	properties []byte
-	body       []byte // its capacity is charged to the connection's memory account
+	body       []byte // the body received so far; the slice's capacity counts against the connection's memory budget
 	counted    int    // property bytes charged to the connection's memory account
 }
 

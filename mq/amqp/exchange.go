@@ -15,7 +15,9 @@ var exchangeTypes = map[string]mq.ExchangeType{"direct": mq.Direct, "fanout": mq
 
 func (g *gateway) Prepare() error {
 	for _, x := range vhost.Default.Exchanges() {
-		g.Do(x, func([]byte, error) {}) // avoid Submit, because Shutdown may already be waiting for pending commands
+		// bypass Submit, which would add to the pending commands that Shutdown may already be
+		// waiting for
+		g.Do(x, func([]byte, error) {})
 	}
 	return nil
 }

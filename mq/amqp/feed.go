@@ -23,7 +23,7 @@ type feed struct {
 	mu        sync.Mutex
 	consumers []*consumer // in order of subscription
 	rotation  []*consumer // consumers that may accept messages, highest priority first
-	next      int         // index in rotation of the next consumer to receive a message
+	next      int         // index of the consumer that is next in round-robin order
 	single    bool        // single active consumer: only the first consumer receives messages
 	stop      func()      // stops watching the queue
 
@@ -33,14 +33,14 @@ type feed struct {
 	taken                 int         // bytes reserved for the current fetch
 	wanted                int         // bytes needed for messages that did not fit in the last response
 	requesters            []*consumer // consumers that the current fetch is for
-	joins, joinsAtRequest uint64      // consumers that have ever joined, now and when the fetch was sent
+	joins, joinsAtRequest uint64      // total number of subscriptions ever added: now, and when the current fetch was sent
 
 	maybeDeleted bool // the queue has changed since the last command and may have been deleted
 	probing      bool // a call to probe is scheduled
 }
 
-// add adds a consumer to the queue's feed, creating the feed if necessary. The consumer receives no
-// messages until resume is called.
+// add registers a consumer with the feed that fetches its queue's messages for this server,
+// creating the feed if necessary. The consumer receives no messages until resume is called.
 func (g *gateway) add(cons *consumer, queue string, single bool) {
 	g.mu.Lock()
 	f := g.feeds[queue]
@@ -105,7 +105,7 @@ func (f *feed) remove(cons *consumer) {
 	}
 }
 
-// resume puts a consumer back into the rotation and fetches messages for it.
+// resume makes a consumer eligible for round-robin delivery again, and fetches messages for it.
 func (f *feed) resume(cons *consumer) {
 	f.mu.Lock()
 	if cons.joined > 0 && !cons.inRotation && (!f.single || cons == f.consumers[0]) {
@@ -115,7 +115,8 @@ func (f *feed) resume(cons *consumer) {
 	f.fetch()
 }
 
-// before returns the number of consumers in the rotation that have at least the given priority.
+// before returns the number of consumers that are eligible for delivery and have at least the given
+// priority.
 func (f *feed) before(priority int64) int {
 	i := slices.IndexFunc(f.rotation, func(cons *consumer) bool { return cons.priority < priority })
 	if i < 0 {
@@ -124,7 +125,7 @@ func (f *feed) before(priority int64) int {
 	return i
 }
 
-// resume puts each consumer back into its feed's rotation.
+// resume makes each consumer eligible for deliveries from its queue again.
 func resume(consumers []*consumer) {
 	for _, cons := range consumers {
 		cons.feed.resume(cons)
@@ -134,8 +135,9 @@ func resume(consumers []*consumer) {
 // fetch requests messages if the queue may have some and a consumer can accept them.
 func (f *feed) fetch() { f.request(false) }
 
-// probeDelay is how long a feed waits before it probes the queue. A normal fetch during this delay
-// makes the probe unnecessary, so busy consumers cause few extra commands.
+// probeDelay is how long to wait before checking whether a queue has been deleted while none of its
+// consumers can accept messages. A normal fetch during this delay makes the check unnecessary, so
+// busy consumers cause few extra commands.
 const probeDelay = 100 * time.Millisecond
 
 // probe checks whether the queue still exists, even if no consumer can accept messages.
@@ -209,9 +211,9 @@ func (f *feed) releaseMemory() {
 	f.taken = 0
 }
 
-// cancelOrphans cancels the consumers whose queue has been deleted. If the queue was recreated with
-// the same name, it has fewer subscriptions than the feed has consumers, and the oldest consumers
-// are the orphans.
+// cancelOrphans takes the response to a Statistics command and cancels the consumers whose queue
+// has been deleted. If the queue was recreated with the same name, it reports fewer subscriptions
+// than this server has consumers for it, and the oldest consumers are the ones to cancel.
 func (f *feed) cancelOrphans(response []byte, err error) {
 	if err != nil {
 		return
@@ -236,7 +238,8 @@ func (f *feed) cancelOrphans(response []byte, err error) {
 func (f *feed) fetched(receive frontend.Receive, response []byte, err error) {
 	var result mq.Received
 	if err == nil {
-		// if the command was rejected, the consumers or the gateway are about to be closed
+		// ignore a rejection, which means that the consumers or the server's session are about to
+		// be closed
 		result, _ = receive.Result(response)
 	}
 	wanted := frontend.Wanted(receive, response)
@@ -269,7 +272,7 @@ func (f *feed) pass(result mq.Received, more bool) {
 	f.gateway.settle(f.queue, acknowledged, automatic...)
 	f.gateway.settle(f.queue, returned, left...)
 	f.mu.Lock()
-	f.fetching = false // cleared only now, so that the next fetch is ordered after the requeued messages
+	f.fetching = false // allow another fetch only now, so that it is applied after the undelivered messages are requeued
 	f.mu.Unlock()
 	resume(waiting)
 	f.fetch()
@@ -290,7 +293,8 @@ func (f *feed) dispatch(d mq.Delivery, now machineTime) *consumer {
 	return nil
 }
 
-// pause removes the consumer at index i from the rotation because it cannot accept more messages.
+// pause removes the consumer at index i from the round-robin list because it cannot accept more
+// messages.
 func (f *feed) pause(i int) {
 	f.rotation[i].inRotation = false
 	f.rotation = slices.Delete(f.rotation, i, i+1)

@@ -72,7 +72,9 @@ func (f *frames) next() (frame, error) {
 		return frame{}, err
 	}
 	size := int(binary.BigEndian.Uint32(head[3:]))
-	if size > f.limit { // like RabbitMQ, tolerate clients that forget to count the overhead
+	// like RabbitMQ, apply the limit to the payload alone, because some clients forget to count the
+	// frame's header and end marker
+	if size > f.limit {
 		return frame{}, newException(frameError, "frame of %d bytes is longer than the negotiated %d", size+frameOverhead, f.limit)
 	}
 	if f.skipsLong && size > maxShortFrame {

@@ -192,8 +192,8 @@ func (c *connection) tune(m connectionTuneOk) error {
 	return nil
 }
 
-// attach registers the connection with the current gateway, waiting for the gateway to start if
-// necessary.
+// attach registers the connection with the current gateway, which is the server's session with the
+// queue. It waits for that session to start if necessary.
 func (c *connection) attach() error {
 	if c.client.Refusal != nil {
 		return newException(notAllowed, "connection refused: %v", c.client.Refusal).causedBy(idConnectionOpen)

@@ -15,7 +15,8 @@ import (
 // key.
 var substitutes = strings.NewReplacer("*", "\x01", "#", "\x02")
 
-// withSubstitutes replaces each * and # that is not a wildcard in a routing key or pattern.
+// withSubstitutes escapes each * and # that is part of a longer word in a routing key or pattern,
+// and is therefore not a wildcard.
 func withSubstitutes(text string) string {
 	if !strings.ContainsAny(text, "*#") {
 		return text
@@ -29,9 +30,9 @@ func withSubstitutes(text string) string {
 	return strings.Join(words, ".")
 }
 
-// addSubstitutes adds the substituted form of each routing key that needs one to the BCC header,
-// and reports whether it added any. The copies argument contains the keys from the CC and BCC
-// headers.
+// addSubstitutes adds an escaped copy of each routing key that contains a literal * or # to the BCC
+// header, so that the message matches escaped binding patterns. It reports whether it added any.
+// The copies argument contains the keys from the CC and BCC headers.
 func (p *properties) addSubstitutes(key string, copies []table.Value) bool {
 	var added []table.Value
 	add := func(key string) {

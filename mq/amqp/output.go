@@ -13,8 +13,8 @@ const (
 	// maxBacklog is the number of buffered output bytes above which deliveries to a slow client are
 	// paused.
 	maxBacklog = 1 << 20
-	// freeOutput is the amount of output buffer space that a connection may hold without being
-	// charged for it.
+	// freeOutput is the size in bytes up to which a connection's output buffers do not count
+	// against the memory budget.
 	freeOutput = 8 << 10
 )
 
@@ -28,7 +28,7 @@ type output struct {
 	writing        bool
 	inWrite        int // capacity of the buffer currently being written
 	account        *budget.Account
-	writer         io.Writer // writes to the socket and reports progress to the account
+	writer         io.Writer // writes to the socket, and reports progress so that the client is not considered stalled
 	counted        int       // bytes currently charged to the account
 	idle           sync.Cond // signalled when the writer goroutine exits
 	closed         bool

@@ -82,7 +82,8 @@ func (ch *channel) applyProperties(c *mq.Publish) *exception {
 		}
 	}
 	if vhost.IsQualified(c.Key) || slices.ContainsFunc(copies, func(v table.Value) bool { return vhost.IsQualified(v.String()) }) {
-		// such a key could name a queue in another virtual host
+		// a zero byte marks a virtual host prefix, so such a key could name a queue in another
+		// virtual host
 		return newException(preconditionFailed, "a routing key must not contain a zero byte")
 	}
 	if p.addSubstitutes(c.Key, copies) {

@@ -105,7 +105,7 @@ func (ch *channel) renew(name string, o mq.QueueOptions) {
 		return
 	}
 	g := ch.connection.gateway
-	// the queue had just been deleted, so undo its accidental recreation
+	// If this declaration created the queue, the queue had just been deleted, so delete it again.
 	if declared, _ := front.Ask(g, mq.DeclareQueue{Queue: name, Options: o}); declared.Created {
 		_, _ = front.Ask(g, mq.DeleteQueue{Queue: name, IfUnused: true, IfEmpty: true})
 	}

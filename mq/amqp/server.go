@@ -43,7 +43,7 @@ func (s *Server) Serve(l net.Listener) error {
 }
 
 // Shutdown notifies all clients, closes their connections, and requeues their unacknowledged
-// messages. If the context expires first, Shutdown returns the context's error.
+// messages. If the context expires first, Shutdown returns an error that wraps the context's error.
 func (s *Server) Shutdown(ctx context.Context) error { return s.frontend.Shutdown(ctx) }
 
 // Close closes all connections immediately, without notifying clients. Any messages that are still

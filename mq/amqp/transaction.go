@@ -88,7 +88,7 @@ func (ch *channel) commit() *exception {
 	c, publishes := ch.connection, ch.tx.publishes
 	defer ch.dropTransaction(ch.tx)
 	var pending sync.WaitGroup
-	failed := false // needs no lock, because Queue runs callbacks sequentially
+	failed := false // written by the publish callbacks, which need no lock because the queue runs them sequentially
 	for _, m := range publishes {
 		pending.Add(1)
 		c.gateway.Submit(m, func(response []byte, err error) {

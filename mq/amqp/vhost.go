@@ -51,7 +51,8 @@ func (c *connection) bindToDefault(queue string) *exception {
 		_, _ = front.Ask(c.gateway, mq.DeleteQueue{Queue: queue})
 		return c.hostDeleted()
 	} else if err != nil && !errors.Is(err, mq.ErrUnknownQueue) {
-		if errors.Is(err, mq.ErrBadPattern) { // no message could be routed to a queue with this name
+		// the queue's name is not a valid routing key, so the default exchange could never reach it
+		if errors.Is(err, mq.ErrBadPattern) {
 			_, _ = front.Ask(c.gateway, mq.DeleteQueue{Queue: queue})
 		}
 		return queueException(queue, err)

@@ -24,7 +24,8 @@ const copyAdvice = "stop all servers and copy that --dir to each of them. " +
 	"In each copy, rename the numbered subdirectory to that server's ID and delete the dotfiles in it. " +
 	"If one process runs all servers, replace the other numbered subdirectories with copies of the chosen one, and delete the dotfiles in all of them"
 
-// advice holds the state that a member needs to diagnose startup failures and stalls.
+// advice holds the state that a server needs in order to tell the operator why it cannot start or
+// make progress.
 type advice struct {
 	starting     bool // the protocol is loading its state from disk
 	exited       bool

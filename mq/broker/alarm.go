@@ -64,7 +64,7 @@ type alarms struct {
 
 	snapshotAt       time.Duration // when the member last requested a snapshot
 	received         int           // bytes of an incoming snapshot received as of the last check
-	length           int           // size of the local snapshot when that transfer began
+	length           int           // size of this server's own snapshot when the incoming snapshot transfer began
 	receivedAt       time.Duration // when the received field last changed
 	repeatedTransfer bool          // the previous snapshot transfer was not enough to catch up
 }
@@ -104,8 +104,9 @@ func (m *member) wantsSnapshot(since time.Duration) bool {
 		length, _ := m.SnapshotState()
 		return length > snapshotBytes && since >= reclaimInterval
 	}
-	// A session caches its last response until the next request, and a snapshot would create two
-	// more copies of that large response.
+	// The replicated state caches each session's last response until its next request. That
+	// response is large, and a snapshot would create two more copies of it, so take snapshots less
+	// often.
 	if m.machine.responseBytes > 2*mq.MaxBatchAnswer {
 		return since >= reclaimInterval
 	}
@@ -133,8 +134,8 @@ func (m *member) localAlarm() string {
 	case m.snapshotNeedsSpace():
 		return "low on disk space"
 	case catchingUp && (m.repeatedTransfer || m.pressure.High):
-		// During a snapshot transfer, publishers are writing more than the leader's log or this
-		// server can hold.
+		// Block publishers so that this server can catch up. Either the leader's log moved on
+		// during the previous snapshot transfer, or this server is short of memory or disk space.
 		return "a server is catching up"
 	case length > math.MaxInt/4*3: // possible only on 32-bit systems
 		return "the backlog is too long for a 32-bit system"

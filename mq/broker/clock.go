@@ -39,8 +39,9 @@ type reading struct {
 type peerClock struct {
 	reading
 	lastSeen time.Duration // local time, as returned by Env.Now
-	// confirmed is the latest leader timestamp that the peer's clock supports. It is valid only
-	// while this server is the leader for the term stored in the term field.
+	// confirmed is how far the leader's timestamps may advance according to the time that has
+	// elapsed on this peer's clock. It is valid only while this server is the leader for the term
+	// stored in the term field.
 	confirmed time.Duration
 	term      uint64
 }
@@ -59,24 +60,29 @@ type timedMachine struct {
 	// unsavedBytes is the total size of the commands applied since the last snapshot; see pace.go.
 	unsavedBytes int
 
-	known  bool          // an estimate exists, and all members support mq.KnownTime
+	known  bool          // this server has an estimate of the queue's time, and all members support mq.KnownTime
 	offset time.Duration // the estimate minus Env.Now
 	// current is set when this server receives its first response to a command. Until then, the
 	// state machine may only be replaying old log entries.
 	current bool
 	seen    time.Duration // the state machine's time when the estimate was last updated
-	// followedAt is the time of the last call to follow. After a process pause, follow leaves the
-	// estimate unchanged until keptUntil. Both are measured by Env.Now.
+	// followedAt is when follow last ran to synchronise this server's estimate with the queue's
+	// clock. After a process pause, the estimate is not synchronised until keptUntil. Both times
+	// are measured by Env.Now.
 	followedAt, keptUntil time.Duration
 	clockFileState
 
 	// The following fields describe the most recent term in which this server was the leader.
-	term     uint64
-	shift    time.Duration // offset added to the leader's timestamps
-	limit    time.Duration // highest timestamp that the majority's reports allow
-	agreed   time.Duration // the queue's time at the start of the term; reset to zero once applied
-	ignored  time.Duration // elapsed time that was discarded because no majority confirmed it
-	heldBack time.Duration // elapsed time that a majority has not confirmed yet
+	term  uint64
+	shift time.Duration // offset added to the leader's timestamps
+	limit time.Duration // highest timestamp that the majority's reports allow
+	// the queue time that a majority had reached when the term began; zero once the state machine
+	// reaches it
+	agreed time.Duration
+	// time that passed on this leader's clock but was not added to the queue's, because a
+	// majority's clocks did not confirm it
+	ignored  time.Duration
+	heldBack time.Duration // time that passed on this leader's clock, and awaits confirmation by a majority's clocks
 	heldAt   time.Duration // when heldBack became non-zero, as measured by Env.Now
 }
 
@@ -104,7 +110,8 @@ func (m *timedMachine) receive(from node.ID, r *reading) {
 	}
 	m.raiseLimit(now)
 	if p.term == m.term && r.Uptime >= p.Uptime && p.lastSeen > 0 {
-		// If the peer's clock has stalled, it resumes from the majority's time.
+		// Add the time that has passed on the peer's clock since its last report. If that clock has
+		// stalled, continue from the majority's time.
 		p.confirmed = max(p.confirmed+r.Uptime-p.Uptime, m.limit-maxLead)
 	} else { // this is the peer's first report in the term, or the peer has restarted
 		p.term, p.confirmed = m.term, min(now+m.shift, m.limit)
@@ -139,7 +146,8 @@ func (m *timedMachine) beginTerm(term uint64, now time.Duration) {
 	m.heldBack = 0
 	m.agreed = m.reachedByMajority(m.read().Estimate, func(p *peerClock) time.Duration {
 		age := now - p.lastSeen
-		if p.Estimate == 0 || age > maxLead { // extrapolating an old reading would rely on the local clock alone
+		// ignore an old reading, because bringing it up to date would rely on the local clock alone
+		if p.Estimate == 0 || age > maxLead {
 			return 0
 		}
 		return p.Estimate + age
@@ -150,18 +158,22 @@ func (m *timedMachine) beginTerm(term uint64, now time.Duration) {
 	}
 	m.limit = now + m.shift + maxLead
 	for _, p := range m.peers {
-		if now-p.lastSeen <= maxLead { // ensures that a pause before the peer's next report is also counted
+		// start from the peer's last report, so that a process pause before its next report counts
+		// as elapsed time
+		if now-p.lastSeen <= maxLead {
 			p.term, p.confirmed = term, p.lastSeen+m.shift
 		}
 	}
 }
 
-// raiseLimit raises the timestamp limit as far as the peers' clock readings allow.
+// raiseLimit raises the highest timestamp that this leader may put on a command to maxLead beyond
+// the time that a majority's clocks have reached.
 func (m *timedMachine) raiseLimit(now time.Duration) {
 	m.limit = max(m.limit, m.confirmedByMajority(now)+maxLead)
 }
 
-// confirmedByMajority returns the latest timestamp that the clocks of a majority support.
+// confirmedByMajority returns the latest leader timestamp that a majority of the servers' clocks
+// have reached.
 func (m *timedMachine) confirmedByMajority(now time.Duration) time.Duration {
 	return m.reachedByMajority(now+m.shift+m.heldBack, func(p *peerClock) time.Duration {
 		if p.term != m.term {
@@ -171,7 +183,8 @@ func (m *timedMachine) confirmedByMajority(now time.Duration) time.Duration {
 	})
 }
 
-// enforceLimit holds back any elapsed time that would push the leader's timestamps past the limit.
+// enforceLimit stops the leader's timestamps from running more than maxLead ahead of a majority's
+// clocks. The excess is recorded in heldBack until the peers report their clocks again.
 func (m *timedMachine) enforceLimit(now time.Duration) {
 	m.raiseLimit(now)
 	if m.heldBack == 0 {
@@ -182,8 +195,9 @@ func (m *timedMachine) enforceLimit(now time.Duration) {
 	m.heldBack += excess
 }
 
-// settleHeldBack releases the held-back time that a majority has now confirmed. The remainder is
-// discarded once the peers have had enough time to report.
+// settleHeldBack deals with the time that the leader withheld from its timestamps because its clock
+// was ahead of the peers' reports. It adds back as much as a majority's clocks have now confirmed,
+// and discards the rest once the peers have had enough time to report.
 func (m *timedMachine) settleHeldBack(now time.Duration) {
 	if reached := m.confirmedByMajority(now); reached > now+m.shift {
 		confirmed := min(reached-now-m.shift, m.heldBack)
@@ -230,9 +244,10 @@ func (m *timedMachine) Apply(command []byte) []byte {
 	return response
 }
 
-// follow updates the estimate whenever the state machine's time advances. The estimate is left
-// unchanged just after a process pause, because the state machine's time may not include the pause
-// yet, and a new leader would need the estimate to account for it.
+// follow synchronises this server's estimate of the queue's time with the state machine's clock
+// whenever that clock advances. The estimate is left unchanged just after a process pause, because
+// the state machine's clock may not include the pause yet, and a new leader would need the estimate
+// to account for it.
 func (m *timedMachine) follow(upgraded bool) {
 	now := m.env.Now()
 	if m.current && now-m.followedAt > maxLead {

@@ -17,8 +17,9 @@ const (
 	// zero. The second line is a checksum, which release 0.3 neither writes nor reads. The file
 	// exists only if all members support mq.KnownTime.
 	clockFile = "clock"
-	// clockSlack is added to the stored time so that the file need not be rewritten after every
-	// small delay. The resulting error can only make data expire later.
+	// clockSlack is added to the time stored in the clock file, so that the file need not be
+	// rewritten whenever the queue's clock falls slightly behind the wall clock. The resulting
+	// error can only make data expire later.
 	clockSlack = 100 * time.Millisecond
 	// clockSaveInterval rate-limits small corrections to the clock file that make data expire
 	// sooner.
@@ -67,7 +68,7 @@ func (m *timedMachine) load() {
 func (m *timedMachine) save() {
 	now := m.env.Now()
 	zero := time.Now().Round(0).Add(clockSlack - m.seen)
-	late := m.saved.Sub(zero) // how much the current file would delay expiry
+	late := m.saved.Sub(zero) // how much later data would expire if the server restarted with the current file
 	if late.Abs() <= clockSlack || late > 0 && late < clockSaveInterval && now < m.nextSave {
 		return
 	}

@@ -13,7 +13,7 @@ import (
 // corruption holds the state that a member needs to log disk corruption and its repair.
 type corruption struct {
 	damaged bool     // the protocol's most recent result from Damaged
-	copies  []string // corrupt or missing copies, which the first sync repairs
+	copies  []string // corrupt or missing copies of the files that are stored twice; the first sync repairs them
 }
 
 // inspect checks the server's directory before the protocol opens it, and logs any corruption. It
@@ -39,7 +39,9 @@ func (m *member) inspect() (lost bool, err error) {
 	lost = slices.Contains(files, wal.LostFile)
 	for _, name := range []string{voteFiles[log], log + "-cluster"} {
 		damaged, missing := wal.CheckCopies(disk, name)
-		if end.Durable > 0 { // until a record is durable, a crash can legitimately leave no copies
+		// a missing copy indicates damage only once the log has a durable record; before that, a
+		// crash may have lost it
+		if end.Durable > 0 {
 			damaged = append(damaged, missing...)
 		}
 		switch {
@@ -64,7 +66,8 @@ func (m *member) checkSnapshot() {
 	}
 }
 
-// logRepairedCopies logs the copies that have been repaired. It is called after a successful sync.
+// logRepairedCopies logs the repair of each corrupt or missing copy of a file that is stored twice,
+// such as the vote file. It is called after a successful sync.
 func (m *member) logRepairedCopies() {
 	for _, file := range m.copies {
 		m.log.Info("repaired a corrupt or missing copy", "file", file)
@@ -72,8 +75,8 @@ func (m *member) logRepairedCopies() {
 	m.copies = nil
 }
 
-// logCorruption logs the start and end of a repair from other servers, and updates the greeting so
-// that peers learn of the change.
+// logCorruption logs when this server starts and finishes repairing its data from other servers,
+// and updates the handshake message so that peers learn of the change.
 func (m *member) logCorruption() {
 	damaged := m.Damaged()
 	if damaged == m.damaged {

@@ -24,9 +24,9 @@ import (
 // Histories contain only committed commands, so histories from a healthy cluster never conflict, no
 // matter how stale they are.
 
-// historyFiles names the two copies of savedHistory. The history must be stored because the server
-// needs it for its first greeting, and cannot apply its log until it learns which entries are
-// committed.
+// historyFiles names the two copies of the file that stores the hashes of this server's applied
+// commands. The hashes must be stored because the server needs them for its first handshake with
+// its peers, and cannot apply its log until it learns which entries are committed.
 var historyFiles = []string{"history-1", "history-2"}
 
 type savedHistory struct {
@@ -40,10 +40,13 @@ func (s *savedHistory) isValid() bool { return !s.isEmpty() }
 type histories struct {
 	applied hashedMachine
 	saved   savedHistory
-	checked checkpoint // the last leader checkpoint in applied that was compared with saved
+	// hash at the start of the latest leader's term, as of the last check whether the history needs
+	// saving
+	checked checkpoint
 }
 
-// history returns the applied history or the saved history, whichever is longer.
+// history returns the hashes of this server's command history, either as computed by the state
+// machine or as saved on disk, whichever covers more commands.
 func (m *member) history() *history {
 	if m.applied.history.End.Commands > m.saved.End.Commands {
 		return &m.applied.history
@@ -51,12 +54,12 @@ func (m *member) history() *history {
 	return &m.saved.history
 }
 
-// historySession is the session in which leaders propose firstCommand. As with clusterIDSession,
-// only the first proposal is applied.
+// historySession is the client session in which leaders propose the command that starts hashing the
+// command history. All leaders use the same sequence number, so only the first proposal is applied.
 const historySession rsm.ClientID = 4
 
-// proposeHistory proposes the command that starts the history, if this server is the leader and all
-// members support histories.
+// proposeHistory proposes the command that makes all replicas start hashing the commands that they
+// apply, if this server is the leader and all members support that.
 func (m *member) proposeHistory() {
 	c := m.credentials
 	if m.history().isEmpty() && m.leader == m.env.ID() && c.ID != "" && c.Level >= upgrade.Release05 {
@@ -64,8 +67,8 @@ func (m *member) proposeHistory() {
 	}
 }
 
-// loadHistory loads the longer of the two saved histories. A corrupt copy is repaired the next time
-// the history is saved.
+// loadHistory reads both copies of the saved command history, and keeps the one that covers more
+// commands. A corrupt copy is repaired the next time the history is saved.
 func (m *member) loadHistory(files []string) {
 	for _, file := range historyFiles {
 		var found savedHistory
@@ -75,8 +78,8 @@ func (m *member) loadHistory(files []string) {
 	}
 }
 
-// observeHistory saves the history immediately if it contains a new leader. Other changes are saved
-// periodically by a timer.
+// observeHistory saves the command history's hashes to disk as soon as a new leader's first command
+// has been applied. Other changes are saved periodically by a timer.
 func (m *member) observeHistory() {
 	leader := m.applied.history.lastLeader()
 	if leader == m.checked {
@@ -89,7 +92,8 @@ func (m *member) observeHistory() {
 	m.saveHistory()
 }
 
-// saveHistory writes the history to disk if it has grown, and updates the greeting sent to peers.
+// saveHistory writes the command history's hashes to disk if more commands have been applied, and
+// updates the handshake message that carries them to peers.
 func (m *member) saveHistory() {
 	applied := m.applied.history
 	if applied.contradicts(m.saved.history) {
@@ -106,7 +110,8 @@ func (m *member) saveHistory() {
 	}
 	content, _ := json.Marshal(m.saved) // marshalling this type cannot fail
 	for _, file := range historyFiles {
-		// an older history is still valid, and the log will report a failing disk
+		// ignore errors: an older saved history is still valid, and the write-ahead log will report
+		// a failing disk
 		_ = m.disk.Replace(file, wal.WithChecksum(content))
 	}
 	m.disk.Sync()
@@ -142,8 +147,8 @@ func (m *member) divergedMembers() []node.ID {
 	})
 }
 
-// isDisputed reports whether some member's history conflicts with this server's, and no majority
-// has yet confirmed this server's history by committing one of its commands.
+// isDisputed reports whether some member has applied a different sequence of commands than this
+// server, and no majority has yet sided with this server by committing one of its commands.
 func (m *member) isDisputed() bool { return !m.machine.current && len(m.divergedMembers()) > 0 }
 
 var errDisputed = errors.New("the servers have different histories, and no majority has confirmed that of this one; see its log")

@@ -18,7 +18,7 @@ import (
 // the hash after each leader's first command. That command contains a nanosecond timestamp, so its
 // hash differs even if clients repeat the same operations.
 
-// checkpoint is the hash of a prefix of a history.
+// checkpoint is a running hash of the commands that a replica has applied up to some point.
 type checkpoint struct {
 	Commands uint64        `json:"commands"`
 	Hash     uint64        `json:"hash"`
@@ -44,7 +44,8 @@ type history struct {
 	Term    uint64       `json:"term"` // term in the last command's timestamp
 }
 
-// maxCheckpoints is the maximum number of leader checkpoints that a history retains.
+// maxCheckpoints is the maximum number of hashes that a command history retains, one for each
+// leader's first command.
 const maxCheckpoints = 256
 
 var castagnoli = crc32.MakeTable(crc32.Castagnoli)
@@ -64,8 +65,8 @@ func (h *history) add(term uint64, command []byte, now time.Duration) {
 	}
 }
 
-// lastLeader returns the most recent leader's checkpoint, or the zero value if the history is
-// empty.
+// lastLeader returns the running hash as of the most recent leader's first command, or the zero
+// value if the history is empty.
 func (h *history) lastLeader() checkpoint {
 	if h.isEmpty() {
 		return checkpoint{}

@@ -25,8 +25,8 @@ import (
 // state.
 type credentials struct {
 	ID string `json:"id,omitempty"` // cluster ID; empty until the server has learned it
-	// Format is the upgrade level of the server's directory. Older releases refuse to open the
-	// directory.
+	// Format is the feature level of this server's on-disk data. Releases that predate the level
+	// refuse to open the directory.
 	Format upgrade.Level `json:"format"`
 	// Level is the highest Format that all members are known to have reached.
 	Level upgrade.Level `json:"level"`
@@ -37,8 +37,8 @@ type credentials struct {
 // isCurrent reports whether the cluster has an ID and is fully upgraded.
 func (c credentials) isCurrent() bool { return c.ID != "" && c.Level == upgrade.Current }
 
-// savedIdentity records which cluster a server's directory belongs to, and which incarnations wrote
-// the files in it.
+// savedIdentity records which cluster a server's directory belongs to, and which runs of the server
+// process, called incarnations, wrote the files in it.
 type savedIdentity struct {
 	credentials
 	Writers []incarnation `json:"writers,omitempty"` // see labels.go
@@ -61,7 +61,8 @@ func (m *member) loadCredentials(files []string) error {
 	case recordedID != "" && i >= 0:
 		m.credentials = copies[i].credentials
 	case len(copies) > 0:
-		m.credentials = copies[0].credentials // the first copy is written first, so it is never older
+		// the first identity file is written first, so it is never older than the second
+		m.credentials = copies[0].credentials
 	case m.isEmpty() && m.config.Folder == nil:
 		m.credentials = credentials{Format: upgrade.Current}
 	case m.isEmpty() && m.config.Folder.Format() >= upgrade.Release04:
@@ -73,7 +74,9 @@ func (m *member) loadCredentials(files []string) error {
 	if recordedID != "" && c.Format < upgrade.Release04 && !m.isEmpty() {
 		return fmt.Errorf("the identity files %s are missing, or the data belongs to an older release or another cluster", identityFiles)
 	}
-	if m.config.Folder != nil { // the data directory's format is raised first, so it may be ahead
+	// an upgrade updates the enclosing data directory's manifest first, so its format may be newer
+	// than ours
+	if m.config.Folder != nil {
 		c.Format = max(c.Format, m.config.Folder.Format())
 	}
 	if c.ID == "" && recordedID != "" {
@@ -89,8 +92,8 @@ func (m *member) loadCredentials(files []string) error {
 	return m.saveCredentials(c)
 }
 
-// beginIncarnation verifies that the existing files belong in this directory, and registers the
-// current process as a writer.
+// beginIncarnation runs at startup. It verifies that the existing files were written by earlier
+// runs of this server, and generates the random number with which the current run labels its files.
 func (m *member) beginIncarnation(files []string, copies []savedIdentity, format upgrade.Level) error {
 	var known []incarnation
 	for _, c := range copies {
@@ -117,12 +120,15 @@ func (m *member) beginIncarnation(files []string, copies []savedIdentity, format
 	return nil
 }
 
-// forgetFormerWriters removes the incarnations that no longer have any files. It waits until the
-// server is healthy, because until then the operator may still restore missing files.
+// forgetFormerWriters removes from the identity files the earlier runs of this server that no
+// longer have any files in the directory. It waits until the server is healthy, because until then
+// the operator may still restore missing files.
 func (m *member) forgetFormerWriters() {
 	if len(m.formerWriters) > 0 && !m.Damaged() && m.machine.current {
 		m.formerWriters = nil
-		_ = m.saveCredentials(m.credentials) // the old identity files remain valid, and the log will report a failing disk
+		// ignore errors: the old identity files remain valid, and the write-ahead log will report a
+		// failing disk
+		_ = m.saveCredentials(m.credentials)
 	}
 }
 
@@ -275,8 +281,8 @@ func (m *member) receiveID(r rsm.Reply) {
 	m.updateCredentials(c)
 }
 
-// foundersFormat returns the lowest format among the servers that have connected to a new cluster
-// so far.
+// foundersFormat returns the feature level at which a new cluster starts: the lowest on-disk format
+// among the servers that have connected so far, but at least upgrade.Release04.
 func (m *member) foundersFormat() upgrade.Level {
 	format := m.credentials.Format
 	for _, p := range m.peers {

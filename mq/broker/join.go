@@ -63,7 +63,8 @@ func Join(ctx context.Context, client, added node.ID, servers map[node.ID]string
 	if err := checkRemovals(ctx, c, added); err != nil {
 		return err
 	}
-	// Servers that belong to a different cluster ignore requests sent with this greeting.
+	// Identify ourselves with the new server's cluster name and protocol, so that servers of a
+	// different cluster ignore the request.
 	introduction := greeting{Cluster: newcomer.Cluster, Protocol: newcomer.Protocol, Release: upgrade.Current, Empty: true}
 	introduction.Format = upgrade.Current
 	c.Peers = servers
@@ -89,8 +90,9 @@ const transferTimeout = 15 * time.Second
 // transferWatch detects an outgoing leader that fails to transfer its leadership. This can happen
 // because followers that run older releases do not request a transfer (see removal.go).
 type transferWatch struct {
-	servers   map[node.ID]string // members of the new configuration
-	responses map[node.ID]int    // for each server, consecutive responses that named an outgoing leader
+	servers map[node.ID]string // members of the new configuration
+	// for each server, how many consecutive responses named a leader that the change would remove
+	responses map[node.ID]int
 }
 
 // check returns an error if a server has been following an outgoing leader for longer than

@@ -23,7 +23,8 @@ import (
 // incarnation identifies one execution of a server, from startup to exit.
 type incarnation uint64
 
-// unlabelled represents all incarnations before upgrade.Release05, which wrote no labels.
+// unlabelled stands for every run of the server before upgrade.Release05, when files did not record
+// which run wrote them.
 const unlabelled incarnation = 0
 
 // A label consists of labelMagic, the incarnation number, and a checksum of both.
@@ -37,8 +38,9 @@ func (i incarnation) label() []byte {
 	return binary.LittleEndian.AppendUint32(b, crc32.Checksum(b, castagnoli))
 }
 
-// cutLabel splits a file into the incarnation that wrote it and its content. A corrupt label is
-// returned as part of the content, so that package wal detects the corruption.
+// cutLabel splits a file into its content and the label that identifies which run of the server
+// wrote it. A corrupt label is returned as part of the content, so that package wal detects the
+// corruption.
 func cutLabel(file []byte) (writer incarnation, content []byte) {
 	if len(file) < labelLength {
 		return unlabelled, file
@@ -62,8 +64,8 @@ type hostDisk interface {
 	CheckedLists() bool
 }
 
-// labelledDisk adds labels to files as they are written and strips them on reading, so that the
-// protocol never sees them.
+// labelledDisk prefixes files with a label that identifies which run of the server wrote them, and
+// strips the label on reading, so that the consensus protocol never sees it.
 type labelledDisk struct {
 	hostDisk
 	protocol string
@@ -123,9 +125,9 @@ func (d *labelledDisk) Remove(name string) error {
 	return d.hostDisk.Remove(name)
 }
 
-// checkLabels returns the incarnations that wrote the files. It returns a foreignFilesError if any
-// file was written by an incarnation that is not in known. If known is empty, all files are
-// accepted.
+// checkLabels returns the incarnations, or runs of the server process, that wrote the files. It
+// returns a foreignFilesError if any file was written by an incarnation that is not in known. If
+// known is empty, all files are accepted.
 func (d *labelledDisk) checkLabels(files []string, known []incarnation) (writers []incarnation, err error) {
 	var foreign foreignFilesError
 	for _, name := range files {
@@ -139,7 +141,9 @@ func (d *labelledDisk) checkLabels(files []string, known []incarnation) (writers
 		switch writer, _ := cutLabel(file); {
 		case len(known) == 0 || slices.Contains(known, writer):
 			writers = append(writers, writer)
-		case writer != unlabelled || wal.BeginsIntact(file): // otherwise the file is corrupt and will be repaired
+		// a file with neither a valid label nor a valid start is corrupt rather than foreign, and
+		// will be repaired
+		case writer != unlabelled || wal.BeginsIntact(file):
 			foreign = append(foreign, name)
 		}
 	}

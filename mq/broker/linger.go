@@ -9,19 +9,20 @@ import "time"
 // delayed, unless there are hundreds of them.
 const (
 	fullBatch = 256 // number of commands in a full batch
-	// A batch lingers for at most maxTicks ticks, and only as long as it grows during each tick.
+	// A batch waits for more commands for at most maxTicks intervals of lingerTick, and only as
+	// long as it grows during each interval.
 	lingerTick = time.Millisecond
 	maxTicks   = 5
-	// After maxShortBatches consecutive batches fail to fill up, the stream is assumed to have
-	// ended.
+	// After maxShortBatches consecutive batches have waited without filling up, the burst of
+	// commands is assumed to have ended, and batches stop waiting.
 	maxShortBatches = 3
 )
 
 // linger holds the state that a member uses to decide when to propose a batch.
 type linger struct {
-	lingerCredits int // how many more batches may linger without filling up
-	ticks         int // ticks started for the lingering batch; zero if no batch is lingering
-	commands      int // size of the lingering batch at the start of the current tick
+	lingerCredits int // how many more batches may wait in vain to fill up before batches stop waiting
+	ticks         int // number of lingerTick intervals that the next batch has started waiting; zero if it is not waiting
+	commands      int // number of commands in the waiting batch when the current interval began
 }
 
 // next proposes the next batch, unless a batch is already in flight.

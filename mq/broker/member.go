@@ -62,7 +62,7 @@ const (
 	startTimer                          // ends the initial wait for other servers to connect
 	alarmTimer                          // broadcasts this server's alarm state
 	upgradeTimer                        // checks the upgrade level, cluster ID, history and peers
-	lingerTimer                         // ends a tick in which a batch waits for more commands
+	lingerTimer                         // fires while a batch is waiting for more commands, to check whether it has grown
 )
 
 // startDelay is how long a newly started server waits for its peers before it may start an
@@ -141,7 +141,9 @@ func (m *member) Receive(from node.ID, message node.Message) {
 	case rsm.ChangeMembership:
 		m.requestTransfer(message)
 		m.protocol.Receive(from, message)
-	case rsm.AdminReply: // reply to requestTransfer, which is repeated whenever the administrator retries
+	// ignore the reply to our leadership transfer request, which we repeat whenever the
+	// administrator retries
+	case rsm.AdminReply:
 	case rsm.Request, rsm.TransferLeadership:
 		m.protocol.Receive(from, message)
 	default:
@@ -178,7 +180,8 @@ func (m *member) Timeout(t node.Timer) {
 		m.checkIncompatiblePeers()
 		m.explainStall()
 	case startTimer:
-		m.protocol.Disconnected(0) // behave as if the connection to a previous leader had closed
+		// shorten the first election timeout, as if the connection to a previous leader had closed
+		m.protocol.Disconnected(0)
 	default:
 		m.protocol.Timeout(t)
 	}
@@ -192,7 +195,7 @@ func (m *member) Synced(sync node.Sync, err error) {
 	}
 	if m.greeting.Empty && !m.isEmpty() {
 		m.greet()
-		m.checkAlarms() // peers must learn immediately that this server is no longer empty
+		m.checkAlarms() // broadcast now, so that peers learn immediately that this server's log is no longer empty
 	}
 	m.saveMessages()
 	m.observe()
@@ -243,16 +246,17 @@ func (m *member) observe() {
 	}
 	if due, ok := m.machine.Due(); ok && due != m.due && m.leader == m.env.ID() {
 		m.due = due
-		// The deadline remains pending until a command is applied.
+		// Only applying a command advances the queue's clock, so set a timer to propose one at the
+		// deadline.
 		m.env.SetTimer(dueTimer, max(due-m.machine.Now(), time.Millisecond))
 	}
 }
 
 func ignore([]byte, error) {}
 
-// largeResponseBytes is the size above which a response is displaced by sending a no-op command.
-// The replicated state caches each session's latest response, even after the session's server has
-// stopped.
+// largeResponseBytes is the response size above which a server follows up with a no-op command, to
+// evict the response from the replicated state. That state caches each session's latest response,
+// even after the session's server has stopped.
 const largeResponseBytes = 64 << 10
 
 // advanceTime proposes a no-op command if this server is the leader and no other commands are
@@ -331,8 +335,9 @@ func (m *member) callbacksFor(b *batch) *local.Callbacks {
 	return m.callbacks
 }
 
-// detach copies each response that is a small slice of a large result. Otherwise, a slow client
-// would keep the entire result in memory while being charged only for its own slice.
+// detach copies each command's response that is a small slice of a large batch response. Otherwise,
+// a slow client would keep the whole batch response in memory, while only its own slice counted
+// against its memory budget.
 func detach(responses [][]byte, resultBytes int) {
 	for i, response := range responses {
 		if resultBytes > largeResponseBytes && len(response) < resultBytes/2 {

@@ -90,7 +90,9 @@ func (m *member) sendNotifications() {
 	for id, queues := range m.unsent {
 		m.env.Send(id, gained{queues})
 		for _, queue := range queues {
-			delete(m.noted, queue) // clear would take time proportional to the map's peak size
+			// delete keys individually, because the built-in clear takes time proportional to the
+			// map's peak size
+			delete(m.noted, queue)
 		}
 	}
 	clear(m.unsent)

@@ -34,7 +34,7 @@ type outbox struct {
 	bytes   int
 	taken   int  // size of the batch in flight
 	idle    bool // the member is waiting for a batch
-	wanted  int  // number of commands that the idle member is waiting for
+	wanted  int  // number of queued commands at which the idle event loop must be woken
 	closed  bool
 
 	// maxCommands limits the number of queued commands. A byte limit is not enough, because a small
@@ -45,7 +45,7 @@ type outbox struct {
 func (o *outbox) init() { o.space.L, o.idle = &o.mu, true }
 
 // add queues a command, blocking while the outbox is full. It reports whether the caller must wake
-// the member.
+// the server's event loop to propose the next batch.
 func (o *outbox) add(c mq.Command, done func(response []byte, err error), calls *local.Callbacks) (wake bool) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
@@ -84,8 +84,9 @@ func (o *outbox) putFirst(c mq.Command, done func(response []byte, err error)) (
 
 func (o *outbox) hasUrgent() bool { return len(o.waiting) > 0 && o.waiting[0].urgent }
 
-// awaitUrgent reports whether the outbox contains no keep-alives. If so, the next call to add will
-// ask for the member to be woken.
+// awaitUrgent reports whether the outbox contains no keep-alive commands, which must be proposed
+// even while other commands are held back. If there are none, the next call to add will tell its
+// caller to wake the event loop.
 func (o *outbox) awaitUrgent() bool {
 	o.mu.Lock()
 	defer o.mu.Unlock()
@@ -93,9 +94,9 @@ func (o *outbox) awaitUrgent() bool {
 	return o.idle
 }
 
-// putBack requeues the commands that were not applied because their batch produced too much output
-// or too many message copies. They may need many more rounds, so they go ahead of everything except
-// keep-alives.
+// putBack requeues the commands that were left out of a batch because it produced too much output
+// or too many message copies. They may need many more log entries, so they go ahead of everything
+// except keep-alives.
 func (o *outbox) putBack(rest *batch) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
@@ -137,8 +138,9 @@ func (o *outbox) addTo(b *batch, c mq.Command, done func(response []byte, err er
 }
 
 // take removes and returns the oldest batch if it contains at least minCommands commands or cannot
-// grow any further. Otherwise, it returns the number of commands waiting, and add will ask for the
-// member to be woken when enough have arrived, or when a command arrives in an empty outbox.
+// grow any further. Otherwise, it returns the number of commands waiting. A later call to add then
+// tells its caller to wake the event loop once enough have arrived, or as soon as one arrives if
+// the outbox was empty.
 func (o *outbox) take(minCommands int) (b *batch, waiting int) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
@@ -188,8 +190,9 @@ func (o *outbox) close(calls *local.Callbacks) {
 // isComplete reports whether the batch is closed to further client commands.
 func (b *batch) isComplete() bool { return b.urgent || b.Size() >= maxBatchBytes }
 
-// encode encodes first, which must be a prefix of b. If first is the whole of a large batch, b is
-// changed to share memory with the encoded request, so that only one copy is kept.
+// encode encodes the commands to propose, first, which must be a prefix of b's commands. If they
+// make up the whole of a large batch, b is changed to share memory with the encoded request, so
+// that only one copy is kept.
 func (b *batch) encode(first mq.Batch) []byte {
 	encoded := mq.Encode(first)
 	if first.Size() == b.Size() && b.Size() >= maxWaitingBytes {

@@ -15,12 +15,12 @@ import (
 
 const (
 	copyBytes    = 160 // memory overhead of one queued message, excluding its content
-	shareDivisor = 32  // a share is the memory limit divided by this number
-	// A snapshot is due when unsaved messages occupy one share of memory, and overdue at
-	// lateShares.
+	shareDivisor = 32  // the thresholds below are in shares, where one share is the memory limit divided by this number
+	// A snapshot is due when the messages that it would free occupy one share of the memory limit,
+	// and overdue when they occupy lateShares.
 	lateShares = 3
-	// These are the thresholds, in shares of memory used by unacknowledged messages, for the two
-	// results of LeasePressure.
+	// These are the soft and hard limits on the memory used by unacknowledged messages, in
+	// multiples of the memory limit divided by shareDivisor; see LeasePressure.
 	manyLeasedShares    = 4
 	tooManyLeasedShares = 8
 )
@@ -39,12 +39,14 @@ func (s *Server) LeasePressure() (many, tooMany bool) {
 	return s.member.manyLeases.Load(), s.member.tooManyLeases.Load()
 }
 
-// shareCopies returns the number of message copies that fit in one share of memory.
+// shareCopies returns the number of queued messages whose overhead fits in one share of memory,
+// which is the memory limit divided by shareDivisor.
 func (c *Config) shareCopies() int {
 	return int(cmp.Or(c.Memory, defaultMemory)/shareDivisor/copyBytes) + 1
 }
 
-// unsavedShares returns the amount of memory, in shares, that the next snapshot would free.
+// unsavedShares estimates how much memory the next snapshot would free, in multiples of the memory
+// limit divided by shareDivisor.
 func (m *member) unsavedShares() int {
 	byCopies := m.machine.Unsaved() / m.config.shareCopies()
 	byBytes := m.machine.unsavedBytes / max(m.config.shareCopies()*copyBytes, snapshotBytes)
@@ -68,7 +70,8 @@ func (m *member) snapshotIsLate() bool { return m.unsavedShares() >= lateShares 
 // saveMessages starts a snapshot if one is due. The protocol ignores the request while it is
 // writing another snapshot, so saveMessages must be called again after each sync.
 func (m *member) saveMessages() {
-	// the protocol applies its own threshold for bytes
+	// Check mainly the number of messages, because the consensus protocol already takes snapshots
+	// based on the size of the applied commands.
 	if m.machine.Unsaved() >= m.config.shareCopies() || m.snapshotIsLate() {
 		m.countLeases()
 		m.TakeSnapshot()

@@ -58,8 +58,9 @@ func (g greeting) mismatch(other greeting) string {
 	case g.ID != "" && other.ID != "":
 		return ""
 	case (g.Empty || other.Empty) && !wal.SameCluster(g.Cluster, other.Cluster):
-		// Cluster names are compared only in this case, because older releases allowed servers with
-		// different cluster names to work together.
+		// Cluster names are compared only if a cluster ID is missing and one of the servers has no
+		// data yet, because older releases allowed servers with different cluster names to work
+		// together.
 		return fmt.Sprintf("its cluster was created %s, not %s", other.founders(), g.founders())
 	}
 	return ""
@@ -83,7 +84,7 @@ func (g greeting) hasFounder(id node.ID) bool {
 type peer struct {
 	greeting
 	text    string // the peer's greeting as received
-	own     string // this server's greeting at the time of the comparison
+	own     string // this server's handshake message when the peer was checked; the check is repeated if it changes
 	adopted bool   // see member.adopt
 
 	mismatch string
@@ -102,14 +103,15 @@ type peering struct {
 	greetingText string // greeting, encoded as JSON
 
 	incarnation   incarnation
-	writers       []incarnation // incarnations that wrote the files in the directory
-	formerWriters []incarnation // known incarnations that had no files at startup
+	writers       []incarnation // the runs of this server that wrote the files in its directory
+	formerWriters []incarnation // earlier runs of this server that had no files left at startup
 
 	peers        map[node.ID]*peer
 	incompatible map[node.ID]*peer
 }
 
-// greet rebuilds the greeting that this server sends to its peers.
+// greet rebuilds the greeting, the handshake message in which this server describes itself to its
+// peers.
 func (m *member) greet() {
 	m.greeting = greeting{
 		credentials: m.credentials,
@@ -135,7 +137,9 @@ func (m *member) isEmpty() bool { return m.records == 0 && m.durable() == 0 }
 func (m *member) Admits(from node.ID, text string, message node.Message) bool {
 	p := m.peers[from]
 	if p == nil || p.text != text || p.own != m.greetingText {
-		if message == nil { // the connection may predate the peer's current greeting
+		// for a keepalive or disconnection, don't record the greeting, which may come from an
+		// outdated connection
+		if message == nil {
 			return text == "" || m.compare(text).mismatch == ""
 		}
 		if _, known := m.knownServers[from]; text == "" && !known && isClientMessage(message) {
@@ -152,8 +156,8 @@ func (m *member) Admits(from node.ID, text string, message node.Message) bool {
 	return true
 }
 
-// sentNoGreeting reports whether a peer runs a release that sends no greeting, in which case Admits
-// could not check its cluster.
+// sentNoGreeting reports whether a peer runs an old release that sends no handshake message, in
+// which case Admits could not check which cluster it belongs to.
 func (m *member) sentNoGreeting(id node.ID) bool { return m.peers[id] == nil || m.peers[id].text == "" }
 
 // isClientMessage reports whether message is a client request, which may be sent without a
@@ -196,7 +200,9 @@ func (m *member) classifyPeer(from node.ID, text string) *peer {
 		delete(m.incompatible, from)
 		return p
 	}
-	if known != nil && known.mismatch == p.mismatch { // the greeting changes whenever the peer's history grows
+	// keep the time and log state of an unchanged mismatch, although the peer's greeting changes as
+	// it applies commands
+	if known != nil && known.mismatch == p.mismatch {
 		p.since, p.logged = known.since, known.logged
 	}
 	m.incompatible[from] = p

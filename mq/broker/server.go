@@ -133,7 +133,9 @@ func (s *Server) Do(c mq.Command, done func(response []byte, err error)) {
 	}
 	next := func(node.Handler) { s.member.next() }
 	if _, ok := c.(mq.Acknowledge); ok {
-		go s.host.Post(next) // the consumer's next receive is imminent and can then join the same batch
+		// delay the proposal slightly, so that the Receive that usually follows an acknowledgement
+		// can join the same batch
+		go s.host.Post(next)
 	} else {
 		s.host.Post(next)
 	}

@@ -37,7 +37,7 @@ type upgrades struct {
 	reached chan struct{} // closed when the cluster reaches upgrade.Release03
 	closing sync.Once
 
-	upgrading bool // the server started with data from an older level
+	upgrading bool // the server started with data written before the cluster was fully upgraded
 }
 
 // Upgraded reports whether every member of the cluster is known to be newer than release 0.2. Until
@@ -60,8 +60,9 @@ func (m *member) publishLevel(level upgrade.Level) {
 	}
 }
 
-// checkUpgrade advances the directory format and cluster level as far as the other members allow.
-// It returns the members that may still be running release 0.2.
+// checkUpgrade raises this server's on-disk format and the cluster's feature level as far as the
+// other members' releases and formats allow. It returns the members that may still be running
+// release 0.2.
 func (m *member) checkUpgrade() (unknown []node.ID) {
 	members := m.members()
 	// a joining server may not know the membership yet

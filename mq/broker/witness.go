@@ -28,10 +28,12 @@ import (
 // testimony is the recovery information that a server includes in its identity response. Release
 // 0.2 does not send it.
 type testimony struct {
-	Loss    wal.Loss // upper bound on what the requester may have forgotten, as far as the sender knows
+	// upper bounds on the term or ballot, slot and log length that the requester may have reached
+	// before losing its data
+	Loss    wal.Loss
 	Members []node.ID
 	Lost    bool     // the sender has lost its own votes, so only Loss.Records is valid
-	Clock   *reading // ensures that a candidate knows a voter's clock before it receives the vote
+	Clock   *reading // the sender's clock, so that a candidate knows a voter's time before it receives the vote
 }
 
 // witnesses holds the state that a member uses to learn from its peers whether it has lost data.
@@ -45,8 +47,9 @@ type witnesses struct {
 // server.
 func seenName(id node.ID) string { return fmt.Sprint("seen-", id) }
 
-// reportFor returns the number of durable records to report to a peer. It returns zero until the
-// peer has reported the count that it remembers from before this server started.
+// reportFor returns the length of this server's durable log, for a peer to remember so that it can
+// later detect data loss. It returns zero until that peer has reported the length that it remembers
+// from before this server started.
 //
 // A server with corrupt data also reports zero until the cluster is working. The operator may yet
 // restore the correct directory, whose log would otherwise appear too short.
@@ -140,7 +143,8 @@ func (m *member) beginRecovery() {
 	for t := range retryTimer {
 		m.env.StopTimer(t)
 	}
-	// persist the loss, because the witness may be down after a restart
+	// Record the loss on disk, because the peer that revealed it may be down when this server
+	// restarts.
 	if err := m.env.Disk().Replace(wal.LostFile, nil); err != nil {
 		m.env.Exit(err)
 	}
@@ -149,7 +153,9 @@ func (m *member) beginRecovery() {
 
 // continueRecovery restarts the protocol once all other members have responded.
 func (m *member) continueRecovery() {
-	if m.allAreNew() { // the witness was using an earlier cluster's directory, which has since been removed
+	// false alarm: the peer that reported the loss was using an earlier cluster's directory, which
+	// has since been removed
+	if m.allAreNew() {
 		m.startProtocol()
 		_ = m.env.Disk().Remove(wal.LostFile) // fails only if the protocol has exited
 		m.env.Disk().Sync()
@@ -163,7 +169,7 @@ func (m *member) continueRecovery() {
 			members = append(members, t.Members...)
 		}
 	}
-	if len(members) == 0 { // none of the responses so far lists any members
+	if len(members) == 0 { // no response lists the members yet, so wait for every server that we know of
 		members = slices.Collect(maps.Keys(m.knownServers))
 	}
 	slices.Sort(members)

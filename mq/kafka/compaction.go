@@ -38,7 +38,9 @@ func (g *gateway) compactTopics() {
 // topics.Upgrade has been applied.
 func (g *gateway) dueCleanings() []topics.Plan {
 	if _, replicated := g.Queue.(replica); !replicated && !g.mayCompact.Swap(false) {
-		return nil // the query would count as a command, and an idle test broker should issue none
+		// skip the query if no topic can be compacted, because an idle in-memory test broker should
+		// issue no commands
+		return nil
 	}
 	due, _ := readAtLeader(g, topics.PlanCleanings{})
 	if due.AnyCompacted {

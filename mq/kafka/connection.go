@@ -102,7 +102,9 @@ func (c *connection) read(replies chan<- reply) error {
 	var running chan struct{} // closed when the previous request completes; nil after a Produce request
 	for c.closed.Err() == nil {
 		_ = c.conn.SetReadDeadline(time.Now().Add(idleTimeout))
-		if _, err := in.Peek(1); err != nil { // also detects a client that disconnects while its request is waiting
+		// wait for the next request; this also detects a client that disconnects while its previous
+		// request is blocked
+		if _, err := in.Peek(1); err != nil {
 			if running != nil && isTimeout(err) && !isClosed(running) {
 				continue // a rebalance may outlast the idle timeout
 			}

@@ -7,7 +7,7 @@ import (
 )
 
 func (c *connection) describeGroups(q *kmsg.DescribeGroupsRequest, a *kmsg.DescribeGroupsResponse) {
-	const copies = 4 // the queue's response, its decoded strings, the Kafka response and its frame
+	const copies = 4 // the data is held four times: in the queue's response, decoded, in the Kafka response, and encoded
 	stored := c.gateway.measureGroups(topics.MeasureGroups{Groups: q.Groups})
 	if bytes := copies * int(stored.Metadata+stored.Assignments); bytes > listingBytes {
 		if err := c.await(&c.response, bytes); err != nil {

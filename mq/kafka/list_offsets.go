@@ -87,7 +87,8 @@ func (c *connection) offsetAtTime(find topics.FindOffset) (offset, timestamp int
 		if err != nil {
 			return -1, -1, topics.CorruptMessage
 		}
-		find.From = found.Batch.End() // the batch's matching record may have been deleted
+		// if nothing matched, the matching record has been deleted, so continue with the next batch
+		find.From = found.Batch.End()
 	}
 	return offset, timestamp, 0
 }

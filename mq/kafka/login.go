@@ -21,8 +21,8 @@ const (
 	loginFailed
 )
 
-// errLoginFailed is deliberately not a violation, because checkToken has already logged the
-// failure.
+// errLoginFailed deliberately does not have the type violation, whose errors are logged, because
+// checkToken has already logged the failure.
 var errLoginFailed = errors.New("wrong user name or password")
 
 // readLogin handles a connection's initial requests until the client has authenticated. If the

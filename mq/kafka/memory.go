@@ -38,7 +38,9 @@ func isListing(key kmsg.Key) bool {
 // handleWithinBudget is like handle, but first reserves memory if the response may be large.
 func (c *connection) handleWithinBudget(r request) kmsg.Response {
 	if isListing(kmsg.Key(r.Key())) {
-		c.response = c.share.Work.Reserve() // keeps producers' metadata requests from queuing behind consumers
+		// use the Work account, so that producers' metadata requests do not wait for memory behind
+		// consumers' fetches
+		c.response = c.share.Work.Reserve()
 		if c.await(&c.response, listingBytes) != nil {
 			return nil
 		}

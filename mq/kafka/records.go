@@ -28,7 +28,8 @@ func (c *connection) checkBatch(b topics.Batch, version int16) (topics.Contents,
 	if err != nil {
 		return topics.Contents{}, topics.Refuse(topics.InvalidRecord, "the records of the batch can't be read: %v", err)
 	}
-	if latest != b.MaxTimestamp() { // older versions of sarama rely on the broker to set this field
+	// older versions of the sarama client rely on the broker to set the batch's maximum timestamp
+	if latest != b.MaxTimestamp() {
 		b.SetMaxTimestamp(latest)
 	}
 	return contents, topics.Status{}

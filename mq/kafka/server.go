@@ -51,7 +51,8 @@ func (s *Server) Serve(l net.Listener) error {
 }
 
 // Shutdown closes all connections and unregisters this server, so that other servers stop
-// advertising it. If the context expires first, Shutdown returns the context's error.
+// advertising it. If the context expires first, Shutdown returns an error that wraps the context's
+// error.
 func (s *Server) Shutdown(ctx context.Context) error { return s.frontend.Shutdown(ctx) }
 
 // Close closes all connections immediately.

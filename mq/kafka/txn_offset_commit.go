@@ -22,7 +22,9 @@ func (c *connection) txnOffsetCommit(q *kmsg.TxnOffsetCommitRequest, a *kmsg.Txn
 			outs[i].Partition, codes = p.Partition, append(codes, &outs[i].ErrorCode)
 		}
 	}
-	if q.TransactionalID == "" { // the state machine would treat this as a non-transactional commit
+	// reject an empty transactional ID, which the state machine would treat as a non-transactional
+	// commit
+	if q.TransactionalID == "" {
 		setCodes(codes, topics.Codes{Code: topics.InvalidProducerIDMapping})
 		return
 	}

@@ -77,7 +77,7 @@ type server interface {
 // contents describes the current state of a queue or topic.
 type contents struct {
 	missing    string // describes the missing queue, topic or subscription, if any
-	unsettled  string // reason why the topic is not idle, regardless of its messages
+	unsettled  string // why WaitIdle must keep waiting even if no messages remain, such as a rebalance
 	waiting    int    // number of messages that have not been fully processed
 	messages   []Message
 	properties []Properties // parallel to messages

@@ -115,7 +115,7 @@ func (b *Broker) Redeliver() {
 }
 
 func (b *Broker) record(e mqstory.Event) {
-	b.mu.Lock() // held until the event is recorded, so that a redelivery cannot be recorded first
+	b.mu.Lock() // hold the lock until the event is recorded, so that a forced redelivery cannot precede it in the timeline
 	defer b.mu.Unlock()
 	if b.redeliveries > 0 && !e.Lost && !e.Once && slices.Contains(points[Ack].steps, e.Step) {
 		if bodies := b.story.Concerned(e); len(bodies) > 0 && b.protocol.redeliver(b.queue, e) {

@@ -151,7 +151,8 @@ func (kafkaProtocol) contentsOf(q *queue, topic string, withMessages bool) (c co
 			names = append(names, t.Name)
 		}
 		for _, g := range v.Groups {
-			// the group's topics are unknown during a rebalance
+			// a rebalancing group does not report its subscriptions, so it might be reading this
+			// topic
 			if g.Phase == topics.PreparingRebalance || g.Phase == topics.CompletingRebalance {
 				c.unsettled = fmt.Sprintf("group %q is rebalancing", g.Name)
 			}

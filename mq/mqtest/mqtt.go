@@ -85,7 +85,8 @@ func (mqttProtocol) contentsOf(q *queue, topic string, _ bool) (c contents) {
 			if subscribed[listed.Name] {
 				c.missing, c.consumers = "", c.consumers+int(listed.Subscriptions)
 			}
-			// search every queue, because a session may have claimed a shared message
+			// search every queue, because a shared subscription's message may have moved to a
+			// session's queue
 			m.Peek(listed.Name, func(p mq.Peeked) bool {
 				key, properties := decodePacket(p)
 				if key != "" && mq.MQTT.Matches(topic, key) {

@@ -23,7 +23,7 @@ type queue struct {
 
 	mu       sync.Mutex
 	blocked  chan struct{}         // nil unless publishers are blocked
-	gateways map[mq.GatewayID]bool // gateways that have registered and not yet left
+	gateways map[mq.GatewayID]bool // protocol servers that are currently registered with the queue
 	watches  map[*func()]string
 	rejected mq.Number // sequence number of the last rejected message
 }
@@ -150,8 +150,8 @@ func (q *queue) setBlocked(blocked bool) {
 	}
 }
 
-// advance moves the queue's clock forward in steps, renewing the gateways before each step so that
-// their clients are not disconnected.
+// advance moves the queue's clock forward in steps. Before each step it sends a keep-alive for
+// every protocol server, so that their sessions do not expire and disconnect their clients.
 func (q *queue) advance(d time.Duration) {
 	const step = mq.MaxGatewayTimeout - time.Minute
 	for ; d > 0; d -= step {

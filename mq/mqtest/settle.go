@@ -8,17 +8,18 @@ import (
 	"quorumlab/internal/system/cputime"
 )
 
-// Outside testing/synctest, settle polls in rounds. Its limits are expressed in rounds and CPU time
-// rather than wall time, because a busy machine can stall any thread for a long time.
+// Outside testing/synctest, we wait for clients to become quiet by polling in rounds of
+// roundLength. The limits are expressed in rounds and CPU time rather than wall time, because a
+// busy machine can stall any thread for a long time.
 const (
 	roundLength  = time.Millisecond
-	silentRounds = 10  // consecutive quiet rounds after which clients are considered idle
-	maxRounds    = 100 // upper bound, for clients that are never quiet
+	silentRounds = 10  // consecutive polls without client traffic after which clients are considered idle
+	maxRounds    = 100 // maximum number of polls, for clients that never stop sending
 	// These constants limit the wait for busy goroutines, which may belong to other tests.
 	maxComputing  = 100 * time.Millisecond
 	maxWorkRounds = 2000
-	// maxCallRounds is the number of rounds after which a system call is assumed to be blocked
-	// indefinitely, as in exec.Cmd.Wait.
+	// maxCallRounds is the number of polls after which a goroutine in a system call is assumed to
+	// be blocked indefinitely, as in exec.Cmd.Wait.
 	maxCallRounds = 100
 )
 
@@ -51,15 +52,16 @@ func (b *Broker) settle() {
 type goroutines struct {
 	cpuLimit   time.Duration
 	rounds     int
-	callRounds int // consecutive rounds with more than blockedCalls goroutines in system calls
+	callRounds int // consecutive polls that found more goroutines in system calls than the baseline, blockedCalls
 }
 
 // blockedCalls is the number of goroutines that are assumed to be blocked in long system calls, and
 // are not worth waiting for.
 var blockedCalls atomic.Uint64
 
-// haveWork reports whether other goroutines are busy. It is called once per quiet round, and always
-// returns false once the round or CPU limit has been exceeded.
+// haveWork reports whether other goroutines are running, runnable or in a short system call. It is
+// called after each poll that saw no client traffic, and always returns false once the limit on
+// polls or CPU time has been exceeded.
 func (g *goroutines) haveWork() bool {
 	g.rounds++
 	if g.rounds > maxWorkRounds || cputime.Total() > g.cpuLimit {

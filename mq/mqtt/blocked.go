@@ -53,7 +53,9 @@ func (c *connection) hold(a arrival, pass func(arrival)) (kept bool) {
 	if a.deletesRetained() {
 		c.deleteEarly(a.Packet.(*packets.Publish))
 	}
-	if full || disconnects { // a DISCONNECT must be handled before the reader sees the socket close
+	// stop reading until the held packets are released; a DISCONNECT must be handled before we see
+	// the socket close
+	if full || disconnects {
 		<-passed
 	}
 	return true
@@ -70,10 +72,11 @@ func (a arrival) deletesRetained() bool {
 	return ok && p.Retain && len(p.Payload) == 0 && a.length <= maxDeletion
 }
 
-// deleteEarly immediately deletes the retained message for a packet that is being held behind other
-// packets. The packet repeats the deletion when it is handled, so the final result is the same.
+// deleteEarly immediately deletes a topic's retained message on behalf of a PUBLISH packet that is
+// being held back while publishers are blocked. The packet repeats the deletion when it is handled,
+// so the final result is the same.
 func (c *connection) deleteEarly(p *packets.Publish) {
-	repeated := p.QoS == 2 && p.Duplicate // the original may have been applied long ago
+	repeated := p.QoS == 2 && p.Duplicate // skip a retransmitted QoS 2 packet, whose original may have been applied long ago
 	if topic := p.Topic; validTopic(topic) && !repeated {
 		c.inbox.add(func() { c.do(must(mq.SetValue{Name: retainedPrefix + topic})) })
 	}
@@ -94,7 +97,9 @@ func (c *connection) awaitUnblocked() bool {
 
 // passHeld waits until publishers are unblocked, and then calls pass for each held packet.
 func (c *connection) passHeld(pass func(arrival)) {
-	unblocked := c.awaitUnblocked() // if the connection ended, drop the packets; none was acknowledged
+	// if the connection ends first, the held packets are dropped, which is safe because none was
+	// acknowledged
+	unblocked := c.awaitUnblocked()
 	h := &c.held
 	h.mu.Lock()
 	defer h.mu.Unlock()

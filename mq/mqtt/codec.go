@@ -23,8 +23,8 @@ type codec interface {
 	head(p *packets.Publish, identifiers []int) []byte
 }
 
-// publishHead implements codec.head for both versions. The properties must already include their
-// length prefix.
+// publishHead encodes everything in a PUBLISH packet except the payload, for both MQTT 3 and MQTT
+// 5. The properties must already include their length prefix.
 func publishHead(p *packets.Publish, properties []byte) []byte {
 	length := 2 + len(p.Topic) + len(properties) + 2*int(min(p.QoS, 1))
 	b := append(make([]byte, 0, 5+length), packets.PUBLISH<<4|p.ToControlPacket().Flags)

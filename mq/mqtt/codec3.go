@@ -116,5 +116,5 @@ func (version3) write(w io.Writer, p packets.Packet) error {
 	case *packets.Pingresp:
 		return v3.NewControlPacket(v3.Pingresp).Write(w)
 	}
-	return nil // MQTT 3 servers cannot send this packet, so the connection closes silently
+	return nil // other packets, such as a server's DISCONNECT, do not exist in MQTT 3 and are dropped
 }

@@ -42,7 +42,7 @@ type connection struct {
 	held        held
 
 	deadlines sync.Mutex
-	cause     atomic.Uint32 // first reason code passed to drain, or zero
+	cause     atomic.Uint32 // MQTT reason code with which a graceful close was first requested, or zero; see drain
 	ending    sync.Once
 	reason    byte          // first reason code passed to end
 	ended     chan struct{} // closed by the end method
@@ -106,7 +106,7 @@ func (c *connection) takenOver() {
 }
 
 // extend sets a socket deadline to d from now, or clears the deadline if d is zero. It does nothing
-// once the connection is draining.
+// once the connection has started to close.
 func (c *connection) extend(set func(time.Time) error, d time.Duration) {
 	c.deadlines.Lock()
 	defer c.deadlines.Unlock()
@@ -141,7 +141,8 @@ func (c *connection) hasEnded() bool {
 
 func (c *connection) End(reason frontend.Reason) {
 	c.end(closeReasons[reason])
-	time.AfterFunc(closeTimeout, func() { _ = c.conn.Close() }) // the connection may be blocked on the queue
+	// force the close later, in case the connection's goroutine is stuck waiting for the queue
+	time.AfterFunc(closeTimeout, func() { _ = c.conn.Close() })
 }
 
 var closeReasons = [...]byte{frontend.ShuttingDown: packets.DisconnectServerShuttingDown, frontend.CutOff: packets.DisconnectServerBusy, frontend.Closed: lost}

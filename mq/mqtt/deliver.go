@@ -20,7 +20,7 @@ const maxInFlight = 1000
 type deliveries struct {
 	filters    filters
 	feeds      map[string]*feed // keyed by queue name
-	readyFeeds []*feed          // feeds that may have messages and have no Receive in flight
+	readyFeeds []*feed          // queues that may have messages for the client and have no Receive in flight
 	leases     *frontend.Leases
 	window     int // limit on the total of requested, fetched and in-flight messages
 	memory     *budget.Fetcher
@@ -30,9 +30,11 @@ type deliveries struct {
 	inFlight  map[uint16]*delivery
 	settled   map[string][]mq.Lease // leases waiting to be acknowledged, by queue name
 
-	resumed  []uint64 // sorted message numbers from state.Sent that have not been refetched yet
-	deferred int      // number of packet groups waiting for the queue before being written
-	sharedID uint16   // last packet identifier used for a shared subscription
+	// sorted IDs of the messages left unacknowledged by an earlier connection that have not been
+	// fetched again yet
+	resumed  []uint64
+	deferred int    // number of groups of outgoing packets that must wait for pending queue commands before being written
+	sharedID uint16 // last packet identifier used for a shared subscription
 }
 
 // delivery is a QoS 1 or QoS 2 message that the client has not fully acknowledged.
@@ -40,7 +42,7 @@ type delivery struct {
 	sent
 	feed     *feed
 	lease    mq.Lease
-	copied   int  // size of the copy in sent, as charged to the budget
+	copied   int  // size of the message copy kept for retransmission, as counted against the memory budget
 	released bool // the client has sent PUBREC, and the lease has been settled
 }
 
@@ -78,7 +80,9 @@ func (c *connection) messageFor(d fetched) message {
 			topic = others[i]
 		}
 	}
-	if topic != m.Topic { // no MQTT client published or retained the message under this topic
+	// the message was rerouted under a new topic, so its original sender and retain flag no longer
+	// apply
+	if topic != m.Topic {
 		m.Topic = topic
 		m.sender = ""
 		m.Retain = false
@@ -86,7 +90,8 @@ func (c *connection) messageFor(d fetched) message {
 	return m
 }
 
-// subscribes reports whether the topic matches any subscription served by the feed.
+// subscribes reports whether the topic matches any of the client's subscriptions whose messages
+// come from the queue f.
 func (c *connection) subscribes(f *feed, topic string) (matches bool) {
 	if !validTopicName(topic) {
 		return false
@@ -149,7 +154,7 @@ func (c *connection) deliver() {
 		p.Duplicate = o.QoS > 0 && d.Attempt != 1
 		head := c.codec.head(&p, o.Identifiers)
 		switch {
-		case again: // the previous lease expired while the message was in flight
+		case again: // the message is already in flight, but its lease expired and it was fetched again
 			previous.lease = d.Lease
 		case !wanted || arrived || c.maxPacketSize > 0 && int64(len(head)+len(p.Payload)) > int64(c.maxPacketSize): // [MQTT-3.1.2-25]
 			c.settle(d.feed, d.Lease)

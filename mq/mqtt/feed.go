@@ -37,7 +37,7 @@ type fetched struct {
 // bytesOf returns the number of bytes charged to the connection for a message until the message is
 // written or dropped.
 func bytesOf(d mq.Delivery) int {
-	if d.Attempt == 0 { // this is the session's copy, which is already in memory
+	if d.Attempt == 0 { // the message comes from the session's saved copy rather than the queue, so it is already counted
 		return 0
 	}
 	return len(d.Properties) + len(d.Body)
@@ -50,7 +50,7 @@ func (c *connection) watch(queue, sharedFilter string) {
 	c.wake(f)
 }
 
-// wake records that a feed may have messages available.
+// wake records that one of the client's queues may have messages available.
 func (c *connection) wake(f *feed) {
 	if !f.ready && f.requested == 0 {
 		c.readyFeeds = append(c.readyFeeds, f)
@@ -58,11 +58,13 @@ func (c *connection) wake(f *feed) {
 	f.ready = true
 }
 
-// fetch requests as many messages from the ready feeds as the client can accept.
+// fetch requests as many messages as the client can accept from the queues that may have messages
+// for it.
 func (c *connection) fetch() {
 	for len(c.readyFeeds) > 0 {
 		held := len(c.inFlight) + len(c.fetched) + c.requested
-		// fetched messages are waiting for an acknowledgement, and new ones would wait too
+		// don't fetch more if the window is full, or if earlier messages are still waiting to be
+		// sent
 		if held >= c.window || len(c.fetched) > 0 {
 			return
 		}
@@ -121,7 +123,8 @@ func (c *connection) count(all []mq.Delivery) {
 	c.share.Out.Add(bytes)
 }
 
-// collect moves the messages from a feed's Receive response to the fetched list.
+// collect takes the messages from a queue's Receive response and adds them to those waiting to be
+// sent to the client.
 func (c *connection) collect(f *feed) {
 	for _, d := range f.response.Deliveries {
 		c.fetched = append(c.fetched, fetched{d, f, f.response.Now - d.Published})
@@ -135,7 +138,7 @@ func (c *connection) stopFeed(f *feed) {
 	f.stop()
 	delete(c.feeds, f.queue)
 	if f.requested > 0 {
-		_ = c.wait() // after a failure, the response is simply empty
+		_ = c.wait() // wait for the Receive in flight; if it fails, there are simply no messages to requeue
 		c.collect(f)
 	}
 	var leases []mq.Lease
@@ -162,7 +165,9 @@ func (c *connection) requeue(queue string, leases []mq.Lease) {
 func (c *connection) settle(f *feed, l mq.Lease) {
 	c.settled[f.queue] = append(c.settled[f.queue], l)
 	if _, known := c.Sent[l.Message]; known && f.sharedFilter == "" {
-		c.acknowledge() // acknowledge first, or the message could be redelivered with different options
+		// remove the message from the queue before forgetting its delivery options, or it could be
+		// redelivered with different ones
+		c.acknowledge()
 		c.do(c.update(change{Sent: map[uint64]*sent{l.Message: nil}}))
 	}
 }

@@ -93,7 +93,8 @@ func (p *pipeline) do(operations ...operation) {
 		return
 	}
 	fenced := mq.Fenced{Gateway: p.gateway.ID}
-	checks := make([]func([]byte) error, len(operations)) // retain only the checks, because the commands may be large
+	// keep only the response checks in the closure, because the commands may be large
+	checks := make([]func([]byte) error, len(operations))
 	for i, o := range operations {
 		fenced.Batch.Add(o.command)
 		checks[i] = o.check
@@ -123,7 +124,7 @@ func (p *pipeline) send(o operation, leases bool) {
 	p.gateway.Do(o.command, func(response []byte, err error) {
 		if err != nil {
 			err = fmt.Errorf("%w: %w", errNoResponse, err)
-			if leases { // the server no longer knows which leases it holds
+			if leases { // the outcome is unknown, so expire the server's session to release any leases that it may hold
 				p.gateway.expire()
 			}
 		} else {

@@ -29,7 +29,8 @@ const (
 	// building its commands.
 	longPacket   = 16 << 10
 	packetCopies = 5
-	// slotBytes is the amount of packet data that occupies one of the maxWaiting slots.
+	// slotBytes is the packet size that counts as one packet towards maxWaiting, the limit on
+	// packets that have been read but not yet handled.
 	slotBytes = 64 << 10
 )
 
@@ -89,7 +90,9 @@ func (c *connection) next() (a arrival, err error) {
 	if err != nil {
 		return a, err
 	}
-	if kind == packets.PUBLISH && length > maxHeldBytes { // holding such a large packet could itself keep memory full
+	// don't even read a large PUBLISH while publishers are blocked, because holding it could keep
+	// memory full
+	if kind == packets.PUBLISH && length > maxHeldBytes {
 		if !c.awaitUnblocked() {
 			return a, net.ErrClosed
 		}

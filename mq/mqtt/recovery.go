@@ -24,8 +24,8 @@ const (
 	maxRecoveries = 100 // maximum number of sessions to close concurrently
 )
 
-// recoverOthers leases this gateway's liveness message, and starts watching for other gateways that
-// expire.
+// recoverOthers enrols this server in failure detection. It leases a message that is dead-lettered
+// if the server's gateway expires, and starts watching for such messages from other servers.
 func (g *gateway) recoverOthers() error {
 	own, holder := fmt.Sprintf("mqtt-alive/%d", g.ID), g.ID.Consumer(0)
 	p := pipeline{gateway: g}
@@ -127,7 +127,7 @@ func (g *gateway) closeSession(client string, owner mq.GatewayID) (done bool) {
 	case err != nil || !exists || s.Gateway != owner || owner == g.ID && s.Closed.IsZero():
 		err = errors.Join(err, s.unlock())
 	case lockErr != nil && !errors.Is(lockErr, mq.ErrUnknownQueue):
-		return false // the client is reconnecting, but the attempt may still fail
+		return false // the session is locked by a reconnecting client, so check again later in case that attempt fails
 	default:
 		err = s.close()
 	}

@@ -65,8 +65,9 @@ func (c *connection) rememberSent() {
 	}
 }
 
-// withResumed merges messages fetched from the session's queue with previously sent messages that
-// are no longer in the queue. The latter have no lease, which is indicated by an Attempt of zero.
+// withResumed merges messages fetched from the session's queue with the unacknowledged messages
+// from an earlier connection that are no longer in the queue, for example because they expired. The
+// latter have no lease, which is indicated by an Attempt of zero.
 func (c *connection) withResumed(all []mq.Delivery, more bool) []mq.Delivery {
 	n := len(c.resumed)
 	if n == 0 || more && len(all) == 0 {

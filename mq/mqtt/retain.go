@@ -87,7 +87,8 @@ func (c *connection) queueRetained(filter string, s subscription) {
 				return
 			}
 			m, ok := retainedMessage(v, c.gateway.nowFor)
-			// the search filter also matches topics that start with $, so check again
+			// the search lets wildcards match topics that start with $, which MQTT forbids, so
+			// match the filter again
 			if !ok || !mq.MQTT.Matches(filter, m.Topic) || s.NoLocal && m.sender == c.client {
 				return
 			}
@@ -105,16 +106,17 @@ func (c *connection) publishRetained(v mq.NamedValue, m message) mq.Command {
 	if len(m.Payload) > 0 {
 		return publish
 	}
-	// A retained message never has an empty payload, so v must contain only the value's head.
+	// A retained message never has an empty payload, so only its metadata was fetched. Let the
+	// queue take the payload from the stored value.
 	return mq.PublishValue{Queue: c.queue, Name: v.Name, Head: v.Value, Properties: publish.Properties, TTL: publish.TTL}
 }
 
 const (
-	// shortPage is the size of the first page, which is enough for most subscriptions' retained
-	// messages.
+	// shortPage is the size in bytes of the first page of a search for retained messages, which is
+	// enough for most subscriptions.
 	shortPage = 8 << 10
-	// pageCopies is the approximate memory cost of a page and its commands, as a multiple of the
-	// page size.
+	// pageCopies is the approximate memory needed to process a page of retained messages, as a
+	// multiple of the page size.
 	pageCopies = 4
 )
 

@@ -39,5 +39,5 @@ func (s *Server) Serve(l net.Listener) error {
 }
 
 // Shutdown closes all connections and requeues their unacknowledged messages. If the context
-// expires first, Shutdown returns the context's error.
+// expires first, Shutdown returns an error that wraps the context's error.
 func (s *Server) Shutdown(ctx context.Context) error { return s.frontend.Shutdown(ctx) }

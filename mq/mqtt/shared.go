@@ -15,8 +15,8 @@ import (
 // soon as its last member leaves only if it was created after all servers had been upgraded. A
 // value with the same name as the queue records that fact.
 
-// sharedExpiry is how long a shared subscription from before the upgrade survives with no member
-// queues and no connected members.
+// sharedExpiry is how long a shared subscription that was created while some server ran release 0.2
+// survives once no session is known to use it.
 const sharedExpiry = time.Hour
 
 const sharePrefix = "$share/"
@@ -50,7 +50,7 @@ func (c *connection) joinGroup(text string) (rejection error) {
 		try(mq.DeclareQueue{Queue: c.memberQueue(text), Options: mq.QueueOptions{DeadLetters: queue}}, &rejection),
 	}
 	c.do(operations...)
-	c.watch(queue, text) // watch even after a failure, so that closing the connection unsubscribes
+	c.watch(queue, text) // register the queue even if a command fails, so that closing the connection unsubscribes from it
 	if err := c.wait(); err != nil {
 		return err
 	}

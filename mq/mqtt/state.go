@@ -79,8 +79,8 @@ func merge[K comparable, V any](m *map[K]V, changes map[K]*V) {
 // separate value, so that the cost of an update does not depend on the size of the state.
 type journal struct {
 	prefix string   // prefix of the journal entries' names
-	names  []string // journal entries, possibly including some from earlier checkpoints
-	budget int      // bytes of changes that may be added before a checkpoint becomes cheaper
+	names  []string // names of the stored changes, possibly including some that predate the last full write
+	budget int      // bytes of changes that may still be journalled before it is cheaper to rewrite the full state
 }
 
 // smallState is the size up to which a session's state is always rewritten in full instead of being
@@ -117,7 +117,9 @@ func (s *session) replaceState(value []byte) operation {
 			return err
 		}
 		for _, name := range obsolete {
-			s.gateway.Do(mq.SetValue{Name: name}, ignore) // the next load finds any entries that are left behind
+			// ignore failures, because the next load of the session finds any leftover journal
+			// entries
+			s.gateway.Do(mq.SetValue{Name: name}, ignore)
 		}
 		return nil
 	}}

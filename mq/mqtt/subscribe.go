@@ -71,7 +71,9 @@ func (c *connection) keepOrder(p packets.Packet) {
 		}
 	case *packets.Publish:
 		if c.in.Buffered() == 0 { // avoids slowing down a burst of publishes
-			runtime.Gosched() // readers whose sockets became ready together are scheduled in reverse order
+			// yield to a concurrent SUBSCRIBE, because Go runs readers whose sockets became ready
+			// together in reverse order
+			runtime.Gosched()
 		}
 		if other := c.gateway.subscribing.Load(); other != nil && other.from != c {
 			select {
@@ -86,7 +88,7 @@ func (c *connection) keepOrder(p packets.Packet) {
 // pendingSubscribe represents a SUBSCRIBE packet that has not yet been submitted to the queue.
 type pendingSubscribe struct {
 	from   *connection
-	passed chan struct{} // closed by the goroutine that removes it from the gateway
+	passed chan struct{} // unblocks waiting publishers; closed by whichever goroutine removes this entry from the gateway
 }
 
 // releasePublishers unblocks the publishers that are waiting for this connection's SUBSCRIBE.
@@ -129,7 +131,8 @@ func (c *connection) subscribe(p *packets.Subscribe) {
 			continue
 		}
 		subscriptions[i] = subscription{QoS: o.QoS, NoLocal: o.NoLocal, RetainAsPublished: o.RetainAsPublished, Identifier: valueOr(identifier, 0)}
-		// record it first, so that session cleanup removes whatever is created below
+		// store the subscription first, so that session cleanup removes any binding or queue
+		// created below
 		c.setSubscription(o.Topic, &subscriptions[i])
 		if isShared(o.Topic) {
 			rejections[i] = c.joinGroup(o.Topic)

@@ -18,19 +18,22 @@ const (
 	// FewLeases is the number of unacknowledged messages that a consumer may always hold, even
 	// under memory pressure.
 	FewLeases = 4
-	// turnLeases is the number of messages that a consumer may hold during its turn, and maxTurns
-	// is the maximum number of concurrent turns.
+	// Under memory pressure, consumers take turns at a higher limit on unacknowledged messages.
+	// turnLeases is that limit, and maxTurns is the number of consumers that may have it at the
+	// same time.
 	turnLeases = mq.MaxBatch
 	maxTurns   = 8
-	// A turn ends when the consumer settles a message, or receives no new message for
-	// turnIdleTimeout.
+	// A consumer loses its temporarily raised limit when it settles a message, or receives no new
+	// message for turnIdleTimeout.
 	turnIdleTimeout = 3 * time.Second
-	// turnInterval is how often the gateway checks whether a waiting consumer can proceed.
+	// turnInterval is how often to check whether a consumer that has reached its limit on
+	// unacknowledged messages can proceed.
 	turnInterval = 250 * time.Millisecond
 )
 
 // LeasePressure reports whether unacknowledged messages use enough memory that consumers must be
-// limited (many), and whether they use so much that no new turns may start (tooMany).
+// limited to FewLeases each (many), and whether they use so much that no more consumers may be
+// granted a temporarily higher limit (tooMany).
 func (g *Gateway) LeasePressure() (many, tooMany bool) {
 	if q, ok := g.Queue.(interface{ LeasePressure() (bool, bool) }); ok {
 		return q.LeasePressure()
@@ -38,7 +41,8 @@ func (g *Gateway) LeasePressure() (many, tooMany bool) {
 	return false, false
 }
 
-// turns tracks the consumers that want to hold more than FewLeases messages.
+// turns tracks the consumers that are using or waiting for a turn, which is temporary permission to
+// hold more than FewLeases unacknowledged messages under memory pressure.
 type turns struct {
 	mu      sync.Mutex
 	current []*Leases
@@ -50,7 +54,7 @@ type turns struct {
 type Leases struct {
 	gateway *Gateway
 	wake    func()
-	hadTurn atomic.Bool // a turn has started since the last call to EndTurn
+	hadTurn atomic.Bool // the consumer has been granted a higher limit since the last call to EndTurn
 
 	// The following fields are guarded by gateway.turns.mu.
 	held      int
@@ -87,8 +91,8 @@ func (l *Leases) Room(held int) int {
 	return max(limit-held, 0)
 }
 
-// EndTurn ends the consumer's turn, if any, so that a waiting consumer can proceed. Call it
-// whenever the consumer settles a message.
+// EndTurn revokes the consumer's temporarily raised limit on unacknowledged messages, if any, so
+// that a waiting consumer can have it. Call it whenever the consumer settles a message.
 func (l *Leases) EndTurn() {
 	if !l.hadTurn.Load() {
 		return
@@ -101,7 +105,8 @@ func (l *Leases) EndTurn() {
 	l.gateway.beginTurns()
 }
 
-// Close releases the consumer's turn and removes the consumer from the wait list.
+// Close revokes the consumer's temporarily raised limit, if any, and removes the consumer from the
+// wait list.
 func (l *Leases) Close() {
 	t := &l.gateway.turns
 	t.mu.Lock()
@@ -114,8 +119,8 @@ func (l *Leases) removeFrom(list []*Leases) []*Leases {
 	return slices.DeleteFunc(list, func(other *Leases) bool { return other == l })
 }
 
-// beginTurns ends idle turns and wakes the waiting consumers that can now proceed. The caller must
-// hold g.turns.mu.
+// beginTurns revokes the raised limits of idle consumers, grants raised limits to waiting consumers
+// where possible, and wakes those that can now receive messages. The caller must hold g.turns.mu.
 func (g *Gateway) beginTurns() {
 	t := &g.turns
 	many, tooMany := g.LeasePressure()

@@ -17,7 +17,7 @@ type inspector interface {
 	Inspect(read func(*mq.Machine, local.Status)) error
 }
 
-// quota holds the state needed to enforce one limit.
+// quota holds the state needed to enforce the limit on the number of queues, exchanges or bindings.
 type quota struct {
 	turn   chan struct{} // semaphore that guards credit
 	credit int           // declarations that may be admitted without checking the replica
@@ -31,8 +31,8 @@ func newQuotas() quotas {
 	return quotas{one(), one(), one()}
 }
 
-// maxCredit caps a quota's credit, so that a server soon notices declarations made through other
-// servers.
+// maxCredit limits how many declarations a server admits before it recounts the existing objects,
+// so that it soon notices declarations made through other servers.
 const maxCredit = 256
 
 // Admit returns a *budget.LimitError if a DeclareQueue, DeclareExchange or Bind command would

@@ -34,7 +34,8 @@ func (g *Gateway) MessagesWithin(taken int) int {
 	if taken >= maxResponseBytes {
 		return mq.MaxBatch
 	}
-	// Many consumers are requesting messages, and their connections need memory too.
+	// A smaller reservation than the maximum means that memory may be scarce, so use no more than
+	// one connection's fair share.
 	bytes := min(taken, g.Budget.ConnectionShare())
 	return min(max(bytes/leaseBytes, 1), mq.MaxBatch)
 }

@@ -79,7 +79,8 @@ func (s *Server[H]) open(p Protocol[H], b *budget.Budget) H {
 func (s *Server[H]) Current() H { return s.acceptor.Gateway() }
 
 // Shutdown closes all connections, waits for their pending commands, and unregisters the gateway
-// from the queue. If the context expires first, Shutdown returns the context's error.
+// from the queue. If the context expires first, Shutdown returns an error that wraps the context's
+// error.
 func (s *Server[H]) Shutdown(ctx context.Context) error {
 	h, err := s.acceptor.Close()
 	if h == *new(H) {
