@@ -15,7 +15,7 @@ import (
 type ClusterError struct {
 	What   string // describes the disk or snapshot
 	Server string // name of the server's cluster
-	Other  string // name of the cluster that it belongs to; empty if that cluster is unnamed
+	Other  string // name of the cluster that the disk or snapshot belongs to; empty if that cluster is unnamed
 }
 
 func (e *ClusterError) Error() string {

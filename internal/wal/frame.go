@@ -73,7 +73,9 @@ func decodeFrame(b []byte) (frame, bool) {
 	return f, f.checksum == crc32.Checksum(b[4:end], castagnoli)
 }
 
-// numbersOf decodes the record number, mark and drop point from the frame header at the start of b.
+// numbersOf decodes three record numbers from the frame header at the start of b: the frame's own,
+// that of the last record known to be durable, and that of the first record that has not been
+// dropped.
 func numbersOf(b []byte) frameNumbers {
 	return frameNumbers{
 		number:  binary.LittleEndian.Uint64(b[12:]),
@@ -82,8 +84,9 @@ func numbersOf(b []byte) frameNumbers {
 	}
 }
 
-// readChain decodes the unbroken chain of frames at the start of b. It also returns the offset at
-// which the chain ends.
+// readChain decodes frames from the start of b for as long as each is intact and directly follows
+// its predecessor, by record number and by checksum. It also returns the offset at which these
+// frames end.
 func readChain(b []byte) (chain []frame, end int) {
 	for {
 		f, ok := decodeFrame(b[end:])
@@ -100,7 +103,7 @@ func readChain(b []byte) (chain []frame, end int) {
 
 // findFrames searches b for intact frames by trying every offset, in order to recover the records
 // that follow corruption. To avoid computing a checksum at most offsets, it first checks that the
-// mark is below the record number, as it is in every valid frame.
+// header's last durable record precedes the frame's own record, as it does in every valid frame.
 func findFrames(b []byte) (found []frame) {
 	for offset := 0; offset+headerLength <= len(b); {
 		if n := numbersOf(b[offset:]); n.mark < n.number {

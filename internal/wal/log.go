@@ -18,7 +18,7 @@ type Log struct {
 
 	numbers Numbers // nil if the disk does not implement Numbers
 	endName string
-	lost    bool // the log was restarted after MarkLoss, so other files may be missing
+	lost    bool // the log was recreated after the server lost data (see MarkLoss), so other files may be missing
 
 	written position // everything written so far
 	durable position // everything covered by a completed sync
@@ -29,7 +29,7 @@ type Log struct {
 	file      string    // the segment being written; if empty, the next record starts a new segment
 	newest    uint64    // number of the newest segment
 	dropBelow uint64    // records below this number are to be dropped
-	dropAfter uint64    // the drop takes effect once this many writes are durable
+	dropAfter uint64    // records are dropped only once this many writes are durable
 	length    int64     // total bytes in the records since the last Cut
 
 	previous uint32 // checksum of the last frame
@@ -44,7 +44,7 @@ type Log struct {
 type position struct {
 	records uint64 // number of the last record
 	mark    uint64 // durability mark stored in the last record
-	dropped uint64 // the last record marks all records below this number as dropped
+	dropped uint64 // the last record's header declares all records below this number to be discarded
 	writes  uint64 // number of writes to records and files since the process started
 }
 
@@ -144,8 +144,9 @@ func Restart(env node.Env, name string, records [][]byte) (*Log, error) {
 	l.segments = r.segments
 	l.newest = newest
 	l.lost = r.loss != nil
-	// Number the new records after the highest number used so far. Otherwise, the durability marks
-	// in the replaced segments would make the new log appear corrupt.
+	// Number the new records after the highest number used so far. Otherwise, a frame in a replaced
+	// segment could claim that a record beyond the new log's end was durable, and the log would
+	// appear corrupt.
 	l.written = position{records: r.highest(), writes: 1}
 	l.durable.records = l.written.records
 	var content []byte

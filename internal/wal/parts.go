@@ -33,26 +33,28 @@ type Parts struct {
 	env       node.Env
 	log       *Log // nil until Start is called
 	name      string
-	fileBytes int // size limit for files shared by multiple parts; zero if parts stay in memory
+	fileBytes int // size limit for a file that holds multiple snapshot parts; zero if parts stay in memory
 	cache     blockCache
 
-	next    uint64        // number of the next part file to be created
-	first   uint64        // number of the first file created for the staged version
-	pending []byte        // the main file's next content: a list of parts, or a single part
-	staged  []*partsFile  // the files listed in pending
-	rest    blob.List     // the parts of the staged version that have not been assigned to files yet
-	list    []*partsFile  // the files of the last committed version
-	written filesByPart   // index of the files in list
-	fresh   filesByPart   // index of the newly created files in staged
-	uses    map[*byte]int // number of occurrences of each part in the staged version, if parts are disk-backed
+	next    uint64       // number of the next part file to be created
+	first   uint64       // number of the first file created for the version that is being written
+	pending []byte       // the main file's next content: a list of parts, or a single part
+	staged  []*partsFile // the files listed in pending
+	rest    blob.List    // the parts of the version being written that have not been assigned to files yet
+	list    []*partsFile // the files of the last committed version
+	written filesByPart  // index of the files in list
+	fresh   filesByPart  // index of the files that were newly created for the version being written
+	// how often each part occurs in the version being written; set only if parts are read from disk
+	// on demand
+	uses map[*byte]int
 
-	garbage   []uint64 // files that may no longer be referenced by any list
-	after     uint64   // garbage can be removed once this many writes are durable
+	garbage   []uint64 // numbers of the part files that may no longer be needed
+	after     uint64   // unneeded part files can be removed once this many writes are durable
 	needsTidy bool     // Tidy must check garbage for unused files
 	unused    []uint64 // files that Tidy has yet to remove
 }
 
-// filesByPart indexes files by the ID of their first part.
+// filesByPart indexes a snapshot's files by the blob ID of the first part that each file contains.
 type filesByPart map[*byte][]*partsFile
 
 func (fp filesByPart) add(f *partsFile) {
@@ -61,7 +63,8 @@ func (fp filesByPart) add(f *partsFile) {
 	}
 }
 
-// find returns a file whose parts are a prefix of the given parts, or nil if there is none.
+// find returns an existing file that stores exactly the first few of the given snapshot parts, or
+// nil if there is none.
 func (fp filesByPart) find(parts blob.List) *partsFile {
 	for _, f := range fp[parts[0].ID()] {
 		if f.starts(parts) {
@@ -74,12 +77,12 @@ func (fp filesByPart) find(parts blob.List) *partsFile {
 const (
 	// maxParts is the maximum number of parts that can share a file.
 	maxParts = 8
-	// maxFilesPerCall is the maximum number of files written per call if parts are disk-backed.
-	// Otherwise, each call writes one file. New records stay in memory until the version is
-	// complete, so writing must keep pace with them.
+	// maxFilesPerCall is the maximum number of snapshot files written per call if the snapshot is
+	// stored on disk rather than in memory. Otherwise, each call writes one file. New log records
+	// stay in memory until the snapshot is complete, so writing must keep pace with them.
 	maxFilesPerCall = 4
-	// maxRemovalsPerSync limits the files removed between syncs, so that syncs stay fast after a
-	// large version has shrunk.
+	// maxRemovalsPerSync limits the number of obsolete snapshot files removed between syncs, so
+	// that syncs stay fast after a large snapshot has shrunk.
 	maxRemovalsPerSync = 32
 )
 
@@ -90,8 +93,9 @@ func NewParts(env node.Env, name string, fileBytes int) *Parts {
 	return &Parts{env: env, name: name, fileBytes: fileBytes, next: 1}
 }
 
-// HasRoom reports whether the disk has enough free space for a new version with the given parts. It
-// always returns true for simulated disks, and if parts are not disk-backed.
+// HasRoom reports whether the disk has enough free space to write those of the given snapshot parts
+// that are not stored yet. It always returns true for simulated disks, and if parts are kept in
+// memory.
 func (p *Parts) HasRoom(parts blob.List) bool {
 	disk, ok := p.env.Disk().(interface{ HasRoom(bytes int64) bool })
 	if !ok || !p.OnDisk() {
@@ -222,12 +226,13 @@ func (p *Parts) countUses() {
 	}
 }
 
-// repeats reports whether a part occurs multiple times in the staged version. Such a part needs a
-// separate file, because it would otherwise be written once for each group of neighbours.
+// repeats reports whether a blob occurs multiple times in the snapshot that is being written. Such
+// a blob needs a file to itself, because it would otherwise be written again with each group of
+// adjacent parts.
 func (p *Parts) repeats(part *blob.Blob) bool { return p.uses[part.ID()] > 1 }
 
-// writeNext writes the next batch of new parts. It returns false if there was nothing left to
-// write.
+// writeNext writes the next few files of the snapshot in progress, skipping the parts that are
+// already on disk. It returns false if there was nothing left to write.
 func (p *Parts) writeNext() (written bool, err error) {
 	files, bytes := 0, 0
 	for len(p.rest) > 0 && (files == 0 || files < maxFilesPerCall && bytes < maxFilesPerCall*p.fileBytes) {
@@ -248,8 +253,9 @@ func (p *Parts) writeNext() (written bool, err error) {
 	return files > 0, nil
 }
 
-// known returns an existing file whose content is a prefix of the given parts, or nil if there is
-// none. It also considers the files of the staged version, because a part may occur multiple times.
+// known returns an existing file that stores exactly the first few of the given snapshot parts, or
+// nil if there is none. It also considers the files just written for the snapshot in progress,
+// because a part may occur multiple times.
 func (p *Parts) known(parts blob.List) *partsFile {
 	if f := p.written.find(parts); f != nil {
 		return f
@@ -260,8 +266,8 @@ func (p *Parts) known(parts blob.List) *partsFile {
 	return filledBy(parts)
 }
 
-// group returns the prefix of parts that should be written together in one new file. The first part
-// must be new.
+// group selects how many of the leading snapshot parts should share one new file, and returns those
+// parts. The first part must not be on disk yet.
 func (p *Parts) group(parts blob.List) blob.List {
 	count, bytes := 1, parts[0].Len()
 	for ; count < min(len(parts), maxParts) && p.known(parts[count:]) == nil; count++ {
@@ -278,8 +284,8 @@ func (p *Parts) newFile(parts blob.List) *partsFile {
 	return &partsFile{owner: p, number: p.next - 1, parts: parts}
 }
 
-// withdraw removes the newly created files of a version that could not be written, for example
-// because the disk is full. No committed list refers to them.
+// withdraw removes the newly created files of a snapshot that could not be completed, for example
+// because the disk is full. No committed snapshot refers to them.
 func (p *Parts) withdraw() {
 	for _, f := range p.staged {
 		if f.number >= p.first {
@@ -288,7 +294,8 @@ func (p *Parts) withdraw() {
 	}
 }
 
-// drop marks files for removal, unless the committed version uses them.
+// drop schedules snapshot files for removal, except for those that the last committed snapshot
+// uses.
 func (p *Parts) drop(files []*partsFile) {
 	listed := numbersIn(p.list)
 	for _, f := range files {
@@ -338,7 +345,8 @@ func (p *Parts) Tidy(inUse func() []blob.List) error {
 	if !p.OnDisk() {
 		return nil
 	}
-	if p.needsTidy && p.log.Covers(p.after) { // a crash can no longer bring back an older list
+	// the new file list is durable, so a crash can't restore a list that needs the old files
+	if p.needsTidy && p.log.Covers(p.after) {
 		p.needsTidy = false
 		p.findUnused(inUse())
 	}
@@ -351,7 +359,8 @@ func (p *Parts) Tidy(inUse func() []blob.List) error {
 	return p.remove(now)
 }
 
-// findUnused moves the files that are no longer referenced from garbage to unused.
+// findUnused schedules the removal of each file in p.garbage that is not used by the committed
+// snapshot, the snapshot in progress or the blobs in inUse.
 func (p *Parts) findUnused(inUse []blob.List) {
 	listed, used := numbersIn(p.list), numbersIn(p.staged)
 	for _, parts := range inUse {
@@ -359,7 +368,7 @@ func (p *Parts) findUnused(inUse []blob.List) {
 	}
 	p.garbage = slices.DeleteFunc(p.garbage, func(number uint64) bool {
 		if listed[number] || used[number] {
-			return listed[number] // Commit will mark a listed file as garbage again once it is replaced
+			return listed[number] // stop tracking a file of the committed snapshot; Commit adds it again once it is replaced
 		}
 		p.unused = append(p.unused, number)
 		return true

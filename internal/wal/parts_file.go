@@ -32,16 +32,18 @@ func partFile(name string, number uint64) string { return numberedFile(name, "~"
 
 func (f *partsFile) name() string { return partFile(f.owner.name, f.number) }
 
-// starts reports whether the file's parts are a prefix of the given parts.
+// starts reports whether the given sequence of blobs begins with exactly the blobs that this file
+// stores.
 func (f *partsFile) starts(parts blob.List) bool {
 	return len(parts) >= len(f.parts) && slices.EqualFunc(f.parts, parts[:len(f.parts)], func(a, b *blob.Blob) bool {
 		return a.ID() == b.ID() && a.Len() == b.Len()
 	})
 }
 
-// filledBy returns the file whose content is exactly covered by a prefix of parts, or nil if there
-// is none. This case arises because a state machine splits a restored snapshot at different
-// boundaries from those at which it was read.
+// filledBy returns the snapshot file whose entire content makes up the first few of the given
+// blobs, or nil if there is none. This recognises files that need no rewriting after a restart,
+// when the state machine has split the restored snapshot into different blobs from those that were
+// read.
 func filledBy(parts blob.List) *partsFile {
 	first, _ := parts[0].Location()
 	f, ok := first.(*partsFile)
@@ -88,8 +90,8 @@ func (f *partsFile) write() error {
 	return nil
 }
 
-// scan verifies a file from before the restart and computes its block checksums, without retaining
-// its content.
+// scan verifies a snapshot file written by an earlier process, and computes a checksum for each
+// block so that later partial reads can be verified. It does not keep the content in memory.
 func (f *partsFile) scan() error {
 	disk, name := f.owner.env.Disk(), f.name()
 	front, err := readAt(disk, name, make([]byte, checksumLength), 0)

@@ -15,7 +15,7 @@ var (
 	checkedListMagic = []byte("\x00\xffparts with sums\x00")
 )
 
-// listEntry identifies one file in a list of parts.
+// listEntry is one entry in the list of files that make up a snapshot.
 type listEntry struct {
 	number   uint64
 	checksum uint32

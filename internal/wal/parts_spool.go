@@ -2,7 +2,7 @@ package wal
 
 import "quorumlab/internal/blob"
 
-// Spool accumulates a version that is received from another server in chunks. The zero value is an
+// Spool accumulates a snapshot that is received from another server in chunks. The zero value is an
 // empty spool.
 type Spool struct {
 	files  blob.List
@@ -21,9 +21,9 @@ func (s *Spool) List() blob.List {
 	return append(s.files[:len(s.files):len(s.files)], blob.Fixed(s.tail))
 }
 
-// Collect adds a chunk to a spool. If parts are disk-backed, a large version is written to files as
-// it arrives. After the last chunk, the version is either a single part in memory, or stored
-// entirely in files that Write does not need to rewrite.
+// Collect appends a chunk of an incoming snapshot to s. Unless snapshots are kept in memory, a
+// large snapshot is written to files as it arrives. After the last chunk, the snapshot is either a
+// single blob in memory, or stored entirely in files that Write does not need to rewrite.
 func (p *Parts) Collect(s *Spool, chunk []byte, last bool) error {
 	s.tail, s.length = append(s.tail, chunk...), s.length+len(chunk)
 	ends := last && len(s.files) > 0 && len(s.tail) > 0

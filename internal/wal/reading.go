@@ -35,7 +35,7 @@ type recovery struct {
 	strays      []frame // readable records that are not part of that sequence
 	dropped     uint64  // all records below this number have been dropped
 	gaps        []gap
-	recordedEnd uint64 // number of the last durable record, according to Numbers
+	recordedEnd uint64 // number of the last durable record, according to the counter stored outside the log; see Numbers
 	loss        *Loss  // set if MarkLoss was called
 }
 
@@ -48,9 +48,9 @@ type gap struct {
 	last    uint64 // number of the last unreadable record
 }
 
-// findGaps returns the gaps in a segment, given the readable frames that follow its first break.
-// The predecessor of each such frame is either unreadable or another of these frames. If the
-// predecessor was marked as durable, the break cannot have been caused by a crash.
+// findGaps returns the unreadable ranges in a segment that indicate corruption, given the intact
+// frames that follow the first unreadable one. A crash cannot destroy a durable record, so a range
+// qualifies if one of these frames shows that its records had been synced.
 func findGaps(segment int, strays []frame) (gaps []gap) {
 	mark := uint64(0)
 	for _, f := range strays {
@@ -131,8 +131,9 @@ func (r *recovery) add(file string, chain []frame) {
 	r.segments = append(r.segments, segment{file: file, first: head.number})
 }
 
-// supersede marks the segments, and discards the gaps, that are replaced by a new segment starting
-// at record first.
+// supersede records that a new segment replaces all records from number first onwards. It flags the
+// older segments that are entirely replaced, and forgets any unreadable ranges that no longer
+// matter.
 func (r *recovery) supersede(first uint64) {
 	supersede(r.segments, first)
 	next := len(r.segments)
@@ -150,9 +151,10 @@ func (r *recovery) continues(f frame) bool {
 	return f.previous == r.frames[f.number-r.frames[0].number-1].checksum
 }
 
-// check returns a *CorruptError if the log is corrupt rather than merely torn. This is the case if
-// a stray frame or the Numbers counter marks a record beyond the end as durable, if a live segment
-// has a gap, or if MarkLoss was called.
+// check returns a *CorruptError if the log has lost durable records, as opposed to an incomplete
+// write at its tail. This is the case if a readable frame or the Numbers counter shows that a
+// record beyond the log's end was durable, if a durable record in the middle is unreadable, or if
+// MarkLoss was called.
 func (r *recovery) check(name string) error {
 	corrupt := slices.ContainsFunc(r.strays, func(f frame) bool { return f.mark > r.last() })
 	gap := slices.ContainsFunc(r.gaps, func(g gap) bool { return g.last >= r.dropped })
@@ -175,7 +177,8 @@ func (r *recovery) durable() uint64 {
 	return mark
 }
 
-// highest returns the highest record number that has ever been used. No durability mark exceeds it.
+// highest returns the highest record number that has ever been used. No frame can claim that a
+// later record is durable.
 func (r *recovery) highest() uint64 {
 	highest := max(r.last(), r.recordedEnd)
 	if r.loss != nil {

@@ -100,8 +100,9 @@ func (l *Log) Drop(n uint64) {
 	l.dropAfter = l.written.writes
 }
 
-// dropped returns the drop point to store in the next frame. All records below this number have
-// been dropped.
+// dropped returns the value of the next frame's dropped field, which declares all lower-numbered
+// records to be discarded. A call to Drop takes effect here only once the writes that preceded it
+// are durable.
 func (l *Log) dropped() uint64 {
 	if l.durable.writes < l.dropAfter {
 		return l.written.dropped
@@ -109,9 +110,9 @@ func (l *Log) dropped() uint64 {
 	return l.dropBelow
 }
 
-// removeSegments removes the segments that are no longer needed. A segment is kept until a later
-// record marks its successor as durable, because until then corruption in the successor would look
-// like a torn tail.
+// removeSegments deletes the segment files that are no longer needed. A segment is kept until a
+// later frame shows that the next segment's first record is durable, because until then corruption
+// in the next segment would look like an incomplete write.
 func (l *Log) removeSegments() {
 	if len(l.segments) < 2 || l.durable.writes < l.dropAfter {
 		return

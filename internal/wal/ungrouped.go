@@ -2,12 +2,12 @@ package wal
 
 // ungrouped holds the additional state of a log that has group commit disabled.
 type ungrouped struct {
-	queued  uint64    // number of the last record included in flushes
+	queued  uint64    // number of the last record for which a sync has been queued
 	flushes []flushed // oldest first
 }
 
-// flushed represents the records written by one handler call. They become durable together, after
-// one sync has been performed for each record.
+// flushed represents the records written by one handler call while group commit is disabled. They
+// become durable together, after one sync has been performed for each record.
 type flushed struct {
 	end   position
 	syncs uint64 // number of syncs that have yet to be started
@@ -26,8 +26,9 @@ func (l *Log) queueSyncs() {
 	}
 }
 
-// takeSync returns the position that will be considered durable once the sync that is now starting
-// completes.
+// takeSync returns the log position that will count as durable once the sync that is now starting
+// completes. With group commit disabled, the position advances only with the last of the syncs
+// queued for a handler call.
 func (l *Log) takeSync() position {
 	u := l.ungrouped
 	if u == nil || len(u.flushes) == 0 {
