@@ -26,7 +26,7 @@ type Blob struct {
 	offset int // position of the blob within file
 
 	fixed  bool // the blob always stays in memory
-	joined bool // each span is a whole blob, and is written separately
+	joined bool // the blob concatenates whole blobs, which a snapshot stores separately
 	id     byte // its address serves as the blob's ID
 }
 

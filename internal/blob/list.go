@@ -5,7 +5,8 @@ import "slices"
 // List is a byte sequence that is stored as multiple blobs.
 type List []*Blob
 
-// Of returns a list that contains a fixed blob for each piece.
+// Of returns a list of blobs that wrap the given byte slices. The blobs always stay in memory; see
+// [Fixed].
 func Of(pieces ...[]byte) List {
 	l := make(List, len(pieces))
 	for i, piece := range pieces {
@@ -14,9 +15,9 @@ func Of(pieces ...[]byte) List {
 	return l
 }
 
-// Add appends a blob to the list. If Reader.Take assembled the blob from multiple blobs, Add
-// appends those individually. Otherwise, the combined blob would be written again, and so would the
-// files from which it came.
+// Add appends b to the list. If b is a concatenation of blobs, as Reader.Take may return, Add
+// appends those blobs individually. Otherwise, the next snapshot would treat b as new and rewrite
+// data that is already on disk.
 func (l List) Add(b *Blob) List {
 	if !b.joined {
 		return append(l, b)
