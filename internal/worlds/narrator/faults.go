@@ -23,8 +23,8 @@ func (n *Narrator) beginFault(f sim.Fault) {
 	n.mayBeCut = sim.TraitsOf(f).Affects == sim.PartLinks && !sim.TraitsOf(f).Triggered
 }
 
-// nameLeader returns an additional sentence for each of the given machines that is a leader, or ""
-// if none is.
+// nameLeader returns a sentence such as " S1 is the leader." for each of the given machines that is
+// a leader, to be appended to the description of a fault. It returns "" if none is a leader.
 func (n *Narrator) nameLeader(machines []node.ID) (sentence string) {
 	for _, id := range machines {
 		if s := n.server(id); s != nil && s.leads() {

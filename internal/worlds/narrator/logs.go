@@ -42,7 +42,7 @@ func (n *Narrator) noteEntry(s *server, index uint64, old, entry node.LogEntry) 
 	name, cause := n.name(s.id), &s.step.cause
 	var text, change string
 	switch {
-	case cause.Kind == sim.Started: // the restart's own timeline item reports lost entries
+	case cause.Kind == sim.Started: // entries lost in a restart are reported on the timeline line for that restart
 		return
 	case isEmpty(entry):
 		text = fmt.Sprintf("%s deletes entry %d from its log.", name, index)

@@ -53,8 +53,8 @@ func (m *Marker) Resume(id node.ID, role node.Role, committed uint64) {
 	m.committed = max(m.committed, committed)
 }
 
-// OfRole records a server's role after a handler call. It returns a mark if the server has just
-// become a candidate or a leader.
+// OfRole records a server's role after a handler call. It returns a significant event if the server
+// has just become a candidate or a leader, and the zero Mark otherwise.
 func (m *Marker) OfRole(id node.ID, role node.Role) Mark {
 	before := m.roles[id]
 	m.roles[id] = role
@@ -76,7 +76,8 @@ func (m *Marker) Commits(index uint64) bool {
 	return isNew
 }
 
-// OfEvent returns the mark for a trace event, or the zero Mark if the event is not significant.
+// OfEvent classifies and describes a trace event if it is significant, such as a fault, crash or
+// vote. Otherwise, it returns the zero Mark.
 func (m *Marker) OfEvent(e *sim.Event) Mark {
 	switch e.Kind {
 	case sim.FaultBegan:

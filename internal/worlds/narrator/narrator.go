@@ -15,8 +15,8 @@ import (
 type Case struct {
 	Topic    Topic
 	At       time.Duration // time at which the failure became visible
-	Until    time.Duration // time up to which the timeline may continue after At
-	IsStep   bool          // whether the last server handler call up to At violated an invariant
+	Until    time.Duration // the timeline may include events after the failure, up to this time
+	IsStep   bool          // whether the failure is an invariant violation in the last server handler call at or before At
 	Requests []Request     // client requests involved in the failure
 
 	Servers  int
@@ -54,15 +54,15 @@ type Narrator struct {
 	inFlight map[uint64]sending // keyed by message ID
 	delays   []time.Duration    // sorted latencies of the first few messages
 	cut      []link             // currently broken links between servers
-	// mayBeCut indicates that the most recent fault affects links, so its item may be replaced by
-	// a description of the resulting partition.
+	// mayBeCut indicates that the most recent fault affects network links, so its line in the
+	// timeline may be replaced by a description of the resulting network partition.
 	mayBeCut bool
 	hasVotes bool // whether a vote has been seen in a message that implements node.Voter
 
 	exchanges []*exchange
 	committed map[uint64]node.LogEntry // the first entry that any server committed at each index
 	conflict  uint64                   // the first index at which a server committed a different entry
-	last      *step                    // the last server handler call up to Case.At
+	last      *step                    // the last server handler call at or before the time of the failure
 	atFailure []server                 // copy of the servers' state at Case.At; nil before then
 }
 
@@ -73,14 +73,15 @@ type item struct {
 	kind   Kind
 	server node.ID
 	text   string
-	plural string // plural verb, if simultaneous items can be merged into one sentence
+	plural string // plural form of the verb, if simultaneous events of this kind can share one sentence
 	term   uint64
 	index  uint64    // index of the log entry that the item refers to
 	cause  *item     // the delayed message that caused this item, or nil
 	ballot *election // for a candidacy, the outcome of the election
 }
 
-// Timeline items can have these kinds in addition to the kinds of marks.
+// These kinds of events appear only in failure timelines, in addition to the kinds that a Marker
+// reports.
 const (
 	stepDown      Kind = "abdication"
 	storing       Kind = "storing"

@@ -24,7 +24,8 @@ type Request struct {
 	Together, Place int
 }
 
-// exchange tracks the messages of a client request that may be one of Case.Requests.
+// exchange records the attempts and replies of a client request that may be involved in the
+// failure; see Case.Requests.
 type exchange struct {
 	client      node.ID
 	request     rsm.Request
@@ -78,7 +79,9 @@ func (n *Narrator) followRequests(e *sim.Event) {
 func (n *Narrator) noteAttempt(e *sim.Event, m rsm.Request) {
 	x := n.exchangeOf(e.Machine, m.Client, m.Sequence)
 	if x == nil {
-		if e.Peer == e.Machine { // a program's client sends the request to itself first
+		// the client of a simulated program first addresses the request to itself, which is not an
+		// attempt
+		if e.Peer == e.Machine {
 			return
 		}
 		if !slices.ContainsFunc(n.Requests, func(r Request) bool { return r.Client == e.Machine && r.Called == e.At }) {
@@ -106,8 +109,9 @@ func (n *Narrator) noteStored(index uint64, entry node.LogEntry) {
 	}
 }
 
-// exchangeFor returns the exchange that corresponds to a request. It returns nil if there is none,
-// or if the client started multiple requests at the same time that can't be distinguished.
+// exchangeFor returns the record of the messages that were sent for a client request. It returns
+// nil if there is none, or if the client started multiple requests at the same time that can't be
+// distinguished.
 func (n *Narrator) exchangeFor(r Request) *exchange {
 	candidates := slices.DeleteFunc(slices.Clone(n.exchanges), func(x *exchange) bool { return x.client != r.Client || x.began != r.Called })
 	if len(candidates) == r.Together && r.Place < r.Together {
@@ -179,7 +183,8 @@ func (n *Narrator) describeReply(x *exchange, id node.ID) string {
 		return "did not reply, or a message was lost"
 	case !replied:
 		return "did not reply"
-	case reply.Status == rsm.NotLeader && x.retries[id] > 1: // a single attempt may still be in flight
+	// a single retry without a reply may just be in flight, so we report only two or more
+	case reply.Status == rsm.NotLeader && x.retries[id] > 1:
 		return fmt.Sprintf("did not reply to the last %d attempts", x.retries[id])
 	case reply.Status != rsm.NotLeader:
 		return "replied too late"

@@ -23,7 +23,7 @@ type server struct {
 	hasLog    bool
 
 	step      *step         // the current or most recent handler call
-	restart   *item         // the timeline item for a restart, until the first handler call has returned
+	restart   *item         // the timeline item for the server's restart; nil once its first handler call has returned
 	startedAt time.Duration // time at which the current process started
 	heardAt   time.Duration // time at which a message from a leader last arrived, or zero
 	ballot    *election     // the server's most recent election attempt, or nil
@@ -120,8 +120,8 @@ func (n *Narrator) AfterCall(id node.ID, h node.Handler) {
 		s.restart = nil
 	}
 	for _, m := range n.items[first:] {
-		// Don't blame a step-down on a delayed message, because any message from the new leader
-		// would have triggered it.
+		// Except in a safety violation, don't blame a leader's step-down on a delayed message,
+		// because any message from the new leader would have triggered it.
 		if m.kind != stepDown || n.Topic == Safety {
 			m.cause = cmp.Or(m.cause, s.step.late)
 		}
@@ -131,7 +131,7 @@ func (n *Narrator) AfterCall(id node.ID, h node.Handler) {
 func (n *Narrator) noteRole(s *server) {
 	before, after, name := s.step.before, s.status, n.name(s.id)
 	if after.Role == node.LeaderRole {
-		s.heardAt = 0 // its next election timeout is not measured from the previous leader's last message
+		s.heardAt = 0 // once a server has led, its next election is not caused by the previous leader's silence
 	}
 	switch mark := n.marker.OfRole(s.id, after.Role); {
 	case mark.Kind == Election:

@@ -90,7 +90,7 @@ func (n *Narrator) matters(m *item, index uint64) bool {
 	switch m.kind {
 	case storing, Commit:
 		return m.index == index && (!inViolatingStep || m.kind == Commit)
-	case Vote: // include only the votes from the term of the violating step
+	case Vote: // include only the votes from the term in which the invariant was violated
 		return n.IsStep && n.last != nil && m.term == n.last.after.Term && index == 0 && !inViolatingStep
 	case Candidacy, loss:
 		return n.Topic != Safety
@@ -162,8 +162,8 @@ func (n *Narrator) withoutRepetitions(items []*item) (kept []*item) {
 	return kept
 }
 
-// withCauses inserts the item for each delayed message before the first item that the message
-// caused.
+// withCauses adds to the timeline the delayed messages that caused the given items, and sorts the
+// result by time.
 func withCauses(items []*item) (all []*item) {
 	for _, m := range items {
 		if m.cause != nil && !slices.Contains(all, m.cause) {
@@ -178,7 +178,9 @@ func withCauses(items []*item) (all []*item) {
 // limited reduces the timeline to maxItems by omitting the least important items, oldest first. It
 // also returns the number omitted.
 func (n *Narrator) limited(items []*item) (kept []*item, omitted int) {
-	if n.IsStep && n.last != nil { // the description of the violating step already mentions its delayed message
+	// the line for the handler call that violated the invariant already mentions the delayed
+	// message that triggered it
+	if n.IsStep && n.last != nil {
 		items = slices.DeleteFunc(items, func(m *item) bool { return m == n.last.late })
 	}
 	omitted = max(0, len(items)-maxItems)

@@ -26,7 +26,8 @@ type Verb struct {
 	Name   string  `json:"verb"`
 	Label  string  `json:"label"`
 	Fields []Field `json:"fields,omitempty"`
-	// Rank orders the buttons below the diagram. If zero, the verb is offered only on its machine.
+	// Rank determines the position of the action's button below the diagram. If zero, there is no
+	// such button, and the action is offered only on the machine that it affects.
 	Rank int `json:"rank,omitempty"`
 }
 
@@ -38,7 +39,8 @@ type Field struct {
 	Choices []string `json:"choices,omitempty"`
 }
 
-// These verbs are translated into standard faults rather than into a sim.Action.
+// These actions are implemented as the simulator's standard faults, such as a crash, rather than as
+// a sim.Action that is sent to a client.
 var (
 	// KillLeader crashes the server on which it is offered, which should be the current leader.
 	KillLeader = &Verb{Name: "crash", Label: "Crash the leader", Rank: 9}

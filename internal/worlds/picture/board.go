@@ -31,7 +31,7 @@ type Board struct {
 	groups     map[string][]int // indexes in Parts of the currently visible parts, by group
 	machines   []node.ID
 	states     map[node.ID]string
-	faulted    bool   // the previous event was a fault, whose effect has not been checked yet
+	faulted    bool   // the previous event was a fault, so we must check whether it paused or resumed a machine
 	noted      []Step // steps reported by the current handler call
 	done       map[string]int
 }
@@ -86,8 +86,8 @@ func (b *Board) Show(group string, parts ...Part) {
 	}
 }
 
-// Say adds a step. The first step describes the initial diagram, so it must be added before any of
-// the initial elements are replaced.
+// Say adds a captioned step to the diagram's animation. The first step describes the initial
+// diagram, so it must be added before any of the initial elements are replaced.
 func (b *Board) Say(s Step) {
 	if !b.over() && b.invitation == "" {
 		s.Event, s.At = b.event, b.at
@@ -98,8 +98,8 @@ func (b *Board) Say(s Step) {
 // readyTime is the time by which a playground's servers are expected to have elected a leader.
 const readyTime = 900 * time.Millisecond
 
-// Invite starts a playground. The whole start-up phase is collapsed into a single step, which is
-// followed by a step that shows the given invitation text.
+// Invite sets up the diagram for a playground, a run in which the user triggers the actions. The
+// whole start-up phase is collapsed into a single step, followed by a step whose caption is text.
 func (b *Board) Invite(text string) {
 	b.Say(Step{Text: "The servers start."})
 	b.invitation, b.Opening = text, 1
@@ -129,8 +129,9 @@ func (b *Board) Up(id node.ID) bool { return b.states[id] == "" }
 // maxShownDone is the maximum number of processed messages that a box shows.
 const maxShownDone = 6
 
-// Process adds a step in which a box processes a message. The step is reported as duplicate work if
-// the message has already been processed in the same scope, such as the same queue.
+// Process adds a step to the diagram in which the consumer shown as box processes a message. The
+// caption points out the duplicate work if the message has already been processed in the same
+// scope, such as the same queue.
 func (b *Board) Process(box, scope, message string) {
 	b.done[box]++
 	b.done[scope+"\x00"+message]++
@@ -226,7 +227,7 @@ func (b *Board) showState(id node.ID) {
 	}
 }
 
-// Window is the number of positions at the end of a Log box for which items are shown.
+// Window is the number of most recent log positions whose records a diagram shows.
 const Window = 24
 
 // Record shows a message at the given position in a Log box or one of its rows. If message is

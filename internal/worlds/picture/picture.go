@@ -40,10 +40,11 @@ type Box struct {
 	// Order sorts the boxes within a column.
 	Column  int    `json:"column"`
 	Order   int    `json:"order"`
-	Parent  string `json:"parent,omitempty"`  // ID of the Log box in which this box is a row
+	Parent  string `json:"parent,omitempty"`  // ID of the box with shape Log in which this box is drawn as a row
 	Machine string `json:"machine,omitempty"` // the machine whose Status and actions this box shows
-	Leads   bool   `json:"leads,omitempty"`   // whether this row is the leader among the rows of its Log
-	Empty   string `json:"empty,omitempty"`   // placeholder text to show if the box has no items
+	// whether this box is the leader among the replicas drawn as rows of its parent
+	Leads bool   `json:"leads,omitempty"`
+	Empty string `json:"empty,omitempty"` // placeholder text to show if the box has no items
 }
 
 // Shape determines how a box is drawn.
@@ -54,7 +55,7 @@ const (
 	Process Shape = "process" // shows one line per item
 	Router  Shape = "router"  // lists the labels of its links
 	Queue   Shape = "queue"   // shows its items waiting in a line
-	Log     Shape = "log"     // shows its items, and those of its rows, at their log positions
+	Log     Shape = "log"     // shows its items, and those of its child boxes, at their log positions
 	Below   Shape = "below"   // is drawn below the diagram, because no messages pass through it
 )
 
@@ -79,7 +80,8 @@ type Link struct {
 	Dashed bool   `json:"dashed,omitempty"`
 }
 
-// Mark is a labelled marker in a Log box, drawn just before the position Place.
+// Mark is a labelled pointer into a log in the diagram. It is drawn just before the log position
+// Place.
 type Mark struct {
 	Box   string `json:"box"`
 	Place int64  `json:"place"`
@@ -109,9 +111,10 @@ type Step struct {
 	Text    string        `json:"text"`
 	Message string        `json:"message,omitempty"`
 	Route   []string      `json:"route,omitempty"` // IDs of the boxes involved, in order
-	// Label names the packet that travels along the route, if it is not the message itself.
+	// Label is the text shown on the packet that moves between the boxes, if that packet is not the
+	// message itself.
 	Label     string `json:"label,omitempty"`
-	Partition string `json:"-"` // the log partition, if the first box is one of its replicas
+	Partition string `json:"-"` // the log partition, if the route starts at one of its replicas
 }
 
 // Kind identifies the stage in a message's lifecycle that a step represents. It is empty for other
@@ -133,7 +136,8 @@ const (
 
 func (s Step) String() string { return s.Text }
 
-// From returns the first box in the route, or "" if the route is empty.
+// From returns the ID of the box at which the step's message starts, or "" if the step has no
+// route.
 func (s Step) From() string {
 	if len(s.Route) == 0 {
 		return ""
@@ -141,7 +145,7 @@ func (s Step) From() string {
 	return s.Route[0]
 }
 
-// To returns the last box in the route, or "" if the route is empty.
+// To returns the ID of the box at which the step's message arrives, or "" if the step has no route.
 func (s Step) To() string {
 	if len(s.Route) == 0 {
 		return ""
