@@ -33,7 +33,7 @@ type Checker struct {
 
 	entries   []*entry // entries[i] lists every entry that any log has had at index i+1
 	committed []commit // committed[i] is the committed entry at index i+1
-	announced uint64   // highest index that a server committed before it sent a message
+	announced uint64   // highest commit index that any server had when it sent a message, so that others may know of it
 
 	messageTypes []messageType
 	reported     reported
@@ -64,7 +64,7 @@ type step struct {
 }
 
 // keepsLeading reports whether the server was leader of the same term both before and after the
-// step.
+// handler call.
 func (s *step) keepsLeading() bool {
 	return s.before.Role == node.LeaderRole && s.status.Role == node.LeaderRole && s.before.Term == s.status.Term
 }

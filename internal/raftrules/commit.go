@@ -26,7 +26,9 @@ func (c *Checker) committedAt(index uint64) *entry {
 // it holds back all messages until then. If it crashes first, the commit was never visible.
 func (c *Checker) forgetUnannounced(s *server, kept uint64) {
 	s.committed = 0
-	if c.isAlone(s) { // a lone server's messages may refer to earlier writes, and it may even reuse a term
+	// in a one-server cluster, a message doesn't imply that all entries are durable, and a term may
+	// be reused
+	if c.isAlone(s) {
 		c.announced = min(c.announced, kept)
 		c.entries = c.entries[:min(kept, uint64(len(c.entries)))]
 	}
@@ -37,8 +39,9 @@ func (c *Checker) forgetUnannounced(s *server, kept uint64) {
 	c.committed = c.committed[:min(keep, uint64(len(c.committed)))]
 }
 
-// readCommitted records the entries that were committed in a step. An entry that the server has
-// applied or included in a snapshot is also treated as committed.
+// readCommitted records the entries that a server committed during a handler call, and checks that
+// no server committed different entries at the same indexes. An entry that the server has applied
+// or included in a snapshot is also treated as committed.
 func (c *Checker) readCommitted(s *step) {
 	status := &s.status
 	upTo := max(status.Committed, status.Applied, status.First-1)
@@ -51,7 +54,7 @@ func (c *Checker) readCommitted(s *step) {
 			c.committed = append(c.committed, commit{})
 		}
 		if index < status.First && !s.keepsLeading() {
-			continue // the snapshot may have replaced different entries from those in s.log
+			continue // the index is covered by a snapshot, whose entries may differ from those that we recorded in s.log
 		}
 		switch e, known := s.log[index-1], &c.committed[index-1]; {
 		case e == nil:
@@ -64,8 +67,9 @@ func (c *Checker) readCommitted(s *step) {
 	s.committed = min(max(s.committed, upTo), status.Last)
 }
 
-// commitAdvice returns forFollower if the server that wrongly committed an entry is not a leader,
-// and no advice otherwise.
+// commitAdvice selects the explanation to show when a server wrongly commits an entry. It returns
+// forFollower, which applies only to followers and candidates, or no explanation if the server is a
+// leader.
 func (s *step) commitAdvice(forFollower advice) advice {
 	if s.status.Role == node.LeaderRole {
 		return advice{}
@@ -91,8 +95,9 @@ func (c *Checker) checkComplete(leader *server, from uint64) {
 	}
 }
 
-// checkCommit checks a step that committed new entries, starting at index from. It is enough to
-// check that the last entry is safe, because Log Matching then covers the others.
+// checkCommit checks the entries that a handler call has just committed, starting at index from. It
+// is enough to check that the last entry will survive any future election, because Log Matching
+// then covers the others.
 func (c *Checker) checkCommit(s *step, from uint64) {
 	index := uint64(len(c.committed))
 	if e := c.committedAt(index); e != nil && c.config.Rules&Majorities != 0 {
@@ -120,8 +125,8 @@ func (c *Checker) checkSafe(s *step, index uint64, e *entry) {
 	}
 }
 
-// checkLoss checks that the committed entries are still safe after a server has removed or lost
-// entries.
+// checkLoss checks that the committed entries are still on a majority of servers, and would survive
+// any election, after a server has removed or lost entries.
 func (c *Checker) checkLoss(s *step) {
 	index := uint64(len(c.committed))
 	e := c.committedAt(index)

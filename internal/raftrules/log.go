@@ -21,7 +21,7 @@ func (e *entry) equals(current node.LogEntry) bool {
 	return e != nil && e.Term == current.Term && cmp.Or(e.Command, e.Text) == cmp.Or(current.Command, current.Text)
 }
 
-// checkLog checks the changes that a step made to the server's log and commit index.
+// checkLog checks the changes that a handler call made to the server's log and commit index.
 func (c *Checker) checkLog(s *step, elected bool) {
 	kept := s.unchanged()
 	lost := kept < uint64(len(s.log))
@@ -47,13 +47,13 @@ func (c *Checker) checkLog(s *step, elected bool) {
 	}
 }
 
-// maxRechecks limits the number of uncommitted entries that are reread after each step, so that a
-// long backlog does not slow the run down.
+// maxRechecks limits the number of uncommitted entries that are reread after each handler call, so
+// that a long backlog does not slow the run down.
 const maxRechecks = 16
 
-// unchanged returns the length of the log prefix that the step left unchanged. Rereading the whole
-// log after every step would be too slow, so it checks only the end of the log, the entries that
-// are being committed, and the entries that a leader may overwrite.
+// unchanged returns the length of the log prefix that a handler call left unchanged. Rereading the
+// whole log after every call would be too slow, so it checks only the end of the log, the entries
+// that are being committed, and the entries that a leader may overwrite.
 func (s *step) unchanged() uint64 {
 	first := s.status.First
 	kept := min(uint64(len(s.log)), s.status.Last)
@@ -61,7 +61,7 @@ func (s *step) unchanged() uint64 {
 		return s.firstDifference(first, kept) - 1
 	}
 	if s.keepsLeading() && s.status.Last == s.before.Last && s.status.Committed == s.before.Committed && s.status.Applied == s.before.Applied {
-		return kept // fast path for most steps; the log is read again at the next change
+		return kept // a leader whose indexes have not moved is the common case; its log is reread when they do
 	}
 	for kept >= first && !s.log[kept-1].equals(s.reader.LogEntry(kept)) {
 		kept--
@@ -80,13 +80,14 @@ func (s *step) unchanged() uint64 {
 	return kept
 }
 
-// mayReplace reports whether the uncommitted entry e could conflict with the current leader's log.
+// mayReplace reports whether a leader might overwrite the server's uncommitted entry e, which is
+// possible if the server is following a leader of a later term than e's.
 func (s *step) mayReplace(e *entry) bool {
 	return s.status.Role != node.LeaderRole && s.status.Role != node.CandidateRole && e != nil && e.Term < s.status.Term
 }
 
-// firstDifference returns the first index between from and to at which the log has changed, or to+1
-// if there is no such index.
+// firstDifference returns the first index between from and to at which the server's log differs
+// from the checker's copy, or to+1 if there is no such index.
 func (s *server) firstDifference(from, to uint64) uint64 {
 	for index := from; index <= to; index++ {
 		if !s.log[index-1].equals(s.reader.LogEntry(index)) {
@@ -96,8 +97,9 @@ func (s *server) firstDifference(from, to uint64) uint64 {
 	return to + 1
 }
 
-// checkChanges checks that the server was allowed to overwrite or remove the entries after index
-// kept.
+// checkChanges checks that a server was allowed to overwrite or remove the log entries after index
+// kept. A leader must not change its own log, and no server may change entries that it has
+// committed.
 func (c *Checker) checkChanges(s *step, kept uint64) {
 	if kept >= uint64(len(s.log)) || s.log[kept] == nil {
 		return
@@ -110,7 +112,8 @@ func (c *Checker) checkChanges(s *step, kept uint64) {
 	}
 }
 
-// readEntries replaces the recorded entries after index kept with the server's current entries.
+// readEntries updates the checker's copy of a server's log by rereading the entries after index
+// kept.
 func (c *Checker) readEntries(s *step, kept uint64) {
 	s.log = s.log[:kept]
 	for index := kept + 1; index <= s.status.Last; index++ {

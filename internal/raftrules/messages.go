@@ -8,7 +8,7 @@ import (
 	"quorumlab/node"
 )
 
-// sent is a message that a server has sent in the current step.
+// sent is a message that a server has sent during the current handler call.
 type sent struct {
 	to      node.ID // zero if the recipient is a client
 	message node.Message
@@ -34,8 +34,8 @@ func (c *Checker) Sent(from, to node.ID, m node.Message) {
 	}
 }
 
-// readOutbox records the terms and votes in the messages that a server has sent. statusIsNew is
-// false if the server's recorded status predates the current step.
+// readOutbox records the terms and votes in the messages that a server sent during a handler call.
+// statusIsNew is false if the checker has not read the server's status since that call.
 func (c *Checker) readOutbox(s *server, statusIsNew bool) {
 	for _, m := range s.outbox {
 		if m.to != 0 && m.message != nil {
@@ -120,8 +120,9 @@ func (t *messageType) termOf(m node.Message) uint64 {
 func (t messageType) grantsVotes() bool  { return t.votes }
 func (t messageType) asksForVotes() bool { return t.asks }
 
-// seesAll reports whether at least one message type satisfies hasPurpose, and all such types carry
-// a reliable term.
+// seesAll reports whether the checker can read the term of every message with a given purpose, such
+// as requesting a vote. This requires that at least one message type satisfies hasPurpose, and that
+// all such types have a Term field that has never exceeded the sender's term.
 func (c *Checker) seesAll(hasPurpose func(messageType) bool) bool {
 	unclear := func(t messageType) bool { return hasPurpose(t) && (t.termField == nil || t.ahead) }
 	return slices.ContainsFunc(c.messageTypes, hasPurpose) && !slices.ContainsFunc(c.messageTypes, unclear)

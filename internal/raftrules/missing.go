@@ -8,8 +8,9 @@ import (
 	"quorumlab/node"
 )
 
-// reported tracks which information the servers have reported during a run. A rule cannot fail if
-// the information that it needs is missing, so the run must not pass in that case either.
+// reported tracks which fields of node.Status and node.LogEntry the servers have set during a run.
+// If an implementation never sets a field, the rules that depend on it cannot detect a violation,
+// so the run must not count as a pass.
 type reported struct {
 	missing error // describes the missing information; stops further checks
 
@@ -90,8 +91,8 @@ func (c *Checker) hasSeenAllEntries() bool {
 	return !slices.ContainsFunc(c.committed, func(known commit) bool { return known.entry == nil })
 }
 
-// missingMessage returns an error unless some message type satisfies hasPurpose and carries a
-// reliable term.
+// missingMessage returns an error unless the servers have sent a message type with the given
+// purpose, such as requesting a vote, whose Term field the checker can rely on.
 func (c *Checker) missingMessage(hasPurpose func(messageType) bool, purpose string) error {
 	err := errors.New("no message type is marked as " + purpose)
 	for _, t := range c.messageTypes {

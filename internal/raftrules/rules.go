@@ -87,7 +87,7 @@ func describe(rule Rules) description {
 	panic(fmt.Sprintf("raftrules: %b is not a single rule", rule))
 }
 
-// Violation describes a step that violated a rule.
+// Violation describes a handler call that violated one of Raft's rules.
 type Violation struct {
 	Rule Rules
 	Fact string // what the servers did, as a sentence without a final full stop
